@@ -32,7 +32,8 @@ struct cli_keys_request {
     struct address owner;
     unsigned database;
     bool replace;
-    struct buffer name, payload; /* no payload: only asks whether the key exists */
+    struct buffer name,
+        payload; /* no payload: deletes the key with `replace`, or else looks for it */
     struct cli_key_times times;
     char numbers[2][NUMBER_TEXT_MAX + 1]; /* times as text */
 };
@@ -78,7 +79,9 @@ static size_t cli_keys_write_arguments(struct cli_keys_request *request, struct 
 {
     size_t argc = 0;
     const struct cli_key_times *times = &request->times;
-    argv[argc++] = request->payload.len > 0 ? BYTES("RESTORE") : BYTES("EXISTS");
+    argv[argc++] = request->payload.len > 0 ? BYTES("RESTORE")
+                   : request->replace       ? BYTES("UNLINK")
+                                            : BYTES("EXISTS");
     argv[argc++] = buffer_bytes(&request->name);
     if (request->payload.len == 0)
         return argc;
@@ -134,14 +137,17 @@ static bool cli_keys_take_reply(struct cli_keys_request *request, const redisRep
     if (reply_redirect_parse(reply, &redirect))
         return true;
     if (reply->type == REDIS_REPLY_INTEGER && request->payload.len == 0) {
-        if (reply->integer > 0)
+        if (request->replace)
+            keys->written++;
+        else if (reply->integer > 0)
             cli_key_list_add(&keys->existing, buffer_bytes(&request->name));
     } else if (reply_is_ok(reply)) {
         keys->written++;
         keys->bytes += (int64_t)request->payload.len;
     } else if (reply_error_is(reply, "BUSYKEY")) {
         cli_key_list_add(&keys->existing, buffer_bytes(&request->name));
-    } else if (reply_error_is(reply, "ERR")) { /* other codes are about the node, not the value */
+    } else if (reply_error_is(reply, "ERR") && request->payload.len > 0) {
+        /* Other codes are about the node, not the value. */
         cli_keys_refuse(request, text);
     } else {
         char where[ADDRESS_TEXT_MAX];
@@ -256,6 +262,13 @@ bool cli_keys_write(struct cli_keys *keys, unsigned database, struct bytes name,
     request->payload = *payload;
     request->times = *times;
     *payload = (struct buffer){ 0 };
+    return cli_keys_send(keys, request);
+}
+
+bool cli_keys_delete(struct cli_keys *keys, unsigned database, struct bytes name)
+{
+    struct cli_keys_request *request = cli_keys_new_request(database, name);
+    request->replace = true;
     return cli_keys_send(keys, request);
 }
 

@@ -43,6 +43,8 @@ void cli_keys_init(struct cli_keys *keys, struct cli *cli, bool replace);
  * keys->failure says why. */
 bool cli_keys_write(struct cli_keys *keys, unsigned database, struct bytes name,
     struct buffer *payload, const struct cli_key_times *times);
+/* Deletes the key, and counts it as written. */
+bool cli_keys_delete(struct cli_keys *keys, unsigned database, struct bytes name);
 /* Adds the key to `existing` if it is there. */
 bool cli_keys_look_for(struct cli_keys *keys, unsigned database, struct bytes name);
 /* Fails the command, and names the keys whose values were refused. */

@@ -4,15 +4,15 @@
  * own their slots (RESTORE). The source has an event loop of its own, because its login may differ:
  * the two take turns. If slots move within the source, or a replica takes over there, redirects are
  * followed, and in the end all of it is looked through again. */
+#include "console/cli/import.h"
+
 #include "common/memory.h"
 #include "common/number.h"
 #include "common/rdb_skip.h"
 #include "common/words.h"
 #include "console/cli/cli_config.h"
-#include "console/cli/cli_databases.h"
 #include "console/cli/cli_functions.h"
 #include "console/cli/cli_plan.h"
-#include "console/cli/cli_progress.h"
 #include "console/cli/cli_route.h"
 #include "console/client/client.h"
 #include "console/client/node.h"
@@ -25,58 +25,16 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-enum { IMPORT_MATCH, IMPORT_REPLACE, IMPORT_DATABASE };
+enum { IMPORT_MATCH, IMPORT_REPLACE, IMPORT_DATABASE, IMPORT_FOLLOW };
 
 enum {
-    GROUP_MAX = 500, /* keys */
-    GROUP_BYTES =
-        16 * 1024 * 1024, /* a group that was larger than this makes the next one smaller */
-    SOURCES_MAX = 1000,
+    GROUP_BYTES = 16 * 1024 * 1024, /* a larger group makes the next one smaller */
     ATTEMPTS = 5,
     PAUSE_MS = 1000, /* between two of them */
     LOOK_KEYS = 100,
 };
 
-struct import_key {
-    struct import *import;
-    struct bytes name; /* in the answer to SCAN */
-    redisReply *value; /* owned: the answer to DUMP; NULL: the key is gone */
-    int64_t expiry;    /* milliseconds since 1970; 0: none */
-    bool elsewhere;    /* another node has it */
-};
-
-struct import {
-    struct cli *cli;
-    struct client *client; /* of the source */
-    struct address sources[SOURCES_MAX];
-    size_t source_count;
-    struct buffer owners; /* owned; text: which of them has which slots */
-    struct cli reader;    /* its client is that of the source, for redirects */
-    bool moving;          /* keys have moved from the node that named them */
-    unsigned elsewhere;   /* how many keys another node had */
-    bool outdated;        /* the owners are others than at the start: copy all again */
-    struct cli_databases databases;
-    struct cli_database from;   /* that is being read */
-    struct client_node *source; /* that is being read */
-    const char *name, *match;   /* as given; match NULL: all keys */
-    bool replace;
-    struct cli_keys *written;
-    int64_t done; /* keys copied before */
-    struct import_key keys[GROUP_MAX];
-    size_t group;         /* how many keys the next group may have */
-    size_t waiting;       /* for answers */
-    bool old;             /* the source is older than Redis 7.0, and has no PEXPIRETIME */
-    int64_t clock;        /* of such a source, before it was asked for a group; ms since 1970 */
-    struct buffer *codes; /* owned: of its libraries of functions */
-    size_t code_count;
-    bool own;      /* the source is the cluster into which the keys are copied */
-    int64_t total; /* keys to be copied, when it began */
-    struct cli_progress progress;
-    char failure[400]; /* the first; empty: none */
-};
-
-/* Keeps the first failure. */
-static void import_keep_failure(struct import *import, const char *failure)
+void import_keep_failure(struct import *import, const char *failure)
 {
     if (import->failure[0] == '\0')
         snprintf(import->failure, sizeof import->failure, "%.399s", failure);
@@ -105,18 +63,28 @@ static redisReply *import_ask(struct import *import, const struct bytes *argv, s
     return import_check_reply(import, reply, &error);
 }
 
+/* Asks for what not every source has, or not every user may see. NULL: the source has refused. */
+static redisReply *import_ask_optional(struct import *import, const struct bytes *argv, size_t argc)
+{
+    struct error error;
+    redisReply *reply = client_node_ask(import->source, argv, argc, 0, &error);
+    if (!reply_is_error(reply))
+        return import_check_reply(import, reply, &error);
+    freeReplyObject(reply);
+    return NULL;
+}
+
 /* Where the source is a node of a cluster, all its primaries with slots are sources. */
-static void import_find_primaries(struct import *import)
+void import_find_primaries(struct import *import)
 {
     struct bytes argv[] = { BYTES("CLUSTER"), BYTES("NODES") }, text;
     struct model_view view;
     struct error error;
-    redisReply *reply = import_ask(import, argv, 2);
-    import->failure[0] = '\0'; /* a server without a cluster answers with an error */
+    redisReply *reply = import_ask_optional(import, argv, 2);
     import->owners.len = 0;
     if (reply != NULL && reply_text(reply, &text) && model_view_parse(text, &view, &error)) {
         size_t count = 0;
-        for (size_t i = 0; i < view.line_count && count < SOURCES_MAX; i++) {
+        for (size_t i = 0; i < view.line_count && count < IMPORT_SOURCES_MAX; i++) {
             const struct model_view_node *node = view.lines[i].node;
             import->own |= model_find_id(import->cli->model, &node->id) != MODEL_NOBODY;
             for (size_t r = 0; r < node->range_count; r++)
@@ -143,11 +111,9 @@ static void import_look_at_owners(struct import *import)
     buffer_free(&before);
 }
 
-static void import_open_source(struct import *import, size_t index, unsigned database)
+void import_open_source(struct import *import, const struct address *address, unsigned database)
 {
-    client_node_free(import->source);
-    import->source = client_node_new(import->client, &import->sources[index]);
-    client_node_select(import->source, database);
+    import->source = cli_connection_database(&import->reader, address, database);
 }
 
 /* Counts the keys in the lines of INFO keyspace: dbN:keys=... */
@@ -165,7 +131,7 @@ static bool import_count_keys(struct import *import)
     struct bytes argv[] = { BYTES("INFO"), BYTES("keyspace") }, text;
     cli_databases_find(&import->databases, import->cli, 0); /* perhaps it gets keys later */
     for (size_t i = 0; i < import->source_count; i++) {
-        import_open_source(import, i, 0);
+        import_open_source(import, &import->sources[i], 0);
         redisReply *reply = import_ask(import, argv, 2);
         if (reply == NULL)
             return false;
@@ -178,17 +144,30 @@ static bool import_count_keys(struct import *import)
 }
 
 /* Redis has functions and PEXPIRETIME since 7.0. */
-static void import_read_functions(struct import *import)
+static void import_check_version(struct import *import)
 {
-    struct bytes argv[] = { BYTES("FUNCTION"), BYTES("LIST"), BYTES("WITHCODE") };
-    struct bytes expiry[] = { BYTES("PEXPIRETIME"), BYTES("") }, text;
-    redisReply *reply = import_ask(import, expiry, 2);
-    import->old = reply == NULL && strstr(import->failure, "unknown command") != NULL;
+    struct bytes argv[] = { BYTES("PEXPIRETIME"), BYTES("") };
+    struct error error;
+    redisReply *reply = client_node_ask(import->source, argv, 2, 0, &error);
+    import->old = reply_is_error(reply) && strstr(reply->str, "unknown command") != NULL;
     if (reply != NULL)
         freeReplyObject(reply);
-    import->failure[0] = '\0';
-    reply = import->match == NULL && !import->old ? import_ask(import, argv, 3) : NULL;
-    import->failure[0] = '\0'; /* a user who may not see them can still copy keys */
+}
+
+static void import_free_functions(struct import *import)
+{
+    while (import->code_count > 0)
+        buffer_free(&import->codes[--import->code_count]);
+    free(import->codes);
+    import->codes = NULL;
+}
+
+void import_read_functions(struct import *import)
+{
+    struct bytes argv[] = { BYTES("FUNCTION"), BYTES("LIST"), BYTES("WITHCODE") }, text;
+    redisReply *reply =
+        import->match == NULL && !import->old ? import_ask_optional(import, argv, 3) : NULL;
+    import_free_functions(import);
     if (reply == NULL)
         return;
     import->codes = memory_alloc_zeroed(reply->elements + 1, sizeof *import->codes);
@@ -228,13 +207,14 @@ static int import_connect(struct import *import)
     import->reader.client = import->client;
     import->sources[0] = source.seeds.nodes[0];
     import->source_count = 1;
-    import_open_source(import, 0, 0);
+    import_open_source(import, &import->sources[0], 0);
     import_find_primaries(import);
     if (import->own)
         return cli_fail(import->cli, CLI_USAGE,
             "the source is a node of the cluster into which the keys would be copied");
+    import_check_version(import);
     import_read_functions(import);
-    return import_count_keys(import)
+    return import->failure[0] == '\0' && import_count_keys(import)
                ? CLI_DONE
                : cli_fail(import->cli, CLI_NO_CONNECTION, "the source: %s", import->failure);
 }
@@ -285,7 +265,7 @@ static void import_on_value(void *context, struct client_answer *answer)
 }
 
 /* Asks the node that has the key now. Returns as import_check_reply. */
-static redisReply *import_follow(struct import *import, struct bytes command, struct bytes name)
+static redisReply *import_ask_owner(struct import *import, struct bytes command, struct bytes name)
 {
     struct bytes argv[] = { command, name };
     struct address address = *client_node_address(import->source);
@@ -302,8 +282,8 @@ static struct bytes import_expiry_command(const struct import *import)
 
 static void import_read_elsewhere(struct import *import, struct import_key *key)
 {
-    redisReply *ttl = import_follow(import, import_expiry_command(import), key->name);
-    redisReply *value = ttl != NULL ? import_follow(import, BYTES("DUMP"), key->name) : NULL;
+    redisReply *ttl = import_ask_owner(import, import_expiry_command(import), key->name);
+    redisReply *value = ttl != NULL ? import_ask_owner(import, BYTES("DUMP"), key->name) : NULL;
     key->expiry = ttl != NULL ? import_read_expiry(import, ttl) : 0;
     if (key->value != NULL)
         freeReplyObject(key->value);
@@ -345,7 +325,8 @@ static void import_read_values(struct import *import, size_t count)
     for (size_t i = 0; i < count && import->failure[0] == '\0' && !import->outdated; i++) {
         if (import->keys[i].elsewhere) {
             import_read_elsewhere(import, &import->keys[i]);
-            if (++import->elsewhere % LOOK_KEYS == 0 && import->failure[0] == '\0')
+            if (!import->changed && ++import->elsewhere % LOOK_KEYS == 0 &&
+                import->failure[0] == '\0')
                 import_look_at_owners(import); /* after a failover it is quicker to begin anew */
         }
     }
@@ -360,17 +341,11 @@ static void import_write_value(struct import *import, const struct import_key *k
         &(struct cli_key_times){ .expiry = key->expiry, .idle = -1, .freq = -1 });
 }
 
-/* Copies the keys that SCAN has named from `first` on. Returns how many of the names it has
- * seen. */
-static size_t import_copy_group(struct import *import, const redisReply *names, size_t first)
+void import_copy_group(struct import *import, size_t count)
 {
-    size_t count = 0, seen = 0, bytes = 0;
-    while (count < import->group && first + seen < names->elements) {
-        struct import_key *key = &import->keys[count];
-        *key = (struct import_key){ .import = import };
-        reply_text(names->element[first + seen++], &key->name);
-        count += cli_keys_wants(import->written, key->name);
-    }
+    size_t bytes = 0;
+    for (size_t i = 0; i < count; i++)
+        import->keys[i] = (struct import_key){ .import = import, .name = import->keys[i].name };
     import_read_values(import, count);
     for (size_t i = 0; i < count; i++) {
         if (import->keys[i].value != NULL) {
@@ -378,18 +353,33 @@ static size_t import_copy_group(struct import *import, const redisReply *names, 
                 import_write_value(import, &import->keys[i]);
             bytes += import->keys[i].value->len;
             freeReplyObject(import->keys[i].value);
+        } else if (import->changed && import->failure[0] == '\0') {
+            cli_keys_delete(import->written, import->from.target, import->keys[i].name);
         }
     }
     if (!cli_keys_finish(import->written)) /* while we read from the source, nothing is sent */
         import_keep_failure(import, import->written->failure);
     if (bytes > GROUP_BYTES && import->group > 1)
         import->group /= 2;
-    else if (bytes < GROUP_BYTES / 4 && import->group < GROUP_MAX)
-        import->group = import->group * 2 < GROUP_MAX ? import->group * 2 : GROUP_MAX;
-    return seen;
+    else if (bytes < GROUP_BYTES / 4 && import->group < IMPORT_GROUP_MAX)
+        import->group = import->group * 2 < IMPORT_GROUP_MAX ? import->group * 2 : IMPORT_GROUP_MAX;
 }
 
 /* --- all keys --- */
+
+/* Copies a group of the keys that SCAN has named, from `first` on. Returns how many of the names it
+ * has seen. */
+static size_t import_copy_names(struct import *import, const redisReply *names, size_t first)
+{
+    size_t count = 0, seen = 0;
+    while (count < import->group && first + seen < names->elements) {
+        struct bytes *name = &import->keys[count].name;
+        count += reply_text(names->element[first + seen++], name) &&
+                 cli_keys_wants(import->written, *name);
+    }
+    import_copy_group(import, count);
+    return seen;
+}
 
 static void import_print_progress(struct import *import)
 {
@@ -417,7 +407,7 @@ static void import_copy_source(struct import *import)
         }
         snprintf(cursor, sizeof cursor, "%.*s", (int)next.len, next.data);
         for (size_t i = 0; i < reply->element[1]->elements && import->failure[0] == '\0';) {
-            i += import_copy_group(import, reply->element[1], i);
+            i += import_copy_names(import, reply->element[1], i);
             if (!cli_keys_look(import->written))
                 import_keep_failure(import, import->written->failure);
         }
@@ -426,7 +416,7 @@ static void import_copy_source(struct import *import)
     } while (strcmp(cursor, "0") != 0 && import->failure[0] == '\0' && !import->outdated);
 }
 
-static void import_copy_sources(void *context, struct cli_keys *keys)
+void import_copy_sources(void *context, struct cli_keys *keys)
 {
     struct import *import = context;
     import->written = keys;
@@ -435,7 +425,7 @@ static void import_copy_sources(void *context, struct cli_keys *keys)
             import->from = import->databases.items[j];
             if (!import->from.copied || import->failure[0] != '\0' || import->outdated)
                 continue;
-            import_open_source(import, i, (unsigned)import->from.number);
+            import_open_source(import, &import->sources[i], (unsigned)import->from.number);
             import_copy_source(import);
         }
     }
@@ -489,7 +479,9 @@ static int import_copy_all(void *context)
     struct format size, count;
     struct cli_keys total;
     cli_keys_init(&total, cli, import->replace);
-    if (cli_functions_load(cli, import->codes, import->code_count, import->replace, &total))
+    struct import_follow *follow = import->follow ? import_follow_start(import) : NULL;
+    if (import->failure[0] == '\0' &&
+        cli_functions_load(cli, import->codes, import->code_count, import->replace, &total))
         import_copy_attempts(import, &total);
     else
         import_keep_failure(import, total.failure);
@@ -502,11 +494,20 @@ static int import_copy_all(void *context)
         cli_print(cli, "; %s were here already and stay as they are: --replace overwrites them",
             format_count(&count, total.existing.count));
     cli_print(cli, "\n");
+    if (follow != NULL && import->failure[0] == '\0')
+        import_follow_run(follow, &total);
+    import_follow_free(follow);
     cli_set(cli, "refused", json_integer(total.refused.count));
     if (import->failure[0] == '\0' && total.refused.count > 0)
         return cli_keys_fail_refused(cli, &total);
     if (import->failure[0] == '\0')
         return CLI_DONE;
+    if (import->follow)
+        return cli_fail(cli, CLI_PROBLEM,
+            "%s\nDon't switch over: the cluster may lack writes. To begin again, repeat the "
+            "command "
+            "with --replace. Keys that have been deleted at the source meanwhile will stay here.",
+            import->failure);
     return cli_fail(cli, CLI_PROBLEM, "%s\nto continue: the same command again%s", import->failure,
         import->replace ? ", but without --replace, so that it overwrites nothing newer" : "");
 }
@@ -533,6 +534,8 @@ static json_t *import_about(const struct import *import)
     }
     if (import->databases.only >= 0)
         buffer_printf(&line, " --from-database %lld", (long long)import->databases.only);
+    if (import->follow)
+        buffer_append_text(&line, " --follow");
     buffer_terminate(&line);
     json_t *about = cli_keys_about(import->cli, "import", summary, line.data);
     buffer_free(&line);
@@ -549,11 +552,17 @@ static int import_announce(struct import *import)
         return cli_fail(cli, CLI_PROBLEM,
             "%u slots are not served, so their keys can't be written; slotctl check says why",
             SLOT_COUNT - cli->model->served);
-    cli_announce(cli,
-        "copy %sabout %s from %zu node%s; keys that change there meanwhile may "
-        "arrive as they were before",
+    if (import->follow && !import->replace && cli->model->keys > 0)
+        return cli_fail(cli, CLI_PROBLEM,
+            "nothing was written, because this cluster has %s. --follow overwrites and deletes "
+            "keys "
+            "here when the source does; add --replace to allow that",
+            format_keys(&count, cli->model->keys));
+    cli_announce(cli, "copy %sabout %s from %zu node%s%s",
         import->match == NULL ? "" : "those that fit of ", format_keys(&count, import->total),
-        import->source_count, import->source_count == 1 ? "" : "s");
+        import->source_count, import->source_count == 1 ? "" : "s",
+        import->follow ? ", and then all changes until you switch over"
+                       : "; keys that change there meanwhile may arrive as they were before");
     cli_set(cli, "other_databases", json_integer(others));
     if (others > 0)
         cli_print(cli, "  %s in other databases\n", format_keys(&count, others));
@@ -564,10 +573,11 @@ static int import_run(struct cli *cli, const struct cli_arguments *arguments)
 {
     struct import *import = memory_alloc_zeroed(1, sizeof *import);
     import->cli = cli;
-    import->group = GROUP_MAX;
+    import->group = IMPORT_GROUP_MAX;
     import->name = arguments->words[0];
     import->match = arguments->values[IMPORT_MATCH];
     import->replace = arguments->values[IMPORT_REPLACE] != NULL;
+    import->follow = arguments->values[IMPORT_FOLLOW] != NULL;
     int code = CLI_USAGE;
     if (cli_databases_init(&import->databases, cli, arguments->values[IMPORT_DATABASE]))
         code = cli_model(cli) != NULL ? import_connect(import) : CLI_NO_CONNECTION;
@@ -578,13 +588,10 @@ static int import_run(struct cli *cli, const struct cli_arguments *arguments)
                    ? cli_plan_run_whole(cli, import_about(import), import_copy_all, import)
                    : CLI_NOT_CONFIRMED;
     cli_databases_free(&import->databases);
-    client_node_free(import->source);
     connections_close(&import->reader.connections);
     client_free(import->client);
     buffer_free(&import->owners);
-    for (size_t i = 0; i < import->code_count; i++)
-        buffer_free(&import->codes[i]);
-    free(import->codes);
+    import_free_functions(import);
     free(import);
     return code;
 }
@@ -592,6 +599,7 @@ static int import_run(struct cli *cli, const struct cli_arguments *arguments)
 static const struct cli_field import_fields[] = {
     { "copied", "how many keys" },
     { "existing", "keys that were here already and were not copied" },
+    { "changes", "with --follow: how many times a changed key was copied again, or deleted" },
     { "refused", "keys that this cluster refused" },
     { "functions", "libraries of functions" },
     { "other_databases",
@@ -601,25 +609,33 @@ static const struct cli_field import_fields[] = {
 
 const struct cli_command import_command = {
     .name = "import",
-    .usage = "SOURCE [--match PATTERN] [--replace] [--from-database N]",
+    .usage = "SOURCE [--follow] [--match PATTERN] [--replace] [--from-database N]",
     .summary = "copy the keys of another server or cluster into this one",
     .description =
         "SOURCE is HOST:PORT or redis://USER:PASSWORD@HOST:PORT: a single server, or any node of a "
         "cluster. @NAME takes it from ~/.config/slotctl/config, with its password and its "
-        "certificates. Its keys stay there. Stop its clients first, or import again with --replace "
-        "when they have changed to this cluster. After an interruption the same command "
+        "certificates. Its keys stay there. Stop its clients first, or use --follow. "
+        "After an interruption the same command "
         "continues: keys that are here already are left as they are. So does slotctl resume, but "
         "it doesn't know a password that stood in the command, and never overwrites a key. "
         "Functions are copied, too, but not "
         "with --match.\n"
+        "With --follow, slotctl then keeps copying the keys that change, and shows the lag. To "
+        "switch over, stop the clients of the source and press Enter, or send a line to standard "
+        "input, or SIGUSR1. The import finishes when it has copied everything and the source has "
+        "had "
+        "no writes for a second. The source must allow PSYNC.\n"
         "All databases are copied. A cluster has only database 0, except of Valkey 9 with "
         "cluster-databases: if the source has keys in others, nothing is copied without "
         "--from-database.",
     .options = { [IMPORT_MATCH] = { "--match", "PATTERN", "only keys that fit, as in KEYS" },
         [IMPORT_REPLACE] = { "--replace", NULL, "overwrite keys that are here already" },
-        [IMPORT_DATABASE] = CLI_DATABASES_OPTION },
+        [IMPORT_DATABASE] = CLI_DATABASES_OPTION,
+        [IMPORT_FOLLOW] = { "--follow", NULL, "keep copying changes until you switch over" } },
     .examples = { { "slotctl -p 7001 import old-server:6379",
                       "Moves an application from a single server to a cluster." },
+        { "slotctl -p 7001 import old-server:6379 --follow",
+            "The same while the application keeps running." },
         { "slotctl -p 7001 import old-server:6379 --from-database 3",
             "The same for one that has used database 3 there." } },
     .words_min = 1,

@@ -12,7 +12,7 @@
 
 enum { MARK_LEN = 40, LINE_MAX_LEN = 300, MOMENT_MAX = 80 };
 
-enum full_sync_state { SYNC_LINES, SYNC_LENGTH, SYNC_MARK, SYNC_ENDED };
+enum full_sync_state { SYNC_LINES, SYNC_LENGTH, SYNC_MARK, SYNC_STREAM, SYNC_ENDED };
 
 struct full_sync {
     struct client_node *node;
@@ -49,7 +49,8 @@ static void full_sync_fail(struct full_sync *sync, const char *what, struct byte
 static bool full_sync_hand_on(struct full_sync *sync, struct bytes bytes)
 {
     struct error error;
-    if (bytes.len == 0 || sync->receiver.take(sync->receiver.context, bytes, &error))
+    if (bytes.len == 0 || sync->receiver.take == NULL ||
+        sync->receiver.take(sync->receiver.context, bytes, &error))
         return true;
     full_sync_end(sync, error.text);
     return false;
@@ -100,13 +101,23 @@ static struct bytes full_sync_take_text(struct full_sync *sync, struct bytes byt
 
 /* --- the file --- */
 
+static void full_sync_end_file(struct full_sync *sync, struct bytes behind)
+{
+    if (sync->receiver.stream == NULL) {
+        full_sync_end(sync, NULL);
+        return;
+    }
+    sync->state = SYNC_STREAM;
+    full_sync_acknowledge(sync, 0);
+    sync->receiver.stream(sync->receiver.context, behind);
+}
+
 static void full_sync_take_counted(struct full_sync *sync, struct bytes bytes)
 {
-    if (bytes.len > sync->left)
-        bytes.len = (size_t)sync->left;
-    sync->left -= bytes.len;
-    if (full_sync_hand_on(sync, bytes) && sync->left == 0)
-        full_sync_end(sync, NULL);
+    size_t len = bytes.len < sync->left ? bytes.len : (size_t)sync->left;
+    sync->left -= len;
+    if (full_sync_hand_on(sync, (struct bytes){ bytes.data, len }) && sync->left == 0)
+        full_sync_end_file(sync, (struct bytes){ bytes.data + len, bytes.len - len });
 }
 
 /* Behind the mark nothing comes, as the node waits for an answer. */
@@ -124,7 +135,7 @@ static void full_sync_take_marked(struct full_sync *sync, struct bytes bytes)
     memcpy(sync->last + sync->last_len, bytes.data + now.len, bytes.len - now.len);
     sync->last_len += bytes.len - now.len;
     if (sync->last_len == MARK_LEN && memcmp(sync->last, sync->mark, MARK_LEN) == 0)
-        full_sync_end(sync, NULL);
+        full_sync_end_file(sync, BYTES(""));
 }
 
 static void full_sync_on_bytes(void *context, struct bytes bytes)
@@ -136,6 +147,8 @@ static void full_sync_on_bytes(void *context, struct bytes bytes)
         full_sync_take_counted(sync, bytes);
     else if (sync->state == SYNC_MARK && bytes.len > 0)
         full_sync_take_marked(sync, bytes);
+    else if (sync->state == SYNC_STREAM)
+        sync->receiver.stream(sync->receiver.context, bytes);
 }
 
 /* --- asking for it --- */
@@ -167,9 +180,10 @@ struct full_sync *full_sync_start(struct client *client, const struct address *a
      * its newest format; in an older one it can't save hashes with fields that expire. */
     client_node_send_words(sync->node, 0, NULL, NULL, "REPLCONF", "version", "255.0.0", NULL);
     client_node_send_words(sync->node, 0, NULL, NULL, "REPLCONF", "capa", "eof", NULL);
-    /* The node needn't keep the writes that follow for us. */
-    client_node_send_words(
-        sync->node, 0, full_sync_on_prepared, sync, "REPLCONF", "rdb-only", "1", NULL);
+    /* Only the part that the receiver wants: an empty file, or no stream. */
+    bool streams = receiver->stream != NULL;
+    client_node_send_words(sync->node, 0, full_sync_on_prepared, sync, "REPLCONF",
+        streams ? "rdb-filter-only" : "rdb-only", streams ? "" : "1", NULL);
     return sync;
 }
 
@@ -179,6 +193,15 @@ void full_sync_free(struct full_sync *sync)
         client_node_free(sync->node);
         free(sync);
     }
+}
+
+void full_sync_acknowledge(struct full_sync *sync, int64_t offset)
+{
+    char text[NUMBER_TEXT_MAX];
+    struct bytes argv[] = { BYTES("REPLCONF"), BYTES("ACK"),
+        { text, number_format(text, offset) } };
+    if (sync->state == SYNC_STREAM)
+        client_node_tell(sync->node, argv, 3);
 }
 
 const char *full_sync_moment(const struct full_sync *sync)

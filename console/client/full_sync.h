@@ -1,10 +1,12 @@
-/* Copies the data of a node as a new replica does: an RDB file with the state of one moment. */
+/* Copies the data of a node as a new replica does: an RDB file with the state of one moment, or
+ * the replication stream from that moment on. */
 #ifndef CONSOLE_CLIENT_FULL_SYNC_H
 #define CONSOLE_CLIENT_FULL_SYNC_H
 
 #include "common/address.h"
 #include "common/bytes.h"
 #include "common/error.h"
+#include <stdint.h>
 
 struct client;
 struct full_sync;
@@ -16,6 +18,10 @@ struct full_sync_receiver {
     /* Called once, from the loop. error NULL: the file is complete. Must not free the copy. */
     void (*done)(void *context, const char *error);
     void *context;
+    /* Set in place of `take` by a receiver that wants the replication stream instead of the file.
+     * It is first called, perhaps with no bytes, when the stream begins. `done` is then called only
+     * with an error. */
+    void (*stream)(void *context, struct bytes bytes);
 };
 
 /* Connects and asks for the data. The node is given up when it sends nothing for silence_ms. */
@@ -23,6 +29,9 @@ struct full_sync *full_sync_start(struct client *client, const struct address *a
     int64_t silence_ms, const struct full_sync_receiver *receiver);
 /* Ends the copy if it still runs. NULL is fine. */
 void full_sync_free(struct full_sync *sync);
+
+/* Sends REPLCONF ACK once the stream has begun. The primary needs one within repl-timeout. */
+void full_sync_acknowledge(struct full_sync *sync, int64_t offset);
 
 /* The replication ID and offset of the moment, "8371b4fb... 14"; empty: not known yet. */
 const char *full_sync_moment(const struct full_sync *sync);

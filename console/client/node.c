@@ -1,6 +1,7 @@
 /* Takes requests, and has them sent by node_connection.c. */
 #include "console/client/node.h"
 #include "common/memory.h"
+#include "common/resp.h"
 #include "console/client/node_connection.h"
 #include "console/client/read_only.h"
 #include "console/client/reply.h"
@@ -110,6 +111,16 @@ void client_node_stream(struct client_node *node, const struct bytes *argv, size
     void (*done)(void *context, struct client_answer *answer), void *context)
 {
     client_node_send(node, argv, argc, silence_ms, done, context)->take = take;
+}
+
+void client_node_tell(struct client_node *node, const struct bytes *argv, size_t argc)
+{
+    struct buffer command = { 0 };
+    resp_write_command(&command, argv, argc);
+    if (node->stream != NULL &&
+        evbuffer_get_length(bufferevent_get_output(node->stream)) < CLIENT_OUTPUT_MAX)
+        bufferevent_write(node->stream, command.data, command.len);
+    buffer_free(&command);
 }
 
 struct client_request *client_node_send_words(struct client_node *node, int64_t limit_ms,

@@ -97,6 +97,8 @@ void client_node_measure(struct client_node *node, int64_t limit_ms,
 void client_node_stream(struct client_node *node, const struct bytes *argv, size_t argc,
     int64_t silence_ms, void (*take)(void *context, struct bytes bytes),
     void (*done)(void *context, struct client_answer *answer), void *context);
+/* Sends a command that has no reply on a connection that streams; nothing if it has ended. */
+void client_node_tell(struct client_node *node, const struct bytes *argv, size_t argc);
 /* done won't be called: for a context that is freed before. */
 void client_request_forget(struct client_request *request);
 

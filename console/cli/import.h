@@ -1,0 +1,82 @@
+/* What the two parts of `slotctl import` share: import.c copies the keys that the source has, and
+ * import_follow.c copies those that change afterwards. */
+#ifndef CONSOLE_CLI_IMPORT_H
+#define CONSOLE_CLI_IMPORT_H
+
+#include "console/cli/cli_databases.h"
+#include "console/cli/cli_keys.h"
+#include "console/cli/cli_progress.h"
+#include <hiredis/hiredis.h>
+
+enum {
+    IMPORT_GROUP_MAX = 500, /* keys that are read together */
+    IMPORT_SOURCES_MAX = 1000,
+};
+
+struct import_follow;
+
+struct import_key {
+    struct import *import;
+    struct bytes name; /* belongs to the caller of import_copy_group */
+    redisReply *value; /* owned: the answer to DUMP; NULL: the key is gone */
+    int64_t expiry;    /* milliseconds since 1970; 0: none */
+    bool elsewhere;    /* another node has it */
+};
+
+struct import {
+    struct cli *cli;
+    struct client *client; /* of the source */
+    struct address sources[IMPORT_SOURCES_MAX];
+    size_t source_count;
+    struct buffer owners; /* owned; text: which of them has which slots */
+    struct cli reader;    /* its client is that of the source, for redirects */
+    bool moving;          /* keys have moved from the node that named them */
+    unsigned elsewhere;   /* how many keys another node had */
+    bool outdated;        /* the owners are others than at the start: copy all again */
+    struct cli_databases databases;
+    struct cli_database from;   /* that is being read */
+    struct client_node *source; /* that is being read; belongs to `reader` */
+    const char *name, *match;   /* as given; match NULL: all keys */
+    bool replace, follow;       /* the options */
+    bool changed;               /* the keys being read have changed: delete those that are gone */
+    struct cli_keys *written;
+    int64_t done; /* keys copied before */
+    struct import_key keys[IMPORT_GROUP_MAX];
+    size_t group;         /* how many keys the next group may have */
+    size_t waiting;       /* for answers */
+    bool old;             /* the source is older than Redis 7.0, and has no PEXPIRETIME */
+    int64_t clock;        /* of such a source, before it was asked for a group; ms since 1970 */
+    struct buffer *codes; /* owned: of its libraries of functions */
+    size_t code_count;
+    bool own;      /* the source is the cluster into which the keys are copied */
+    int64_t total; /* keys to be copied, when it began */
+    struct cli_progress progress;
+    char failure[400]; /* the first; empty: none */
+};
+
+/* --- import.c. Failures are kept in import->failure. --- */
+
+void import_keep_failure(struct import *import, const char *failure);
+/* Asks the source which of its nodes have slots now, and updates import->sources. */
+void import_find_primaries(struct import *import);
+/* Chooses the node of the source, and its database, from which the next keys are read. */
+void import_open_source(struct import *import, const struct address *address, unsigned database);
+/* Replaces import->codes by the libraries of functions that the source has now. */
+void import_read_functions(struct import *import);
+/* Copies the first `count` of import->keys, whose names the caller has set, to import->written, and
+ * waits for the answers. count is at most import->group. */
+void import_copy_group(struct import *import, size_t count);
+/* Copies all keys that cli_keys_wants; a `write` for cli_keys_write_all. */
+void import_copy_sources(void *import, struct cli_keys *keys);
+
+/* --- import_follow.c --- */
+
+/* Begins to collect the names of the keys that change at the source. The caller frees the result,
+ * also after a failure. */
+struct import_follow *import_follow_start(struct import *import);
+/* Copies changed keys until the user has asked to finish and the source has no more writes, or
+ * until a failure. Keys that the cluster refuses are added to `total`. */
+void import_follow_run(struct import_follow *follow, struct cli_keys *total);
+void import_follow_free(struct import_follow *follow); /* NULL is fine */
+
+#endif

@@ -1,0 +1,314 @@
+/* import --follow: keeps the cluster up to date with the source.
+ *
+ * slotctl is a replica of each primary of the source, but takes only the names of the changed keys
+ * from the replication stream. It copies these keys again, in rounds. Repeating the commands would
+ * be cheaper for large values, but would fail for commands that the cluster doesn't have, and for
+ * those whose keys are in several slots. Copying is also safe to repeat, so the stream and the
+ * first copy need no common starting point, and slots may move on both sides.
+ *
+ * A key is deleted here only if the stream has named it. If the source is flushed or its stream
+ * ends, the import ends, because the cluster may have the last copy of the data then. */
+#include "common/glob.h"
+#include "common/memory.h"
+#include "common/number.h"
+#include "console/cli/cli_functions.h"
+#include "console/cli/import.h"
+#include "console/client/changed_keys.h"
+#include "console/client/client.h"
+#include "console/model/format.h"
+#include <event2/event.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+enum {
+    PAUSE_MIN_MS = 100, /* between two rounds */
+    PAUSE_MAX_MS = 2000,
+    QUIET_MS = 1000,      /* without writes, before the import finishes */
+    LOG_EVERY_MS = 10000, /* where the output isn't a terminal */
+    NAMES_MAX = 1 << 30,  /* bytes of memory for the names of changed keys */
+    NAME_OVERHEAD = 100,
+};
+
+struct follow_source {
+    struct import_follow *follow;
+    struct address address;
+    struct changed_keys *feed; /* owned */
+    json_t *changed;           /* owned; {"DATABASE": {"KEY": null}} */
+    size_t changed_bytes;
+};
+
+struct import_follow {
+    struct import *import;
+    struct follow_source *sources; /* owned */
+    size_t source_count;
+    size_t changed_bytes; /* of all sources */
+    bool functions_changed;
+    struct cli_key_list written; /* by clients of the source, since this was last cleared */
+    int64_t refused_before;      /* keys, by the first copy */
+    struct event *signal;        /* owned */
+    bool reads_input, finishing;
+    int64_t shown; /* client_now() of the last line */
+};
+
+/* --- what the streams report --- */
+
+static void follow_on_key(void *context, uint64_t database, struct bytes name, bool deletes)
+{
+    struct follow_source *source = context;
+    struct import_follow *follow = source->follow;
+    struct import *import = follow->import;
+    char number[NUMBER_TEXT_MAX + 1];
+    if (import->failure[0] != '\0' ||
+        (import->databases.only >= 0 && database != (uint64_t)import->databases.only) ||
+        (import->match != NULL && !glob_matches(bytes_of(import->match), name, false)))
+        return;
+    if (!deletes && follow->written.count == 0)
+        cli_key_list_add(&follow->written, name);
+    number[number_format_unsigned(number, database)] = '\0';
+    if (json_object_get(source->changed, number) == NULL)
+        json_object_set_new(source->changed, number, json_object());
+    json_t *names = json_object_get(source->changed, number);
+    if (json_object_getn(names, name.data, name.len) != NULL)
+        return;
+    json_object_setn_new_nocheck(names, name.data, name.len, json_null());
+    source->changed_bytes += name.len + NAME_OVERHEAD;
+    follow->changed_bytes += name.len + NAME_OVERHEAD;
+    if (follow->changed_bytes > NAMES_MAX)
+        import_keep_failure(import, "keys change at the source faster than they can be copied");
+}
+
+static void follow_on_functions(void *context)
+{
+    ((struct follow_source *)context)->follow->functions_changed = true;
+}
+
+static void follow_on_failure(void *context, const char *error)
+{
+    struct error failure;
+    error_set(&failure, "the source can't be followed: %.300s", error);
+    import_keep_failure(((struct follow_source *)context)->follow->import, failure.text);
+}
+
+/* --- one round --- */
+
+static bool follow_has_failed(void *context)
+{
+    return ((struct import_follow *)context)->import->failure[0] != '\0';
+}
+
+/* A new primary has had writes that no stream has reported. */
+static void follow_check_primaries(struct import_follow *follow)
+{
+    struct import *import = follow->import;
+    import_open_source(import, &follow->sources[0].address, 0);
+    import_find_primaries(import);
+    for (size_t i = 0; i < import->source_count; i++) {
+        bool followed = false;
+        for (size_t j = 0; j < follow->source_count; j++)
+            followed |= address_equal(&follow->sources[j].address, &import->sources[i]);
+        if (!followed)
+            import_keep_failure(import, "the source has a new primary, whose writes are missing");
+    }
+}
+
+static void follow_copy_database(struct follow_source *source, uint64_t number, json_t *names)
+{
+    struct import *import = source->follow->import;
+    struct error error;
+    import->from = *cli_databases_find(&import->databases, import->cli, number);
+    if (!import->from.copied) {
+        error_set(&error, "a client has written to database %llu, which this cluster doesn't have",
+            (unsigned long long)number);
+        import_keep_failure(import, error.text);
+    }
+    import_open_source(import, &source->address, (unsigned)number);
+    for (void *at = json_object_iter(names); at != NULL && import->failure[0] == '\0';) {
+        size_t count = 0;
+        for (; at != NULL && count < import->group; at = json_object_iter_next(names, at))
+            import->keys[count++].name =
+                (struct bytes){ json_object_iter_key(at), json_object_iter_key_len(at) };
+        import_copy_group(import, count);
+    }
+}
+
+/* Afterwards the cluster has all writes that this primary had executed before the call. */
+static void follow_copy_source(struct follow_source *source)
+{
+    int64_t offset = changed_keys_catch_up(source->feed);
+    json_t *changed = source->changed, *names;
+    const char *number;
+    source->changed = json_object();
+    source->follow->changed_bytes -= source->changed_bytes;
+    source->changed_bytes = 0;
+    json_object_foreach(changed, number, names)
+    {
+        follow_copy_database(source, strtoull(number, NULL, 10), names);
+    }
+    json_decref(changed);
+    if (!follow_has_failed(source->follow))
+        changed_keys_acknowledge(source->feed, offset);
+}
+
+static void follow_copy_changes(struct import_follow *follow)
+{
+    struct import *import = follow->import;
+    for (size_t i = 0; i < follow->source_count && !follow_has_failed(follow); i++)
+        follow_copy_source(&follow->sources[i]);
+    if (follow->functions_changed && !follow_has_failed(follow)) {
+        follow->functions_changed = false;
+        import_read_functions(import);
+        cli_progress_end(import->cli);
+        cli_functions_load(import->cli, import->codes, import->code_count, true, import->written);
+    }
+    if (!follow_has_failed(follow))
+        follow_check_primaries(follow);
+    if (!cli_keys_look(import->written))
+        import_keep_failure(import, import->written->failure);
+}
+
+/* --- the user --- */
+
+static void follow_on_signal(evutil_socket_t number, short what, void *context)
+{
+    ((struct import_follow *)context)->finishing = true;
+}
+
+/* A line of input asks to finish. The end of the input doesn't: nobody has decided anything. */
+static void follow_read_input(struct import_follow *follow)
+{
+    char input[256];
+    if (!follow->reads_input ||
+        poll(&(struct pollfd){ .fd = STDIN_FILENO, .events = POLLIN }, 1, 0) <= 0)
+        return;
+    ssize_t len = read(STDIN_FILENO, input, sizeof input);
+    follow->reads_input = len > 0;
+    follow->finishing |= len > 0 && memchr(input, '\n', (size_t)len) != NULL;
+}
+
+static void follow_show(struct import_follow *follow, int64_t lag_ms)
+{
+    const struct cli_keys *keys = follow->import->written;
+    const struct cli *cli = follow->import->cli;
+    int64_t refused = follow->refused_before + keys->refused.count;
+    bool terminal = isatty(STDOUT_FILENO);
+    struct format count, lag;
+    if (!terminal && follow->shown != 0 && client_now() - follow->shown < LOG_EVERY_MS)
+        return;
+    follow->shown = client_now();
+    cli_print(cli, "%s  following: lag %s, %s changes copied", terminal ? "\r" : "",
+        format_duration(&lag, lag_ms), format_count(&count, keys->written));
+    if (refused > 0)
+        cli_print(cli, ", %s REFUSED", format_count(&count, refused));
+    if (follow->finishing && follow->written.count > 0)
+        cli_print(cli, "; clients are still writing to %s", follow->written.names);
+    cli_print(cli, terminal ? "\033[K" : "\n");
+    fflush(stdout);
+}
+
+/* --- all rounds --- */
+
+static void follow_copy_until_finished(struct import_follow *follow)
+{
+    int64_t complete = 0; /* client_now() up to which the cluster has all writes */
+    int64_t quiet = 0;    /* since when the user wants to finish and no client has written */
+    for (;;) {
+        int64_t begun = client_now();
+        follow_read_input(follow);
+        if (follow->finishing && quiet == 0) {
+            quiet = begun;
+            follow->shown = 0;
+        }
+        follow_copy_changes(follow);
+        if (follow_has_failed(follow) ||
+            (quiet != 0 && follow->written.count == 0 && begun - quiet >= QUIET_MS))
+            return;
+        follow_show(follow, client_now() - (complete != 0 ? complete : begun));
+        complete = begun;
+        if (quiet != 0 && follow->written.count > 0)
+            quiet = client_now();
+        follow->written = (struct cli_key_list){ 0 };
+        /* A pause as long as the round leaves the source at least half of its time. */
+        int64_t took = client_now() - begun;
+        client_run_until(follow->import->client, follow_has_failed, follow,
+            took < PAUSE_MIN_MS   ? PAUSE_MIN_MS
+            : took > PAUSE_MAX_MS ? PAUSE_MAX_MS
+                                  : took);
+    }
+}
+
+static void follow_write(void *context, struct cli_keys *keys)
+{
+    struct import_follow *follow = context;
+    struct import *import = follow->import;
+    if (keys->only != NULL) { /* a replica has taken over in this cluster, and may lack writes */
+        import_copy_sources(import, keys);
+        return;
+    }
+    import->written = keys;
+    import->changed = true;
+    follow_copy_until_finished(follow);
+    import->changed = false;
+}
+
+void import_follow_run(struct import_follow *follow, struct cli_keys *total)
+{
+    struct cli *cli = follow->import->cli;
+    struct cli_keys keys;
+    struct format count;
+    cli_print(cli,
+        "To switch over, stop the clients of the source, and then %s.\n"
+        "Start them with this cluster only after the import has finished.\n",
+        follow->reads_input && isatty(STDIN_FILENO) ? "press Enter" : "send SIGUSR1 to slotctl");
+    follow->refused_before = total->refused.count;
+    cli_keys_init(&keys, cli, true);
+    if (!cli_keys_write_all(&keys, follow_write, follow))
+        import_keep_failure(follow->import, keys.failure);
+    if (total->refused.count == 0) {
+        total->refused = keys.refused;
+        memcpy(total->refusal, keys.refusal, sizeof total->refusal);
+    }
+    cli_progress_end(cli);
+    cli_set(cli, "changes", json_integer(keys.written));
+    cli_print(cli, "%s changes copied\n", format_count(&count, keys.written));
+    if (!follow_has_failed(follow) && total->refused.count == 0)
+        cli_print(cli, "finished: the cluster has all writes of the source\n");
+}
+
+struct import_follow *import_follow_start(struct import *import)
+{
+    struct import_follow *follow = memory_alloc_zeroed(1, sizeof *follow);
+    follow->import = import;
+    follow->reads_input = !import->cli->in_file;
+    follow->signal =
+        evsignal_new(client_base(import->cli->client), SIGUSR1, follow_on_signal, follow);
+    event_add(follow->signal, NULL);
+    follow->sources = memory_alloc_zeroed(import->source_count, sizeof *follow->sources);
+    while (follow->source_count < import->source_count && !follow_has_failed(follow)) {
+        struct follow_source *source = &follow->sources[follow->source_count];
+        source->follow = follow;
+        source->address = import->sources[follow->source_count++];
+        source->changed = json_object();
+        source->feed = changed_keys_start(import->client, &source->address,
+            &(struct changed_keys_receiver){
+                follow_on_key, follow_on_functions, follow_on_failure, source });
+    }
+    if (!follow_has_failed(follow))
+        import_read_functions(import); /* they may have changed before the streams began */
+    return follow;
+}
+
+void import_follow_free(struct import_follow *follow)
+{
+    if (follow == NULL)
+        return;
+    for (size_t i = 0; i < follow->source_count; i++) {
+        changed_keys_free(follow->sources[i].feed);
+        json_decref(follow->sources[i].changed);
+    }
+    event_free(follow->signal);
+    free(follow->sources);
+    free(follow);
+}

@@ -1,0 +1,178 @@
+/* slotctl import --follow: the cluster ends with exactly the data of a source that clients were
+ * writing to, and keeps its keys when the source loses them. */
+#include "tests/support/file.h"
+#include "tests/support/random_commands.h"
+#include "tests/support/raw.h"
+#include "tests/support/scratch.h"
+#include "tests/support/slotctl.h"
+#include "tests/support/value.h"
+#include "tests/support/wait.h"
+#include <signal.h>
+#include <stdlib.h>
+#include <sys/wait.h>
+
+TestSuite(console_follow, .init = nodes_begin, .fini = nodes_end, .timeout = 120);
+
+static const char quick_sync[] = "repl-diskless-sync-delay 0\n";
+
+static struct cluster *target;
+static const char *output;
+static pid_t import;
+
+static bool has_printed(const char *text)
+{
+    const char *all = file_read(output, NULL);
+    return all != NULL && strstr(all, text) != NULL;
+}
+
+static void start_import(struct node *source, const char *options)
+{
+    static int count;
+    target = target != NULL ? target : cluster_start(3, 0, "");
+    output = scratch_printf("%s/import-%d.out", scratch_folder(), count++);
+    import = slotctl_start(output, scratch_printf("-p %d --yes import %s --follow %s",
+                                       cluster_first_port(target), node_address(source), options));
+}
+
+static void wait_until_following(void)
+{
+    wait_until(30000, has_printed("following: lag") || slotctl_has_ended(import));
+    cr_assert_not(slotctl_has_ended(import), "%s", file_read(output, NULL));
+}
+
+static void expect_end(int code, const char *text)
+{
+    int status;
+    wait_until(30000, slotctl_has_ended(import));
+    waitpid(import, &status, 0);
+    cr_assert(WIFEXITED(status) && WEXITSTATUS(status) == code && has_printed(text),
+        "wait status 0x%x: %s", status, file_read(output, NULL));
+}
+
+static void finish_import(void)
+{
+    kill(import, SIGUSR1);
+    expect_end(0, "the cluster has all writes of the source");
+}
+
+/* Returns how many keys the source has. */
+static int64_t expect_copied(struct node *source)
+{
+    struct client *there = node_client(source);
+    redisReply *keys = client_command(there, "KEYS *");
+    for (size_t i = 0; i < keys->elements; i++) {
+        const redisReply *key = keys->element[i];
+        struct client *here = node_client(cluster_owner_of_key(target, key->str));
+        cr_expect(value_equal(there, key->str, key->len, here, key->str, key->len),
+            "%s has another value", key->str);
+        cr_expect_eq(client_integer(there, "PEXPIRETIME %b", key->str, key->len),
+            client_integer(here, "PEXPIRETIME %b", key->str, key->len), "%s has another expiry",
+            key->str);
+    }
+    int64_t count = (int64_t)keys->elements;
+    freeReplyObject(keys);
+    return count;
+}
+
+static void write_randomly(struct raw *raw, struct random_commands *generator, int count)
+{
+    struct buffer out = { 0 };
+    for (int i = 0; i < count || generator->in_multi; i++) {
+        out.len = 0;
+        random_commands_append(generator, &out);
+        cr_assert(raw_send(raw, out.data, out.len) && raw_read_reply(raw, 20000).len > 0);
+    }
+    buffer_free(&out);
+}
+
+static void follow_random_writes(const char *program)
+{
+    if (program != NULL && strchr(program, '/') != NULL && !file_exists(program))
+        cr_skip_test("there is no %s: make deps fetches it", program);
+    struct node *source = node_start_program(program, "%s", quick_sync);
+    struct random_commands generator = { .state = 7 };
+    struct raw *raw = raw_open(node_port(source));
+    write_randomly(raw, &generator, 500);
+    node_expect(source, "OK", "MSET from 1 stale 2");
+    start_import(source, "");
+    wait_until_following();
+    write_randomly(raw, &generator, 3000);
+    raw_close(raw);
+    node_expect(source, "OK", "RENAME from to"); /* another slot */
+    node_expect(source, "1", "DEL stale");
+    node_expect(source, "*", "XADD events 1-1 f v");
+    node_expect(source, "OK", "XGROUP CREATE events readers 0");
+    node_expect(source, "1", "WAIT 1 0"); /* returns when the writes have been copied */
+    node_expect(cluster_owner_of_key(target, "to"), "1", "GET to");
+    node_expect(source, "*", "XREADGROUP GROUP readers me STREAMS events >");
+    node_expect(source, "lib", "FUNCTION LOAD %s",
+        "#!lua name=lib\nredis.register_function('f', function() return 7 end)");
+    finish_import();
+    cr_expect_eq(expect_copied(source), cluster_count_keys(target));
+    node_expect(cluster_owner_of_key(target, "events"), "[1, *", "XPENDING events readers");
+    node_expect(target->nodes[0], "7", "FCALL f 0");
+}
+
+Test(console_follow, random_writes_of_redis_7)
+{
+    follow_random_writes("redis-server");
+}
+
+Test(console_follow, random_writes_of_redis_8, LONG_TEST)
+{
+    follow_random_writes("build/peers/redis/server");
+}
+
+Test(console_follow, random_writes_of_valkey, LONG_TEST)
+{
+    follow_random_writes("build/peers/valkey/server");
+}
+
+Test(console_follow, slots_may_move_on_both_sides)
+{
+    enum { KEYS = 1000 };
+    struct cluster *source = cluster_start(3, 0, "%s", quick_sync);
+    cluster_fill(source, "old:", KEYS);
+    start_import(source->nodes[0], "");
+    wait_until_following();
+    struct cluster *both[] = { source, target };
+    for (int i = 0; i < 2; i++) {
+        cr_assert_eq(slotctl("-p %d --yes reshard --range 0-300 --to %d",
+                         cluster_first_port(both[i]), node_port(both[i]->nodes[1])),
+            0, "%s", slotctl_output);
+        cluster_wait_ok(both[i], 20000);
+    }
+    cluster_fill(source, "new:", KEYS);
+    finish_import();
+    cr_expect_eq(cluster_count_wrong(target, "old:", KEYS), 0);
+    cr_expect_eq(cluster_count_wrong(target, "new:", KEYS), 0);
+    cr_expect_eq(cluster_count_keys(target), 2 * KEYS);
+}
+
+Test(console_follow, keys_stay_when_the_source_loses_them)
+{
+    struct node *source = node_start("%s", quick_sync);
+    node_expect(source, "OK", "MSET a 1 b 2 other 3");
+    start_import(source, "--match '?'");
+    wait_until_following();
+    node_expect(source, "OK", "SET another 4");
+    node_expect(source, "OK", "FLUSHALL");
+    expect_end(1, "a client has run FLUSHALL");
+    cr_expect_eq(cluster_count_keys(target), 2);
+
+    start_import(source, "");
+    expect_end(1, "add --replace");
+    start_import(source, "--replace");
+    wait_until_following();
+    node_kill(source);
+    node_launch(source);
+    expect_end(1, "Don't switch over");
+
+    start_import(source, "--replace");
+    wait_until_following();
+    node_expect(source, "OK", "SELECT 2");
+    node_expect(source, "OK", "SET a elsewhere");
+    expect_end(1, "database 2");
+    cr_expect_eq(cluster_count_keys(target), 2);
+    node_expect(cluster_owner_of_key(target, "a"), "1", "GET a");
+}
