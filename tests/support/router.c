@@ -1,5 +1,6 @@
 /* An "entry" is a node whose port is known. The router learns the owners of slots from redirects
- * only; for a slot without a known owner it asks the entries in turn. */
+ * only; for a slot without a known owner it asks one entry, and the next one after a failure. So a
+ * node that hangs costs one timeout, not one for each slot. */
 #include "tests/support/router.h"
 #include "common/slot.h"
 #include "tests/support/scratch.h"
@@ -15,7 +16,7 @@ struct router {
     int ports[ENTRIES_MAX];
     int count;
     int timeout_ms;
-    unsigned turn;                /* chooses the next entry for a slot without a known owner */
+    unsigned turn;                /* chooses the entry for a slot without a known owner */
     uint8_t entry_of[SLOT_COUNT]; /* the owner's entry + 1; 0: not known */
 };
 
@@ -104,20 +105,21 @@ struct router_answer router_run(
     bool asking = false;
     int entry = router->entry_of[slot] - 1;
     if (entry < 0)
-        entry = (int)(router->turn++ % (unsigned)router->count);
+        entry = (int)(router->turn % (unsigned)router->count);
     for (;;) {
         redisReply *reply = router_ask_entry(router, entry, asking, argc, argv, &answer);
         int moved = router_redirect_port(reply, "MOVED"), ask = router_redirect_port(reply, "ASK");
         if (reply == NULL) {
             router->entry_of[slot] = 0;
+            int other = (int)(++router->turn % (unsigned)router->count);
             if (!retry || answer.broken > 1)
                 return answer;
-            int other = (int)(router->turn++ % (unsigned)router->count);
             entry = other != entry ? other : (other + 1) % router->count;
             asking = false;
             continue;
         }
         if ((moved < 0 && ask < 0) || answer.redirects == REDIRECTS_MAX) {
+            router->turn += reply->type == REDIS_REPLY_ERROR;
             answer.reply = reply;
             return answer;
         }
