@@ -198,7 +198,7 @@ static void kill_primary_of_new_replica(struct cluster *cluster)
     for (int i = 1; i < REPLICA; i++)
         wait_until(LIMIT_MS, strstr(node_text(hosts_node(cluster, i), "CLUSTER NODES"), " slave "));
     node_kill(hosts_node(cluster, 0));
-    wait_for(4 * NODE_TIMEOUT_MS, node_has_role(hosts_node(cluster, REPLICA), "master"));
+    wait_at_most(4 * NODE_TIMEOUT_MS, node_has_role(hosts_node(cluster, REPLICA), "master"));
     node_launch(hosts_node(cluster, 0));
 }
 

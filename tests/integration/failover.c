@@ -192,7 +192,8 @@ Test(failover, restarted_primary_keeps_writes_that_its_replica_lacks)
  * others need to notice the crash. */
 Test(failover, replica_applies_all_that_it_has_received_before_it_takes_over)
 {
-    enum { MEMBERS = 5000, COMMANDS = 300, WORK_MS = 1500 };
+    /* It waits for its remaining writes for one node timeout at most. */
+    enum { MEMBERS = 5000, WORK_MS = 1500 };
     struct cluster *cluster = cluster_start(3, 1, "cluster-node-timeout 15000\n");
     struct node *primary = cluster->nodes[0], *replica = cluster->nodes[3];
     const char *tag = find_tag(cluster, 0),
@@ -201,7 +202,7 @@ Test(failover, replica_applies_all_that_it_has_received_before_it_takes_over)
     wait_until(20000, node_in_sync(replica, primary));
     node_pause(replica);
     int64_t start = now_ms();
-    for (int i = 0; i < COMMANDS || now_ms() - start < WORK_MS; i++)
+    while (now_ms() - start < WORK_MS)
         node_integer(primary, "SUNIONSTORE {%s}d {%s}s", tag, tag);
     node_expect(primary, "OK", "SET {%s}last 1", tag);
     node_kill(primary);

@@ -26,21 +26,25 @@ struct load {
     pthread_t thread;
     struct raw *raw;
     struct random_commands generator;
-    atomic_bool *stop;
     atomic_long commands;
     atomic_bool ended;
     bool broken;
     int port;              /* the node that a cluster's clients are connected to */
     long redirects;        /* how many were followed */
+    int dropped;           /* connections that a primary closed without a reply */
     struct buffer refused; /* requests that were refused with -READONLY */
     char wrong[200];       /* an error that no client may get, or "" */
 };
+
+/* Not on the stack of the test: the threads outlive it when an assertion fails. */
+static struct load loads[LOADS];
+static atomic_bool stop;
 
 static void *run_load(void *argument)
 {
     struct load *load = argument;
     struct buffer out = { 0 };
-    while (!atomic_load(load->stop) && !load->broken) {
+    while (!atomic_load(&stop) && !load->broken) {
         buffer_consume(&out, out.len);
         for (int i = 0; i < BATCH; i++)
             random_commands_append(&load->generator, &out);
@@ -129,7 +133,7 @@ static void *run_cluster_load(void *argument)
     struct load *load = argument;
     struct buffer out = { 0 };
     int connected = load->port;
-    while (!atomic_load(load->stop) && !load->broken && !load->wrong[0]) {
+    while (!atomic_load(&stop) && !load->broken && !load->wrong[0]) {
         buffer_consume(&out, out.len);
         for (int i = 0; i < BATCH; i++)
             random_commands_append(&load->generator, &out);
@@ -138,8 +142,8 @@ static void *run_cluster_load(void *argument)
         load->broken = !raw_send(load->raw, out.data, out.len);
         for (int i = 0; i < BATCH && !load->broken && !ended; i++) {
             struct bytes reply = raw_read_reply(load->raw, 20000);
-            load->broken = reply.len == 0;
-            ended = !load->broken && !check_reply(load, next_request(&out, &at), reply);
+            load->dropped += reply.len == 0;
+            ended = reply.len == 0 || !check_reply(load, next_request(&out, &at), reply);
             atomic_fetch_add(&load->commands, 1);
         }
         if (ended || load->port != connected) {
@@ -157,8 +161,7 @@ static void *run_cluster_load(void *argument)
     return NULL;
 }
 
-static void start_loads(struct load *loads, struct node *node, atomic_bool *stop,
-    void *(*run)(void *), bool with_newest)
+static void start_loads(struct node *node, void *(*run)(void *), bool with_newest)
 {
     const char *seed = getenv("RANDOM_SEED");
     uint64_t state = seed ? strtoull(seed, NULL, 10) : (uint64_t)now_us() * 2 + 1;
@@ -168,14 +171,13 @@ static void start_loads(struct load *loads, struct node *node, atomic_bool *stop
             .generator = { .state = state + (uint64_t)i * 1000,
                 .with_unpredictable = true,
                 .with_newest = with_newest },
-            .stop = stop,
             .port = node_port(node) };
         pthread_create(&loads[i].thread, NULL, run, &loads[i]);
     }
 }
 
 /* Waits until each client has got so many more replies, or has ended because of a failure. */
-static void wait_for_each(struct load *loads, long count)
+static void wait_for_each(long count)
 {
     long goals[LOADS];
     for (int i = 0; i < LOADS; i++)
@@ -185,7 +187,7 @@ static void wait_for_each(struct load *loads, long count)
             60000, atomic_load(&loads[i].commands) >= goals[i] || atomic_load(&loads[i].ended));
 }
 
-static long count_commands(struct load *loads)
+static long count_commands(void)
 {
     long sum = 0;
     for (int i = 0; i < LOADS; i++)
@@ -193,9 +195,9 @@ static long count_commands(struct load *loads)
     return sum;
 }
 
-static void stop_loads(struct load *loads, atomic_bool *stop)
+static void stop_loads(void)
 {
-    atomic_store(stop, true);
+    atomic_store(&stop, true);
     for (int i = 0; i < LOADS; i++) {
         pthread_join(loads[i].thread, NULL);
         cr_expect(!loads[i].broken, "a connection broke under the load");
@@ -273,18 +275,16 @@ static void run_replicas(const char *program)
 {
     struct node *primary = node_start_program(program, "%s", limits);
     struct node *first = start_replica(primary, NULL), *behind = start_replica(first, NULL);
-    struct load loads[LOADS];
-    atomic_bool stop = false;
     wait_until(10000, node_in_sync(first, primary) && node_in_sync(behind, primary));
-    start_loads(loads, primary, &stop, run_load, false);
-    wait_until(60000, count_commands(loads) > 5000);
+    start_loads(primary, run_load, false);
+    wait_until(60000, count_commands() > 5000);
     struct node *late = start_replica(primary, NULL),
                 *redis = start_replica(primary, "redis-server");
     for (int i = 1; i <= 3; i++) {
-        wait_until(60000, count_commands(loads) > 5000 + i * 10000);
+        wait_until(60000, count_commands() > 5000 + i * 10000);
         client_command_kept(node_client(i % 2 ? primary : first), "CLIENT KILL TYPE replica");
     }
-    stop_loads(loads, &stop);
+    stop_loads();
     wait_for_expiry(primary);
     struct node *replicas[] = { first, behind, late, redis };
     for (int i = 0; i < 4; i++) {
@@ -310,14 +310,12 @@ Test(load, aof_has_the_same_data_after_a_kill)
         node_start("appendonly yes\nappendfsync always\nauto-aof-rewrite-percentage 50\n"
                    "auto-aof-rewrite-min-size 200kb\n%s",
             limits);
-    struct load loads[LOADS];
-    atomic_bool stop = false;
-    start_loads(loads, node, &stop, run_load, true);
+    start_loads(node, run_load, true);
     for (int i = 1; i <= 3; i++) {
-        wait_until(60000, count_commands(loads) > i * 10000);
+        wait_until(60000, count_commands() > i * 10000);
         client_command_kept(node_client(node), i % 2 ? "BGREWRITEAOF" : "BGSAVE");
     }
-    stop_loads(loads, &stop);
+    stop_loads();
     struct node *replica = start_replica(node, NULL);
     wait_for_expiry(node);
     wait_until(20000, node_in_sync(replica, node));
@@ -335,21 +333,26 @@ Test(load, failovers_lose_no_write)
      * votes. */
     int turns = server_is_slotd() ? 4 : 2;
     struct cluster *cluster = cluster_start(1, 2, "cluster-node-timeout 3000\n%s", limits);
-    struct load loads[LOADS];
-    atomic_bool stop = false;
-    start_loads(loads, cluster->nodes[0], &stop, run_cluster_load, server_is_slotd());
+    start_loads(cluster->nodes[0], run_cluster_load, server_is_slotd());
     for (int turn = 0; turn < turns; turn++) {
         struct node *next = cluster->nodes[(turn + 1) % 2];
-        wait_for_each(loads, 1300);
+        wait_for_each(1300);
         node_expect(next, "OK", "CLUSTER FAILOVER");
         wait_until(20000,
             node_has_role(next, "master") && node_has_role(cluster->nodes[turn % 2], "slave"));
         cluster_wait_ok(cluster, 20000);
     }
-    wait_for_each(loads, 1300);
-    stop_loads(loads, &stop);
-    for (int i = 0; i < LOADS; i++)
+    wait_for_each(1300);
+    stop_loads();
+    for (int i = 0; i < LOADS; i++) {
         cr_expect_geq(loads[i].redirects, turns, "%ld redirects", loads[i].redirects);
+        /* A worker that gets no CPU during a whole failover can't acknowledge its last writes. */
+        cr_expect(
+            loads[i].dropped == 0 ||
+                (test_slowness() > 1 && (node_log_has(cluster->nodes[0], "without a reply") ||
+                                            node_log_has(cluster->nodes[1], "without a reply"))),
+            "a connection broke under the load");
+    }
     struct node *primary = cluster->nodes[turns % 2];
     wait_for_expiry(primary);
     for (int i = 0; i < cluster->count; i++) {

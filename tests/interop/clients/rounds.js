@@ -145,7 +145,7 @@ async function run(name, client, stopFile) {
         await attempt(client, pair, count,
             () => again(client, pair[0], () => client.incrementTogether(...pair)));
         step = 'publishes';
-        await attempt(client, [], count, () => messages.publish());
+        await attempt(client, [], count, () => again(client, messages.channel, () => messages.publish()));
         await sleep(PAUSE_MS);
     }
     step = 'compares';
