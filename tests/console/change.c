@@ -465,7 +465,7 @@ TEST_BOTH(console_change, reshard_whose_nodes_both_die, LONG_TEST)
 
 /* The target fails in the middle, and its replica takes over. Following the messages must finish
  * the reshard. */
-Test(console_change, reshard_whose_target_dies)
+Test(console_change, reshard_whose_target_dies, LONG_TEST)
 {
     struct cluster *cluster = cluster_start(3, 1, "cluster-node-timeout 3000\n");
     int port = cluster_first_port(cluster);

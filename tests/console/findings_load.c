@@ -247,7 +247,7 @@ static bool finds_with_monitor(const char *kind, const char *part)
            slotctl_found(kind, "note", NULL, part);
 }
 
-Test(console_findings_load, finds_heavy_load)
+Test(console_findings_load, finds_heavy_load, LONG_TEST)
 {
     struct client *slow[2]; /* don't read their replies */
     start_cluster(0, "");
@@ -317,7 +317,7 @@ Test(console_findings_load, finds_heavy_load)
     expect_over(port, "hot-slot");
 }
 
-Test(console_findings_load, finds_bad_hosts)
+Test(console_findings_load, finds_bad_hosts, LONG_TEST)
 {
     enum { HOURS_25 = 25 * 3600, PAGES = 10000 };
     struct bad_host old = { .clock_ahead_s = -HOURS_25 - 60 };

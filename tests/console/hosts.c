@@ -198,4 +198,4 @@ static void new_nodes_and_imports_survive_them(void)
         import(single, &full_disk);
 }
 
-TEST_BOTH(console_hosts, new_nodes_and_imports_survive_them)
+TEST_BOTH(console_hosts, new_nodes_and_imports_survive_them, LONG_TEST)

@@ -197,12 +197,12 @@ static void run_all(const char *name)
     start_local_nodes();
 }
 
-Test(console_peers, redis)
+Test(console_peers, redis, LONG_TEST)
 {
     run_all("redis");
 }
 
-Test(console_peers, valkey)
+Test(console_peers, valkey, LONG_TEST)
 {
     run_all("valkey");
 }

@@ -1,5 +1,6 @@
 /* The dashboard with clusters that are larger than this machine can run: with recordings of
  * them. */
+#include "tests/support/choice.h"
 #include "tests/support/dashboard.h"
 #include "tests/support/node.h"
 #include "tests/support/scratch.h"
@@ -31,7 +32,7 @@ Test(tui_large, two_hundred_nodes)
     replay_large(200, 4, "CV");
 }
 
-Test(tui_large, a_thousand_nodes)
+Test(tui_large, a_thousand_nodes, LONG_TEST)
 {
     replay_large(1000, 1, "SF");
 }

@@ -1,5 +1,6 @@
 /* Large hashes, sets, lists and sorted sets that many clients change. Snapshots and full syncs must
  * show them as they were at one moment, and must not delay the clients. */
+#include "tests/support/choice.h"
 #include "tests/support/file.h"
 #include "tests/support/node.h"
 #include "tests/support/scratch.h"
@@ -299,7 +300,7 @@ static void fill_large(struct client *client, const char *command)
         longest_;                                                                                  \
     })
 
-Test(collections, snapshot_of_large_collections_delays_no_client)
+Test(collections, snapshot_of_large_collections_delays_no_client, SHORTENED_TEST)
 {
     struct node *node = node_start("");
     struct client *client = client_open(node_port(node));

@@ -142,7 +142,7 @@ Test(clients, node_redis_loses_nothing, LONG_TEST)
         scratch_printf("%s -e 'require(\"redis\")'", node));
 }
 
-Test(clients, redis_py_loses_nothing)
+Test(clients, redis_py_loses_nothing, LONG_TEST)
 {
     run_program("redis-py", "/usr/bin/python3 tests/interop/clients/python.py",
         "/usr/bin/python3 -c 'import redis.cluster'");

@@ -1,6 +1,7 @@
 /* Sends the same random commands to redis-server and to the server under test. All replies must be
  * equal, and at the end all data. The test prints its seed: RANDOM_SEED=N runs the same commands
  * again, and RANDOM_COUNT=N sets how many. */
+#include "tests/support/choice.h"
 #include "tests/support/node.h"
 #include "tests/support/normalize.h"
 #include "tests/support/random_commands.h"
@@ -152,7 +153,7 @@ static void compare_servers(int protocol)
     compare_data(&sides);
 }
 
-Test(random, commands_get_equal_replies_in_resp2)
+Test(random, commands_get_equal_replies_in_resp2, LONG_TEST)
 {
     compare_servers(2);
 }

@@ -5,6 +5,7 @@
  * A node raises its epoch when it receives a slot. It may then still claim a slot that it has given
  * away, because the tool hasn't told it yet. That claim looks newer than that of the new owner,
  * which would delete its keys (server/cluster/ownership.c says why it doesn't). */
+#include "tests/support/choice.h"
 #include "tests/support/simulation.h"
 #include "tests/support/wait.h"
 #include <criterion/criterion.h>
@@ -128,7 +129,7 @@ static void check_keys(struct sim *sim, const struct mover *movers)
         }
 }
 
-Test(crossing_moves, lose_no_keys, .timeout = 300)
+Test(crossing_moves, lose_no_keys, SHORTENED_TEST, .timeout = 300)
 {
     const char *one = getenv("SIM_SEED");
     uint64_t first = one != NULL ? strtoull(one, NULL, 10) : 1;
