@@ -294,7 +294,7 @@ static void migration_go_on(void *arg)
         store_lock_many_unless_long(slots, &slot_count)) { /* a slow script holds a slot */
         free(slots);
         turn_end(executor->turn);
-        thread_pool_run(POLL_MS, migration_go_on_later, migration);
+        executor->post_after(executor, POLL_MS, migration_go_on, migration);
         return;
     }
     bool was_awaited = migration_change_piece(migration, name_count);
@@ -313,7 +313,7 @@ static void migration_go_on(void *arg)
     else if (!was_awaited && (ends_piece || migration->name_count < left)) /* no key exists */
         migration_go_on_later(migration);
     else /* others go first */
-        thread_pool_run(POLL_MS, migration_go_on_later, migration);
+        executor->post_after(executor, POLL_MS, migration_go_on, migration);
 }
 
 static void migration_go_on_later(void *arg)

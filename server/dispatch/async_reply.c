@@ -115,14 +115,6 @@ static void async_reply_deliver(struct async_reply *async_reply)
     }
 }
 
-static void async_reply_arrive(void *arg);
-
-static void async_reply_arrive_again(void *arg)
-{
-    struct async_reply *async_reply = arg;
-    async_reply->executor->post(async_reply->executor, async_reply_arrive, async_reply);
-}
-
 static void async_reply_arrive(void *arg)
 {
     struct async_reply *async_reply = arg;
@@ -130,7 +122,7 @@ static void async_reply_arrive(void *arg)
     struct session *session = executor->find_session(executor, async_reply->session_id);
     if (session && (exec_reply_is_under_way(session) ||
                        (exec_reply_has_postponed(session) && !suspension_may_begin(executor)))) {
-        thread_pool_run(SUSPENDED_MS, async_reply_arrive_again, async_reply);
+        executor->post_after(executor, SUSPENDED_MS, async_reply_arrive, async_reply);
         return;
     }
     async_reply_deliver(async_reply);

@@ -12,7 +12,6 @@
 #include "server/request/condition.h"
 #include "server/sys/clock.h"
 #include "server/sys/periodic.h"
-#include "server/sys/thread_pool.h"
 #include <math.h>
 #include <stdlib.h>
 
@@ -207,14 +206,6 @@ void block_alarm(struct executor *executor)
 
 /* ---- Ending to wait ---- */
 
-static void block_finish_unblock(void *arg);
-
-static void block_repeat_unblock(void *arg)
-{
-    struct block_waiter *waiter = arg;
-    waiter->home->post(waiter->home, block_finish_unblock, waiter);
-}
-
 /* In the waiter's thread, so the waiter cannot be freed before this runs. Its state is
  * BLOCK_LEAVING: from then on nobody serves it, also while a long script keeps it from leaving its
  * queues. */
@@ -222,7 +213,7 @@ static void block_finish_unblock(void *arg)
 {
     struct block_waiter *waiter = arg;
     if (!block_waiter_lock_slots(waiter)) {
-        thread_pool_run(RETRY_MS, block_repeat_unblock, waiter);
+        waiter->home->post_after(waiter->home, RETRY_MS, block_finish_unblock, waiter);
         return;
     }
     atomic_store(&waiter->state, BLOCK_OVER);

@@ -290,6 +290,29 @@ static void worker_post_to_executor(struct executor *executor, void (*fn)(void *
     worker_post(executor->worker, fn, arg);
 }
 
+struct worker_timer {
+    struct worker *worker;
+    void (*fn)(void *arg);
+    void *arg;
+};
+
+static void worker_on_timer(evutil_socket_t fd, short what, void *arg)
+{
+    struct worker_timer *timer = arg;
+    worker_post(timer->worker, timer->fn, timer->arg);
+    free(timer);
+}
+
+static void worker_post_after(struct executor *executor, int ms, void (*fn)(void *arg), void *arg)
+{
+    struct worker *worker = executor->worker;
+    struct worker_timer *timer = memory_alloc(sizeof(*timer));
+    *timer = (struct worker_timer){ worker, fn, arg };
+    if (event_base_once(worker->base, -1, EV_TIMEOUT, worker_on_timer, timer,
+            &(struct timeval){ ms / 1000, ms % 1000 * 1000 }) != 0)
+        memory_exhausted(sizeof(struct event));
+}
+
 void worker_post(struct worker *worker, void (*fn)(void *arg), void *arg)
 {
     atomic_store(&worker->has_events, true);
@@ -432,6 +455,7 @@ static bool worker_init(struct worker *worker, unsigned number, struct error *er
     executor->worker = worker;
     turn_watch(executor->turn);
     executor->post = worker_post_to_executor;
+    executor->post_after = worker_post_after;
     executor->find_session = worker_find_session;
     executor->resume = worker_resume_session;
     executor->flush = worker_flush_session;

@@ -139,6 +139,9 @@ struct executor {
     /* Makes the executor's thread call fn(arg) soon. Any thread may call this. NULL: not
      * possible. */
     void (*post)(struct executor *executor, void (*fn)(void *arg), void *arg);
+    /* The same after this many ms, wherever there is `post`. It needs no other thread: those of the
+     * thread pool may all be waiting for a script that waits for this call. */
+    void (*post_after)(struct executor *executor, int ms, void (*fn)(void *arg), void *arg);
     /* The session of this executor with this ID, or NULL. */
     struct session *(*find_session)(struct executor *executor, uint64_t id);
     /* Runs the next requests of a session that was parked. */

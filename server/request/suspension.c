@@ -1,7 +1,6 @@
 #include "server/request/suspension.h"
 
 #include "server/sys/coroutine.h"
-#include "server/sys/thread_pool.h"
 #include <stdlib.h>
 
 /* A request that runs on a stack of its own, where this struct is. */
@@ -158,17 +157,9 @@ void suspension_wake(struct session *session)
     suspension_make_ready(session->suspension);
 }
 
-/* In a background thread. */
-static void suspension_end_sleep(void *arg)
-{
-    struct suspension *suspension = arg;
-    struct executor *executor = suspension->session->executor;
-    executor->post(executor, suspension_end_wait, suspension);
-}
-
 void suspension_sleep_for(struct executor *executor, int ms)
 {
-    thread_pool_run(ms, suspension_end_sleep, executor->suspension);
+    executor->post_after(executor, ms, suspension_end_wait, executor->suspension);
     suspension_sleep(executor);
 }
 

@@ -350,6 +350,30 @@ Test(migrate, scripts_in_transactions_do_not_write_keys_being_migrated)
         "*2\r\n*0\r\n:1\r\n");
 }
 
+/* The changes of role occupy all background threads until the script has ended. */
+Test(migrate, a_script_that_waits_for_it_needs_no_background_thread)
+{
+    enum { CHANGES = 4 };
+    struct node *node = node_start("");
+    struct raw *changes[CHANGES];
+    node_expect(node, "OK", "SET key 5");
+    struct migration migration = migration_begin(node, "key", 60000);
+    struct raw *writer = open_and_send(
+        node, "EVAL \"redis.call('incr', KEYS[1]) " INCREMENT("'key'") "\" 1 other\r\n");
+    wait_until(10000, node_log_has(node, "it runs"));
+    for (int i = 0; i < CHANGES; i++)
+        changes[i] = open_and_send(node, "REPLICAOF 127.0.0.1 1\r\n");
+    node_wait_blocked(node, 1 + CHANGES);
+    confirm(migration.target, 2); /* SELECT, RESTORE */
+    raw_expect_next(writer, ":1\r\n");
+    for (int i = 0; i < CHANGES; i++) {
+        raw_expect_next(changes[i], "+OK\r\n");
+        raw_close(changes[i]);
+    }
+    raw_close(writer);
+    migration_end(&migration);
+}
+
 /* It holds the slot of a key that the same MIGRATE sends later. */
 Test(migrate, goes_on_while_a_script_waits_for_it)
 {
