@@ -82,7 +82,8 @@ bool migrating_keys_block(const struct call *call)
     const struct command *command = call->entry->command;
     if (!call_from_client(call))
         return false;
-    if (command->runs_script)
+    /* A change of scripts may turn a later script of its transaction into one that writes. */
+    if (command->runs_script || command->changes_scripts)
         return command_request_flags(command, call->argv, call->argc) &
                    (CMD_WRITE | CMD_MAY_REPLICATE) &&
                migrating_keys_are_held(&call->executor->run);

@@ -153,6 +153,19 @@ bool transaction_uses_key_later(const struct call *call, struct bytes key)
     return false;
 }
 
+bool transaction_may_write_in_later_script(const struct call *call)
+{
+    for (size_t i = 0; i < call->later_count; i++) {
+        const struct queued *queued = &call->later[i];
+        const struct command *command = queued->entry->command;
+        if ((command->runs_script || command->changes_scripts) &&
+            command_request_flags(command, queued->argv, queued->argc) &
+                (CMD_WRITE | CMD_MAY_REPLICATE))
+            return true;
+    }
+    return false;
+}
+
 /* The database that a queued command works on. A SELECT changes it for those after it. */
 static unsigned transaction_follow_select(
     const struct call *call, const struct queued *queued, unsigned *database)

@@ -28,6 +28,9 @@ void transaction_add(
 /* Whether a later command of the call's transaction may use the key: because it names it, or
  * because it goes over the whole key space. */
 bool transaction_uses_key_later(const struct call *call, struct bytes key);
+/* Whether a later command of the call's transaction runs a script that may write, or changes
+ * scripts so that one may. */
+bool transaction_may_write_in_later_script(const struct call *call);
 /* For an EXEC that is to be refused: whether the client has come to the right node. If not, the
  * redirect has been replied. Sets call->retry if a long script holds the slot, or has. */
 bool transaction_is_here(struct call *call);

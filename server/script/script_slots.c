@@ -23,6 +23,7 @@
 #include "server/dispatch/other_database.h"
 #include "server/dispatch/redirect.h"
 #include "server/dispatch/slot_locks.h"
+#include "server/dispatch/transaction.h"
 #include "server/request/command_keys.h"
 #include "server/request/suspension.h"
 #include "server/store/turn.h"
@@ -90,14 +91,23 @@ bool script_restart(struct script *script)
 
 enum slot_answer { SLOT_TAKEN, SLOT_BUSY, SLOT_MIGRATES, SLOT_OUTDATED };
 
-/* Tries to lock a slot. A script that may write does not take one with keys that MIGRATE is
- * sending, even to read others: see migrating_keys_block. Nor does it take one whose field `serving`
- * is outdated: the field stays as it is until the script ends. */
+/* A script that may write does not take a slot with keys that MIGRATE is sending, even to read
+ * others: see migrating_keys_block. Nor do the scripts before it in a transaction, whose slots stay
+ * locked until the transaction ends. */
+static bool script_slots_await_migrate(const struct script *script, struct slot *slot)
+{
+    return slot->migrating_keys > 0 && call_from_client(script->call) &&
+           (!script->read_only || transaction_may_write_in_later_script(script->call)) &&
+           migrating_keys_await_end(slot);
+}
+
+/* Tries to lock a slot. A script does not take one whose field `serving` is outdated: the field
+ * stays as it is until the script ends. */
 static enum slot_answer script_slots_try(struct script *script, struct slot *slot)
 {
     if (!slot_lock_try(&slot->lock))
         return SLOT_BUSY;
-    if (!script->read_only && call_from_client(script->call) && migrating_keys_await_end(slot)) {
+    if (script_slots_await_migrate(script, slot)) {
         slot_lock_release(&slot->lock);
         return SLOT_MIGRATES;
     }

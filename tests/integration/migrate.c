@@ -350,6 +350,47 @@ Test(migrate, scripts_in_transactions_do_not_write_keys_being_migrated)
         "*2\r\n*0\r\n:1\r\n");
 }
 
+#define READER                                                                                     \
+    "#!lua name=l\nredis.register_function{function_name='f', flags={'no-writes'}, "               \
+    "callback=function() end}"
+#define WRITER "#!lua name=l\\nredis.register_function('f', function() " INCREMENT("'key'") " end)"
+
+/* The transaction must not keep the slot of `other`, which the MIGRATE needs to end, while its last
+ * script waits for that end. `replies` come before the last one. */
+static void check_reads_then_writes(const char *requests, int replies, const char *last)
+{
+    struct node *node = node_start("");
+    int port, listener = raw_listen(&port);
+    node_expect(node, "OK", "MSET other 4 key 5");
+    node_expect(node, "l", "FUNCTION LOAD %s", READER);
+    struct raw *client = open_and_send(
+        node, scratch_printf("MIGRATE 127.0.0.1 %d \"\" 0 60000 KEYS other key\r\n", port));
+    int target = accept(listener, NULL, NULL);
+    struct raw *writer = open_and_send(node, requests);
+    wait_until(
+        10000, node_info_number(node, "blocked_clients") == 2 || node_log_has(node, "it runs"));
+    confirm(target, 3); /* SELECT and both keys */
+    raw_expect_next(client, "+OK\r\n");
+    for (int i = 0; i < replies; i++)
+        raw_read_reply(writer, 10000);
+    raw_expect_next(writer, last);
+    raw_close(writer);
+    raw_close(client);
+    close(target);
+    close(listener);
+}
+
+Test(migrate, ends_beside_a_transaction_that_reads_one_key_and_writes_another)
+{
+    check_reads_then_writes(
+        "MULTI\r\nEVAL_RO \"redis.log(redis.LOG_WARNING, 'it runs') return redis.call('exists', "
+        "'other')\" 0\r\nEVAL \"" INCREMENT("'key'") "\" 0\r\nEXEC\r\n",
+        3, "*2\r\n:0\r\n:1\r\n");
+    check_reads_then_writes("MULTI\r\nFUNCTION LOAD REPLACE \"" WRITER
+                            "\"\r\nFCALL f 1 other\r\nEXEC\r\n",
+        3, "*2\r\n$1\r\nl\r\n:1\r\n");
+}
+
 /* The changes of role occupy all background threads until the script has ended. */
 Test(migrate, a_script_that_waits_for_it_needs_no_background_thread)
 {
