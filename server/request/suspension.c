@@ -9,6 +9,7 @@ struct suspension {
     struct coroutine *coroutine; /* NULL: it has never been suspended */
     struct command_run run;      /* the executor's, while it is suspended */
     struct slot_waiter waiter;   /* for suspension_wait_for */
+    bool is_under_way;           /* turn_suspend_command has been called for it */
     struct suspension *next;     /* in the list of those that can go on */
 };
 
@@ -70,6 +71,7 @@ static void suspension_main(void *arg)
     struct suspension self;
     self.session = start.session;
     self.coroutine = NULL;
+    self.is_under_way = false;
     self.waiter = (struct slot_waiter){ .wake = suspension_end_wait_soon };
     struct executor *executor = start.session->executor;
     executor->suspension = &self;
@@ -80,6 +82,8 @@ static void suspension_main(void *arg)
         executor->favourite = NULL;
     if (!self.coroutine)
         return;
+    if (self.is_under_way)
+        turn_end_command();
     start.session->suspension = NULL;
     if (start.session->flags & SESSION_GONE)
         executor->release(start.session);
@@ -123,13 +127,14 @@ static void suspension_suspend(struct executor *executor)
     session->flags |= SESSION_REPLYING;
     session->suspension = self;
     bool is_under_way = self->run.must_finish || self->run.effect_count > 0;
-    if (is_under_way)
+    if (is_under_way && !self->is_under_way)
         turn_suspend_command();
+    else if (!is_under_way && self->is_under_way)
+        turn_end_command();
+    self->is_under_way = is_under_way;
     executor->suspended++;
     coroutine_suspend();
     executor->suspended--;
-    if (is_under_way)
-        turn_resume_command();
     if (!(flags & SESSION_REPLYING))
         session->flags &= ~(unsigned)SESSION_REPLYING;
     suspension_free_run(&executor->run);

@@ -23,6 +23,7 @@ static pthread_mutex_t stopping = PTHREAD_MUTEX_INITIALIZER;
  * again before the waiting thread has woken up, so turn_begin lets that thread go first. */
 static atomic_uint wanted;
 static atomic_uint suspended; /* commands that have changed data; changed within turns only */
+enum { POLL_US = 1000 };      /* how often turn_stop_all checks whether they have ended */
 /* How long stopping waits for a turn to end. It grows with each failure, so it soon exceeds the
  * longest turn, and the next try succeeds. Then it shrinks slowly, as the next operation will find
  * such turns, too. Written by the holder of `stopping`. */
@@ -97,7 +98,7 @@ void turn_suspend_command(void)
     atomic_fetch_add(&suspended, 1);
 }
 
-void turn_resume_command(void)
+void turn_end_command(void)
 {
     atomic_fetch_sub(&suspended, 1);
 }
@@ -135,25 +136,23 @@ void turn_stop_running(void)
         usleep((useconds_t)(atomic_load(&patience_us) / PATIENCE_GROWTH));
 }
 
-/* For slot_queue_wait, which calls this when a script has ended. */
-static bool turn_stop_unless_suspended(struct slot_lock *ignored)
-{
-    turn_stop_running();
-    if (atomic_load(&suspended) == 0)
-        return true;
-    turn_resume_all();
-    return false;
-}
-
+/* It polls, because the queue wakes only its first waiter, who may be waiting for a script that
+ * only reads. */
 void turn_stop_all(void)
 {
-    if (!turn_stop_unless_suspended(NULL))
-        slot_queue_wait(&slot_queue_all, turn_stop_unless_suspended);
+    struct slot_waiter waiter = { 0 };
+    for (turn_stop_running(); atomic_load(&suspended) > 0; turn_stop_running()) {
+        turn_resume_all();
+        slot_queue_join(&waiter, &slot_queue_all);
+        while (atomic_load(&suspended) > 0)
+            usleep(POLL_US);
+    }
+    slot_queue_leave(&waiter);
 }
 
 bool turn_try_stop_all(struct slot_waiter *waiter)
 {
-    if (turn_try_stop_running()) {
+    if (atomic_load(&suspended) == 0 && turn_try_stop_running()) {
         if (atomic_load(&suspended) == 0) {
             slot_queue_leave(waiter);
             return true;

@@ -40,9 +40,9 @@ void turn_watch(struct turn_runner *runner);
  * called regularly. now_ms: monotonic. In the cluster's thread. */
 int64_t turn_longest(int64_t now_ms);
 
-/* Such a command is suspended until another turn, or goes on. Within a turn. */
+/* Such a command is suspended for the first time, or has ended. Within a turn. */
 void turn_suspend_command(void);
-void turn_resume_command(void);
+void turn_end_command(void);
 
 /* The current turn, if there is one, has to wait for a suspended command. That needs further turns,
  * so nobody may stop all turns until this one has ended. */

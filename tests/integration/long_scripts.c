@@ -228,6 +228,42 @@ Test(long_scripts, others_find_a_moment_without_scripts)
     close_clients(clients);
 }
 
+/* A change of role waits for a script that cannot be undone, but not for one that only reads, nor
+ * for a client that waits for both. */
+static void check_role_change(const char *first_step, int key_count)
+{
+    struct node *node = node_start("io-threads 1\nbusy-reply-threshold 60000\n");
+    struct client *reader = hold_key(node, "read"), *writer = open_client(node);
+    struct client *lister = open_client(node), *changer = open_client(node);
+    send(writer, "EVAL %s %d key",
+        scratch_printf("%s redis.log(redis.LOG_WARNING, 'it writes') "
+                       "repeat until redis.call('pubsub', 'numpat') > 0",
+            first_step),
+        key_count);
+    wait_until(10000, node_log_has(node, "it writes"));
+    if (key_count > 0) {
+        send(lister, "KEYS *");
+        node_wait_blocked(node, 1);
+    }
+    send(changer, "REPLICAOF 127.0.0.1 1");
+    node_wait_blocked(node, key_count + 1);
+    struct client *subscriber = open_client(node);
+    client_expect(subscriber, "*", "PSUBSCRIBE end");
+    client_expect_next(writer, "(nil)");
+    client_expect_next(changer, "OK");
+    let_go(node, reader);
+    client_close(subscriber);
+    client_close(changer);
+    client_close(lister);
+    client_close(writer);
+}
+
+Test(long_scripts, a_change_of_role_waits_for_no_script_that_only_reads)
+{
+    check_role_change("redis.call('incr', KEYS[1])", 1);
+    check_role_change("redis.call('publish', 'news', 'text')", 0);
+}
+
 /* Nothing that was acknowledged is lost, although an RDB file is all that there is. */
 Test(long_scripts, sigterm_ends_a_node_under_scripts)
 {

@@ -159,7 +159,7 @@ Test(slot_queue, stopping_all_turns_waits_for_suspended_commands)
     wait_until(5000, slot_queue_any());
     cr_assert(!turn_try_stop_all(&waiter));
     turn_begin(runner); /* other turns go on */
-    turn_resume_command();
+    turn_end_command();
     cr_assert(!atomic_load(&stopped));
     slot_lock_release(&a.lock);
     turn_end(runner);
