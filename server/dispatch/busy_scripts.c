@@ -16,6 +16,8 @@ static const char busy_function[] = "BUSY Redis is busy running a script. You ca
 
 void busy_script_enter(struct running_script *script)
 {
+    slot_lock_acquire(&script->lock);
+    slot_lock_hold_long(&script->lock);
     pthread_mutex_lock(&mutex);
     script->next = busy_list;
     script->previous = &busy_list;
@@ -34,6 +36,7 @@ void busy_script_leave(struct running_script *script)
         script->next->previous = script->previous;
     atomic_fetch_sub(&busy_count, 1);
     pthread_mutex_unlock(&mutex);
+    slot_lock_release(&script->lock);
 }
 
 bool busy_script_is_over_threshold(const struct running_script *script, int64_t now_us)

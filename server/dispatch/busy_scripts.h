@@ -5,6 +5,7 @@
 #define SERVER_DISPATCH_BUSY_SCRIPTS_H
 
 #include "common/bytes.h"
+#include "server/store/slot_lock.h"
 #include <stdatomic.h>
 #include <stdbool.h>
 #include <stdint.h>
@@ -30,6 +31,8 @@ struct running_script {
     atomic_uint state;        /* enum script_state */
     const struct bytes *argv; /* of the command that runs it */
     int argc;
+    /* Held for long while it is listed: its end wakes slot_queue_all even if it holds no slot. */
+    struct slot_lock lock;
     struct running_script *next, **previous; /* in the list of busy scripts */
 };
 

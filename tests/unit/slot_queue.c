@@ -1,6 +1,7 @@
 /* The order in which slots are given out that scripts hold for long. */
 #include "server/store/slot_queue.h"
 
+#include "server/dispatch/busy_scripts.h"
 #include "server/store/store.h"
 #include "server/store/turn.h"
 #include "tests/support/wait.h"
@@ -133,6 +134,19 @@ Test(slot_queue, threads_wait_in_the_queue)
     pthread_join(thread, NULL);
     cr_assert(woken_count == 1 && woken[0] == &script);
     slot_queue_leave(&script);
+}
+
+/* KEYS waits like this. If it were woken at once, its worker would try it again without a pause. */
+Test(slot_queue, who_needs_all_slots_sleeps_until_a_script_without_keys_has_ended)
+{
+    struct running_script script = { 0 };
+    struct slot_waiter waiter = WAITER;
+    busy_script_enter(&script);
+    slot_queue_join(&waiter, &slot_queue_all);
+    cr_assert_eq(woken_count, 0);
+    busy_script_leave(&script);
+    cr_assert_eq(woken_count, 1);
+    slot_queue_leave(&waiter);
 }
 
 static atomic_bool stopped;
