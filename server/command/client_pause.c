@@ -5,6 +5,7 @@
 
 #include "server/dispatch/async_reply.h"
 #include "server/request/pause.h"
+#include "server/sys/clock.h"
 #include "server/sys/thread_pool.h"
 
 #include "common/memory.h"
@@ -13,7 +14,7 @@
 
 struct pause_order {
     bool writes_only;
-    int64_t until_ms;
+    int64_t length_ms; /* from the moment when it begins, which may have to wait for scripts */
     struct async_reply *async_reply; /* NULL: the client has its reply already */
 };
 
@@ -28,7 +29,10 @@ static void client_pause_begin(void *arg)
 {
     enum { AGAIN_MS = 5 }; /* the background threads are few: none waits for scripts */
     struct pause_order *order = arg;
-    if (!pause_try_begin(PAUSE_CLIENT, order->writes_only, order->until_ms)) {
+    int64_t until_ms;
+    if (__builtin_add_overflow(clock_unix_ms(), order->length_ms, &until_ms))
+        until_ms = INT64_MAX;
+    if (!pause_try_begin(PAUSE_CLIENT, order->writes_only, until_ms)) {
         thread_pool_run(AGAIN_MS, client_pause_begin, order);
         return;
     }
@@ -65,7 +69,7 @@ void client_command_pause(struct call *call)
         return;
     }
     struct pause_order *order = memory_alloc(sizeof(*order));
-    *order = (struct pause_order){ writes_only, until, NULL };
+    *order = (struct pause_order){ writes_only, timeout, NULL };
     if (async_reply_is_possible(call))
         order->async_reply = async_reply_begin(call);
     else

@@ -331,6 +331,25 @@ Test(long_scripts, pauses_wait_for_scripts_that_have_published)
     check_pause("PING", "redis.call('publish', 'news', 'text')");
 }
 
+/* The pause begins after the script, so the write comes at least its length after the script's last
+ * step. */
+Test(long_scripts, a_pause_that_waits_for_a_script_has_its_full_length)
+{
+    static const char now[] =
+        "local t = redis.call('time') "
+        "return redis.call('set', KEYS[1], t[1] * 1000 + math.floor(t[2] / 1000))";
+    struct node *node = node_start("io-threads 1\n");
+    struct client *client = open_client(node);
+    send(client, "EVAL %s 1 before",
+        scratch_printf("redis.call('del', KEYS[1]) redis.log(redis.LOG_WARNING, 'it runs') %s%s",
+            TAKE(200), now));
+    wait_until(10000, node_log_has(node, "it runs"));
+    node_expect(node, "OK", "CLIENT PAUSE 300 WRITE");
+    node_expect(node, "OK", "EVAL %s 1 after", now);
+    cr_expect_geq(node_integer(node, "GET after") - node_integer(node, "GET before"), 299);
+    client_close(client);
+}
+
 /* It only reads until the pause has begun. What it publishes then could not be undone. */
 Test(long_scripts, scripts_publish_and_write_nothing_during_a_pause)
 {
