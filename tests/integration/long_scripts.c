@@ -566,6 +566,27 @@ Test(long_scripts, functions_have_their_names_from_the_start)
     client_close(client);
 }
 
+/* A Lua state runs the code of a library when it first calls one of its functions. With one worker,
+ * FUNCTION STATS can see the call only if it is suspended meanwhile: the function is short. */
+Test(long_scripts, clients_are_served_while_a_call_loads_its_library)
+{
+    struct node *node = node_start("io-threads 1\n");
+    struct client *client = open_client(node);
+    const char *library = "#!lua name=slow\nfor i = 1, 1000000 do end "
+                          "redis.register_function('short', function() return 1 end)";
+    bool seen = false;
+    for (int64_t deadline = wait_deadline(20000); !seen && wait_pause(deadline);) {
+        if (strcmp(client_text(client, "FUNCTION LOAD REPLACE %s", library), "slow") != 0)
+            continue; /* a busy machine has exceeded its time limit */
+        send(client, "FCALL short 1 key");
+        for (int i = 0; i < 5 && !seen; i++)
+            seen = strstr(node_text(node, "FUNCTION STATS"), "name, short");
+        client_expect_next(client, "1");
+    }
+    cr_expect(seen);
+    client_close(client);
+}
+
 /* The full sync replaces the key that the script reads. While the replica is loading, nobody could
  * kill the script. */
 Test(long_scripts, a_script_holds_up_no_full_sync)
