@@ -350,11 +350,13 @@ static void pipeline_drop_executed(struct connection *connection)
     connection->consumed = 0;
 }
 
-/* While the next request of a connection must wait, no more than this is read from it. */
+/* While the next request of a connection must wait, no more than this is read from it. But a client
+ * that waits for keys must get no element once it has gone, which only reading on can show. */
 static void pipeline_limit_input(struct connection *connection)
 {
     enum { ENOUGH = 1024 * 1024 };
-    bool enough = pipeline_is_blocked(connection) && connection->input.len > ENOUGH;
+    bool enough = pipeline_is_blocked(connection) && connection->input.len > ENOUGH &&
+                  !connection->session.waiter;
     connection_set_reading(connection, !enough);
 }
 
