@@ -23,14 +23,16 @@ static bool hash_find_field(struct call *call, struct key *key, char *scratch, s
     return !wrong;
 }
 
-/* Sets the field argv[2], and keeps its expiry. The key comes from hash_find_field. */
-static void hash_change_field(struct call *call, struct key *key, struct bytes value)
+/* Sets the field argv[2], and keeps its expiry, which it returns. The key comes from
+ * hash_find_field. */
+static int64_t hash_change_field(struct call *call, struct key *key, struct bytes value)
 {
     struct hash hash = hash_begin_change(call, key);
     int64_t expiry;
     hash_get_expiry(&hash, call->argv[2], &expiry);
     hash_put_field(&hash, call->argv[2], value, expiry);
     hash_end_change(call, key, &hash);
+    return expiry;
 }
 
 static void hash_set_pairs(struct call *call, bool replies_ok)
@@ -87,9 +89,13 @@ static void hash_hdel(struct call *call)
     struct key key;
     bool wrong;
     int64_t removed = 0;
-    if (!key_write_type(call, 1, TYPE_HASH, &key, &wrong)) {
-        if (!wrong)
-            reply_integer(call->reply, 0);
+    key_write_type(call, 1, TYPE_HASH, &key, &wrong);
+    if (wrong)
+        return;
+    for (int i = 2; i < call->argc && key.entry; i++)
+        hash_bury_field(call, &key, call->argv[i]);
+    if (!key.entry) {
+        reply_integer(call->reply, 0);
         return;
     }
     struct hash hash = hash_begin_change(call, &key);
@@ -157,10 +163,16 @@ static void hash_hincrbyfloat(struct call *call)
         return;
     }
     struct bytes sum = { text, number_format_long_double(text, value) };
-    hash_change_field(call, &key, sum);
+    int64_t expiry = hash_change_field(call, &key, sum);
     reply_bulk(call->reply, sum);
     key_notify(call, &key, NOTIFY_HASH, "hincrbyfloat");
-    call_effect(call, (struct bytes[]){ BYTES("HSET"), call->argv[1], call->argv[2], sum }, 4);
+    struct bytes plain[] = { BYTES("HSET"), call->argv[1], call->argv[2], sum };
+    struct bytes timed[] = { BYTES("HSETEX"), call->argv[1], BYTES("KEEPTTL"), BYTES("FIELDS"),
+        BYTES("1"), call->argv[2], sum };
+    if (expiry == EXPIRY_NEVER)
+        call_effect(call, plain, 4);
+    else
+        call_effect(call, timed, 7);
 }
 
 /* ---- Reading ---- */

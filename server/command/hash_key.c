@@ -2,6 +2,8 @@
 
 #include "server/command/collection.h"
 #include "server/config/config.h"
+#include "server/dispatch/watch.h"
+#include "server/pubsub/tracking.h"
 
 struct hash hash_begin_change(struct call *call, struct key *key)
 {
@@ -30,8 +32,8 @@ void hash_bury_field(struct call *call, struct key *key, struct bytes field)
     int64_t expiry;
     struct hash hash = hash_from_entry(call, key->entry);
     hash.now = 0;
-    if (hash_timed_count(&hash) == 0 || !hash_get_expiry(&hash, field, &expiry) ||
-        expiry >= call->now)
+    if (hash_timed_count(&hash) == 0 || !call_from_client(call) ||
+        !hash_get_expiry(&hash, field, &expiry) || expiry >= call->now)
         return;
     key_will_change(call, key);
     hash = hash_from_entry(call, key->entry);
@@ -39,6 +41,8 @@ void hash_bury_field(struct call *call, struct key *key, struct bytes field)
     hash_remove(&hash, field);
     call_side_effect(call, (struct bytes[]){ BYTES("HDEL"), key->name, field }, 3);
     key_notify(call, key, NOTIFY_HASH, "hexpired");
+    watch_touch(key->slot, key->name);
+    tracking_touch(call->executor, 0, key->name);
     if (hash_count(&hash) == 0)
         collection_delete(call, key);
 }

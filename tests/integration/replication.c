@@ -446,6 +446,50 @@ Test(replication, primary_expires_the_keys_of_its_replicas)
     node_expect(replica, "v", "GET stays");
 }
 
+/* A primary hides what has expired until it is deleted, while its replica still has it. */
+Test(replication, expiring_fields_are_the_same_on_replicas)
+{
+    struct node *primary = node_start("enable-debug-command yes\nrepl-diskless-sync-delay 0\n");
+    struct node *replica = node_start_replica(primary, "");
+    node_expect(primary, "OK", "DEBUG SET-ACTIVE-EXPIRE 0");
+    wait_until(10000, node_in_sync(replica, primary));
+    node_expect(primary, "1", "HSETEX sum PXAT 4102444800000 FIELDS 1 field 1");
+    node_expect(primary, "2.5", "HINCRBYFLOAT sum field 1.5");
+
+    node_expect(primary, "1", "HSET hash kept 1");
+    node_expect(primary, "1", "PEXPIREAT hash 4102444800000");
+    node_expect(primary, "1", "HSETEX hash PX 1 FIELDS 1 gone 2");
+    node_expect(primary, "1", "HSETEX lonely PX 1 FIELDS 1 gone 2");
+    wait_until(10000, node_integer(primary, "HEXISTS lonely gone") == 0);
+    node_expect(primary, "0", "HDEL lonely gone");
+    node_expect(primary, "1", "HDEL hash kept gone");
+    node_expect(primary, "1", "HSET hash new 3");
+
+    wait_until(10000, node_in_sync(replica, primary));
+    node_expect(replica, "2.5", "HGET sum field");
+    node_expect(replica, "[4102444800000]", "HPEXPIRETIME sum FIELDS 1 field");
+    cr_expect_eq(
+        node_integer(replica, "PEXPIRETIME hash"), node_integer(primary, "PEXPIRETIME hash"));
+    cr_expect_eq(node_integer(replica, "DBSIZE"), node_integer(primary, "DBSIZE"));
+}
+
+/* The field expires after the primary has changed it, and before the replica does. */
+Test(replication, a_late_replica_keeps_the_expiry_of_a_changed_field)
+{
+    struct node *primary = node_start("enable-debug-command yes\nrepl-diskless-sync-delay 0\n");
+    struct node *replica = node_start_replica(primary, "");
+    node_expect(primary, "OK", "DEBUG SET-ACTIVE-EXPIRE 0");
+    wait_until(10000, node_in_sync(replica, primary));
+    node_pause(replica);
+    node_expect(primary, "1", "EVAL %s 1 hash",
+        "redis.call('hsetex', KEYS[1], 'PX', 1, 'FIELDS', 1, 'field', 1) "
+        "return redis.call('hsetex', KEYS[1], 'KEEPTTL', 'FIELDS', 1, 'field', 2)");
+    wait_until(10000, node_integer(primary, "HEXISTS hash field") == 0);
+    node_resume(replica);
+    wait_until(10000, node_in_sync(replica, primary));
+    node_expect(replica, "(nil)", "HGET hash field");
+}
+
 Test(replication, role_describes_primary_and_replica)
 {
     struct node *primary = node_start("");
