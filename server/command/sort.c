@@ -132,6 +132,28 @@ static struct list *sort_create_result(
     return list;
 }
 
+/* Journals the result instead of the request: the keys and fields that the patterns name may have
+ * expired here but not on a replica, or by the time that the append-only file is loaded. */
+static void sort_journal_result(struct call *call, const struct key *key)
+{
+    enum { WORDS = 2, ELEMENTS = 256 /* in one RPUSH */ };
+    call_effect(call, (struct bytes[]){ BYTES("DEL"), key->name }, 2);
+    if (!key->entry)
+        return;
+    struct bytes argv[WORDS + ELEMENTS] = { BYTES("RPUSH"), key->name };
+    struct list_cursor cursor;
+    char scratch[NUMBER_TEXT_MAX];
+    for (bool there = list_seek(&cursor, entry_value(key->entry), 0); there;) {
+        struct sort_items copies = { 0 };
+        int argc = WORDS;
+        for (; there && argc < WORDS + ELEMENTS; there = list_next(&cursor))
+            argv[argc++] = sort_items_keep(&copies, list_get(&cursor, scratch));
+        call_effect(call, argv, argc);
+        sort_items_free(&copies);
+    }
+    list_cursor_end(&cursor);
+}
+
 static void sort_store_result(
     struct call *call, const struct sort_args *args, const struct sort_item *items, size_t count)
 {
@@ -145,6 +167,8 @@ static void sort_store_result(
     else
         list_release(list);
     collection_store_result(call, &key, entry, NOTIFY_LIST, "sortstore");
+    if (args->other_keys && call->changed)
+        sort_journal_result(call, &key);
     reply_integer(call->reply, (int64_t)stored);
 }
 
@@ -313,11 +337,9 @@ static void sort_with_patterns(struct call *call, struct sort_args *args)
         call->retry = true;
     } else {
         sort_locked(call, args);
-        if (call->changed && args->store) {
-            /* The journal must have the write before other commands can change the keys. */
-            call_effect(call, call->argv, call->argc);
+        /* The journal must have the write before other commands can change the keys. */
+        if (call->changed && args->store)
             call_flush_effects(call->executor, call->session);
-        }
     }
     slot_locks_finish(call->executor, locked.slots, locked.count);
     store_unlock_many(locked.slots, locked.count);

@@ -490,6 +490,27 @@ Test(replication, a_late_replica_keeps_the_expiry_of_a_changed_field)
     node_expect(replica, "(nil)", "HGET hash field");
 }
 
+/* The keys and fields that its patterns name may expire before or after it is repeated. */
+Test(replication, sort_stores_the_same_list_on_replicas)
+{
+    struct node *primary = node_start("enable-debug-command yes\nrepl-diskless-sync-delay 0\n");
+    struct node *replica = node_start_replica(primary, "");
+    node_expect(primary, "OK", "DEBUG SET-ACTIVE-EXPIRE 0");
+    wait_until(10000, node_in_sync(replica, primary));
+    node_expect(primary, "(nil)", "EVAL %s 1 list",
+        "for i = 1, 300 do redis.call('rpush', KEYS[1], i) end");
+    node_expect(primary, "1", "HSETEX weight:1 PX 1 FIELDS 1 field 5");
+    wait_until(10000, node_integer(primary, "HEXISTS weight:1 field") == 0);
+    node_expect(primary, "OK", "MSET sorted old emptied old");
+    node_expect(
+        primary, "600", "SORT list BY weight:*->field GET # GET weight:*->field STORE sorted");
+    node_expect(primary, "0", "SORT none BY weight:* STORE emptied");
+    wait_until(10000, node_in_sync(replica, primary));
+    node_expect(replica, scratch_printf("%s", node_text(primary, "LRANGE sorted 0 -1")),
+        "LRANGE sorted 0 -1");
+    node_expect(replica, "0", "EXISTS emptied");
+}
+
 Test(replication, role_describes_primary_and_replica)
 {
     struct node *primary = node_start("");
