@@ -6,8 +6,9 @@
  * be on its way to them. No client may wait while many others run scripts on the same slot, and
  * nothing may be left of clients that have gone.
  *
- * A failure prints the seed. RANDOM_SEED=N repeats the requests, though not their timing, and
- * MIX_SECONDS=N makes each part take longer. */
+ * Each run prints how many elements were delivered and left, and the longest wait of each kind of
+ * request. A failure prints the seed. RANDOM_SEED=N repeats the requests, though not their timing,
+ * and MIX_SECONDS=N makes each part take longer. */
 #include "tests/support/client.h"
 #include "tests/support/cluster.h"
 #include "tests/support/node.h"
@@ -54,6 +55,8 @@ struct element {
     atomic_uchar found; /* how often it was delivered or left */
 };
 
+enum kind { KIND_PLAIN, KIND_SCRIPT, KIND_BLOCKING, KIND_ADMIN, KINDS };
+
 struct player {
     struct mix *mix;
     struct node *node;
@@ -63,7 +66,8 @@ struct player {
     struct client *client;
     _Atomic int64_t id; /* of the connection that others may disturb; 0: none */
     struct element *elements;
-    int sent, checked; /* elements */
+    int sent, checked;         /* elements */
+    int64_t longest_ms[KINDS]; /* from sending a pipeline to its last reply */
 
     /* The pipeline that it sends. */
     const char *text;
@@ -205,6 +209,16 @@ static void note_pushed(struct player *player, redisReply *const *replies)
     }
 }
 
+static void note_wait(struct player *player, const struct row *row, int64_t ms)
+{
+    enum kind kind = row->flags & BLOCKS       ? KIND_BLOCKING
+                     : strstr(row->text, "$a") ? KIND_ADMIN
+                     : row->flags & SCRIPT     ? KIND_SCRIPT
+                                               : KIND_PLAIN;
+    if (ms > player->longest_ms[kind])
+        player->longest_ms[kind] = ms;
+}
+
 /* Sends random requests and waits for the replies. False: there were none. */
 static bool play_steadily(struct player *player)
 {
@@ -213,6 +227,7 @@ static bool play_steadily(struct player *player)
     redisReply *replies[LINES] = { NULL };
     draw_pipeline(player, row);
     int scripts = atomic_load(&mix->scripts[player->tag]);
+    int64_t start_ms = now_ms();
     for (const char *text = row->text; text;) {
         text = make_request(player, text);
         if (!client_queue_argv(player->client, player->argc, player->argv))
@@ -235,6 +250,7 @@ static bool play_steadily(struct player *player)
     }
     if (!complete)
         return false;
+    note_wait(player, row, now_ms() - start_ms);
     scripts = atomic_load(&mix->scripts[player->tag]) - scripts;
     if (!(row->flags & BLOCKS) && scripts > OVERTAKEN_MAX)
         mix_fail(mix, scratch_printf("%d scripts ran before this: %s", scripts, row->text));
@@ -458,11 +474,35 @@ static void mix_disturb(struct mix *mix)
     }
 }
 
+static void mix_print_waits(const struct mix *mix)
+{
+    static const char *const names[KINDS] = { "plain commands", "scripts", "blocking commands",
+        "administration" };
+    for (int kind = 0; kind < KINDS; kind++) {
+        int64_t longest = 0;
+        for (int i = 0; i < PLAYERS; i++)
+            if (mix->players[i].longest_ms[kind] > longest)
+                longest = mix->players[i].longest_ms[kind];
+        fprintf(stderr, "longest wait so far of %s: %lld ms\n", names[kind], (long long)longest);
+    }
+}
+
 static void mix_join(struct mix *mix)
 {
     for (int i = 0; i < PLAYERS; i++)
         pthread_join(mix->players[i].thread, NULL);
+    mix_print_waits(mix);
     cr_assert(!mix->failure[0], "%s", mix->failure);
+}
+
+/* How often the elements that have not been checked yet were found. */
+static int mix_count_found(const struct mix *mix)
+{
+    int found = 0;
+    for (int i = 0; i < PLAYERS; i++)
+        for (int k = mix->players[i].checked; k < mix->players[i].sent; k++)
+            found += atomic_load(&mix->players[i].elements[k].found);
+    return found;
 }
 
 static void note_left(struct mix *mix, const char *format, int tag)
@@ -477,7 +517,7 @@ static void note_left(struct mix *mix, const char *format, int tag)
 /* Each element must have been found once. Then the keys are removed. */
 static void mix_check_elements(struct mix *mix)
 {
-    int pushed = 0, lost = 0, doubled = 0, invented = 0;
+    int pushed = 0, lost = 0, doubled = 0, invented = 0, delivered = mix_count_found(mix);
     for (int tag = 0; tag < TAGS; tag++) {
         note_left(mix, "LRANGE {%d}l 0 -1", tag);
         note_left(mix, "LRANGE {%d}m 0 -1", tag);
@@ -485,6 +525,7 @@ static void mix_check_elements(struct mix *mix)
         note_left(mix, "XREADGROUP GROUP g c STREAMS {%d}s >", tag);
         node_text(mix->nodes[0], "DEL {%d}l {%d}m {%d}z", tag, tag, tag);
     }
+    int left = mix_count_found(mix) - delivered;
     for (int i = 0; i < PLAYERS; i++) {
         struct player *player = &mix->players[i];
         for (; player->checked < player->sent; player->checked++) {
@@ -499,7 +540,7 @@ static void mix_check_elements(struct mix *mix)
                     element->fate, found);
         }
     }
-    fprintf(stderr, "%d elements\n", pushed);
+    fprintf(stderr, "elements: %d delivered, %d left, %d lost\n", delivered, left, lost);
     cr_expect(lost == 0 && doubled == 0 && invented == 0,
         "of %d elements, %d were lost, %d delivered twice; %d were pushed by refused requests",
         pushed, lost, doubled, invented);
