@@ -2,6 +2,7 @@
 
 #include "common/memory.h"
 #include "server/store/slot_lock.h"
+#include "server/sys/clock.h"
 #include <pthread.h>
 #include <unistd.h>
 
@@ -9,6 +10,7 @@ struct turn_runner {
     struct slot_lock lock;
     unsigned depth;          /* of nested turns; only the runner's thread uses it */
     _Atomic uint64_t number; /* of turns so far; written by the runner's thread */
+    uint64_t long_number;    /* of the last turn that could not be stopped; guarded by `stopping` */
     bool is_watched;         /* constant once there are threads */
     uint64_t seen_number;    /* `number` when turn_longest saw it change last, and when that was; */
     int64_t seen_ms;         /* both used by the cluster's thread */
@@ -23,12 +25,15 @@ static pthread_mutex_t stopping = PTHREAD_MUTEX_INITIALIZER;
  * again before the waiting thread has woken up, so turn_begin lets that thread go first. */
 static atomic_uint wanted;
 static atomic_uint suspended; /* commands that have changed data; changed within turns only */
-enum { POLL_US = 1000 };      /* how often turn_stop_all checks whether they have ended */
-/* How long stopping waits for a turn to end. It grows with each failure, so it soon exceeds the
- * longest turn, and the next try succeeds. Then it shrinks slowly, as the next operation will find
- * such turns, too. Written by the holder of `stopping`. */
+enum { POLL_US = 1000 };      /* how often a thread checks whether commands or turns have ended */
+/* How long stopping waits for a turn to end. It grows with each turn that has taken longer, so
+ * it soon exceeds the turns of busy runners, and the next try succeeds. Then it shrinks slowly, as
+ * the next operation will find such turns, too. Guarded by `stopping`. */
 enum { PATIENCE_MIN_US = 4000, PATIENCE_GROWTH = 4 };
-static _Atomic int64_t patience_us = PATIENCE_MIN_US;
+static int64_t patience_us = PATIENCE_MIN_US;
+/* When the last try began that failed (monotonic), and for how long its turn has been seen running
+ * since; 0 after a success. Guarded by `stopping`. */
+static int64_t failed_us, long_turn_us;
 static _Thread_local struct turn_runner *current; /* whose turn this thread is in */
 
 struct turn_runner *turn_runner_create(void)
@@ -112,28 +117,53 @@ static void turn_resume(unsigned stopped)
     pthread_mutex_unlock(&stopping);
 }
 
+/* Whether a turn that could not be stopped is still running. `stopping` is held. */
+static bool turn_is_still_long(void)
+{
+    for (unsigned i = 0; i < atomic_load(&count); i++)
+        if (atomic_load(&runners[i].lock.state) != SLOT_LOCK_FREE &&
+            atomic_load(&runners[i].number) == runners[i].long_number)
+            return true;
+    return false;
+}
+
+/* If the turn before was long, too, the runners are busy with such turns. `stopping` is held. */
+static void turn_note_failure(struct turn_runner *runner)
+{
+    runner->long_number = atomic_load(&runner->number);
+    failed_us = 0;
+    if (slot_lock_is_long(&runner->lock)) /* it waits for a script: more patience would not help */
+        return;
+    failed_us = clock_monotonic_us() - patience_us;
+    patience_us = (long_turn_us > patience_us ? long_turn_us : patience_us) * PATIENCE_GROWTH;
+}
+
 bool turn_try_stop_running(void)
 {
     atomic_fetch_add(&wanted, 1);
     pthread_mutex_lock(&stopping);
-    int64_t patience = atomic_load(&patience_us);
+    if (turn_is_still_long()) {
+        if (failed_us)
+            long_turn_us = clock_monotonic_us() - failed_us;
+        turn_resume(0);
+        return false;
+    }
     for (unsigned i = 0; i < atomic_load(&count); i++) {
-        if (slot_lock_acquire_within(&runners[i].lock, patience))
+        if (slot_lock_acquire_within(&runners[i].lock, patience_us))
             continue;
-        if (!slot_lock_is_long(&runners[i].lock)) /* else more patience would not help */
-            atomic_store(&patience_us, patience * PATIENCE_GROWTH);
+        turn_note_failure(&runners[i]);
         turn_resume(i);
         return false;
     }
-    atomic_store(&patience_us, patience / 2 > PATIENCE_MIN_US ? patience / 2 : PATIENCE_MIN_US);
+    failed_us = long_turn_us = 0;
+    patience_us = patience_us / 2 > PATIENCE_MIN_US ? patience_us / 2 : PATIENCE_MIN_US;
     return true;
 }
 
-/* Between two tries, turns go on for as long as the last one has held them up. */
 void turn_stop_running(void)
 {
     while (!turn_try_stop_running())
-        usleep((useconds_t)(atomic_load(&patience_us) / PATIENCE_GROWTH));
+        usleep(POLL_US);
 }
 
 /* It polls, because the queue wakes only its first waiter, who may be waiting for a script that

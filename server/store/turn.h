@@ -8,9 +8,9 @@
  * Some operations need a moment in which no command is under way anywhere: the start of a snapshot,
  * a change of role, the start of a pause. They stop all turns: take the lock of every runner, in a
  * fixed order, do their few instructions and release the locks. Most turns end within microseconds.
- * If one takes longer, all others go on for a while. Then it is tried again, with more patience. So
- * nobody is held up for longer than a turn takes, and stopping takes a few times as long as the
- * longest turn, however busy the runners are.
+ * If one takes longer, all others go on until it has ended. Then it is tried again, with more
+ * patience. So a single long command holds nobody else up, and stopping takes a few times as long
+ * as the longest turn, however busy the runners are.
  *
  * A script that takes long is suspended between two turns (request/suspension.h). If it has changed
  * data by then, or may still do so without being stopped, it is a command under way all the same:

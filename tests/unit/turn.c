@@ -115,6 +115,34 @@ Test(turn, long_turns_can_be_stopped)
         pthread_join(threads[i], NULL);
 }
 
+static atomic_bool is_in_turn;
+
+static void *run_one_turn(void *arg)
+{
+    struct turn_runner *runner = turn_runner_create();
+    turn_begin(runner);
+    atomic_store(&is_in_turn, true);
+    while (!atomic_load(&runners_must_end))
+        usleep(1000);
+    turn_end(runner);
+    return NULL;
+}
+
+/* The cluster bus tries again at each tick. Neither it nor other runners may wait for the end of a
+ * single long command. */
+Test(turn, nobody_insists_during_a_single_long_turn)
+{
+    pthread_t thread;
+    pthread_create(&thread, NULL, run_one_turn, NULL);
+    wait_until(5000, atomic_load(&is_in_turn));
+    for (int i = 0; i < 30; i++) /* if it became more patient each time, it would take weeks */
+        cr_assert(!turn_try_stop_running());
+    atomic_store(&runners_must_end, true);
+    pthread_join(thread, NULL);
+    cr_assert(turn_try_stop_running());
+    turn_resume_all();
+}
+
 static void *wait_for_slot(void *slot)
 {
     struct turn_runner *runner = turn_runner_create();
