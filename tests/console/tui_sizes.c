@@ -239,7 +239,8 @@ static void operate(struct terminal *terminal)
     }
 }
 
-static void works_at_every_size(void)
+/* plain: without colours and UTF-8. */
+static void work_at_every_size(bool plain)
 {
     const char *fast = "repl-diskless-sync-delay 0\n"; /* redis-server waits 5 s by default */
     cluster = cluster_start(3, 1, "%s", fast);
@@ -249,26 +250,33 @@ static void works_at_every_size(void)
     node_expect(single, "OK", "SET imported value");
     cluster_fill(cluster, "key:", KEYS);
     slotctl_wait_clean(cluster);
-    for (int plain = 0; plain < 2; plain++) {
-        struct terminal *terminal =
-            terminal_start(sizes[0].columns, sizes[0].rows, plain ? "LC_ALL=C NO_COLOR=1" : "",
-                "%s -p %d", console_path(), node_port(cluster->nodes[cluster->count - 1]));
-        for (size_t i = 0; i < sizeof sizes / sizeof *sizes; i++) {
-            terminal_resize(terminal, sizes[i].columns, sizes[i].rows);
-            terminal_wait(terminal, SHOW_MS, " OK ");
-            look_at_views(terminal, plain);
-            operate(terminal);
-        }
-        struct node *replica = cluster_replica_of(cluster, cluster_owner_of_slot(cluster, 0));
-        node_kill(replica);
-        terminal_wait(terminal, OPERATION_MS, " WARN ");
-        node_restart(replica);
-        slotctl_wait_clean(cluster);
-        terminal_wait(terminal, OPERATION_MS, " OK ");
-        press(terminal, "q", "ended: 0");
-        terminal_end(terminal);
+    struct terminal *terminal =
+        terminal_start(sizes[0].columns, sizes[0].rows, plain ? "LC_ALL=C NO_COLOR=1" : "",
+            "%s -p %d", console_path(), node_port(cluster->nodes[cluster->count - 1]));
+    for (size_t i = 0; i < sizeof sizes / sizeof *sizes; i++) {
+        terminal_resize(terminal, sizes[i].columns, sizes[i].rows);
+        terminal_wait(terminal, SHOW_MS, " OK ");
+        look_at_views(terminal, plain);
+        operate(terminal);
     }
+    struct node *replica = cluster_replica_of(cluster, cluster_owner_of_slot(cluster, 0));
+    node_kill(replica);
+    terminal_wait(terminal, OPERATION_MS, " WARN ");
+    node_restart(replica);
+    slotctl_wait_clean(cluster);
+    terminal_wait(terminal, OPERATION_MS, " OK ");
+    press(terminal, "q", "ended: 0");
+    terminal_end(terminal);
     cr_expect_eq(cluster_count_wrong(cluster, "key:", KEYS), 0);
 }
 
-TEST_BOTH(tui_sizes, works_at_every_size, LONG_TEST)
+Test(tui_sizes, works_at_every_size, LONG_TEST)
+{
+    work_at_every_size(false);
+}
+
+Test(tui_sizes, works_at_every_size_with_redis_on_a_plain_terminal, LONG_TEST)
+{
+    setenv("SERVER", "redis-server", 1);
+    work_at_every_size(true);
+}

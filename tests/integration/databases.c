@@ -117,7 +117,7 @@ Test(databases, swapdb_loses_no_write)
     struct writer writers[WRITERS + 1];
     atomic_bool stop = false;
     start_writers(writers, node_port(node), &stop);
-    wait_until(60000, atomic_load(&writers[WRITERS].swapped) >= ROUNDS);
+    wait_until(60000, atomic_load(&writers[WRITERS].swapped) >= test_amount(ROUNDS, 2));
     stop_writers(writers, &stop);
     long added = 0;
     for (int i = 0; i < WRITERS; i++)

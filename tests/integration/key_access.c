@@ -314,7 +314,8 @@ static void choose_seed(void)
 Test(key_access, commands_use_only_keys_of_their_request, SHORTENED_TEST)
 {
     choose_seed();
-    struct node *node = node_start(""), *replica = node_start_replica(node, "");
+    struct node *node = node_start("databases 4\n"); /* some commands lock every slot of each */
+    struct node *replica = node_start_replica(node, "databases 4\n");
     wait_until(20000, node_in_sync(replica, node));
     find_commands(node);
     cr_assert_gt(command_count, 200);

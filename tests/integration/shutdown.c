@@ -170,9 +170,9 @@ Test(shutdown, for_a_restart_also_restarts_a_server_that_is_loading)
 /* They are jobs of background threads, which go on until the process has ended. */
 Test(shutdown, can_come_in_the_middle_of_long_commands)
 {
-    enum { ROUNDS = 6, CLIENTS = 4 };
+    enum { CLIENTS = 4 };
     struct node *node = node_start("enable-debug-command yes\n");
-    for (int round = 0; round < ROUNDS; round++) {
+    for (int round = 0; round < test_amount(6, 2); round++) {
         struct client *clients[CLIENTS];
         node_expect(node, "OK", "DEBUG POPULATE %d", test_amount(300000, 50000));
         for (int i = 0; i < CLIENTS; i++) {
