@@ -1,25 +1,31 @@
-/* Everything about one node: who it is, its last two minutes, and all that INFO says. INFO is asked
- * for only while the page is open. */
+/* The details of one node: its identity, its last two minutes, and every field of INFO with the
+ * name and the value that the node reports. INFO is requested only while the page is open. */
 #include "common/memory.h"
+#include "common/number.h"
 #include "console/client/node.h"
 #include "console/client/reply.h"
 #include "console/model/format.h"
 #include "console/model/poll.h"
-#include "console/model/shown_time.h"
 #include "console/tui/action.h"
 #include "console/tui/app.h"
-#include "console/tui/info_facts.h"
 #include "console/tui/list.h"
 #include "console/tui/node_text.h"
 #include "console/tui/past.h"
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 enum { ASK_MS = 2000, LABEL_COLUMNS = 10, GRAPH_LEAST_OPS = 20, GRAPH_LEAST_MS = 1 };
+enum { FIELDS_MAX = 2000 };
+
+struct node_page_field {
+    char section[20], name[80], value[200];
+};
 
 struct node_page {
-    char key[NODE_TEXT_KEY_MAX]; /* the node, see node_text_key */
-    struct info_facts facts;
+    char key[NODE_TEXT_KEY_MAX];    /* the node, see node_text_key */
+    struct node_page_field *fields; /* owned */
+    int field_count, field_capacity;
     struct list list;
     struct tui *tui;
     struct client_request *request; /* that waits for its answer; NULL: none */
@@ -27,51 +33,77 @@ struct node_page {
     char trouble[400];              /* why there is no answer; empty: there is one */
 };
 
-/* --- The list of facts --- */
+/* --- The fields of INFO --- */
 
-static const struct info_fact *node_page_fact(const void *items, int item)
+static const struct node_page_field *node_page_field(const void *items, int item)
 {
-    return &((const struct info_facts *)items)->items[item];
+    return &((const struct node_page *)items)->fields[item];
 }
 
-static uint64_t node_page_fact_id(const void *items, int item)
+static uint64_t node_page_field_id(const void *items, int item)
 {
-    const struct info_fact *fact = node_page_fact(items, item);
-    return list_id_add_text(list_id_add_text(0, fact->section), fact->label);
+    const struct node_page_field *field = node_page_field(items, item);
+    return list_id_add_text(list_id_add_text(0, field->section), field->name);
 }
 
 static void node_page_write_section(const void *items, int item, struct list_cell *cell)
 {
-    snprintf(cell->text, sizeof cell->text, "%s", node_page_fact(items, item)->section);
+    snprintf(cell->text, sizeof cell->text, "%s", node_page_field(items, item)->section);
     cell->style = theme_style(ROLE_DIM);
 }
 
-static void node_page_write_label(const void *items, int item, struct list_cell *cell)
+static void node_page_write_name(const void *items, int item, struct list_cell *cell)
 {
-    snprintf(cell->text, sizeof cell->text, "%s", node_page_fact(items, item)->label);
+    snprintf(cell->text, sizeof cell->text, "%s", node_page_field(items, item)->name);
 }
 
 static void node_page_write_value(const void *items, int item, struct list_cell *cell)
 {
-    snprintf(cell->text, sizeof cell->text, "%s", node_page_fact(items, item)->text);
+    snprintf(cell->text, sizeof cell->text, "%s", node_page_field(items, item)->value);
     cell->style = theme_style(ROLE_STRONG);
 }
 
 static double node_page_rank_value(const void *items, int item)
 {
-    return node_page_fact(items, item)->rank;
+    double number;
+    return number_parse_double(bytes_of(node_page_field(items, item)->value), &number) ? number : 0;
 }
 
 static const struct list_column node_page_columns[] = {
-    { "about", 12, .write = node_page_write_section, .drop = 1 },
-    { "what INFO says", LIST_FIT, .write = node_page_write_label },
+    { "section", 12, .write = node_page_write_section, .drop = 1 },
+    { "INFO field", LIST_FIT, .write = node_page_write_name },
     { "value", LIST_REST, .down = true, .write = node_page_write_value,
         .rank = node_page_rank_value },
     { 0 },
 };
 
 static const struct list_kind node_page_kind = { .columns = node_page_columns,
-    .id = node_page_fact_id };
+    .id = node_page_field_id };
+
+/* Adds the fields of the Server section, or those of all other sections. */
+static void node_page_add_fields(struct node_page *page, struct bytes info, bool of_server)
+{
+    struct node_page_field field = { .section = "" };
+    while (info.len > 0 && page->field_count < FIELDS_MAX) {
+        const char *end = memchr(info.data, '\n', info.len);
+        struct bytes line = { info.data, end != NULL ? (size_t)(end - info.data) : info.len };
+        info.data += line.len + (end != NULL);
+        info.len -= line.len + (end != NULL);
+        line.len -= line.len > 0 && line.data[line.len - 1] == '\r';
+        const char *colon = memchr(line.data, ':', line.len);
+        if (line.len > 2 && line.data[0] == '#') {
+            struct bytes title = { line.data + 2, line.len - 2 };
+            snprintf(field.section, sizeof field.section, "%.*s", BYTES_SHOWN(title, 19));
+        } else if (colon != NULL && (strcmp(field.section, "Server") == 0) == of_server) {
+            struct bytes name = { line.data, (size_t)(colon - line.data) };
+            struct bytes value = { colon + 1, line.len - name.len - 1 };
+            snprintf(field.name, sizeof field.name, "%.*s", BYTES_SHOWN(name, 79));
+            snprintf(field.value, sizeof field.value, "%.*s", BYTES_SHOWN(value, 199));
+            MEMORY_RESERVE(page->fields, page->field_capacity, page->field_count + 1);
+            page->fields[page->field_count++] = field;
+        }
+    }
+}
 
 /* --- Asking --- */
 
@@ -81,19 +113,22 @@ static void node_page_take_info(void *context, struct client_answer *answer)
     struct bytes info;
     page->request = NULL;
     page->trouble[0] = '\0';
-    if (answer->error != NULL)
+    if (answer->error != NULL) {
         snprintf(page->trouble, sizeof page->trouble, "%s", answer->error);
-    else if (reply_text(answer->reply, &info))
-        info_facts_read(&page->facts, info, shown_time_wall() / 1000);
-    list_update(&page->list, &page->facts, page->facts.count);
+    } else if (reply_text(answer->reply, &info)) {
+        page->field_count = 0;
+        node_page_add_fields(page, info, false);
+        node_page_add_fields(page, info, true); /* last, because they rarely change */
+    }
+    list_update(&page->list, page, page->field_count);
     tui_redraw(page->tui);
 }
 
 static void node_page_forget_info(struct node_page *page)
 {
-    page->facts.count = 0;
+    page->field_count = 0;
     page->asked_at = -ASK_MS;
-    list_update(&page->list, &page->facts, 0);
+    list_update(&page->list, page, 0);
 }
 
 static void node_page_ask(struct node_page *page, int node)
@@ -115,9 +150,9 @@ static void node_page_ask(struct node_page *page, int node)
 static const char *node_page_why_empty(const struct node_page *page, const struct model_node *node)
 {
     if (past_is_shown(page->tui->past))
-        return "What INFO said then isn't kept.";
+        return "The recording doesn't include INFO.";
     if (page->trouble[0] == '\0')
-        return "asking the node";
+        return "waiting for the node";
     return node->trouble[0] == '\0' ? page->trouble : "";
 }
 
@@ -160,7 +195,7 @@ static void node_page_draw_title(const struct model *model, int index, struct ar
         node_text_health(node, state, sizeof state));
     if (node->figures_at == 0)
         return;
-    snprintf(rest, sizeof rest, "%s, running for %s", node->figures.version,
+    snprintf(rest, sizeof rest, "%s, uptime %s", node->figures.version,
         format_duration(&up, node->figures.uptime * 1000));
     if (col + 2 + draw_text_width(rest) > line.cols)
         snprintf(rest, sizeof rest, "%s", node->figures.version);
@@ -192,10 +227,10 @@ static void node_page_draw_identity(
     if (primary != MODEL_NOBODY) {
         char name[NODE_TEXT_NAME_MAX];
         struct format lag;
-        col = node_page_draw_label(area, *row, "follows");
+        col = node_page_draw_label(area, *row, "primary");
         draw_format(area, (*row)++, col, theme_style(ROLE_TEXT), "%s, %s behind",
             model_node_name(model, primary, name, sizeof name),
-            node->figures.link_up ? format_bytes(&lag, node->lag) : "without a connection; far");
+            node->figures.link_up ? format_bytes(&lag, node->lag) : "disconnected and falling");
     }
 }
 
@@ -229,7 +264,7 @@ static void node_page_draw(struct tui *tui, void *state, struct area area)
         row++;
     }
     list_draw(&page->list, area_rows(area, row, area.rows - row));
-    if (page->facts.count == 0)
+    if (page->field_count == 0)
         draw_wrapped(
             area, row + 1, 1, theme_style(ROLE_DIM), node_page_why_empty(page, node), true);
 }
@@ -242,7 +277,7 @@ static void node_page_close(struct tui *tui, void *state)
     if (page->request != NULL)
         client_request_forget(page->request);
     list_free(&page->list);
-    info_facts_free(&page->facts);
+    free(page->fields);
     free(page);
 }
 
@@ -270,7 +305,7 @@ static const struct binding node_page_bindings[] = {
 };
 
 static const struct view node_page = {
-    .name = "the page of a node",
+    .name = "Node details",
     .close = node_page_close,
     .draw = node_page_draw,
     .list = node_page_list,

@@ -201,6 +201,7 @@ Test(tui, takes_double_and_right_clicks)
     const char *replica = port_text(cluster->nodes[5]);
     terminal_double_click_text(terminal, replica);
     terminal_wait(terminal, SHOW_MS, node_id(cluster->nodes[5]));
+    terminal_wait(terminal, SHOW_MS, "connected_clients"); /* INFO, under its own names */
     press_away(terminal, "Escape", node_id(cluster->nodes[5]));
     terminal_right_click_text(terminal, port_text(cluster->nodes[0]));
     terminal_wait(terminal, SHOW_MS, "What to do here");

@@ -428,10 +428,10 @@ Test(tui_views, the_past_can_be_shown)
     press(terminal, "Escape", is);
     press(terminal, "[ [ [ [ [ [", "stopped at");
     terminal_wait(terminal, SHOW_MS, was);
-    press(terminal, "f", "this is the past");
-    press(terminal, "Enter", "What INFO said then isn't kept");
-    press(terminal, "Escape", "stopped at");
-    press(terminal, "6", "only the state of the nodes is kept");
+    press(terminal, "f", "you are viewing a recording");
+    press(terminal, "Enter", "The recording doesn't include INFO");
+    press(terminal, "Escape", "paused at");
+    press(terminal, "6", "recording contains only the state of the nodes");
     press(terminal, "K", "K does nothing here");
     press(terminal, "1", was);
     press(terminal, "}", is);

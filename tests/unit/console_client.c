@@ -4,7 +4,6 @@
 #include "console/client/reply.h"
 #include "console/client/seeds.h"
 #include "console/client/uri.h"
-#include "console/tui/info_facts.h"
 #include <criterion/criterion.h>
 #include <netinet/in.h>
 #include <pthread.h>
@@ -154,40 +153,6 @@ Test(console_client, fields_of_info_are_found)
     cr_assert_eq(reply_field_number(info, "last", -1), 9);
     cr_assert_not(reply_field(info, "version", &value));
     cr_assert_not(reply_field((struct bytes){ NULL, 0 }, "a", &value));
-}
-
-/* Checks what the fact with this label says. */
-static void expect_fact(const struct info_facts *facts, const char *label, const char *text)
-{
-    for (int i = 0; i < facts->count; i++) {
-        if (strcmp(facts->items[i].label, label) == 0) {
-            cr_expect_str_eq(facts->items[i].text, text);
-            return;
-        }
-    }
-    cr_expect_fail("there is no \"%s\"", label);
-}
-
-Test(console_client, info_is_told_in_words)
-{
-    struct info_facts facts = { 0 };
-    info_facts_read(&facts,
-        BYTES("# Server\r\nuptime_in_seconds:200\r\nuptime_in_days:0\r\n\r\n# Memory\r\n"
-              "used_memory:2097152\r\nused_memory_human:2.00M\r\nmaxmemory:0\r\n"
-              "brand_new_bytes:1024\r\n# Commandstats\r\n"
-              "cmdstat_get:calls=2000,usec=3000,usec_per_call=1.50\r\n# Keyspace\r\n"
-              "db0:keys=12000,expires=5,avg_ttl=0\r\nno colon\r\nlast:line"),
-        1000);
-    expect_fact(&facts, "used", "2.0 MB");
-    expect_fact(&facts, "limit", "none");
-    expect_fact(&facts, "brand_new_bytes", "1024");
-    expect_fact(&facts, "get", "2,000 calls, 1.5 us each");
-    expect_fact(&facts, "db0", "12,000 keys, 5 with an expiry");
-    expect_fact(&facts, "last", "line");
-    expect_fact(&facts, "running for", "3 min 20 s");
-    cr_expect_eq(facts.count, 7, "what another field says must be left out");
-    cr_expect_str_eq(facts.items[0].section, "Memory", "what never changes comes last");
-    info_facts_free(&facts);
 }
 
 /* A server that needs SLOW_US for each request but PING, and keeps what it has read at once. */
