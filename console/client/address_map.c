@@ -9,7 +9,7 @@ static bool address_map_add_one(struct address_map *map, struct bytes text, stru
     const char *equals = text.len > 0 ? memchr(text.data, '=', text.len) : NULL;
     if (equals == NULL) {
         return error_set(error,
-            "\"%.*s\" is no mapping: it must be ANNOUNCED=REACHABLE, for example "
+            "\"%.*s\" is not a valid mapping: use ANNOUNCED=REACHABLE, for example "
             "10.0.0.1:6379=localhost:7001",
             text.len < 80 ? (int)text.len : 80, text.data);
     }
@@ -22,7 +22,7 @@ static bool address_map_add_one(struct address_map *map, struct bytes text, stru
         return false;
     if (left->port == 0 && right->port != 0) {
         return error_set(error,
-            "\"%.*s\" maps all ports of a host to one; give the announced port, too",
+            "\"%.*s\" maps all ports of a host to one port; specify the announced port too",
             text.len < 80 ? (int)text.len : 80, text.data);
     }
     map->count++;

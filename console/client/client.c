@@ -35,7 +35,7 @@ struct client *client_new(const struct client_options *options, struct error *er
     struct event_base *base = event_base_new();
     if (base == NULL) {
         client_tls_free(tls);
-        error_set(error, "libevent finds no way to wait for sockets on this system");
+        error_set(error, "libevent has no usable event backend on this system");
         return NULL;
     }
     signal(SIGPIPE, SIG_IGN);

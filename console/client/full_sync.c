@@ -74,8 +74,7 @@ static void full_sync_take_line(struct full_sync *sync, struct bytes line)
         sync->state = SYNC_LENGTH;
     } else {
         bool refused = line.data[0] == '-';
-        full_sync_fail(sync,
-            refused ? "it doesn't give a copy of its data: " : "unexpected answer to PSYNC: ",
+        full_sync_fail(sync, refused ? "it refused a full sync: " : "unexpected reply to PSYNC: ",
             refused ? rest : line);
     }
 }
@@ -85,7 +84,7 @@ static struct bytes full_sync_take_text(struct full_sync *sync, struct bytes byt
     const char *newline = memchr(bytes.data, '\n', bytes.len);
     size_t len = newline != NULL ? (size_t)(newline - bytes.data) : bytes.len;
     if (sync->line_len + len > sizeof sync->line) {
-        full_sync_fail(sync, "unexpected answer to PSYNC: ", bytes);
+        full_sync_fail(sync, "unexpected reply to PSYNC: ", bytes);
         return bytes;
     }
     memcpy(sync->line + sync->line_len, bytes.data, len);

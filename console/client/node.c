@@ -70,13 +70,13 @@ static struct client_request *node_send(struct client_node *node, const struct b
         waiting += evbuffer_get_length(bufferevent_get_output(node->stream));
     if (node->queued >= CLIENT_QUEUE_MAX ||
         (waiting > 0 && waiting + request->len > (size_t)CLIENT_OUTPUT_MAX))
-        request->refusal = "too many requests are waiting for an answer";
+        request->refusal = "too many requests are waiting for a reply";
     if (client_options(node->client)->offline)
-        request->refusal = "a recording has only the state of the nodes";
+        request->refusal = "a recording contains only the state of the nodes";
     if (node->once && node->ended)
-        request->refusal = "the connection has ended";
+        request->refusal = "the connection was closed";
     if (client_options(node->client)->read_only && !read_only_allows(argv, argc))
-        request->refusal = "slotctl is read-only here, and this command may change something";
+        request->refusal = "slotctl is in read-only mode, and this command may change something";
     if (request->refusal != NULL) {
         TAILQ_INSERT_TAIL(&node->overflow, request, link);
         node_set_timer(node, client_now());
@@ -177,7 +177,7 @@ void client_node_set_address(struct client_node *node, const struct address *add
     if (!address_equal(&node->address, address)) {
         node_enter(node);
         if (node->stream != NULL)
-            node_fail(node, "has another address now");
+            node_fail(node, "has changed its address");
         node->address = *address;
         node->pause_until = 0;
         node_leave(node);

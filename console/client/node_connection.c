@@ -337,7 +337,7 @@ static bool node_take_answer(struct client_node *node)
 {
     redisReply *reply = NULL;
     if (redisReaderGetReply(node->reader, (void **)&reply) != REDIS_OK) {
-        node_fail(node, "this is no Redis or slotd node: %.100s", node->reader->errstr);
+        node_fail(node, "this is not a Redis or slotd node: %.100s", node->reader->errstr);
         return false;
     }
     if (reply == NULL)
@@ -350,10 +350,10 @@ static bool node_take_answer(struct client_node *node)
     node->answered = true;
     struct client_request *request = TAILQ_FIRST(&node->queue);
     if (request == NULL || request->sent_us == 0) {
-        struct bytes text = BYTES("an answer without a request");
+        struct bytes text = BYTES("an unsolicited reply");
         reply_text(reply, &text);
-        node_fail(node, "sent an answer without a request: %.*s",
-            (int)(text.len < 150 ? text.len : 150), text.data);
+        node_fail(node, "sent an unsolicited reply: %.*s", (int)(text.len < 150 ? text.len : 150),
+            text.data);
         freeReplyObject(reply);
         return false;
     }
@@ -387,7 +387,7 @@ static void node_on_read(struct bufferevent *stream, void *context)
         if (len <= 0)
             break;
         if (!node->answered && node->unanswered_bytes == 0 && chunk[0] == TLS_ALERT) {
-            node_fail_all(node, CLIENT_NO_TLS, "this port speaks TLS; connect with --tls");
+            node_fail_all(node, CLIENT_NO_TLS, "this port uses TLS; connect with --tls");
             break;
         }
         struct client_request *request = TAILQ_FIRST(&node->queue);
@@ -398,12 +398,12 @@ static void node_on_read(struct bufferevent *stream, void *context)
         }
         node->unanswered_bytes += (size_t)len;
         if (node->unanswered_bytes > client_options(node->client)->answer_max) {
-            node_fail(node, "an answer is longer than the limit of %zu bytes",
+            node_fail(node, "a reply exceeds the limit of %zu bytes",
                 client_options(node->client)->answer_max);
             break;
         }
         if (redisReaderFeed(node->reader, chunk, (size_t)len) != REDIS_OK) {
-            node_fail(node, "this is no Redis or slotd node: %.100s", node->reader->errstr);
+            node_fail(node, "this is not a Redis or slotd node: %.100s", node->reader->errstr);
             break;
         }
         while (node_take_answer(node)) {
@@ -445,7 +445,7 @@ static void node_on_end(struct client_node *node, const char *why)
         client_tls_explain(tls, node->stream, node->answered, &error))
         node_fail_all(node, CLIENT_NO_TLS, error.text);
     else if (tls == NULL && node->state >= AUTHENTICATING && !node->answered)
-        node_fail(node, "%s before it gave an answer; if this port speaks TLS: --tls", why);
+        node_fail(node, "%s before replying; if this port uses TLS, add --tls", why);
     else
         node_fail(node, "%s", why);
 }
@@ -495,7 +495,7 @@ void node_connect(struct client_node *node)
     int fd = socket(to.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (fd < 0) {
         node->unsent_result = CLIENT_NO_SOCKET;
-        node_fail(node, "no socket for a connection: %s", strerror(errno));
+        node_fail(node, "can't create a socket: %s", strerror(errno));
         return;
     }
     node->stream = bufferevent_socket_new(client_base(node->client), fd, BEV_OPT_CLOSE_ON_FREE);

@@ -92,7 +92,7 @@ static void node_expire_connecting(struct client_node *node)
     if (securing) {
         size_t len = strlen(node->error);
         snprintf(node->error + len, sizeof node->error - len,
-            "; if this port doesn't speak TLS, connect without --tls");
+            "; if this port doesn't use TLS, connect without --tls");
         node->unsent_result = CLIENT_TIMEOUT;
     }
     node_end_connection(node, CLIENT_LOST, true);

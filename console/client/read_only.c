@@ -48,7 +48,6 @@ bool read_only_allows(const struct bytes *argv, size_t argc)
 bool read_only_permits(const struct client_options *options, struct error *error)
 {
     return !options->read_only ||
-           error_set(error,
-               "nothing was changed: slotctl is read-only here (--read-only, or the file of "
-               "clusters)");
+           error_set(error, "nothing was changed: slotctl is in read-only mode (set by --read-only "
+                            "or in its configuration file)");
 }

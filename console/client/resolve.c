@@ -24,7 +24,7 @@ static bool resolve_host(const char *host, uint16_t number, struct sockaddr_stor
         return true;
     }
     if (host[strspn(host, "0123456789")] == '\0') { /* the system takes 7001 for 0.0.27.89 */
-        *error = "this is no host; an address is HOST:PORT";
+        *error = "unknown host; addresses have the form HOST:PORT";
         return false;
     }
     char port[8];

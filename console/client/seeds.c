@@ -29,7 +29,7 @@ bool seeds_parse_node(struct bytes text, struct address *node, struct error *err
     char host[ADDRESS_HOST_MAX], whole[ADDRESS_HOST_MAX + 16];
     size_t len = seeds_host_length(text), port_len = text.len - len;
     if (len == 0 || len >= sizeof host || port_len > 10) {
-        return error_set(error, "\"%.*s\" is no node: it must be HOST or HOST:PORT",
+        return error_set(error, "\"%.*s\" is not a valid node address: use HOST or HOST:PORT",
             text.len < 80 ? (int)text.len : 80, text.data);
     }
     snprintf(host, sizeof host, "%.*s", (int)len, text.data);
@@ -53,7 +53,7 @@ bool seeds_parse(struct bytes text, struct seeds *seeds, struct error *error)
         const char *comma = text.len > 0 ? memchr(text.data, ',', text.len) : NULL;
         struct bytes one = { text.data, comma != NULL ? (size_t)(comma - text.data) : text.len };
         if (seeds->count == SEEDS_MAX)
-            return error_set(error, "more than %d nodes are given to begin with", SEEDS_MAX);
+            return error_set(error, "more than %d seed nodes were given", SEEDS_MAX);
         if (!seeds_parse_node(one, &seeds->nodes[seeds->count++], error))
             return false;
         names += (size_t)snprintf(seeds->names + names, sizeof seeds->names - names, "%.*s ",

@@ -30,7 +30,7 @@ static bool tls_fail_file(struct error *error, const char *what, const char *pat
     const char *reason =
         ERR_SYSTEM_ERROR(code) ? strerror(ERR_GET_REASON(code)) : ERR_reason_error_string(code);
     error_set(error, "can't use the %s %.200s: %s", what, path,
-        reason != NULL ? reason : "it has none in PEM format");
+        reason != NULL ? reason : "not found in PEM format");
     ERR_clear_error();
     return false;
 }
@@ -67,7 +67,8 @@ static bool tls_load_own(struct tls *tls, struct error *error)
 {
     const char *cert = tls->options.cert, *key = tls->options.key;
     if (cert[0] == '\0')
-        return key[0] == '\0' || error_set(error, "--key needs the certificate, too: --cert FILE");
+        return key[0] == '\0' ||
+               error_set(error, "--key also requires the certificate: --cert FILE");
     if (SSL_CTX_use_certificate_chain_file(tls->context, cert) != 1)
         return tls_fail_file(error, "certificate of --cert", cert);
     if (key[0] == '\0')
@@ -146,7 +147,7 @@ struct tls_text {
 
 static struct tls_text tls_date(const ASN1_TIME *time)
 {
-    struct tls_text date = { "an unknown day" };
+    struct tls_text date = { "an unknown date" };
     struct tm parts;
     if (ASN1_TIME_to_tm(time, &parts) == 1)
         strftime(date.text, sizeof date.text, "%Y-%m-%d %H:%M UTC", &parts);
@@ -176,7 +177,7 @@ static struct tls_text tls_subjects(X509 *certificate)
     if (len == 0)
         X509_NAME_get_text_by_NID(
             X509_get_subject_name(certificate), NID_commonName, text.text, sizeof text.text);
-    return text.text[0] != '\0' ? text : (struct tls_text){ "no name at all" };
+    return text.text[0] != '\0' ? text : (struct tls_text){ "no name" };
 }
 
 static bool tls_is_for(X509 *certificate, const char *host)
@@ -204,9 +205,9 @@ static bool tls_fail_issuer(X509 *certificate, struct error *error)
     X509_NAME_get_text_by_NID(
         X509_get_issuer_name(certificate), NID_commonName, issuer, sizeof issuer);
     return error_set(error,
-        "its certificate comes from an unknown issuer (%.100s); give the issuer's certificate with "
+        "its certificate is signed by an unknown CA (%.100s); specify the CA certificate with "
         "--cacert FILE",
-        issuer[0] != '\0' ? issuer : "without a name");
+        issuer[0] != '\0' ? issuer : "unnamed");
 }
 
 static bool tls_fail_chain(X509 *certificate, long result, struct error *error)
@@ -215,10 +216,9 @@ static bool tls_fail_chain(X509 *certificate, long result, struct error *error)
     case X509_V_ERR_CERT_HAS_EXPIRED:
         if (X509_cmp_current_time(X509_get0_notAfter(certificate)) > 0)
             return error_set(error,
-                "the certificate of its certificate's issuer has expired; renew it, or accept it "
-                "with --insecure");
+                "the certificate of its CA has expired; renew it, or accept it with --insecure");
         return error_set(error,
-            "its certificate has expired on %s; renew it, or accept it with --insecure",
+            "its certificate expired on %s; renew it, or accept it with --insecure",
             tls_date(X509_get0_notAfter(certificate)).text);
     case X509_V_ERR_CERT_NOT_YET_VALID:
         return error_set(error,
@@ -247,18 +247,17 @@ bool client_tls_check(const struct tls *tls, struct bufferevent *stream, const c
     if (tls->options.insecure)
         return true;
     if (certificate == NULL)
-        return error_set(error, "it has no certificate; accept that with --insecure");
+        return error_set(error, "it has no certificate; use --insecure to connect anyway");
     long result = SSL_get_verify_result(ssl);
     if (result != X509_V_OK)
         return tls_fail_chain(certificate, result, error);
     bool fits = name[0] != '\0' ? tls_is_for(certificate, name)
                                 : tls_is_for(certificate, host) || tls_is_for(certificate, other) ||
                                       tls_is_for_cluster(tls, certificate);
-    return fits ||
-           error_set(error,
-               "its certificate is for %s, and not for %.100s; give the name that it should "
-               "have with --sni NAME",
-               tls_subjects(certificate).text, name[0] != '\0' ? name : host);
+    return fits || error_set(error,
+                       "its certificate is for %s, not for %.100s; specify the expected name with "
+                       "--sni NAME",
+                       tls_subjects(certificate).text, name[0] != '\0' ? name : host);
 }
 
 /* --- the end of a connection --- */
@@ -274,26 +273,25 @@ bool client_tls_explain(
     case SSL_R_WRONG_VERSION_NUMBER: /* the answer isn't TLS */
     case SSL_R_HTTP_REQUEST:
     case SSL_R_PACKET_LENGTH_TOO_LONG:
-        error_set(error, "this port doesn't speak TLS; connect without --tls");
+        error_set(error, "this port doesn't use TLS; connect without --tls");
         return true;
     case 0:
         /* A node that refuses our certificate, or wants one, may close before we can read why. */
         if (answered)
             return false;
-        error_set(error, "closed the connection behind the TLS handshake; %s",
-            has_own ? "see in its log whether it accepts the certificate of --cert"
-                    : "if it wants certificates of its clients: --cert FILE --key FILE");
+        error_set(error, "closed the connection after the TLS handshake; %s",
+            has_own ? "check in its log whether it accepts the certificate of --cert"
+                    : "if it requires a client certificate, use --cert FILE --key FILE");
         return true;
     default:
         if (!has_own && (reason == SSL_R_TLSV13_ALERT_CERTIFICATE_REQUIRED ||
                             reason == SSL_R_SSLV3_ALERT_HANDSHAKE_FAILURE))
-            error_set(
-                error, "wants a certificate of its clients; give one: --cert FILE --key FILE");
+            error_set(error, "requires a client certificate; use --cert FILE --key FILE");
         else if (reason == SSL_R_TLSV1_ALERT_UNKNOWN_CA)
-            error_set(error, "doesn't know the issuer of our certificate; give another one with "
-                             "--cert, or tell the node the issuer (tls-ca-cert-file)");
+            error_set(error, "doesn't trust the CA of the client certificate; use another one with "
+                             "--cert, or add the CA on the node (tls-ca-cert-file)");
         else
-            error_set(error, "TLS failed: %s; see the log of the node", text != NULL ? text : "?");
+            error_set(error, "TLS failed: %s; see the node's log", text != NULL ? text : "?");
         return true;
     }
 }

@@ -25,13 +25,13 @@ static bool trusted_file_check_one(const char *path, struct error *error)
     if (stat(path, &info) != 0)
         return error_set(error, "%.300s: %s", path, strerror(errno));
     if (info.st_uid != 0 && info.st_uid != geteuid())
-        return error_set(error, "%.300s belongs to somebody else, who could change it", path);
+        return error_set(error, "%.300s belongs to another user, who could change it", path);
     /* In a folder with the sticky bit, others can't replace what isn't theirs. */
     if ((S_ISDIR(info.st_mode) && (info.st_mode & S_ISVTX) != 0) ||
         ((info.st_mode & S_IWOTH) == 0 &&
             ((info.st_mode & S_IWGRP) == 0 || trusted_file_is_own_group(info.st_gid))))
         return true;
-    return error_set(error, "others can change %.200s; run: chmod go-w %.200s", path, path);
+    return error_set(error, "other users can change %.200s; run: chmod go-w %.200s", path, path);
 }
 
 bool trusted_file_check(const char *path, struct error *error)

@@ -17,8 +17,8 @@ static bool uri_decode(struct bytes text, char *out, const char *what, struct er
             int low = i + 2 < text.len ? number_hex_digit(text.data[i + 2]) : -1;
             if (high < 0 || low < 0) {
                 return error_set(error,
-                    "the %s of the URI has a %% without two digits 0-9a-f "
-                    "behind it; a percent sign itself is written %%25",
+                    "the %s in the URI has a %% that is not followed by two hex digits; write a "
+                    "literal percent sign as %%25",
                     what);
             }
             c = (char)(high * 16 + low);
@@ -26,7 +26,7 @@ static bool uri_decode(struct bytes text, char *out, const char *what, struct er
         }
         if (len + 1 >= CLIENT_TEXT_MAX || c == '\0') {
             return error_set(error,
-                "the %s of the URI is longer than %d bytes or holds a zero byte", what,
+                "the %s in the URI is longer than %d bytes or contains a NUL byte", what,
                 CLIENT_TEXT_MAX - 1);
         }
         out[len++] = c;
@@ -42,7 +42,8 @@ bool uri_parse(
     bool has_tls = strncasecmp(text, tls, sizeof tls - 1) == 0;
     if (!has_tls && strncasecmp(text, plain, sizeof plain - 1) != 0) {
         return error_set(error,
-            "\"%.100s\" is no URI of the form redis://[user:password@]host[:port] or rediss://...",
+            "\"%.100s\" is not a URI of the form redis://[user:password@]host[:port] or "
+            "rediss://...",
             text);
     }
     options->tls.on |= has_tls;
@@ -53,7 +54,7 @@ bool uri_parse(
         struct bytes path = bytes_of(slash + 1);
         if (path.len > 0 && !bytes_is(path, "0")) {
             return error_set(error,
-                "the URI names database \"%.20s\"; a cluster has database 0 only", path.data);
+                "the URI selects database \"%.20s\"; a cluster has only database 0", path.data);
         }
         rest.len = (size_t)(slash - rest.data);
     }

@@ -73,10 +73,10 @@ Test(console_connect, certificates_are_checked)
     cr_expect_eq(slotctl("-p %d %s exec PING", port, ca), 0, "%s", slotctl_output);
     cr_expect_str_eq(slotctl_output, "PONG\n");
     cr_expect_eq(slotctl("-u rediss://127.0.0.1:%d %s exec PING", port, ca), 0);
-    expect_refusal("unknown issuer (Test issuer); give", "-p %d --tls exec PING", port);
+    expect_refusal("unknown CA (Test issuer); specify", "-p %d --tls exec PING", port);
     cr_expect_eq(slotctl("-p %d --insecure exec PING", port), 0, "%s", slotctl_output);
 
-    expect_refusal("if this port speaks TLS: --tls", "-p %d exec PING", port);
+    expect_refusal("if this port uses TLS, add --tls", "-p %d exec PING", port);
     expect_refusal("connect without --tls", "-p %d --tls exec PING", node_port(node));
     node_pause(node);
     expect_refusal("no answer to the TLS handshake", "-p %d --tls exec PING", port);
@@ -180,7 +180,7 @@ Test(console_connect, clusters_with_tls)
     pid_t watch = slotctl_start(seen, scratch_printf("%s watch", options));
     cr_expect(wait_for(10000, file_exists(seen) && strstr(file_read(seen, NULL), "  the certif")));
     use_certificate(nodes[1], "old");
-    cr_expect(slotctl_finds(options, "tls-refused", "warning", "certificate has expired on"), "%s",
+    cr_expect(slotctl_finds(options, "tls-refused", "warning", "certificate expired on"), "%s",
         slotctl_output);
     cr_expect_not(slotctl_printed("is down"), "%s", slotctl_output);
     cr_expect_eq(slotctl("--insecure -p %d check", ports[0]), 1);
@@ -428,7 +428,7 @@ Test(console_connect, files_that_others_can_change_are_refused)
     }
     cr_assert_eq(chmod(folder, 0755) + chmod(file, 0644) + chown(file, 1, 1), 0);
     cr_expect_eq(slotctl("@a exec PING"), 2, "%s", slotctl_output);
-    cr_expect(slotctl_printed("belongs to somebody else"), "%s", slotctl_output);
+    cr_expect(slotctl_printed("belongs to another user"), "%s", slotctl_output);
 
     /* Names the program that up starts. */
     const char *nodes = scratch_printf("%s/nodes", scratch_folder());
