@@ -156,7 +156,7 @@ bool model_build_view(
     struct model_view view;
     struct error error;
     if (!model_view_parse(cluster_nodes, &view, &error)) {
-        error_prefix(&error, "can't read its CLUSTER NODES");
+        error_prefix(&error, "its reply to CLUSTER NODES can't be parsed");
         model_build_trouble(model, index, MODEL_COMMAND_REFUSED, error.text, now);
         return false;
     }

@@ -38,17 +38,17 @@ static void comparison_of_node(const struct comparison *comparison, int old, int
                             *after = comparison->after->nodes[new];
     struct finding_text name = finding_node_name(comparison->after, new);
     if (before->health != after->health)
-        comparison_add(comparison, "nodes", "%s is %s now, and was %s", name.text,
+        comparison_add(comparison, "nodes", "%s is now %s (was %s)", name.text,
             model_health_text(after->health), model_health_text(before->health));
     if (!address_equal(&before->address, &after->address))
-        comparison_add(comparison, "nodes", "%s had the address %s:%u", name.text,
+        comparison_add(comparison, "nodes", "%s changed its address (was %s:%u)", name.text,
             before->address.ip, before->address.port);
     if (before->run_id[0] != '\0' && after->run_id[0] != '\0' &&
         strcmp(before->run_id, after->run_id) != 0)
         comparison_add(comparison, "nodes", "%s was restarted", name.text);
     if (before->figures.version[0] != '\0' && after->figures.version[0] != '\0' &&
         strcmp(before->figures.version, after->figures.version) != 0)
-        comparison_add(comparison, "nodes", "%s runs %s now, and ran %s", name.text,
+        comparison_add(comparison, "nodes", "%s now runs %s (was %s)", name.text,
             after->figures.version, before->figures.version);
 }
 
@@ -77,14 +77,14 @@ static void comparison_of_roles(const struct comparison *comparison)
         const struct model_node *before =
             old != MODEL_NOBODY ? comparison->before->nodes[old] : node;
         if (before->replica && !node->replica)
-            comparison_add(comparison, "roles", "%s is a primary now, and was a replica",
+            comparison_add(comparison, "roles", "%s is now a primary (was a replica)",
                 finding_node_name(after, i).text);
         else if (node->replica &&
                  (!before->replica || !node_id_equal(&before->primary, &node->primary)))
-            comparison_add(comparison, "roles", "%s is a replica of %s now, and was %s",
+            comparison_add(comparison, "roles", "%s is now a replica of %s (was %s)",
                 finding_node_name(after, i).text,
                 finding_node_name(after, model_find_id(after, &node->primary)).text,
-                before->replica ? "one of another primary" : "a primary");
+                before->replica ? "a replica of another primary" : "a primary");
     }
 }
 
@@ -121,7 +121,7 @@ static void comparison_of_slots(const struct comparison *comparison)
                 slot_set_add(&listed, t);
             }
         }
-        comparison_add(comparison, "slots", "%s went from %s to %s", format_slots(&moved).text,
+        comparison_add(comparison, "slots", "%s moved from %s to %s", format_slots(&moved).text,
             comparison_owner_name(comparison->before, &old).text,
             comparison_owner_name(comparison->after, &new).text);
     }
@@ -133,11 +133,11 @@ static void comparison_of_sizes(const struct comparison *comparison, const char 
     struct format from, to;
     char sizes[80] = "";
     if (old_memory > 0 && memory > 0)
-        snprintf(sizes, sizeof sizes, "; %s now, and %s before", format_bytes(&to, memory),
+        snprintf(sizes, sizeof sizes, "; %s (was %s)", format_bytes(&to, memory),
             format_bytes(&from, old_memory));
     if (old_keys != keys)
-        comparison_add(comparison, "keys", "%s: %s now, and %s before%s", where,
-            format_keys(&to, keys), format_count(&from, old_keys), sizes);
+        comparison_add(comparison, "keys", "%s: %s (was %s)%s", where, format_keys(&to, keys),
+            format_count(&from, old_keys), sizes);
 }
 
 static void comparison_of_keys(const struct comparison *comparison)
@@ -188,12 +188,12 @@ static void comparison_of_settings(const struct comparison *comparison)
         }
         if (first == MODEL_NOBODY)
             continue;
-        char values[120] = "has another value now", more[40] = "";
+        char values[120] = "has changed", more[40] = "";
         if (!setting_is_secret(s))
-            text_print(values, sizeof values, "is \"%s\" now, and was \"%s\"",
+            text_print(values, sizeof values, "is now \"%s\" (was \"%s\")",
                 after->nodes[first]->settings.values[s], first_from);
         if (others > 0)
-            snprintf(more, sizeof more, "; it has changed at %u more", others);
+            snprintf(more, sizeof more, "; it also changed on %u more", others);
         comparison_add(comparison, "settings", "%s of %s %s%s", setting_name(s),
             finding_node_name(after, first).text, values, more);
     }
@@ -222,7 +222,7 @@ static void comparison_of_findings(const struct comparison *comparison)
     for (size_t i = 0; i < before->count; i++)
         if (before->items[i]->cause == NULL &&
             !comparison_has_finding(comparison->after, before->items[i]))
-            comparison_add(comparison, "findings", "over: %s", before->items[i]->text);
+            comparison_add(comparison, "findings", "resolved: %s", before->items[i]->text);
 }
 
 /* --- the whole --- */
@@ -276,5 +276,5 @@ bool comparison_read_time(const char *text, int64_t latest, int64_t *wall, struc
         return true;
     }
     return error_set(
-        error, "\"%.40s\" is no time; write 02:00, or 2026-12-23 02:00 with the date", text);
+        error, "\"%.40s\" is not a valid time; use 02:00, or 2026-12-23 02:00 with a date", text);
 }

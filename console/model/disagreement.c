@@ -72,7 +72,7 @@ static bool disagreement_check_slots(
     }
     if (owner == MODEL_NOBODY)
         return true;
-    disagreement_add(all, from, about, "gives %s to %s, and not to %s", format_slots(&wrong).text,
+    disagreement_add(all, from, about, "assigns %s to %s instead of %s", format_slots(&wrong).text,
         disagreement_name(all->model, about).text, disagreement_name(all->model, owner).text);
     return false;
 }
@@ -87,12 +87,12 @@ static bool disagreement_check_role(
     struct disagreement_name name = disagreement_name(all->model, about);
     bool replica = own->flags & NODE_REPLICA;
     if (replica != !!(node->flags & NODE_REPLICA))
-        disagreement_add(all, from, about, "takes %s for a %s", name.text,
-            replica ? "primary; it is a replica" : "replica; it is a primary");
+        disagreement_add(all, from, about, "sees %s as a %s", name.text,
+            replica ? "primary, but it is a replica" : "replica, but it is a primary");
     else if (replica && !node_id_equal(&own->primary, &node->primary))
-        disagreement_add(all, from, about, "takes %s for a replica of another primary", name.text);
+        disagreement_add(all, from, about, "sees %s as a replica of another primary", name.text);
     else if (!replica && own->config_epoch != node->config_epoch)
-        disagreement_add(all, from, about, "knows epoch %llu of %s, which has %llu",
+        disagreement_add(all, from, about, "reports epoch %llu for %s, which has %llu",
             (unsigned long long)node->config_epoch, name.text,
             (unsigned long long)own->config_epoch);
     else
@@ -114,7 +114,7 @@ static void disagreement_check_missing(struct disagreements *all, int from)
                  s <= view->lines[i].node->ranges[r].last; s++)
                 slot_set_remove(&missing, s);
     if (!slot_set_is_empty(&missing))
-        disagreement_add(all, from, from, "knows no owner of %s", format_slots(&missing).text);
+        disagreement_add(all, from, from, "sees no owner for %s", format_slots(&missing).text);
 }
 
 static void disagreement_check_view(struct disagreements *all, int from)
@@ -135,7 +135,7 @@ static void disagreement_check_view(struct disagreements *all, int from)
     if (slots < model->covered)
         disagreement_check_missing(all, from);
     if (model->nodes[from]->says_epoch < model->epoch)
-        disagreement_add(all, from, from, "is in epoch %llu, and the cluster in %llu",
+        disagreement_add(all, from, from, "is at epoch %llu, but the cluster is at %llu",
             (unsigned long long)model->nodes[from]->says_epoch, (unsigned long long)model->epoch);
 }
 

@@ -221,7 +221,8 @@ struct finding_text finding_save_elsewhere(
     return text;
 }
 
-const char finding_stuck_reasons[] = "it is paused, swapped out, or busy with one long command";
+const char finding_stuck_reasons[] =
+    "it may be stopped, swapped out, or busy with one slow command";
 
 struct finding_text finding_node_state(const struct model_node *node)
 {
@@ -230,7 +231,7 @@ struct finding_text finding_node_state(const struct model_node *node)
     if (node->contact == MODEL_SCRIPT_RUNS)
         return state;
     if (node->address.port == 0) { /* "noaddr" in CLUSTER NODES */
-        text_print(state.text, sizeof state.text, "has no address any more: another node has it");
+        text_print(state.text, sizeof state.text, "has lost its address to another node");
         return state;
     }
     if (node->contact < MODEL_NO_ANSWER && node->figures.loading)
@@ -240,15 +241,15 @@ struct finding_text finding_node_state(const struct model_node *node)
     else if (node->contact < MODEL_NO_ANSWER)
         words = "answers, but the other nodes can't reach it";
     else if (node->misplaced)
-        words = "runs, but nobody can connect to the address that it announces";
+        words = "is running, but the address that it announces is unreachable";
     else if (node->health == MODEL_HIDDEN && node->contact == MODEL_NO_ANSWER)
-        words = "answers no command, while other nodes reach it";
+        words = "doesn't answer commands, although other nodes can reach it";
     else if (node->health == MODEL_HIDDEN)
-        words = "can't be reached from here, while other nodes reach it";
+        words = "can't be reached from here, although other nodes can reach it";
     else if (node->unnoticed && node->contact == MODEL_NO_CONNECTION)
         words = "can't be reached from here";
     else if (node->contact == MODEL_NO_ANSWER)
-        words = "takes connections, but doesn't answer";
+        words = "accepts connections, but doesn't answer";
     bool reason = node->contact >= MODEL_NO_ANSWER && node->trouble[0] != '\0';
     text_print(state.text, sizeof state.text, "%s%s%.100s%s", words, reason ? " (" : "",
         reason ? finding_reason(node) : "", reason ? ")" : "");

@@ -8,6 +8,7 @@
 #include "console/model/model.h"
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 static void findings_find_silence(
     const struct finding_row *row, const struct model *model, struct findings *findings)
@@ -19,17 +20,15 @@ static void findings_find_silence(
         model->node_count > 0 ? model->nodes[0]->trouble : "no node is known");
     if (model->node_count == 1) /* perhaps it is the only one that is down */
         finding_advise(finding,
-            "name another node of the cluster; slotctl finds the others by itself: slotctl -h "
-            "HOST:PORT");
+            "try another node of the cluster; slotctl discovers the rest: slotctl -h HOST:PORT");
     else
-        finding_advise(finding,
-            "if clients reach the cluster, look at the network between here and there; else start "
-            "the nodes");
+        finding_advise(finding, "if clients can reach the cluster, check the network between this "
+                                "host and the nodes; otherwise start the nodes");
 }
 
 static const struct finding_row findings_of_silence[] = {
     { "no-answer", FINDING_PROBLEM, 0, findings_find_silence,
-        "that no node answers, if they are in the same network", FINDING_AT_NODE },
+        "no node answers them either, if they are on the same network", FINDING_AT_NODE },
     { NULL },
 };
 
@@ -137,13 +136,13 @@ static const struct finding *findings_find(
 }
 
 static void findings_log_one(struct model *model, const struct finding *finding,
-    enum model_severity severity, int64_t wall, const char *before)
+    enum model_severity severity, int64_t wall, const char *before, const char *text)
 {
     struct model_event event = { .wall = wall,
         .kind = MODEL_EVENT_FINDING,
         .severity = severity,
         .finding = finding->row->name };
-    text_print(event.text, sizeof event.text, "%s%s", before, finding->logged_text);
+    text_print(event.text, sizeof event.text, "%s%s", before, text);
     model_log_copy(&model->log, &event);
 }
 
@@ -185,8 +184,55 @@ static void findings_log_new(struct model *model, const struct findings *before,
             continue;
         }
         findings_log_one(model, finding,
-            finding->severity == FINDING_PROBLEM ? MODEL_BAD : MODEL_NEUTRAL, wall, "");
+            finding->severity == FINDING_PROBLEM ? MODEL_BAD : MODEL_NEUTRAL, wall, "",
+            finding->text);
     }
+}
+
+/* The verbs that the texts of findings use, and their past tense. Longer phrases come first. */
+static const char *const findings_verbs[][2] = { { "will soon", "was about to" }, { "is", "was" },
+    { "are", "were" }, { "has", "had" }, { "have", "had" }, { "isn't", "wasn't" },
+    { "hasn't", "hadn't" }, { "haven't", "hadn't" }, { "does", "did" }, { "doesn't", "didn't" },
+    { "do", "did" }, { "can", "could" }, { "can't", "couldn't" }, { "accepts", "accepted" },
+    { "accounts", "accounted" }, { "announce", "announced" }, { "announces", "announced" },
+    { "answers", "answered" }, { "claims", "claimed" }, { "denies", "denied" },
+    { "deny", "denied" }, { "differs", "differed" }, { "disagree", "disagreed" },
+    { "evicts", "evicted" }, { "expires in", "was due to expire in" }, { "keeps", "kept" },
+    { "lists", "listed" }, { "owns", "owned" }, { "refuses", "refused" }, { "rejects", "rejected" },
+    { "responds", "responded" }, { "should be", "should have been" }, { "suspect", "suspected" },
+    { "takes", "took" }, { "uses", "used" }, { "would lose", "would have lost" } };
+
+/* Writes the text of a finding in the past tense. Quotations (in quotes or parentheses) are not
+ * changed, and predictions at the end are left out. */
+static void findings_write_past(const char *text, char *past, size_t size)
+{
+    static const char *const predictions[] = { ": if ", ": when ", ": clients reject ",
+        ": clients can", ": keys expire ", ": commands for ", "; " };
+    struct buffer out = { 0 };
+    for (const char *at = text; *at != '\0';) {
+        const char *end = *at == '"' ? strchr(at + 1, '"') : *at == '(' ? strchr(at, ')') : NULL;
+        size_t len = end != NULL ? (size_t)(end - at) + 1 : strcspn(at, " ,:;");
+        const char *verb = NULL;
+        bool predicts = false;
+        for (size_t i = 0; i < sizeof predictions / sizeof *predictions; i++)
+            predicts |= strncmp(at, predictions[i], strlen(predictions[i])) == 0;
+        if (predicts)
+            break;
+        for (size_t i = 0; verb == NULL && i < sizeof findings_verbs / sizeof *findings_verbs;
+             i++) {
+            size_t verb_len = strlen(findings_verbs[i][0]);
+            if (strncmp(at, findings_verbs[i][0], verb_len) == 0 && strchr(" ,:;", at[verb_len])) {
+                verb = findings_verbs[i][1];
+                len = verb_len;
+            }
+        }
+        len += len == 0;
+        buffer_append(&out, verb != NULL ? verb : at, verb != NULL ? strlen(verb) : len);
+        at += len;
+    }
+    buffer_terminate(&out);
+    text_print(past, size, "%s", out.data);
+    buffer_free(&out);
 }
 
 static void findings_log_over(struct model *model, const struct findings *before,
@@ -197,10 +243,11 @@ static void findings_log_over(struct model *model, const struct findings *before
         const struct finding *finding = before->items[i];
         if (finding->logged < 0 || finding->once || findings_find(after, finding) != NULL)
             continue;
-        char over[40];
-        snprintf(
-            over, sizeof over, "over after %.20s: ", format_duration(&age, now - finding->since));
-        findings_log_one(model, finding, MODEL_GOOD, wall, over);
+        char over[40], past[sizeof finding->logged_text];
+        snprintf(over, sizeof over,
+            "resolved after %.20s: ", format_duration(&age, now - finding->since));
+        findings_write_past(finding->logged_text, past, sizeof past);
+        findings_log_one(model, finding, MODEL_GOOD, wall, over, past);
     }
 }
 

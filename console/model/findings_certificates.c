@@ -16,7 +16,7 @@ static void findings_find_refused_tls(
             continue;
         const char *why = finding_reason(node), *advice = strstr(node->trouble, "; ");
         struct finding *finding = finding_add(findings, row, model, i,
-            "no TLS connection to %s: %.*s", finding_node_name(model, i).text,
+            "TLS connection to %s failed: %.*s", finding_node_name(model, i).text,
             (int)(advice != NULL ? advice - why : (long)strlen(why)), why);
         finding_advise(finding, "%s", advice != NULL ? advice + 2 : "");
     }
@@ -45,11 +45,12 @@ static void findings_find_expiring(
     char day[32], more[60] = "";
     strftime(day, sizeof day, "%Y-%m-%d %H:%M UTC", gmtime_r(&end, &parts));
     if (others > 0)
-        snprintf(more, sizeof more, ", and %u other%s soon", others, others == 1 ? "" : "s");
+        snprintf(more, sizeof more, "; the same will soon apply to %u other%s", others,
+            others == 1 ? "" : "s");
     struct finding *finding;
     if (end <= now) {
         finding = finding_add(findings, row, model, first,
-            "the certificate of %s has expired on %s: clients refuse it%s",
+            "the certificate of %s expired on %s: clients reject it%s",
             finding_node_name(model, first).text, day, more);
         finding->severity = FINDING_PROBLEM;
     } else {
@@ -57,14 +58,14 @@ static void findings_find_expiring(
             "the certificate of %s expires in %s, on %s%s", finding_node_name(model, first).text,
             format_duration(&left, (end - now) * 1000), day, more);
     }
-    finding_advise(finding,
-        "renew it, and let the node read it: CONFIG SET tls-cert-file FILE tls-key-file FILE");
+    finding_advise(
+        finding, "renew it, then reload it: CONFIG SET tls-cert-file FILE tls-key-file FILE");
 }
 
 const struct finding_row findings_of_certificates[] = {
     { "tls-refused", FINDING_WARNING, 0, findings_find_refused_tls,
         "nothing, if their certificates are accepted", FINDING_AT_NODE },
     { "certificate-expires", FINDING_WARNING, 0, findings_find_expiring,
-        "nothing until then; afterwards TLS connections fail", FINDING_AT_NODE },
+        "nothing until it expires; then TLS connections fail", FINDING_AT_NODE },
     { NULL },
 };

@@ -19,8 +19,8 @@ static void findings_add_full(
 {
     struct finding *finding = finding_add(findings, row, model, node, "%s rejects clients: %s",
         finding_node_name(model, node).text, finding_reason(model->nodes[node]));
-    finding_advise(
-        finding, "close some of its clients: while it is full, nobody can ask it for more");
+    finding_advise(finding, "close some client connections: while the node is full, maxclients "
+                            "can't be raised remotely");
     finding->severity = FINDING_PROBLEM;
 }
 
@@ -39,9 +39,9 @@ static void findings_find_many_clients(
         if (!finding_has_figures(node) || figures->clients_max <= 0 || !many)
             continue;
         struct finding *finding = finding_add(findings, row, model, i,
-            "%s %s clients: it has %lld, and maxclients is %lld", finding_node_name(model, i).text,
-            rejected > 0 ? "rejects" : "will soon reject", (long long)figures->clients,
-            (long long)figures->clients_max);
+            "%s %s clients: %lld are connected, and maxclients is %lld",
+            finding_node_name(model, i).text, rejected > 0 ? "rejects" : "will soon reject",
+            (long long)figures->clients, (long long)figures->clients_max);
         finding_set_repair(finding, model, REPAIR_MAXCLIENTS, MODEL_NOBODY);
         if (rejected > 0)
             finding->severity = FINDING_PROBLEM;
@@ -51,18 +51,17 @@ static void findings_find_many_clients(
 static void findings_find_growing_clients(
     const struct finding_row *row, const struct model *model, struct findings *findings)
 {
-    struct format window, left;
+    struct format from, to, window, left;
     for (int i = 0; i < (int)model->node_count; i++) {
         const struct model_node *node = model->nodes[i];
         int64_t seconds = finding_clients_full_in(node);
         if (!finding_has_figures(node) || seconds < 0 || seconds > FULL_SOON_S)
             continue;
         struct finding *finding = finding_add(findings, row, model, i,
-            "%s gets more and more clients: %lld, %lld more than %s ago; maxclients is reached in "
-            "%s",
-            finding_node_name(model, i).text, (long long)node->figures.clients,
-            (long long)(node->figures.clients - node->earlier[0].clients),
-            finding_window(&window, node), format_duration(&left, seconds * 1000));
+            "%s: clients rose from %s to %s in %s; at this rate, maxclients is reached in %s",
+            finding_node_name(model, i).text, format_count(&from, node->earlier[0].clients),
+            format_count(&to, node->figures.clients), finding_window(&window, node),
+            format_duration(&left, seconds * 1000));
         finding_set_repair(finding, model, REPAIR_TIMEOUT, MODEL_NOBODY);
     }
 }
@@ -80,11 +79,11 @@ static void findings_find_buffers(
             bytes < figures->memory / BUFFERS_PART)
             continue;
         struct finding *finding = finding_add(findings, row, model, i,
-            "%s keeps %s for %s that don't read fast enough, of %s in all",
+            "%s uses %s to buffer output for slow %s, out of %s in total",
             finding_node_name(model, i).text, format_bytes(&buffers, bytes),
             of_replicas ? "replicas" : "clients", format_bytes(&all, figures->memory));
         if (of_replicas)
-            finding_advise(finding, "look at the network, and at the load of its replicas");
+            finding_advise(finding, "check the network and the load on its replicas");
         else
             finding_set_repair(finding, model, REPAIR_CLIENT_BUFFERS, MODEL_NOBODY);
     }

@@ -17,9 +17,9 @@ static void findings_find_lost_keys(
         finding->since = model->merged_at - (model->merged_wall - loss->wall);
         finding->is_logged = finding->once = true;
         finding_advise(finding,
-            "look for other copies before anything overwrites them: RDB and append-only files of "
-            "the shard's nodes, and backups. slotctl restore FILE --missing brings back keys from "
-            "an RDB file. In the dashboard, :dismiss removes this message");
+            "look for other copies before they are overwritten: RDB and append-only files "
+            "on the shard's nodes, and backups. slotctl restore FILE --missing restores "
+            "keys from an RDB file. In the dashboard, :dismiss removes this message");
     }
 }
 
@@ -54,11 +54,12 @@ static void findings_find_unsaved(
             findings_has_keeper(model, i))
             continue;
         struct finding *finding = finding_add(findings, row, model, i,
-            "%s loses %s if it is restarted: it saves neither an RDB file nor an append-only file",
+            "%s would lose %s in a restart: both RDB snapshots and the append-only file are "
+            "disabled",
             finding_node_name(model, i).text, format_keys(&keys, node->figures.keys));
         finding_advise(finding, "%s%s config set appendonly yes --rewrite",
             findings_is_slotd(node) ? ""
-                                    : "if its directory has an old append-only file, copy that "
+                                    : "if its directory has an old append-only file, copy it "
                                       "first, because this command deletes it: ",
             finding_command(model, node).text);
         if (findings_is_cache(node))

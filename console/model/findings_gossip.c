@@ -27,7 +27,7 @@ static void findings_find_suspected(
             finding_advise(finding_add(findings, row, model, i,
                                "%s answers, but other nodes suspect that it is down",
                                finding_node_name(model, i).text),
-                "look at the network between the nodes, and at its cluster bus port");
+                "check the network between the nodes, and its cluster bus port");
 }
 
 /* A primary without slots is no problem: clients have nothing to ask it for, and perhaps it has
@@ -47,7 +47,7 @@ static void findings_find_refusing_state(
                 finding_node_name(model, i).text, reads ? "is read-only" : "refuses commands");
         finding->cause = findings_slot_problem(findings);
         if (finding->cause == NULL)
-            finding_advise(finding, "look whether other nodes can connect to its cluster bus port");
+            finding_advise(finding, "check that other nodes can connect to its cluster bus port");
     }
 }
 
@@ -60,7 +60,8 @@ static void findings_find_forgotten(
         if (!model_is_forgotten(model, i))
             continue;
         struct finding *finding = finding_add(findings, row, model, i,
-            "%s was forgotten: it believes that it is in the cluster, but no other node knows it",
+            "%s was forgotten: it still lists itself as a member of the cluster, but no other node "
+            "does",
             finding_node_name(model, i).text);
         finding_set_repair(finding, model, REPAIR_MEET, i);
     }
@@ -79,13 +80,14 @@ static void findings_find_alone(
             continue;
         const char *keys = node->figures.keys > 0 ? format_count(&count, node->figures.keys) : "no";
         struct finding *finding = finding_add(findings, row, model, i,
-            "%s is in no cluster: it has never met other nodes, and has %s keys",
+            "%s is not part of a cluster: it has never met other nodes, and has %s keys",
             finding_node_name(model, i).text, keys);
         if (model->node_count > 1) {
             finding->severity = FINDING_NOTE;
         } else if (node->figures.keys == 0) {
             finding_advise(finding,
-                "make a cluster with slotctl create, or add it to one: slotctl -h OTHER add %s:%u",
+                "create a cluster with slotctl create, or add the node to one: slotctl -h OTHER "
+                "add %s:%u",
                 node->address.ip, node->address.port);
         }
         for (size_t f = 0; f < findings->total && model->node_count == 1; f++)
@@ -131,16 +133,17 @@ static void findings_find_strangers(
         struct findings_links links = findings_count_links(model, i);
         if (links.unknown > 0) {
             struct finding *finding = finding_add(findings, row, model, i,
-                "%s doesn't know %u other node%s, %s among them", finding_node_name(model, i).text,
+                "%s doesn't know %u other node%s, including %s", finding_node_name(model, i).text,
                 links.unknown, links.unknown == 1 ? "" : "s",
                 finding_node_name(model, links.unknown_node).text);
             finding_set_repair(finding, model, REPAIR_MEET, i);
         } else if (links.no_link > 0) {
             struct finding *finding = finding_add(findings, row, model, i,
-                "%s has no bus link to %u other node%s, %s among them",
+                "%s has no bus link to %u other node%s, including %s",
                 finding_node_name(model, i).text, links.no_link, links.no_link == 1 ? "" : "s",
                 finding_node_name(model, links.no_link_node).text);
-            finding_advise(finding, "let the nodes connect to each other's cluster bus port");
+            finding_advise(
+                finding, "make sure that the nodes can connect to each other's cluster bus ports");
         }
     }
 }
@@ -154,7 +157,8 @@ static void findings_find_equal_epochs(
             if (a->slot_count == 0 || b->slot_count == 0 || a->config_epoch != b->config_epoch)
                 continue;
             struct finding *finding = finding_add(findings, row, model, j,
-                "%s and %s have the same config epoch (%llu): if both claim a slot, nobody decides",
+                "%s and %s have the same config epoch (%llu): if both claim a slot, neither claim "
+                "wins",
                 finding_node_name(model, i).text, finding_node_name(model, j).text,
                 (unsigned long long)a->config_epoch);
             finding_set_repair(finding, model, REPAIR_EPOCH, j);
@@ -164,17 +168,18 @@ static void findings_find_equal_epochs(
 
 const struct finding_row findings_of_gossip[] = {
     { "node-suspected", FINDING_WARNING, SUSPECTED_MS, findings_find_suspected,
-        "nothing yet; if most primaries lose it, a replica takes over", FINDING_IN_GOSSIP },
+        "nothing yet; if most primaries can't reach it, a replica takes over", FINDING_IN_GOSSIP },
     { "cluster-state-fail", FINDING_PROBLEM, GOSSIP_MS, findings_find_refusing_state,
-        "this node answers with CLUSTERDOWN; with cluster-allow-reads-when-down, reads work",
+        "this node replies with CLUSTERDOWN; with cluster-allow-reads-when-down, reads work",
         FINDING_IN_GOSSIP },
     { "node-forgotten", FINDING_WARNING, GOSSIP_MS, findings_find_forgotten,
-        "nothing; but those that ask this node hear of an old cluster", FINDING_IN_GOSSIP },
+        "nothing, unless they ask this node for the topology, which is out of date",
+        FINDING_IN_GOSSIP },
     { "node-unknown", FINDING_WARNING, GOSSIP_MS, findings_find_strangers,
-        "nothing, unless they ask these nodes for the members of the cluster", FINDING_IN_GOSSIP },
+        "nothing, unless they ask these nodes for the topology", FINDING_IN_GOSSIP },
     { "equal-epochs", FINDING_WARNING, GOSSIP_MS, findings_find_equal_epochs,
-        "nothing yet; but nodes could come to disagree about slots", FINDING_IN_GOSSIP },
+        "nothing yet, but nodes may later disagree about slot owners", FINDING_IN_GOSSIP },
     { "node-alone", FINDING_PROBLEM, 0, findings_find_alone,
-        "this node answers all commands with CLUSTERDOWN", FINDING_AT_NODE },
+        "this node replies to all commands with CLUSTERDOWN", FINDING_AT_NODE },
     { NULL },
 };

@@ -88,10 +88,10 @@ static void findings_find_swap(
             figures->memory_rss <= 0 || figures->memory_rss > data / 4 * 3)
             continue;
         struct finding *finding = finding_add(findings, row, model, i,
-            "%s has been swapped out in part: it uses %s, of which %s are in memory",
+            "%s is partly swapped out: it uses %s, of which %s are resident",
             finding_node_name(model, i).text, format_bytes(&used, data),
             format_bytes(&resident, figures->memory_rss));
-        finding_advise(finding, "give the host more memory, or the node a lower maxmemory");
+        finding_advise(finding, "add memory to the host, or lower the node's maxmemory");
     }
 }
 
@@ -102,11 +102,10 @@ static void findings_find_slow_disk(
         const struct model_node *node = model->nodes[i];
         if (finding_has_figures(node) &&
             finding_growth(node, node->figures.slow_fsyncs, node->earlier[0].slow_fsyncs) > 0)
-            finding_advise(
-                finding_add(findings, row, model, i,
-                    "%s waits for its disk: an fsync of the append-only file takes seconds",
-                    finding_node_name(model, i).text),
-                "look what else writes to that disk, or give the node another");
+            finding_advise(finding_add(findings, row, model, i,
+                               "%s has a slow disk: an fsync of the append-only file takes seconds",
+                               finding_node_name(model, i).text),
+                "check what else writes to that disk, or move the node to another disk");
     }
 }
 
@@ -124,7 +123,7 @@ static void findings_find_old_saves(
             figures->unsaved_changes <= 0 || seconds < OLD_SAVE_S)
             continue;
         struct finding *finding = finding_add(findings, row, model, i,
-            "%s last saved its data %s ago, %s changes before now",
+            "%s last saved its data %s ago, and has %s unsaved changes",
             finding_node_name(model, i).text, format_duration(&age, seconds * 1000),
             format_count(&changes, figures->unsaved_changes));
         finding_set_repair(finding, model, REPAIR_SAVE, MODEL_NOBODY);
@@ -158,10 +157,9 @@ static void findings_find_slow_nodes(
         if (model->nodes[i]->contact == MODEL_ANSWERED && ms > SLOW_PING_MS)
             finding_advise(
                 finding_add(findings, row, model, i,
-                    "%s answers slowly: the 90th percentile of PING is %s",
+                    "%s responds slowly: the 90th percentile of PING latency is %s",
                     finding_node_name(model, i).text, format_duration(&time, (int64_t)ms)),
-                "look at its slow log, the CPU of its host, and the network between here and "
-                "there");
+                "check its slow log, the CPU load of its host, and the network path to it");
     }
 }
 
@@ -197,7 +195,7 @@ static void findings_find_largest(
         if (others < 0 || findings_dataset(node) < BUSIER * others)
             continue;
         struct finding *finding = finding_add(findings, row, model, i,
-            "%s has far more data than the other primaries: %s, they %s on average",
+            "%s has far more data than the other primaries: %s, compared with an average of %s",
             finding_node_name(model, i).text, format_bytes(&bytes, node->figures.dataset),
             format_bytes(&mean, (int64_t)others));
         finding_advise(finding, "%s rebalance --by bytes", finding_command(model, node).text);
@@ -224,15 +222,16 @@ static void findings_find_busiest(
         if (others < 0 || node->ops < BUSIER * others)
             continue;
         struct finding *finding = finding_add(findings, row, model, i,
-            "%s has far more to do than the other primaries: %s op/s, they %s op/s on average",
+            "%s is far busier than the other primaries: %s op/s, compared with an average of %s "
+            "op/s",
             finding_node_name(model, i).text, format_short(&ops, node->ops),
             format_short(&mean, others));
         if (node->slot_count > SLOT_COUNT / primaries * MANY_SLOTS_PERCENT / 100)
             finding_set_repair(finding, model, REPAIR_LOAD, MODEL_NOBODY);
         else
             finding_advise(finding,
-                "a few keys or slots cause it; to see which, with MONITOR for a second: %s check "
-                "--hot-keys",
+                "a few keys or slots cause this; to find them (runs MONITOR for a second): %s "
+                "check --hot-keys",
                 finding_command(model, node).text);
     }
 }
@@ -257,12 +256,11 @@ static void findings_find_hot_keys(
         if (load->at == 0 || node->ops < LOAD_SAMPLE_BUSY || load->key_percent < MUCH_PERCENT)
             continue;
         struct finding *finding = finding_add(findings, row, model, i,
-            "the key \"%s\" (slot %u) gets %u %% of the commands at %s", load->key, load->key_slot,
-            load->key_percent, finding_node_name(model, i).text);
+            "the key \"%s\" (slot %u) accounts for %u%% of the commands on %s", load->key,
+            load->key_slot, load->key_percent, finding_node_name(model, i).text);
         finding->once = true;
-        finding_advise(finding,
-            "moving slots doesn't help: spread the data over several keys, or let clients keep a "
-            "copy (CLIENT TRACKING) or read from replicas");
+        finding_advise(finding, "moving slots doesn't help: split the data across several keys, "
+                                "cache it in the clients (CLIENT TRACKING), or read from replicas");
         findings_explain_load(findings, finding);
     }
 }
@@ -279,39 +277,39 @@ static void findings_find_hot_slots(
             (node->load.key_percent >= MUCH_PERCENT && node->load.key_slot == slot))
             continue; /* the latter is named with its key */
         bool measured = slot_load_of(model, slot).cpu > 0;
-        struct finding *finding = finding_add(findings, row, model, i,
-            "slot %u gets %u %% of the %s at %s", slot, percent,
-            measured ? "processor time" : "commands", finding_node_name(model, i).text);
+        struct finding *finding =
+            finding_add(findings, row, model, i, "slot %u accounts for %u%% of the %s on %s", slot,
+                percent, measured ? "CPU time" : "commands", finding_node_name(model, i).text);
         finding->once = !measured;
         if (percent < ALONE_PERCENT)
             finding_set_repair(finding, model, REPAIR_HOT_SLOT, MODEL_NOBODY);
         else
             finding_advise(finding,
-                "keys with the same {tag} share a slot: use more tags. Moving the other slots away "
-                "wouldn't help, because they need little");
+                "keys with the same {tag} share a slot: use more tags. Moving the other "
+                "slots away wouldn't help, because they cause little load");
         findings_explain_load(findings, finding);
     }
 }
 
 const struct finding_row findings_of_limits[] = {
     { "memory-nearly-full", FINDING_WARNING, 0, findings_find_little_memory,
-        "nothing yet; when it is full, writes fail or keys are evicted", FINDING_IN_KEYS },
-    { "swapped", FINDING_WARNING, SWAP_MS, findings_find_swap, "slow answers", FINDING_AT_NODE },
-    { "slow-disk", FINDING_WARNING, 0, findings_find_slow_disk, "slow answers to writes",
+        "nothing yet; when memory is full, writes fail or keys are evicted", FINDING_IN_KEYS },
+    { "swapped", FINDING_WARNING, SWAP_MS, findings_find_swap, "high latency", FINDING_AT_NODE },
+    { "slow-disk", FINDING_WARNING, 0, findings_find_slow_disk, "high latency for writes",
         FINDING_IN_SLOW_LOG },
-    { "slow-node", FINDING_WARNING, SLOW_MS, findings_find_slow_nodes, "slow answers",
+    { "slow-node", FINDING_WARNING, SLOW_MS, findings_find_slow_nodes, "high latency",
         FINDING_IN_SLOW_LOG },
     { "old-save", FINDING_WARNING, 0, findings_find_old_saves,
-        "nothing; but a crash now would lose these changes", FINDING_AT_NODE },
+        "nothing, but a crash now would lose these changes", FINDING_AT_NODE },
     { "evicting", FINDING_NOTE, 0, findings_find_evictions, "keys disappear before they expire",
         FINDING_IN_KEYS },
     { "uneven-load", FINDING_NOTE, 5000, findings_find_busiest,
-        "slower answers than from the other nodes", FINDING_IN_SLOTS },
+        "higher latency than on the other nodes", FINDING_IN_SLOTS },
     { "uneven-memory", FINDING_NOTE, 5000, findings_find_largest,
-        "nothing yet; but this node's memory will be full first", FINDING_IN_SLOTS },
+        "nothing yet, but this node will run out of memory first", FINDING_IN_SLOTS },
     { "hot-key", FINDING_NOTE, 0, findings_find_hot_keys,
-        "slower answers, when this node can't do more", FINDING_IN_KEYS, .needs_monitor = true },
+        "higher latency once this node is saturated", FINDING_IN_KEYS, .needs_monitor = true },
     { "hot-slot", FINDING_NOTE, 0, findings_find_hot_slots,
-        "slower answers, when this node can't do more", FINDING_IN_SLOTS, .needs_monitor = true },
+        "higher latency once this node is saturated", FINDING_IN_SLOTS, .needs_monitor = true },
     { NULL },
 };

@@ -35,7 +35,7 @@ static void findings_advise_removal(
     struct client_command command = finding_command(model, entry);
     if (primary != MODEL_NOBODY)
         finding_advise(finding,
-            "if it has come back without its nodes.conf, put it back: %s replace %s HOST:PORT; if "
+            "if it was restarted without its nodes.conf, add it again: %s replace %s HOST:PORT; if "
             "it is gone for good: %s remove %s",
             command.text, finding->name, command.text, finding->name);
     else
@@ -48,18 +48,19 @@ static void findings_advise_removal(
 static const char *findings_advise_return(const struct model_node *node)
 {
     return node->replica ? "start it again"
-                         : "start it again; if keys are missing since it failed, copy its files "
-                           "before that: its data is replaced by that of the new primary";
+                         : "start it again; if keys have been missing since it failed, copy its "
+                           "files first, because the new primary's data will replace its own";
 }
 
 static void findings_advise_way_back(struct finding *finding, const struct model_node *node)
 {
     if (finding_has_just_returned(node))
-        finding_advise(finding, "wait: the other nodes will take it back");
+        finding_advise(finding, "wait: the other nodes will soon mark it as reachable");
     else if (node->contact < MODEL_NO_ANSWER)
-        finding_advise(finding, "let the other nodes connect to its cluster bus port");
+        finding_advise(
+            finding, "make sure that the other nodes can connect to its cluster bus port");
     else if (node->contact == MODEL_NO_ANSWER)
-        finding_advise(finding, "look at its process: %s", finding_stuck_reasons);
+        finding_advise(finding, "check its process: %s", finding_stuck_reasons);
     else
         finding_advise(finding, "%s", findings_advise_return(node));
 }
@@ -93,14 +94,13 @@ static void findings_find_hidden(
             continue; /* the latter is among the slots that aren't served */
         struct finding *finding = finding_add(findings, row, model, i, "%s %s",
             finding_node_name(model, i).text, finding_node_state(node).text);
-        finding_advise(finding,
-            "clients from here can't use it either: check the firewall, and the "
-            "address that it announces (cluster-announce-ip)");
+        finding_advise(finding, "clients on this network can't use it either: check the firewall "
+                                "and the address that it announces (cluster-announce-ip)");
     }
 }
 
 static const char findings_good_user[] =
-    "use a user that may run PING, INFO, CLUSTER and CONFIG GET";
+    "connect as a user that may run PING, INFO, CLUSTER and CONFIG GET";
 
 static void findings_find_refusing(
     const struct finding_row *row, const struct model *model, struct findings *findings)
@@ -110,20 +110,19 @@ static void findings_find_refusing(
         struct finding_text name = finding_node_name(model, i);
         if (node->contact == MODEL_LOGIN_REFUSED) {
             struct finding *finding = finding_add(findings, row, model, i,
-                "%s refuses this login: %.150s", name.text, finding_reason(node));
-            finding_advise(finding, "give its user and password: --user, SLOTCTL_AUTH");
+                "%s rejects these credentials: %.150s", name.text, finding_reason(node));
+            finding_advise(finding, "set the user and password with --user and SLOTCTL_AUTH");
         } else if (node->contact == MODEL_COMMAND_REFUSED) {
             finding_advise(
-                finding_add(findings, row, model, i, "%s refuses what slotctl asks: %.150s",
+                finding_add(findings, row, model, i, "%s rejects slotctl's commands: %.150s",
                     name.text, finding_reason(node)),
                 "%s", findings_good_user);
         } else if (node->contact == MODEL_ANSWERED &&
                    permission_is_refused(node, PERMISSION_INFO)) {
-            finding_advise(
-                finding_add(findings, row, model, i,
-                    "%s refuses INFO to this user: what is wrong with its memory, clients and "
-                    "replicas isn't seen here",
-                    name.text),
+            finding_advise(finding_add(findings, row, model, i,
+                               "%s denies INFO to this user, so its memory, clients and replicas "
+                               "can't be checked",
+                               name.text),
                 "%s", findings_good_user);
         }
     }
@@ -152,9 +151,9 @@ static void findings_find_missing_permissions(
     }
     if (refused != 0)
         finding_advise(finding_add(findings, row, model, MODEL_NOBODY,
-                           "%zu of %zu nodes refuse this user %s; not seen: %s", nodes,
+                           "%zu of %zu nodes deny this user %s; not checked: %s", nodes,
                            model->node_count, commands.text, unseen.text),
-            "to see that, too, let the user run these commands (ACL SETUSER)");
+            "to check these too, allow the user to run these commands (ACL SETUSER)");
 }
 
 /* Nodes without slots. */
@@ -169,7 +168,7 @@ static void findings_find_loading(
             finding_add(findings, row, model, i, "%s%s %s", node->replica ? "replica " : "",
                 finding_node_name(model, i).text, finding_node_state(node).text);
         finding->explains = true;
-        finding_advise(finding, "wait: it follows its primary again when it has all data");
+        finding_advise(finding, "wait: it resumes replication when it has loaded its data");
     }
 }
 
@@ -183,7 +182,7 @@ static void findings_find_busy_slots(
         if (!finding_has_figures(node) || script[0] == '\0')
             continue;
         struct finding *finding = finding_add(findings, row, model, i,
-            "%s runs a %s that takes long: commands for its slots get BUSY",
+            "%s is running a slow %s: commands for its slots fail with BUSY",
             finding_node_name(model, i).text, script);
         finding_set_kill(finding, model, node);
         if (node->replica)
@@ -232,13 +231,12 @@ static void findings_find_restarted(
             uptime < 0 || uptime >= RESTARTED_S || longest <= RESTARTED_TIMES * (uptime + 1) ||
             changes_have_restarted(node))
             continue;
-        struct finding *finding =
-            finding_add(findings, row, model, i, "%s was started %s ago, long after other nodes",
-                finding_node_name(model, i).text, findings_write_uptime(&age, uptime));
+        struct finding *finding = finding_add(findings, row, model, i,
+            "%s was started %s ago, long after the other nodes", finding_node_name(model, i).text,
+            findings_write_uptime(&age, uptime));
         finding->once = true;
-        finding_advise(finding,
-            "if nobody has restarted it, look at the end of its old log, and for the kernel's OOM "
-            "killer");
+        finding_advise(finding, "if the restart was not planned, check the end of its old log, and "
+                                "the kernel log for the OOM killer");
     }
 }
 
@@ -267,31 +265,31 @@ static void findings_find_clocks(
         if (node->contact != MODEL_ANSWERED || node->figures.clock_us <= 0 || llabs(ms) < CLOCKS_MS)
             continue;
         struct finding *finding = finding_add(findings, row, model, i,
-            "the clock of %s is %s %s those of other nodes: keys expire at other times there",
+            "the clock of %s is %s %s the other nodes: keys expire at the wrong time there",
             finding_node_name(model, i).text, format_duration(&apart, llabs(ms)),
             ms > 0 ? "ahead of" : "behind");
-        finding_advise(finding, "let its host set its clock by NTP");
+        finding_advise(finding, "synchronize the clock of its host with NTP");
     }
 }
 
 const struct finding_row findings_of_nodes[] = {
-    { "node-down", FINDING_WARNING, 0, findings_find_down, "nothing now: it has no slots to serve",
+    { "node-down", FINDING_WARNING, 0, findings_find_down, "nothing for now: it serves no slots",
         FINDING_AT_NODE },
-    { "node-hidden", FINDING_WARNING, 0, findings_find_hidden, "nothing, if they reach the node",
-        FINDING_AT_NODE },
+    { "node-hidden", FINDING_WARNING, 0, findings_find_hidden,
+        "nothing, if they can reach the node", FINDING_AT_NODE },
     { "node-refuses", FINDING_WARNING, 0, findings_find_refusing,
-        "nothing, if their login is accepted", FINDING_AT_NODE },
+        "nothing, if their credentials are accepted", FINDING_AT_NODE },
     { "permission-missing", FINDING_NOTE, 0, findings_find_missing_permissions, "nothing",
         FINDING_AT_NODE },
     { "node-loading", FINDING_WARNING, 0, findings_find_loading,
-        "nothing now: it has no slots to serve", FINDING_AT_NODE },
+        "nothing for now: it serves no slots", FINDING_AT_NODE },
     { "slots-busy", FINDING_PROBLEM, 0, findings_find_busy_slots,
-        "commands for some slots get the error BUSY", FINDING_IN_SLOW_LOG },
-    { "node-busy", FINDING_WARNING, 0, findings_find_busy,
-        "those that read from this replica get the error BUSY", FINDING_AT_NODE },
+        "commands for some slots fail with BUSY", FINDING_IN_SLOW_LOG },
+    { "node-busy", FINDING_WARNING, 0, findings_find_busy, "reads from this replica fail with BUSY",
+        FINDING_AT_NODE },
     { "clocks-apart", FINDING_WARNING, CLOCKS_SETTLE_MS, findings_find_clocks,
-        "keys that expire too early or too late", FINDING_AT_NODE },
+        "keys expire too early or too late", FINDING_AT_NODE },
     { "node-restarted", FINDING_NOTE, 0, findings_find_restarted,
-        "connections to it were lost for a moment", FINDING_AT_NODE },
+        "connections to it were briefly lost", FINDING_AT_NODE },
     { NULL },
 };

@@ -63,8 +63,8 @@ static void findings_find_out_of_reach(
         count == 1 ? "s" : "", address->ip, address->port, count == 1 ? "" : " ...",
         count == 1 ? "es" : "");
     finding_advise(finding,
-        "if the nodes are in containers or behind a tunnel, say where to reach each: "
-        "--map %s:%u=HOST:PORT",
+        "if the nodes run in containers or behind a tunnel, map each address: --map "
+        "%s:%u=HOST:PORT",
         address->ip, address->port);
     findings_explain_by_reach(model, findings, from, finding);
 }
@@ -82,15 +82,15 @@ static void findings_find_not_asked(
     }
     if (count > 0)
         finding_advise(
-            finding_add(findings, row, model, MODEL_NOBODY, "%u of %zu nodes can't be asked: %s",
+            finding_add(findings, row, model, MODEL_NOBODY, "%u of %zu nodes can't be polled: %s",
                 count, model->node_count, finding_reason(model->nodes[first])),
-            "let slotctl open more files (ulimit -n)");
+            "raise the limit on open files for slotctl (ulimit -n)");
 }
 
 const struct finding_row findings_of_reach[] = {
     { "nodes-not-asked", FINDING_WARNING, 0, findings_find_not_asked,
-        "nothing: it is a limit of slotctl's process", FINDING_IN_GOSSIP },
+        "nothing: the limit applies only to slotctl", FINDING_IN_GOSSIP },
     { "nodes-out-of-reach", FINDING_WARNING, 0, findings_find_out_of_reach,
-        "nothing, if they are in the network of the nodes", FINDING_IN_GOSSIP },
+        "nothing, if they are on the same network as the nodes", FINDING_IN_GOSSIP },
     { NULL },
 };

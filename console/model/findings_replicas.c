@@ -39,7 +39,7 @@ static void findings_find_no_replica(
     bool any = findings_has_any_replica(model);
     if (!any && model->covered > 0) {
         struct finding *finding = finding_add(findings, row, model, MODEL_NOBODY,
-            "no primary has a replica: slots of a node that is lost are lost, too");
+            "no primary has a replica: if a node fails, its slots become unavailable");
         finding->severity = FINDING_NOTE;
         finding_advise(finding, "start an empty node for each primary, then: slotctl add HOST:PORT "
                                 "--to PRIMARY");
@@ -52,7 +52,7 @@ static void findings_find_no_replica(
             continue;
         const struct model_node *primary = model->nodes[shard->primary];
         struct finding *finding = finding_add(findings, row, model, shard->primary,
-            "%s has no replica that works: if it fails, its %u slots aren't served",
+            "%s has no working replica: if it fails, its %u slots become unavailable",
             finding_node_name(model, shard->primary).text, shard->slot_count);
         for (unsigned m = 0; m < shard->member_count && finding->cause == NULL; m++)
             if (shard->members[m] != shard->primary)
@@ -68,24 +68,27 @@ static void findings_find_no_replica(
 static const struct {
     const char *part, *meaning, *advice;
 } findings_link_failures[] = {
-    { "WRONGPASS", ", which refuses its login",
-        "CONFIG SET masterauth PASSWORD at the replica, and masteruser if its user isn't default" },
-    { "NOAUTH", ", which refuses its login", "CONFIG SET masterauth PASSWORD at the replica" },
-    { "without any password", ", which wants no password, but gets one",
-        "CONFIG SET masterauth \"\" at the replica" },
-    { "NOPERM", ", which refuses its user",
-        "ACL SETUSER NAME +psync +replconf +ping at the primary" },
-    { "max number of clients", ", which takes no more clients", "raise maxclients there" },
-    { "DENIED", ", which takes no clients of other hosts (protected-mode)",
-        "set requirepass there, and masterauth at the replica" },
+    { "WRONGPASS", ", which rejects its credentials",
+        "run CONFIG SET masterauth PASSWORD on the replica, and set masteruser if the user isn't "
+        "default" },
+    { "NOAUTH", ", which rejects its credentials",
+        "run CONFIG SET masterauth PASSWORD on the replica" },
+    { "without any password", ", which has no password, but is sent one",
+        "run CONFIG SET masterauth \"\" on the replica" },
+    { "NOPERM", ", which denies replication to its user",
+        "run ACL SETUSER NAME +psync +replconf +ping on the primary" },
+    { "max number of clients", ", which has reached maxclients",
+        "raise maxclients on the primary" },
+    { "DENIED", ", which accepts only local clients (protected-mode)",
+        "set requirepass on the primary, and masterauth on the replica" },
     { "LOADING", ", which is loading its data", "" },
     { "refused", ", which it can't reach",
-        "look at the firewall between them, and at the primary's bind and cluster-announce-ip" },
-    { "timed out", ", which it can't reach", "look at the firewall between them" },
-    { "o route", ", which it can't reach", "look at the network between them" },
-    { "unreachable", ", which it can't reach", "look at the network between them" },
-    { "their versions differ", ", whose data it may be unable to read",
-        "its log says more; upgrade it, or put another node in its place" },
+        "check the firewall between them, and the primary's bind and cluster-announce-ip" },
+    { "timed out", ", which it can't reach", "check the firewall between them" },
+    { "o route", ", which it can't reach", "check the network between them" },
+    { "unreachable", ", which it can't reach", "check the network between them" },
+    { "their versions differ", ", whose data format it may not support",
+        "see its log for details; upgrade it, or replace it with another node" },
 };
 
 /* The default user may also have a password that isn't in requirepass, but in an ACL file. */
@@ -120,7 +123,7 @@ static const char *findings_link_failure(
     if (figures->loading)
         return "LOADING";
     if (findings_has_wrong_password(&replica->settings, &primary->settings))
-        return "WRONGPASS: its masterauth is not the password there";
+        return "WRONGPASS: its masterauth is not the primary's password";
     if (primary->contact == MODEL_LOGIN_REFUSED &&
         replica->settings.known[SETTING_PRIMARY_PASSWORD] &&
         replica->settings.values[SETTING_PRIMARY_PASSWORD][0] == '\0')
@@ -131,9 +134,9 @@ static const char *findings_link_failure(
         primary->figures_at - primary->earlier_at[0] >= RETRY_MS &&
         replica->figures.link_down_for * 1000 >= primary->figures_at - primary->earlier_at[0] &&
         figures->connections_total == earlier->connections_total)
-        return "refused or lost on the way: no connection arrives there";
+        return "refused or dropped: no connection reaches the primary";
     if (findings_has_needless_password(&replica->settings, &primary->settings))
-        return "AUTH without any password there";
+        return "AUTH without any password set on the primary";
     return model_node_reads(replica, primary) ? "" : "their versions differ";
 }
 
@@ -146,10 +149,10 @@ static void findings_find_no_link(
             node->figures.link_up || node->figures.loading)
             continue;
         int primary = model_find_id(model, &node->primary);
-        const char *failure = "", *meaning = "", *advice = "its log says why";
+        const char *failure = "", *meaning = "", *advice = "see its log for the reason";
         bool login = false;
         if (node->syncs)
-            meaning = ": a full synchronization is under way";
+            meaning = ": a full sync is in progress";
         else if (primary != MODEL_NOBODY)
             failure = findings_link_failure(node, model->nodes[primary]);
         for (size_t f = 0; f < sizeof findings_link_failures / sizeof *findings_link_failures;
@@ -208,10 +211,10 @@ static void findings_find_behind(
             snprintf(time.text, sizeof time.text, " (%.20s)", format_duration(&duration, ms));
         struct finding *finding = finding_add(findings, row, model, i,
             "replica %s is %s%s behind its primary%s", finding_node_name(model, i).text,
-            format_bytes(&lag, node->lag), time.text, grows ? ", and the distance grows" : "");
+            format_bytes(&lag, node->lag), time.text, grows ? ", and the lag is growing" : "");
         finding->cause = finding_explaining(findings, &node->id);
         finding_advise(
-            finding, "look at the network between the two, and at the load of the replica's host");
+            finding, "check the network between them, and the load on the replica's host");
     }
 }
 
@@ -225,12 +228,12 @@ static void findings_find_incomplete(
         if (count == 0)
             continue;
         int primary = model_find_id(model, &node->primary);
-        finding_set_repair(
-            finding_add(findings, row, model, i,
-                "replica %s lacks %s of the %s of its primary %s: if it takes over, they are lost",
-                finding_node_name(model, i).text, format_count(&missing, count),
-                format_keys(&all, model->nodes[primary]->figures.keys),
-                finding_node_name(model, primary).text),
+        finding_set_repair(finding_add(findings, row, model, i,
+                               "replica %s is missing %s of the %s of its primary %s: if it takes "
+                               "over, they are lost",
+                               finding_node_name(model, i).text, format_count(&missing, count),
+                               format_keys(&all, model->nodes[primary]->figures.keys),
+                               finding_node_name(model, primary).text),
             model, REPAIR_COPY, MODEL_NOBODY);
     }
 }
@@ -262,7 +265,8 @@ static void findings_find_few_replicas(
             continue;
         const struct finding *reason = findings_of_lagging_replica(model, findings, node);
         struct finding *finding = finding_add(findings, row, model, i,
-            "%s refuses writes: replicas that keep up: %lld, min-replicas-to-write: %lld",
+            "%s refuses writes: the number of good replicas is %lld, and min-replicas-to-write is "
+            "%lld",
             finding_node_name(model, i).text, (long long)node->figures.good_replicas,
             (long long)least);
         finding_set_repair(finding, model, REPAIR_MIN_REPLICAS, MODEL_NOBODY);
@@ -270,7 +274,7 @@ static void findings_find_few_replicas(
         if (reason != NULL && reason->advice[0] != '\0') {
             char until_then[sizeof finding->advice];
             memcpy(until_then, finding->advice, sizeof until_then);
-            finding_advise(finding, "%s first: %.400s; to take writes until then: %.400s",
+            finding_advise(finding, "%s first: %.400s; to accept writes until then: %.400s",
                 reason->name, reason->advice, until_then);
         }
     }
@@ -287,7 +291,7 @@ static void findings_find_resyncs(
         if (more < RESYNCS || node->contact != MODEL_ANSWERED)
             continue;
         struct finding *finding = finding_add(findings, row, model, i,
-            "%s sends all its data to replicas again and again: %lld full syncs in %s",
+            "%s keeps resynchronizing its replicas: %lld full syncs in %s",
             finding_node_name(model, i).text, (long long)more, finding_window(&window, node));
         finding_set_repair(finding, model, REPAIR_BACKLOG, MODEL_NOBODY);
     }
@@ -318,10 +322,10 @@ static void findings_find_shared_hosts(
             same += node->replica && strcmp(node->address.ip, host) == 0;
         }
         if (replicas > 0 && same == replicas) {
-            finding_set_repair(
-                finding_add(findings, row, model, shard->primary,
-                    "%s and all its replicas are on one host: if it fails, its slots aren't served",
-                    finding_node_name(model, shard->primary).text),
+            finding_set_repair(finding_add(findings, row, model, shard->primary,
+                                   "%s and all its replicas are on one host: if it fails, their "
+                                   "slots become unavailable",
+                                   finding_node_name(model, shard->primary).text),
                 model, REPAIR_REPLICA, MODEL_NOBODY);
         }
     }
@@ -331,15 +335,15 @@ const struct finding_row findings_of_replicas[] = {
     { "no-replica", FINDING_WARNING, 2000, findings_find_no_replica,
         "nothing, until this primary fails", FINDING_AT_NODE },
     { "replica-not-connected", FINDING_WARNING, LINK_MS, findings_find_no_link,
-        "old values, if they read from replicas", FINDING_AT_NODE },
+        "stale values, if they read from replicas", FINDING_AT_NODE },
     { "replica-incomplete", FINDING_WARNING, INCOMPLETE_MS, findings_find_incomplete,
         "missing keys, if they read from replicas", FINDING_AT_NODE },
     { "replica-behind", FINDING_WARNING, BEHIND_MS, findings_find_behind,
-        "old values, if they read from replicas", FINDING_AT_NODE },
+        "stale values, if they read from replicas", FINDING_AT_NODE },
     { "too-few-replicas", FINDING_PROBLEM, 0, findings_find_few_replicas,
         "writes to this node fail with NOREPLICAS; reads work", FINDING_AT_NODE },
     { "full-syncs-repeat", FINDING_WARNING, 0, findings_find_resyncs,
-        "slower answers during each sync", FINDING_IN_CONFIG },
+        "higher latency during each sync", FINDING_IN_CONFIG },
     { "one-host", FINDING_WARNING, 0, findings_find_shared_hosts, "nothing, until that host fails",
         FINDING_AT_NODE },
     { NULL },

@@ -67,13 +67,14 @@ static void findings_find_other_versions(
     struct finding *finding =
         findings_compare_nodes(findings, row, model, "the version", findings_get_version, 0);
     if (finding != NULL)
-        finding_advise(finding, "upgrade the older nodes; slotctl rolling restarts one at a time");
+        finding_advise(
+            finding, "upgrade the older nodes; slotctl rolling restarts them one at a time");
 }
 
 const struct finding_row findings_of_settings[] = {
-    { "settings-differ", FINDING_NOTE, 0, findings_find_other_settings,
-        "nodes that behave differently", FINDING_IN_CONFIG },
+    { "settings-differ", FINDING_NOTE, 0, findings_find_other_settings, "nodes behave differently",
+        FINDING_IN_CONFIG },
     { "versions-differ", FINDING_NOTE, 0, findings_find_other_versions,
-        "commands that only some nodes know", FINDING_AT_NODE },
+        "some commands work only on some nodes", FINDING_AT_NODE },
     { NULL },
 };

@@ -61,9 +61,10 @@ static void findings_find_denied(
     if (owner == MODEL_NOBODY)
         return;
     struct finding *finding = finding_add(findings, row, model, MODEL_NOBODY,
-        "%s %s no owner: %s %s lost %s, but the other nodes don't know it", format_slots(&set).text,
-        findings_has(&set), several ? "their owners" : finding_node_name(model, owner).text,
-        several ? "have" : "has", slot_set_count(&set) == 1 ? "it" : "them");
+        "%s %s no owner: %s %s lost %s, but the other nodes haven't noticed",
+        format_slots(&set).text, findings_has(&set),
+        several ? "their owners" : finding_node_name(model, owner).text, several ? "have" : "has",
+        slot_set_count(&set) == 1 ? "it" : "them");
     finding_set_slots(finding, &set);
     finding_set_repair(finding, model, REPAIR_ASSIGN_SLOTS, MODEL_NOBODY);
 }
@@ -110,8 +111,8 @@ static void findings_advise_nameless(
     char command[sizeof finding->advice];
     memcpy(command, finding->advice, sizeof command);
     finding_advise(finding,
-        "it came back without its nodes.conf. Let its replica %s take over: %.300s; then add it "
-        "again, as an empty node: slotctl add HOST:PORT --to %s",
+        "it was restarted without its nodes.conf. Let its replica %s take over: %.300s; then add "
+        "it again as an empty node: slotctl add HOST:PORT --to %s",
         replica.text, command, replica.text);
 }
 
@@ -124,15 +125,16 @@ static void findings_advise_takeover(struct finding *finding, const struct model
     if (primary->health == MODEL_HIDDEN)
         return;
     if (finding_has_just_returned(primary))
-        finding_advise(finding, "wait: the other nodes will take it back");
+        finding_advise(finding, "wait: the other nodes will soon mark it as reachable");
     else if (primary->address.port == 0 && recovery.copy != RECOVERY_NO_COPY)
         findings_advise_nameless(finding, model, &recovery);
     else if (primary->contact < MODEL_NO_ANSWER)
-        finding_advise(finding, "let the nodes reach each other's cluster bus ports");
+        finding_advise(
+            finding, "make sure that the nodes can connect to each other's cluster bus ports");
     else if (stuck != MODEL_NOBODY && (recovery.replica == MODEL_NOBODY || !recovery.has_votes))
         finding_advise(finding,
-            "look at the process of %s: %s. Don't end it: the newest keys may be in its memory "
-            "only",
+            "check the process of %s: %s. Don't kill it: the newest keys may exist only in its "
+            "memory",
             finding_node_name(model, stuck).text, finding_stuck_reasons);
     else if (recovery_is_automatic(model, index, &recovery))
         finding_advise(
@@ -153,17 +155,17 @@ static void findings_find_not_served(
         struct finding *finding = finding_add(findings, row, model, i, "%s %s not served: %s %s%s",
             format_slots(&node->slots).text, findings_is(&node->slots),
             finding_node_name(model, i).text, finding_node_state(node).text,
-            alone ? ", and no replica of it answers" : "");
+            alone ? ", and none of its replicas is reachable" : "");
         finding_set_slots(finding, &node->slots);
         finding->explains = true;
         if (node->misplaced)
             finding_advise(finding,
-                "set cluster-announce-ip and cluster-announce-port there to an address at which "
-                "clients and its replicas reach it, or open its port in the firewall");
+                "set its cluster-announce-ip and cluster-announce-port to an address that "
+                "clients and replicas can reach, or open its port in the firewall");
         else if (node->health == MODEL_HIDDEN)
             finding_advise(finding,
-                "its clients are paused (CLIENT PAUSE), which ends by itself, or a "
-                "command takes long: look at the client that sent it");
+                "either its clients are paused (CLIENT PAUSE), which will time out, or a "
+                "slow command is running: find the client that sent it");
         else if (model_node_is_lost(node))
             findings_advise_takeover(finding, model, i);
         else if (node->contact == MODEL_SCRIPT_RUNS)
@@ -209,14 +211,14 @@ static void findings_add_succeeded(struct findings *findings, const struct findi
     struct finding_text name = finding_node_name(model, second),
                         successor = finding_node_name(model, owner);
     struct finding *finding = finding_add(findings, row, model, second,
-        "%s still claims %s, but its replica %s has taken over: when it hears that, it loses the "
-        "writes that %s hasn't got",
+        "%s still claims %s, but its replica %s has taken over: when it finds out, it will lose "
+        "the writes that %s hasn't received",
         name.text, format_slots(set).text, successor.text, successor.text);
     finding_set_slots(finding, set);
     finding_advise(finding,
         "to keep these writes, save the data of %s first: redis-cli -h %s -p %u --rdb FILE, and "
-        "later slotctl restore FILE --missing. Then let it reach the cluster bus ports of the "
-        "others",
+        "later slotctl restore FILE --missing. Then restore its access to the cluster bus ports of "
+        "the other nodes",
         name.text, address->ip, address->port);
 }
 
@@ -229,7 +231,7 @@ static void findings_add_claimed_twice(struct findings *findings, const struct f
     bool forgotten = model_opinion(model, second, owner, &age) == MODEL_THINKS_NOTHING;
     int from = forgotten ? owner : second, to = forgotten ? second : owner;
     struct finding *finding = finding_add(findings, row, model, from,
-        "%s claims %s, which %s owns: when the two hear from each other, %s deletes its keys of %s",
+        "%s claims %s, which %s owns: when the two reconnect, %s will delete its keys in %s",
         finding_node_name(model, from).text, format_slots(set).text,
         finding_node_name(model, to).text, finding_node_name(model, second).text,
         slot_set_count(set) == 1 ? "it" : "them");
@@ -275,7 +277,7 @@ static struct finding_text findings_target_state(
     struct finding_text state = { "" };
     const struct model_node *node = model->nodes[open_slots_named_target(slot)];
     if (node->replica) {
-        snprintf(state.text, sizeof state.text, ", which is a replica of %.64s now",
+        snprintf(state.text, sizeof state.text, ", which is now a replica of %.64s",
             finding_node_name(model, model_find_id(model, &node->primary)).text);
     } else if (model_node_is_lost(node)) {
         snprintf(state.text, sizeof state.text, ", which %.180s", finding_node_state(node).text);
@@ -314,7 +316,7 @@ static struct finding *findings_add_open(struct findings *findings, const struct
             "%s %s open: %s is migrating %s to %s%s", format_slots(set).text, findings_is(set),
             finding_node_name(model, slot->source).text, pronoun,
             finding_node_name(model, slot->migrating_to).text,
-            half ? ", which doesn't import" : state.text);
+            half ? ", which is not importing" : state.text);
     } else {
         finding = finding_add(findings, row, model, MODEL_NOBODY,
             "%s %s open: %s is importing %s, but no node is migrating %s there%s",
@@ -386,7 +388,7 @@ static void findings_find_stray_keys(
             continue;
         struct format count;
         struct finding *finding = finding_add(findings, row, model, i,
-            "%s has %s of %s, which it doesn't own: no client finds %s",
+            "%s has %s in %s, which it doesn't own: clients can't access %s",
             finding_node_name(model, i).text, format_keys(&count, keys), format_slots(&set).text,
             keys == 1 ? "it" : "them");
         finding_set_slots(finding, &set);
@@ -400,16 +402,17 @@ const struct finding_row findings_of_slots[] = {
     { "slots-lost", FINDING_PROBLEM, LOST_MS, findings_find_denied, "commands for these slots fail",
         FINDING_IN_SLOTS },
     { "slots-not-served", FINDING_PROBLEM, 0, findings_find_not_served,
-        "commands for these slots fail; with cluster-require-full-coverage, soon all others, too",
+        "commands for these slots fail; with cluster-require-full-coverage, all others soon fail "
+        "too",
         FINDING_AT_NODE },
     { "slots-claimed-twice", FINDING_PROBLEM, AGREE_MS, findings_find_claimed_twice,
-        "they write to two nodes, or read old values", FINDING_IN_SLOTS },
+        "writes go to two different nodes, and reads may be stale", FINDING_IN_SLOTS },
     { "slots-disputed", FINDING_WARNING, AGREE_MS, findings_find_disputed,
-        "commands for these slots may be redirected back and forth, or read old values",
+        "commands for these slots may be redirected back and forth, or read stale values",
         FINDING_IN_GOSSIP },
-    { "slots-open", FINDING_WARNING, OPEN_MS, findings_find_open, "only some more redirects (ASK)",
+    { "slots-open", FINDING_WARNING, OPEN_MS, findings_find_open, "only some extra redirects (ASK)",
         FINDING_IN_SLOTS },
     { "keys-elsewhere", FINDING_WARNING, LOST_MS, findings_find_stray_keys,
-        "these keys seem to be missing", FINDING_IN_SLOTS },
+        "these keys appear to be missing", FINDING_IN_SLOTS },
     { NULL },
 };

@@ -48,15 +48,17 @@ static void findings_find_failed_save(
         if (!refuses && !figures->save_failed)
             continue;
         struct finding *finding = finding_add(findings, row, model, i,
-            "%s%s: its last %s failed; its log says why", finding_node_name(model, i).text,
+            "%s%s: its last %s failed; see its log for the reason",
+            finding_node_name(model, i).text,
             !refuses        ? " has no new RDB file"
             : node->replica ? " can't save its data"
                             : " refuses writes",
-            figures->append_failed ? "write to the append-only file" : "save of an RDB file");
+            figures->append_failed ? "write to the append-only file" : "RDB save");
         if (!refuses || node->replica)
             finding->severity = FINDING_WARNING;
         if (figures->append_failed)
-            finding_advise(finding, "look for a full disk, and for permissions of its folder%s",
+            finding_advise(finding,
+                "check for a full disk, and check the permissions of its directory%s",
                 finding_save_elsewhere(model, node).text);
         else
             finding_set_repair(finding, model, REPAIR_SAVE, MODEL_NOBODY);
@@ -72,7 +74,7 @@ static void findings_find_paused(
         if (!findings_takes_writes(node) || !node->figures.writes_paused)
             continue;
         struct finding *finding = finding_add(findings, row, model, i,
-            "%s lets writes wait: its clients are paused (CLIENT PAUSE)",
+            "%s is blocking writes: its clients are paused (CLIENT PAUSE)",
             finding_node_name(model, i).text);
         finding_set_repair(finding, model, REPAIR_UNPAUSE, MODEL_NOBODY);
     }
@@ -84,6 +86,6 @@ const struct finding_row findings_of_writes[] = {
     { "save-failed", FINDING_PROBLEM, 0, findings_find_failed_save,
         "writes to this node may fail with MISCONF; reads work", FINDING_AT_NODE },
     { "writes-paused", FINDING_PROBLEM, PAUSED_MS, findings_find_paused,
-        "writes get no answer until the pause ends", FINDING_IN_CLIENTS },
+        "writes block until the pause ends", FINDING_IN_CLIENTS },
     { NULL },
 };

@@ -36,7 +36,7 @@ static void key_scan_ask(struct key_scan_node *node, const char *cursor);
 
 static void key_scan_set_trouble(struct key_scan *scan, const char *trouble)
 {
-    text_print(scan->trouble, sizeof scan->trouble, "not all keys: %s", trouble);
+    text_print(scan->trouble, sizeof scan->trouble, "incomplete: %s", trouble);
 }
 
 static void key_scan_end(struct key_scan_node *node, const char *trouble)
@@ -68,7 +68,7 @@ static void key_scan_go_on(struct key_scan_node *node)
     if (!reply_text(node->found->element[0], &cursor) || bytes_is(cursor, "0"))
         key_scan_end(node, NULL);
     else if (key_names_count(scan->names) + key_names_unsorted(scan->names) > KEY_SCAN_MAX)
-        key_scan_end(node, "there are more than 2 million; a pattern finds fewer");
+        key_scan_end(node, "there are more than 2 million keys; use a pattern");
     else
         key_scan_ask(node, cursor.data); /* hiredis ends each string with a zero */
     scan->changed(scan->context);
@@ -121,8 +121,8 @@ static void key_scan_on_answer(void *context, struct client_answer *answer)
         key_scan_take(node);
         return;
     }
-    key_scan_end(node,
-        answer->error != NULL ? answer->error : "a node has answered SCAN in an unknown form");
+    key_scan_end(
+        node, answer->error != NULL ? answer->error : "a node sent an invalid reply to SCAN");
     scan->changed(scan->context);
 }
 

@@ -158,7 +158,7 @@ static void merge_roles(struct model *model, int64_t now, int64_t wall, int64_t 
         if (model->rounds > 0 && node->replica && node_id_is_set(&node->primary) &&
             (!was_replica || !node_id_equal(&old_primary, &node->primary))) {
             model_log_add(&model->log, wall, MODEL_EVENT_ROLE, MODEL_NEUTRAL,
-                "%s is a replica of %s now", model_node_name(model, (int)i, name, sizeof name),
+                "%s is now a replica of %s", model_node_name(model, (int)i, name, sizeof name),
                 model_node_name(model, model_find_id(model, &node->primary), primary_name,
                     sizeof primary_name));
         }
@@ -287,7 +287,8 @@ static void merge_log_health(struct model *model, int index, int64_t now, int64_
     if (lost && node->lost_at == 0) {
         int64_t last_pong = node->heard_at == 0 ? merge_newest_pong(model, index) : 0;
         node->lost_at = last_pong > 0 && last_pong < wall ? now - (wall - last_pong) : now;
-        model_log_add(&model->log, wall, MODEL_EVENT_NODE_LOST, MODEL_BAD, "%s is lost: %s", name,
+        model_log_add(&model->log, wall, MODEL_EVENT_NODE_LOST, MODEL_BAD, "%s is unreachable: %s",
+            name,
             node->trouble[0] != '\0' ? finding_reason(node)
                                      : "the other nodes report it as failed");
     } else if (!lost && node->lost_at != 0) {
@@ -296,7 +297,7 @@ static void merge_log_health(struct model *model, int index, int64_t now, int64_
         node->lost_at = 0;
     } else if (node->health == MODEL_SUSPECTED) {
         model_log_add(&model->log, wall, MODEL_EVENT_NODE_SUSPECTED, MODEL_BAD,
-            "%s is suspected to be down by other nodes", name);
+            "other nodes suspect that %s is down", name);
     }
 }
 

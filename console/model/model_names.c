@@ -91,7 +91,7 @@ static bool model_refuse_letter(const struct model *model, struct bytes name, st
         const struct model_shard *shard = &model->shards[i];
         if (!bytes_is(name, shard->letter))
             continue;
-        error_set(error, "%s is a shard, and a node is wanted here: its primary is %s",
+        error_set(error, "%s is a shard, but a node is required here: its primary is %s",
             shard->letter, model_node_name(model, shard->primary, primary, sizeof primary));
         return true;
     }
@@ -137,12 +137,12 @@ int model_find_node(const struct model *model, struct bytes name, struct error *
     if (addresses.count == 0 && ids.count == 1)
         return ids.last;
     if (addresses.count > 1 || ids.count > 1) {
-        error_set(error, "\"%.*s\" fits %u nodes: give host:port or more digits of the ID",
+        error_set(error, "\"%.*s\" matches %u nodes: use host:port or more digits of the ID",
             BYTES_SHOWN(name, 80), addresses.count > 1 ? addresses.count : ids.count);
     } else {
         error_set(error,
-            "no node of the cluster is named \"%.*s\": give host:port, a port, or the "
-            "first digits of an ID (slotctl status shows them)",
+            "no node of the cluster is named \"%.*s\": use host:port, a port, or the first digits "
+            "of an ID (slotctl status shows them)",
             BYTES_SHOWN(name, 80));
     }
     return MODEL_NOBODY;
@@ -198,7 +198,7 @@ int model_find_shard(const struct model *model, struct bytes name, struct error 
     if (node == MODEL_NOBODY)
         return MODEL_NOBODY;
     if (model->nodes[node]->shard < 0) {
-        error_set(error, "%.*s is in no shard yet", BYTES_SHOWN(name, 80));
+        error_set(error, "%.*s is not in a shard yet", BYTES_SHOWN(name, 80));
         return MODEL_NOBODY;
     }
     return model->nodes[node]->shard;

@@ -3,10 +3,10 @@
 const struct permission_row permissions[PERMISSION_COUNT] = {
     [PERMISSION_INFO] = { "INFO", "memory, clients and replication" },
     [PERMISSION_CONFIG] = { "CONFIG GET", "settings" },
-    [PERMISSION_COUNT_KEYS] = { "CLUSTER COUNTKEYSINSLOT", "keys in the wrong place" },
+    [PERMISSION_COUNT_KEYS] = { "CLUSTER COUNTKEYSINSLOT", "misplaced keys" },
     [PERMISSION_CLIENTS] = { "CLIENT LIST", "changes by other consoles" },
     [PERMISSION_COMMANDS] = { "COMMAND LIST", "the load of replicas" },
-    [PERMISSION_ACL_LOG] = { "ACL LOG", "why a primary refuses replicas" },
+    [PERMISSION_ACL_LOG] = { "ACL LOG", "why a primary rejects replicas" },
     [PERMISSION_MONITOR] = { "MONITOR", "hot keys" },
 };
 

@@ -170,8 +170,8 @@ void model_poll_sample_load(struct model *model)
         model->poll->load = load_sample_new(model);
 }
 
-const char model_poll_monitor_notice[] = "MONITOR runs at each primary with more than 1000 "
-                                         "commands per second, one by one, for up to a second";
+const char model_poll_monitor_notice[] = "running MONITOR for up to a second on each primary with "
+                                         "more than 1000 commands per second, one at a time";
 
 void model_poll_monitor(struct model *model)
 {

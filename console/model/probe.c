@@ -222,11 +222,11 @@ static enum model_contact probe_contact(const struct client_answer *answer)
 static const char *probe_trouble(const struct client_answer *answer)
 {
     if (answer->error == NULL)
-        return "its answer to CLUSTER NODES is no text";
+        return "its reply to CLUSTER NODES is not a string";
     return strstr(answer->error, "cluster support disabled") == NULL
                ? answer->error
-               : "this server is no node of a cluster (cluster-enabled no); slotctl import can "
-                 "copy its keys into one";
+               : "this server is not a cluster node (cluster-enabled no); slotctl import can copy "
+                 "its keys into a cluster";
 }
 
 /* The text of an answer. Where there is none, its data is NULL, and the node keeps the reason. */

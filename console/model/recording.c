@@ -148,7 +148,7 @@ bool recording_write_to(struct recording *recording, const char *path, struct er
 {
     FILE *file = fopen(path, "wxe");
     if (file == NULL)
-        return error_set(error, "can't make %s: %s", path, strerror(errno));
+        return error_set(error, "can't create %s: %s", path, strerror(errno));
     fputs(recording_magic, file);
     recording->file = file;
     return true;
@@ -322,7 +322,7 @@ struct recording *recording_load(const char *path, struct error *error)
     if (ferror(file)) {
         error_set(error, "can't read %s: %s", path, strerror(errno));
     } else if (bytes.len < magic || memcmp(bytes.data, recording_magic, magic) != 0) {
-        error_set(error, "%s is no recording of slotctl record", path);
+        error_set(error, "%s is not a recording made by slotctl record", path);
     } else {
         recording = recording_new(0);
         recording_take(recording, (struct bytes){ bytes.data + magic, bytes.len - magic });

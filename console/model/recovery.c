@@ -130,9 +130,11 @@ struct finding_text recovery_describe_copy(
     struct format own, all;
     if (model_has_other_data(model, replica))
         text_print(text.text, sizeof text.text,
-            "%s has only keys of another shard, as it has not synchronized yet", name.text);
+            "%s has only the keys of another shard, because it has not synchronized yet",
+            name.text);
     else if (replica->figures_at == 0)
-        text_print(text.text, sizeof text.text, "%s doesn't say how many keys it has", name.text);
+        text_print(
+            text.text, sizeof text.text, "%s doesn't report how many keys it has", name.text);
     else if (node->figures_at != 0 && node->figures.keys >= 0)
         text_print(text.text, sizeof text.text, "%s has %s of %s", name.text,
             format_count(&own, replica->figures.keys), format_keys(&all, node->figures.keys));
@@ -147,15 +149,15 @@ struct finding_text recovery_describe_loss(
 {
     static const char *const losses[] = {
         [RECOVERY_NO_COPY] = "the keys of %s are lost",
-        [RECOVERY_OLD_COPY] = "later writes of %s are lost",
-        [RECOVERY_FULL_COPY] = "at most the last writes of %s are lost",
+        [RECOVERY_OLD_COPY] = "more recent writes to %s are lost",
+        [RECOVERY_FULL_COPY] = "at most the last writes to %s are lost",
     };
     struct finding_text text, copy = recovery_describe_copy(model, primary, recovery),
                               name = finding_node_name(model, primary);
     char loss[120];
     text_print(loss, sizeof loss, losses[recovery->copy], name.text);
     text_print(text.text, sizeof text.text, "%s; %s", copy.text,
-        recovery->is_harmless ? "nobody has more" : loss);
+        recovery->is_harmless ? "no other node has more" : loss);
     return text;
 }
 
@@ -173,9 +175,9 @@ struct finding_text recovery_describe_alternative(
     const struct model *model, int primary, const struct recovery *recovery)
 {
     struct finding_text text, name = finding_node_name(model, primary);
-    const char *format = "make sure first that %s isn't running";
+    const char *format = "first make sure that %s isn't running";
     if (!recovery->takes_over) {
-        format = "better %s";
+        format = "it is safer to %s";
         name = recovery_describe_start(model, primary);
     } else if (recovery->disk == RECOVERY_DISK_UNKNOWN) {
         format = "if %s has an append-only file, start it again with appendonly yes instead";
@@ -199,32 +201,32 @@ static void recovery_advise_start(const struct model *model, int primary,
             recovery_describe_copy(model, primary, recovery).text);
     if (recovery->lost_replica == MODEL_NOBODY && recovery->disk == RECOVERY_DISK_EMPTY)
         text_print(text, size,
-            "start %s again to serve these slots. Its keys are lost: it saves nothing to its disk, "
-            "and no other node has them%s",
+            "start %s again to serve these slots. Its keys are lost: it saves nothing to disk, and "
+            "no other node has them%s",
             name.text, copy.text);
     else if (recovery->lost_replica == MODEL_NOBODY)
         text_print(text, size, "%s: no other node has its keys%s", start.text, copy.text);
     else if (recovery->disk == RECOVERY_DISK_EMPTY)
         text_print(text, size,
-            "%s, and let it take over, before you start %s: that saves nothing to its disk, and "
-            "would come back empty",
+            "%s and let it take over before you start %s, which saves nothing to disk and would "
+            "come back empty",
             recovery_describe_start(model, recovery->lost_replica).text, name.text);
     else if (recovery->disk == RECOVERY_DISK_UNKNOWN)
         text_print(text, size,
-            "find out which node has the newest data on its disk, %s or its replica %s: that isn't "
-            "known here. Start that one first: if %s comes back empty, its replicas copy that",
+            "find out whether %s or its replica %s has the newer data on disk; slotctl can't tell. "
+            "Start that node first: if %s comes back empty, its replicas lose their data too",
             name.text, replica.text, name.text);
     else
         text_print(text, size,
-            "%s; if that is impossible, its replica %s, which may lack the last writes", start.text,
-            replica.text);
+            "%s; if that is impossible, start its replica %s, which may lack the last writes",
+            start.text, replica.text);
 }
 
 /* Why the replica should take over before the primary is started again. */
 static const char *recovery_reason(const struct recovery *recovery)
 {
     if (recovery->disk == RECOVERY_DISK_EMPTY)
-        return "saves nothing to its disk, so it would come back empty";
+        return "saves nothing to disk, so it would come back empty";
     return recovery->disk == RECOVERY_DISK_OLD ? "has only its last RDB file"
                                                : "may come back without its data";
 }
@@ -246,8 +248,8 @@ static void recovery_advise_takeover(const struct model *model, int primary,
             name.text);
     if (recovery->copy == RECOVERY_OLD_COPY && recovery->disk != RECOVERY_DISK_EMPTY)
         text_print(file.text, sizeof file.text,
-            "copy its RDB file, from which slotctl restore FILE --missing brings back keys that %s "
-            "lacks, and ",
+            "copy its RDB file (slotctl restore FILE --missing can later restore keys that %s "
+            "lacks), and ",
             replica.text);
     text_print(text, size, "%s%s%slet %s take over before you start %s again: %s, and %s %s: %s",
         unreachable.text, aof.text, file.text, replica.text, name.text, copy.text, name.text,

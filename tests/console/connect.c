@@ -84,12 +84,12 @@ Test(console_connect, certificates_are_checked)
 
     certificate_make("old", "IP:127.0.0.1", -1);
     use_certificate(node, "old");
-    expect_refusal("has expired on 20", "-p %d %s exec PING", port, ca);
+    expect_refusal("expired on 20", "-p %d %s exec PING", port, ca);
 
     certificate_make("named", "DNS:*.example.org,IP:10.0.0.1", 90);
     use_certificate(node, "named");
     expect_refusal(
-        "is for *.example.org, 10.0.0.1, and not for 127.0.0.1", "-p %d %s exec PING", port, ca);
+        "is for *.example.org, 10.0.0.1, not for 127.0.0.1", "-p %d %s exec PING", port, ca);
     cr_expect_eq(slotctl("-p %d %s --sni a.example.org exec PING", port, ca), 0);
     expect_refusal("not for a.example.com", "-p %d %s --sni a.example.com exec PING", port, ca);
 }
@@ -125,9 +125,9 @@ Test(console_connect, nodes_may_want_certificates)
 /* Whether `slotctl watch` has said that no certificate expires any more. */
 static bool is_renewed(const char *seen)
 {
-    const char *over = strstr(file_read(seen, NULL), "over after ");
+    const char *over = strstr(file_read(seen, NULL), "resolved after ");
     while (over != NULL && strncmp(strchr(over, ':'), ": the certificate of ", 21) != 0)
-        over = strstr(over + 1, "over after ");
+        over = strstr(over + 1, "resolved after ");
     return over != NULL;
 }
 
@@ -168,7 +168,7 @@ Test(console_connect, clusters_with_tls)
 
     node_pause(nodes[2]);
     cr_expect_eq(slotctl("%s check", options), 1);
-    cr_expect(slotctl_printed("takes connections, but doesn't answer"), "%s", slotctl_output);
+    cr_expect(slotctl_printed("accepts connections, but doesn't answer"), "%s", slotctl_output);
     node_resume(nodes[2]);
     cr_expect(wait_for(30000, slotctl("%s check", options) == 0), "%s", slotctl_output);
 
@@ -184,7 +184,7 @@ Test(console_connect, clusters_with_tls)
         slotctl_output);
     cr_expect_not(slotctl_printed("is down"), "%s", slotctl_output);
     cr_expect_eq(slotctl("--insecure -p %d check", ports[0]), 1);
-    cr_expect(slotctl_printed(scratch_printf("certificate of %d has expired", ports[1])), "%s",
+    cr_expect(slotctl_printed(scratch_printf("certificate of %d expired", ports[1])), "%s",
         slotctl_output);
     use_certificate(nodes[1], "good");
     cr_expect(wait_for(30000, slotctl("%s check", options) == 0), "%s", slotctl_output);
@@ -234,7 +234,7 @@ Test(console_connect, nodes_above_the_limit_of_files_are_not_asked)
     code = shell_run(
         SLOTCTL_LIMIT_MS, &slotctl_output, line, "-n", FILES, console_path(), port, "check --json");
     cr_expect_eq(code, 5, "%s", slotctl_output);
-    cr_expect(slotctl_found("nodes-not-asked", "warning", NULL, "of 6 nodes can't be asked"), "%s",
+    cr_expect(slotctl_found("nodes-not-asked", "warning", NULL, "of 6 nodes can't be polled"), "%s",
         slotctl_output);
     shell_run(SLOTCTL_LIMIT_MS, &slotctl_output, line, "-n", FILES, console_path(), port, "status");
     cr_expect(slotctl_printed("  not asked"), "%s", slotctl_output);

@@ -29,7 +29,7 @@ static void finds_trouble_with_slots(void)
     expect_clean(port);
 
     node_expect(a, "OK", "CLUSTER SETSLOT 77 MIGRATING %s", node_id(b));
-    expect_found(port, "slots-open", "warning", "which doesn't import");
+    expect_found(port, "slots-open", "warning", "which is not importing");
     node_expect(b, "OK", "CLUSTER SETSLOT 77 IMPORTING %s", node_id(a));
     expect_found(port, "slots-open", "warning",
         scratch_printf("%s is migrating it to %s", node_port_text(a), node_port_text(b)));
@@ -76,8 +76,8 @@ static void says_what_the_user_may_not_see(void)
     node_expect(cluster->nodes[1], "OK",
         "ACL SETUSER default -config -cluster +cluster|nodes +cluster|info");
     expect_found(port, "permission-missing", "note",
-        "1 of 3 nodes refuse this user CONFIG GET, CLUSTER COUNTKEYSINSLOT; not seen: settings, "
-        "keys in the wrong place");
+        "1 of 3 nodes deny this user CONFIG GET, CLUSTER COUNTKEYSINSLOT; not checked: settings, "
+        "misplaced keys");
     node_expect(cluster->nodes[1], "OK", "ACL SETUSER default +@all");
     expect_over(port, "permission-missing");
 }
@@ -105,7 +105,7 @@ static void finds_a_wrong_announced_address(void)
     expect_clean(port);
     node_expect(primary, "OK", "CONFIG SET cluster-announce-port %d", port_reserve());
     expect_found(port, "slots-not-served", "problem",
-        "runs, but nobody can connect to the address that it announces");
+        "is running, but the address that it announces is unreachable");
     cr_expect(slotctl_printed("\"problems\": 1"), "%s", slotctl_output);
     cr_expect(slotctl_printed("\"warnings\": 0"), "%s", slotctl_output);
     node_expect(primary, "OK", "CONFIG SET cluster-announce-port 0");
@@ -131,14 +131,14 @@ static void nodes_without_nodes_conf_are_put_back(void)
     const char *id = scratch_printf("%s", node_id(other));
     expect_clean(port);
     restart_without_nodes_conf(other);
-    expect_found(port, "node-down", "warning", "has no address any more");
+    expect_found(port, "node-down", "warning", "has lost its address");
     cr_expect(slotctl_printed(scratch_printf("replace %.8s HOST:PORT", id)), "%s", slotctl_output);
     cr_expect_eq(slotctl("-p %d --yes replace %.8s %s", port, id, node_address(other)), 0, "%s",
         slotctl_output);
     expect_clean(port);
 
     restart_without_nodes_conf(primary);
-    expect_found(port, "slots-not-served", "problem", "has no address any more");
+    expect_found(port, "slots-not-served", "problem", "has lost its address");
     cr_expect_eq(slotctl("-p %d --yes fix --accept-loss all slots-not-served", port), 0, "%s",
         slotctl_output);
     cr_expect(node_has_role(replica, "master"), "%s", slotctl_output);
@@ -153,7 +153,7 @@ static void finds_silent_nodes(void)
     int port = node_port(cluster->nodes[1]);
 
     node_pause(replica);
-    expect_found(port, "node-down", "warning", "takes connections, but doesn't answer");
+    expect_found(port, "node-down", "warning", "accepts connections, but doesn't answer");
     expect_found(port, "no-replica", "warning", node_port_text(primary));
     node_expect(primary, "OK", "SET %s %s", cluster_find_key(cluster, primary),
         scratch_printf("%0*d", 3 << 20, 0));
@@ -163,7 +163,7 @@ static void finds_silent_nodes(void)
     expect_clean(port);
 
     node_expect(replica, "OK", "CONFIG SET requirepass secret");
-    expect_found(port, "node-refuses", "warning", "refuses this login: NOAUTH");
+    expect_found(port, "node-refuses", "warning", "rejects these credentials: NOAUTH");
     cr_expect_eq(slotctl("-p %d -a wrong check", node_port(replica)), 3, "%s", slotctl_output);
     node_expect(replica, "OK", "AUTH secret");
     node_expect(replica, "OK", "CONFIG SET requirepass %s", "");
@@ -179,7 +179,7 @@ static void finds_silent_nodes(void)
     node_kill(replica);
     expect_found(port, "node-down", "warning", "is down (Connection refused)");
     node_kill(primary);
-    expect_found(port, "slots-not-served", "problem", "no replica of it answers");
+    expect_found(port, "slots-not-served", "problem", "none of its replicas is reachable");
     node_launch(primary);
     node_launch(replica);
     expect_clean(port);
@@ -198,7 +198,7 @@ Test(console_findings, finds_a_script_that_blocks_slots)
         client_queue(client, "EVAL %s 1 %s", "while true do end", cluster_find_key(cluster, node)));
     cr_assert(client_flush(client));
     expect_found(port, "slots-busy", "problem",
-        scratch_printf("%s runs a script that takes long", node_port_text(node)));
+        scratch_printf("%s is running a slow script", node_port_text(node)));
     cr_expect_eq(slotctl("-p %d fix slots-busy --yes", port), 0, "%s", slotctl_output);
     expect_clean(port);
     client_close(client);
@@ -249,7 +249,7 @@ static void finds_refused_writes(void)
     node_expect(node, "OK", "CONFIG SET maxmemory 0");
 
     node_expect(node, "OK", "CONFIG SET min-replicas-to-write 2");
-    expect_found(port, "too-few-replicas", "problem", "min-replicas-to-write: 2");
+    expect_found(port, "too-few-replicas", "problem", "min-replicas-to-write is 2");
     cr_expect_eq(slotctl("-p %d fix too-few-replicas --yes", port), 0, "%s", slotctl_output);
     node_expect(node, "[min-replicas-to-write, 1]", "CONFIG GET min-replicas-to-write");
     expect_clean(port);
@@ -261,7 +261,7 @@ static void finds_refused_writes(void)
     file_write_text(node_path(node, "dump.rdb/file"), "x");
     node_expect(node, "OK", "CONFIG SET save %s", "3600 1");
     node_expect(node, "Background saving started", "BGSAVE");
-    expect_found(port, "save-failed", "problem", "its last save of an RDB file failed");
+    expect_found(port, "save-failed", "problem", "its last RDB save failed");
     cr_expect_eq(slotctl("-p %d fix save-failed --yes", port), 1, "%s", slotctl_output);
     cr_expect(slotctl_printed("could not save its data"), "%s", slotctl_output);
     cr_assert_eq(remove(node_path(node, "dump.rdb/file")), 0);
@@ -346,13 +346,14 @@ static void finds_a_replica_without_its_primary(void)
     cut_replicas(primary, "requirepass", "secret");
     node_expect(primary, "OK", "AUTH secret");
     expect_found(port, "replica-not-connected", "warning",
-        scratch_printf("%s, which refuses its login", lost));
+        scratch_printf("%s, which rejects its credentials", lost));
     node_expect(primary, "OK", "ACL SETUSER copy on >secret +ping");
     node_expect(replica, "OK", "CONFIG SET masteruser copy");
     node_expect(replica, "OK", "CONFIG SET masterauth secret");
     const char *login = scratch_printf("-p %d -a secret", port);
-    cr_expect(wait_for(FINDING_LIMIT_MS, slotctl_finds(login, "replica-not-connected", "warning",
-                                             scratch_printf("%s, which refuses its user", lost))),
+    cr_expect(wait_for(FINDING_LIMIT_MS,
+                  slotctl_finds(login, "replica-not-connected", "warning",
+                      scratch_printf("%s, which denies replication to its user", lost))),
         "%s", slotctl_output);
     node_expect(primary, "OK", "ACL SETUSER copy +psync +replconf");
     node_expect(primary, "OK", "CONFIG SET requirepass %s", "");
@@ -360,7 +361,7 @@ static void finds_a_replica_without_its_primary(void)
 
     cut_replicas(primary, "maxclients", "1");
     expect_found(port, "replica-not-connected", "warning",
-        scratch_printf("%s, which takes no more clients", lost));
+        scratch_printf("%s, which has reached maxclients", lost));
     node_expect(primary, "OK", "CONFIG SET maxclients 1000");
     expect_clean(port);
 
@@ -387,12 +388,13 @@ static void repairs_shards_without_a_replica(void)
     cut_replicas(primary, "requirepass", "secret");
     node_expect(primary, "OK", "AUTH secret");
     cr_expect(wait_for(FINDING_LIMIT_MS, slotctl_finds(login, "replica-not-connected", "warning",
-                                             "which refuses its login")),
+                                             "which rejects its credentials")),
         "%s", slotctl_output);
     cr_expect_eq(slotctl("%s fix replica-not-connected --yes", login), 0, "%s", slotctl_output);
     cr_expect_not(slotctl_printed("secret"), "%s", slotctl_output);
     cut_replicas(primary, "requirepass", "");
-    expect_found(port, "replica-not-connected", "warning", "which wants no password, but gets one");
+    expect_found(
+        port, "replica-not-connected", "warning", "which has no password, but is sent one");
     cr_expect_eq(slotctl("-p %d fix replica-not-connected --yes", port), 0, "%s", slotctl_output);
     expect_clean(port);
 

@@ -17,19 +17,20 @@ static struct cluster *cluster;
 static const char *output; /* of slotctl watch */
 
 static const struct {
-    const char *kind, *text;
+    const char *kind, *text, *past;
 } wanted[] = {
-    { "clients-growing", " gets more and more clients" },
-    { "full-syncs-repeat", " sends all its data to replicas again and again" },
+    { "clients-growing", ": clients rose from", ": clients rose from" },
+    { "full-syncs-repeat", " keeps resynchronizing its replicas",
+        " kept resynchronizing its replicas" },
 };
 
 /* Whether watch has said all this about the first two nodes. */
-static bool is_said(const char *before)
+static bool is_said(const char *before, bool past)
 {
     const char *text = file_exists(output) ? file_read(output, NULL) : "";
     for (int i = 0; i < 4; i++)
         if (strstr(text, scratch_printf("%s%s%s", before, node_port_text(cluster->nodes[i % 2]),
-                             wanted[i / 2].text)) == NULL)
+                             past ? wanted[i / 2].past : wanted[i / 2].text)) == NULL)
             return false;
     return true;
 }
@@ -56,9 +57,10 @@ Test(console_findings_growth, finds_what_grows_and_repeats)
     output = scratch_printf("%s/watch.out", scratch_folder());
     pid_t watch =
         slotctl_start(output, scratch_printf("-p %d watch --json", node_port(cluster->nodes[2])));
-    cr_expect(wait_for(LIMIT_MS, (disturb(), is_said("\"severity\":\"neutral\",\"text\":\""))),
+    cr_expect(
+        wait_for(LIMIT_MS, (disturb(), is_said("\"severity\":\"neutral\",\"text\":\"", false))),
         "%s", file_read(output, NULL));
-    cr_expect(wait_for(LIMIT_MS, is_said(" s: ")), "over: %s", file_read(output, NULL));
+    cr_expect(wait_for(LIMIT_MS, is_said(" s: ", true)), "over: %s", file_read(output, NULL));
     kill(watch, SIGKILL);
     waitpid(watch, NULL, 0);
 }
@@ -78,8 +80,8 @@ static void stutter(void)
 static bool are_slow(void)
 {
     const char *text = file_exists(output) ? file_read(output, NULL) : "";
-    return strstr(text, scratch_printf("%s answers slowly", node_port_text(cluster->nodes[0]))) &&
-           strstr(text, scratch_printf("%s answers slowly", node_port_text(cluster->nodes[1]))) &&
+    return strstr(text, scratch_printf("%s responds slowly", node_port_text(cluster->nodes[0]))) &&
+           strstr(text, scratch_printf("%s responds slowly", node_port_text(cluster->nodes[1]))) &&
            strstr(text, "slow-node");
 }
 

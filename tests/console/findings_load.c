@@ -77,10 +77,11 @@ Test(console_findings_load, finds_nodes_that_only_slotctl_misses)
     start_cluster(1, "cluster-node-timeout 5000\n");
     for (int n = 0; n < 2; n++)
         node_expect(replicas[n], "OK", "ACL SETUSER default -info -cluster");
-    expect_found_at(port, "node-refuses", "warning", replicas, "refuses what slotctl asks: NOPERM");
+    expect_found_at(
+        port, "node-refuses", "warning", replicas, "rejects slotctl's commands: NOPERM");
     for (int n = 0; n < 2; n++)
         node_expect(replicas[n], "OK", "ACL SETUSER default +cluster|nodes");
-    expect_found_at(port, "node-refuses", "warning", replicas, "refuses INFO to this user");
+    expect_found_at(port, "node-refuses", "warning", replicas, "denies INFO to this user");
     cr_expect_not(slotctl_printed("cluster_state"), "it isn't known: %s", slotctl_output);
     for (int n = 0; n < 2; n++)
         node_expect(replicas[n], "OK", "ACL SETUSER default +@all");
@@ -90,7 +91,8 @@ Test(console_findings_load, finds_nodes_that_only_slotctl_misses)
     const char *elsewhere =
         scratch_printf("-p %d --map 127.0.0.1:%d=127.0.0.1:1,127.0.0.1:%d=127.0.0.1:1", port,
             node_port(primaries[0]), node_port(primaries[1]));
-    cr_expect(slotctl_finds(elsewhere, "node-hidden", "warning", "while other nodes reach it"),
+    cr_expect(
+        slotctl_finds(elsewhere, "node-hidden", "warning", "although other nodes can reach it"),
         "at once: %s", slotctl_output);
     for (int n = 0; n < 2; n++)
         cr_expect(slotctl_found("node-hidden", "warning", primaries[n], ""), "%s", slotctl_output);
@@ -103,7 +105,7 @@ static bool pause_and_look(unsigned *seen)
 {
     expect_both("CLIENT PAUSE %lld ALL", (long long)(9000 * test_slowness()));
     return expect_finding_look(port, "slots-not-served", "problem", primaries,
-        "answers no command, while other nodes reach it", seen);
+        "doesn't answer commands, although other nodes can reach it", seen);
 }
 
 Test(console_findings_load, finds_nodes_that_let_clients_wait)
@@ -116,7 +118,7 @@ Test(console_findings_load, finds_nodes_that_let_clients_wait)
     cr_expect(wait_for(FINDING_LIMIT_MS, pause_and_look(&found)), "%s", slotctl_output);
     expect_clean(port);
     node_expect(primaries[0], "OK", "CLIENT PAUSE 600000 WRITE"); /* redis-server doesn't tell it */
-    expect_found(port, "writes-paused", "problem", "lets writes wait");
+    expect_found(port, "writes-paused", "problem", "is blocking writes");
     cr_expect_eq(slotctl("-p %d fix writes-paused --yes", port), 0, "%s", slotctl_output);
     expect_clean(port);
 
@@ -167,12 +169,12 @@ Test(console_findings_load, finds_nodes_that_others_do_not_know)
             if (cluster->nodes[i] != replicas[n])
                 forget(cluster->nodes[i], replicas[n]);
         int forgotten = node_port(replicas[n]);
-        expect_found(forgotten, "node-forgotten", "warning", "no other node knows it");
+        expect_found(forgotten, "node-forgotten", "warning", "but no other node does");
         cr_expect_eq(slotctl("-p %d fix --yes", forgotten), 0, "%s", slotctl_output);
         expect_clean(port);
         struct node *stranger = node_start_program(
             n == 0 ? NULL : "redis-server", "cluster-enabled yes\nmaxmemory-policy allkeys-lru\n");
-        expect_found(node_port(stranger), "node-alone", "problem", "is in no cluster");
+        expect_found(node_port(stranger), "node-alone", "problem", "is not part of a cluster");
     }
 }
 
@@ -243,7 +245,7 @@ static bool has_run_monitor(struct node *node)
 static bool finds_with_monitor(const char *kind, const char *part)
 {
     slotctl("-p %d --json check --hot-keys", port);
-    return slotctl_printed("MONITOR runs at each primary") &&
+    return slotctl_printed("running MONITOR for up to a second on each primary") &&
            slotctl_found(kind, "note", NULL, part);
 }
 
@@ -273,7 +275,7 @@ Test(console_findings_load, finds_heavy_load, LONG_TEST)
         cr_assert(client_flush(slow[n]));
     }
     expect_found_at(
-        port, "large-buffers", "warning", primaries, "for clients that don't read fast enough");
+        port, "large-buffers", "warning", primaries, "to buffer output for slow clients");
     cr_expect_eq(slotctl("-p %d fix large-buffers --yes", port), 0, "%s", slotctl_output);
     expect_clean(port);
     for (int n = 0; n < 2; n++)
@@ -284,10 +286,10 @@ Test(console_findings_load, finds_heavy_load, LONG_TEST)
         pid_t load = node_start_load(primaries[n], key);
         expect_found(port, "uneven-load", "note",
             scratch_printf(
-                "%s has far more to do than the other primaries", node_port_text(primaries[n])));
+                "%s is far busier than the other primaries", node_port_text(primaries[n])));
         cr_expect_not(has_run_monitor(primaries[n]), "nobody has asked for it");
-        const char *hot =
-            scratch_printf("the key \"%s\" (slot %u) gets", key, slot_of_key(bytes_of(key)));
+        const char *hot = scratch_printf(
+            "the key \"%s\" (slot %u) accounts for", key, slot_of_key(bytes_of(key)));
         cr_expect(wait_for(FINDING_LIMIT_MS, finds_with_monitor("hot-key", hot)), "%s: %s", hot,
             slotctl_output);
         cr_expect(has_run_monitor(primaries[n]));
@@ -307,9 +309,9 @@ Test(console_findings_load, finds_heavy_load, LONG_TEST)
     for (int n = 0; n < 2; n++)
         loads[n] = node_start_load(primaries[n],
             scratch_printf("{%s}:__rand_int__", cluster_find_key(cluster, primaries[n])));
-    expect_found(port, "hot-slot", "note",
-        scratch_printf("processor time at %s", node_port_text(primaries[0])));
-    const char *seen = scratch_printf("commands at %s", node_port_text(primaries[1]));
+    expect_found(
+        port, "hot-slot", "note", scratch_printf("CPU time on %s", node_port_text(primaries[0])));
+    const char *seen = scratch_printf("commands on %s", node_port_text(primaries[1]));
     cr_expect(wait_for(FINDING_LIMIT_MS, finds_with_monitor("hot-slot", seen)), "%s: %s", seen,
         slotctl_output);
     for (int n = 0; n < 2; n++)
@@ -340,7 +342,7 @@ Test(console_findings_load, finds_bad_hosts, LONG_TEST)
     bad_host_change((struct bad_host){ .resident_pages = PAGES });
     expect_found_at(port, "old-save", "warning", primaries, "last saved its data 25 h");
     for (int n = 0; n < 2; n++)
-        cr_expect(slotctl_found("swapped", "warning", primaries[n], "of which 39 MB are in memory"),
+        cr_expect(slotctl_found("swapped", "warning", primaries[n], "of which 39 MB are resident"),
             "%s", slotctl_output);
     bad_host_change((struct bad_host){ 0 });
     cr_expect_eq(slotctl("-p %d fix old-save --yes", port), 0, "%s", slotctl_output);
@@ -351,7 +353,7 @@ Test(console_findings_load, finds_bad_hosts, LONG_TEST)
         node_wait_aof_rewrite(primaries[n]);
     bad_host_change((struct bad_host){ .fsync_ms = 4000 });
     struct writer *writer = writer_start(cluster, NULL);
-    expect_found_at(port, "slow-disk", "warning", primaries, "waits for its disk");
+    expect_found_at(port, "slow-disk", "warning", primaries, "has a slow disk");
     bad_host_change((struct bad_host){ 0 });
     writer_stop(writer);
     writer_free(writer);

@@ -133,7 +133,7 @@ static struct cluster *claim_slot_twice(int node_timeout_ms)
     node_expect(new, "OK", "CLUSTER SETSLOT %u NODE %s", slot, node_id(new));
     node_expect(new, "OK", "SET {a}:new value");
     expect_found(node_port(new), "slots-claimed-twice", "problem",
-        scratch_printf("%d deletes its keys of it", node_port(old)));
+        scratch_printf("%d will delete its keys in it", node_port(old)));
     return cluster;
 }
 
@@ -187,7 +187,7 @@ static void slots_of_a_forgotten_owner_stay_where_they_are(void)
     node_expect(new, "OK", "CLUSTER ADDSLOTS %u", slot_of_key(BYTES("{a}")));
     wait_until(20000, strcmp(node_try(new, "SET {a}:new value"), "OK") == 0);
     expect_found(port, "slots-claimed-twice", "problem",
-        scratch_printf("%d deletes its keys of it", node_port(new)));
+        scratch_printf("%d will delete its keys in it", node_port(new)));
     cr_expect_eq(slotctl("-p %d fix --yes", port), 0, "%s", slotctl_output);
     expect_both_keys(cluster);
 }

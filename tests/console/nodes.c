@@ -104,7 +104,7 @@ static void config_changes_all_nodes_or_none(void)
 
     node_expect(b, "OK", "CONFIG SET maxmemory 0");
     cr_expect_eq(slotctl("-p %d config diff", port), 1, "%s", slotctl_output);
-    cr_expect(slotctl_printed(scratch_printf("0  at %d", node_port(b))), "%s", slotctl_output);
+    cr_expect(slotctl_printed(scratch_printf("0  on %d", node_port(b))), "%s", slotctl_output);
     node_expect(b, "OK", "CONFIG SET replica-serve-stale-data no");
     cr_expect_eq(slotctl("-p %d config diff", port), 1, "%s", slotctl_output);
     cr_expect(strstr(slotctl_output, "maxmemory") < strstr(slotctl_output, "replica-serve-stale-"),
@@ -161,7 +161,7 @@ TEST_BOTH(console_nodes, wait_knows_whether_replicas_are_in_sync)
 static void expect_event(const char *output, const char *kind, const char *text, bool over)
 {
     const char *pattern = scratch_printf("*\"finding\":\"%s\",\"severity\":\"%s\",\"text\":\"%s%s*",
-        kind, over ? "good" : "*", over ? "over after *: " : "", text);
+        kind, over ? "good" : "*", over ? "resolved after *: " : "", text);
     cr_expect(wait_for(30000, fnmatch(pattern, file_read(output, NULL), 0) == 0), "%s: %s", pattern,
         file_read(output, NULL));
 }
@@ -174,11 +174,11 @@ static void expect_events_of_findings(struct cluster *cluster, const char *outpu
     node_expect(node, "OK", "CONFIG SET maxmemory-policy noeviction");
     expect_event(output, "settings-differ", "maxmemory-policy differs", false);
     node_expect(node, "OK", "CONFIG SET maxmemory-policy allkeys-lru");
-    expect_event(output, "settings-differ", "maxmemory-policy differs", true);
+    expect_event(output, "settings-differ", "maxmemory-policy differed", true);
     node_expect(node, "OK", "CLUSTER DELSLOTS 1");
     expect_event(output, "slots-lost", "slot 1 has no owner", false);
     node_expect(node, "OK", "CLUSTER ADDSLOTS 1");
-    expect_event(output, "slots-lost", "slot 1 has no owner", true);
+    expect_event(output, "slots-lost", "slot 1 had no owner", true);
 }
 
 static void watch_prints_events_as_lines(void)
@@ -204,7 +204,7 @@ static void watch_prints_events_as_lines(void)
     expect_event(output, "no-answer", "no node answers: ", false);
     for (int i = 0; i < cluster->count; i++)
         node_resume(cluster->nodes[i]);
-    expect_event(output, "no-answer", "no node answers: ", true);
+    expect_event(output, "no-answer", "no node answered: ", true);
     kill(other, SIGTERM);
     waitpid(other, &status, 0);
     kill(pid, SIGTERM);
@@ -324,10 +324,9 @@ static void rolling_warns_no_other_console(void)
     slotctl_wait_clean(cluster);
     pid_t watch = slotctl_start(output, scratch_printf("-p %d watch --json", port));
     wait_until(20000, file_size(output) > 0);
-    const char *restart =
-        scratch_printf("kill -STOP %d; until grep -q \"is lost\" %s; do sleep 0.1; "
-                       "done; sleep 3; kill -CONT %d",
-            (int)node_pid(replica), output, (int)node_pid(replica));
+    const char *restart = scratch_printf("kill -STOP %d; until grep -q \"is unreachable\" %s; do "
+                                         "sleep 0.1; done; sleep 3; kill -CONT %d",
+        (int)node_pid(replica), output, (int)node_pid(replica));
     cr_expect_eq(
         slotctl("-p %d --yes rolling --at %d sh -c '%s'", port, node_port(replica), restart), 0,
         "%s", slotctl_output);

@@ -211,8 +211,7 @@ Test(console_recovery, lost_keys_are_reported)
     struct node *primary = cluster->nodes[0];
     cluster_fill(cluster, "k", KEYS);
     const char *options = scratch_printf("-p %d", node_port(cluster->nodes[1]));
-    cr_expect(
-        wait_for(20000, slotctl_finds(options, "nothing-saved", "warning", "if it is restarted")),
+    cr_expect(wait_for(20000, slotctl_finds(options, "nothing-saved", "warning", "in a restart")),
         "%s", slotctl_output);
     const char *seen = scratch_printf("%s/watch", scratch_folder());
     pid_t watch = slotctl_start(seen, scratch_printf("%s --json watch", options));

@@ -125,7 +125,7 @@ static void incomplete_replicas_copy_their_data_again(void)
     node_expect(replica, "OK", "FLUSHALL");
     node_expect(replica, "OK", "CONFIG SET replica-read-only yes");
 
-    const char *lacks = scratch_printf("replica %s lacks ", node_port_text(replica));
+    const char *lacks = scratch_printf("replica %s is missing ", node_port_text(replica));
     expect_found(port, "replica-incomplete", "warning", lacks);
     cr_expect_eq(slotctl("-p %d --yes failover %d", port, node_port(replica)), 1);
     cr_expect(slotctl_printed("keys would be lost"), "%s", slotctl_output);
@@ -160,7 +160,7 @@ static void replica_with_other_data_does_not_take_over(void)
     node_pause(replica);
     cr_expect_eq(
         slotctl("-p %d --yes failover %d --takeover", node_port(other), node_port(moved)), 1);
-    cr_expect(slotctl_printed("has only keys of another shard"), "%s", slotctl_output);
+    cr_expect(slotctl_printed("has only the keys of another shard"), "%s", slotctl_output);
     node_resume(replica);
     wait_until(20000, !cluster_sees(other, replica, "fail"));
     cr_expect_eq(

@@ -509,7 +509,7 @@ Test(tui, repairs_the_worst_problem_with_three_keys)
     node_text(target, "CLUSTER SETSLOT 5 IMPORTING %s", node_id(source));
     node_text(source, "CLUSTER SETSLOT 5 MIGRATING %s", node_id(target));
     terminal_wait(terminal, SHOW_MS, " WARN  slot 5 is open");
-    press(terminal, "Enter", "Clients notice: only some more redirects");
+    press(terminal, "Enter", "Effect on clients: only some extra redirects");
     press(terminal, "Enter", "takes about");
     cr_expect_eq(owner(cluster, 5), source, "the plan must not run before it is confirmed");
     press(terminal, "Enter", "keys moved in ");
@@ -518,7 +518,7 @@ Test(tui, repairs_the_worst_problem_with_three_keys)
 
     node_expect(source, "OK", "CLIENT PAUSE 600000 WRITE");
     terminal_wait(terminal, SHOW_MS, " FAIL  ");
-    press(terminal, "Enter", "Clients notice: writes get no answer");
+    press(terminal, "Enter", "Effect on clients: writes block");
     press(terminal, "Enter", "(CLIENT UNPAUSE)");
     press(terminal, "Enter", "done in ");
     terminal_wait(terminal, SHOW_MS, " OK ");
@@ -539,8 +539,8 @@ Test(tui, shows_more_of_what_it_cannot_repair)
     /* Taking writes without the replica isn't the first thing that is offered. */
     terminal_press(terminal, "Escape");
     node_expect(primary, "OK", "CONFIG SET min-replicas-to-write 1");
-    terminal_wait(terminal, OPERATION_MS, "refuses writes: replicas that keep up: 0");
-    press(terminal, "g Enter", "The reason: ");
+    terminal_wait(terminal, OPERATION_MS, "refuses writes: the number of good replicas is 0");
+    press(terminal, "g Enter", "Cause: ");
     press(terminal, "Enter", "What to do: start it again");
     press(terminal, "Escape Enter", "The reason: ");
     press(terminal, "Down Down Enter", "min-replicas-to-write becomes 0");

@@ -210,8 +210,8 @@ static void slots_have_heat(void)
     } else {
         pid_t load = node_start_load(owner, "greeting");
         terminal_press(terminal, ":");
-        enter(terminal, "hot-keys", "MONITOR runs at each primary");
-        terminal_wait(terminal, SHOW_MS, "commands for a slot, estimated from a sample");
+        enter(terminal, "hot-keys", "running MONITOR for up to a second on each primary");
+        terminal_wait(terminal, SHOW_MS, "commands per slot, estimated from a sample");
         terminal_wait(terminal, SHOW_MS, "/s in slot 12714");
         node_end_load(load);
         press(terminal, "c", "traffic of a slot");
@@ -424,7 +424,7 @@ Test(tui_views, the_past_can_be_shown)
     node_expect(replica, "OK", "CLUSTER FAILOVER");
     terminal_wait(terminal, SHOW_MS, is);
     terminal_press(terminal, ":");
-    enter(terminal, "changes 00:00", "a primary now, and was a replica");
+    enter(terminal, "changes 00:00", "now a primary (was a replica)");
     press(terminal, "Escape", is);
     press(terminal, "[ [ [ [ [ [", "stopped at");
     terminal_wait(terminal, SHOW_MS, was);
@@ -447,7 +447,7 @@ Test(tui_views, the_past_can_be_shown)
     waitpid(recorder, &status, 0);
     cr_expect_eq(status, 0);
     cr_expect_eq(slotctl("replay %s --since 00:00", file), 0, "%s", slotctl_output);
-    cr_expect(slotctl_printed(scratch_printf("%d is a primary now", node_port(replica))), "%s",
+    cr_expect(slotctl_printed(scratch_printf("%d is now a primary", node_port(replica))), "%s",
         slotctl_output);
     cr_expect_eq(slotctl("replay %s --since yesterday", file), 2, "%s", slotctl_output);
     terminal = terminal_start(100, 24, "", "%s replay %s", console_path(), file);

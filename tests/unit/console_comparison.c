@@ -62,14 +62,11 @@ Test(console_comparison, names_each_difference_once)
     setting_keep(&node_at(after, 7002)->settings, BYTES("masterauth"), BYTES("new"));
     node_at(after, 7001)->figures.keys = node_at(after, 7004)->figures.keys = 6000;
     fake_cluster_silence(after, 7005);
-    expect_said(
-        "nodes: 7005 is silent now, and was up\n"
-        "slots: slots 100-5460 went from 7001 to 7003\n"
-        "keys: all shards: 6,000 keys now, and 5,461 before\n"
-        "keys: shard A: 6,000 keys now, and 5,461 before\n"
-        "settings: maxmemory of 7001 is \"200\" now, and was \"100\"; it has changed at 2 more\n"
-        "settings: masterauth of 7002 has another value now\n"
-        "findings: new warning: replica 7005 can't be reached from here (Connection refused)\n");
+    expect_said("nodes: 7005 is now silent (was up)\nslots: slots 100-5460 moved from 7001 to "
+                "7003\nkeys: all shards: 6,000 keys (was 5,461)\nkeys: shard A: 6,000 keys (was "
+                "5,461)\nsettings: maxmemory of 7001 is now \"200\" (was \"100\"); it also changed "
+                "on 2 more\nsettings: masterauth of 7002 has changed\nfindings: new warning: "
+                "replica 7005 can't be reached from here (Connection refused)\n");
 }
 
 Test(console_comparison, reads_times)

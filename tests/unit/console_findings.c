@@ -150,7 +150,7 @@ Test(console_findings, a_replica_may_wait_for_its_full_sync)
     findings_update(model, model->merged_at + 2000, model->merged_wall);
     const struct finding *link = fake_cluster_finding(model, "replica-not-connected");
     cr_assert_not_null(link);
-    cr_expect_not_null(strstr(link->text, "a full synchronization"), "%s", link->text);
+    cr_expect_not_null(strstr(link->text, "a full sync is in progress"), "%s", link->text);
     cr_expect_str_eq(link->advice, "");
 }
 
@@ -212,7 +212,8 @@ Test(console_findings, count_the_keys_that_a_replica_lacks)
     fake_cluster_update(model);
     const struct finding *finding = fake_cluster_finding(model, "replica-incomplete");
     cr_assert_not_null(finding);
-    cr_expect_not_null(strstr(finding->text, "lacks 100 of the 1,000 keys"), "%s", finding->text);
+    cr_expect_not_null(
+        strstr(finding->text, "is missing 100 of the 1,000 keys"), "%s", finding->text);
     replica->figures.evicted = 1;
     cr_expect_eq(model_missing_keys(model, replica), 0);
 }
@@ -227,11 +228,11 @@ Test(console_findings, tell_that_a_replica_may_be_too_old)
     fake_cluster_update(model);
     const struct finding *link = fake_cluster_finding(model, "replica-not-connected");
     cr_assert_not_null(link);
-    cr_expect_not_null(strstr(link->text, "data it may be unable to read"), "%s", link->text);
+    cr_expect_not_null(strstr(link->text, "data format it may not support"), "%s", link->text);
     strcpy(replica->figures.version, "redis 8.2.0");
     fake_cluster_update(model);
     link = fake_cluster_finding(model, "replica-not-connected");
-    cr_expect_null(strstr(link->text, "unable to read"), "%s", link->text);
+    cr_expect_null(strstr(link->text, "may not support"), "%s", link->text);
 }
 
 /* With stop-writes-on-bgsave-error no, a node takes writes after a failed save. */
@@ -355,7 +356,7 @@ Test(console_findings, others_have_time_to_notice_that_a_node_is_back)
     cr_assert_not_null(finding);
     cr_expect_str_eq(
         finding->text, "replica 7005 is back, but the other nodes haven't noticed yet");
-    cr_expect_str_eq(finding->advice, "wait: the other nodes will take it back");
+    cr_expect_str_eq(finding->advice, "wait: the other nodes will soon mark it as reachable");
 
     node->heard_at = back + 60000;
     fake_cluster_update(model);
@@ -387,8 +388,8 @@ Test(console_findings, a_lost_replica_comes_before_taking_writes_without_it)
     few = fake_cluster_finding(model, "too-few-replicas");
     cr_assert_not_null(few);
     cr_expect_eq(few->reason, fake_cluster_finding(model, "node-down"));
-    cr_expect_str_eq(few->advice, "7004 first: start it again; to take writes until then: slotctl "
-                                  "-h 127.0.0.1 -p 7001 fix too-few-replicas");
+    cr_expect_str_eq(few->advice, "7004 first: start it again; to accept writes until then: "
+                                  "slotctl -h 127.0.0.1 -p 7001 fix too-few-replicas");
 
     model_build_contact(model, fake_cluster_find(model, 7004), 1000);
     model->nodes[fake_cluster_find(model, 7004)]->figures.link_up = false;
@@ -430,7 +431,7 @@ Test(console_findings, name_a_node_without_an_address)
     findings_update(model, model->merged_at, model->merged_wall);
     const struct finding *finding = fake_cluster_finding(model, "node-down");
     cr_assert_not_null(finding);
-    cr_expect(strstr(finding->text, "has no address any more") != NULL, "%s", finding->text);
+    cr_expect(strstr(finding->text, "has lost its address") != NULL, "%s", finding->text);
     cr_expect(strstr(finding->advice, " remove ") != NULL, "%s", finding->advice);
     cr_expect_null(fake_cluster_finding(model, "one-host"));
 
@@ -469,7 +470,8 @@ Test(console_findings, advise_to_start_the_node_that_has_data)
     fake_cluster_silence(model, 7001);
     const struct finding *finding = fake_cluster_finding(model, "slots-not-served");
     cr_assert_not_null(finding);
-    cr_expect_not_null(strstr(finding->advice, "newest data on its disk, 7001 or its replica 7005"),
+    cr_expect_not_null(
+        strstr(finding->advice, "whether 7001 or its replica 7005 has the newer data on disk"),
         "%s", finding->advice);
     static const int ports[] = { 7001, 7004, 7005 };
     for (int i = 0; i < 3; i++) {
@@ -488,8 +490,9 @@ Test(console_findings, advise_to_start_the_node_that_has_data)
     fake_cluster_update(model);
     finding = fake_cluster_finding(model, "slots-not-served");
     /* CONFIG SET may have enabled it after the start. */
-    cr_expect_not_null(strstr(finding->advice, "start 7001 again with appendonly yes; if that is "
-                                               "impossible, its replica 7005"),
+    cr_expect_not_null(
+        strstr(finding->advice,
+            "start 7001 again with appendonly yes; if that is impossible, start its replica 7005"),
         "%s", finding->advice);
 }
 
@@ -504,8 +507,8 @@ Test(console_findings, a_process_that_hangs_may_have_the_only_copy)
     const struct finding *finding = fake_cluster_finding(model, "slots-not-served");
     cr_assert_not_null(finding);
     cr_expect_str_eq(finding->advice,
-        "look at the process of 7005: it is paused, swapped out, or busy with one long command. "
-        "Don't end it: the newest keys may be in its memory only");
+        "check the process of 7005: it may be stopped, swapped out, or busy with one slow command. "
+        "Don't kill it: the newest keys may exist only in its memory");
     model_build_trouble(model, fake_cluster_find(model, 7001), MODEL_NO_ANSWER, "no answer", 1000);
     fake_cluster_update(model);
     finding = fake_cluster_finding(model, "slots-not-served");
@@ -570,8 +573,8 @@ Test(console_findings, name_nodes_that_are_swapped_out)
     fake_cluster_update(model);
     const struct finding *finding = fake_cluster_finding(model, "swapped");
     cr_assert_not_null(finding);
-    cr_expect_str_eq(finding->text,
-        "7002 has been swapped out in part: it uses 191 MB, of which 86 MB are in memory");
+    cr_expect_str_eq(
+        finding->text, "7002 is partly swapped out: it uses 191 MB, of which 86 MB are resident");
     model_build_info(model, node, bytes_of(scratch_printf(info, 120000000)), 1000);
     fake_cluster_update(model);
     cr_expect_null(fake_cluster_finding(model, "swapped"));
@@ -621,7 +624,8 @@ Test(console_findings, name_nodes_that_answer_slowly)
     model_merge(model, 121000, 1700000120000, 120000, NULL);
     const struct finding *slow = fake_cluster_finding(model, "slow-node");
     cr_assert_not_null(slow);
-    cr_expect_str_eq(slow->text, "7002 answers slowly: the 90th percentile of PING is 0.5 s");
+    cr_expect_str_eq(
+        slow->text, "7002 responds slowly: the 90th percentile of PING latency is 0.5 s");
     answer_pings(node, 18, 2); /* now it is one of ten */
     fake_cluster_update(model);
     cr_expect_null(fake_cluster_finding(model, "slow-node"));

@@ -21,12 +21,12 @@ static void teardown(void)
 
 TestSuite(console_findings_log, .init = setup, .fini = teardown);
 
-/* How many events have this text, and nothing but "over after ...: " before it. */
+/* How many events have this text, and nothing but "resolved after ...: " before it. */
 static unsigned count_events(const char *text, bool over)
 {
     const struct model_event *event;
     unsigned count = 0;
-    const char *pattern = scratch_printf("%s%s*", over ? "over after *: " : "", text);
+    const char *pattern = scratch_printf("%s%s*", over ? "resolved after *: " : "", text);
     for (size_t ago = 0; (event = model_log_at(&model->log, ago)) != NULL; ago++)
         count += fnmatch(pattern, event->text, 0) == 0;
     return count;
@@ -47,8 +47,8 @@ Test(console_findings_log, are_logged_when_they_begin_get_worse_and_end)
     cr_expect_eq(count_events("appendonly differs", false), 1, "another directive of that node");
     setting_keep(settings, BYTES("maxmemory"), BYTES("1"));
     fake_cluster_update(model);
-    cr_expect_eq(count_events("maxmemory differs", true), 1);
-    cr_expect_eq(count_events("appendonly differs", true), 0);
+    cr_expect_eq(count_events("maxmemory differed", true), 1);
+    cr_expect_eq(count_events("appendonly differed", true), 0);
 
     /* It causes others: only those who want it hear of them. */
     model->nodes[fake_cluster_find(model, 7004)]->figures.link_up = false;
@@ -63,10 +63,10 @@ Test(console_findings_log, are_logged_when_they_begin_get_worse_and_end)
     for (int port = 7002; port <= 7005; port++)
         fake_cluster_silence(model, port);
     cr_expect_eq(count_events("no node answers", false), 1);
-    cr_expect_eq(count_events("appendonly differs", true), 0);
+    cr_expect_eq(count_events("appendonly differed", true), 0);
     model_build_contact(model, fake_cluster_find(model, 7002), 1000);
     fake_cluster_update(model);
-    cr_expect_eq(count_events("no node answers", true), 1);
+    cr_expect_eq(count_events("no node answered", true), 1);
     cr_expect_eq(count_events("appendonly differs", false), 1, "it isn't new");
 
     const char *info = "connected_clients:%d\r\nmaxclients:100\r\nrejected_connections:%d\r\n";
@@ -93,7 +93,16 @@ Test(console_findings_log, end_with_the_words_with_which_they_began)
     fake_cluster_report_failed(model, 7005, false);
     fake_cluster_update(model);
     cr_expect_null(fake_cluster_finding(model, "node-down"));
-    cr_expect_eq(count_events(text, true), 1);
+    cr_expect_eq(count_events("replica 7005 was down (Connection refused)", true), 1);
+}
+
+Test(console_findings_log, end_in_the_past_tense)
+{
+    fake_cluster_create(model, "0-5460", "10923-16383");
+    fake_cluster_silence(model, 7001);
+    model_build_contact(model, fake_cluster_find(model, 7001), model->merged_at + 1000);
+    fake_cluster_update(model);
+    cr_expect_eq(count_events("slots 0-5460 were not served: 7001 couldn't be reached", true), 1);
 }
 
 /* That it was started isn't over when it has run for long. */
@@ -123,7 +132,8 @@ Test(console_findings_log, go_on_after_a_new_start)
 {
     enum { AGE_MS = 90000 };
     fake_cluster_create(model, "0-5460", "10923-16383");
-    const char *text = "7002 has no replica that works: if it fails, its 5462 slots aren't served";
+    const char *text =
+        "7002 has no working replica: if it fails, its 5462 slots become unavailable";
     cr_expect_eq(count_events(text, false), 1);
     int64_t wall = model->merged_wall, now = model->merged_at;
     start_again_with_event(wall - AGE_MS, text);

@@ -306,16 +306,16 @@ Test(console_model, tells_what_nodes_disagree_about)
     for (int i = 0; i < 3; i++)
         reply(i, changed);
     merge();
-    expect_disagreements(3, (const char *const[]){ "7004 gives slot 0 to 7001, and not to 7003",
-                                "7004 gives slots 5461-10922 to 7002, and not to 7003",
-                                "7004 knows epoch 3 of 7003, which has 8" });
+    expect_disagreements(3, (const char *const[]){ "7004 assigns slot 0 to 7001 instead of 7003",
+                                "7004 assigns slots 5461-10922 to 7002 instead of 7003",
+                                "7004 reports epoch 3 for 7003, which has 8" });
     changed[2].slots = "0 5461-16000";
     reply(3, changed);
     model_build_cluster_info(
         model, index_of(3), BYTES("cluster_state:ok\r\ncluster_current_epoch:6\r\n"));
     merge();
-    expect_disagreements(2, (const char *const[]){ "7004 knows no owner of slots 16001-16383",
-                                "7004 is in epoch 6, and the cluster in 7" });
+    expect_disagreements(2, (const char *const[]){ "7004 sees no owner for slots 16001-16383",
+                                "7004 is at epoch 6, but the cluster is at 7" });
 }
 
 /* One node gives a slot to the node with the highest epoch, which says that it hasn't got it. */
@@ -416,9 +416,9 @@ Test(console_model, slots_without_a_living_node_are_reported)
     reply_at(index_of(0), 0, alone, 3);
     reply_at(index_of(2), 2, alone, 3);
     merge();
-    cr_assert_str_eq(model->verdict.text,
-        "slots 5461-10922 are not served: 7002 can't be reached from here (no answer), "
-        "and no replica of it answers");
+    cr_assert_str_eq(
+        model->verdict.text, "slots 5461-10922 are not served: 7002 can't be reached from here (no "
+                             "answer), and none of its replicas is reachable");
     cr_assert_str_eq(
         model->findings.items[0]->advice, "start 7002 again: no other node has its keys");
 }
@@ -639,7 +639,7 @@ Test(console_model, nodes_are_found_by_address_port_and_id)
     cr_assert(strstr(error.text, "\"e\"") != NULL, "%s", error.text);
     cr_assert_eq(model_find_node(model, BYTES(""), &error), MODEL_NOBODY);
     cr_assert_eq(model_find_node(model, BYTES("c"), &error), MODEL_NOBODY, "this is a shard");
-    cr_expect_str_eq(error.text, "C is a shard, and a node is wanted here: its primary is 7003");
+    cr_expect_str_eq(error.text, "C is a shard, but a node is required here: its primary is 7003");
     cr_assert_eq(model_find_shard(model, BYTES("b"), &error), 1);
     cr_assert_eq(model_find_shard(model, BYTES("7004"), &error), 0);
     cr_assert_str_eq(model_node_name(model, index_of(3), name, sizeof name), "7004");
@@ -648,7 +648,7 @@ Test(console_model, nodes_are_found_by_address_port_and_id)
     model_build_add(model, &none, &other_host);
     cr_assert_eq(model_find_node(model, BYTES("7002"), &error), MODEL_NOBODY,
         "two nodes have this port now");
-    cr_assert(strstr(error.text, "fits 2 nodes") != NULL, "%s", error.text);
+    cr_assert(strstr(error.text, "matches 2 nodes") != NULL, "%s", error.text);
     cr_assert_str_eq(model_node_name(model, index_of(3), name, sizeof name), "127.0.0.1:7004");
 }
 

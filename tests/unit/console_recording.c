@@ -138,7 +138,7 @@ Test(recording, files_may_lack_their_end)
     recording_free(recording);
     cr_assert_eq(truncate(path, 10), 0);
     cr_expect_null(recording_load(path, &error));
-    cr_expect_not_null(strstr(error.text, "is no recording"), "%s", error.text);
+    cr_expect_not_null(strstr(error.text, "is not a recording"), "%s", error.text);
 }
 
 /* Whatever a damaged file says, reading it ends and stays within its bytes. */

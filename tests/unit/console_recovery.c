@@ -155,8 +155,8 @@ Test(console_recovery, a_replica_with_the_keys_of_another_shard_has_no_copy)
     recovery = recovery_find(model, primary, MODEL_NOBODY);
     cr_expect_eq(recovery.copy, RECOVERY_NO_COPY);
     struct finding_text loss = recovery_describe_loss(model, primary, &recovery);
-    cr_expect_str_eq(loss.text, "7004 has only keys of another shard, as it has not synchronized "
-                                "yet; the keys of 7001 are lost");
+    cr_expect_str_eq(loss.text, "7004 has only the keys of another shard, because it has not "
+                                "synchronized yet; the keys of 7001 are lost");
 }
 
 /* --- lost keys --- */
