@@ -81,15 +81,15 @@ json_t *config_change_last_of(
             kept = json_incref(json_array_get(all, i));
     json_decref(all);
     if (kept == NULL) {
-        error_set(error, "slotctl remembers no change of these nodes%s%.100s",
+        error_set(error, "slotctl has no record of a change on these nodes%s%.100s",
             directive != NULL ? " to " : "", directive != NULL ? directive : "");
         return NULL;
     }
     const char *name = json_string_value(json_object_get(kept, "name"));
     if (config_change_is_secret(name)) {
         error_set(error,
-            "%.60s was changed last, and slotctl keeps no passwords: set the old one yourself. "
-            "config undo NAME takes back the last change of another directive",
+            "%.60s was changed last, but slotctl doesn't store passwords: set the old one "
+            "yourself. config undo NAME undoes the last change to another directive",
             name);
         json_decref(kept);
         return NULL;
@@ -180,8 +180,8 @@ static void config_change_refused(struct config_change *change, const char *why)
     memcpy(before, change->error, sizeof before);
     switch (change->phase) {
     case CHANGING:
-        text_print(change->error, sizeof change->error, "%s: %s; the old values were set again",
-            name, why);
+        text_print(
+            change->error, sizeof change->error, "%s: %s; the old values were restored", name, why);
         change->phase = REVERTING;
         break;
     case REVERTING:
@@ -191,7 +191,7 @@ static void config_change_refused(struct config_change *change, const char *why)
         break;
     case REWRITING:
         text_print(change->error, sizeof change->error,
-            "the value is set, but %s can't write it into its configuration file: %s", name, why);
+            "the value is set, but %s can't write it to its configuration file: %s", name, why);
         break;
     }
 }
@@ -294,9 +294,7 @@ bool config_change_check(const struct config_request *request, struct error *err
         return true;
     if (json_object_size(request->to) > 1 && config_change_is_uniform(request->to) &&
         !config_change_is_uniform(request->from))
-        return error_set(error,
-            "each node has its own %.60s, and can't take that of another: set it "
-            "at one node only",
+        return error_set(error, "%.60s must be different on each node: set it on one node only",
             request->directive);
     for (size_t i = 0; i < request->count; i++) {
         const struct config_node *one = &request->nodes[i];
@@ -307,7 +305,7 @@ bool config_change_check(const struct config_request *request, struct error *err
             if (config_change_new_port(request, other, &other_host) == port &&
                 strcmp(host, other_host) == 0 && !address_equal(&one->address, &other->address))
                 return error_set(error,
-                    "%s and %s would both be at %.100s:%llu: give each node a %.60s of its own",
+                    "%s and %s would both be at %.100s:%llu: give each node its own %.60s",
                     other->name, one->name, host, (unsigned long long)port, request->directive);
         }
     }
@@ -335,7 +333,7 @@ struct config_change *config_change_start(struct client *client,
     change->context = context;
     change->undone = change->undo ? json_incref(change->to) : config_change_old_values(change);
     if (!change->undo && !config_change_keep(change, error)) {
-        error_prefix(error, "nothing was changed, because the old values can't be kept");
+        error_prefix(error, "nothing was changed, because the old values can't be saved");
         config_change_free(change);
         return NULL;
     }

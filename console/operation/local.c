@@ -53,7 +53,7 @@ static bool local_make_folder(const char *path, struct error *error)
     struct stat status;
     mkdir(part, 0777);
     if (stat(part, &status) != 0 || !S_ISDIR(status.st_mode))
-        return error_set(error, "can't make the folder %.300s: %s", path, strerror(errno));
+        return error_set(error, "can't create the directory %.300s: %s", path, strerror(errno));
     return true;
 }
 
@@ -77,7 +77,8 @@ static bool local_recall_server(const char *dir, char *path, struct error *error
     char name[LOCAL_PATH_MAX];
     snprintf(name, sizeof name, "%s/server", dir);
     if (!trusted_file_check(name, error))
-        return error_prefix(error, "--server isn't given, and the file that names it isn't safe");
+        return error_prefix(
+            error, "--server was not given, and the file that names the server isn't safe");
     FILE *file = fopen(name, "re");
     bool read = file != NULL && fgets(path, LOCAL_PATH_MAX, file) != NULL;
     if (file != NULL)
@@ -113,7 +114,7 @@ bool local_find_server(const char *dir, const char *name, char *path, struct err
         ssize_t len = readlink("/proc/self/exe", beside, sizeof beside - 8);
         char *slash = len > 0 ? memrchr(beside, '/', (size_t)len) : NULL;
         if (slash == NULL)
-            return error_set(error, "can't find the folder of slotctl: give --server PATH");
+            return error_set(error, "can't find the directory of slotctl: use --server PATH");
         memcpy(slash, "/slotd", sizeof "/slotd");
         name = beside;
     }
@@ -121,10 +122,10 @@ bool local_find_server(const char *dir, const char *name, char *path, struct err
      * by. */
     char cwd[LOCAL_PATH_MAX] = "";
     if (name[0] != '/' && getcwd(cwd, sizeof cwd) == NULL)
-        return error_set(error, "the current folder: %s", strerror(errno));
+        return error_set(error, "the current directory: %s", strerror(errno));
     int len = snprintf(path, LOCAL_PATH_MAX, "%s%s%s", cwd, name[0] != '/' ? "/" : "", name);
     return (len < LOCAL_PATH_MAX && access(path, X_OK) == 0) ||
-           error_set(error, "%.300s can't be run (%s): build it, or give --server PATH", name,
+           error_set(error, "%.300s can't be run (%s): build it, or use --server PATH", name,
                strerror(errno));
 }
 
@@ -219,14 +220,14 @@ bool local_probe(
             return true;
         }
         return error_set(error,
-            "port %u is busy: another program uses it; stop that program, or choose other ports "
-            "with --port",
+            "port %u is in use by another program; stop that program, or choose other ports with "
+            "--port",
             port);
     }
     if (local_is_busy(port + BUS_OFFSET)) {
         return error_set(error,
-            "port %u, for the cluster bus of %u, is busy: another program uses it; stop that "
-            "program, or choose other ports with --port",
+            "port %u, the cluster bus port of %u, is in use by another program; stop that program, "
+            "or choose other ports with --port",
             port + BUS_OFFSET, port);
     }
     return true;
@@ -340,7 +341,7 @@ static bool local_fail_start(
     if (text[0] == '\0')
         local_read_log_end(folder, "node.log", text);
     return error_set(
-        error, "node %u %s%s%s", port, why, text[0] != '\0' ? "; the end of its log: " : "", text);
+        error, "node %u %s%s%s", port, why, text[0] != '\0' ? "; its log ends with: " : "", text);
 }
 
 static bool local_never(void *context)
@@ -383,11 +384,11 @@ bool local_start(struct client *client, const char *dir, uint16_t port, const ch
         }
         bool runs = child == 0 && local_find_process(dir, port) != 0;
         if (child == 0 && !runs && (seen || client_now() - start > DAEMON_MS))
-            return local_fail_start(folder, port, "has ended", error);
+            return local_fail_start(folder, port, "has exited", error);
         seen |= runs;
         client_run_until(client, local_never, NULL, POLL_MS);
     }
-    return local_fail_start(folder, port, "does not answer in time", error);
+    return local_fail_start(folder, port, "did not answer in time", error);
 }
 
 /* --- stopping --- */
@@ -463,7 +464,7 @@ bool local_list(const char *dir, uint16_t *ports, size_t *count, struct error *e
     *count = 0;
     if (folder == NULL)
         return error_set(error,
-            "%.300s: %s. To stop nodes whose folder was deleted: slotctl -p PORT call SHUTDOWN "
+            "%.300s: %s. To stop nodes whose directory was deleted: slotctl -p PORT call SHUTDOWN "
             "NOSAVE",
             dir, strerror(errno));
     while ((entry = readdir(folder)) != NULL && *count < LOCAL_NODES_MAX) {

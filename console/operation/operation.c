@@ -40,8 +40,8 @@ static void operation_begin(struct operation *operation)
         return;
     }
     if (result == OPERATION_FILE_FAILED)
-        step_log(operation, "if slotctl is killed, \"slotctl resume\" won't know of this: %s",
-            error.text);
+        step_log(operation,
+            "if slotctl is killed, \"slotctl resume\" won't list this operation: %s", error.text);
     step_begin(operation);
 }
 

@@ -72,7 +72,7 @@ static int operation_file_lock_folder(bool make, struct error *error)
             break;
         usleep(LOCK_AGAIN_US);
     }
-    error_set(error, "can't open and lock the folder %s: %s", path, strerror(errno));
+    error_set(error, "can't open and lock the directory %s: %s", path, strerror(errno));
     if (fd >= 0)
         close(fd);
     return -1;
@@ -94,7 +94,7 @@ static void operation_file_set_aside(int folder, unsigned number, struct error *
     snprintf(aside, sizeof aside, "%u.damaged", number);
     if ((fd < 0 || flock(fd, LOCK_SH | LOCK_NB) == 0) && renameat(folder, name, folder, aside) == 0)
         error_set(told,
-            "the file of operation %u is damaged, so it can't be resumed; it is kept as "
+            "the file of operation %u is damaged, so it can't be resumed; it was saved as "
             "operations/%s. If slots were left open, slotctl fix closes them",
             number, aside);
     if (fd >= 0)
@@ -294,7 +294,7 @@ static bool operation_file_is_free(const struct operation_entries *entries,
             operation_about_collide(about, entry->about, what, sizeof what)) {
             return error_set(error,
                 "another slotctl is working on %s: process %lld, since %s: %.200s. Wait until it "
-                "ends, or cancel it there",
+                "finishes, or cancel it there",
                 what, json_integer_value(json_object_get(entry->state, "pid")),
                 format_clock(&since, json_integer_value(json_object_get(entry->state, "started"))),
                 json_string_value(json_object_get(entry->about, "summary")));

@@ -28,7 +28,8 @@ static bool plan_add_check_primary(const struct model *model, int primary, struc
         return error_set(error, "no node of the cluster answers, so the new node can't join");
     if (model_node_is_lost(model->nodes[primary])) {
         return error_set(error,
-            "%s, which would be the primary, doesn't answer: slotctl check says how to get it back",
+            "%s, which would be the primary, doesn't answer: slotctl check explains how to recover "
+            "it",
             model_node_name(model, primary, name, sizeof name));
     }
     return true;
@@ -75,8 +76,8 @@ static bool plan_add_check_stranger(
     const struct model_node *node = model->nodes[index];
     model_node_name(model, index, name, sizeof name);
     return node->replica
-               ? error_set(error, "%s is in this cluster already, as a replica", name)
-               : error_set(error, "%s is in this cluster already, as a primary with %u slots", name,
+               ? error_set(error, "%s is already in this cluster, as a replica", name)
+               : error_set(error, "%s is already in this cluster, as a primary with %u slots", name,
                      node->slot_count);
 }
 
@@ -103,7 +104,8 @@ static void plan_add_note_versions(
         int node = model_find_id(model, &plan->nodes[i].id);
         if (!model_node_reads(model->nodes[node], model->nodes[primary]))
             plan_note(plan,
-                "note: %s is %s, and its primary %s: make sure that it can read the data of that",
+                "note: %s runs %s, and its primary runs %s: make sure that it can read the "
+                "primary's data format",
                 plan->nodes[i].name, model->nodes[node]->figures.version, other);
     }
 }

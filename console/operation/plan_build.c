@@ -103,7 +103,7 @@ static bool plan_build_refuse_member(
     else
         snprintf(peer, sizeof peer, "%s", other->id.text);
     return error_set(error,
-        "%.100s is in a cluster already, that of %.100s (%zu nodes). Look at what it has there; if "
+        "%.100s is already in a cluster with %.100s (%zu nodes). Check what it holds there; if "
         "that cluster doesn't need it: %s remove %.100s",
         where, peer, view->line_count, finding_command(model, node).text, where);
 }
@@ -115,7 +115,7 @@ static bool plan_build_check_empty(
     address_format(where, address);
     int index = model_find_address(model, address);
     if (index == MODEL_NOBODY)
-        return error_set(error, "%.100s is given twice, or under two addresses", where);
+        return error_set(error, "%.100s is listed twice, or under two addresses", where);
     const struct model_node *node = model->nodes[index];
     if (node->trouble[0] != '\0')
         return model_node_fail(node, error);
@@ -131,8 +131,8 @@ static bool plan_build_check_empty(
     }
     if (model_view_own(&node->view)->range_count > 0) {
         return error_set(error,
-            "%.100s has slots already, but no keys. To remove the slots, run CLUSTER FLUSHSLOTS "
-            "there",
+            "%.100s already has slots, but no keys. To remove the slots, run CLUSTER FLUSHSLOTS on "
+            "it",
             where);
     }
     return true;
@@ -146,7 +146,7 @@ int plan_add_empty(struct plan *plan, const struct model *model, const struct ad
         return PLAN_NO_NODE;
     int index = model_find_address(model, address), added = plan_add_node(plan, model, index);
     if (plan->node_count == before) {
-        error_set(error, "%.60s:%u is given twice", address->ip, address->port);
+        error_set(error, "%.60s:%u is listed twice", address->ip, address->port);
         return PLAN_NO_NODE;
     }
     struct plan_node *node = &plan->nodes[added];
@@ -276,11 +276,12 @@ static void plan_build_note_memory(struct plan *plan, const struct model *model)
             continue;
         struct format size, room;
         bool evicts = finding_why_no_eviction(node).text[0] == '\0';
-        snprintf(note, sizeof note, "%s gets about %s, but has only %s left of its maxmemory: %s",
+        snprintf(note, sizeof note,
+            "%s will receive about %s, but has only %s left below its maxmemory: %s",
             plan->nodes[n].name, format_bytes(&size, arriving),
             format_bytes(&room, left > 0 ? left : 0),
             evicts ? "it will evict keys, which are lost"
-                   : "it will refuse them, and the move ends");
+                   : "it will reject keys, and the move will stop");
         if (strstr(plan->notes, note) == NULL)
             plan_note(plan, "%s", note);
     }
@@ -302,8 +303,8 @@ void plan_update_figures(struct plan *plan, const struct model *model)
     plan_build_update_figures(plan, model);
     plan_moved_slots(plan, &moved);
     if (plan_key_count(plan) > 0 && model_key_count_sum(model, &moved) < 0)
-        plan_note(
-            plan, "keys and bytes are averages: nodes didn't tell how many keys each slot has");
+        plan_note(plan,
+            "keys and bytes are averages: the nodes didn't report the number of keys per slot");
 }
 
 void plan_finish_moves(struct plan *plan, const struct model *model)

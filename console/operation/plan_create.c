@@ -199,7 +199,8 @@ static void plan_create_add_resets(
         plan->nodes[node].slots_before = plan->nodes[node].slots_after = 0;
         plan_add_step(plan, PLAN_RESET, node, PLAN_NO_NODE);
     }
-    plan_note(plan, "these nodes are a cluster that was only partly made: they begin anew");
+    plan_note(
+        plan, "these nodes belong to a cluster that was only partly created: they will be reset");
 }
 
 static bool plan_create_check_addresses(
@@ -208,7 +209,7 @@ static bool plan_create_check_addresses(
     for (size_t i = 0; i < count; i++)
         for (size_t other = 0; other < i; other++)
             if (address_equal(&nodes[i], &nodes[other]))
-                return error_set(error, "%.60s:%u is given twice", nodes[i].ip, nodes[i].port);
+                return error_set(error, "%.60s:%u is listed twice", nodes[i].ip, nodes[i].port);
     return true;
 }
 
@@ -219,8 +220,8 @@ bool plan_create(const struct model *model, const struct address *nodes, size_t 
     *plan = (struct plan){ .kind = PLAN_CREATE, .seconds = -1 };
     if (primaries < PRIMARIES_MIN) {
         return error_set(error,
-            "%zu node%s with %u replica%s each make %u primar%s, and a cluster needs %d: give at "
-            "least %u nodes",
+            "%zu node%s with %u replica%s each make %u primar%s, but a cluster needs %d: specify "
+            "at least %u nodes",
             count, count == 1 ? "" : "s", replicas, replicas == 1 ? "" : "s", primaries,
             primaries == 1 ? "y" : "ies", PRIMARIES_MIN, PRIMARIES_MIN * (replicas + 1));
     }
@@ -255,7 +256,7 @@ static void plan_create_write_summary(const struct plan *plan, struct buffer *ou
 {
     unsigned primaries = plan_create_count_primaries(plan);
     unsigned replicas = (unsigned)plan->node_count - primaries;
-    buffer_printf(out, "make a cluster of %u primaries with %u replica%s", primaries, replicas,
+    buffer_printf(out, "create a cluster of %u primaries with %u replica%s", primaries, replicas,
         replicas == 1 ? "" : "s");
 }
 

@@ -26,11 +26,11 @@ struct finding_text plan_failover_advice(const struct model *model, int replica)
             primary_name.text);
     else if (left_ms > 0 && takeover_can_be_elected(model, primary))
         text_print(advice.text, sizeof advice.text,
-            "if %s stays down, the others elect a replica by themselves within %s",
+            "if %s stays down, the other primaries will elect a replica within %s",
             primary_name.text, format_duration(&left, left_ms));
     else
         text_print(advice.text, sizeof advice.text,
-            "slotctl check says how to get it back without losing keys");
+            "slotctl check explains how to recover it without losing keys");
     return advice;
 }
 
@@ -47,16 +47,16 @@ static bool plan_failover_can_hand_over(
     }
     if (node->figures_at != 0 && !node->figures.link_up) {
         return error_set(error,
-            "%s is not connected to its primary %s, so that can't hand over: wait until it is; "
-            "slotctl check may say what keeps it from that",
+            "%s is not connected to its primary %s, so the primary can't hand over: wait until it "
+            "reconnects; slotctl check may show the cause",
             finding_node_name(model, replica).text, name.text);
     }
     int64_t missing = model_missing_keys(model, node);
     if (missing > 0) {
         struct format keys;
         return error_set(error,
-            "%s would be lost: %s lacks them, although it has got all writes. slotctl fix "
-            "replica-incomplete copies them first",
+            "%s would be lost: %s is missing them, although it has received all writes. Run "
+            "slotctl fix replica-incomplete first to copy them",
             format_keys(&keys, missing), finding_node_name(model, replica).text);
     }
     return true;
@@ -75,8 +75,7 @@ static bool plan_failover_has_data(
             recovery_describe_copy(model, primary, &best).text);
     return recovery.copy != RECOVERY_NO_COPY ||
            error_set(error,
-               "%s. To give them up all the same: slotctl fix slots-not-served --accept-loss all",
-               loss.text);
+               "%s. To accept the loss: slotctl fix slots-not-served --accept-loss all", loss.text);
 }
 
 static bool plan_failover_check(const struct model *model, int replica, int primary,
@@ -113,7 +112,7 @@ bool plan_failover_lossy(const struct model *model, int node, enum plan_failover
     if (!model->nodes[node]->replica) {
         replica = model_best_replica(model, model->nodes[node]);
         if (replica == MODEL_NOBODY) {
-            return error_set(error, "primary %s has no replica that answers",
+            return error_set(error, "primary %s has no reachable replica",
                 model_node_name(model, node, name, sizeof name));
         }
     }
@@ -128,7 +127,7 @@ bool plan_failover_lossy(const struct model *model, int node, enum plan_failover
     plan_add_members(plan, model, false); /* all must agree at the end */
     if (mode == PLAN_FAILOVER_PLAIN) {
         plan_note(plan,
-            "clients of %s wait a moment until the replica has all writes, and are then "
+            "clients of %s are paused briefly until the replica has all writes, and are then "
             "redirected; nothing is lost",
             plan->nodes[from].name);
     } else {
@@ -136,11 +135,11 @@ bool plan_failover_lossy(const struct model *model, int node, enum plan_failover
         if (!recovery.is_harmless && model_node_is_lost(model->nodes[primary]))
             plan_note(plan, "%s", recovery_describe_alternative(model, primary, &recovery).text);
         plan_note(plan, "%s%s", recovery_describe_loss(model, primary, &recovery).text,
-            mode == PLAN_FAILOVER_TAKEOVER ? "; no majority of primaries is asked, so two nodes "
-                                             "may claim the slots for a while"
-                                           : "");
+            mode == PLAN_FAILOVER_TAKEOVER
+                ? "; the other primaries don't vote, so two nodes may claim the slots for a while"
+                : "");
         if (!model_node_is_lost(model->nodes[primary]))
-            plan_note(plan, "%s answers: without --%s nothing would be lost",
+            plan_note(plan, "%s is reachable: without --%s nothing would be lost",
                 plan->nodes[from].name, mode == PLAN_FAILOVER_TAKEOVER ? "takeover" : "force");
     }
     return true;
@@ -150,8 +149,8 @@ bool plan_failover_lossy(const struct model *model, int node, enum plan_failover
 
 static const char *const plan_failover_mode_texts[] = {
     [PLAN_FAILOVER_PLAIN] = "",
-    [PLAN_FAILOVER_FORCE] = ", without asking the primary",
-    [PLAN_FAILOVER_TAKEOVER] = ", without asking anyone",
+    [PLAN_FAILOVER_FORCE] = ", without the primary's consent",
+    [PLAN_FAILOVER_TAKEOVER] = ", without a vote",
 };
 
 static void plan_failover_write_summary(const struct plan *plan, struct buffer *out)

@@ -15,16 +15,15 @@ static bool plan_rebalance_check(const struct model *model, struct error *error)
 {
     char name[64];
     if (model->covered < SLOT_COUNT) {
-        return error_set(error,
-            "%u slots have no owner; slotctl check names the command that repairs this",
+        return error_set(error, "%u slots have no owner; slotctl check shows how to repair this",
             SLOT_COUNT - model->covered);
     }
     for (unsigned s = 0; s < SLOT_COUNT; s++) {
         int owner = model->slots[s].owner;
         if (open_slots_has(model, s)) {
             return error_set(error,
-                "slot %u is open: it is moving just now, or its move was interrupted. slotctl "
-                "check names the command that finishes it",
+                "slot %u is open: it is being moved, or its move was interrupted. slotctl check "
+                "shows how to finish the move",
                 s);
         }
         if (model_node_is_lost(model->nodes[owner])) {
@@ -51,7 +50,7 @@ static bool plan_rebalance_read_loads(
         loads[s] = 1;
     if (sum == 0 && plan->by != PLAN_BY_SLOTS) {
         plan->by = PLAN_BY_SLOTS;
-        plan_note(plan, "there are no keys yet, so the slots themselves are spread");
+        plan_note(plan, "there are no keys yet, so the number of slots is balanced instead");
     }
     return true;
 }
@@ -78,7 +77,7 @@ static bool plan_rebalance_choose_nodes(const struct model *model,
         nodes[i].weight = plan_rebalance_weight(model, request, (int)i);
         weights += nodes[i].takes_part ? nodes[i].weight : 0;
     }
-    return weights > 0 || error_set(error, "no primary is left that could get the slots");
+    return weights > 0 || error_set(error, "no primary is left to receive the slots");
 }
 
 /* Names slots that are larger than a node's share: no move can spread them. */
@@ -107,7 +106,7 @@ static void plan_rebalance_note_large_slots(
         buffer_free(&text);
     }
     if (count > NOTED)
-        plan_note(plan, "and so have %u more slots", count - NOTED);
+        plan_note(plan, "the same applies to %u more slots", count - NOTED);
 }
 
 /* A sample of keys can miss the few that are large. Then the node has much more than the
@@ -124,8 +123,8 @@ static void plan_rebalance_note_missed_keys(
         if (balance->nodes[i].takes_part && has > SMALL && has / 2 > balance->nodes[i].has &&
             slot_set_overlaps(&node->slots, &model->slots_sampled)) {
             plan_note(plan,
-                "%s has %s of data, and the sample shows %s: it has large keys that the sample "
-                "missed",
+                "%s has %s of data, but the sample accounts for %s: it has large keys that the "
+                "sample missed",
                 model_node_name(model, i, name, sizeof name), format_bytes(&really, has),
                 format_bytes(&estimated, (int64_t)balance->nodes[i].has));
         }
@@ -210,18 +209,18 @@ static void plan_rebalance_write_summary(const struct plan *plan, struct buffer 
     const char *what = plan_measure_name(plan->by);
     unsigned count = plan_slot_count(plan), primaries = 0;
     if (count == 0 && plan->distance <= plan->threshold) {
-        buffer_printf(out, "nothing to do: the %s are spread evenly already", what);
+        buffer_printf(out, "nothing to do: the %s are already balanced", what);
         if (plan->distance >= 0.05)
             buffer_printf(out, ", within %.1f %%; --threshold 0 makes it exact", plan->distance);
         return;
     }
     if (count == 0) {
-        buffer_printf(out, "nothing to do: no move would spread the %s better", what);
+        buffer_printf(out, "nothing to do: no move would balance the %s better", what);
         return;
     }
     for (size_t i = 0; i < plan->node_count; i++)
         primaries += plan->nodes[i].primary && plan->nodes[i].weight > 0;
-    buffer_printf(out, "spread the %s over %u primar%s: %u slot%s move%s", what, primaries,
+    buffer_printf(out, "balance the %s across %u primar%s: %u slot%s move%s", what, primaries,
         primaries == 1 ? "y" : "ies", count, count == 1 ? "" : "s", count == 1 ? "s" : "");
     plan_text_write_keys(plan_key_count(plan), plan_byte_count(plan), out);
 }

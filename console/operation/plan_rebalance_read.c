@@ -49,7 +49,8 @@ static bool plan_rebalance_is_new(
     for (size_t i = 0; i < last; i++) {
         int other = plan_primary_of(model, model_find_id(model, &request->weights[i].node));
         if (other == node && node != MODEL_NOBODY)
-            return error_set(error, "--weight: %s is given twice, or one of its replicas is",
+            return error_set(error,
+                "--weight: %s is listed twice, or together with one of its replicas",
                 model_node_name(model, node, name, sizeof name));
     }
     return true;
@@ -86,7 +87,7 @@ struct plan_rebalance_request *plan_rebalance_read(const struct model *model, co
         (!number_parse_double(bytes_of(threshold), &request->threshold) ||
             !(request->threshold >= 0) || request->threshold > 100))
         good = error_set(
-            error, "--threshold must be per cent from 0 to 100, not \"%.40s\"", threshold);
+            error, "--threshold must be a percentage from 0 to 100, not \"%.40s\"", threshold);
     if (good)
         return request;
     free(request);

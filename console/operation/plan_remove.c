@@ -11,14 +11,14 @@ static bool plan_remove_check(const struct model *model, int index, struct error
     char name[64], replica[64];
     model_node_name(model, index, name, sizeof name);
     if (node->slot_count > 0) {
-        return model_node_is_lost(node) ? error_set(error,
-                                              "%s has %u slots and is down; slotctl check names "
-                                              "the command that repairs this",
-                                              name, node->slot_count)
-                                        : error_set(error,
-                                              "%s has %u slots; slotctl rebalance --weight %s=0 "
-                                              "moves them to the other primaries",
-                                              name, node->slot_count, name);
+        return model_node_is_lost(node)
+                   ? error_set(error,
+                         "%s has %u slots and is down; slotctl check shows how to repair this",
+                         name, node->slot_count)
+                   : error_set(error,
+                         "%s has %u slots; slotctl rebalance --weight %s=0 "
+                         "moves them to the other primaries",
+                         name, node->slot_count, name);
     }
     for (size_t i = 0; i < model->node_count; i++) {
         if (model->nodes[i]->replica && node_id_equal(&model->nodes[i]->primary, &node->id)) {
@@ -38,8 +38,8 @@ static bool plan_remove_check_moves(const struct model *model, int index, struct
     for (unsigned slot = 0; slot < SLOT_COUNT && model_node_is_lost(model->nodes[index]); slot++)
         if (open_slots_named_target(&model->slots[slot]) == index)
             return error_set(error,
-                "%s doesn't answer, and may have the only copy of keys of slot %u, which was "
-                "moving there. Bring it back first",
+                "%s doesn't answer, and may have the only copy of keys in slot %u, which was being "
+                "moved to it. Recover it first",
                 model_node_name(model, index, name, sizeof name), slot);
     return true;
 }
@@ -53,8 +53,8 @@ static bool plan_remove_check_copies(const struct model *model, int index, struc
     if (primary == MODEL_NOBODY || !model_node_is_lost(model->nodes[primary]))
         return true;
     return error_set(error,
-        "%s may have the only copy of its slots' keys: its primary %s doesn't answer. "
-        "Bring that back first",
+        "%s may have the only copy of its shard's keys: its primary %s doesn't answer. Recover the "
+        "primary first",
         model_node_name(model, index, name, sizeof name),
         model_node_name(model, primary, primary_name, sizeof primary_name));
 }
@@ -73,12 +73,12 @@ bool plan_remove(const struct model *model, int node, struct plan *plan, struct 
     plan_add_members(plan, model, false);
     if (plan->node_count == 1) {
         plan_free(plan);
-        return error_set(error, "no other node answers and could forget it");
+        return error_set(error, "no other node is reachable, so none can forget it");
     }
     for (size_t i = 0; i < model->node_count; i++) {
         if ((int)i != node && model_node_is_lost(model->nodes[i])) {
             plan_note(plan,
-                "%s doesn't answer and still knows the node: when it comes back, the node may "
+                "%s is unreachable and still knows the node: when it comes back, the node may "
                 "reappear in the cluster",
                 model_node_name(model, (int)i, name, sizeof name));
         }
@@ -90,9 +90,9 @@ bool plan_remove(const struct model *model, int node, struct plan *plan, struct 
 
 static void plan_remove_write_summary(const struct plan *plan, struct buffer *out)
 {
-    buffer_append_text(out, "take ");
+    buffer_append_text(out, "remove ");
     plan_text_write_node(plan, 0, out);
-    buffer_append_text(out, " out of the cluster");
+    buffer_append_text(out, " from the cluster");
 }
 
 static void plan_remove_write_command(const struct plan *plan, struct buffer *out)

@@ -79,8 +79,8 @@ static bool plan_repair_finish_move(const struct repair *repair)
     request.to = open_slots_target(model, first);
     if (request.to == MODEL_NOBODY && successor != MODEL_NOBODY) {
         return error_set(repair->error,
-            "the slots were on their way to a node that is lost, and whose replica %s may have "
-            "their keys: %s",
+            "the slots were being moved to a node that is down, whose replica %s may have their "
+            "keys: %s",
             finding_node_name(model, successor).text, plan_failover_advice(model, successor).text);
     }
     if (request.to == MODEL_NOBODY) /* put back where they are */
@@ -148,8 +148,8 @@ static bool plan_repair_knows_all_keys(const struct repair *repair)
     for (int i = 0; i < (int)model->node_count; i++) {
         if (model_node_is_lost(model->nodes[i]) && !model->nodes[i]->replica) {
             snprintf(why, sizeof why,
-                "%s may have the keys of these slots, and deletes them if another node owns the "
-                "slots when it comes back: start it again first",
+                "%s may have the keys of these slots, and will delete them if another node owns "
+                "the slots when it comes back: start it again first",
                 finding_node_name(model, i).text);
             return plan_repair_may_lose(repair, why);
         }
@@ -160,7 +160,7 @@ static bool plan_repair_knows_all_keys(const struct repair *repair)
         return true;
     const struct model_node *node = model->nodes[unknown];
     const char *reason = node->figures.loading ? "it is still loading its data" : node->trouble;
-    snprintf(why, sizeof why, "%s may have keys of these slots, but didn't say how many: %.200s",
+    snprintf(why, sizeof why, "%s may have keys of these slots, but didn't report how many: %.200s",
         finding_node_name(model, unknown).text, reason[0] != '\0' ? reason : "try again");
     return plan_repair_may_lose(repair, why);
 }
@@ -200,9 +200,9 @@ static bool plan_repair_finds_keys(const struct repair *repair)
     struct format most, few;
     char why[480];
     snprintf(why, sizeof why,
-        "these slots should have about %s keys, but all known nodes together have %s. If they are "
-        "at a node that was forgotten, it would delete them: let the others meet it first, with "
-        "slotctl -h THAT_NODE fix",
+        "these slots should have about %s keys, but all known nodes together have %s. If the keys "
+        "are on a forgotten node, it would delete them: make it rejoin first, with slotctl -h "
+        "THAT_NODE fix",
         format_count(&most, expected), format_count(&few, found));
     if (plan_repair_accepts_all(repair))
         plan_note(repair->plan, "about %s keys of these slots are lost",
@@ -289,7 +289,7 @@ static void plan_repair_note_loss(const struct repair *repair)
     for (int i = 0; i < (int)model->node_count; i++)
         if (!model->nodes[i]->replica && model_node_is_lost(model->nodes[i]))
             plan_note(repair->plan,
-                "%s may have keys of these slots, and deletes them when it comes back. To keep "
+                "%s may have keys of these slots, and will delete them when it comes back. To keep "
                 "them, copy its files first. slotctl restore FILE --missing reads an RDB file; for "
                 "an append-only file, start a server with it and use slotctl import",
                 finding_node_name(model, i).text);
@@ -316,7 +316,7 @@ static bool plan_repair_assign(const struct repair *repair)
     free(shares.sets);
     free(shares.counts);
     plan_repair_note_loss(repair);
-    return possible || error_set(repair->error, "no primary answers that could take the slots");
+    return possible || error_set(repair->error, "no reachable primary can take the slots");
 }
 
 /* --- keys that are where no client finds them --- */
@@ -340,8 +340,9 @@ static bool plan_repair_move_keys(const struct repair *repair)
                 finding_node_name(model, to).text);
         if (!model->nodes[from]->says_ok)
             return error_set(repair->error,
-                "%s keeps the keys, but can't move them while its cluster_state is fail: let it "
-                "reach the cluster bus ports of the other nodes, then run slotctl fix again",
+                "%s keeps the keys, but can't move them while its cluster_state is fail: make sure "
+                "that it can reach the cluster bus ports of the other nodes, then run slotctl fix "
+                "again",
                 finding->name);
         struct plan_step *step = plan_repair_add_keys(repair, to, from, &set);
         step->keys = plan_repair_count_keys(model->nodes[from], &set);
@@ -378,8 +379,9 @@ static bool plan_repair_second_owner(const struct repair *repair)
     plan->replace = plan_repair_accepts_all(repair);
     if (!plan_repair_can_move_keys(model->nodes[from], model->nodes[to])) {
         plan_note(plan,
-            "%s can't move its keys now (CLUSTERDOWN), but won't delete them any more. Let the "
-            "nodes reach each other's cluster bus ports, then run slotctl fix again: it moves them",
+            "%s can't move its keys now (CLUSTERDOWN), but will no longer delete them. Make sure "
+            "that the nodes can reach each other's cluster bus ports, then run slotctl fix again "
+            "to move them",
             finding->name);
         return true;
     }
@@ -398,7 +400,7 @@ static bool plan_repair_has_second_owner(const struct repair *repair)
         bool may_lose = repair->lossy != NULL && slot_set_has(repair->lossy, s);
         if (second != MODEL_NOBODY && !may_lose) {
             error_set(repair->error,
-                "%s would delete its keys of slots that it claims and %s owns: repair "
+                "%s would delete its keys in slots that it claims but %s owns: repair "
                 "slots-claimed-twice first",
                 finding_node_name(model, second).text,
                 finding_node_name(model, model->slots[s].owner).text);

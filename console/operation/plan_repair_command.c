@@ -19,7 +19,7 @@ bool plan_repair_unpause(const struct repair *repair)
 {
     repair->plan->has_price = true;
     plan_note(repair->plan,
-        "writes that wait are done then; whoever sent CLIENT PAUSE may have had a reason");
+        "blocked writes will then run; whoever sent CLIENT PAUSE may have had a reason");
     return plan_repair_add_command(repair, PLAN_UNPAUSE);
 }
 
@@ -31,9 +31,8 @@ bool plan_repair_kill(const struct repair *repair)
     if (command == NULL)
         return error_set(repair->error, "%s is no longer busy", repair->finding->name);
     repair->plan->has_price = true;
-    plan_note(repair->plan,
-        "the client that sent it gets an error; if it has written already, the node refuses this, "
-        "and it goes on");
+    plan_note(repair->plan, "the client that sent it gets an error; if it has already written "
+                            "data, it can't be killed and keeps running");
     return plan_repair_add_command(
         repair, command[0] == 'S' ? PLAN_KILL_SCRIPT : PLAN_KILL_FUNCTION);
 }
@@ -42,7 +41,7 @@ bool plan_repair_save(const struct repair *repair)
 {
     int node = model_find_id(repair->model, &repair->finding->node);
     if (node != MODEL_NOBODY && repair->model->nodes[node]->figures.save_failed)
-        plan_note(repair->plan, "this fails again if its disk is full: make room first%s",
+        plan_note(repair->plan, "this will fail again if its disk is full: free some space first%s",
             finding_save_elsewhere(repair->model, repair->model->nodes[node]).text);
     return plan_repair_add_command(repair, PLAN_SAVE);
 }

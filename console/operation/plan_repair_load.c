@@ -16,7 +16,8 @@ bool plan_repair_load(const struct repair *repair)
     if (!plan_rebalance(repair->model, &request, repair->plan, repair->error))
         return false;
     return repair->plan->step_count > 0 ||
-           error_set(repair->error, "all primaries have as many slots, so a few slots cause it");
+           error_set(repair->error,
+               "all primaries have the same number of slots, so a few slots cause the load");
 }
 
 static bool plan_repair_can_take(const struct model_node *node)
@@ -85,7 +86,7 @@ bool plan_repair_hot_slot(const struct repair *repair)
     int index = model_find_id(model, &repair->finding->node);
     unsigned hot = 0, percent = 0;
     if (index == MODEL_NOBODY || !plan_repair_can_take(model->nodes[index]))
-        return error_set(repair->error, "%s has no slots any more", repair->finding->name);
+        return error_set(repair->error, "%s no longer has slots", repair->finding->name);
     const struct model_node *node = model->nodes[index];
     percent = finding_hottest_slot(model, node, &hot);
     double more = node->ops - plan_repair_mean(model, plan_repair_ops);
@@ -97,12 +98,12 @@ bool plan_repair_hot_slot(const struct repair *repair)
         count = more > 0 ? (unsigned)(count * more / others) : 0;
     if (count == 0)
         return error_set(repair->error,
-            "%s has no more to do than the other primaries. Keys with the same {tag} share a slot: "
-            "use more tags",
+            "%s is no busier than the other primaries. Keys with the same {tag} share a slot: use "
+            "more tags",
             repair->finding->name);
     plan_repair_give_slots(repair, index, &slots, count, plan_repair_ops);
     plan_note(repair->plan,
-        "slot %u stays at %s, which has less else to do then. Keys with the same {tag} share a "
+        "slot %u stays on %s, which will have less other load. Keys with the same {tag} share a "
         "slot: more tags would spread them",
         hot, repair->finding->name);
     return true;
@@ -134,7 +135,8 @@ bool plan_repair_share_memory(const struct repair *repair)
         return false;
     plan_repair_give_slots(repair, index, &full->slots, count, plan_repair_memory);
     plan_note(repair->plan,
-        "the host of %s has no memory for a higher maxmemory, but other primaries have room",
+        "the host of %s doesn't have enough memory to raise maxmemory, but other primaries have "
+        "room",
         repair->finding->name);
     return repair->plan->step_count > 0;
 }

@@ -23,7 +23,7 @@ static int plan_repair_shard(const struct repair *repair)
     int node = model_find_id(repair->model, &repair->finding->node);
     int shard = node != MODEL_NOBODY ? repair->model->nodes[node]->shard : -1;
     if (shard < 0 || repair->model->shards[shard].primary != node) {
-        error_set(repair->error, "%s is no primary any more", repair->finding->name);
+        error_set(repair->error, "%s is no longer a primary", repair->finding->name);
         return -1;
     }
     return shard;
@@ -45,7 +45,7 @@ bool plan_repair_replica(const struct repair *repair)
     }
     if (!on_one_host || !spare_find_swap(model, shard, &own, &other))
         return error_set(repair->error,
-            "no other shard has a replica to spare: start an empty node%s, and slotctl add "
+            "no other shard has a replica to spare: start an empty node%s, then run slotctl add "
             "HOST:PORT --to %s",
             on_one_host ? " on another host" : "", repair->finding->name);
     int others = model_find_id(model, &model->nodes[other]->primary);
@@ -65,7 +65,7 @@ bool plan_repair_copy(const struct repair *repair)
     struct plan *plan = repair->plan;
     int replica = model_find_id(model, &repair->finding->node);
     if (replica == MODEL_NOBODY || model_missing_keys(model, model->nodes[replica]) == 0)
-        return error_set(repair->error, "%s lacks no keys any more", repair->finding->name);
+        return error_set(repair->error, "%s is no longer missing keys", repair->finding->name);
     int primary = model_find_id(model, &model->nodes[replica]->primary);
     int node = plan_add_node(plan, model, replica), peer = plan_add_node(plan, model, primary);
     plan_add_step(plan, PLAN_RESET, node, PLAN_NO_NODE);
@@ -90,6 +90,6 @@ bool plan_repair_login(const struct repair *repair)
     int peer = plan_add_node(repair->plan, model, primary);
     plan_add_step(repair->plan, PLAN_LOGIN, node, peer);
     plan_add_step(repair->plan, PLAN_SYNC, node, peer);
-    plan_note(repair->plan, "CONFIG REWRITE keeps it when the node is restarted");
+    plan_note(repair->plan, "run CONFIG REWRITE to keep the change after a restart");
     return true;
 }

@@ -46,7 +46,7 @@ static bool plan_repair_set(
     va_end(args);
     snprintf(step->directive, sizeof step->directive, "%s", directive);
     plan_note(repair->plan,
-        "slotctl config undo takes it back; CONFIG REWRITE keeps it when a node is restarted");
+        "slotctl config undo reverts this; run CONFIG REWRITE to keep it after a restart");
     return true;
 }
 
@@ -92,8 +92,8 @@ static bool plan_repair_fits(
         int64_t used = plan_repair_host_use(repair, node->address.ip, full, limit, only_shard);
         if (memory <= 0 || used > memory / 100 * HOST_PERCENT)
             return error_set(repair->error,
-                "maxmemory should be %lldmb, but then the nodes on %s could use %s, and it has %s. "
-                "Delete keys, or add a primary and run slotctl rebalance --by bytes",
+                "maxmemory should be %lldmb, but then the nodes on %s could use %s, and the host "
+                "has %s. Delete keys, or add a primary and run slotctl rebalance --by bytes",
                 (long long)(limit / MEMORY_MB), node->address.ip, format_bytes(&use, used),
                 memory > 0 ? format_bytes(&has, memory) : "an unknown amount of memory");
     }
@@ -119,8 +119,8 @@ bool plan_repair_maxmemory(const struct repair *repair)
             plan_add_node(repair->plan, model, i);
     repair->plan->has_price = true;
     plan_note(repair->plan,
-        "the host of %s has %s; in a container or beside other programs, make sure that there is "
-        "enough",
+        "the host of %s has %s; if the node runs in a container or shares the host, make sure that "
+        "enough memory is available",
         repair->finding->name, format_bytes(&has, full->figures.host_memory));
     return plan_repair_set(repair, "maxmemory", "%lldmb", (long long)(limit / MEMORY_MB));
 }
@@ -138,8 +138,7 @@ bool plan_repair_maxclients(const struct repair *repair)
         if (model->nodes[i]->contact == MODEL_ANSWERED && model->nodes[i]->member &&
             model->nodes[i]->figures.clients_max == limit)
             plan_add_node(repair->plan, model, i);
-    plan_note(repair->plan,
-        "if clients open connections and never close them, this only gives you time to find them");
+    plan_note(repair->plan, "if clients leak connections, this only buys time to find them");
     return plan_repair_set(repair, "maxclients", "%lld", (long long)(2 * limit));
 }
 
@@ -150,12 +149,14 @@ bool plan_repair_timeout(const struct repair *repair)
     int64_t left = node != NULL ? finding_clients_full_in(node) : -1;
     if (left < 0)
         return node != NULL &&
-               error_set(repair->error, "%s gets no more clients now", repair->finding->name);
+               error_set(repair->error, "the number of clients on %s has stopped rising",
+                   repair->finding->name);
     int64_t timeout = left / 2 < TIMEOUT_MOST ? left / 2 + 1 : TIMEOUT_MOST;
     int64_t now = setting_number(&node->settings, SETTING_TIMEOUT, 0);
     if (now > 0 && now <= timeout)
         return error_set(repair->error,
-            "these clients aren't idle: those that are for %lld s are closed already",
+            "these clients aren't idle: connections that are idle for %lld s are already being "
+            "closed",
             (long long)now);
     for (int i = 0; i < (int)model->node_count; i++)
         if (model->nodes[i]->contact == MODEL_ANSWERED && model->nodes[i]->member &&
@@ -163,8 +164,8 @@ bool plan_repair_timeout(const struct repair *repair)
             plan_add_node(repair->plan, model, i);
     repair->plan->has_price = true;
     plan_note(repair->plan,
-        "connections that do nothing for %lld s are closed from now on; those of replicas, of "
-        "blocked clients and of subscribers aren't",
+        "connections that are idle for %lld s will be closed, except those of replicas, blocked "
+        "clients and subscribers",
         (long long)timeout);
     return plan_repair_set(repair, "timeout", "%lld", (long long)timeout);
 }
@@ -178,9 +179,8 @@ bool plan_repair_client_buffers(const struct repair *repair)
     limit = limit < BUFFERS_LEAST ? BUFFERS_LEAST : limit;
     plan_add_node(repair->plan, repair->model, model_find_id(repair->model, &node->id));
     repair->plan->has_price = true;
-    plan_note(repair->plan,
-        "the node closes the connections of the clients with the largest buffers, until all "
-        "buffers together need less than that");
+    plan_note(repair->plan, "the node will disconnect the clients with the largest buffers until "
+                            "the total is below this limit");
     return plan_repair_set(repair, "maxmemory-clients", "%lldmb", (long long)limit);
 }
 
@@ -194,8 +194,8 @@ bool plan_repair_min_replicas(const struct repair *repair)
     plan_add_node(repair->plan, repair->model, model_find_id(repair->model, &node->id));
     repair->plan->has_price = true;
     plan_note(repair->plan,
-        "writes work again, but those that no replica has yet are lost if %s fails. Take it back "
-        "when its replicas are there again",
+        "writes will work again, but those that have not reached a replica are lost if %s fails. "
+        "Undo this change when its replicas are back",
         repair->finding->name);
     return plan_repair_set(repair, "min-replicas-to-write", "%lld",
         (long long)(node->figures.good_replicas > 0 ? node->figures.good_replicas : 0));
@@ -216,16 +216,15 @@ bool plan_repair_backlog(const struct repair *repair)
     if (size <= 0 || node->figures.host_memory <= 0 ||
         wanted > node->figures.host_memory / 100 * BACKLOG_PERCENT)
         return error_set(repair->error,
-            "repl-backlog-size should be %lldmb, which is much for its host. Look why the replicas "
-            "lose their connection: often client-output-buffer-limit is too low for them",
+            "repl-backlog-size should be %lldmb, which is too much for its host. Find out why the "
+            "replicas disconnect: often their client-output-buffer-limit is too low",
             (long long)(wanted / MEMORY_MB));
     for (int i = 0; i < (int)model->node_count; i++)
         if (model->nodes[i]->contact == MODEL_ANSWERED && model->nodes[i]->member &&
             model->nodes[i]->figures.backlog_size == size)
             plan_add_node(repair->plan, model, i);
-    plan_note(repair->plan,
-        "replicas that come back within a minute then get only what they have missed. Each node "
-        "needs that much memory");
+    plan_note(repair->plan, "replicas that reconnect within a minute will need only a partial "
+                            "sync. Each node needs this much memory for the backlog");
     return plan_repair_set(repair, "repl-backlog-size", "%lldmb", (long long)(wanted / MEMORY_MB));
 }
 
@@ -276,15 +275,15 @@ bool plan_repair_setting(const struct repair *repair)
         if (limit > 0 &&
             finding_counted_memory(model->nodes[i]) > limit / 100 * (100 - MEMORY_LEFT_PERCENT))
             return error_set(repair->error,
-                "most nodes have %s, but %s needs more. Choose a value for all: slotctl config set "
-                "maxmemory VALUE",
+                "most nodes have %s, but %s needs more. Choose a value for all nodes: slotctl "
+                "config set maxmemory VALUE",
                 value, finding_node_name(model, i).text);
         plan_add_node(repair->plan, model, i);
     }
     if (repair->plan->node_count == 0)
-        return error_set(repair->error, "all nodes have the same %s now", name);
+        return error_set(repair->error, "all nodes now have the same %s", name);
     repair->plan->has_price = true;
     plan_note(repair->plan,
-        "most nodes have this value; for another one: slotctl config set %s VALUE", name);
+        "most nodes have this value; to choose another: slotctl config set %s VALUE", name);
     return plan_repair_set(repair, name, "%s", value);
 }

@@ -30,8 +30,9 @@ static bool plan_reshard_check_node(
         return error_set(error, "the primary of the %s is not known", role);
     model_node_name(model, index, name, sizeof name);
     if (model_node_is_lost(model->nodes[index])) {
-        return error_set(error, "the %s %s %s; if another node took over from it, name that one",
-            role, name, finding_node_state(model->nodes[index]).text);
+        return error_set(error,
+            "the %s %s %s; if another node has taken over from it, specify that node", role, name,
+            finding_node_state(model->nodes[index]).text);
     }
     return true;
 }
@@ -45,7 +46,7 @@ static bool plan_reshard_choose_sources(struct reshard *reshard, struct error *e
         if (!plan_reshard_check_node(model, source, "source", error))
             return false;
         if (source == reshard->to)
-            return error_set(error, "source and target are one node");
+            return error_set(error, "source and target are the same node");
         reshard->is_source[source] = true;
     }
     for (size_t i = 0; request->from_count == 0 && i < model->node_count; i++) {
@@ -65,16 +66,15 @@ static bool plan_reshard_check_slot(const struct reshard *reshard, unsigned s, s
     int target = open_slots_target(model, s), successor = open_slots_successor(model, s);
     char name[64];
     if (slot->owner == MODEL_NOBODY)
-        return error_set(
-            error, "slot %u has no owner; slotctl check names the command that repairs this", s);
+        return error_set(error, "slot %u has no owner; slotctl check shows how to repair this", s);
     if (model_node_is_lost(model->nodes[slot->owner])) {
         return error_set(error, "slot %u belongs to %s, which doesn't answer", s,
             model_node_name(model, slot->owner, name, sizeof name));
     }
     if (target == MODEL_NOBODY && successor != MODEL_NOBODY) {
         return error_set(error,
-            "slot %u was on its way to a node that is lost, and whose replica %s may have keys of "
-            "the slot: %s",
+            "slot %u was being moved to a node that is down, whose replica %s may have some of its "
+            "keys: %s",
             s, model_node_name(model, successor, name, sizeof name),
             plan_failover_advice(model, successor).text);
     }
@@ -116,8 +116,8 @@ static bool plan_reshard_choose_ranges(struct reshard *reshard, struct error *er
             return false;
         if (owner != reshard->to && !any_source && !reshard->is_source[owner]) {
             char name[64];
-            return error_set(error, "slot %u belongs to %s, which is not among the nodes of --from",
-                s, model_node_name(reshard->model, owner, name, sizeof name));
+            return error_set(error, "slot %u belongs to %s, which is not listed in --from", s,
+                model_node_name(reshard->model, owner, name, sizeof name));
         }
         int target = open_slots_target(reshard->model, s);
         if (open_slots_has(reshard->model, s) && target != reshard->to)
@@ -149,7 +149,8 @@ static bool plan_reshard_choose_count(struct reshard *reshard, struct error *err
     for (size_t i = 0; i < model->node_count; i++)
         available += reshard->is_source[i] ? model->nodes[i]->slot_count : 0;
     if (wanted > available)
-        return error_set(error, "the sources have %u slots, %u are wanted", available, wanted);
+        return error_set(
+            error, "the sources have %u slots, but %u were requested", available, wanted);
     for (size_t i = 0; i < model->node_count; i++) {
         if (reshard->is_source[i]) {
             unsigned share = (unsigned)((uint64_t)wanted * model->nodes[i]->slot_count / available);
@@ -159,11 +160,11 @@ static bool plan_reshard_choose_count(struct reshard *reshard, struct error *err
     for (size_t i = 0; taken < wanted && i < model->node_count; i++)
         if (reshard->is_source[i]) /* the remainder of the divisions */
             taken += plan_reshard_take_slots(reshard, (int)i, wanted - taken);
-    return taken == wanted || error_set(error,
-                                  "only %u slots of the sources can move: the others are open: "
-                                  "they are moving just now, or a move was interrupted, see "
-                                  "slotctl check",
-                                  taken);
+    return taken == wanted ||
+           error_set(error,
+               "only %u slots of the sources can be moved; the others are open, because they are "
+               "being moved or their move was interrupted (see slotctl check)",
+               taken);
 }
 
 /* --- the plan --- */
@@ -187,7 +188,7 @@ static void plan_reshard_add_put_backs(struct reshard *reshard, struct plan *pla
         int lost = model->slots[first].migrating_to;
         if (lost != MODEL_NOBODY && model_node_is_lost(model->nodes[lost])) {
             plan_note(plan,
-                "slots were on their way to %s, which is lost: keys that had arrived there are "
+                "slots were being moved to %s, which is down: keys that had already moved are "
                 "missing until it comes back",
                 model_node_name(model, lost, name, sizeof name));
         }
@@ -229,7 +230,7 @@ static bool plan_reshard_choose(struct reshard *reshard, struct error *error)
 {
     const struct plan_reshard_request *request = reshard->request;
     if (request->ranges == NULL && request->slots == 0)
-        return error_set(error, "no slots are named: give their number or their ranges");
+        return error_set(error, "no slots were specified: give a number of slots, or ranges");
     plan_reshard_choose_resumed(reshard);
     if (!plan_reshard_choose_sources(reshard, error))
         return false;
@@ -271,7 +272,7 @@ static void plan_reshard_write_summary(const struct plan *plan, struct buffer *o
     if (plan->step_count == 0) {
         buffer_append_text(out, "nothing to do: ");
         plan_text_write_node(plan, 0, out);
-        buffer_append_text(out, " has these slots already");
+        buffer_append_text(out, " already has these slots");
         return;
     }
     int to = plan->steps[plan->step_count - 1].node;

@@ -19,8 +19,9 @@ static bool state_file_find_home(char *folder, size_t size, struct error *error)
     else if (home != NULL && home[0] != '\0')
         len = snprintf(folder, size, "%s/.local/state/slotctl", home);
     if (len < 0)
-        return error_set(error, "there is no place to remember it: set HOME or XDG_STATE_HOME");
-    return (size_t)len < size || error_set(error, "the path of the home folder is too long");
+        return error_set(
+            error, "there is no directory for slotctl's state: set HOME or XDG_STATE_HOME");
+    return (size_t)len < size || error_set(error, "the path of the home directory is too long");
 }
 
 bool state_file_make_folder(char *folder, struct error *error)
@@ -32,7 +33,7 @@ bool state_file_make_folder(char *folder, struct error *error)
     }
     if (mkdir(folder, 0700) == 0 || errno == EEXIST)
         return true;
-    return error_set(error, "can't make the folder %s: %s", folder, strerror(errno));
+    return error_set(error, "can't create the directory %s: %s", folder, strerror(errno));
 }
 
 bool state_file_path(const char *name, char *path, size_t size, struct error *error)
@@ -40,7 +41,7 @@ bool state_file_path(const char *name, char *path, size_t size, struct error *er
     char folder[PATH_MAX];
     return state_file_find_home(folder, sizeof folder, error) &&
            ((size_t)snprintf(path, size, "%s/%s", folder, name) < size ||
-               error_set(error, "the path of the home folder is too long"));
+               error_set(error, "the path of the home directory is too long"));
 }
 
 json_t *state_file_read(const char *name, struct error *error)

@@ -195,7 +195,7 @@ static void step_end_succeeded(struct operation *operation)
     int64_t elapsed = client_now() - operation->started - operation->paused_ms;
     format_duration(&age, elapsed);
     if (operation->held_up > 0)
-        snprintf(noticed, sizeof noticed, "; clients waited %s at most",
+        snprintf(noticed, sizeof noticed, "; clients waited at most %s",
             format_duration(&held_up, operation->held_up));
     if (operation->slots_total > 0) {
         unsigned slots = operation->slots_done;

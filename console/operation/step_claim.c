@@ -22,7 +22,7 @@ static void step_claim_fail(struct operation *operation, int node, const char *e
         step_command_line(operation, node).text, operation->plan.finding);
     step_end(operation, OPERATION_FAILED, "slot %u: %s can't become its owner: %.255s",
         operation->next_slot, step_node_name(operation, node),
-        error != NULL ? error : "unexpected answer");
+        error != NULL ? error : "unexpected reply");
 }
 
 /* Sends a command with the step's slots from next_slot to before `end`. */
@@ -146,7 +146,7 @@ static void step_claim_on_view(
             operation, step->node, step_claim_on_bumped, NULL, "CLUSTER", "BUMPEPOCH", NULL);
     else
         step_end(operation, OPERATION_FAILED,
-            "%s owns some of these slots now: run slotctl fix again", operation->disagreement);
+            "%s now owns some of these slots: run slotctl fix again", operation->disagreement);
 }
 
 /* The other nodes may need some time until they take a node back. The console has asked it itself a

@@ -33,7 +33,7 @@ static void step_command_on_persistence(
 {
     struct bytes info = { 0 }, status;
     if (error != NULL || !reply_text(reply, &info)) {
-        step_command_fail(operation, node, error != NULL ? error : "unexpected answer");
+        step_command_fail(operation, node, error != NULL ? error : "unexpected reply");
     } else if (reply_field_number(info, "rdb_bgsave_in_progress", 0) != 0 ||
                reply_field_number(info, "aof_rewrite_in_progress", 0) != 0) {
         if (operation->cancelling)
@@ -46,8 +46,8 @@ static void step_command_on_persistence(
         step_done(operation);
     } else {
         step_command_fail(operation, node,
-            "it could not save its data, and its log says why. Look for a full disk, and for the "
-            "permissions of its folder");
+            "it could not save its data; see its log for the reason. Check for a full disk, and "
+            "check the permissions of its directory");
     }
 }
 

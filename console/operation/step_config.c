@@ -84,7 +84,7 @@ static void step_config_on_value(
     if (operation->agreed)
         step_config_change(operation);
     else
-        step_end(operation, OPERATION_FAILED, "%s isn't changed: %s", directive,
+        step_end(operation, OPERATION_FAILED, "%s was not changed: %s", directive,
             operation->disagreement);
 }
 

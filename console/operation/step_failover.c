@@ -56,14 +56,13 @@ static void step_failover_on_role(
             step_held_up(operation, operation->step_started);
         step_done(operation);
     } else if (waited >= ORDER_AGAIN_MS && operation->waiting == 1) {
-        step_log(operation, "%s gave up the failover; ordering it again",
-            step_node_name(operation, node));
+        step_log(
+            operation, "the failover on %s timed out; retrying", step_node_name(operation, node));
         step_failover_order(operation);
     } else if (waited >= LIMIT_MS) {
-        step_failover_fail(operation,
-            error != NULL
-                ? error
-                : "no majority of the primaries agreed, or the primary didn't answer in time");
+        step_failover_fail(operation, error != NULL ? error
+                                                    : "the majority of primaries didn't vote for "
+                                                      "it, or the primary didn't answer in time");
     } else {
         step_later(operation, ROLE_MS, step_failover_ask_role);
     }
@@ -82,13 +81,13 @@ static void step_failover_on_ordered(
 {
     int64_t waited = client_now() - operation->step_started;
     if (reply_is_ok(reply)) {
-        step_log(operation, "%s was ordered to take over", step_node_name(operation, node));
+        step_log(operation, "%s was told to take over", step_node_name(operation, node));
         step_failover_ask_role(operation);
     } else if (waited < LINK_MS && error != NULL && strstr(error, "Master is down") != NULL) {
         operation->waiting--;
         step_later(operation, REFUSED_MS, step_failover_order);
     } else {
-        step_failover_fail(operation, error != NULL ? error : "unexpected answer");
+        step_failover_fail(operation, error != NULL ? error : "unexpected reply");
     }
 }
 
@@ -127,11 +126,12 @@ static void step_failover_wait_for_slots(struct operation *operation)
         step_end_cancelled(operation);
     } else if (waited >= SLOTS_LIMIT_MS) {
         snprintf(why, sizeof why,
-            "it doesn't know yet that %s has %.100s, which would have no owner then",
+            "it doesn't know yet that %s has %.100s, which would be left without an owner",
             step_node_name(operation, step->peer), slots.text);
         step_failover_fail(operation, why);
     } else if (waited >= NEW_EPOCH_MS && operation->waiting++ == 0) {
-        step_log(operation, "%s doesn't know yet that %s has %s: the primary gets a new epoch",
+        step_log(operation,
+            "%s doesn't know yet that %s has %s: bumping the primary's config epoch",
             step_node_name(operation, step->node), step_node_name(operation, step->peer),
             slots.text);
         step_ask_words(
@@ -164,7 +164,7 @@ static void step_failover_on_known_slots(
 {
     struct slot_set known;
     if (!step_failover_read_slots(operation, reply, &known)) {
-        step_failover_fail(operation, error != NULL ? error : "unexpected answer");
+        step_failover_fail(operation, error != NULL ? error : "unexpected reply");
         return;
     }
     for (unsigned b = 0; b < SLOT_BITMAP_SIZE; b++)

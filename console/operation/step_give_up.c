@@ -23,9 +23,9 @@ static void step_give_up_ask(
 static void step_give_up_fail(struct operation *operation, int node, const char *error)
 {
     step_write_resume(operation, node);
-    step_end(operation, OPERATION_FAILED, "slot %u: %s doesn't give it up: %.255s",
+    step_end(operation, OPERATION_FAILED, "slot %u: %s did not release it: %.255s",
         operation->next_slot, step_node_name(operation, node),
-        error != NULL ? error : "unexpected answer");
+        error != NULL ? error : "unexpected reply");
 }
 
 /* A node that doesn't know the owner learns it when the two have met. */

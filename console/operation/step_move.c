@@ -54,11 +54,11 @@ static void step_move_write_state(struct operation *operation)
             target, move->open_keys, move->open_keys == 1 ? "" : "s");
     }
     if (!slot_set_is_empty(&move->half_put_back)) {
-        snprintf(half, sizeof half, "; %s stayed at %s, but %s may still say importing",
+        snprintf(half, sizeof half, "; %s stayed on %s, but %s may still be in the importing state",
             format_slots(&move->half_put_back).text, source, target);
     }
     snprintf(operation->report.state, sizeof operation->report.state,
-        "%u of %u slots are moved; %.230s%.230s", operation->slots_done, operation->slots_total,
+        "%u of %u slots were moved; %.230s%.230s", operation->slots_done, operation->slots_total,
         open, half);
 }
 
@@ -71,7 +71,7 @@ static void step_move_end_cancelled(struct operation *operation)
     if (any_finished)
         snprintf(finished, sizeof finished, "; finished %s", format_slots(&move->finished).text);
     if (any_back) {
-        snprintf(back, sizeof back, "%s put back %s", any_finished ? "," : ";",
+        snprintf(back, sizeof back, "%s rolled back %s", any_finished ? "," : ";",
             format_slots(&move->put_back).text);
     }
     step_end(operation, OPERATION_CANCELLED, "cancelled after %u of %u slots%s%s%s",
@@ -222,9 +222,9 @@ void step_move_slot_failed(
     struct operation *operation = slot->operation;
     struct step_move *move = operation->move;
     if (!move->failing) {
-        snprintf(move->failure, sizeof move->failure, "slot %u: %s failed at %s: %.255s",
+        snprintf(move->failure, sizeof move->failure, "slot %u: %s failed on %s: %.255s",
             slot->number, command, step_node_name(operation, node),
-            error != NULL ? error : "unexpected answer");
+            error != NULL ? error : "unexpected reply");
         if (move->busy > 1)
             step_log(operation, "%s; waiting for the other slots that are moving", move->failure);
         /* With these errors the source answers, and the target may not. */

@@ -58,19 +58,19 @@ static void step_conflict_name_key(struct moving_slot *slot)
     if (move->conflicts++ >= NAMES_LOGGED)
         return;
     step_conflict_write_name(key, NAME_LOGGED_BYTES, &name);
-    step_log(operation, "slot %u: %s has another value of %.*s%s", slot->number,
+    step_log(operation, "slot %u: %s has a different value for %.*s%s", slot->number,
         step_node_name(operation, move->target), (int)name.len, name.data,
-        operation->plan.replace ? ", which is overwritten" : "");
+        operation->plan.replace ? ", which will be overwritten" : "");
     buffer_free(&name);
     if (move->conflicts == NAMES_LOGGED)
-        step_log(operation, "more such keys are only counted");
+        step_log(operation, "further conflicting keys are counted, but not listed");
 }
 
 void step_move_log_conflicts(struct operation *operation)
 {
     const struct step_move *move = operation->move;
     if (move->conflicts > NAMES_LOGGED)
-        step_log(operation, "%s had other values of %u keys; the first %d are named above",
+        step_log(operation, "%s had different values for %u keys; the first %d are listed above",
             step_node_name(operation, move->target), move->conflicts, NAMES_LOGGED);
 }
 
@@ -80,7 +80,7 @@ static void step_conflict_end(struct moving_slot *slot)
     char text[300], more[40] = "";
     if (slot->conflicts > NAMES_SHOWN)
         snprintf(more, sizeof more, " and %u more", slot->conflicts - NAMES_SHOWN);
-    snprintf(text, sizeof text, "%s has other values of %.*s%s; %s",
+    snprintf(text, sizeof text, "%s has different values for %.*s%s; %s",
         step_node_name(operation, operation->move->target), (int)slot->conflict.len,
         slot->conflict.data, more,
         operation->plan.kind == PLAN_REPAIR ? "--accept-loss SLOTS overwrites them"

@@ -73,11 +73,11 @@ static void step_count_end(struct operation *operation)
     count->done = true;
     if (count->missing > 0 && explained) {
         step_log(operation,
-            "%s has %s key%s fewer than %s sent: they expired, or clients have deleted them",
-            target, format_count(&keys, count->missing), count->missing == 1 ? "" : "s", source);
+            "%s has %s key%s fewer than %s sent: they expired or were deleted by clients", target,
+            format_count(&keys, count->missing), count->missing == 1 ? "" : "s", source);
     } else if (count->missing > 0) {
         text_print(move->failure, sizeof move->failure,
-            "%s key%s of %s %s lost: %s sent more than %s has, and nobody has deleted keys there",
+            "%s key%s of %s %s lost: %s sent more than %s has, and no keys were deleted there",
             format_count(&keys, count->missing), count->missing == 1 ? "" : "s",
             format_slots(&count->fewer).text, count->missing == 1 ? "is" : "are", source, target);
         move->failing = true;

@@ -113,7 +113,7 @@ static void step_crossing_give_up(struct operation *operation)
     struct moving_slot *first = NULL;
     char text[400];
     snprintf(text, sizeof text,
-        "%s. Wait until that ends; slotctl fix closes slots that were left open",
+        "%s. Wait until that move finishes; slotctl fix closes slots that were left open",
         move->crossing.found);
     move->crossing.resting = false;
     for (size_t i = 0; i < MOVE_SLOTS; i++) {
@@ -228,8 +228,8 @@ static void step_crossing_write_found(
 {
     bool source = step_crossing_end_of(operation, node) == CROSSING_SOURCE;
     snprintf(operation->move->crossing.found, sizeof operation->move->crossing.found,
-        "somebody else moves slots %s %s (%s %.*s), and a node that gives slots away while it "
-        "receives others can lose keys",
+        "another program is moving slots %s %s (%s %.*s), and a node that exports slots while it "
+        "imports others can lose keys",
         source ? "to" : "from", step_node_name(operation, node), sign, BYTES_SHOWN(who, 100));
 }
 

@@ -171,8 +171,8 @@ void step_move_others_note(struct plan *plan, const struct plan_step *step, stru
     buffer_free(&own);
     if (any)
         plan_note(plan,
-            "somebody else is moving the same slots from %s just now: %.*s, connected from "
-            "%.*s. Wait until that ends",
+            "another slotctl is moving the same slots from %s: %.*s, connected from %.*s. Wait "
+            "until it finishes",
             plan->nodes[step->peer].name, BYTES_SHOWN(other.name, 100),
             BYTES_SHOWN(other.address, 60));
 }
@@ -225,8 +225,8 @@ static void step_others_on_list(
         struct bytes who = other.name.len > 0 ? other.name : other.address;
         step_write_resume(operation, node);
         step_end(operation, OPERATION_FAILED,
-            "somebody else is moving %s from %s just now: %.*s, connected from %.*s. Wait until "
-            "that ends",
+            "another slotctl is moving %s from %s: %.*s, connected from %.*s. Wait until it "
+            "finishes",
             step_others_wants(&other, step_current(operation)->slots) ? "the same slots" : "slots",
             step_node_name(operation, node), (int)(who.len < 100 ? who.len : 100), who.data,
             (int)other.address.len, other.address.data);

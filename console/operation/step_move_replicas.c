@@ -82,8 +82,8 @@ static void step_replicas_give_up(struct operation *operation, int64_t waited)
     struct format age;
     if (!move->failing) {
         text_print(move->failure, sizeof move->failure,
-            "for %s, no replica of %s has kept up with it: its failure would lose keys that have "
-            "just moved",
+            "for %s, no replica of %s has kept up with it: if it failed, the keys just moved would "
+            "be lost",
             format_duration(&age, waited), step_node_name(operation, move->target));
         move->failed_at = move->target;
     }
@@ -102,8 +102,8 @@ static void step_replicas_look_again(struct operation *operation)
     if (waited >= TELL_MS && !replicas->told) {
         replicas->told = true;
         step_log(operation,
-            "waiting until a replica of %s keeps up: else its failure would lose keys that have "
-            "just moved",
+            "waiting until a replica of %s catches up: if it failed now, the keys just moved would "
+            "be lost",
             step_node_name(operation, move->target));
     }
     if (waited >= (step_move_is_ending(operation) ? ENDING_MS : operation->options.wait_ms)) {

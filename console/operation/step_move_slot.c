@@ -219,10 +219,8 @@ static void step_slot_migrate_failed(struct moving_slot *slot, const char *error
         step_move_slot_give_up(slot, error);
         return;
     }
-    if (slot->failures == 1 && !step_slot_others_fail(slot)) {
-        step_log(slot->operation, "slot %u: MIGRATE failed and is tried again: %.300s",
-            slot->number, error);
-    }
+    if (slot->failures == 1 && !step_slot_others_fail(slot))
+        step_log(slot->operation, "slot %u: MIGRATE failed, retrying: %.300s", slot->number, error);
     slot->next = step_slot_ask_target;
     event_add(slot->timer, &wait);
 }
@@ -340,7 +338,7 @@ void step_move_slot_send(struct operation *operation)
             continue;
         }
         if (move->replicas.gave_up) {
-            step_move_slot_failed(first, move->target, "MIGRATE", "its replicas don't keep up");
+            step_move_slot_failed(first, move->target, "MIGRATE", "its replicas can't keep up");
             continue;
         }
         if (move->target_silent && step_move_is_ending(operation)) {

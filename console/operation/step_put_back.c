@@ -12,12 +12,12 @@ static void step_put_back_begin_slot(struct operation *operation);
 static void step_put_back_fail(
     struct operation *operation, int node, const char *what, const char *error)
 {
-    snprintf(operation->report.state, sizeof operation->report.state, "slot %u is still open at %s",
+    snprintf(operation->report.state, sizeof operation->report.state, "slot %u is still open on %s",
         operation->next_slot, step_node_name(operation, step_current(operation)->node));
     snprintf(operation->report.resume, sizeof operation->report.resume, "%s check",
         step_command_line(operation, node).text);
-    step_end(operation, OPERATION_FAILED, "slot %u: %s at %s: %.255s", operation->next_slot, what,
-        step_node_name(operation, node), error != NULL ? error : "unexpected answer");
+    step_end(operation, OPERATION_FAILED, "slot %u: %s on %s: %.255s", operation->next_slot, what,
+        step_node_name(operation, node), error != NULL ? error : "unexpected reply");
 }
 
 static void step_put_back_on_stable(
@@ -52,7 +52,7 @@ static void step_put_back_fail_at_holder(struct operation *operation, int node, 
     }
     buffer_free(&ranges);
     snprintf(operation->report.text, sizeof operation->report.text,
-        "slot %u: %s has %lld key%s of it already, so its move must be finished there",
+        "slot %u: %s already has %lld key%s of this slot, so the move must be finished",
         operation->next_slot, step_node_name(operation, node), count, count == 1 ? "" : "s");
 }
 

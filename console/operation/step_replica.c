@@ -8,7 +8,7 @@ static void step_replica_fail(struct operation *operation, int node, const char 
 {
     step_write_resume(operation, node);
     step_end(operation, OPERATION_FAILED, "%s: %.400s", step_node_name(operation, node),
-        error != NULL ? error : "unexpected answer");
+        error != NULL ? error : "unexpected reply");
 }
 
 /* --- the password --- */
@@ -67,8 +67,8 @@ static void step_replica_on_link(
     else if (error != NULL && !reply_error_is(reply, "LOADING"))
         step_replica_fail(operation, node, error);
     else if (operation->waiting * SYNC_LOOK_MS > operation->options.wait_ms)
-        step_replica_fail(
-            operation, node, "it doesn't get any data of its primary; slotctl check may know why");
+        step_replica_fail(operation, node,
+            "it receives no data from its primary; slotctl check may show the cause");
     else
         step_later(operation, SYNC_LOOK_MS, step_sync);
 }

@@ -72,8 +72,8 @@ static bool step_request_waits(struct step_request *request, const struct client
     if ((!lonely && !loading) || operation->cancelling)
         return false;
     if (!step_request_any_waits(operation)) {
-        step_log(operation, "%s waits for its %s: %s", step_node_name(operation, request->node),
-            lonely ? "replicas" : "data", answer->error);
+        step_log(operation, "%s is waiting for its %s: %s",
+            step_node_name(operation, request->node), lonely ? "replicas" : "data", answer->error);
     }
     if (request->waiting_since == 0)
         request->waiting_since = client_now();

@@ -16,7 +16,7 @@ static void step_setup_fail(struct operation *operation, int node, const char *e
     struct buffer step = { 0 };
     int last = (int)plan->node_count - 1;
     snprintf(operation->report.state, sizeof operation->report.state, "%s%zu of %zu steps are done",
-        plan->kind == PLAN_CREATE ? "the cluster is only partly made: " : "", operation->step,
+        plan->kind == PLAN_CREATE ? "the cluster is only partly created: " : "", operation->step,
         plan->step_count);
     step_write_resume(operation, last != node ? last : 0);
     plan_write_step(plan, operation->step, &step);
@@ -32,7 +32,7 @@ static void step_setup_on_bumped(
     if (reply != NULL && reply->type == REDIS_REPLY_STATUS)
         step_done(operation);
     else
-        step_setup_fail(operation, node, error != NULL ? error : "unexpected answer");
+        step_setup_fail(operation, node, error != NULL ? error : "unexpected reply");
 }
 
 static void step_setup_bump_epoch(struct operation *operation, const struct plan_step *step)
@@ -63,7 +63,7 @@ static void step_setup_on_done(
         step_done(operation);
         return;
     }
-    step_setup_fail(operation, node, error != NULL ? error : "unexpected answer");
+    step_setup_fail(operation, node, error != NULL ? error : "unexpected reply");
 }
 
 /* Nodes older than Redis 7.0 don't know ADDSLOTSRANGE, and are not supported. */
@@ -121,8 +121,9 @@ static void step_setup_on_emptied(
 {
     if (!reply_is_ok(reply))
         step_log(operation,
-            "%s may have its old keys in its files: delete them before it starts again (%s)",
-            step_node_name(operation, node), error != NULL ? error : "unexpected answer");
+            "%s may still have its old keys on disk: delete its data files before it is restarted "
+            "(%s)",
+            step_node_name(operation, node), error != NULL ? error : "unexpected reply");
     step_done(operation);
 }
 
@@ -134,7 +135,7 @@ static void step_setup_on_left(
     if (reply_is_ok(reply))
         step_ask_words(operation, node, step_setup_on_emptied, NULL, "FLUSHALL", NULL);
     else
-        step_setup_fail(operation, node, error != NULL ? error : "unexpected answer");
+        step_setup_fail(operation, node, error != NULL ? error : "unexpected reply");
 }
 
 static void step_setup_reset(struct operation *operation, const struct plan_step *step)
@@ -151,7 +152,7 @@ static void step_setup_on_forgotten(
     if (!forgotten) {
         operation->agreed = false;
         snprintf(operation->disagreement, sizeof operation->disagreement, "%.60s: %.180s",
-            step_node_name(operation, node), error != NULL ? error : "unexpected answer");
+            step_node_name(operation, node), error != NULL ? error : "unexpected reply");
     }
     if (--operation->waiting > 0)
         return;
@@ -197,14 +198,13 @@ static void step_setup_on_reset(
     if (!reply_is_ok(reply)) {
         operation->agreed = false;
         step_log(operation, "%s could not be reset: %s", step_node_name(operation, node),
-            error != NULL ? error : "unexpected answer");
+            error != NULL ? error : "unexpected reply");
     }
     if (--operation->waiting == 0) {
         step_end(operation, OPERATION_CANCELLED,
-            operation->agreed
-                ? "cancelled: all nodes are empty again, and know no other nodes"
-                : "cancelled, but not all nodes are empty again; create can still use them, unless "
-                  "they have keys");
+            operation->agreed ? "cancelled: all nodes are empty again, and know no other nodes"
+                              : "cancelled, but not all nodes were reset; create can still use "
+                                "them, unless they have keys");
     }
 }
 

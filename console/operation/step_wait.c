@@ -141,7 +141,7 @@ static void step_wait_compare_view(
     } else if (missing != PLAN_NO_NODE) {
         step_wait_miss(operation, node, missing);
     } else if (operation->signature != 0 && operation->signature != signature) {
-        step_wait_disagree(operation, node, "sees other roles or slots than the others");
+        step_wait_disagree(operation, node, "disagrees with the other nodes about roles or slots");
     } else {
         operation->signature = signature;
     }
@@ -155,15 +155,15 @@ static void step_wait_finish_round(struct operation *operation)
     int64_t waited = client_now() - operation->step_started;
     struct format age;
     if (operation->old_still_primary && !operation->old_silent)
-        step_wait_disagree(operation, operation->plan.steps[0].peer,
-            "is still a primary in the view of some nodes");
+        step_wait_disagree(
+            operation, operation->plan.steps[0].peer, "is still seen as a primary by some nodes");
     if (operation->reverted > 1) { /* its first answer may be older than the failover */
         step_failover_fail(operation,
-            "it was the primary for a moment, and is a replica again. Redis does that where a node "
-            "takes over twice within four node timeouts: wait a little, and try again");
+            "it was briefly the primary, and is now a replica again. Redis does this when a node "
+            "takes over twice within four node timeouts: wait a moment and try again");
     } else if (operation->agreed) {
         step_log(operation,
-            step->kind == PLAN_WAIT_OK ? "all %zu nodes say ok after %s"
+            step->kind == PLAN_WAIT_OK ? "all %zu nodes report ok after %s"
                                        : "all %zu nodes agree after %s",
             operation->plan.node_count, format_duration(&age, waited));
         step_done(operation);
@@ -193,8 +193,8 @@ static void step_wait_miss_answer(
     if (reply == NULL)
         snprintf(why, sizeof why, "doesn't answer: %.150s", client_reason(error));
     else
-        snprintf(why, sizeof why, "answers: %.150s",
-            error != NULL ? error : "something that can't be read");
+        snprintf(why, sizeof why, "replies: %.150s",
+            error != NULL ? error : "something that can't be parsed");
     step_wait_disagree(operation, node, why);
 }
 
@@ -223,7 +223,7 @@ static void step_wait_on_state(
     if (error != NULL || !reply_text(reply, &text) || !reply_field(text, "cluster_state", &state))
         step_wait_miss_answer(operation, node, reply, error);
     else if (!bytes_is(state, "ok"))
-        step_wait_disagree(operation, node, "says cluster_state:fail");
+        step_wait_disagree(operation, node, "reports cluster_state:fail");
     if (--operation->waiting == 0)
         step_wait_finish_round(operation);
 }

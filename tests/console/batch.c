@@ -25,7 +25,7 @@ static void create_status_check(void)
         addresses = scratch_printf("%s %s", addresses, node_address(cluster->nodes[i]));
     cr_expect_eq(slotctl("create%s --replicas 1 --dry-run", addresses), 0, "%s", slotctl_output);
     cr_expect(
-        slotctl_printed("make a cluster of 3 primaries with 3 replicas"), "%s", slotctl_output);
+        slotctl_printed("create a cluster of 3 primaries with 3 replicas"), "%s", slotctl_output);
     cr_expect(slotctl_printed("gets slots 0-5460"), "%s", slotctl_output);
     cr_expect_eq(slotctl("create%s --replicas 1", addresses), 4, "%s", slotctl_output);
     cr_expect(slotctl_printed("--yes"), "%s", slotctl_output);
@@ -53,7 +53,7 @@ static void create_status_check(void)
     slotctl_expect_load(cluster);
 
     cr_expect_eq(slotctl("create%s --replicas 1 --yes", addresses), 1);
-    cr_expect(slotctl_printed("in a cluster already"), "%s", slotctl_output);
+    cr_expect(slotctl_printed("already in a cluster"), "%s", slotctl_output);
 }
 
 TEST_BOTH(console_batch, create_status_check)
@@ -106,7 +106,7 @@ Test(console_batch, create_refuses_keys_and_few_nodes)
     for (int i = 0; i < 3; i++)
         addresses = scratch_printf("%s %s", addresses, node_address(cluster->nodes[i]));
     cr_expect_eq(slotctl("create%s --replicas 1 --yes", addresses), 1);
-    cr_expect(slotctl_printed("give at least 6 nodes"), "%s", slotctl_output);
+    cr_expect(slotctl_printed("specify at least 6 nodes"), "%s", slotctl_output);
     cr_expect_eq(slotctl("create %s %s %s --yes", node_address(cluster->nodes[0]),
                      node_address(cluster->nodes[1]), node_address(cluster->nodes[1])),
         1);
@@ -587,7 +587,7 @@ Test(console_batch, up_and_down)
     const char *other = scratch_printf("%s/other", scratch_folder());
     cr_expect_eq(
         slotctl("up --dir %s --port %d --server '%s' --yes", other, port, server_path()), 1);
-    cr_expect(slotctl_printed(scratch_printf("port %d is busy", port)), "%s", slotctl_output);
+    cr_expect(slotctl_printed(scratch_printf("port %d is in use", port)), "%s", slotctl_output);
 
     cr_expect_eq(slotctl("down --dir %s", dir), 4, "%s", slotctl_output);
     cr_expect_eq(slotctl("down --dir %s --yes", dir), 0, "%s", slotctl_output);
@@ -633,7 +633,7 @@ Test(console_batch, up_says_what_a_failure_leaves_running)
     cr_assert_eq(chmod(server, 0700), 0);
     const char *alone = scratch_printf("%s/alone", scratch_folder());
     cr_expect_eq(slotctl("up --dir %s --port %d --server %s", alone, port, server), 1);
-    cr_expect(slotctl_printed("has ended; the end of its log: no data"), "%s", slotctl_output);
+    cr_expect(slotctl_printed("has exited; its log ends with: no data"), "%s", slotctl_output);
     file_write_text(server, scratch_printf("#!/bin/sh\ncase $PWD in *%d) echo no room; exit 1;; "
                                            "esac\nexec '%s' \"$@\"\n",
                                 port + 1, server_path()));

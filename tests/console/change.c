@@ -88,7 +88,7 @@ static void add_rebalance_remove(void)
     struct writer *writer = writer_start(cluster, NULL);
     int added = node_port(primary);
     cr_expect_eq(slotctl("-p %d rebalance", port), 0, "%s", slotctl_output);
-    cr_expect(slotctl_printed("evenly already"), "%s", slotctl_output);
+    cr_expect(slotctl_printed("already balanced"), "%s", slotctl_output);
     cr_assert_eq(
         slotctl("-p %d add %s --yes", port, node_address(primary)), 0, "%s", slotctl_output);
     cr_assert_eq(slotctl("-p %d add %s --to %d --yes", port, node_address(replica), added), 0, "%s",
@@ -136,7 +136,7 @@ static void rebalance_by_bytes(void)
             node_text(cluster->nodes[0], "SETRANGE large:%d %d x", i, LARGE);
     slotctl_wait_clean(cluster);
     cr_expect_eq(slotctl("-p %d rebalance", port), 0);
-    cr_expect(slotctl_printed("the slots are spread evenly"), "%s", slotctl_output);
+    cr_expect(slotctl_printed("the slots are already balanced"), "%s", slotctl_output);
 
     json_t *done = slotctl_json(0, "-p %d rebalance --by bytes --threshold 5 --yes", port);
     json_t *node, *nodes = json_object_get(json_object_get(done, "plan"), "nodes");
@@ -152,7 +152,7 @@ static void rebalance_by_bytes(void)
     cr_expect_gt(all, KEYS / 4 * LARGE);
     cr_expect_lt(most, all * 2 / 5);
     cr_expect_eq(slotctl("-p %d rebalance --by bytes --threshold 10", port), 0);
-    cr_expect(slotctl_printed("the bytes are spread evenly"), "%s", slotctl_output);
+    cr_expect(slotctl_printed("the bytes are already balanced"), "%s", slotctl_output);
     cr_expect_eq(cluster_count_wrong(cluster, "key:", KEYS), 0);
 
     unsigned slot = slot_of_key(BYTES("{x}"));
@@ -275,7 +275,8 @@ Test(console_change, existing_keys_are_overwritten_only_with_replace)
         1);
     cr_expect(slotctl_printed("\"{x}:key\""), "it names the key: %s", slotctl_output);
     for (int i = 0; i < MORE; i++)
-        cr_expect(slotctl_printed(scratch_printf("another value of \"{x}:%d\"\n", i)), "%d", i);
+        cr_expect(
+            slotctl_printed(scratch_printf("a different value for \"{x}:%d\"\n", i)), "%d", i);
     cr_expect(slotctl_printed("--replace"), "%s", slotctl_output);
     cr_expect(slotctl_printed("is open"), "%s", slotctl_output);
     cr_expect_eq(slotctl("-p %d check", cluster_first_port(cluster)), 5);
@@ -285,9 +286,10 @@ Test(console_change, existing_keys_are_overwritten_only_with_replace)
     cr_expect_eq(slotctl("-p %d reshard --to %s --range %u --replace --yes",
                      cluster_first_port(cluster), node_id(target), slot),
         0, "%s", slotctl_output);
-    cr_expect(slotctl_printed("\"{x}:key\", which is overwritten"), "%s", slotctl_output);
+    cr_expect(slotctl_printed("\"{x}:key\", which will be overwritten"), "%s", slotctl_output);
     for (int i = 0; i < MORE; i++)
-        cr_expect(slotctl_printed(scratch_printf("\"{x}:%d\", which is overwritten", i)), "%d", i);
+        cr_expect(
+            slotctl_printed(scratch_printf("\"{x}:%d\", which will be overwritten", i)), "%d", i);
     node_expect(target, "source", "GET {x}:key");
 }
 
@@ -402,7 +404,7 @@ Test(console_change, slot_whose_target_is_gone_goes_elsewhere)
     cr_expect_eq(slotctl("-p %d reshard --to %d --range %u --yes", node_port(source),
                      node_port(other), slot),
         0, "%s", slotctl_output);
-    cr_expect(slotctl_printed(" back at "), "%s", slotctl_output);
+    cr_expect(slotctl_printed("roll back the move of "), "%s", slotctl_output);
     node_expect(other, "one", "GET {x}:1");
     json_t *now = slotctl_status(node_port(source));
     cr_expect_eq(json_array_size(json_object_get(now, "slots_open")), 0, "%s", slotctl_output);
@@ -474,7 +476,7 @@ Test(console_change, reshard_whose_target_dies, LONG_TEST)
     pid_t pid = begin_reshard(cluster, port);
     node_kill(target);
     cr_expect_eq(end_reshard(pid), 1, "%s", slotctl_output);
-    cr_expect(slotctl_printed("of 3000 slots are moved"), "%s", slotctl_output);
+    cr_expect(slotctl_printed("of 3000 slots were moved"), "%s", slotctl_output);
     cr_expect_not_null(strstr(continuation(), " resume 1"), "%s", slotctl_output);
     wait_until(30000, strcmp(node_role(successor), "master") == 0);
     wait_until(30000, slotctl("-p %d wait ok --timeout 20", port) == 0);
@@ -548,7 +550,7 @@ static void failover_and_wait(void)
         0);
     json_decref(check);
     cr_expect_eq(slotctl("-p %d failover %d --yes", port, port), 1);
-    cr_expect(slotctl_printed("no replica that answers"), "%s", slotctl_output);
+    cr_expect(slotctl_printed("no reachable replica"), "%s", slotctl_output);
 }
 
 TEST_BOTH(console_change, failover_and_wait)

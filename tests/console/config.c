@@ -26,7 +26,7 @@ static void nodes_keep_their_own_addresses(void)
 
     cr_expect_eq(slotctl(set, port, "cluster-announce-port", new, ""), 2, "%s", slotctl_output);
     cr_expect(
-        slotctl_printed("give each node a cluster-announce-port of its own"), "%s", slotctl_output);
+        slotctl_printed("give each node its own cluster-announce-port"), "%s", slotctl_output);
     cr_expect_eq(slotctl(set, port, "cluster-announce-port", port, at_b), 2, "%s", slotctl_output);
     cr_expect_eq(slotctl(set, port, "tls-port", new, ""), 2, "%s", slotctl_output);
     node_expect(b, "[cluster-announce-port, 0]", shown);
@@ -65,7 +65,7 @@ static void changes_of_passwords_are_not_skipped(void)
         shell_run(SLOTCTL_LIMIT_MS, NULL, "grep -r word %s/slotctl", scratch_folder()), 0);
 
     cr_expect_eq(slotctl("-p %d --yes config undo", port), 1, "%s", slotctl_output);
-    cr_expect(slotctl_printed("slotctl keeps no passwords"), "%s", slotctl_output);
+    cr_expect(slotctl_printed("slotctl doesn't store passwords"), "%s", slotctl_output);
     node_expect(a, "[maxmemory, 104857600]", shown);
     cr_expect_eq(slotctl("-p %d --yes config undo maxmemory", port), 0, "%s", slotctl_output);
     node_expect(a, "[maxmemory, 0]", shown);

@@ -65,7 +65,7 @@ static void keys_left_behind_go_to_the_owner(void)
     node_expect(owner, "OK", "SET {a}:same value");
     leave_key(other, owner, "{a}:left", "value");
     leave_key(other, owner, "{a}:same", "value");
-    expect_found(port, "keys-elsewhere", "warning", "2 keys of slot 15495, which it doesn't own");
+    expect_found(port, "keys-elsewhere", "warning", "2 keys in slot 15495, which it doesn't own");
     node_expect(owner, "OK", "CONFIG SET maxmemory 1 maxmemory-policy noeviction");
     cr_expect_eq(slotctl("-p %d fix keys-elsewhere --yes", port), 1, "%s", slotctl_output);
     cr_expect(slotctl_printed("OOM"), "%s", slotctl_output);
@@ -84,7 +84,7 @@ static void keys_left_behind_go_to_the_owner(void)
     cr_expect_eq(node_integer(other, "DBSIZE"), 1);
     cr_expect_eq(slotctl("-p %d fix --yes --accept-loss %u", port, slot_of_key(BYTES("{a}"))), 0,
         "%s", slotctl_output);
-    cr_expect(slotctl_printed("\"{a}:both\", which is overwritten"), "%s", slotctl_output);
+    cr_expect(slotctl_printed("\"{a}:both\", which will be overwritten"), "%s", slotctl_output);
     node_expect(owner, "old", "GET {a}:both");
     expect_clean(port);
 
@@ -329,7 +329,7 @@ static void forgotten_primary_keeps_its_slots(void)
     for (int i = 0; i < 2; i++)
         node_expect(cluster->nodes[i], "OK", "CLUSTER FORGET %s", node_id(forgotten));
     cr_expect_eq(slotctl("-p %d fix --yes", port), 1, "%s", slotctl_output);
-    cr_expect(slotctl_printed("at a node that was forgotten"), "%s", slotctl_output);
+    cr_expect(slotctl_printed("on a forgotten node"), "%s", slotctl_output);
     wait_until(60000, slotctl("-p %d fix --yes", node_port(forgotten)) == 0);
     cluster_wait_ok(cluster, 20000);
     cr_expect_eq(cluster_count_wrong(cluster, "key:", KEYS), 0);

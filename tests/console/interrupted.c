@@ -165,7 +165,7 @@ static void failed_create_continues(void)
     cr_expect_eq(slotctl("create %s %s %s --yes", node_address(cluster->nodes[0]),
                      node_address(cluster->nodes[1]), node_address(node)),
         1, "%s", slotctl_output);
-    cr_expect(slotctl_printed("the cluster is only partly made"), "%s", slotctl_output);
+    cr_expect(slotctl_printed("the cluster is only partly created"), "%s", slotctl_output);
     cr_expect(slotctl_printed(" resume 1\n"), "%s", slotctl_output);
     cr_expect_not(slotctl_printed("RESET"), "%s", slotctl_output);
     node_expect(node, "OK", "ACL SETUSER default +@all");
@@ -239,7 +239,7 @@ static void expect_other_tools_are_respected(struct cluster *cluster)
     }
     wait_until(10000, strstr(node_text(source, "CLIENT LIST"), "getkeysinslot") != NULL);
     cr_expect_eq(slotctl("%s", fix), 1, "%s", slotctl_output);
-    cr_expect(slotctl_printed("somebody else is moving slots"), "%s", slotctl_output);
+    cr_expect(slotctl_printed("another slotctl is moving slots"), "%s", slotctl_output);
     kill(tool, SIGKILL);
     waitpid(tool, NULL, 0);
     cr_expect_eq(slotctl("%s", fix), 0, "what a dead one has left is finished: %s", slotctl_output);
@@ -265,7 +265,7 @@ static void two_consoles_do_not_work_on_the_same_slots(void)
         "other slots can move: %s", slotctl_output);
     const char *line = "-p %d reshard --to %d --range %s --yes";
     cr_expect_eq(elsewhere(scratch_printf(line, port, other, "2400-2600")), 1);
-    cr_expect(slotctl_printed("somebody else is moving the same slots"), "%s", slotctl_output);
+    cr_expect(slotctl_printed("another slotctl is moving the same slots"), "%s", slotctl_output);
     cr_expect(slotctl_printed(scratch_printf(":%d:0-2499", pid)), "%s", slotctl_output);
     const char *dry = "-p %d reshard --to %d --range %s --dry-run";
     cr_expect_eq(elsewhere(scratch_printf(dry, port, other, "2400-2600")), 0);

@@ -117,7 +117,7 @@ static void config_changes_all_nodes_or_none(void)
         last = node_port(cluster->nodes[i]) > node_port(last) ? cluster->nodes[i] : last;
     node_expect(last, "OK", "ACL SETUSER default -config|set");
     cr_expect_eq(slotctl("-p %d --yes config set maxmemory 1gb", port), 1, "%s", slotctl_output);
-    cr_expect(slotctl_printed("the old values were set again"), "%s", slotctl_output);
+    cr_expect(slotctl_printed("the old values were restored"), "%s", slotctl_output);
     node_expect(a, "[maxmemory, 104857600]", shown);
     cr_expect_eq(slotctl("-p %d resume", port), 0, "%s", slotctl_output);
     cr_expect(slotctl_printed("no operation was interrupted"), "%s", slotctl_output);
@@ -128,7 +128,7 @@ static void config_changes_all_nodes_or_none(void)
     cr_expect_eq(slotctl("-p %d --yes config undo", port), 1, "there is nothing left to undo");
     cr_expect_eq(slotctl("-p %d config set nonsense 1", port), 2, "%s", slotctl_output);
     cr_expect_eq(slotctl("-p %d --yes config set port %d", port, port_reserve()), 2);
-    cr_expect(slotctl_printed("each node has its own port"), "%s", slotctl_output);
+    cr_expect(slotctl_printed("port must be different on each node"), "%s", slotctl_output);
     node_expect(a, scratch_printf("[port, %d]", port), "CONFIG GET port");
 
     node_expect(a, "OK", "CONFIG SET masterauth secret");
@@ -232,7 +232,7 @@ static void replaced_primary_loses_no_write(void)
     cr_expect_eq(slotctl(line, port, node_port(old), port_reserve()), 1, "%s", slotctl_output);
     cr_expect(slotctl_printed("refused"), "%s", slotctl_output);
     cr_expect_eq(slotctl(line, port, node_port(old), port), 1, "%s", slotctl_output);
-    cr_expect(slotctl_printed("in this cluster already"), "%s", slotctl_output);
+    cr_expect(slotctl_printed("already in this cluster"), "%s", slotctl_output);
     cr_expect_eq(slotctl(line, port, node_port(old), node_port(new_node)), 0, "%s", slotctl_output);
     cr_expect_lt(now_ms() - start, wait_limit(20000), "it waits for a node that isn't there");
     struct writer *writer = writer_start(cluster, NULL);

@@ -219,8 +219,8 @@ Test(console_peers, reshard_waits_for_replicas_of_valkey)
     pid_t pid =
         slotctl_start(output, scratch_printf("-p %d reshard --from %s --to %s --slots 50 --yes",
                                   port, node_id(cluster->nodes[1]), node_id(cluster->nodes[2])));
-    wait_until(20000,
-        file_exists(output) && strstr(file_read(output, NULL), "waits for its replicas") != NULL);
+    wait_until(20000, file_exists(output) &&
+                          strstr(file_read(output, NULL), "is waiting for its replicas") != NULL);
     node_resume(replica);
     waitpid(pid, &status, 0);
     cr_expect(WIFEXITED(status) && WEXITSTATUS(status) == 0, "%s", file_read(output, NULL));

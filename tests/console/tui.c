@@ -458,9 +458,9 @@ Test(tui, adds_and_removes_nodes)
     terminal_wait(terminal, SHOW_MS, "over 2 primaries");
     press_away(terminal, "Escape", "Rebalance");
     command(terminal, scratch_printf("remove %d", node_port(added)));
-    terminal_wait(terminal, SHOW_MS, "out of the cluster");
+    terminal_wait(terminal, SHOW_MS, "from the cluster");
     press_away(terminal, "Enter", "Remove a node");
-    terminal_wait(terminal, OPERATION_MS, "out of the cluster: done in ");
+    terminal_wait(terminal, OPERATION_MS, "from the cluster: done in ");
     terminal_wait(terminal, SHOW_MS, "6 nodes  16384 slots");
     cr_expect_str_eq(info_field(node_text(added, "CLUSTER INFO"), "cluster_known_nodes"), "1");
     quit(terminal);
@@ -555,7 +555,7 @@ Test(tui, sees_soon_when_another_console_has_found_lost_keys)
     struct cluster *cluster = start_cluster();
     leave_key(owner(cluster, 16000), owner(cluster, 0), "{06S}", "value"); /* of slot 0 */
     struct terminal *terminal = open_dashboard(cluster, 80, 24, "");
-    terminal_wait(terminal, SHOW_MS, "1 key of slot 0, which it doesn't own");
+    terminal_wait(terminal, SHOW_MS, "1 key in slot 0, which it doesn't own");
     cr_expect_eq(slotctl("-p %d fix --yes", cluster_first_port(cluster)), 0, "%s", slotctl_output);
     terminal_wait(terminal, SHOW_MS, " OK ");
     quit(terminal);

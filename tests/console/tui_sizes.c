@@ -132,7 +132,7 @@ static void rebalance(struct terminal *terminal)
     command(terminal, line, "Rebalance: the plan");
     run_plan(terminal);
     wait_done(terminal, (slotctl("-p %d %s", node_port(cluster->nodes[0]), line),
-                            slotctl_printed("the slots are spread evenly already")));
+                            slotctl_printed("the slots are already balanced")));
 }
 
 static void repair(struct terminal *terminal)
@@ -197,7 +197,7 @@ static void replace(struct terminal *terminal)
 {
     struct node **last = &cluster->nodes[cluster->count - 1], *old = *last;
     run_command(terminal, scratch_printf("replace %d %s", node_port(old), node_address(spare)),
-        "becomes a replica", "out of the cluster: done");
+        "becomes a replica", "from the cluster: done");
     *last = spare;
     spare = old;
 }

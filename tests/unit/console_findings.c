@@ -322,7 +322,7 @@ Test(console_findings, keys_are_not_elsewhere_after_their_node_has_got_and_lost_
     cr_expect_eq(model->nodes[fake_cluster_find(model, 7001)]->stray_count, 0);
     const struct finding *elsewhere = fake_cluster_finding(model, "keys-elsewhere");
     cr_assert_not_null(elsewhere);
-    cr_expect(strstr(elsewhere->text, "7002 has 1 key of slot 100") != NULL, "%s", elsewhere->text);
+    cr_expect(strstr(elsewhere->text, "7002 has 1 key in slot 100") != NULL, "%s", elsewhere->text);
 }
 
 /* Other nodes go on getting pongs from it. */

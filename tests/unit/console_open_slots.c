@@ -110,11 +110,11 @@ Test(console_open_slots, go_back_to_an_owner_whose_replica_was_the_target)
     snprintf(first, sizeof first, "0-5460 [77->-%s]", fake_cluster_id(3));
     fake_cluster_create(model, first, "10923-16383");
     plan_fix();
-    expect_plan_summary(&plan, "put slot 77 back at A 7001");
+    expect_plan_summary(&plan, "roll back the move of slot 77 on A 7001");
     plan_move(77, node_at(7001), true);
     cr_assert_eq(plan.step_count, 1);
     cr_assert_eq(plan.steps[0].kind, PLAN_PUT_BACK);
-    expect_plan_summary(&plan, "put slot 77 back at A 7001");
+    expect_plan_summary(&plan, "roll back the move of slot 77 on A 7001");
     plan_move(77, node_at(7002), true);
     cr_assert_eq(plan.step_count, 2);
     cr_assert_eq(plan.steps[0].kind, PLAN_PUT_BACK);
@@ -137,7 +137,7 @@ Test(console_open_slots, with_a_lost_target_go_back_unless_its_replica_can_take_
     fake_cluster_silence(model, 7003);
     plan_move(77, node_at(7002), true);
     cr_assert_eq(plan.steps[0].kind, PLAN_PUT_BACK);
-    cr_assert(strstr(plan.notes, "7003, which is lost") != NULL, "%s", plan.notes);
+    cr_assert(strstr(plan.notes, "7003, which is down") != NULL, "%s", plan.notes);
     teardown();
 
     setup(); /* here the target has a replica, which has the keys */
@@ -145,8 +145,10 @@ Test(console_open_slots, with_a_lost_target_go_back_unless_its_replica_can_take_
     fake_cluster_create(model, "0-5460", third);
     fake_cluster_silence(model, 7001);
     plan_move(16000, node_at(7002), false);
-    cr_assert(strstr(error.text, "the others elect a replica") != NULL, "%s", error.text);
+    cr_assert(
+        strstr(error.text, "the other primaries will elect a replica") != NULL, "%s", error.text);
     expect_plan_refused(
         plan_repair(model, fake_cluster_finding(model, "slots-open"), NULL, &plan, &error), &error,
-        "whose replica 7005 may have their keys: if 7001 stays down, the others elect");
+        "whose replica 7005 may have their keys: if 7001 stays down, the other primaries will "
+        "elect");
 }

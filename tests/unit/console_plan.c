@@ -62,7 +62,7 @@ Test(console_plan, create_gives_all_primaries_equally_many_slots)
     }
     cr_assert_eq(given, SLOT_COUNT);
     cr_assert_eq(replicas, 3);
-    expect_plan_summary(&plan, "make a cluster of 3 primaries with 3 replicas");
+    expect_plan_summary(&plan, "create a cluster of 3 primaries with 3 replicas");
     cr_assert(strstr(plan.notes, "same host") != NULL);
     expect_plan_command(&plan,
         "create 127.0.0.1:7001 127.0.0.1:7002 127.0.0.1:7003 127.0.0.1:7004 127.0.0.1:7005 "
@@ -97,7 +97,7 @@ Test(console_plan, create_refuses_too_few_nodes)
     struct address addresses[5];
     add_empty_nodes(one_host, 5, addresses);
     expect_plan_refused(
-        plan_create(model, addresses, 5, 1, &plan, &error), &error, "give at least 6 nodes");
+        plan_create(model, addresses, 5, 1, &plan, &error), &error, "specify at least 6 nodes");
 }
 
 Test(console_plan, create_refuses_nodes_with_keys_unreachable_and_repeated_ones)
@@ -124,7 +124,7 @@ Test(console_plan, create_refuses_members_of_a_cluster)
     for (int i = 0; i < 3; i++)
         addresses[i] = model->nodes[node_at(7001 + i)]->address;
     expect_plan_refused(
-        plan_create(model, addresses, 3, 0, &plan, &error), &error, "in a cluster already");
+        plan_create(model, addresses, 3, 0, &plan, &error), &error, "already in a cluster");
     struct model_view *view = &model->nodes[node_at(7001)]->view;
     static struct model_view_line lines[2];
     static struct model_view_node lost = { .id = { "its-id" }, .flags = NODE_NO_ADDRESS };
@@ -135,7 +135,7 @@ Test(console_plan, create_refuses_members_of_a_cluster)
     view->line_count = 2;
     view->self = 0;
     expect_plan_refused(
-        plan_create(model, addresses, 3, 0, &plan, &error), &error, "that of its-id");
+        plan_create(model, addresses, 3, 0, &plan, &error), &error, "a cluster with its-id");
     *view = all;
 }
 
@@ -202,15 +202,15 @@ Test(console_plan, reshard_refuses_impossible_requests)
     struct plan_reshard_request request = {
         .from = &from, .from_count = 1, .to = node_at(7002), .slots = 6000
     };
-    expect_plan_refused(
-        plan_reshard(model, &request, &plan, &error), &error, "have 5461 slots, 6000 are wanted");
+    expect_plan_refused(plan_reshard(model, &request, &plan, &error), &error,
+        "have 5461 slots, but 6000 were requested");
     request.to = node_at(7001);
-    expect_plan_refused(plan_reshard(model, &request, &plan, &error), &error, "one node");
+    expect_plan_refused(plan_reshard(model, &request, &plan, &error), &error, "the same node");
     slot_set_add(&ranges, 20);
     request = (struct plan_reshard_request){ .to = node_at(7001), .ranges = &ranges };
     cr_assert(plan_reshard(model, &request, &plan, &error), "%s", error.text);
     cr_assert_eq(plan.step_count, 0);
-    expect_plan_summary(&plan, "nothing to do: A 7001 has these slots already");
+    expect_plan_summary(&plan, "nothing to do: A 7001 already has these slots");
     plan_free(&plan);
     request = (struct plan_reshard_request){ .to = node_at(7002) };
     cr_assert_not(plan_reshard(model, &request, &plan, &error));
@@ -236,7 +236,7 @@ Test(console_plan, add_makes_a_node_a_primary_or_a_replica)
         "can't become a replica of itself");
     address = model->nodes[node_at(7002)]->address;
     expect_plan_refused(plan_add(model, &address, 1, MODEL_NOBODY, &plan, &error), &error,
-        "7002 is in this cluster already, as a primary with 5462 slots");
+        "7002 is already in this cluster, as a primary with 5462 slots");
 }
 
 /* `add` was interrupted when the new node had got CLUSTER MEET, and the others didn't know of it. */
@@ -282,7 +282,7 @@ Test(console_plan, add_refuses_a_node_of_another_cluster)
                                     : to == 1 ? node_at(7001)
                                               : node_at(port == 7008 ? 7009 : 7008),
                                     &plan, &error),
-                &error, "is in a cluster already");
+                &error, "is already in a cluster");
     }
 }
 
@@ -311,7 +311,7 @@ Test(console_plan, remove_refuses_what_may_be_the_only_copy)
     fake_cluster_create(model, slots, "");
     fake_cluster_silence(model, 7003);
     expect_plan_refused(
-        plan_remove(model, node_at(7003), &plan, &error), &error, "only copy of keys of slot 77");
+        plan_remove(model, node_at(7003), &plan, &error), &error, "only copy of keys in slot 77");
 }
 
 Test(console_plan, failover_of_a_primary_chooses_the_replica_with_the_most_data)
@@ -330,12 +330,12 @@ Test(console_plan, failover_leaves_a_dead_primary_to_the_election)
     enum { LATE_MS = 1000000 };
     fake_cluster_create(model, "0-5460", "10923-16383");
     expect_plan_refused(plan_failover(model, node_at(7002), PLAN_FAILOVER_PLAIN, &plan, &error),
-        &error, "no replica");
+        &error, "no reachable replica");
     setting_keep(&model->nodes[node_at(7002)]->settings, BYTES("cluster-node-timeout"),
         BYTES("10000")); /* the dead one can't tell its own */
     fake_cluster_silence(model, 7001);
     expect_plan_refused(plan_failover(model, node_at(7004), PLAN_FAILOVER_PLAIN, &plan, &error),
-        &error, "if 7001 stays down, the others elect a replica by themselves within 10 s");
+        &error, "if 7001 stays down, the other primaries will elect a replica within 10 s");
     cr_assert(
         plan_failover(model, node_at(7004), PLAN_FAILOVER_FORCE, &plan, &error), "%s", error.text);
     expect_plan_command(&plan, "failover %s --force", fake_cluster_id(3));
@@ -346,7 +346,7 @@ Test(console_plan, failover_leaves_a_dead_primary_to_the_election)
     ((struct model_view_node *)(uintptr_t)line->node)->flags |= NODE_FAIL;
     model_merge(model, LATE_MS, 1700000000000 + LATE_MS, LATE_MS, NULL);
     expect_plan_refused(plan_failover(model, node_at(7004), PLAN_FAILOVER_PLAIN, &plan, &error),
-        &error, "slotctl check says how to get it back without losing keys");
+        &error, "slotctl check explains how to recover it without losing keys");
 }
 
 /* It can hand over later, without a loss. */
@@ -355,7 +355,7 @@ Test(console_plan, failover_advises_no_force_where_the_primary_answers)
     fake_cluster_create(model, "0-5460", "10923-16383");
     model->nodes[node_at(7004)]->figures.link_up = false;
     expect_plan_refused(plan_failover(model, node_at(7004), PLAN_FAILOVER_PLAIN, &plan, &error),
-        &error, "wait until it is");
+        &error, "wait until it reconnects");
     cr_expect_null(strstr(error.text, "force"), "%s", error.text);
 }
 

@@ -66,7 +66,7 @@ Test(console_rebalance, even_cluster_stays_as_it_is)
     new_cluster("0-5460", "10923-16383"); /* 5461, 5462 and 5461 of 16384 */
     cr_assert(rebalance(NULL, NULL, "0"), "%s", error.text);
     cr_assert_eq(plan.step_count, 0);
-    expect_plan_summary(&plan, "nothing to do: the slots are spread evenly already");
+    expect_plan_summary(&plan, "nothing to do: the slots are already balanced");
 }
 
 Test(console_rebalance, small_differences_are_left_alone)
@@ -74,7 +74,7 @@ Test(console_rebalance, small_differences_are_left_alone)
     new_cluster("0-5400", "5401-5460 10923-16383"); /* 1.1 % below and above */
     cr_assert(rebalance(NULL, NULL, NULL), "%s", error.text);
     cr_assert_eq(plan.step_count, 0);
-    expect_plan_summary(&plan, "nothing to do: the slots are spread evenly already, within 1.1 %; "
+    expect_plan_summary(&plan, "nothing to do: the slots are already balanced, within 1.1 %; "
                                "--threshold 0 makes it exact");
     cr_assert(rebalance(NULL, NULL, "1"), "%s", error.text);
     cr_assert_eq(plan_slot_count(&plan), 60);
@@ -93,7 +93,7 @@ Test(console_rebalance, weight_0_empties_a_node)
     cr_assert_eq(load_after(7002), 8192);
     cr_assert_eq(load_after(7003), 8192);
     expect_plan_summary(
-        &plan, "spread the slots over 2 primaries: 5461 slots move (5,461 keys, about 5.2 MB)");
+        &plan, "balance the slots across 2 primaries: 5461 slots move (5,461 keys, about 5.2 MB)");
     snprintf(slots, sizeof slots, "slots %d-5460 ", 5461 - 2731);
     expect_plan_text_with(&plan, slots);
     expect_plan_text_with(&plan, "A 7001 has 5461 slots now, 0 after\n");
@@ -159,7 +159,7 @@ Test(console_rebalance, sample_that_missed_large_keys_is_told)
     plan_free(&plan);
     slot_set_add(&model->slots_sampled, 7);
     cr_assert(rebalance("bytes", NULL, NULL), "%s", error.text);
-    expect_plan_text_with(&plan, "7001 has 5.2 MB of data, and the sample shows 1.0 MB");
+    expect_plan_text_with(&plan, "7001 has 5.2 MB of data, but the sample accounts for 1.0 MB");
     expect_plan_text_with(&plan, "bytes are estimated from a sample of keys");
 }
 
@@ -217,8 +217,8 @@ Test(console_rebalance, refuses_what_makes_no_sense)
         { NULL, "7001=1,", NULL, "--weight must be" },
         { NULL, "7001=-1", NULL, "the weight of 7001 must be a number from 0" },
         { NULL, "7009=1", NULL, "--weight: " },
-        { NULL, "7001=1,7004=2", NULL, "7001 is given twice" },
-        { NULL, NULL, "x", "--threshold must be per cent from 0 to 100" },
+        { NULL, "7001=1,7004=2", NULL, "7001 is listed twice" },
+        { NULL, NULL, "x", "--threshold must be a percentage from 0 to 100" },
     };
     new_cluster("0-5460", "10923-16383");
     for (size_t i = 0; i < sizeof wrong / sizeof *wrong; i++)
