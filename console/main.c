@@ -124,8 +124,8 @@ static int main_run_dashboard(const struct cli_options *options)
     struct error error;
     int code;
     if (!isatty(STDIN_FILENO) || !isatty(STDOUT_FILENO)) {
-        return main_usage("the dashboard needs a terminal; in a script, give a command: slotctl "
-                          "status, or see slotctl --help");
+        return main_usage("the dashboard needs a terminal; in a script, use a command such as "
+                          "slotctl status (see slotctl --help)");
     }
     struct shown *shown = main_open(options, &code, &error);
     if (shown != NULL)

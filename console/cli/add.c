@@ -83,14 +83,14 @@ static int add_run(struct cli *cli, const struct cli_arguments *arguments)
 const struct cli_command add_command = {
     .name = "add",
     .usage = "HOST:PORT... [--to NODE]",
-    .summary = "let empty nodes join, as primaries without slots or as replicas",
+    .summary = "add empty nodes, as primaries without slots or as replicas",
     .description =
-        "Adds nodes that run, hold no keys and know no other nodes. Without --to they "
-        "become primaries without slots; rebalance or reshard then gives them some. With "
-        "it, slotctl waits until they have all data of their primary.",
-    .options = { [ADD_TO] = { "--to", "NODE", "become replicas in this node's shard" } },
+        "Adds running nodes that hold no keys and know no other nodes. Without --to they become "
+        "primaries without slots; use rebalance or reshard to give them some. With --to they "
+        "become replicas, and slotctl waits until they are in sync with their primary.",
+    .options = { [ADD_TO] = { "--to", "NODE", "add them as replicas in this node's shard" } },
     .examples = { { "slotctl -p 7001 add 127.0.0.1:7007 --to 7001",
-        "Makes the node at port 7007 a replica of the primary at port 7001." } },
+        "Makes the node on port 7007 a replica of the primary on port 7001." } },
     .words_min = 1,
     .words_max = -1,
     .plans = true,

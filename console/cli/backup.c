@@ -110,12 +110,12 @@ static bool backup_look_at_slots(struct backup *backup, const struct model *mode
     if (!slot_set_is_empty(&lost))
         return error_set(&backup->error,
             "%s: their primary doesn't answer, and a replica may lack its last writes: try again "
-            "when slotctl wait ok ends",
+            "after slotctl wait ok succeeds",
             format_slots(&lost).text);
     return slot_set_is_empty(&moving) ||
            error_set(&backup->error,
-               "%s: they are being moved, and their keys are on two nodes; wait for the end of the "
-               "reshard, or see slotctl fix",
+               "%s: they are being moved, so their keys are on two nodes; wait until the reshard "
+               "finishes, or see slotctl fix",
                format_slots(&moving).text);
 }
 
@@ -282,7 +282,7 @@ static bool backup_read_back(struct backup_shard *shard)
         backup_count_key(shard, &record.key);
         ok = rdb_skip_value(&file.reader, &record.key, &backup->error) ||
              cli_rdb_fail(&file, &backup->error);
-        cli_progress_show(&backup->progress, backup->cli, "reading back", PROGRESS_BYTES,
+        cli_progress_show(&backup->progress, backup->cli, "verifying", PROGRESS_BYTES,
             (int64_t)cli_rdb_position(&file), shard->bytes);
     }
     ok = ok && !backup->interrupt.happened && cli_rdb_digest(&file, shard->digest, &backup->error);
@@ -308,9 +308,9 @@ static bool backup_slots_are_as_before(struct backup *backup)
     bool same = model->open == 0;
     for (size_t i = 0; i < backup->count; i++)
         same = same && backup_shard_is_as_before(&backup->shards[i], model);
-    return same || error_set(&backup->error,
-                       "slots were moved, or a replica took over, while the backup ran: keys could "
-                       "be missing, so it was given up");
+    return same ||
+           error_set(&backup->error, "slots were moved or a replica took over during the backup: "
+                                     "it was aborted, because keys could be missing");
 }
 
 /* --- the whole --- */
@@ -351,19 +351,19 @@ static void backup_print_result(const struct backup *backup)
         size += backup->shards[i].bytes;
         strays += backup->shards[i].strays;
     }
-    cli_print(backup->cli, "%s of %zu shards are in %s (%s, %s)\n", format_keys(&keys, sum),
-        backup->count, backup->folder.path, format_bytes(&bytes, size),
+    cli_print(backup->cli, "%s from %zu shards were saved in %s (%s, %s)\n",
+        format_keys(&keys, sum), backup->count, backup->folder.path, format_bytes(&bytes, size),
         format_duration(&took, client_now() - backup->started));
     for (size_t i = 0; i < backup->count; i++)
         if (backup->shards[i].unknown_type != 0)
             cli_print(backup->cli,
-                "%s has values of a type that slotctl doesn't know (%d). They were copied as they "
-                "are, but restore can't read this file: a server of the same version (%s) loads "
-                "it as its dump.rdb\n",
+                "%s contains values of a type that slotctl doesn't know (%d). They were copied "
+                "unchanged, but restore can't read this file: use it as the dump.rdb of a server "
+                "of the same version (%s)\n",
                 backup->shards[i].file, backup->shards[i].unknown_type, backup->shards[i].version);
     if (strays > 0)
         cli_print(backup->cli,
-            "%s of them are on nodes that don't own their slots: restore leaves them out; see "
+            "%s of them are on nodes that don't own their slots, so restore will skip them; see "
             "slotctl fix keys-elsewhere\n",
             format_count(&keys, strays));
 }
@@ -390,7 +390,7 @@ static bool backup_try(struct backup *backup, const char *path, int attempts)
         }
         if (--attempts == 0)
             break;
-        cli_print(backup->cli, "%s; once more:\n", backup->error.text);
+        cli_print(backup->cli, "%s; retrying:\n", backup->error.text);
         backup_folder_close(&backup->folder);
         backup->error.text[0] = '\0';
         if (!backup_choose(backup))
@@ -447,16 +447,16 @@ const struct cli_command backup_command = {
     .usage = "DIR",
     .summary = "save the data of all shards as RDB files",
     .description =
-        "Makes the folder DIR with an RDB file of each shard and a description, backup.json. All "
-        "shards are copied at the same time, from replicas that are in sync where there are some. "
-        "Each file has the state of one moment, but the moments of two shards may differ by "
-        "seconds. The user needs the permission for PSYNC and REPLCONF.\n"
-        "If slots move in the meantime, the backup begins anew, up to three times. An existing "
-        "backup is never overwritten. A folder without backup.json has no complete backup; the "
-        "same command starts over there. slotctl restore DIR brings the keys back, into a cluster "
+        "Creates the directory DIR with one RDB file per shard and a manifest, backup.json. All "
+        "shards are copied at the same time, from replicas that are in sync if there are any. Each "
+        "file is a point-in-time snapshot, but the snapshots of two shards may be seconds apart. "
+        "The user must be allowed to run PSYNC and REPLCONF.\n"
+        "If slots move during the backup, it starts over, up to three times. An existing backup is "
+        "never overwritten. A directory without backup.json holds an incomplete backup; running "
+        "the same command again starts over. slotctl restore DIR restores the keys into a cluster "
         "of any size.",
     .examples = { { "slotctl -p 7001 backup /backup/$(date +%F)",
-        "Each day into a folder of its own." } },
+        "Saves each day's backup in a separate directory." } },
     .words_min = 1,
     .words_max = 1,
     .completion = "@files",

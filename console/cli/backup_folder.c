@@ -33,7 +33,7 @@ static bool backup_folder_check_parent(const char *path, struct error *error)
     char *copy = memory_copy_text(path);
     bool possible = access(dirname(copy), W_OK | X_OK) == 0;
     free(copy);
-    return possible || error_set(error, "can't make the folder %s: %s", path, strerror(errno));
+    return possible || error_set(error, "can't create the directory %s: %s", path, strerror(errno));
 }
 
 bool backup_folder_check(const char *path, struct error *error)
@@ -58,7 +58,7 @@ bool backup_folder_check(const char *path, struct error *error)
     if (complete)
         return error_set(error, "%s already has a backup, which is never overwritten", path);
     if (others || (any && !marked))
-        return error_set(error, "%s has other files: a backup needs a folder of its own", path);
+        return error_set(error, "%s contains other files: a backup needs its own directory", path);
     return true;
 }
 
@@ -77,13 +77,13 @@ bool backup_folder_begin(struct backup_folder *folder, const char *path, struct 
 {
     *folder = (struct backup_folder){ .fd = -1, .mark = -1 };
     if ((size_t)snprintf(folder->path, sizeof folder->path, "%s", path) >= sizeof folder->path)
-        return error_set(error, "the name of the folder is too long");
+        return error_set(error, "the directory name is too long");
     folder->made = mkdir(path, 0700) == 0;
     if (!folder->made && errno != EEXIST)
-        return error_set(error, "can't make the folder %s: %s", path, strerror(errno));
+        return error_set(error, "can't create the directory %s: %s", path, strerror(errno));
     folder->fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (folder->fd < 0)
-        return error_set(error, "can't open the folder %s: %s", path, strerror(errno));
+        return error_set(error, "can't open the directory %s: %s", path, strerror(errno));
     folder->mark =
         openat(folder->fd, BACKUP_UNFINISHED, O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
     if (folder->mark < 0)

@@ -48,7 +48,7 @@ static bool batch_has_zero(const struct words *words)
 
 static int batch_fail_zero(struct cli *cli)
 {
-    return cli_fail(cli, CLI_USAGE, "a command line can't contain a zero byte");
+    return cli_fail(cli, CLI_USAGE, "a command line can't contain a NUL byte");
 }
 
 static int batch_run_words(struct cli *cli, const struct words *words)
@@ -116,7 +116,7 @@ static bool batch_run_line(struct batch *batch, struct bytes line)
         code = batch_fail_zero(batch->cli);
     } else if (!words_split(line, &words)) {
         code = cli_fail(batch->cli, CLI_USAGE,
-            "a quoted word must end with its quote, and a space must follow it");
+            "a quoted argument must have a closing quote, followed by a space");
     } else {
         code = words.count > 0 ? batch_run_command(batch, &words) : CLI_DONE;
         words_free(&words);
@@ -186,7 +186,7 @@ static void batch_check_file(struct batch *batch, FILE *file)
     fseeko(file, start, SEEK_SET);
     batch->code = check.code;
     if (check.code != CLI_DONE)
-        snprintf(batch->error, sizeof batch->error, "%.900s; no line has run", check.error);
+        snprintf(batch->error, sizeof batch->error, "%.900s; no line was run", check.error);
 }
 
 static int batch_run(struct cli *cli, const struct cli_arguments *arguments)
@@ -216,25 +216,26 @@ static int batch_run(struct cli *cli, const struct cli_arguments *arguments)
 }
 
 static const struct cli_field batch_fields[] = {
-    { "commands", "how many have run" },
-    { "failed", "how many of them have failed" },
-    { "results", "of each command: its line, exit_code, error, and what its own JSON has" },
+    { "commands", "number of commands that were run" },
+    { "failed", "number of commands that failed" },
+    { "results",
+        "for each command: line, exit_code, error, and the members of its own JSON output" },
     { 0 },
 };
 
 const struct cli_command batch_command = {
     .name = "batch",
     .usage = "FILE|- [--keep-going]",
-    .summary = "run slotctl commands from a file, one a line",
+    .summary = "run slotctl commands from a file, one per line",
     .description =
-        "Each line is a command as it would follow \"slotctl\". Empty lines and lines that begin "
-        "with # are skipped; \"-\" reads standard input. All commands use one connection, so -h, "
-        "-p, -a, --user and -u stand before batch. The first command that fails ends the run, "
-        "unless --keep-going is given; the exit code is that of the first failure. If a line of a "
-        "file has a wrong command or option, no line runs.",
+        "Each line is a command, written as it would follow \"slotctl\". Empty lines and lines "
+        "that begin with # are skipped; \"-\" reads standard input. All commands share one "
+        "connection, so -h, -p, -a, --user and -u must come before batch. The run stops at the "
+        "first command that fails, unless --keep-going is given; the exit code is that of the "
+        "first failure. If any line of a file has an invalid command or option, nothing is run.",
     .options = { [BATCH_KEEP_GOING] = { "--keep-going", NULL, "continue after a failure" } },
     .examples = { { "slotctl -p 7001 --yes batch changes.txt",
-        "Runs the commands of changes.txt without asking." } },
+        "Runs the commands in changes.txt without asking for confirmation." } },
     .words_min = 1,
     .words_max = 1,
     .completion = "@files",

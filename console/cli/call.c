@@ -54,9 +54,9 @@ static int call_report(struct cli *cli, const struct cli_nodes *nodes)
         call_print(cli, node, width);
     }
     cli_set(cli, "nodes", answers);
-    return failed == 0
-               ? CLI_DONE
-               : cli_fail(cli, CLI_PROBLEM, "it failed at %zu of %zu nodes", failed, nodes->count);
+    return failed == 0 ? CLI_DONE
+                       : cli_fail(cli, CLI_PROBLEM, "the command failed on %zu of %zu nodes",
+                             failed, nodes->count);
 }
 
 /* A node answers SHUTDOWN only if it refuses; else the connection ends. */
@@ -99,22 +99,22 @@ static int call_run(struct cli *cli, const struct cli_arguments *arguments)
 }
 
 static const struct cli_field call_fields[] = {
-    { "nodes", "id, address, and reply (as of exec) or error" },
+    { "nodes", "id, address, and either reply (as for exec) or error" },
     { 0 },
 };
 
 const struct cli_command call_command = {
     .name = "call",
     .usage = "[--at NODES] COMMAND [ARGUMENT...]",
-    .summary = "run a Redis command at all nodes, or at some",
+    .summary = "run a Redis command on all nodes, or on some",
     .description =
-        "Sends the command to all nodes at once, and shows each answer. It asks before commands "
-        "that can change more than the keys that they name; --yes answers for you. All that "
-        "follows call's first argument belongs to the command, so options come before it. The exit "
-        "code is 1 if a node doesn't answer, or answers with an error.",
+        "Sends the command to all nodes at once, and prints each reply. Commands that can change "
+        "more than the keys they name require confirmation, or --yes. Everything after call's "
+        "first argument is part of the Redis command, so options must come before it. The exit "
+        "code is 1 if a node doesn't answer or replies with an error.",
     .options = { [CALL_AT] = { "--at", "primaries|replicas|A,B",
                      "only these nodes (default all)" } },
-    .examples = { { "slotctl -p 7001 call DBSIZE", "Prints each node's number of keys." },
+    .examples = { { "slotctl -p 7001 call DBSIZE", "Prints the number of keys on each node." },
         { "slotctl -p 7001 call --at replicas CONFIG SET save ''",
             "Stops the replicas from saving RDB files." } },
     .words_min = 1,

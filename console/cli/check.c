@@ -48,31 +48,31 @@ static int check_run(struct cli *cli, const struct cli_arguments *arguments)
 
 static const struct cli_field check_fields[] = {
     { "verdict", "OK, warning or FAIL" },
-    { "problems", "how many clients feel now" },
-    { "warnings", "how many there will be if nobody looks after them" },
-    { "slots_served", "slots whose owner serves them" },
-    { "findings", "the worst first: kind, severity, text, node, slots, cause (the kind of another "
-                  "finding, or null), repair (what to do, or null)" },
-    { "interrupted", "what slotctl resume would list, in a sentence; or null" },
+    { "problems", "number of findings that affect clients now" },
+    { "warnings", "number of findings that will affect clients unless they are repaired" },
+    { "slots_served", "number of slots that are being served" },
+    { "findings", "most serious first: kind, severity, text, node, slots, cause (the kind of "
+                  "another finding, or null), repair (what to do, or null)" },
+    { "interrupted", "a summary of what slotctl resume would list, or null" },
     { 0 },
 };
 
 const struct cli_command check_command = {
     .name = "check",
     .usage = "[--hot-keys] [--quiet]",
-    .summary = "find what is wrong, and the command that repairs it",
+    .summary = "find problems, and show how to repair them",
     .description =
-        "Looks for slots that no node serves, that are open (a move was interrupted) or that two "
-        "nodes claim; for nodes that don't answer, refuse writes or disagree about the cluster; "
-        "for replicas that don't follow; and for what will be a problem soon. Changes nothing. "
-        "The exit code is 1 if there is a problem, and 5 if there are only warnings; notes don't "
-        "count.",
+        "Looks for slots that no node serves, that are open (their move was interrupted) or that "
+        "two nodes claim; for nodes that don't answer, refuse writes or disagree about the "
+        "cluster; for replicas that are disconnected or lagging; and for conditions that will soon "
+        "become problems. It changes nothing. The exit code is 1 if there is a problem, and 5 if "
+        "there are only warnings; notes don't count.",
     .options = { [CHECK_HOT_KEYS] = { "--hot-keys", NULL,
-                     "also find the keys and slots that get most commands: runs MONITOR for up to "
-                     "a second at each busy primary" },
+                     "also find the busiest keys and slots: runs MONITOR for up to a second on "
+                     "each busy primary" },
         [CHECK_QUIET] = { "--quiet", NULL, "print nothing when all is well, for cron" } },
     .examples = { { "slotctl -p 7001 check",
-        "Asks the node at port 7001 for the others, and then each of them." } },
+        "Discovers the cluster through the node on port 7001, and checks every node." } },
     .fields = check_fields,
     .reads = true,
     .run = check_run,

@@ -63,7 +63,7 @@ static int cli_run_command(struct cli *cli, const struct cli_arguments *argument
     struct error error;
     if (!cli->command->reads && !cli->options.dry_run &&
         !read_only_permits(&cli->options.client, &error))
-        return cli_fail(cli, CLI_NOT_CONFIRMED, "%s; --dry-run shows what would be", error.text);
+        return cli_fail(cli, CLI_NOT_CONFIRMED, "%s; --dry-run shows the plan", error.text);
     int code = cli_connect(cli);
     return code == CLI_DONE ? cli->command->run(cli, arguments) : code;
 }
@@ -81,8 +81,8 @@ int cli_run_words(struct cli *cli, int argc, char **argv)
     int code = cli_arguments_take(cli, argc, argv, &arguments);
     if (code == CLI_DONE && cli->in_file && !cli_same_connection(&before, &cli->options)) {
         code = cli_fail(cli, CLI_USAGE,
-            "a line of a batch file can't change the connection: give -h, -p, -u, --tls and the "
-            "like before batch");
+            "a line of a batch file can't change the connection: put -h, -p, -u, --tls and similar "
+            "options before batch");
     }
     if (code == CLI_DONE && command->check != NULL && !cli->options.help)
         code = command->check(cli, &arguments);
@@ -100,10 +100,10 @@ int cli_run_words(struct cli *cli, int argc, char **argv)
 }
 
 const struct cli_field cli_common_fields[] = {
-    { "version", "of this form: 1. New members may come without a new version" },
-    { "exit_code", "as in the list of exit codes" },
-    { "error", "what went wrong; only if something did" },
-    { "actions", "sentences: what a command without a plan does, or would do without --dry-run" },
+    { "version", "version of this format: 1. Members may be added without a new version" },
+    { "exit_code", "see the list of exit codes" },
+    { "error", "the error message; present only after an error" },
+    { "actions", "for a command without a plan: what it does, or would do without --dry-run" },
     { 0 },
 };
 

@@ -22,13 +22,13 @@ int cli_changes_check(struct cli *cli, const struct cli_arguments *arguments)
     for (size_t i = 0; i < sizeof changes_streams / sizeof *changes_streams; i++)
         if (strcasecmp(arguments->words[0], changes_streams[i]) == 0)
             return cli_fail(cli, CLI_USAGE,
-                "%s runs commands with one answer, and %s has many: use redis-cli",
+                "%s supports only commands with a single reply, and %s has many: use redis-cli",
                 cli->command->name, changes_streams[i]);
     for (size_t i = 0; i < sizeof changes_sessions / sizeof *changes_sessions; i++)
         if (strcasecmp(arguments->words[0], changes_sessions[i]) == 0)
             return cli_fail(cli, CLI_USAGE,
-                "%s is for commands that follow on the same connection, and slotctl sends each to "
-                "the node that has its key: put them into one script (EVAL), or use redis-cli",
+                "%s affects later commands on the same connection, but slotctl sends each command "
+                "to the node that owns its key: use a script (EVAL) or redis-cli",
                 changes_sessions[i]);
     return CLI_DONE;
 }
@@ -93,6 +93,6 @@ int cli_changes_confirm(struct cli *cli, struct cli_node *nodes, size_t node_cou
     free(argv);
     if (i == node_count)
         return cli_fail(cli, CLI_NO_CONNECTION, "%s", nodes[0].error);
-    snprintf(question, sizeof question, "Run %.60s at %.100s?", arguments->words[0], where);
+    snprintf(question, sizeof question, "Run %.60s on %.100s?", arguments->words[0], where);
     return !more || cli_plan_confirm(cli, question) ? CLI_DONE : CLI_NOT_CONFIRMED;
 }

@@ -30,7 +30,7 @@ static void cli_completion_add_findings(struct buffer *out)
 {
     const struct finding_row *row;
     for (unsigned i = 0; (row = findings_row(i)) != NULL; i++)
-        cli_completion_add(out, row->name, "a finding of check");
+        cli_completion_add(out, row->name, "a finding reported by check");
 }
 
 /* What a command takes beside its options. */

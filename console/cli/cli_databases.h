@@ -21,7 +21,7 @@ struct cli_databases {
 
 #define CLI_DATABASES_OPTION                                                                       \
     {                                                                                              \
-        "--from-database", "N", "only the keys of database N, and into database 0"                 \
+        "--from-database", "N", "copy only the keys of database N, into database 0"                \
     }
 
 /* only: the value of CLI_DATABASES_OPTION, or NULL. False: the error is kept. */

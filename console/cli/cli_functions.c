@@ -26,8 +26,7 @@ bool cli_functions_load(
             there |= cli_functions_are_known(error);
             if (error[0] != '\0' && !cli_functions_are_known(error) && keys->failure[0] == '\0')
                 snprintf(keys->failure, sizeof keys->failure,
-                    "%s: a library of functions can't be loaded: %.250s", nodes.items[j].name,
-                    error);
+                    "%s: a function library can't be loaded: %.250s", nodes.items[j].name, error);
         }
         known += there;
     }
@@ -35,6 +34,6 @@ bool cli_functions_load(
     cli_set(cli, "functions", json_integer((json_int_t)count));
     if (count > 0)
         cli_print(
-            cli, "function libraries: %zu restored, %zu were here already\n", count - known, known);
+            cli, "function libraries: %zu restored, %zu already existed\n", count - known, known);
     return keys->failure[0] == '\0';
 }

@@ -7,23 +7,23 @@
 enum { HELP_WIDTH = 79, OPTION_WIDTH = 20 };
 
 static const char help_purpose[] =
-    "slotctl shows and manages a Redis Cluster of slotd, Redis or Valkey nodes.";
+    "slotctl monitors and manages a Redis Cluster of slotd, Redis or Valkey nodes.";
 
 static const char help_names[] =
-    "A node is named by HOST:PORT, by its port where no other node has the same, or by the first "
-    "digits of its ID. Slots are written as 0-99,200,300-399.";
+    "Specify a node as HOST:PORT, by its port if that is unique, or by the first digits of its ID. "
+    "Specify slots as in 0-99,200,300-399.";
 
 static const struct cli_option help_environment[] = {
-    { .name = "SLOTCTL_NODES", .help = "the nodes, as in -h, where neither -h nor -p is given" },
+    { .name = "SLOTCTL_NODES", .help = "nodes to connect to if neither -h nor -p is given" },
     { .name = "SLOTCTL_AUTH", .help = "the password" },
-    { .name = "NO_COLOR", .help = "not empty: as the option --no-color" },
+    { .name = "NO_COLOR", .help = "if not empty, has the same effect as --no-color" },
     { 0 },
 };
 
 static const char *const help_exit_codes[] = {
     [CLI_DONE] = "done",
     [CLI_PROBLEM] = "the cluster has a problem, or the operation failed",
-    [CLI_USAGE] = "wrong arguments",
+    [CLI_USAGE] = "invalid arguments",
     [CLI_NO_CONNECTION] = "no connection to the cluster",
     [CLI_NOT_CONFIRMED] = "not confirmed: without a terminal, a change needs --yes",
     [CLI_WARNING] = "the cluster has a warning, but no problem (check and status)",
@@ -103,15 +103,16 @@ static void cli_help_write_command(struct buffer *out, const struct cli_command 
         cli_help_write_text(out, example->text, 6);
     }
     buffer_printf(out,
-        "\nOptions that all commands share: slotctl --help\n"
-        "What --json prints: slotctl %s --help --json\n",
+        "\n"
+        "Options common to all commands: slotctl --help\n"
+        "Format of the JSON output: slotctl %s --help --json\n",
         command->name);
 }
 
 static void cli_help_write_json(struct buffer *out, const struct cli_command *command)
 {
     buffer_printf(out, "slotctl %s --json prints %s with these members:\n\n", command->name,
-        command->lines ? "one JSON object a line," : "one JSON document");
+        command->lines ? "one JSON object per line," : "one JSON document");
     cli_help_write_fields(out, command->fields);
     cli_help_write_fields(out, command->plans ? cli_plan_fields : NULL);
     cli_help_write_fields(out, cli_common_fields);
@@ -121,10 +122,12 @@ static void cli_help_write_all(struct buffer *out)
 {
     buffer_printf(out, "%s\n\n", help_purpose);
     buffer_append_text(out,
-        "usage: slotctl [options]                    open the dashboard, in a terminal\n"
+        "usage: slotctl [options]                    open the dashboard (in a terminal)\n"
         "       slotctl [options] COMMAND [...]      run one command\n"
-        "       slotctl @NAME ...                    the same, for a saved cluster\n"
-        "       slotctl COMMAND --help               explain a command\n\ncommands:\n");
+        "       slotctl @NAME ...                    use a saved cluster\n"
+        "       slotctl COMMAND --help               show help for a command\n"
+        "\n"
+        "commands:\n");
     for (size_t i = 0; cli_commands[i] != NULL; i++)
         buffer_printf(out, "  %-10s %s\n", cli_commands[i]->name, cli_commands[i]->summary);
     buffer_append_text(out, "\noptions:\n");
@@ -218,10 +221,9 @@ static void cli_man_write_fields(struct buffer *out, const struct cli_field *fie
 static void cli_man_write_json(struct buffer *out)
 {
     buffer_append_text(out, ".SH JSON\n");
-    cli_man_write_text(out,
-        "With --json each command prints one JSON document to standard output, also after an "
-        "error. Commands that run until they are stopped print an object a line. All have these "
-        "members:");
+    cli_man_write_text(out, "With --json, each command prints one JSON document to standard "
+                            "output, even after an error. Commands that run until they are stopped "
+                            "print one object per line. All have these members:");
     cli_man_write_fields(out, cli_common_fields);
     buffer_append_text(out, ".PP\nCommands that make a plan also have:\n");
     cli_man_write_fields(out, cli_plan_fields);
@@ -271,11 +273,11 @@ static void cli_man_write_files(struct buffer *out)
 {
     const char *before = "";
     buffer_append_text(out, ".SH FILES\n.TP\n.B ~/.config/slotctl/config\n");
-    cli_man_write_text(out,
-        "Named clusters: behind a line [prod] stand the settings that \"slotctl @prod\" uses, one "
-        "a line, as NAME = VALUE. Settings before the first [NAME] are for all clusters. Options "
-        "on the command line behind @prod go before them. The settings are options without their "
-        "dashes, and nodes stands for -h:");
+    cli_man_write_text(
+        out, "Saved clusters. A line such as [prod] is followed by the settings that \"slotctl "
+             "@prod\" uses, one per line, as NAME = VALUE. Settings before the first [NAME] apply "
+             "to all clusters. Options after @prod on the command line override them. Settings are "
+             "named like the options, without the dashes; nodes stands for -h:");
     for (const struct cli_option *option = cli_global_options; option->name != NULL; option++) {
         if (option->setting != NULL) {
             buffer_printf(out, "%s%s", before, option->setting);
@@ -289,17 +291,18 @@ int cli_print_man(void)
 {
     struct buffer out = { 0 };
     cli_man_write_title(&out);
-    buffer_append_text(&out,
-        ".SH NAME\nslotctl \\- show and manage a Redis Cluster\n"
-        ".SH SYNOPSIS\n\\fBslotctl\\fR [\\fIoptions\\fR] [\\fIcommand\\fR ...]\n"
-        ".SH DESCRIPTION\n");
+    buffer_append_text(&out, ".SH NAME\n"
+                             "slotctl \\- monitor and manage a Redis Cluster\n"
+                             ".SH SYNOPSIS\n"
+                             "\\fBslotctl\\fR [\\fIoptions\\fR] [\\fIcommand\\fR ...]\n"
+                             ".SH DESCRIPTION\n");
     cli_man_write_text(&out, help_purpose);
-    cli_man_write_text(&out,
-        "Without a command it opens a live dashboard in the terminal; there, the key ? shows "
-        "what the other keys do. With a command it runs that and ends.");
+    cli_man_write_text(
+        &out, "Without a command, it opens a live dashboard in the terminal; press ? there for a "
+              "list of keys. With a command, it runs the command and exits.");
     buffer_append_text(&out, ".PP\n");
     cli_man_write_text(&out, help_names);
-    buffer_append_text(&out, ".SH OPTIONS\nThey may stand before or behind the command.\n");
+    buffer_append_text(&out, ".SH OPTIONS\nOptions may come before or after the command.\n");
     cli_man_write_options(&out, cli_global_options);
     buffer_append_text(&out, ".SH COMMANDS\n");
     for (size_t i = 0; cli_commands[i] != NULL; i++)

@@ -113,7 +113,7 @@ static void cli_keys_refuse(struct cli_keys_request *request, struct bytes why)
         return;
     address_format(where, &request->owner);
     error_set(&error,
-        "%.60s refuses the value of %.70s (%s), which may be from a newer server: %.*s", where,
+        "%.60s rejects the value of %.70s (%s), which may be from a newer server: %.*s", where,
         keys->refused.names, rdb_type_name((uint8_t)request->payload.data[0]),
         BYTES_SHOWN(why, 120));
     snprintf(keys->refusal, sizeof keys->refusal, "%.299s", error.text);
@@ -342,7 +342,7 @@ static void cli_keys_repeat(struct cli_keys *keys, const struct slot_set *slots,
     if (!cli_keys_finish(&again))
         cli_keys_keep_failure(keys, again.failure);
     if (again.written > 0)
-        cli_print(keys->cli, "a replica has taken over meanwhile: %s key%s written again\n",
+        cli_print(keys->cli, "a replica took over in the meantime: %s key%s written again\n",
             format_count(&count, again.written), again.written == 1 ? "" : "s");
 }
 
@@ -362,7 +362,7 @@ bool cli_keys_write_all(
         if (i < FAILOVERS_MAX)
             cli_keys_repeat(keys, &slots, write, context);
         else
-            cli_keys_keep_failure(keys, "replicas take over again and again");
+            cli_keys_keep_failure(keys, "there were too many failovers");
     }
     keys->cli->operating = false;
     keys->interrupt = NULL;

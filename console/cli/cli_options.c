@@ -46,7 +46,7 @@ static bool cli_options_password_file(
 {
     options->password_command[0] = '\0';
     return cli_options_copy(
-        options->password_file, sizeof options->password_file, value, "path of the file", error);
+        options->password_file, sizeof options->password_file, value, "file path", error);
 }
 
 static bool cli_options_password_command(
@@ -127,7 +127,7 @@ static bool cli_options_timeout(struct cli_options *options, const char *value, 
     double seconds;
     if (!number_parse_double(bytes_of(value), &seconds) || !(seconds >= 0.001) || seconds > 1e6) {
         return error_set(
-            error, "--timeout must be seconds from 0.001 to 1000000, not \"%.40s\"", value);
+            error, "--timeout must be from 0.001 to 1000000 seconds, not \"%.40s\"", value);
     }
     options->timeout_ms = (int64_t)ceil(seconds * 1000);
     return true;
@@ -156,8 +156,7 @@ static bool cli_options_no_color(
 
 static bool cli_options_theme(struct cli_options *options, const char *value, struct error *error)
 {
-    return cli_options_copy(
-        options->theme, sizeof options->theme, value, "name of the theme", error);
+    return cli_options_copy(options->theme, sizeof options->theme, value, "theme name", error);
 }
 
 static bool cli_options_no_mouse(
@@ -177,52 +176,52 @@ static bool cli_options_help(struct cli_options *options, const char *value, str
 }
 
 const struct cli_option cli_global_options[] = {
-    { "-h", "HOST", "any nodes of the cluster: HOST[:PORT],...; the first that answers is used",
+    { "-h", "HOST", "seed nodes, as HOST[:PORT],...; the first that answers is used",
         .take = cli_options_host, .setting = "nodes" },
-    { "-p", "PORT", "their port, if none is given there (default 6379)", .take = cli_options_port },
-    { "-a", "PASSWORD", "password; safer in the environment variable SLOTCTL_AUTH",
+    { "-p", "PORT", "port for hosts that are given without one (default 6379)",
+        .take = cli_options_port },
+    { "-a", "PASSWORD", "password; the environment variable SLOTCTL_AUTH is safer",
         .take = cli_options_password },
-    { "--password-file", "FILE", "file with the password, which only you may read",
+    { "--password-file", "FILE", "read the password from a file that only you can read",
         .take = cli_options_password_file, .setting = "password-file", .connects = true },
-    { "--password-command", "COMMAND", "command that prints the password",
+    { "--password-command", "COMMAND", "run a command that prints the password",
         .take = cli_options_password_command, .setting = "password-command", .connects = true },
-    { "--user", "NAME", "user to whom the password belongs", .take = cli_options_user,
-        .setting = "user", .connects = true },
-    { "-u", "URI", "all of these in one: redis[s]://[user:password@]host[:port]", "--uri",
+    { "--user", "NAME", "ACL user name", .take = cli_options_user, .setting = "user",
+        .connects = true },
+    { "-u", "URI", "connection URI: redis[s]://[user:password@]host[:port]", "--uri",
         .take = cli_options_uri },
-    { "--tls", NULL, "connect with TLS; so do the next five", .take = cli_options_tls,
+    { "--tls", NULL, "connect with TLS; implied by the next five options", .take = cli_options_tls,
         .setting = "tls", .connects = true },
-    { "--cacert", "FILE",
-        "certificates of trusted issuers (default: the system's); or their folder",
+    { "--cacert", "FILE", "file or directory with trusted CA certificates (default: the system's)",
         .take = cli_options_cacert, .setting = "cacert", .connects = true },
-    { "--cert", "FILE", "certificate that slotctl shows to the nodes", .take = cli_options_cert,
-        .setting = "cert", .connects = true },
-    { "--key", "FILE", "its key; not needed if it is in the same file", .take = cli_options_key,
-        .setting = "key", .connects = true },
-    { "--sni", "NAME", "the name for which the nodes' certificates must be valid",
+    { "--cert", "FILE", "client certificate", .take = cli_options_cert, .setting = "cert",
+        .connects = true },
+    { "--key", "FILE", "private key of the client certificate, unless it is in the same file",
+        .take = cli_options_key, .setting = "key", .connects = true },
+    { "--sni", "NAME", "name for which the nodes' certificates must be valid",
         .take = cli_options_sni, .setting = "sni", .connects = true },
-    { "--insecure", NULL, "accept any certificate: anybody in between can read and change all",
+    { "--insecure", NULL,
+        "accept any certificate; an attacker on the network can then read and change all traffic",
         .take = cli_options_insecure, .setting = "insecure", .connects = true },
-    { "--map", "FROM=TO,...",
-        "connect to TO instead of FROM, which nodes announce; both HOST[:PORT]",
+    { "--map", "FROM=TO,...", "connect to TO when a node announces FROM; both are HOST[:PORT]",
         .take = cli_options_map, .setting = "map", .connects = true },
-    { "--read-only", NULL, "send no command that may change something",
+    { "--read-only", NULL, "never send a command that can change anything",
         .take = cli_options_read_only, .setting = "read-only" },
     { "--timeout", "SECONDS",
-        "limit for each answer (default 5); of wait, up and down: for all (60)",
+        "time limit per reply (default 5); for wait, up and down, the total limit (default 60)",
         .take = cli_options_timeout, .setting = "timeout" },
     { "--json", NULL, "print one JSON document instead of text", .take = cli_options_json },
-    { "--yes", NULL, "make changes without asking", "-y", .take = cli_options_yes },
-    { "--dry-run", NULL, "print the plan of a change, and change nothing", "-n",
+    { "--yes", NULL, "make changes without asking for confirmation", "-y",
+        .take = cli_options_yes },
+    { "--dry-run", NULL, "print the plan without changing anything", "-n",
         .take = cli_options_dry_run },
     { "--no-color", NULL, "print without colours", .take = cli_options_no_color },
-    { "--theme", "NAME", "colours of the dashboard: dark, light, contrast, colorblind",
+    { "--theme", "NAME", "colour theme of the dashboard: dark, light, contrast, colorblind",
         .take = cli_options_theme, .setting = "theme" },
-    { "--no-mouse", NULL, "leave the mouse to the terminal, also in the dashboard",
-        .take = cli_options_no_mouse, .setting = "no-mouse" },
+    { "--no-mouse", NULL, "don't capture the mouse in the dashboard", .take = cli_options_no_mouse,
+        .setting = "no-mouse" },
     { "--version", NULL, "print the version", .take = cli_options_version },
-    { "--help", NULL, "print this help; behind a command, the help for that command",
-        .take = cli_options_help },
+    { "--help", NULL, "print this help, or the help for a command", .take = cli_options_help },
     { 0 },
 };
 

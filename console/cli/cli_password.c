@@ -24,9 +24,9 @@ bool cli_password_read(const char *path, char *password, size_t size, struct err
     bool taken = !open && cli_password_take_line(file, password, size);
     fclose(file);
     if (open)
-        return error_set(
-            error, "others can read the password file %.200s; run: chmod 600 %.200s", path, path);
-    return taken || error_set(error, "the password file %.300s has no first line", path);
+        return error_set(error,
+            "other users can read the password file %.200s; run: chmod 600 %.200s", path, path);
+    return taken || error_set(error, "the password file %.300s is empty", path);
 }
 
 bool cli_password_run(const char *command, char *password, size_t size, struct error *error)

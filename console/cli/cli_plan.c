@@ -22,17 +22,19 @@ enum { PLAN_SIGNALS = 3 };
 static const int cli_plan_signals[PLAN_SIGNALS] = { SIGINT, SIGTERM, SIGHUP };
 
 const struct cli_field cli_plan_fields[] = {
-    { "plan", "what is done: operation, summary, notes, and command, which makes the same plan" },
-    { "plan.nodes", "id, address, role, slots_before, slots_after; of a rebalance by keys or bytes "
-                    "also keys_before and keys_after, or bytes_before and bytes_after" },
+    { "plan", "the plan: operation, summary, notes, and command (a command line that makes the "
+              "same plan)" },
+    { "plan.nodes", "id, address, role, slots_before, slots_after; for a rebalance by keys or "
+                    "bytes also keys_before and keys_after, or bytes_before and bytes_after" },
     { "plan.steps", "step (its kind), text, node and peer (IDs), slots, slot_count, keys, bytes, "
                     "epoch, directive, value" },
-    { "outcome", "succeeded, failed or cancelled; with --dry-run this and the next are missing" },
-    { "text", "the result in a sentence" },
-    { "state", "in which state the cluster is after a failure; else null" },
-    { "resume", "the command that continues after a failure; else null" },
-    { "events", "what happened: at (seconds from the start), kind (step or phase), text" },
-    { "earlier", "if several plans were run: those before the last, with the same members" },
+    { "outcome", "succeeded, failed or cancelled; with --dry-run, this and the following members "
+                 "are absent" },
+    { "text", "a summary of the result" },
+    { "state", "the state of the cluster after a failure; otherwise null" },
+    { "resume", "the command that continues after a failure; otherwise null" },
+    { "events", "the events: at (seconds since the start), kind (step or phase), text" },
+    { "earlier", "if several plans were run: all but the last, with the same members" },
     { 0 },
 };
 
@@ -56,7 +58,7 @@ bool cli_plan_confirm(struct cli *cli, const char *question)
         return true;
     if (cli->options.json || !isatty(STDIN_FILENO) || !isatty(STDERR_FILENO)) {
         cli_fail(cli, CLI_NOT_CONFIRMED,
-            "nothing was changed: there is no terminal to ask at; --yes%s confirms it",
+            "nothing was changed: there is no terminal to ask for confirmation; use --yes%s",
             cli->command->verbatim ? " before the command's arguments" : "");
         return false;
     }
@@ -129,8 +131,8 @@ static void cli_plan_on_signal(evutil_socket_t number, short what, void *context
         return;
     }
     cli_plan_end_progress(run);
-    fprintf(stderr,
-        "cancelling: what is under way comes to a clear end first; Ctrl-C again stops at once\n");
+    fprintf(
+        stderr, "cancelling: finishing the work in progress; press Ctrl-C again to stop at once\n");
     operation_cancel(run->operation);
 }
 
@@ -148,11 +150,12 @@ static int cli_plan_report(struct plan_run *run)
         operation_progress(run->operation, &progress);
         cli_print(cli, "%s\n", report->text);
         if (progress.cancelling && (cli->file != NULL || cli->in_file))
-            return cli_fail(cli, CLI_PROBLEM, "interrupted; this was still done: %s", report->text);
+            return cli_fail(
+                cli, CLI_PROBLEM, "interrupted, but this was completed: %s", report->text);
         return CLI_DONE;
     }
     return cli_fail(cli, CLI_PROBLEM, "%s%s%s%s%s", report->text,
-        report->state[0] != '\0' ? "\nstate now: " : "", report->state,
+        report->state[0] != '\0' ? "\ncurrent state: " : "", report->state,
         report->resume[0] != '\0' ? "\nto continue: " : "", report->resume);
 }
 
@@ -291,8 +294,8 @@ int cli_plan_run_whole(struct cli *cli, json_t *about, int (*run)(void *context)
     if (result == OPERATION_FILE_BUSY)
         return cli_fail(cli, CLI_PROBLEM, "%s", error.text);
     if (result == OPERATION_FILE_FAILED)
-        cli_print(
-            cli, "if slotctl is killed, \"slotctl resume\" won't know of this: %s\n", error.text);
+        cli_print(cli, "if slotctl is killed, \"slotctl resume\" won't list this operation: %s\n",
+            error.text);
     struct event *signals[PLAN_SIGNALS];
     if (cli->file != NULL)
         cli_plan_watch_signals(cli, signals, cli_plan_on_signal_between, cli);

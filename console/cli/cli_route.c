@@ -65,7 +65,7 @@ static bool cli_route_ask_member(struct client_node *node, const struct reply_re
                  cli_route_find_member(&topology, redirect, address);
     topology_free(&topology);
     if (!found)
-        error_set(error, "redirected to %.255s:%u, which is no member of the cluster%s%.150s",
+        error_set(error, "redirected to %.255s:%u, which is not a member of the cluster%s%.150s",
             redirect->host, redirect->port, reply_is_error(reply) ? ": " : "",
             reply_is_error(reply) ? reply->str : "");
     freeReplyObject(reply);

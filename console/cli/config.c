@@ -141,7 +141,7 @@ static void config_write_values(
         buffer_append_text(out, differs ? "\n    " : " ");
         cli_reply_write_clean(out, text);
         if (differs) {
-            buffer_append_text(out, "  at ");
+            buffer_append_text(out, "  on ");
             config_write_names(out, nodes, values, json_string_value(value));
         }
     }
@@ -191,7 +191,7 @@ static int config_show(
                           : cli_fail(cli, CLI_PROBLEM, "%zu directive%s", count,
                                 count == 1 ? " differs" : "s differ");
     return count > 0 ? CLI_DONE
-                     : cli_fail(cli, CLI_PROBLEM, "no directive fits \"%.100s\"", pattern);
+                     : cli_fail(cli, CLI_PROBLEM, "no directive matches \"%.100s\"", pattern);
 }
 
 /* --- changes --- */
@@ -284,7 +284,7 @@ static json_t *config_about(const struct config_request *request)
         json_array_append_new(lines, json_stringn(line.data, line.len));
         json_array_append_new(backs, json_stringn(back.data, back.len));
     }
-    snprintf(summary, sizeof summary, "set %.60s at %zu nodes", request->directive,
+    snprintf(summary, sizeof summary, "set %.60s on %zu nodes", request->directive,
         json_array_size(ids));
     buffer_free(&at);
     buffer_free(&line);
@@ -338,9 +338,7 @@ static int config_change_run(
     free(targets);
     if (code == CLI_DONE && !cli->options.dry_run)
         cli_print(cli, "done%s\n",
-            request->rewrite
-                ? ""
-                : "; --rewrite also writes it into the configuration files of the nodes");
+            request->rewrite ? "" : "; --rewrite also writes it to the nodes' configuration files");
     return code;
 }
 
@@ -450,19 +448,19 @@ static const struct cli_field config_fields[] = {
 const struct cli_command config_command = {
     .name = "config",
     .usage = "get PATTERN | diff | set NAME VALUE | undo [NAME]",
-    .summary = "show, compare and change directives of all nodes",
+    .summary = "show, compare and change the configuration of all nodes",
     .description =
-        "get shows the values of all nodes, diff only those that should be equal and aren't. set "
-        "changes a directive at all nodes, or at none if one refuses. undo takes the last set "
-        "back, or the last one of NAME; passwords aren't remembered for it.",
+        "get shows the values on all nodes; diff shows only those that differ but should be equal. "
+        "set changes a directive on all nodes, or on none if any node rejects it. undo reverts the "
+        "last set, or the last set of NAME; passwords aren't stored, so they can't be reverted.",
     .options = { [CONFIG_AT] = { "--at", "primaries|replicas|A,B",
                      "only these nodes (default all)" },
         [CONFIG_REWRITE] = { "--rewrite", NULL,
-            "also write the new value into the nodes' configuration files" } },
+            "also write the new value to the nodes' configuration files" } },
     .examples = { { "slotctl -p 7001 config diff",
                       "Shows where the nodes' configuration differs." },
         { "slotctl -p 7001 config set maxmemory 2gb --rewrite",
-            "Sets the limit of all nodes, also for their next start." } },
+            "Sets the memory limit on all nodes, and keeps it across restarts." } },
     .words_min = 1,
     .words_max = 3,
     .completion = "get|diff|set|undo",

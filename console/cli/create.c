@@ -63,15 +63,14 @@ static int create_run(struct cli *cli, const struct cli_arguments *arguments)
 const struct cli_command create_command = {
     .name = "create",
     .usage = "HOST:PORT... [--replicas N]",
-    .summary = "make a cluster of empty nodes",
-    .description = "Makes a cluster of nodes that run, hold no keys and know no other nodes. All "
-                   "16384 slots are divided evenly among the primaries. A cluster has at least 3 "
-                   "primaries, so --replicas 1 needs 6 nodes. Where the nodes are on several "
-                   "hosts, a primary and its replicas get different ones.",
-    .options = { [CREATE_REPLICAS] = { "--replicas", "N",
-                     "replicas of each primary (default 0)" } },
+    .summary = "create a cluster from empty nodes",
+    .description = "Creates a cluster from running nodes that hold no keys and know no other "
+                   "nodes. All 16384 slots are divided evenly among the primaries. A cluster has "
+                   "at least 3 primaries, so --replicas 1 needs 6 nodes. If the nodes run on "
+                   "several hosts, a primary and its replicas are placed on different hosts.",
+    .options = { [CREATE_REPLICAS] = { "--replicas", "N", "replicas per primary (default 0)" } },
     .examples = { { "slotctl create 10.0.0.1:6379 10.0.0.2:6379 10.0.0.3:6379",
-        "Makes a cluster of three primaries without replicas." } },
+        "Creates a cluster of three primaries without replicas." } },
     .words_min = 1,
     .words_max = -1,
     .own_nodes = true,

@@ -12,7 +12,8 @@ static int down_run(struct cli *cli, const struct cli_arguments *arguments)
     unsigned stopped = 0;
     struct error error;
     if (dir == NULL)
-        return cli_fail(cli, CLI_USAGE, "down needs --dir DIR: the folder that up was given");
+        return cli_fail(
+            cli, CLI_USAGE, "down needs --dir DIR: the directory that was passed to up");
     if (!local_list(dir, ports, &count, &error))
         return cli_fail(cli, CLI_USAGE, "%s", error.text);
     cli_announce(cli, "stop %zu node%s in %s", count, count == 1 ? "" : "s", dir);
@@ -32,7 +33,7 @@ static int down_run(struct cli *cli, const struct cli_arguments *arguments)
 }
 
 static const struct cli_field down_fields[] = {
-    { "stopped", "how many nodes were running" },
+    { "stopped", "number of nodes that were running" },
     { 0 },
 };
 
@@ -40,10 +41,10 @@ const struct cli_command down_command = {
     .name = "down",
     .usage = "--dir DIR",
     .summary = "stop the nodes that up started",
-    .description =
-        "Each node saves its data and ends. \"slotctl up\" with the same folder starts them again.",
-    .options = { [DOWN_DIR] = { "--dir", "DIR", "folder that up was given" } },
-    .examples = { { "slotctl down --dir demo", "Stops all nodes in the folder demo." } },
+    .description = "Each node saves its data and exits. \"slotctl up\" with the same directory "
+                   "starts them again.",
+    .options = { [DOWN_DIR] = { "--dir", "DIR", "directory that was passed to up" } },
+    .examples = { { "slotctl down --dir demo", "Stops all nodes in the directory demo." } },
     .whole_timeout = true,
     .own_nodes = true,
     .fields = down_fields,

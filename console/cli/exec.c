@@ -40,7 +40,7 @@ static int exec_shut_down(struct cli *cli, const struct bytes *argv, size_t argc
 static int exec_run(struct cli *cli, const struct cli_arguments *arguments)
 {
     if (cli->options.dry_run) {
-        cli_announce(cli, "would run %s at the node that has its key", arguments->words[0]);
+        cli_announce(cli, "would run %s on the node that owns its key", arguments->words[0]);
         return CLI_DONE;
     }
     int code = exec_confirm(cli, arguments);
@@ -74,21 +74,21 @@ static int exec_run(struct cli *cli, const struct cli_arguments *arguments)
 }
 
 static const struct cli_field exec_fields[] = {
-    { "node", "the address of the node that answered" },
-    { "reply", "a text, a number, a list, null; {\"error\": text} within a list; bytes that are no "
-               "text are {\"hex\": digits}" },
+    { "node", "the address of the node that replied" },
+    { "reply", "a string, a number, an array or null; an error in an array is {\"error\": text}; "
+               "binary data is {\"hex\": digits}" },
     { 0 },
 };
 
 const struct cli_command exec_command = {
     .name = "exec",
     .usage = "COMMAND [ARGUMENT...]",
-    .summary = "run a Redis command at the node that has its key",
+    .summary = "run a Redis command on the node that owns its key",
     .description =
-        "Sends the command to the node of -h and -p, and follows its redirects to the node that "
-        "has the key. All that follows exec's first argument belongs to the command, so slotctl's "
-        "own options come before exec. It asks before commands that can change more than the keys "
-        "that they name, such as FLUSHALL and EVAL; --yes answers for you.",
+        "Sends the command to the node given with -h and -p, and follows redirects to the node "
+        "that owns the key. Everything after exec's first argument is part of the Redis command, "
+        "so slotctl's own options must come before exec. Commands that can change more than the "
+        "keys they name, such as FLUSHALL and EVAL, require confirmation, or --yes.",
     .examples = { { "slotctl -p 7001 exec GET user:1000", "Prints the value of a key." } },
     .words_min = 1,
     .words_max = -1,

@@ -10,7 +10,7 @@ static int failover_run(struct cli *cli, const struct cli_arguments *arguments)
     struct plan plan;
     struct error error;
     if (force && takeover)
-        return cli_fail(cli, CLI_USAGE, "--force and --takeover: give one of them");
+        return cli_fail(cli, CLI_USAGE, "--force and --takeover can't be used together");
     int node, code = cli_read_node(cli, arguments, &node);
     if (code != CLI_DONE)
         return code;
@@ -26,19 +26,19 @@ const struct cli_command failover_command = {
     .name = "failover",
     .usage = "NODE [--force|--takeover]",
     .summary = "make a replica the primary of its shard",
-    .description =
-        "NODE is the replica that takes over, or a primary, whose most advanced replica then takes "
-        "over. Without options the primary first hands over all writes, so nothing is lost. "
-        "--force is for a primary that is down, if no replica has taken over by itself: writes "
-        "that had not reached the replica are lost. --takeover is the last resort, for when most "
-        "primaries are down: no other node is asked, so for a while two nodes may claim the same "
-        "slots.",
+    .description = "NODE is the replica to promote, or a primary, in which case its most "
+                   "up-to-date replica is promoted. Without options, the replica first receives "
+                   "all writes from the primary, so nothing is lost. Use --force if the primary is "
+                   "down and no replica has taken over automatically: writes that had not reached "
+                   "the replica are lost. --takeover is the last resort when most primaries are "
+                   "down: there is no vote, so two nodes may claim the same slots for a while.",
     .options = { [FAILOVER_FORCE] = { "--force", NULL, "don't wait for the primary" },
-        [FAILOVER_TAKEOVER] = { "--takeover", NULL, "don't ask the other primaries either" } },
+        [FAILOVER_TAKEOVER] = { "--takeover", NULL,
+            "don't wait for a vote of the other primaries either" } },
     .examples = { { "slotctl -p 7001 failover 7001",
-                      "Lets a replica take over from the node at port 7001." },
+                      "Promotes a replica of the node on port 7001." },
         { "slotctl -p 7002 failover 7004 --force",
-            "Lets the replica at port 7004 take over from its primary, which is down." } },
+            "Promotes the replica on port 7004, whose primary is down." } },
     .words_min = 1,
     .words_max = 1,
     .plans = true,

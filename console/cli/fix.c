@@ -45,8 +45,8 @@ static bool fix_check_name(struct cli *cli, const char *name)
         }
         buffer_printf(&known, "%s%s", i > 0 ? ", " : "", row->name);
     }
-    cli_fail(cli, CLI_USAGE, "there is no finding \"%.60s\"; there are %.*s", name, (int)known.len,
-        known.data);
+    cli_fail(cli, CLI_USAGE, "there is no finding \"%.60s\"; valid names are %.*s", name,
+        (int)known.len, known.data);
     buffer_free(&known);
     return false;
 }
@@ -140,7 +140,7 @@ static bool fix_leave_unplanned(struct fix *fix, const struct finding *finding, 
         return fix_leave(fix, finding, why);
     plan_free(&plan);
     struct buffer text = { 0 };
-    buffer_printf(&text, "%s; to do it all the same: --accept-loss ", why);
+    buffer_printf(&text, "%s; to proceed anyway: --accept-loss ", why);
     format_ranges(finding->slots, 0, &text);
     buffer_terminate(&text);
     fix_leave(fix, finding, text.data);
@@ -162,13 +162,14 @@ static bool fix_repair(struct fix *fix, const struct finding *finding, int *code
     struct plan plan;
     struct error error;
     if (fix_has_reported(fix, finding, "repaired"))
-        return fix_leave(fix, finding, "it is still so after its repair");
+        return fix_leave(fix, finding, "it persists after the repair");
     if (!plan_repair(cli->model, finding, &fix->lossy, &plan, &error))
         return fix_leave_unplanned(fix, finding, error.text);
     if (fix_must_be_named(fix, &plan)) {
         plan_free(&plan);
         return fix_leave(fix, finding,
-            "it has a price, which --dry-run shows, so --yes does it only where it is named");
+            "the repair has side effects (see --dry-run), so --yes applies it only if you name the "
+            "finding");
     }
     cli_print(cli, "%s\n", finding->text);
     fix_report(fix, finding, cli->options.dry_run ? "planned" : "repaired", "");
@@ -241,7 +242,7 @@ static void fix_wait_for_named(struct fix *fix)
                 longest = row->settle_ms;
     if (longest <= LONG_MS || fix_has_work(fix))
         return;
-    cli_print(fix->cli, "looking at the nodes for half a minute\n");
+    cli_print(fix->cli, "observing the nodes for 30 seconds\n");
     client_run_until(fix->cli->client, fix_has_work, fix, 2 * MODEL_WINDOW_MS + longest + LONG_MS);
 }
 
@@ -254,11 +255,11 @@ static void fix_print_end(const struct fix *fix)
     if (fix->done > 0)
         cli_print(fix->cli, "%s\n",
             fix->cli->options.dry_run ? "nothing was changed: this is what fix would do"
-            : fix->lost               ? "all is repaired, but keys were lost: see above"
-                                      : "all is repaired");
+            : fix->lost               ? "everything is repaired, but keys were lost: see above"
+                                      : "everything is repaired");
     else
         cli_print(fix->cli, "there is nothing to repair%s\n",
-            notes ? "; what check notes is repaired only if it is named" : "");
+            notes ? "; notes are repaired only if you name them" : "");
 }
 
 static int fix_run(struct cli *cli, const struct cli_arguments *arguments)
@@ -283,8 +284,8 @@ static int fix_run(struct cli *cli, const struct cli_arguments *arguments)
 }
 
 static const struct cli_field fix_fields[] = {
-    { "repairs", "of each finding: kind, node (empty: none), text, result (planned, repaired, not "
-                 "repaired), why (it wasn't)" },
+    { "repairs", "for each finding: kind, node (empty if none), text, result (planned, repaired, "
+                 "not repaired), why (the reason if it was not repaired)" },
     { 0 },
 };
 
@@ -293,17 +294,18 @@ const struct cli_command fix_command = {
     .usage = "[--accept-loss SLOTS] [FINDING ...]",
     .summary = "repair what check finds",
     .description =
-        "Repairs all that check finds, or only the findings named. Each repair is shown and "
-        "asked for first; --yes answers for you, --dry-run only shows them. Open slots are "
-        "finished where they were going, or put back; slots without an owner go to the node that "
-        "has most of their keys, once all primaries have said how many they have.\n"
-        "What could lose or overwrite keys is left alone, and fix says why. --accept-loss with "
-        "these slots, or \"all\", allows it; --yes doesn't. Keys are named before they are "
-        "overwritten; of more than 200, the rest are counted.\n"
-        "Some repairs have a price: a script ends, connections are closed, a node may use more "
-        "memory. --yes does them only if the finding is named. Notes are repaired only if they are "
-        "named. To find a hot-slot or hot-key that is named, MONITOR runs for up to a second at "
-        "each busy primary.\n"
+        "Repairs everything that check finds, or only the named findings. Each repair is shown "
+        "first and must be confirmed; --yes confirms all, and --dry-run only shows them. "
+        "Interrupted slot moves are finished or rolled back. Slots without an owner are assigned "
+        "to the node that has most of their keys, once all primaries have reported their key "
+        "counts.\n"
+        "A repair that could lose or overwrite keys is skipped, and fix explains why. To allow it, "
+        "use --accept-loss with these slots or with \"all\"; --yes is not enough. Keys are listed "
+        "before they are overwritten; after the first 200, they are only counted.\n"
+        "Some repairs have side effects: a script is killed, connections are closed, or a node may "
+        "use more memory. --yes applies them only if you name the finding. Notes, too, are "
+        "repaired only if you name them. If you name hot-slot or hot-key, MONITOR runs for up to a "
+        "second on each busy primary.\n"
         "fix can be interrupted and run again.",
     .options = { [FIX_ACCEPT_LOSS] = { "--accept-loss", "SLOTS|all",
                      "slots whose keys may be lost: 0-99,200, or all" } },

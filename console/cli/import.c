@@ -210,8 +210,7 @@ static int import_connect(struct import *import)
     import_open_source(import, &import->sources[0], 0);
     import_find_primaries(import);
     if (import->own)
-        return cli_fail(import->cli, CLI_USAGE,
-            "the source is a node of the cluster into which the keys would be copied");
+        return cli_fail(import->cli, CLI_USAGE, "the source is a node of the target cluster");
     import_check_version(import);
     import_read_functions(import);
     return import->failure[0] == '\0' && import_count_keys(import)
@@ -401,7 +400,7 @@ static void import_copy_source(struct import *import)
             return;
         if (reply->elements != 2 || !reply_text(reply->element[0], &next) ||
             next.len >= sizeof cursor) {
-            import_keep_failure(import, "the source's answer to SCAN can't be read");
+            import_keep_failure(import, "the source's reply to SCAN can't be parsed");
             freeReplyObject(reply);
             return;
         }
@@ -468,7 +467,7 @@ static void import_copy_attempts(struct import *import, struct cli_keys *total)
             import_keep_failure(import, "slots of the source are moving: some keys may be missing");
             break;
         }
-        cli_print(import->cli, "slots of the source have moved: looks for missing keys\n");
+        cli_print(import->cli, "slots of the source have moved: looking for missing keys\n");
     }
 }
 
@@ -491,7 +490,7 @@ static int import_copy_all(void *context)
     cli_print(cli, "%s copied (%s)", format_keys(&count, total.written),
         format_bytes(&size, total.bytes));
     if (total.existing.count > 0)
-        cli_print(cli, "; %s were here already and stay as they are: --replace overwrites them",
+        cli_print(cli, "; %s already existed and were skipped: --replace overwrites them",
             format_count(&count, total.existing.count));
     cli_print(cli, "\n");
     if (follow != NULL && import->failure[0] == '\0')
@@ -504,12 +503,12 @@ static int import_copy_all(void *context)
         return CLI_DONE;
     if (import->follow)
         return cli_fail(cli, CLI_PROBLEM,
-            "%s\nDon't switch over: the cluster may lack writes. To begin again, repeat the "
-            "command "
-            "with --replace. Keys that have been deleted at the source meanwhile will stay here.",
+            "%s\nDon't switch over: the cluster may be missing writes. To start again, repeat the "
+            "command with --replace. Keys deleted at the source in the meantime will remain here.",
             import->failure);
-    return cli_fail(cli, CLI_PROBLEM, "%s\nto continue: the same command again%s", import->failure,
-        import->replace ? ", but without --replace, so that it overwrites nothing newer" : "");
+    return cli_fail(cli, CLI_PROBLEM, "%s\nto continue, run the same command again%s",
+        import->failure,
+        import->replace ? ", but without --replace, so that newer values aren't overwritten" : "");
 }
 
 /* The command for `slotctl resume`, without the password that the source may need, and without
@@ -550,19 +549,19 @@ static int import_announce(struct import *import)
     int64_t others = cli_databases_sum(&import->databases, false);
     if (cli->model->served < SLOT_COUNT)
         return cli_fail(cli, CLI_PROBLEM,
-            "%u slots are not served, so their keys can't be written; slotctl check says why",
+            "%u slots are not served, so their keys can't be written; slotctl check shows the "
+            "cause",
             SLOT_COUNT - cli->model->served);
     if (import->follow && !import->replace && cli->model->keys > 0)
         return cli_fail(cli, CLI_PROBLEM,
             "nothing was written, because this cluster has %s. --follow overwrites and deletes "
-            "keys "
-            "here when the source does; add --replace to allow that",
+            "keys here when the source does; add --replace to allow that",
             format_keys(&count, cli->model->keys));
     cli_announce(cli, "copy %sabout %s from %zu node%s%s",
-        import->match == NULL ? "" : "those that fit of ", format_keys(&count, import->total),
+        import->match == NULL ? "" : "the matching keys among ", format_keys(&count, import->total),
         import->source_count, import->source_count == 1 ? "" : "s",
         import->follow ? ", and then all changes until you switch over"
-                       : "; keys that change there meanwhile may arrive as they were before");
+                       : "; changes made there during the import may be missed");
     cli_set(cli, "other_databases", json_integer(others));
     if (others > 0)
         cli_print(cli, "  %s in other databases\n", format_keys(&count, others));
@@ -597,13 +596,13 @@ static int import_run(struct cli *cli, const struct cli_arguments *arguments)
 }
 
 static const struct cli_field import_fields[] = {
-    { "copied", "how many keys" },
-    { "existing", "keys that were here already and were not copied" },
+    { "copied", "number of keys copied" },
+    { "existing", "keys that already existed and were not copied" },
+    { "refused", "keys that this cluster rejected" },
+    { "functions", "function libraries" },
     { "changes", "with --follow: how many times a changed key was copied again, or deleted" },
-    { "refused", "keys that this cluster refused" },
-    { "functions", "libraries of functions" },
     { "other_databases",
-        "keys in databases that the cluster doesn't have, or that --from-database leaves out" },
+        "keys in databases that the cluster doesn't have, or that --from-database excludes" },
     { 0 },
 };
 
@@ -612,32 +611,31 @@ const struct cli_command import_command = {
     .usage = "SOURCE [--follow] [--match PATTERN] [--replace] [--from-database N]",
     .summary = "copy the keys of another server or cluster into this one",
     .description =
-        "SOURCE is HOST:PORT or redis://USER:PASSWORD@HOST:PORT: a single server, or any node of a "
-        "cluster. @NAME takes it from ~/.config/slotctl/config, with its password and its "
-        "certificates. Its keys stay there. Stop its clients first, or use --follow. "
-        "After an interruption the same command "
-        "continues: keys that are here already are left as they are. So does slotctl resume, but "
-        "it doesn't know a password that stood in the command, and never overwrites a key. "
-        "Functions are copied, too, but not "
-        "with --match.\n"
+        "SOURCE is a single server or any node of a cluster, given as HOST:PORT or "
+        "redis://USER:PASSWORD@HOST:PORT. @NAME takes the address, password and certificates from "
+        "~/.config/slotctl/config. The source keeps its keys. Stop its clients first, or use "
+        "--follow. To continue after an "
+        "interruption, run the same command again: keys that already exist are skipped. slotctl "
+        "resume also continues an import, but it doesn't know a password given on the command "
+        "line, and never overwrites a key. Functions are copied too, unless --match is given.\n"
         "With --follow, slotctl then keeps copying the keys that change, and shows the lag. To "
-        "switch over, stop the clients of the source and press Enter, or send a line to standard "
-        "input, or SIGUSR1. The import finishes when it has copied everything and the source has "
-        "had "
-        "no writes for a second. The source must allow PSYNC.\n"
-        "All databases are copied. A cluster has only database 0, except of Valkey 9 with "
-        "cluster-databases: if the source has keys in others, nothing is copied without "
+        "switch over, stop the clients of the source and press Enter (in a script, send a line to "
+        "standard input, or SIGUSR1). The import finishes when it has copied everything and the "
+        "source has had no writes for one second. The source must allow PSYNC.\n"
+        "All databases are copied. A cluster has only database 0, except for Valkey 9 with "
+        "cluster-databases: if the source has keys in other databases, nothing is copied without "
         "--from-database.",
-    .options = { [IMPORT_MATCH] = { "--match", "PATTERN", "only keys that fit, as in KEYS" },
-        [IMPORT_REPLACE] = { "--replace", NULL, "overwrite keys that are here already" },
+    .options = { [IMPORT_MATCH] = { "--match", "PATTERN",
+                     "only keys that match the pattern, as in KEYS" },
+        [IMPORT_REPLACE] = { "--replace", NULL, "overwrite keys that already exist" },
         [IMPORT_DATABASE] = CLI_DATABASES_OPTION,
         [IMPORT_FOLLOW] = { "--follow", NULL, "keep copying changes until you switch over" } },
     .examples = { { "slotctl -p 7001 import old-server:6379",
                       "Moves an application from a single server to a cluster." },
         { "slotctl -p 7001 import old-server:6379 --follow",
-            "The same while the application keeps running." },
+            "Does the same while the application keeps running." },
         { "slotctl -p 7001 import old-server:6379 --from-database 3",
-            "The same for one that has used database 3 there." } },
+            "Does the same for an application that used database 3." } },
     .words_min = 1,
     .words_max = 1,
     .fields = import_fields,

@@ -31,25 +31,25 @@ static int rebalance_run(struct cli *cli, const struct cli_arguments *arguments)
 const struct cli_command rebalance_command = {
     .name = "rebalance",
     .usage = "[--by slots|keys|bytes] [--weight NODE=W,...] [--threshold PERCENT]",
-    .summary = "spread slots, keys or bytes evenly over all primaries",
+    .summary = "balance slots, keys or bytes across all primaries",
     .description =
-        "Gives all primaries the same number of slots, also those that have none yet; or, with "
-        "--by, the same number of keys or as many bytes in memory. It moves as little as possible. "
-        "A single slot can't be split: if it has more than a node's share, the plan says so.\n"
-        "With --weight a node gets more or less than the others: twice as much with 2, and nothing "
-        "with 0, so that it can be removed.\n"
-        "Where a node doesn't tell the bytes of its slots, they are estimated from up to 16 keys "
-        "of each slot, and the plan says so.",
-    .options = { [REBALANCE_BY] = { "--by", "slots|keys|bytes", "what to spread (default slots)" },
+        "Gives all primaries, including those that have none yet, the same number of slots; with "
+        "--by, the same number of keys or the same amount of memory. As little data as possible is "
+        "moved. A slot can't be split: if one holds more than a node's share, the plan says so.\n"
+        "--weight changes a node's share: 2 doubles it, and 0 empties the node so that it can be "
+        "removed.\n"
+        "If a node doesn't report the size of its slots, it is estimated from up to 16 keys per "
+        "slot, and the plan says so.",
+    .options = { [REBALANCE_BY] = { "--by", "slots|keys|bytes", "what to balance (default slots)" },
         [REBALANCE_WEIGHT] = { "--weight", "NODE=W,...",
-            "the node's weight (default 1); 0 takes all slots away" },
+            "the node's weight (default 1); 0 moves all its slots away" },
         [REBALANCE_THRESHOLD] = { "--threshold", "PERCENT",
-            "do nothing while all are this near to their share (default 2)" } },
+            "do nothing if all nodes are this close to their share (default 2)" } },
     .examples = { { "slotctl -p 7001 rebalance --weight 7004=0",
-                      "Moves all slots away from the node at port 7004, which can then be "
+                      "Moves all slots away from the node on port 7004, which can then be "
                       "removed." },
         { "slotctl -p 7001 rebalance --by bytes --dry-run",
-            "Shows what would move to spread the memory." } },
+            "Shows what would be moved to balance memory usage." } },
     .plans = true,
     .run = rebalance_run,
 };

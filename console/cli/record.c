@@ -57,11 +57,11 @@ static const struct cli_field record_fields[] = { { "file", "the recording" }, {
 const struct cli_command record_command = {
     .name = "record",
     .usage = "FILE [--timeout SECONDS]",
-    .summary = "write a recording of the cluster, for replay",
-    .description =
-        "Keeps what each node says about itself and the others, once a second, until Ctrl-C or as "
-        "long as --timeout says. Keys and their values aren't in it, but addresses, and the "
-        "directives that slotctl check compares. An hour of six nodes is some 10 MB.",
+    .summary = "record the state of the cluster, for replay",
+    .description = "Records what each node reports about itself and the others, once per second, "
+                   "until you press Ctrl-C or --timeout expires. The recording contains addresses "
+                   "and the directives that slotctl check compares, but no keys or values. One "
+                   "hour of a six-node cluster takes about 10 MB.",
     .examples = { { "slotctl -p 7001 record friday.rec --timeout 3600", "Records for an hour." } },
     .words_min = 1,
     .words_max = 1,

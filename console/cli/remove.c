@@ -16,12 +16,12 @@ static int remove_run(struct cli *cli, const struct cli_arguments *arguments)
 const struct cli_command remove_command = {
     .name = "remove",
     .usage = "NODE",
-    .summary = "take a node without slots out of the cluster",
+    .summary = "remove a node without slots from the cluster",
     .description =
         "The node must have no slots and no replicas; rebalance --weight NODE=0 moves its slots "
         "away. The node forgets the cluster and, if it was a replica, deletes its data; the other "
-        "nodes forget the node. A node that is down can be removed, too.",
-    .examples = { { "slotctl -p 7001 remove 7006", "Removes the node at port 7006." } },
+        "nodes forget the node. A node that is down can be removed too.",
+    .examples = { { "slotctl -p 7001 remove 7006", "Removes the node on port 7006." } },
     .words_min = 1,
     .words_max = 1,
     .plans = true,

@@ -155,8 +155,8 @@ static int replace_run(struct cli *cli, const struct cli_arguments *arguments)
     if ((code = replace_check(&replacement)) != CLI_DONE)
         return code;
     cli_announce(cli,
-        "%s %s a replica in the shard of %s, gets its data%s, and %s leaves the cluster", new_name,
-        replace_has_joined(&replacement) ? "is already" : "becomes", old_name,
+        "%s %s a replica in the shard of %s, receives its data%s, and %s leaves the cluster",
+        new_name, replace_has_joined(&replacement) ? "is already" : "becomes", old_name,
         replica ? "" : ", takes over its slots", old_name);
     if (cli->options.dry_run)
         return CLI_DONE;
@@ -173,20 +173,20 @@ static int replace_run(struct cli *cli, const struct cli_arguments *arguments)
 }
 
 static const struct cli_field replace_fields[] = {
-    { "waited_ms", "how long the new node took to get all data, in milliseconds" },
+    { "waited_ms", "duration of the new node's initial sync, in milliseconds" },
     { 0 },
 };
 
 const struct cli_command replace_command = {
     .name = "replace",
     .usage = "NODE HOST:PORT",
-    .summary = "put a new, empty node in the place of another",
+    .summary = "replace a node with a new, empty one",
     .description =
-        "The new node becomes a replica, gets all data, takes over if NODE is a primary, and NODE "
-        "leaves the cluster. Nothing is lost, and clients can read and write all keys meanwhile. "
-        "If it is interrupted, the same command goes on.",
+        "The new node becomes a replica, receives all data, and takes over if NODE is a primary. "
+        "Then NODE leaves the cluster. Nothing is lost, and clients can read and write all keys "
+        "throughout. To continue after an interruption, run the same command again.",
     .examples = { { "slotctl -p 7001 replace 7003 10.0.0.9:7001",
-        "Moves what the node at port 7003 does to another host." } },
+        "Replaces the node on port 7003 with one on another host." } },
     .words_min = 2,
     .words_max = 2,
     .fields = replace_fields,

@@ -39,7 +39,7 @@ static int replay_compare(
     comparison_of_recording(
         cli->client, recording, &since, &until, replay_print_difference, &comparison);
     cli_print(cli, "%s between %s and %s\n",
-        comparison.count == 0 ? "nothing has changed" : "that has changed",
+        comparison.count == 0 ? "nothing has changed" : "these are the changes",
         format_day_clock(&from, since, end), format_day_clock(&to, until, end));
     return CLI_DONE;
 }
@@ -77,16 +77,16 @@ const struct cli_command replay_command = {
     .usage = "FILE [--since TIME] [--until TIME]",
     .summary = "show a recording in the dashboard, or print its events",
     .description =
-        "In a terminal the dashboard opens on the recording: [ and ] go back and forth in time, "
-        "Space plays and stops. In a script, or with --json, it prints what happened, as watch "
-        "does. --since and --until print what is different between two moments: nodes, roles, "
-        "slots, keys, settings and findings. A TIME is 02:00, or \"2026-12-23 02:00\" with the "
-        "date.",
+        "In a terminal, opens the recording in the dashboard: [ and ] move back and forward in "
+        "time, and Space plays or pauses. In a script or with --json, prints the events, as watch "
+        "does. --since and --until print the differences between two points in time: nodes, roles, "
+        "slots, keys, settings and findings. TIME is 02:00, or \"2026-12-23 02:00\" with a date.",
     .options = { [REPLAY_SINCE] = { "--since", "TIME",
-                     "compare this moment (default: the begin of the recording)" },
-        [REPLAY_UNTIL] = { "--until", "TIME", "with this one (default: its end)" } },
+                     "start of the comparison (default: the start of the recording)" },
+        [REPLAY_UNTIL] = { "--until", "TIME",
+            "end of the comparison (default: the end of the recording)" } },
     .examples = { { "slotctl replay friday.rec", "Shows the cluster as it was." },
-        { "slotctl replay friday.rec --since 02:00", "Prints what has changed since two o'clock." },
+        { "slotctl replay friday.rec --since 02:00", "Prints what has changed since 02:00." },
         { "slotctl --json replay friday.rec", "Prints each event as a line of JSON." } },
     .words_min = 1,
     .words_max = 1,

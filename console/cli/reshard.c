@@ -34,7 +34,7 @@ static bool reshard_read(struct cli *cli, const char *const *values, const struc
 {
     struct error error;
     if (values[RESHARD_TO] == NULL) {
-        cli_fail(cli, CLI_USAGE, "reshard needs --to NODE: the node that gets the slots");
+        cli_fail(cli, CLI_USAGE, "reshard needs --to NODE: the node that receives the slots");
         return false;
     }
     if (!reshard_read_slots(cli, values, request, ranges))
@@ -73,22 +73,21 @@ static int reshard_run(struct cli *cli, const struct cli_arguments *arguments)
 const struct cli_command reshard_command = {
     .name = "reshard",
     .usage = "[--from A[,B]] --to NODE (--slots N | --range FIRST-LAST[,...])",
-    .summary = "move slots with their keys to another primary",
+    .summary = "move slots and their keys to another primary",
     .description =
-        "Moves slots to the primary that --to names. Clients can read and write all keys "
-        "meanwhile. If the target has replicas, the move waits for them to keep up, so that only "
-        "what has just arrived can be lost with the target. Ctrl-C cancels: slots that are moving "
-        "are finished or put back, and the others stay where they are. A reshard that was killed "
-        "continues when the same command is given again.",
+        "Moves slots to the primary given with --to. Clients can read and write all keys "
+        "throughout. If the target has replicas, the move waits for them to keep up, so that a "
+        "failure of the target can lose only the keys that have just arrived. Ctrl-C cancels: "
+        "moves in progress are finished or rolled back, and the other slots stay where they are. "
+        "If a reshard was killed, run the same command again to continue.",
     .options = { [RESHARD_FROM] = { "--from", "A[,B]",
                      "nodes to take slots from (default: all others)" },
-        [RESHARD_TO] = { "--to", "NODE", "node that gets the slots" },
-        [RESHARD_SLOTS] = { "--slots", "N", "how many slots" },
-        [RESHARD_RANGE] = { "--range", "RANGES", "which slots: 0-99,200" },
+        [RESHARD_TO] = { "--to", "NODE", "node that receives the slots" },
+        [RESHARD_SLOTS] = { "--slots", "N", "number of slots to move" },
+        [RESHARD_RANGE] = { "--range", "RANGES", "slots to move, as in 0-99,200" },
         [RESHARD_REPLACE] = { "--replace", NULL, "overwrite keys that the target already has" } },
     .examples = { { "slotctl -p 7001 reshard --to 7003 --slots 1000",
-                      "Moves 1000 slots, taken from all other primaries, to the one at port "
-                      "7003." },
+                      "Moves 1000 slots from the other primaries to the one on port 7003." },
         { "slotctl -p 7001 reshard --to 7003 --range 0-99 --dry-run",
             "Shows what moving slots 0 to 99 would do." } },
     .plans = true,

@@ -67,17 +67,17 @@ static void restore_print_plan(const struct restore *restore)
         restore->source.count == 1 ? "" : "s");
     cli_set(cli, "files", json_integer((json_int_t)restore->source.count));
     cli_set(cli, "keys", json_integer(restore->keys));
-    restore_print_count(restore, restore->expired, "expired", "have expired and are left out");
+    restore_print_count(restore, restore->expired, "expired", "have expired and will be skipped");
     restore_print_count(restore, cli_databases_sum(&restore->databases, false), "other_databases",
         "are in other databases");
     restore_print_count(restore, restore->strays, "strays",
-        "were on nodes that didn't own their slots, and are left out");
+        "were on nodes that didn't own their slots, and will be skipped");
     restore_print_count(restore, restore->there.existing.count, "existing",
-        stay ? "of them are in the cluster already"
-             : "of them are there already: they are overwritten");
+        stay ? "of them already exist in the cluster"
+             : "of them already exist and will be overwritten");
     if (restore->modules[0] != '\0')
         cli_print(
-            cli, "  data of modules that belongs to no key is left out: %s\n", restore->modules);
+            cli, "  module data that belongs to no key will be skipped: %s\n", restore->modules);
     cli_set(cli, "damage",
         restore->damage.len > 0 ? json_stringn(restore->damage.data, restore->damage.len)
                                 : json_null());
@@ -99,8 +99,8 @@ static int restore_look_for_obstacles(struct restore *restore)
     int code = cli_databases_check(&restore->databases, cli);
     if (code == CLI_DONE && existing->count > 0 && !restore->replace && !restore->missing) {
         return cli_fail(cli, CLI_PROBLEM,
-            "nothing was written, because %s of the keys are in the cluster already: %s\n--replace "
-            "overwrites them, --missing leaves them as they are and restores the others",
+            "nothing was written, because %s of the keys already exist in the cluster: %s\n"
+            "--replace overwrites them; --missing keeps them and restores the others",
             format_count(&count, existing->count), existing->names);
     }
     return code;
@@ -208,27 +208,28 @@ static int restore_report(struct restore *restore, const struct cli_keys *keys)
         keys->written == 1 ? "" : "s", format_bytes(&bytes, keys->bytes));
     if (keys->existing.count > 0)
         cli_print(cli,
-            "; %s were here already and stay as they are, even if their values differ: --replace "
+            "; %s already existed and were skipped, even if their values differ: --replace "
             "overwrites them",
             format_count(&count, keys->existing.count));
     cli_print(cli, "\n");
     cli_set(cli, "doubtful", json_integer(restore->doubtful.count));
     if (restore->doubtful.count > 0)
         cli_print(cli,
-            "%s may still be as before the restore, which was interrupted while it wrote them; "
-            "they "
-            "have been used since, so they were left alone: %s\n",
+            "%s may still have their old values, because the restore was interrupted while writing "
+            "them; they have been used since, so they were skipped: %s\n",
             format_keys(&count, restore->doubtful.count), restore->doubtful.names);
     if (keys->failure[0] != '\0')
-        return cli_fail(cli, CLI_PROBLEM, "%s\nto continue: the same command again", keys->failure);
+        return cli_fail(
+            cli, CLI_PROBLEM, "%s\nto continue, run the same command again", keys->failure);
     if (restore->replace) /* if it is given again, it shall replace all keys again */
         operation_file_undone(cli->file);
     if (keys->refused.count > 0)
         return cli_keys_fail_refused(cli, keys);
     if (restore->too_large.count > 0)
         return cli_fail(cli, CLI_PROBLEM,
-            "%s key%s left out: %s\ntheir values are larger than the %s that the nodes accept; "
-            "raise proto-max-bulk-len, and restore with --missing",
+            "%s key%s skipped: %s\n"
+            "their values are larger than the %s that the nodes accept; raise proto-max-bulk-len, "
+            "and restore with --missing",
             format_count(&count, restore->too_large.count),
             restore->too_large.count == 1 ? "" : "s", restore->too_large.names,
             format_bytes(&bytes, (int64_t)restore->largest));
@@ -282,7 +283,7 @@ static int restore_run(struct cli *cli, const struct cli_arguments *arguments)
     restore->missing = arguments->values[RESTORE_MISSING] != NULL;
     restore->partial = arguments->values[RESTORE_PARTIAL] != NULL;
     if (restore->replace && restore->missing)
-        code = cli_fail(cli, CLI_USAGE, "--replace and --missing exclude each other");
+        code = cli_fail(cli, CLI_USAGE, "--replace and --missing can't be used together");
     else if (!cli_databases_init(&restore->databases, cli, arguments->values[RESTORE_DATABASE]))
         code = CLI_USAGE;
     else if (!restore_source_find(&restore->source, restore->path, &error))
@@ -303,19 +304,19 @@ static int restore_run(struct cli *cli, const struct cli_arguments *arguments)
 }
 
 static const struct cli_field restore_fields[] = {
-    { "files", "how many" },
-    { "keys", "how many they have that shall be restored" },
-    { "expired", "keys that are left out because they have expired" },
+    { "files", "number of files" },
+    { "keys", "number of keys to restore" },
+    { "expired", "keys skipped because they have expired" },
     { "other_databases",
-        "keys in databases that the cluster doesn't have, or that --from-database leaves out" },
-    { "strays", "keys that are left out because they were on nodes that didn't own their slots" },
-    { "existing", "keys that are in the cluster already" },
-    { "damage", "what can't be read of the files; or null" },
-    { "functions", "libraries of functions" },
+        "keys in databases that the cluster doesn't have, or that --from-database excludes" },
+    { "strays", "keys skipped because they were on nodes that didn't own their slots" },
+    { "existing", "keys that already exist in the cluster" },
+    { "damage", "a description of the unreadable parts of the files, or null" },
+    { "functions", "function libraries" },
     { "restored", "keys that were written" },
     { "doubtful",
-        "keys that an interrupted restore may not have replaced, and that were used since" },
-    { "refused", "keys that the cluster refused" },
+        "keys that an interrupted restore may not have replaced, and that have been used since" },
+    { "refused", "keys that the cluster rejected" },
     { "too_large", "keys whose values are larger than the nodes accept" },
     { 0 },
 };
@@ -323,29 +324,30 @@ static const struct cli_field restore_fields[] = {
 const struct cli_command restore_command = {
     .name = "restore",
     .usage = "DIR|FILE [--match PATTERN] [--replace|--missing] [--partial] [--from-database N]",
-    .summary = "write the keys of a backup, or of any RDB files, to the cluster",
+    .summary = "restore keys from a backup, or from any RDB files",
     .description =
-        "DIR is a folder of slotctl backup, of redis-cli --cluster backup, or any folder with RDB "
-        "files (*.rdb); FILE is a single one. The cluster may have any size, and other servers "
-        "than the one that the files are from. All files are read before anything is written. "
-        "Functions are restored, too, but not with --match.\n"
-        "If keys of the backup are in the cluster already, nothing is written, unless --replace or "
-        "--missing is given. After an interruption, the same command continues, and never "
-        "overwrites what clients have changed since. Keys that have expired are left out. Values "
-        "above the nodes' proto-max-bulk-len (512 MB) can't be "
-        "restored, and are named at the end.\n"
-        "Keys return to the databases in which they were. A cluster has only database 0, except of "
-        "Valkey 9 with cluster-databases: if there are keys in others, nothing is written without "
-        "--from-database.",
-    .options = { [RESTORE_MATCH] = { "--match", "PATTERN", "only keys that fit, as in KEYS" },
-        [RESTORE_REPLACE] = { "--replace", NULL, "overwrite keys that are there already" },
-        [RESTORE_MISSING] = { "--missing", NULL, "only keys that aren't there; no others change" },
-        [RESTORE_PARTIAL] = { "--partial", NULL, "what can be read of damaged files" },
+        "DIR is a directory written by slotctl backup or redis-cli --cluster backup, or any "
+        "directory with RDB files (*.rdb); FILE is a single RDB file. The cluster may differ from "
+        "the original in size and server software. All files are read before anything is written. "
+        "Functions are restored too, unless --match is given.\n"
+        "If any keys of the backup already exist in the cluster, nothing is written unless "
+        "--replace or --missing is given. To continue after an interruption, run the same command "
+        "again; it never overwrites what clients have changed in the meantime. Expired keys are "
+        "skipped. Values larger than the nodes' proto-max-bulk-len (512 MB) can't be restored, and "
+        "are listed at the end.\n"
+        "Keys are restored to their original databases. A cluster has only database 0, except for "
+        "Valkey 9 with cluster-databases: if there are keys in other databases, nothing is written "
+        "without --from-database.",
+    .options = { [RESTORE_MATCH] = { "--match", "PATTERN",
+                     "only keys that match the pattern, as in KEYS" },
+        [RESTORE_REPLACE] = { "--replace", NULL, "overwrite keys that already exist" },
+        [RESTORE_MISSING] = { "--missing", NULL, "restore only keys that don't exist" },
+        [RESTORE_PARTIAL] = { "--partial", NULL, "restore the readable parts of damaged files" },
         [RESTORE_DATABASE] = CLI_DATABASES_OPTION },
     .examples = { { "slotctl -p 7001 restore /backup/2026-12-21",
-                      "Fills an empty cluster with a backup." },
+                      "Restores a backup into an empty cluster." },
         { "slotctl -p 7001 restore /backup/2026-12-21 --match 'user:1000' --replace",
-            "Gets one key back as it was." } },
+            "Restores a single key." } },
     .words_min = 1,
     .words_max = 1,
     .completion = "@files",

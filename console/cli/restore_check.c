@@ -124,8 +124,8 @@ static void restore_check_file(struct restore *restore, const struct restore_fil
         restore->checksum = crc64(restore->checksum, digest, ok ? strlen(digest) : 0);
         if (ok && file->digest[0] != '\0' && strcmp(digest, file->digest) != 0) {
             ok = error_set(&error,
-                "%s: its SHA-256 is another one than when the backup was made: the file has "
-                "changed",
+                "%s: its SHA-256 checksum doesn't match: the file has changed since the backup was "
+                "made",
                 input.name);
         }
     }

@@ -67,7 +67,7 @@ int restore_continue(struct restore *restore)
         if (!restore_is_entry(restore, &entries.items[i], line.data))
             continue;
         if (!restore->replace) {
-            cli_print(cli, "continues a restore that was interrupted\n");
+            cli_print(cli, "continuing an interrupted restore\n");
             restore->missing = true;
         } else if ((uint64_t)json_integer_value(json_object_get(note, "files")) ==
                    restore->checksum) {
@@ -75,8 +75,8 @@ int restore_continue(struct restore *restore)
             restore->begun = json_integer_value(json_object_get(note, "begun"));
             restore->begun_at = json_integer_value(json_object_get(note, "time"));
             cli_print(cli,
-                "continues a restore that was interrupted: the keys that it has written stay as "
-                "they are now; after \"slotctl resume %u --forget\" it begins anew\n",
+                "continuing an interrupted restore: the keys that it already wrote are skipped; to "
+                "start over, run \"slotctl resume %u --forget\" first\n",
                 entries.items[i].number);
         } else if (note != NULL && cli->file != NULL) {
             code = cli_fail(cli, CLI_PROBLEM,

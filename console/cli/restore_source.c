@@ -64,7 +64,8 @@ static bool restore_source_read_backup(
     size_t i;
     if (version > BACKUP_VERSION)
         return error_set(error,
-            "%s/" BACKUP_DESCRIPTION " has version %d, and this slotctl reads %d: use a newer one",
+            "%s/" BACKUP_DESCRIPTION
+            " has version %d, but this slotctl reads version %d: use a newer slotctl",
             folder, (int)version, BACKUP_VERSION);
     bool ok = version > 0 && json_array_size(shards) > 0 && json_array_size(shards) < FILES_MAX;
     json_array_foreach(shards, i, shard)
@@ -72,8 +73,8 @@ static bool restore_source_read_backup(
         ok = ok && restore_source_read_shard(source, folder, shard);
     }
     return ok || error_set(error,
-                     "%s/" BACKUP_DESCRIPTION " isn't the description of a backup; its RDB files "
-                     "can be restored one by one",
+                     "%s/" BACKUP_DESCRIPTION
+                     " isn't a backup manifest; the RDB files can be restored one by one",
                      folder);
 }
 
@@ -116,14 +117,14 @@ static bool restore_source_add_slots(
     if (id == NULL || json_array_size(ranges) == 0)
         return true;
     if (file == NULL)
-        return error_set(error, "the file of node %.40s is missing, which nodes.json lists", id);
+        return error_set(error, "nodes.json lists node %.40s, but its file is missing", id);
     file->has_slots = true;
     json_array_foreach(ranges, i, range)
     {
         json_int_t first = json_integer_value(json_array_get(range, 0));
         json_int_t last = json_integer_value(json_array_get(range, 1));
         if (first < 0 || last < first || last >= SLOT_COUNT)
-            return error_set(error, "nodes.json has slots that don't exist");
+            return error_set(error, "nodes.json contains invalid slots");
         slot_set_add_range(&file->slots, (unsigned)first, (unsigned)last);
     }
     return true;
@@ -146,8 +147,8 @@ static bool restore_source_read_folder(
     snprintf(unfinished, sizeof unfinished, "%s/" BACKUP_UNFINISHED, path);
     if (access(unfinished, F_OK) == 0) {
         return error_set(error,
-            "the backup in %s isn't complete: it was interrupted, or still runs; the RDB files "
-            "that it has can be restored one by one",
+            "the backup in %s isn't complete: it was interrupted, or is still running; its RDB "
+            "files can be restored one by one",
             path);
     }
     bool ok = restore_source_list(source, path, error) &&

@@ -78,14 +78,13 @@ static int resume_list(struct cli *cli, const struct operation_entries *entries)
     for (size_t i = 0; i < entries->count; i++) {
         resume_print_entry(cli, &entries->items[i]);
         if (json_array_size(json_object_get(entries->items[i].about, "back")) == 0)
-            cli_print(cli, "     it can't be taken back\n");
+            cli_print(cli, "     it can't be undone\n");
         json_array_append_new(list, resume_entry_to_json(&entries->items[i]));
     }
     cli_set(cli, "operations", list);
-    cli_print(cli, entries->count > 0
-                       ? "\"resume NUMBER\" finishes an operation, with --back takes it back, with "
-                         "--forget only removes it from this list\n"
-                       : "no operation was interrupted\n");
+    cli_print(cli, entries->count > 0 ? "\"resume NUMBER\" finishes an operation; --back undoes "
+                                        "it, and --forget only removes it from this list\n"
+                                      : "no operation was interrupted\n");
     return CLI_DONE;
 }
 
@@ -99,8 +98,8 @@ static int resume_run_lines(struct cli *cli, const struct operation_entry *entry
     char name[64];
     int code = CLI_DONE;
     if (json_array_size(lines) == 0)
-        code = cli_fail(
-            cli, CLI_PROBLEM, "slotctl can't %s this operation", back ? "take back" : "finish");
+        code =
+            cli_fail(cli, CLI_PROBLEM, "slotctl can't %s this operation", back ? "undo" : "finish");
     else if (!cli->options.dry_run &&
              operation_file_take(entry->number, &file, &error) != OPERATION_FILE_OPEN)
         code = cli_fail(cli, CLI_PROBLEM, "%s", error.text);
@@ -116,7 +115,7 @@ static int resume_run_lines(struct cli *cli, const struct operation_entry *entry
     /* Perhaps a command named a node that has gone, or one that is in the new cluster already. */
     if (code != CLI_DONE && code != CLI_NOT_CONFIRMED && !back &&
         operation_about_is_reached(entry->about, cli->model)) {
-        cli_print(cli, "the nodes have just reached the goal by themselves\n");
+        cli_print(cli, "the cluster has already reached the intended state\n");
         cli->error[0] = '\0';
         code = CLI_DONE;
     }
@@ -135,16 +134,16 @@ static int resume_one(
     const struct operation_entry *entry = NULL;
     int64_t number;
     struct error error;
-    if (!cli_read_number(
-            cli, "the number of the operation", arguments->words[0], 1, INT32_MAX, &number))
+    if (!cli_read_number(cli, "the operation number", arguments->words[0], 1, INT32_MAX, &number))
         return CLI_USAGE;
     for (size_t i = 0; i < entries->count; i++)
         if (entries->items[i].number == number)
             entry = &entries->items[i];
     if (entry == NULL)
         return cli_fail(cli, CLI_PROBLEM,
-            "there is no interrupted operation %lld of this cluster; it may have reached its goal, "
-            "or be of another one (see slotctl resume --all)",
+            "there is no interrupted operation %lld in this cluster; it may have completed, or "
+            "belong to "
+            "another cluster (see slotctl resume --all)",
             (long long)number);
     if (!cli->options.dry_run && !read_only_permits(&cli->options.client, &error))
         return cli_fail(cli, CLI_NOT_CONFIRMED, "%s", error.text);
@@ -164,11 +163,12 @@ static int resume_run(struct cli *cli, const struct cli_arguments *arguments)
     bool all = arguments->values[RESUME_ALL] != NULL;
     bool forget = arguments->values[RESUME_FORGET] != NULL;
     if (arguments->values[RESUME_BACK] != NULL && forget)
-        return cli_fail(cli, CLI_USAGE, "--back and --forget: give one of them");
+        return cli_fail(cli, CLI_USAGE, "--back and --forget can't be used together");
     if (arguments->count == 0 && (forget || arguments->values[RESUME_BACK] != NULL))
-        return cli_fail(cli, CLI_USAGE, "which operation? slotctl resume lists them");
+        return cli_fail(cli, CLI_USAGE, "specify an operation number; slotctl resume lists them");
     if (all && arguments->count > 0 && !forget)
-        return cli_fail(cli, CLI_USAGE, "--all lists operations, or forgets one of any cluster");
+        return cli_fail(
+            cli, CLI_USAGE, "--all can only be used to list operations, or with --forget");
     if (all) {
         operation_file_read_all(&entries);
     } else {
@@ -185,32 +185,34 @@ static int resume_run(struct cli *cli, const struct cli_arguments *arguments)
 
 static const struct cli_field resume_fields[] = {
     { "operations",
-        "of each: number, state (running, interrupted, failed or cancelled), operation, summary, "
-        "text (what went wrong), host and pid of the slotctl that ran it, started and changed "
-        "(milliseconds since 1970), slots_done, slots_total, keys_done, the commands that continue "
-        "it or take it back, and which slots and nodes it uses and changes" },
-    { "commands", "with NUMBER: how many have run" },
-    { "failed", "how many of them have failed" },
-    { "results", "of each command: its line, exit_code, error, and what its own JSON has" },
+        "for each: number, state (running, interrupted, failed or cancelled), operation, summary, "
+        "text (the error), host and pid of the slotctl that ran it, started and changed (Unix time "
+        "in milliseconds), slots_done, slots_total, keys_done, the commands that continue or undo "
+        "it, and the slots and nodes that it uses and changes" },
+    { "commands", "with NUMBER: number of commands that were run" },
+    { "failed", "number of commands that failed" },
+    { "results",
+        "for each command: line, exit_code, error, and the members of its own JSON output" },
     { 0 },
 };
 
 const struct cli_command resume_command = {
     .name = "resume",
     .usage = "[NUMBER [--back|--forget]] [--all]",
-    .summary = "list interrupted operations; finish one, or take it back",
-    .description =
-        "Lists what slotctl has begun to change in this cluster and not finished, because it was "
-        "killed or cancelled, or because something failed. With a number it finishes that "
-        "operation. It makes a new plan for what is left to do, from what the cluster looks like "
-        "now, and asks first.\n"
-        "--back takes the operation back: slots return to the nodes that had them, also those that "
-        "had moved completely; a node that had taken over hands back.",
-    .options = { [RESUME_BACK] = { "--back", NULL, "take the operation back" },
-        [RESUME_FORGET] = { "--forget", NULL, "remove it from the list, and change nothing" },
+    .summary = "list interrupted operations; finish or undo one",
+    .description = "Lists the operations on this cluster that slotctl started but did not finish, "
+                   "because it was killed or cancelled, or because a step failed. With a number, "
+                   "finishes that operation: slotctl plans the remaining work from the current "
+                   "state of the cluster, and asks for confirmation.\n"
+                   "--back undoes the operation: all slots return to their original nodes, "
+                   "including those whose move was complete, and a failover is reversed.",
+    .options = { [RESUME_BACK] = { "--back", NULL, "undo the operation" },
+        [RESUME_FORGET] = { "--forget", NULL,
+            "remove the operation from the list, and change nothing" },
         [RESUME_ALL] = { "--all", NULL, "list the operations of all clusters" } },
-    .examples = { { "slotctl -p 7001 resume", "Lists them, with their numbers." },
-        { "slotctl -p 7001 resume 3 --back", "Takes back what operation 3 has done." } },
+    .examples = { { "slotctl -p 7001 resume",
+                      "Lists the interrupted operations and their numbers." },
+        { "slotctl -p 7001 resume 3 --back", "Undoes operation 3." } },
     .words_max = 1,
     .fields = resume_fields,
     .reads = true,

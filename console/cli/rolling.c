@@ -86,9 +86,9 @@ static int rolling_run_words(struct cli *cli, const struct cli_node *node, char 
     }
     if (WIFEXITED(status) && WEXITSTATUS(status) == 0)
         return CLI_DONE;
-    return WIFEXITED(status) ? cli_fail(cli, CLI_PROBLEM, "%s: %.100s ended with exit code %d",
+    return WIFEXITED(status) ? cli_fail(cli, CLI_PROBLEM, "%s: %.100s exited with code %d",
                                    node->name, words[0], WEXITSTATUS(status))
-                             : cli_fail(cli, CLI_PROBLEM, "%s: %.100s was ended by signal %d",
+                             : cli_fail(cli, CLI_PROBLEM, "%s: %.100s was killed by signal %d",
                                    node->name, words[0], WTERMSIG(status));
 }
 
@@ -145,7 +145,7 @@ static void rolling_sort(const struct model *model, struct cli_nodes *nodes)
 static void rolling_name_rest(struct cli *cli, const struct cli_nodes *nodes, size_t done)
 {
     struct buffer error = { 0 };
-    buffer_printf(&error, "%s\nto continue with the nodes that are left: --at ", cli->error);
+    buffer_printf(&error, "%s\nto continue with the remaining nodes: --at ", cli->error);
     for (size_t i = done; i < nodes->count; i++)
         buffer_printf(&error, "%s%s", i > done ? "," : "", nodes->items[i].name);
     cli_fail(cli, CLI_PROBLEM, "%.*s", (int)error.len, error.data);
@@ -242,12 +242,12 @@ static int rolling_check_all_answer(struct cli *cli)
     struct buffer removal = { 0 };
     if (rolling_may_remove(model, lost))
         buffer_printf(&removal,
-            ", or take it out of the cluster if it is gone for good: %s remove %s",
+            ", or remove it from the cluster if it is gone for good: %s remove %s",
             client_command(cli->client, other).text, model->nodes[lost]->id.text);
     int code =
         cli_fail(cli, CLI_PROBLEM, "%s doesn't answer: %.200s\nrolling needs all nodes: %s%.*s",
             name, model->nodes[lost]->trouble,
-            model->nodes[lost]->slot_count > 0 ? "slotctl check says how to get it back"
+            model->nodes[lost]->slot_count > 0 ? "slotctl check explains how to recover it"
                                                : "start it again",
             (int)removal.len, removal.data);
     buffer_free(&removal);
@@ -277,25 +277,25 @@ static int rolling_run(struct cli *cli, const struct cli_arguments *arguments)
 }
 
 static const struct cli_field rolling_fields[] = {
-    { "nodes_done", "for how many nodes the command has run" },
-    { "waited_ms", "the last wait for replicas, in milliseconds" },
+    { "nodes_done", "number of nodes for which the command was run" },
+    { "waited_ms", "duration of the last wait for replicas, in milliseconds" },
     { 0 },
 };
 
 const struct cli_command rolling_command = {
     .name = "rolling",
     .usage = "[--at NODES] COMMAND [ARGUMENT...]",
-    .summary = "restart or upgrade node by node, with a command for each",
+    .summary = "restart or upgrade one node at a time, by running a command",
     .description =
         "Runs the command on this machine, once for each node: replicas first, then each primary "
-        "after a replica has taken over from it. {host}, {port} and {id} in its arguments become "
-        "those of the node. The command must not end before the node has. The next node's turn "
-        "comes when all nodes answer and all replicas are in sync. If a node is down at the start, "
-        "nothing is run.",
+        "after a replica has taken over from it. {host}, {port} and {id} in the arguments are "
+        "replaced with the node's values. The command must not return before the node has stopped. "
+        "slotctl continues with the next node when all nodes answer and all replicas are in sync. "
+        "If a node is down at the start, nothing is run.",
     .options = { [ROLLING_AT] = { "--at", "primaries|replicas|A,B",
                      "only these nodes (default all)" } },
     .examples = { { "slotctl -p 7001 rolling ssh {host} systemctl restart slotd@{port}",
-        "Restarts all nodes, without an outage." } },
+        "Restarts all nodes without downtime." } },
     .words_min = 1,
     .words_max = -1,
     .verbatim = true,

@@ -107,7 +107,7 @@ static void status_fill_row(const struct model *model, int index, struct row *ro
     if (node->trouble[0] != '\0') {
         struct format age;
         snprintf(row->note, sizeof row->note, "%s%s%s", node->trouble,
-            node->heard_at != 0 ? "; last heard " : "",
+            node->heard_at != 0 ? "; last seen " : "",
             node->heard_at != 0 ? format_duration(&age, now - node->heard_at) : "");
     }
     if (node->slot_count > 0) {
@@ -372,21 +372,21 @@ static int status_run(struct cli *cli, const struct cli_arguments *arguments)
 
 static const struct cli_field status_fields[] = {
     { "verdict", "waiting, OK, warning or FAIL" },
-    { "text", "the worst problem in a sentence" },
-    { "shards", "how many" },
+    { "text", "a summary of the most serious problem" },
+    { "shards", "number of shards" },
     { "slots_covered", "slots that have an owner" },
-    { "slots_served", "slots whose owner serves them" },
+    { "slots_served", "slots that are being served" },
     { "slots_disputed", "slots that several nodes claim" },
-    { "slots_open", "the slots whose move was begun and not finished" },
-    { "keys", "of all primaries" },
-    { "memory", "of all nodes, in bytes" },
-    { "ops", "operations a second that clients ask for, of all nodes" },
-    { "epoch", "the highest that a node reports" },
+    { "slots_open", "slots whose move was started but not finished" },
+    { "keys", "total on all primaries" },
+    { "memory", "total on all nodes, in bytes" },
+    { "ops", "client operations per second, on all nodes" },
+    { "epoch", "the highest epoch that any node reports" },
     { "nodes",
         "id, address, shard (its letter), role, primary (ID), health, trouble, config_epoch, "
         "slot_count, slots ([first, last], ...), keys, memory, clients, offset, lag (bytes behind "
-        "the primary), uptime (seconds), ops, link_up, version. What isn't known is null" },
-    { "interrupted", "what slotctl resume would list, in a sentence; or null" },
+        "the primary), uptime (seconds), ops, link_up, version. Unknown values are null" },
+    { "interrupted", "a summary of what slotctl resume would list, or null" },
     { 0 },
 };
 
@@ -394,14 +394,15 @@ const struct cli_command status_command = {
     .name = "status",
     .usage = "[--watch|--quiet]",
     .summary = "show nodes by shard: role, slots, keys, memory, lag, health",
-    .description = "The first line says whether the cluster works, and if not, why. LAG is how "
-                   "many bytes of the replication stream a replica has not received yet. Verdict "
-                   "and exit code are those of check: 1 for a problem, 5 for a warning.",
+    .description =
+        "The first line says whether the cluster works, and if not, why. LAG is the number of "
+        "bytes of the replication stream that a replica has not received yet. The verdict and the "
+        "exit code are the same as for check: 1 for a problem, 5 for a warning.",
     .options = { [STATUS_WATCH] = { "--watch", NULL,
-                     "show it again each second, until Ctrl-C; with --json, one line each time" },
+                     "refresh every second until Ctrl-C; with --json, print one line each time" },
         [STATUS_QUIET] = { "--quiet", NULL, "print nothing when all is well, for cron" } },
     .examples = { { "slotctl -p 7001 status",
-        "Asks the node at port 7001 for the others, and then each of them." } },
+        "Discovers the cluster through the node on port 7001, and shows every node." } },
     .fields = status_fields,
     .reads = true,
     .run = status_run,

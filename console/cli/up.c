@@ -62,7 +62,7 @@ static int up_read(struct up *up, const struct cli_arguments *arguments)
     struct error error;
     up->dir = values[UP_DIR];
     if (up->dir == NULL || up->dir[0] == '\0')
-        return cli_fail(cli, CLI_USAGE, "up needs --dir DIR: the folder for the nodes' folders");
+        return cli_fail(cli, CLI_USAGE, "up needs --dir DIR: the directory for the nodes' files");
     up_read_folder(up, values);
     if (!up_read_number(cli, "--nodes", values[UP_NODES], 1, LOCAL_NODES_MAX, &up->count) ||
         !up_read_number(cli, "--port", values[UP_PORT], 1, LAST_PORT, &up->port) ||
@@ -71,14 +71,14 @@ static int up_read(struct up *up, const struct cli_arguments *arguments)
     long long last = up->port + up->count - 1, least = 3 * (up->replicas + 1);
     if (last > LAST_PORT) {
         return cli_fail(cli, CLI_USAGE,
-            "--port: the last node would have port %lld, and %d is the highest: the cluster bus "
-            "uses the port %d above",
+            "--port: the last node would have port %lld, but the maximum is %d, because the "
+            "cluster bus port is %d higher",
             last, LAST_PORT, BUS_OFFSET);
     }
     if (up->count < least) {
         return cli_fail(cli, CLI_USAGE,
-            "%lld nodes with %lld replica%s for each primary make fewer than 3 primaries: give at "
-            "least --nodes %lld%s",
+            "%lld nodes with %lld replica%s per primary make fewer than 3 primaries: use at least "
+            "--nodes %lld%s",
             (long long)up->count, (long long)up->replicas, up->replicas == 1 ? "" : "s", least,
             up->count >= 3 ? ", or fewer --replicas" : "");
     }
@@ -115,7 +115,7 @@ static bool up_start_nodes(struct up *up)
         struct error error;
         uint16_t port = up->nodes[i].port;
         if (up->running[i]) {
-            cli_print(cli, "%u runs already\n", port);
+            cli_print(cli, "%u is already running\n", port);
         } else if (local_start(cli->client, up->dir, port, up->server, cli_whole_ms(cli), &error)) {
             cli_print(cli, "%u started\n", port);
         } else {
@@ -153,13 +153,12 @@ static int up_wait_for_cluster(struct up *up)
     for (size_t i = 0; i < cli->model->node_count; i++)
         if (up_is_alone(cli->model->nodes[i]))
             buffer_printf(&alone, " 127.0.0.1:%u", cli->model->nodes[i]->address.port);
-    int code = alone.len == 0
-                   ? wait_until_cluster_is(cli, WAIT_SYNCED, cli_whole_ms(cli))
-                   : cli_fail(cli, CLI_PROBLEM,
-                         "there is a cluster already, without some of these nodes; this lets them "
-                         "join: %s add%.*s",
-                         client_command(cli->client, &cli->options.seed).text,
-                         BYTES_SHOWN(buffer_bytes(&alone), 500));
+    int code = alone.len == 0 ? wait_until_cluster_is(cli, WAIT_SYNCED, cli_whole_ms(cli))
+                              : cli_fail(cli, CLI_PROBLEM,
+                                    "a cluster already exists, but some of these nodes aren't in "
+                                    "it; to add them: %s add%.*s",
+                                    client_command(cli->client, &cli->options.seed).text,
+                                    BYTES_SHOWN(buffer_bytes(&alone), 500));
     buffer_free(&alone);
     return code;
 }
@@ -199,7 +198,7 @@ static int up_start(struct up *up)
             up->stopped == 1 ? "" : "s", up->server, up->dir, up->down);
     if (cli->options.dry_run) {
         cli_announce(cli,
-            "and make them a cluster with %lld replica%s for each primary, unless they are one",
+            "and create a cluster with %lld replica%s per primary, unless they already form one",
             (long long)up->replicas, up->replicas == 1 ? "" : "s");
         return CLI_DONE;
     }
@@ -247,8 +246,8 @@ static int up_run(struct cli *cli, const struct cli_arguments *arguments)
 }
 
 static const struct cli_field up_fields[] = {
-    { "started", "how many nodes weren't running" },
-    { "running", "how many were" },
+    { "started", "number of nodes that weren't running" },
+    { "running", "number of nodes that were already running" },
     { "waited_ms", "how long the replicas took to get in sync, in milliseconds" },
     { 0 },
 };
@@ -256,21 +255,22 @@ static const struct cli_field up_fields[] = {
 const struct cli_command up_command = {
     .name = "up",
     .usage = "--dir DIR [--nodes N] [--port P] [--replicas N] [--server PATH]",
-    .summary = "start nodes on this machine and make them a cluster",
+    .summary = "start nodes on this machine and create a cluster from them",
     .description =
-        "For tests and a first look. Each node gets the folder DIR/PORT for its "
-        "configuration, log and data. Nodes that run already are left alone, and nodes "
-        "that were stopped come back with their data. Ends when the replicas are in sync.",
-    .options = { [UP_DIR] = { "--dir", "DIR", "folder that holds the nodes' folders" },
-        [UP_NODES] = { "--nodes", "N", "how many nodes (default: those that DIR has, or 6)" },
+        "Intended for tests and for trying things out. Each node keeps its configuration, log and "
+        "data in DIR/PORT. Running nodes are left alone, and stopped nodes are restarted with "
+        "their data. The command returns when the replicas are in sync.",
+    .options = { [UP_DIR] = { "--dir", "DIR", "directory for the nodes' files" },
+        [UP_NODES] = { "--nodes", "N", "number of nodes (default: as many as DIR has, or 6)" },
         [UP_PORT] = { "--port", "P",
-            "port of the first node; the others follow (default: as in DIR, or 7001)" },
-        [UP_REPLICAS] = { "--replicas", "N", "replicas of each primary (default 1)" },
+            "port of the first node; the others use the following ports (default: as in DIR, or "
+            "7001)" },
+        [UP_REPLICAS] = { "--replicas", "N", "replicas per primary (default 1)" },
         [UP_SERVER] = { "--server", "PATH",
-            "server program (default: as in DIR, or slotd beside slotctl); redis-server works, "
-            "too" } },
+            "server executable (default: as in DIR, or the slotd next to slotctl); redis-server "
+            "works too" } },
     .examples = { { "slotctl up --dir demo",
-        "Starts six nodes at the ports 7001 to 7006: three primaries with a replica each." } },
+        "Starts six nodes on ports 7001 to 7006: three primaries with one replica each." } },
     .whole_timeout = true,
     .own_nodes = true,
     .fields = up_fields,

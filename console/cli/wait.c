@@ -82,9 +82,9 @@ static bool wait_is_ok(struct waiting *waiting)
         ok &= model_node_is_lost(node) ||
               (node->has_view && node->says_ok && node->health != MODEL_SUSPECTED);
     }
-    return ok || wait_misses(waiting, "%s",
-                     model->verdict.text[0] != '\0' ? model->verdict.text
-                                                    : "the nodes don't agree about it yet");
+    return ok ||
+           wait_misses(waiting, "%s",
+               model->verdict.text[0] != '\0' ? model->verdict.text : "the nodes don't agree yet");
 }
 
 static bool wait_is_agreed(struct waiting *waiting)
@@ -135,8 +135,8 @@ static bool wait_is_synced(struct waiting *waiting)
             return wait_misses(waiting, "replica %s isn't connected to its primary", name);
         int64_t left = wait_target(waiting, model->nodes[primary]) - node->figures.offset;
         if (left > 0) {
-            return wait_misses(waiting, "replica %s lacks %lld bytes of its primary's writes", name,
-                (long long)left);
+            return wait_misses(
+                waiting, "replica %s is %lld bytes behind its primary", name, (long long)left);
         }
     }
     return true;
@@ -324,7 +324,7 @@ static int wait_run(struct cli *cli, const struct cli_arguments *arguments)
         if (strcmp(arguments->words[0], wait_names[state]) == 0)
             return wait_until_cluster_is(cli, (enum wait_state)state, cli_whole_ms(cli));
     return cli_fail(
-        cli, CLI_USAGE, "wait knows ok, agreed and synced, not \"%.60s\"", arguments->words[0]);
+        cli, CLI_USAGE, "wait takes ok, agreed or synced, not \"%.60s\"", arguments->words[0]);
 }
 
 static const struct cli_field wait_fields[] = {
@@ -337,14 +337,14 @@ const struct cli_command wait_command = {
     .usage = "ok|agreed|synced [--timeout SECONDS]",
     .summary = "wait until the cluster is healthy, or its replicas are in sync",
     .description =
-        "ok: all slots are served, and all nodes that answer say so. agreed: also, all nodes "
-        "answer, know each other and name the same owner for each slot. synced: also, each replica "
-        "has all writes that its primary had when the waiting began.\n"
-        "Waits for 60 seconds at most, or as long as --timeout says. The exit code is 1 if the "
-        "cluster isn't so by then, and 3 if no node answered.",
+        "ok: all slots are served, according to every node that answers. agreed: in addition, all "
+        "nodes answer, know each other and agree on the owner of each slot. synced: in addition, "
+        "each replica has all writes that its primary had when the wait began.\n"
+        "Waits for up to 60 seconds, or as long as --timeout specifies. The exit code is 1 if the "
+        "cluster has not reached the state by then, and 3 if no node answered.",
     .examples = { { "slotctl -p 7001 wait ok --timeout 20",
-                      "For scripts, behind a command that changes the cluster." },
-        { "slotctl -p 7001 wait synced", "Before a primary is stopped on purpose." } },
+                      "Use this in scripts, after a command that changes the cluster." },
+        { "slotctl -p 7001 wait synced", "Use this before you stop a primary." } },
     .words_min = 1,
     .words_max = 1,
     .fields = wait_fields,

@@ -117,24 +117,24 @@ static int watch_run(struct cli *cli, const struct cli_arguments *arguments)
 }
 
 const struct cli_field watch_fields[] = {
-    { "at", "when it happened, in milliseconds since 1970" },
-    { "kind", "what it is about, as in the text form" },
-    { "finding", "for the kind finding: which one it is, as check names it; else null" },
-    { "severity", "good, neutral or bad; good: it is over" },
-    { "text", "the event in a sentence" },
+    { "at", "Unix time of the event, in milliseconds" },
+    { "kind", "the kind of event, as in the text output" },
+    { "finding", "if the kind is finding: its name, as in check; otherwise null" },
+    { "severity", "good, neutral or bad; good means that a problem was resolved" },
+    { "text", "a description of the event" },
     { 0 },
 };
 
 const struct cli_command watch_command = {
     .name = "watch",
     .usage = "[--timeout SECONDS]",
-    .summary = "print what happens: failovers, moved slots, lost nodes, findings",
-    .description =
-        "Runs until Ctrl-C, or as long as --timeout says. The first line comes when all nodes have "
-        "been asked. Whatever check would report is an event when it begins, and again when it is "
-        "over; what is wrong already at the start, too. With --json each event is one line with a "
-        "JSON object.",
-    .examples = { { "slotctl -p 7001 watch --json >>events.jsonl", "Keeps a record for later." } },
+    .summary = "print events: failovers, slot moves, node failures, findings",
+    .description = "Runs until you press Ctrl-C or --timeout expires. The first line is printed "
+                   "once all nodes have been polled. Everything that check would report is printed "
+                   "when it begins (or at the start, if it already exists), and again when it is "
+                   "resolved. With --json, each event is one line with a JSON object.",
+    .examples = { { "slotctl -p 7001 watch --json >>events.jsonl",
+        "Appends the events to a log file." } },
     .fields = watch_fields,
     .lines = true,
     .whole_timeout = true,

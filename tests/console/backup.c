@@ -116,7 +116,7 @@ static void existing_keys_are_not_overwritten(void)
     cr_expect_eq(slotctl("-p %d exec DEL key:2", port), 0);
     cr_expect_eq(slotctl("-p %d restore %s --yes", port, folder("b")), 1);
     cr_expect(
-        slotctl_printed("999 of the keys are in the cluster already: "), "%s", slotctl_output);
+        slotctl_printed("999 of the keys already exist in the cluster: "), "%s", slotctl_output);
     cr_expect_eq(cluster_count_wrong(cluster, "key:", 1000), 2);
     cr_expect_eq(slotctl("-p %d restore %s --yes --missing", port, folder("b")), 0);
     cr_expect_eq(cluster_count_wrong(cluster, "key:", 1000), 1);
@@ -164,7 +164,7 @@ static void killed_restore_continues(void)
     cr_assert_eq(slotctl("-p %d wait ok", port), 0, "%s", slotctl_output);
 
     cr_expect_eq(slotctl("-p %d restore %s --yes", port, folder("b")), 0, "%s", slotctl_output);
-    cr_expect(slotctl_printed("continues a restore"), "%s", slotctl_output);
+    cr_expect(slotctl_printed("continuing an interrupted restore"), "%s", slotctl_output);
     cr_expect_eq(cluster_count_wrong(target, "key:", KEYS), 0);
     cr_expect_eq(
         slotctl("-p %d restore %s --yes", port, folder("b")), 1, "it isn't continued twice");
@@ -278,7 +278,7 @@ Test(console_backup, begins_anew_when_slots_move)
     waitpid(pid, &status, 0);
     const char *output = file_read(folder("backup.out"), NULL);
     cr_expect(WIFEXITED(status) && WEXITSTATUS(status) == 0, "%s", output);
-    cr_expect_not_null(strstr(output, "once more"), "%s", output);
+    cr_expect_not_null(strstr(output, "retrying"), "%s", output);
     struct node *one = node_start_owner("");
     cr_expect_eq(slotctl("-p %d restore %s --yes", node_port(one), folder("b")), 0);
     node_expect(one, "1000", "DBSIZE");

@@ -354,7 +354,7 @@ Test(console_batch, batch_files)
         const char *script = write_script(scratch_printf("exec DEL greeting\n%s\n", typos[i]));
         cr_expect_eq(slotctl("-p %d --yes batch %s", port, script), 2, "%s", slotctl_output);
         cr_expect(slotctl_printed("script:2: "), "%s", slotctl_output);
-        cr_expect(slotctl_printed("no line has run"), "%s", slotctl_output);
+        cr_expect(slotctl_printed("no line was run"), "%s", slotctl_output);
     }
     cr_expect_eq(slotctl("-p %d exec EXISTS greeting", port), 0);
     cr_expect_str_eq(slotctl_output, "1\n");
@@ -407,7 +407,7 @@ Test(console_batch, lines_with_zero_bytes_do_not_run)
         int code = shell_run(SLOTCTL_LIMIT_MS, &slotctl_output,
             "printf '%s\\n' | '%s' -p %d batch -", lines[i], console_path(), port);
         cr_expect_eq(code, 2, "%s", slotctl_output);
-        cr_expect(slotctl_printed("zero byte"), "%s", slotctl_output);
+        cr_expect(slotctl_printed("NUL byte"), "%s", slotctl_output);
     }
     cr_expect_eq(slotctl("-p %d exec EXISTS abc", port), 0);
     cr_expect_str_eq(slotctl_output, "1\n");
@@ -422,7 +422,7 @@ Test(console_batch, commands_for_a_connection_are_refused)
     for (size_t i = 0; i < sizeof lines / sizeof *lines; i++) {
         const char *script = write_script(scratch_printf("exec SET a 1\n%s\n", lines[i]));
         cr_expect_eq(slotctl("-p %d --yes batch %s", port, script), 2, "%s", slotctl_output);
-        cr_expect(slotctl_printed("no line has run"), "%s: %s", lines[i], slotctl_output);
+        cr_expect(slotctl_printed("no line was run"), "%s: %s", lines[i], slotctl_output);
         cr_expect(slotctl_printed("redis-cli"), "%s: %s", lines[i], slotctl_output);
     }
 }
@@ -487,12 +487,12 @@ Test(console_batch, usage_is_2)
         { "--timeout soon status", "seconds" },
         { "create", "usage: slotctl create" },
         { "failover", "usage: slotctl failover" },
-        { "failover 1 --force --takeover", "give one of them" },
+        { "failover 1 --force --takeover", "can't be used together" },
         { "config frob", "usage: slotctl config" },
         { "call", "usage: slotctl call" },
         { "replace 7001", "usage: slotctl replace" },
         { "rolling", "usage: slotctl rolling" },
-        { "wait better", "ok, agreed and synced" },
+        { "wait better", "ok, agreed or synced" },
         { "up", "--dir" },
         { "up --dir x --nodes 5", "--nodes 6" },
         { "batch", "usage: slotctl batch" },
@@ -582,7 +582,7 @@ Test(console_batch, up_and_down)
     wait_until(5000, shell_run(SLOTCTL_LIMIT_MS, NULL,
                          "redis-cli -p %d INFO clients | grep -w connected_clients:1", port) == 0);
     cr_expect_eq(slotctl("%s", up), 0, "the second time it runs already: %s", slotctl_output);
-    cr_expect(slotctl_printed("runs already"), "%s", slotctl_output);
+    cr_expect(slotctl_printed("is already running"), "%s", slotctl_output);
 
     const char *other = scratch_printf("%s/other", scratch_folder());
     cr_expect_eq(

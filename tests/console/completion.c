@@ -60,6 +60,6 @@ Test(completion, zsh)
     terminal_wait(terminal, LIMIT_MS, "--threshold");
     terminal_type(terminal, "1 --by ");
     terminal_press(terminal, "Tab Tab");
-    terminal_wait(terminal, LIMIT_MS, "what to spread");
+    terminal_wait(terminal, LIMIT_MS, "what to balance");
     terminal_end(terminal);
 }

@@ -278,7 +278,7 @@ static void only_members_get_the_password(void)
     for (int i = 0; i < 3; i++)
         node_expect(cluster->nodes[i], "OK", "CONFIG SET requirepass word masterauth word");
     int64_t before = node_info_number(stranger, "total_connections_received");
-    expect_refusal("no member of the cluster",
+    expect_refusal("not a member of the cluster",
         "%s --yes exec EVAL 'return redis.error_reply(\"MOVED 1 127.0.0.1:%d\")' 0", all,
         node_port(stranger));
     cr_expect_eq(node_info_number(stranger, "total_connections_received"), before);

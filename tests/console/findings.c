@@ -226,7 +226,7 @@ Test(console_findings, finds_a_script_that_blocks_redis)
     expect_found(port, "node-busy", "warning",
         scratch_printf("replica %s is busy with a script", node_port_text(busy[1])));
     cr_expect_eq(slotctl("-p %d fix --yes", port), 1, "%s", slotctl_output);
-    cr_expect(slotctl_printed("only where it is named"), "%s", slotctl_output);
+    cr_expect(slotctl_printed("only if you name the finding"), "%s", slotctl_output);
     cr_expect_eq(
         slotctl("-p %d fix slots-not-served node-busy --yes", port), 0, "%s", slotctl_output);
     expect_clean(port);
@@ -292,7 +292,7 @@ static void finds_what_differs_and_what_will_be_full(void)
     node_expect(node, "OK", "CONFIG SET cluster-node-timeout 7777");
     expect_found(port, "settings-differ", "note", "cluster-node-timeout differs");
     cr_expect_eq(slotctl("-p %d fix --yes", port), 0, "%s", slotctl_output);
-    cr_expect(slotctl_printed("nothing to repair; what check notes"), "%s", slotctl_output);
+    cr_expect(slotctl_printed("nothing to repair; notes are repaired only"), "%s", slotctl_output);
     cr_expect_eq(slotctl("-p %d fix settings-differ --yes", port), 0, "%s", slotctl_output);
     expect_over(port, "settings-differ");
     node_expect(node, "[cluster-node-timeout, 2000]", "CONFIG GET cluster-node-timeout");

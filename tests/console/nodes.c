@@ -446,7 +446,8 @@ static void import_copies_all_keys(void)
                          "--from-database 0",
                      port, node_port(old)),
         0, "%s", slotctl_output);
-    cr_expect(slotctl_printed("copy those that fit of about 3,002 keys"), "%s", slotctl_output);
+    cr_expect(
+        slotctl_printed("copy the matching keys among about 3,002 keys"), "%s", slotctl_output);
     const char *from_old =
         scratch_printf("-p %d --yes import redis://:secret@127.0.0.1:%d", port, node_port(old));
     cr_expect_eq(slotctl("%s", from_old), 1);

@@ -293,7 +293,8 @@ Test(console_peers, all_databases_of_valkey_are_copied)
     expect_done("-p %d --yes restore %s", cluster_first_port(second), folder);
     expect_two_databases(second);
     cr_expect_eq(slotctl("-p %d --yes restore %s", cluster_first_port(second), folder), 1);
-    cr_expect(slotctl_printed("1,000 of the keys are in the cluster"), "%s", slotctl_output);
+    cr_expect(
+        slotctl_printed("1,000 of the keys already exist in the cluster"), "%s", slotctl_output);
 
     cr_expect_eq(slotctl("-p %d --yes restore %s", node_port(one), folder), 1);
     cr_expect(slotctl_printed("500 keys in database 3"), "%s", slotctl_output);

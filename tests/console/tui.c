@@ -370,12 +370,12 @@ Test(tui, runs_other_commands)
     press(terminal, "Enter", "nothing was changed");
     press(terminal, "Escape", "trend");
     command(terminal, "call --at primaries flushall");
-    terminal_wait(terminal, SHOW_MS, "Run flushall at 3 nodes?");
+    terminal_wait(terminal, SHOW_MS, "Run flushall on 3 nodes?");
     press(terminal, "Enter", "nothing was changed");
     node_expect(owner_of_a, "1", "EXISTS a");
     press(terminal, "Escape", "trend");
     command(terminal, "call --at primaries flushall");
-    terminal_wait(terminal, SHOW_MS, "Run flushall at 3 nodes?");
+    terminal_wait(terminal, SHOW_MS, "Run flushall on 3 nodes?");
     press(terminal, "Down Enter", "done");
     node_expect(owner_of_a, "0", "EXISTS a");
 

@@ -483,7 +483,7 @@ Test(console_findings, advise_to_start_the_node_that_has_data)
     fake_cluster_update(model);
     finding = fake_cluster_finding(model, "slots-not-served");
     cr_expect_eq(strncmp(finding->advice,
-                     "start 7005 again, and let it take over, before you start 7001:", 62),
+                     "start 7005 again and let it take over before you start 7001,", 60),
         0, "%s", finding->advice);
     setting_keep(
         &model->nodes[fake_cluster_find(model, 7001)]->settings, BYTES("appendonly"), BYTES("yes"));

@@ -293,7 +293,7 @@ Test(console_plan, remove_refuses_a_node_with_slots)
     cr_assert(plan_remove(model, node_at(7004), &plan, &error), "%s", error.text);
     cr_assert_eq(plan.step_count, 2);
     cr_assert_eq(plan.node_count, 5);
-    expect_plan_summary(&plan, "take A 7004 out of the cluster");
+    expect_plan_summary(&plan, "remove A 7004 from the cluster");
     expect_plan_command(&plan, "remove %s", fake_cluster_id(3));
 }
 
