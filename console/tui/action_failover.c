@@ -57,17 +57,16 @@ static void action_failover_confirm(struct tui *tui, int node, const enum plan_f
 {
     static const char *const mode_texts[] = {
         [PLAN_FAILOVER_PLAIN] = "Fail over: the primary hands over, no write is lost",
-        [PLAN_FAILOVER_FORCE] =
-            "Force: take over without asking the primary; its last writes may be lost",
+        [PLAN_FAILOVER_FORCE] = "Force: don't wait for the primary; its last writes may be lost",
         [PLAN_FAILOVER_TAKEOVER] =
-            "Take over without a vote: can't be undone; only when no majority is left",
+            "Take over without a vote: can't be undone; only if most primaries are down",
     };
     const struct model *model = tui->model;
-    struct choice_dialog *dialog = choice_dialog_new("Failover: is this what you want?");
+    struct choice_dialog *dialog = choice_dialog_new("Confirm the failover");
     struct error error, forced;
     int primary = model_find_id(model, &model->nodes[node]->primary);
     bool may_force = primary != MODEL_NOBODY && takeover_is_overdue(model, model->nodes[primary]);
-    choice_dialog_add_row(dialog, CHOICE_NOTHING, -1, "Leave everything as it is");
+    choice_dialog_add_row(dialog, CHOICE_NOTHING, -1, "Don't change anything");
     if (only != NULL) {
         if (action_failover_describe(tui, dialog, node, *only, &error))
             choice_dialog_add_row(dialog, (int)*only, -1, "%s", mode_texts[*only]);
@@ -107,7 +106,7 @@ static void action_failover_ask_replica(
     snprintf(title, sizeof title, "Failover of shard %s", model->shards[shard].letter);
     struct choice_dialog *dialog = choice_dialog_new(title);
     choice_dialog_add_text(
-        dialog, "Which replica takes over? The one with the least lag comes first.");
+        dialog, "Which replica should take over? The one with the least lag is first.");
     struct candidate *candidates = memory_alloc_zeroed(count, sizeof *candidates);
     for (unsigned i = 0; i < count; i++) {
         const struct model_node *node = model->nodes[replicas[i]];

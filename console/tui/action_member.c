@@ -19,7 +19,7 @@ static bool action_plan_add(
     int to = model_find_id(tui->model, &request->node);
     if (to == MODEL_NOBODY && node_id_is_set(&request->node))
         return error_set(
-            error, "the node that should get a replica is no longer a member of the cluster");
+            error, "the node chosen as the primary is no longer a member of the cluster");
     return plan_add(tui->model, &request->address, 1, to, plan, error);
 }
 

@@ -41,33 +41,33 @@ void action_help(struct tui *tui)
     page_add(page, ROLE_STRONG, NULL, "%s", "Everywhere");
     page_add(page, ROLE_STRONG, "1-8", "show a view");
     page_add(page, ROLE_STRONG, "arrows, h j k l", "move the cursor");
-    page_add(page, ROLE_STRONG, "PgUp PgDn g G", "a page up or down; to the start, to the end");
+    page_add(page, ROLE_STRONG, "PgUp PgDn g G", "one page up or down; to the start or the end");
     page_add(page, ROLE_STRONG, "s Space",
         "in lists: sort by the next column; in Clients: mark the row");
-    page_add(page, ROLE_STRONG, "n N", "to the next match of the filter, and back");
+    page_add(page, ROLE_STRONG, "n N", "next or previous match of the filter");
     action_add_bindings(page, NULL, tui_view_bindings);
     action_add_bindings(page, NULL, tui_job_bindings);
     action_add_bindings(page, NULL, tui_past_bindings);
     action_add_bindings(page, NULL, tui_bindings);
-    page_add(page, ROLE_STRONG, "Ctrl-Z", "goes back to the shell for a while; fg returns");
+    page_add(page, ROLE_STRONG, "Ctrl-Z", "suspends the dashboard; fg resumes it");
     page_add(page, ROLE_TEXT, NULL, "%s", "");
     page_add(page, ROLE_STRONG, NULL, "%s", "Mouse");
-    page_add(
-        page, ROLE_STRONG, "click", "on tabs, rows, titles, shards, and the keys of the last line");
-    page_add(page, ROLE_STRONG, "double click", "as Enter");
-    page_add(page, ROLE_STRONG, "right click", "lists what can be done there");
+    page_add(page, ROLE_STRONG, "click",
+        "on tabs, rows, column titles, shards, and the keys in the last line");
+    page_add(page, ROLE_STRONG, "double click", "same as Enter");
+    page_add(page, ROLE_STRONG, "right click", "lists the available actions");
     page_add(page, ROLE_STRONG, "drag",
-        "on the map: marks slots; from marked slots to a shard: moves them there");
+        "on the map, marks slots; drag marked slots onto a shard to move them");
     page_add(page, ROLE_STRONG, "wheel", "zooms the map, scrolls lists");
     page_add(page, ROLE_TEXT, NULL, "%s", "");
-    page_add(page, ROLE_STRONG, NULL, "%s", "Commands, after :");
+    page_add(page, ROLE_STRONG, NULL, "%s", "Commands (press :)");
     prompt_line_help(page);
     page_add(page, ROLE_TEXT, NULL, "%s", "");
     page_add(page, ROLE_STRONG, NULL, "%s", "The map");
     page_add(page, ROLE_STRONG, "colours",
-        "one for each shard, the same in all views; without colours the shard's letter, a small "
-        "letter if slots of other shards are among them");
-    page_add(page, ROLE_STRONG, "stripes", "marked slots (reversed letters without colours)");
+        "one per shard, the same in all views; without colours, the shard's letter, in lower case "
+        "if the cell also has slots of other shards");
+    page_add(page, ROLE_STRONG, "stripes", "marked slots (reverse video without colours)");
     page_add(
         page, ROLE_STRONG, draw_glyph_text(GLYPH_HATCH), "slots that are moving to another shard");
     page_add(page, ROLE_STRONG, "red, !", "slots that no node serves");
@@ -85,7 +85,7 @@ static void action_run_key(struct tui *tui, void *context, int key)
 void action_list_actions(struct tui *tui)
 {
     const struct layer *top = tui_top(tui);
-    struct choice_dialog *dialog = choice_dialog_new("What to do here");
+    struct choice_dialog *dialog = choice_dialog_new("Actions");
     int rows = 0;
     for (const struct binding *b = top->view->bindings; b != NULL && b->key != 0; b++) {
         char name[BINDING_NAME_MAX];
@@ -113,8 +113,8 @@ void action_cancel(struct tui *tui)
 {
     struct choice_dialog *dialog = choice_dialog_new("Cancel the operation?");
     choice_dialog_add_text(dialog, "%s", jobs_at(tui->jobs, 0)->title);
-    choice_dialog_add_text(dialog, "Slots that have been moved stay where they are now. The slot "
-                                   "that is being moved is finished or put back.");
+    choice_dialog_add_text(dialog, "Slots that have already moved stay on their new node. Moves in "
+                                   "progress are finished or rolled back.");
     choice_dialog_add_row(dialog, CHOICE_NOTHING, -1, "Let it continue");
     choice_dialog_add_row(dialog, ANSWER_STOP, -1, "Cancel it");
     choice_dialog_open(tui, dialog, action_stop, NULL);
@@ -133,7 +133,7 @@ static void action_end(struct tui *tui)
         choice_dialog_new(operates ? "An operation is running" : "A command is running");
     choice_dialog_add_text(dialog, "%s", operates ? jobs_at(tui->jobs, 0)->title : command);
     choice_dialog_add_text(
-        dialog, "It runs in this dashboard, so it can't continue when you quit.");
+        dialog, "It runs in this dashboard, so it can't continue after you quit.");
     choice_dialog_add_row(dialog, CHOICE_NOTHING, -1, "Stay");
     choice_dialog_add_row(dialog, ANSWER_STOP_AND_LEAVE, -1, "Cancel it, then quit");
     choice_dialog_open(tui, dialog, action_stop, NULL);

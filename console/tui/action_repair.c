@@ -32,7 +32,7 @@ static const struct {
 } action_places[] = {
     [FINDING_AT_NODE] = { NULL },
     [FINDING_IN_SLOTS] = { "Show the slots", VIEW_SLOTS },
-    [FINDING_IN_GOSSIP] = { "Show what the nodes think of each other", VIEW_GOSSIP },
+    [FINDING_IN_GOSSIP] = { "Show what the nodes report about each other", VIEW_GOSSIP },
     [FINDING_IN_KEYS] = { "Show the keys", VIEW_KEYS },
     [FINDING_IN_SLOW_LOG] = { "Show the slow commands", VIEW_SLOW_LOG, true },
     [FINDING_IN_CLIENTS] = { "Show the clients", VIEW_CLIENTS, true },
@@ -67,7 +67,7 @@ static bool action_plan_repair(
     const struct request *request = context;
     const struct finding *finding = action_find_again(tui->model, request);
     if (finding == NULL)
-        return error_set(error, "the problem is gone");
+        return error_set(error, "the problem has been resolved");
     return plan_repair(tui->model, finding, request->lossy ? &request->slots : NULL, plan, error);
 }
 
@@ -100,7 +100,7 @@ static void action_take_repair(struct tui *tui, void *context, int answer)
         if (finding != NULL && finding->reason != NULL)
             action_show_problem(tui, finding->reason);
         else
-            tui_show_message(tui, MODEL_GOOD, "the reason is gone");
+            tui_show_message(tui, MODEL_GOOD, "the cause has been resolved");
     } else if (answer == REPAIR_SHOW_NODE && node != MODEL_NOBODY) {
         action_show_node(tui, node);
     } else if (answer == REPAIR_REMOVE_NODE && node != MODEL_NOBODY) {
@@ -143,7 +143,7 @@ static void action_add_effects(
             others += all->items[j]->cause == finding && all->items[j]->row == told;
         snprintf(text, sizeof text, "%s", effect->text);
         if (others > 0)
-            snprintf(text, sizeof text, "%s; the same at %zu more node%s", effect->text, others,
+            snprintf(text, sizeof text, "%s; likewise on %zu more node%s", effect->text, others,
                 others == 1 ? "" : "s");
         action_add_sentence(dialog, "It causes: ", text);
     }
@@ -157,7 +157,7 @@ static void action_add_places(
     if (row != NULL)
         choice_dialog_add_row(dialog, REPAIR_SHOW_VIEW, -1, "%s", row);
     if (model_find_id(model, &finding->node) != MODEL_NOBODY)
-        choice_dialog_add_row(dialog, REPAIR_SHOW_NODE, -1, "Show all about %s", finding->name);
+        choice_dialog_add_row(dialog, REPAIR_SHOW_NODE, -1, "Show details of %s", finding->name);
 }
 
 static void action_add_removal(
@@ -182,17 +182,16 @@ static void action_add_answers(struct choice_dialog *dialog, const struct model 
     bool has_reason = finding->reason != NULL;
     struct error ignored;
     if (has_reason)
-        choice_dialog_add_row(
-            dialog, REPAIR_REASON, -1, "Repair the reason: show what can be done");
+        choice_dialog_add_row(dialog, REPAIR_REASON, -1, "Repair the cause: show the options");
     else if (safe)
         choice_dialog_add_row(
-            dialog, REPAIR_SAFELY, -1, "Repair it: show the plan, which loses no key");
+            dialog, REPAIR_SAFELY, -1, "Repair it: show the plan (no keys are lost)");
     else
         action_add_places(dialog, model, finding);
     choice_dialog_add_row(dialog, CHOICE_NOTHING, -1, "Leave it as it is");
     if (has_reason && safe)
-        choice_dialog_add_row(dialog, REPAIR_SAFELY, -1,
-            "Do without it until then: show the plan, which loses no key");
+        choice_dialog_add_row(
+            dialog, REPAIR_SAFELY, -1, "Work around it for now: show the plan (no keys are lost)");
     if (has_reason || safe)
         action_add_places(dialog, model, finding);
     action_add_removal(dialog, model, finding);
@@ -220,10 +219,10 @@ void action_show_problem(struct tui *tui, const struct finding *finding)
     bool repairable = finding->repair != REPAIR_NONE;
     bool safe = repairable && plan_repair_is_possible(model, finding, NULL, &error);
     action_add_sentence(dialog, "", finding->text);
-    action_add_sentence(dialog, "Clients notice: ", finding->row->clients);
+    action_add_sentence(dialog, "Effect on clients: ", finding->row->clients);
     action_add_effects(dialog, &model->findings, finding);
     if (finding->reason != NULL)
-        action_add_sentence(dialog, "The reason: ", finding->reason->text);
+        action_add_sentence(dialog, "Cause: ", finding->reason->text);
     if (repairable && !safe)
         action_add_sentence(dialog, "There is no safe repair: ", error.text);
     else if (!repairable && finding->advice[0] != '\0')

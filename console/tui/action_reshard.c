@@ -82,9 +82,9 @@ static void action_ask_target(struct tui *tui)
     const struct model *model = tui->model;
     unsigned marked = slot_set_count(&tui->marked_slots);
     unsigned least = SLOT_COUNT;
-    struct choice_dialog *dialog = choice_dialog_new("Reshard: where to");
+    struct choice_dialog *dialog = choice_dialog_new("Reshard: choose the target");
     choice_dialog_add_text(
-        dialog, "Which shard gets the %u marked slot%s?", marked, marked == 1 ? "" : "s");
+        dialog, "Which shard should get the %u marked slot%s?", marked, marked == 1 ? "" : "s");
     for (size_t i = 0; i < model->shard_count; i++) {
         const struct model_shard *shard = &model->shards[i];
         if (shard->primary == MODEL_NOBODY)
@@ -124,7 +124,7 @@ void action_reshard(struct tui *tui, int shard)
         return;
     if (slot_set_is_empty(&tui->marked_slots)) {
         tui_show_message(tui, MODEL_NEUTRAL,
-            "mark slots first: press Space and use the arrows, press * for all of a shard, or drag "
+            "mark slots first: press Space and use the arrows, press * for a whole shard, or drag "
             "on the map");
         return;
     }

@@ -51,7 +51,7 @@ static void app_filter(struct tui *tui, void *context, const char *text)
 
 static const char *app_filter_hint(struct tui *tui, const char *text)
 {
-    return "shows only what contains this";
+    return "shows only rows that contain this text";
 }
 
 static void app_find(struct tui *tui, void *context, const char *text)
@@ -178,19 +178,20 @@ static void app_quit(struct tui *tui, void *state)
 }
 
 const struct binding tui_past_bindings[] = {
-    { '[', .run = app_step_back, .help = "shows the cluster as it was 10 s before" },
-    { ']', .run = app_step_forward, .help = "goes forward by 10 s, in the end to now" },
+    { '[', .run = app_step_back, .help = "goes back by 10 s in the recording" },
+    { ']', .run = app_step_forward, .help = "goes forward by 10 s, up to the present" },
     { '{', .run = app_leap_back, .help = "goes back by 5 minutes" },
     { '}', .run = app_leap_forward, .help = "goes forward by 5 minutes" },
-    { ' ', .run = app_play, .is_available = app_is_past, .help = "in the past: plays, or stops" },
+    { ' ', .run = app_play, .is_available = app_is_past,
+        .help = "in the recording: plays or pauses" },
     { KEY_ESCAPE, .run = app_leave_past, .is_available = app_has_now,
-        .help = "in the past: goes back to now" },
+        .help = "in the recording: returns to the present" },
     { 0 },
 };
 
 const struct binding tui_job_bindings[] = {
     { 'p', .word = "pause", .current_word = app_pause_word, .run = app_pause,
-        .is_available = app_can_pause, .help = "pauses the running operation, or continues it" },
+        .is_available = app_can_pause, .help = "pauses or continues the running operation" },
     { 'x', .word = "cancel", .run = app_cancel, .is_available = app_is_operation_running,
         .help = "cancels the running operation" },
     { 0 },
@@ -198,12 +199,11 @@ const struct binding tui_job_bindings[] = {
 
 const struct binding tui_view_bindings[] = {
     { '/', .word = "filter", .run = app_open_filter,
-        .help =
-            "shows only rows with a text; on the map: goes to a slot, a node, or a key's slot" },
-    { ':', .word = "command", .run = app_open_command, .help = "runs a command, see below" },
-    { 'y', .run = app_copy, .help = "copies what is under the cursor to the clipboard" },
+        .help = "filters rows by text; on the map, goes to a slot, a node, or a key's slot" },
+    { ':', .word = "command", .run = app_open_command, .help = "runs a command (see below)" },
+    { 'y', .run = app_copy, .help = "copies the item under the cursor to the clipboard" },
     { KEY_ESCAPE, .run = app_go_back, .is_available = app_is_away,
-        .help = "goes back one step, in the end to the overview" },
+        .help = "goes back one step, and finally to the overview" },
     { 0 },
 };
 

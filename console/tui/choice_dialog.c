@@ -192,7 +192,7 @@ static const struct binding choice_dialog_bindings[] = {
     { '\r', .word = "choose", .help = "chooses the row under the cursor",
         .run = choice_dialog_enter },
     { KEY_NPAGE, .other_key = KEY_PPAGE, .word = "more", .is_available = choice_dialog_is_cut,
-        .help = "scrolls the text, where it is too long for the screen" },
+        .help = "scrolls the text if it doesn't fit on the screen" },
     { KEY_ESCAPE, .word = "close", .help = "closes the dialog and changes nothing",
         .run = choice_dialog_leave },
     { 0 },

@@ -189,8 +189,8 @@ static void directives_write_others(const void *items, int item, struct list_cel
 {
     const struct directive *directive = directives_at(items, item);
     if (directive->others > 0)
-        snprintf(cell->text, sizeof cell->text, "%s at %d of %d",
-            directive->own ? "its own" : "different", directive->others, directive->nodes);
+        snprintf(cell->text, sizeof cell->text, "%s on %d of %d",
+            directive->own ? "per node" : "different", directive->others, directive->nodes);
     cell->style = theme_style(directives_is_suspicious(directive) ? ROLE_WARN_TEXT : ROLE_DIM);
 }
 

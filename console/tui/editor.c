@@ -137,10 +137,10 @@ static struct bytes editor_take_text(struct editor *editor, int status, struct b
     struct tui *tui = editor->tui;
     if (WIFEXITED(status) && WEXITSTATUS(status) == NOT_FOUND) {
         tui_show_message(tui, MODEL_BAD,
-            "the editor \"%.100s\" can't be started; $EDITOR chooses another", editor_command());
+            "the editor \"%.100s\" can't be started; set $EDITOR to use another", editor_command());
     } else if (status != 0) {
         tui_show_message(
-            tui, MODEL_NEUTRAL, "nothing was changed, because the editor ended with an error");
+            tui, MODEL_NEUTRAL, "nothing was changed, because the editor exited with an error");
     } else if (!editor_read_file(editor, out)) {
         tui_show_message(tui, MODEL_BAD, "nothing was changed: the edited text can't be read: %s",
             strerror(errno));

@@ -147,7 +147,7 @@ static void events_leave(struct tui *tui, void *state)
 }
 
 static const struct binding events_bindings[] = {
-    { '\r', .word = "whole text", .help = "shows the whole text", .run = events_show_text },
+    { '\r', .word = "full text", .help = "shows the full text", .run = events_show_text },
     { KEY_ESCAPE, .word = "back", .help = "back to the overview", .run = events_leave },
     { 0 },
 };

@@ -108,7 +108,7 @@ static void header_draw_state(const struct model *model, struct area line, const
     if (level == MODEL_OK)
         draw_text(line, 0, col + 2, theme_style(ROLE_TEXT), totals);
     else
-        draw_text(line, 0, col + 1, theme_style(ROLE_DIM), "asking the nodes");
+        draw_text(line, 0, col + 1, theme_style(ROLE_DIM), "polling the nodes");
 }
 
 /* Draws the state and the worst problem. Where the line is too short, first the time of day is left

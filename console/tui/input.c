@@ -258,7 +258,7 @@ static bool input_take_paste(struct tui *tui)
     if (prompt_is_open(tui->prompt))
         prompt_paste(tui->prompt, tui, (struct bytes){ text->data, len });
     else if (!tui->dialog_opened)
-        tui_show_message(tui, MODEL_NEUTRAL, "text can be pasted only into a line: press / or :");
+        tui_show_message(tui, MODEL_NEUTRAL, "text can be pasted only at a prompt: press / or :");
     buffer_free(text);
     tui->pasting = false;
     return true;

@@ -121,7 +121,8 @@ static void jobs_take_event(void *context, const struct operation_event *event)
 bool jobs_may_start(struct jobs *jobs)
 {
     if (past_is_shown(jobs->tui->past)) {
-        tui_show_message(jobs->tui, MODEL_BAD, "this is the past, which nobody can change");
+        tui_show_message(
+            jobs->tui, MODEL_BAD, "you are viewing a recording: nothing can be changed");
         return false;
     }
     if (jobs->operation == NULL)

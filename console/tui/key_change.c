@@ -150,13 +150,13 @@ static const char *key_change_find_error(
     if (last->type == REDIS_REPLY_ARRAY && last->elements == 1 && last->element[0]->integer == 2)
         return "this element has expired in the meantime"; /* so says HPEXPIREAT */
     if (last->type == REDIS_REPLY_NIL)
-        return "nothing was done, because this key is gone";
+        return "nothing was done, because this key no longer exists";
     bool none = reply->elements == 1 && reply->element[0]->type == REDIS_REPLY_INTEGER &&
                 reply->element[0]->integer == 0;
     if (change->kind == KEY_RENAME && none)
-        return "nothing was done, because there is a key with the new name";
+        return "nothing was done, because a key with the new name already exists";
     if (change->kind == KEY_ADD && none)
-        return "nothing was done, because that is there already";
+        return "nothing was done, because it already exists";
     return NULL;
 }
 
@@ -168,7 +168,7 @@ static void key_change_on_exec(void *context, struct client_answer *answer)
     char what[sizeof change->name + sizeof change->element_name + 30];
     if (error != NULL) {
         tui_show_message(tui, MODEL_BAD, "%s: %s%s", change->name, error,
-            change->written ? "; e goes on with your text" : "");
+            change->written ? "; e reopens your text" : "");
     } else {
         if (key_change_goes_on(change)) {
             key_change_free(change->last);
@@ -274,7 +274,7 @@ static void key_change_describe_text(const struct key_change *change, struct cho
     if (key_change_goes_on(change) &&
         !bytes_equal(buffer_bytes(&change->before), buffer_bytes(&change->last->before)))
         choice_dialog_add_text(
-            dialog, "A client has changed it since you began. That is lost, too.");
+            dialog, "A client has changed it since you started editing. That change will be lost.");
 }
 
 static void key_change_ask(struct tui *tui)
@@ -288,17 +288,17 @@ static void key_change_ask(struct tui *tui)
     key_change_describe(change, what, sizeof what);
     switch (change->kind) {
     case KEY_DELETE:
-        choice_dialog_add_text(dialog, "%s is deleted. This can't be undone.", what);
+        choice_dialog_add_text(dialog, "%s will be deleted. This can't be undone.", what);
         break;
     case KEY_RENAME:
-        choice_dialog_add_text(dialog, "%s is renamed to %s.", change->name, text.data);
+        choice_dialog_add_text(dialog, "%s will be renamed to %s.", change->name, text.data);
         break;
     case KEY_EXPIRE:
         if (change->text.len == 0)
-            choice_dialog_add_text(dialog, "%s never expires.", change->name);
+            choice_dialog_add_text(dialog, "%s will never expire.", change->name);
         else if (number_parse(buffer_bytes(&change->text), &ms))
             choice_dialog_add_text(
-                dialog, "%s is deleted in %s.", change->name, format_duration(&ttl, ms));
+                dialog, "%s will expire in %s.", change->name, format_duration(&ttl, ms));
         break;
     case KEY_EDIT:
         key_change_describe_text(change, dialog, what, text.data);
@@ -310,7 +310,7 @@ static void key_change_ask(struct tui *tui)
     }
     buffer_free(&text);
     choice_dialog_add_row(dialog, CHOICE_NOTHING, -1, "Leave it as it is%s",
-        change->written ? "; e goes on with the text" : "");
+        change->written ? "; e reopens your text" : "");
     choice_dialog_add_row(dialog, DO_IT, -1, "%s",
         change->kind == KEY_DELETE ? "Delete"
         : change->kind == KEY_ADD  ? "Add"
@@ -381,7 +381,7 @@ static void key_change_on_taken(void *context, struct client_answer *answer)
 {
     struct key_change *change = context;
     struct tui *tui = change->tui;
-    const char *goes_on = change->written ? "; e goes on with your text" : "";
+    const char *goes_on = change->written ? "; e reopens your text" : "";
     if (answer->error == NULL && answer->reply->integer == 0 && key_change_is_wanted(change)) {
         key_change_ask(tui);
         return;
@@ -389,7 +389,7 @@ static void key_change_on_taken(void *context, struct client_answer *answer)
     if (answer->error != NULL)
         tui_show_message(tui, MODEL_BAD, "%s%s", answer->error, goes_on);
     else if (answer->reply->integer != 0)
-        tui_show_message(tui, MODEL_BAD, "nothing was done, because there is such a %s already%s",
+        tui_show_message(tui, MODEL_BAD, "nothing was done, because this %s already exists%s",
             change->type->element, goes_on);
     key_change_end(tui);
 }
@@ -418,12 +418,12 @@ static void key_change_take_text(struct tui *tui, void *context, const char *tex
     if (change == NULL)
         return;
     if (change->kind == KEY_EXPIRE && !key_change_parse_expiry(text, expiry, sizeof expiry)) {
-        tui_show_message(
-            tui, MODEL_BAD, "\"%.40s\" is no duration: write 90 for seconds, or 15m, 2h, 7d", text);
+        tui_show_message(tui, MODEL_BAD,
+            "\"%.40s\" is not a valid duration: use 90 for seconds, or 15m, 2h, 7d", text);
         return;
     }
     if (change->quoted && !key_change_unquote(change, text)) {
-        tui_show_message(tui, MODEL_BAD, "write it as one word in quotes, as it was");
+        tui_show_message(tui, MODEL_BAD, "enter it as one quoted string, like the original");
         return;
     }
     if (!change->quoted)
@@ -431,11 +431,11 @@ static void key_change_take_text(struct tui *tui, void *context, const char *tex
     if (change->kind == KEY_RENAME &&
         slot_of_key(buffer_bytes(&change->text)) != slot_of_key(key_change_key(change)))
         tui_show_message(tui, MODEL_BAD,
-            "that name belongs to another slot, so RENAME can't do it; names with the same {part} "
+            "that name hashes to another slot, so RENAME can't be used; names with the same {tag} "
             "share a slot");
     else if (change->kind == KEY_ADD && !key_change_is_element(change, text))
-        tui_show_message(tui, MODEL_BAD, "write: %s. Quotes keep words together: \"New York\"",
-            change->type->added);
+        tui_show_message(tui, MODEL_BAD,
+            "enter: %s. Use quotes around text with spaces: \"New York\"", change->type->added);
     else
         key_change_take(change);
 }
@@ -451,7 +451,7 @@ static void key_change_open_prompt(struct tui *tui, const char *present)
 {
     static const struct prompt_kind kinds[] = {
         [KEY_RENAME] = { "new name: ", .run = key_change_take_text },
-        [KEY_EXPIRE] = { "expires in (90, 15m, 2h, 7d; nothing: never): ",
+        [KEY_EXPIRE] = { "expires in (90, 15m, 2h, 7d; empty for never): ",
             .run = key_change_take_text },
         [KEY_EDIT] = { "new value: ", .lines = true, .run = key_change_take_text },
         [KEY_ADD] = { "add: ", .run = key_change_take_text, .hint = key_change_hint },
@@ -493,15 +493,15 @@ static const char *key_change_find_obstacle(
 {
     const redisReply *reply = answer->reply;
     if (reply_error_is(reply, "MOVED") || reply_error_is(reply, "ASK"))
-        return "the slot of this key is on its way to another node: try again";
+        return "the slot of this key is being moved to another node: try again";
     if (change->refused[0] != '\0')
         return change->refused;
     if (answer->error != NULL)
         return answer->error;
     if ((reply->type == REDIS_REPLY_INTEGER && reply->integer == 0) ||
         (reply->type == REDIS_REPLY_ARRAY && reply->elements == 0))
-        return change->type != NULL && change->kind != KEY_ADD ? "this element is gone"
-                                                               : "this key is gone";
+        return change->type != NULL && change->kind != KEY_ADD ? "this element no longer exists"
+                                                               : "this key no longer exists";
     bool has_text = reply_text(reply, value);
     if (change->type == NULL)
         return NULL;
@@ -542,12 +542,11 @@ static const char *key_change_edit(struct key_change *change, struct bytes text)
     else if (!value)
         why = "this name is too long to be changed here. In a shell: redis-cli -c -x RENAME";
     else if (text.len > strtoul(EDIT_MAX, NULL, 10))
-        why =
-            "this has more than 4 MB, too much for an editor. In a shell: redis-cli -c -x SET KEY "
-            "<FILE; or here, for a part: :setrange KEY OFFSET TEXT";
+        why = "this value exceeds the editor's limit of 4 MB. In a shell: redis-cli -c -x SET KEY "
+              "<FILE; or, to change a part: :setrange KEY OFFSET TEXT";
     else if (has_zero)
-        why = "this has NUL bytes, which editors don't keep. In a shell: redis-cli -c -x SET KEY "
-              "<FILE; or here, for a part: :setrange KEY OFFSET TEXT";
+        why = "this value has NUL bytes, which editors don't preserve. In a shell: redis-cli -c -x "
+              "SET KEY <FILE; or, to change a part: :setrange KEY OFFSET TEXT";
     else
         key_change_open_editor(change, text);
     buffer_free(&shown);
@@ -588,7 +587,7 @@ static struct key_change *key_change_new(struct tui *tui, enum key_change_kind k
     int owner = tui->model->slots[slot_of_key(key)].owner;
     key_change_end(tui);
     if (client_options(tui->client)->read_only) {
-        tui_show_message(tui, MODEL_BAD, "slotctl is read-only here, so keys can't be changed");
+        tui_show_message(tui, MODEL_BAD, "slotctl is in read-only mode, so keys can't be changed");
         return NULL;
     }
     if (owner == MODEL_NOBODY) {

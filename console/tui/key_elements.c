@@ -303,8 +303,8 @@ static void key_elements_draw(struct tui *tui, void *state, struct area area)
     else if (more)
         draw_format(area, area.rows - 1, 1, theme_style(ROLE_DIM), "%s of %s; %s",
             format_count(&count, elements->count), format_count(&all, elements->length),
-            elements->count < ELEMENTS_READ_MAX ? "the last row reads more"
-                                                : "more aren't shown here");
+            elements->count < ELEMENTS_READ_MAX ? "go to the last row to load more"
+                                                : "the rest can't be shown");
 }
 
 static struct list *key_elements_list(struct tui *tui, void *state)
@@ -369,7 +369,7 @@ static void key_elements_edit(struct tui *tui, void *state)
     const struct key_elements *elements = state;
     if (elements->type->text == NULL)
         tui_show_message(tui, MODEL_NEUTRAL,
-            "an entry of a stream never changes: a adds another, and d deletes this one");
+            "stream entries can't be edited: a adds an entry, and d deletes this one");
     else
         key_elements_change(tui, state, KEY_EDIT);
 }
@@ -397,7 +397,7 @@ static void key_elements_leave(struct tui *tui, void *state)
 }
 
 static const struct binding key_elements_bindings[] = {
-    { '\r', .word = "whole text", .run = key_elements_show_item, .help = "shows the whole text" },
+    { '\r', .word = "full text", .run = key_elements_show_item, .help = "shows the full text" },
     { 'e', .current_word = key_elements_edit_word, .run = key_elements_edit,
         .help = "changes the value, the score or the member; asks first" },
     { 'a', .word = "add", .run = key_elements_add, .help = "adds an element; asks first" },

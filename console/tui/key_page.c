@@ -153,7 +153,7 @@ static void key_page_add_facts(const struct key_page *key, struct page *page)
     const redisReply *expires = key->facts[FACT_TTL].reply, *used = key->facts[FACT_MEMORY].reply;
     reply_text(key->facts[FACT_TYPE].reply, &type);
     reply_text(key->facts[FACT_ENCODING].reply, &encoding);
-    page_add(page, ROLE_DIM, "type", "%.*s, stored as %.*s", BYTES_SHOWN(type, 40),
+    page_add(page, ROLE_DIM, "type", "%.*s, encoding %.*s", BYTES_SHOWN(type, 40),
         BYTES_SHOWN(encoding, 40));
     if (key->length != NULL && key->length->type == REDIS_REPLY_INTEGER)
         page_add(page, ROLE_DIM, "length", "%s %s", format_count(&length, key->length->integer),
@@ -188,7 +188,7 @@ static void key_page_show(const struct key_page *key)
     struct page *page = page_new(name.data);
     buffer_free(&name);
     key_page_add_facts(key, page);
-    page_add(page, ROLE_DIM, "slot", "%u at %s", slot,
+    page_add(page, ROLE_DIM, "slot", "%u on %s", slot,
         model_node_name(tui->model, tui->model->slots[slot].owner, node, sizeof node));
     page_add(page, ROLE_TEXT, NULL, " ");
     if (key->value != NULL)
@@ -245,7 +245,7 @@ static void key_page_open_elements(const struct key_page *page, int count)
         return;
     bool ends = expires != NULL && expires->type == REDIS_REPLY_INTEGER && expires->integer >= 0;
     bool measured = used != NULL && used->type == REDIS_REPLY_INTEGER;
-    snprintf(facts, sizeof facts, "%s  %s%s  slot %u at %s",
+    snprintf(facts, sizeof facts, "%s  %s%s  slot %u on %s",
         format_bytes(&memory, measured ? used->integer : -1),
         ends ? "expires in " : "never expires", ends ? format_duration(&ttl, expires->integer) : "",
         slot, model_node_name(tui->model, tui->model->slots[slot].owner, node, sizeof node));
@@ -286,7 +286,7 @@ static void key_page_on_fact(void *context, struct client_answer *answer)
         if (bytes_is(type, key_previews[i].type))
             page->preview = &key_previews[i];
     if (bytes_is(type, "none"))
-        text_print(page->error, sizeof page->error, "this key is gone");
+        text_print(page->error, sizeof page->error, "this key no longer exists");
     if (page->preview != NULL)
         key_page_ask(page, &page->preview->length, 0, key_page_on_length, page);
     else

@@ -180,7 +180,7 @@ int node_query_draw_errors(const struct node_query *query, struct area area, int
         return 0;
     char text[sizeof first->error + 80];
     text_print(
-        text, sizeof text, "nothing from %zu of %zu nodes: %s", failed, query->count, first->error);
+        text, sizeof text, "no data from %zu of %zu nodes: %s", failed, query->count, first->error);
     draw_shortened(area, row, 1, area.cols - 1, theme_style(ROLE_WARN_TEXT), text);
     return 1;
 }

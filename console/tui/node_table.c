@@ -517,7 +517,7 @@ static const struct list_column node_table_columns[] = {
         .rank = node_table_rank_keys, .drop = 8 },
     { "ping", 8, .right = true, .down = true, .write = node_table_write_latency,
         .rank = node_table_rank_latency, .drop = 9 },
-    { "up for", 6, .right = true, .down = true, .write = node_table_write_uptime,
+    { "uptime", 6, .right = true, .down = true, .write = node_table_write_uptime,
         .rank = node_table_rank_uptime, .drop = 10 },
     { "epoch", 5, .right = true, .down = true, .write = node_table_write_epoch,
         .rank = node_table_rank_epoch, .drop = 11 },

@@ -78,7 +78,7 @@ void past_move(struct past *past, int64_t ms)
 {
     int64_t end = recording_end(past->recording), from = past->replay != NULL ? past->at : end;
     if (end == 0 || (past->replay == NULL && ms > 0))
-        tui_show_message(past->tui, MODEL_NEUTRAL, "this is now; [ goes back");
+        tui_show_message(past->tui, MODEL_NEUTRAL, "this is the present; [ goes back");
     else if (from + ms < end || !past_leave(past))
         past_show(past, from + ms);
 }
@@ -116,13 +116,13 @@ void past_compare(struct past *past, const char *time)
     int64_t since, until = past->replay != NULL ? past->at : recording_end(past->recording);
     if (until == 0 || !comparison_read_time(time, until, &since, &error)) {
         tui_show_message(
-            past->tui, MODEL_BAD, "%s", until == 0 ? "nothing is recorded yet" : error.text);
+            past->tui, MODEL_BAD, "%s", until == 0 ? "nothing has been recorded yet" : error.text);
         return;
     }
     struct page *page = page_new("What has changed");
     comparison_of_recording(
         past->tui->client, past->recording, &since, &until, past_add_difference, page);
-    snprintf(title, sizeof title, "These are all differences between %s and %s.",
+    snprintf(title, sizeof title, "These are all the differences between %s and %s.",
         format_day_clock(&from, since, until), format_clock(&to, until));
     page_add(page, ROLE_DIM, NULL, "%s", title);
     page_show(past->tui, page);
@@ -137,7 +137,7 @@ void past_draw(const struct past *past, struct area line)
     if (past->replay == NULL)
         return;
     draw_blank(line, 0, 0, style);
-    int col = draw_format(line, 0, 1, style, "%s %s", past->playing ? "playing" : "stopped at",
+    int col = draw_format(line, 0, 1, style, "%s %s", past->playing ? "playing" : "paused at",
         format_clock(&clock, past->at));
     if (past->tui->live != NULL)
         col = draw_format(

@@ -123,7 +123,7 @@ static char *plan_dialog_summary(const struct plan_dialog *dialog)
     } else if (dialog->asking) {
         char where[ADDRESS_TEXT_MAX];
         address_format(where, &dialog->new_node);
-        buffer_printf(&text, "asking %s", where);
+        buffer_printf(&text, "querying %s", where);
     } else if (dialog->counting) {
         buffer_append_text(&text, "counting the keys of all slots");
     } else {
@@ -317,7 +317,7 @@ static void plan_dialog_save(struct tui *tui, void *state)
         tui_close_dialog(tui);
         tui_show_message(tui, MODEL_GOOD, "saved; run it with: slotctl ... batch %s", name);
     } else {
-        tui_show_message(tui, MODEL_BAD, "can't write %s in the current folder: %m", name);
+        tui_show_message(tui, MODEL_BAD, "can't write %s in the current directory: %m", name);
     }
     free(summary);
     free(command);
@@ -357,7 +357,7 @@ static const struct binding plan_dialog_bindings[] = {
     { '\r', .word = "run it", .help = "runs the plan that is shown", .run = plan_dialog_run,
         .is_available = plan_dialog_has_plan },
     { KEY_NPAGE, .other_key = KEY_PPAGE, .word = "more", .is_available = plan_dialog_is_cut,
-        .help = "scrolls, where the plan is too long for the screen" },
+        .help = "scrolls the plan if it doesn't fit on the screen" },
     { KEY_ESCAPE, .word = "close", .help = "closes the dialog and changes nothing",
         .run = plan_dialog_leave },
     { 'd', .word = "save as batch command", .help = "saves the plan as a file for slotctl batch",

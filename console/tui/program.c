@@ -84,7 +84,8 @@ static void program_answer(struct tui *tui, void *context, int yes)
         struct program *program = programs->items[i];
         if (program->pid == *(pid_t *)context && program_asks(program) &&
             write(program->terminal, yes ? "y\n" : "n\n", 2) != 2)
-            tui_show_message(tui, MODEL_BAD, "the command takes no answer: %s", strerror(errno));
+            tui_show_message(
+                tui, MODEL_BAD, "can't send the answer to the command: %s", strerror(errno));
     }
 }
 
@@ -137,7 +138,7 @@ static void program_ended(struct program *program)
     output_end(&program->output);
     if (!program->shown)
         tui_show_message(program->tui, program->status == 0 ? MODEL_GOOD : MODEL_BAD,
-            "%s has ended%s; :output shows what it printed", program->title,
+            "%s has finished%s; :output shows its output", program->title,
             program->status == 0 ? "" : " with an error");
 }
 
@@ -158,8 +159,8 @@ static void program_ready(evutil_socket_t fd, short what, void *context)
         if (tui_top(program->tui)->state == program)
             program_ask(program->tui, program);
         else
-            tui_show_message(
-                program->tui, MODEL_NEUTRAL, "%s asks something: :output shows it", program->title);
+            tui_show_message(program->tui, MODEL_NEUTRAL,
+                "%s is waiting for input: :output shows the prompt", program->title);
     }
     tui_redraw(program->tui);
 }
@@ -250,7 +251,7 @@ static const char *program_state(const struct program *program)
 {
     static char failed[40]; /* until the next call */
     if (program->pid != 0)
-        return program_asks(program) ? "waits for an answer" : "running";
+        return program_asks(program) ? "waiting for input" : "running";
     snprintf(failed, sizeof failed, "exit code %d", program->status);
     return program->status == 0 ? "done" : program->status == 128 + SIGINT ? "cancelled" : failed;
 }
@@ -311,7 +312,8 @@ static void program_page_leave(struct tui *tui, void *state)
     const struct program *program = state;
     tui_close_dialog(tui);
     if (program->pid != 0)
-        tui_show_message(tui, MODEL_NEUTRAL, "%s goes on; :output shows it", program->title);
+        tui_show_message(
+            tui, MODEL_NEUTRAL, "%s is still running; :output shows it", program->title);
 }
 
 /* As Ctrl-C at its terminal. */
@@ -333,11 +335,11 @@ static bool program_page_asks(struct tui *tui, void *state)
 
 static const struct binding program_page_bindings[] = {
     { '\r', .word = "answer", .run = program_ask, .is_available = program_page_asks,
-        .help = "answers the question of the command" },
+        .help = "answers the command's prompt" },
     { 'x', .word = "cancel", .run = program_page_cancel, .is_available = program_page_is_running,
         .help = "cancels the command, as Ctrl-C does in a shell" },
     { KEY_ESCAPE, .other_key = '\r', .word = "back", .run = program_page_leave,
-        .help = "closes the page; the command goes on" },
+        .help = "closes the page; the command keeps running" },
     { 0 },
 };
 
@@ -402,7 +404,7 @@ bool program_has_process(const struct tui *tui, pid_t pid)
 void program_show_last(struct tui *tui)
 {
     if (program_count(tui) == 0)
-        tui_show_message(tui, MODEL_NEUTRAL, "no command has run here yet");
+        tui_show_message(tui, MODEL_NEUTRAL, "no command has been run yet");
     else
         program_show_page(tui, 0);
 }
@@ -432,11 +434,11 @@ bool program_run(struct tui *tui, const struct bytes *words, size_t count)
     struct buffer text = { 0 };
     struct words line = { 0 };
     if (past_is_shown(tui->past)) {
-        tui_show_message(tui, MODEL_BAD, "this is the past: its nodes can't be asked any more");
+        tui_show_message(tui, MODEL_BAD, "you are viewing a recording: commands can't be run");
         return false;
     }
     if (!programs_make_room(tui->programs)) {
-        tui_show_message(tui, MODEL_BAD, "%d commands are running already", PROGRAMS_MAX);
+        tui_show_message(tui, MODEL_BAD, "%d commands are already running", PROGRAMS_MAX);
         return false;
     }
     struct program *program = memory_alloc_zeroed(1, sizeof *program);

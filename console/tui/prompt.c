@@ -121,11 +121,11 @@ static void prompt_insert(struct prompt *prompt, struct bytes text)
     size_t most = prompt->kind->most > 0 ? prompt->kind->most : PROMPT_MAX;
     struct buffer *all = &prompt->text;
     if (text.len > most || all->len > most - text.len)
-        prompt->refused = "this is too long for here, and not complete; Ctrl-U begins again";
+        prompt->refused = "the input is too long and was truncated; Ctrl-U clears it";
     else if (memchr(text.data, '\0', text.len) != NULL)
-        prompt->refused = "a NUL byte can't be pasted; Ctrl-U begins again";
+        prompt->refused = "a NUL byte can't be pasted; Ctrl-U clears the input";
     else if (!prompt->kind->lines && memchr(text.data, '\n', text.len) != NULL)
-        prompt->refused = "several lines can't be pasted here; Ctrl-U begins again";
+        prompt->refused = "several lines can't be pasted here; Ctrl-U clears the input";
     if (prompt->refused != NULL)
         return;
     buffer_reserve(all, text.len + 1);

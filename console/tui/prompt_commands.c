@@ -189,7 +189,7 @@ static void prompt_run_watch(struct tui *tui, const struct bytes *arguments, siz
     if (!address_parse(arguments[0], &address, &error))
         tui_show_message(tui, MODEL_BAD, "%s", error.text);
     else if (tui->live == NULL)
-        tui_show_message(tui, MODEL_BAD, "this is a recording: no node can be asked");
+        tui_show_message(tui, MODEL_BAD, "this is a recording: nodes can't be queried");
     else
         watched_node_add(tui->watched_node, &address);
 }
@@ -201,7 +201,7 @@ static void prompt_run_filter(struct tui *tui, const struct bytes *arguments, si
         events_page_open(tui, text);
     else
         tui_show_message(
-            tui, MODEL_BAD, "a list can't be searched for more than %d bytes", LIST_FILTER_MAX - 1);
+            tui, MODEL_BAD, "a filter can't be longer than %d bytes", LIST_FILTER_MAX - 1);
     free(text);
 }
 
@@ -213,7 +213,7 @@ static void prompt_run_theme(struct tui *tui, const struct bytes *arguments, siz
         len += (size_t)snprintf(
             names + len, sizeof names - len, "%s%s", i > 0 ? ", " : "", theme_name(i));
     if (!theme_choose(name))
-        tui_show_message(tui, MODEL_BAD, "no theme named %.80s; there are %s", name, names);
+        tui_show_message(tui, MODEL_BAD, "no theme named %.80s; available: %s", name, names);
     free(name);
 }
 
@@ -234,7 +234,7 @@ static void prompt_run_cluster(struct tui *tui, const struct bytes *arguments, s
     prompt_candidates_free(&saved);
     tui_show_message(tui, MODEL_BAD, "~/.config/slotctl/config has no cluster [%.*s]%s%s",
         BYTES_SHOWN(arguments[0], SAVED_NAME_MAX),
-        names[0] != '\0' ? "; there are " : "; man slotctl says how to save one", names);
+        names[0] != '\0' ? "; available: " : "; man slotctl explains how to save one", names);
 }
 
 static void prompt_run_output(struct tui *tui, const struct bytes *arguments, size_t count)
@@ -278,14 +278,14 @@ const struct prompt_command prompt_commands[] = {
         .summary = "marks slots (0-999,5000), or all slots of a shard", .words_min = 1,
         .words_max = ARGUMENTS_MAX, .run = prompt_run_mark },
     { "unmark", .usage = "[SLOTS|SHARD]",
-        .summary = "removes marks; without arguments, all of them", .words_max = ARGUMENTS_MAX,
+        .summary = "unmarks slots; without arguments, all of them", .words_max = ARGUMENTS_MAX,
         .run = prompt_run_unmark },
     { "find", .usage = "SLOT|NODE|KEY", .summary = "moves the cursor there", .words_min = 1,
         .words_max = ARGUMENTS_MAX, .run = prompt_run_find },
     { "reshard", .usage = "[SHARD|NODE]", .summary = "moves the marked slots there", .words_max = 1,
         .run = prompt_run_reshard, .offer = prompt_offer_shards },
     { "rebalance", .usage = "[--by slots|keys|bytes] [--weight NODE=W,...] [--threshold PERCENT]",
-        .summary = "spreads the slots evenly; a node of weight 0 gets none", .words_max = 6,
+        .summary = "balances the slots; a node with weight 0 gets none", .words_max = 6,
         .run = prompt_run_rebalance },
     { "add", .usage = "HOST:PORT [--to NODE]",
         .summary = "adds an empty node, as a replica of NODE or as a primary", .words_min = 1,
@@ -297,23 +297,25 @@ const struct prompt_command prompt_commands[] = {
         .run = prompt_run_failover, .offer = prompt_offer_nodes },
     { "node", .usage = "NODE", .summary = "shows details of a node", .words_min = 1, .words_max = 1,
         .run = prompt_run_node, .offer = prompt_offer_nodes },
-    { "watch", .usage = "HOST:PORT", .summary = "shows this node, too, even if it is in no cluster",
-        .words_min = 1, .words_max = 1, .run = prompt_run_watch },
+    { "watch", .usage = "HOST:PORT",
+        .summary = "also shows this node, even if it is not in the cluster", .words_min = 1,
+        .words_max = 1, .run = prompt_run_watch },
     { "filter", .usage = "[TEXT]", .summary = "shows only the events that contain the text",
         .words_max = ARGUMENTS_MAX, .run = prompt_run_filter },
     { "theme", .usage = "NAME", .summary = "changes the colours", .words_min = 1, .words_max = 1,
         .run = prompt_run_theme, .offer = prompt_offer_themes },
-    { "cluster", .usage = "NAME", .summary = "shows another cluster of ~/.config/slotctl/config",
-        .words_min = 1, .words_max = 1, .run = prompt_run_cluster, .offer = prompt_offer_clusters },
+    { "cluster", .usage = "NAME",
+        .summary = "switches to another cluster in ~/.config/slotctl/config", .words_min = 1,
+        .words_max = 1, .run = prompt_run_cluster, .offer = prompt_offer_clusters },
     { "changes", .usage = "TIME",
-        .summary = "shows what has changed since 02:00, or another time of the recording",
+        .summary = "shows what has changed since a time in the recording, such as 02:00",
         .words_min = 1, .words_max = 2, .run = prompt_run_changes },
     { "hot-keys", .usage = "",
-        .summary = "finds the busiest keys: runs MONITOR for up to a second at busy primaries",
+        .summary = "finds the busiest keys: runs MONITOR for up to a second on busy primaries",
         .run = prompt_run_hot_keys },
-    { "output", .usage = "", .summary = "shows again what the last command has printed",
+    { "output", .usage = "", .summary = "shows the output of the last command again",
         .run = prompt_run_output },
-    { "dismiss", .usage = "", .summary = "removes what is said about lost keys",
+    { "dismiss", .usage = "", .summary = "dismisses the message about lost keys",
         .run = prompt_run_dismiss },
     { "help", .usage = "", .summary = "shows all keys and commands", .run = prompt_run_help },
     { "quit", .usage = "", .summary = "quits the dashboard", .run = prompt_run_quit },

@@ -263,7 +263,7 @@ const char *prompt_line_hint(struct tui *tui, const char *text)
     hint[0] = '\0';
     redis_commands_prepare(tui->redis_commands);
     if (text[0] == '\0')
-        return "a command of slotctl or Redis; Tab completes, help lists all";
+        return "a slotctl or Redis command; Tab completes, help lists all";
     if (!prompt_line_read(&line, tui, text)) {
         snprintf(hint, sizeof hint, "a quote is not closed");
     } else if (line.words.count > line.redis) {
@@ -334,8 +334,8 @@ void prompt_line_run(struct tui *tui, const char *text)
         tui_show_message(tui, MODEL_BAD, "a quote is not closed");
     } else if (prompt_line_has_zero(&line.words)) {
         tui_show_message(tui, MODEL_BAD,
-            "nothing was done: a command can't have NUL bytes; the view of keys (4) changes keys "
-            "that have some");
+            "nothing was done: a command can't contain NUL bytes; use the Keys view (4) for such "
+            "keys");
     } else if (line.words.count > 0) {
         const struct prompt_command *command = line.command;
         const struct words *words = &line.words;
@@ -358,10 +358,10 @@ void prompt_line_help(struct page *page)
     for (const struct prompt_command *command = prompt_commands; command->name != NULL; command++)
         page_add(page, ROLE_STRONG, command->name, "%s%s%s", command->usage,
             command->usage[0] != '\0' ? "  " : "", command->summary);
-    page_add(page, ROLE_STRONG, "status, backup ...",
-        "every command of slotctl, as in a shell; :%s", "--help lists them");
+    page_add(page, ROLE_STRONG, "status, backup ...", "any slotctl command, as in a shell; :%s",
+        "--help lists them");
     page_add(page, ROLE_STRONG, "get KEY, TTL KEY ...", "%s",
-        "every command of Redis, at the node that has the key; in capitals where slotctl has a "
-        "command of that name");
-    page_add(page, ROLE_STRONG, "call COMMAND ...", "%s", "a command of Redis at all nodes");
+        "any Redis command, on the node that owns the key; use capitals if slotctl has a command "
+        "of the same name");
+    page_add(page, ROLE_STRONG, "call COMMAND ...", "%s", "a Redis command on all nodes");
 }

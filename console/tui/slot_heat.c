@@ -51,17 +51,17 @@ static const struct slot_heat_row {
     bool load; /* a figure of slot_load.h */
 } slot_heat_rows[SLOT_HEAT_COUNT] = {
     [SLOT_HEAT_OWNER] = { "by owner" },
-    [SLOT_HEAT_KEYS] = { "by keys", "keys in a slot", "", slot_heat_keys, slot_heat_write_keys },
-    [SLOT_HEAT_MEMORY] = { "by memory", "memory of a slot", "", slot_heat_memory,
+    [SLOT_HEAT_KEYS] = { "by keys", "keys per slot", "", slot_heat_keys, slot_heat_write_keys },
+    [SLOT_HEAT_MEMORY] = { "by memory", "memory per slot", "", slot_heat_memory,
         slot_heat_write_bytes },
-    [SLOT_HEAT_CPU] = { "by CPU", "CPU time of a slot", "/s", slot_heat_cpu, format_latency, true },
-    [SLOT_HEAT_TRAFFIC] = { "by traffic", "traffic of a slot", "/s", slot_heat_traffic,
+    [SLOT_HEAT_CPU] = { "by CPU", "CPU time per slot", "/s", slot_heat_cpu, format_latency, true },
+    [SLOT_HEAT_TRAFFIC] = { "by traffic", "traffic per slot", "/s", slot_heat_traffic,
         slot_heat_write_bytes, true },
 };
 
 /* Instead of CPU time, where no node counts that. */
 static const struct slot_heat_row slot_heat_sampled = { "by CPU",
-    "commands for a slot, estimated from a sample", "/s", slot_load_commands, format_short, true };
+    "commands per slot, estimated from a sample", "/s", slot_load_commands, format_short, true };
 
 static const struct slot_heat_row *slot_heat_find_row(
     const struct model *model, enum slot_heat heat)
@@ -137,15 +137,15 @@ static void slot_heat_draw_missing(
         if (model->slots[s].served)
             states[slot_load_of(model, s).state]++;
     if (row == &slot_heat_sampled)
-        snprintf(text, sizeof text, "only busy nodes are looked at");
+        snprintf(text, sizeof text, "only busy nodes are sampled");
     else if (states[SLOT_LOAD_OFF] > 0)
-        snprintf(text, sizeof text, "not known of %u slots: cluster-slot-stats-enabled is off",
+        snprintf(text, sizeof text, "unknown for %u slots: cluster-slot-stats-enabled is off",
             states[SLOT_LOAD_OFF]);
     else if (states[SLOT_LOAD_NOT_TOLD] > 0)
-        snprintf(text, sizeof text, "not known of %u slots: no CLUSTER SLOT-STATS",
+        snprintf(text, sizeof text, "unknown for %u slots: no CLUSTER SLOT-STATS",
             states[SLOT_LOAD_NOT_TOLD]);
     else if (row->load)
-        snprintf(text, sizeof text, "is measured ...");
+        snprintf(text, sizeof text, "measuring ...");
     bool warns =
         states[SLOT_LOAD_OFF] + states[SLOT_LOAD_NOT_TOLD] > 0 && row != &slot_heat_sampled;
     draw_shortened(
@@ -178,7 +178,7 @@ void slot_heat_draw_scale(struct tui *tui, enum slot_heat heat, struct area line
     int most = slot_heat_find_most(model, row, &complete);
     int col = draw_text(line, 0, 0, dim, row->title);
     if (heat == SLOT_HEAT_MEMORY && !slot_set_is_empty(&model->slots_sampled))
-        col = draw_text(line, 0, col, dim, ", estimated from some keys");
+        col = draw_text(line, 0, col, dim, ", estimated from a sample");
     if (most >= 0) {
         col = slot_heat_draw_colours(line, draw_text(line, 0, col, dim, "  0 "));
         row->write(&figure, row->read(model, (unsigned)most));
@@ -190,7 +190,7 @@ void slot_heat_draw_scale(struct tui *tui, enum slot_heat heat, struct area line
     if (!complete && !row->load && key_counter_progress(tui->key_counter, &asked, &answered))
         draw_format(line, 0, col, dim, "  counting %u/%u", answered, asked);
     else if (!complete && past_is_shown(tui->past))
-        draw_text(line, 0, col + 2, theme_style(ROLE_WARN_TEXT), "isn't known of the past");
+        draw_text(line, 0, col + 2, theme_style(ROLE_WARN_TEXT), "not in the recording");
     else if (!complete)
         slot_heat_draw_missing(model, row, line, col + 2);
 }

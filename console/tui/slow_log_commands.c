@@ -186,7 +186,7 @@ static const struct list_column slow_log_command_columns[] = {
     { "command", LIST_FIT, .write = slow_log_write_name },
     { "slow", 6, .right = true, .down = true, .write = slow_log_write_count,
         .rank = slow_log_rank_count },
-    { "in all", 8, .right = true, .down = true, .write = slow_log_write_total,
+    { "total", 8, .right = true, .down = true, .write = slow_log_write_total,
         .rank = slow_log_rank_total, .drop = 2 },
     { "slowest", 8, .right = true, .down = true, .write = slow_log_write_worst,
         .rank = slow_log_rank_worst },

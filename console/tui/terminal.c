@@ -225,14 +225,14 @@ bool terminal_open(bool mouse, struct error *error)
     terminal.screen = terminal_start_screen();
     if (terminal.screen == NULL)
         return error_set(error,
-            "the terminal type TERM=%s is unknown here; Debian's package ncurses-base has the "
-            "usual ones",
+            "unknown terminal type TERM=%s; on Debian, the package ncurses-base has the common "
+            "ones",
             name != NULL ? name : "");
     if (tigetstr("cup") == NULL || tigetstr("cup") == (char *)-1) {
         endwin();
         delscreen(terminal.screen);
         return error_set(error,
-            "the terminal type TERM=%s can't move the cursor; if this terminal can: "
+            "the terminal type TERM=%s can't move the cursor; if your terminal can, try "
             "TERM=xterm-256color slotctl",
             name != NULL ? name : "");
     }

@@ -14,7 +14,7 @@ static const struct {
     enum model_event_kind done; /* shows that the user has tried it */
     bool only_demo;             /* nobody should try it with data that matters */
 } tips[TIPS] = {
-    { "Move slots", "2, mark some with Space and the arrows, then r", NULL, MODEL_EVENT_SLOTS },
+    { "Move slots", "press 2, mark with Space and arrows, then r", NULL, MODEL_EVENT_SLOTS },
     { "Fail over", "f on a primary: its replica takes over", NULL, MODEL_EVENT_FAILOVER },
     { "Stop a node", ":call --at ", " shutdown nosave, then watch", MODEL_EVENT_NODE_LOST, true },
 };

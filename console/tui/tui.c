@@ -82,7 +82,7 @@ static void tui_tick_fired(evutil_socket_t fd, short what, void *context)
     tui_give_memory_back();
     tui_remember_letters(tui);
     if (tui->event_file != NULL && !event_file_update(tui->event_file, &error))
-        tui_show_message(tui, MODEL_NEUTRAL, "events aren't kept for later: %s", error.text);
+        tui_show_message(tui, MODEL_NEUTRAL, "events can't be saved: %s", error.text);
     if (tui->quits && jobs_running(tui->jobs) == NULL)
         tui_end(tui, tui->exit_code);
     if (client_now() - tui->drawn_at >= TICK_MS * 9 / 10)

@@ -179,10 +179,10 @@ static void view_clients_ask_to_close(struct tui *tui, void *state)
     struct choice_dialog *dialog = choice_dialog_new("Close connections");
     if (closing->count == 1)
         choice_dialog_add_text(
-            dialog, "The node closes its connection to %.*s.", BYTES_SHOWN(address, 100));
+            dialog, "The node will close its connection to %.*s.", BYTES_SHOWN(address, 100));
     else
-        choice_dialog_add_text(dialog, "The nodes close %zu connections.", closing->count);
-    choice_dialog_add_text(dialog, "Most clients connect again at once.");
+        choice_dialog_add_text(dialog, "The nodes will close %zu connections.", closing->count);
+    choice_dialog_add_text(dialog, "Most clients reconnect immediately.");
     choice_dialog_add_row(dialog, CHOICE_NOTHING, -1, "Leave them open");
     choice_dialog_add_row(dialog, CLOSE, -1, "Close");
     choice_dialog_open(tui, dialog, view_clients_close_all, closing);
@@ -192,9 +192,9 @@ static const struct binding view_clients_bindings[] = {
     { '\r', .word = "clients", .run = view_clients_open_host,
         .is_available = view_clients_is_by_host, .help = "shows the clients of the host" },
     { '\t', .word = "by host", .current_word = view_clients_turn_word, .run = view_clients_turn,
-        .help = "shows clients one by one, or summed up by host" },
+        .help = "shows clients one by one, or grouped by host" },
     { 'K', .word = "kill", .run = view_clients_ask_to_close,
-        .help = "closes the connection, all marked ones, or all of the host, after asking" },
+        .help = "closes the connection, all marked ones, or all from the host; asks first" },
     { 0 },
 };
 

@@ -108,7 +108,7 @@ static void view_config_changed(void *context, const char *error)
     if (error != NULL)
         tui_show_message(view->tui, MODEL_BAD, "%s", error);
     else
-        tui_show_message(view->tui, MODEL_GOOD, "changed; u takes it back");
+        tui_show_message(view->tui, MODEL_GOOD, "changed; u undoes it");
     config_change_free(view->change);
     view->change = NULL;
     node_query_repeat(view->answers);
@@ -175,7 +175,7 @@ static void view_config_set(struct tui *tui, void *context, int answer)
                                     .to = to,
                                     .rewrite = answer == IN_FILES });
     else
-        tui_show_message(tui, MODEL_BAD, "nothing was set, because only text in UTF-8 can be");
+        tui_show_message(tui, MODEL_BAD, "nothing was set, because the value is not valid UTF-8");
     json_decref(from);
     json_decref(to);
 }
@@ -193,14 +193,14 @@ static void view_config_ask(struct tui *tui, void *context, const char *text)
     wish->directive = strcpy(texts, directive);
     wish->value = strcpy(texts + name, text);
     choice_dialog_add_text(dialog, "%s %s", directive, text[0] != '\0' ? text : "\"\"");
-    choice_dialog_add_row(dialog, CHOICE_NOTHING, -1, "Leave everything as it is");
-    choice_dialog_add_row(dialog, EVERYWHERE, -1, "Set it at all %zu nodes", count);
+    choice_dialog_add_row(dialog, CHOICE_NOTHING, -1, "Don't change anything");
+    choice_dialog_add_row(dialog, EVERYWHERE, -1, "Set it on all %zu nodes", count);
     choice_dialog_add_row(
-        dialog, IN_FILES, -1, "Set it at all nodes, and in their configuration files");
+        dialog, IN_FILES, -1, "Set it on all nodes, and in their configuration files");
     for (size_t i = 0; i < count; i++) {
         const struct node_answer *node = node_query_at(view->answers, i);
         wish->nodes[wish->count++] = node->id;
-        choice_dialog_add_row(dialog, ONE_NODE + (int)i, -1, "Set it only at %s", node->name);
+        choice_dialog_add_row(dialog, ONE_NODE + (int)i, -1, "Set it only on %s", node->name);
     }
     choice_dialog_open(tui, dialog, view_config_set, wish);
 }
@@ -267,14 +267,14 @@ static void view_config_ask_to_undo(struct tui *tui, void *state)
         first = first == NULL ? json_string_value(value) : first;
         same = same && strcmp(first, json_string_value(value)) == 0;
     }
-    struct choice_dialog *dialog = choice_dialog_new("Take a change back");
+    struct choice_dialog *dialog = choice_dialog_new("Undo a change");
     const char *name = json_string_value(json_object_get(last, "name"));
     choice_dialog_add_text(dialog, "%s was changed %s.", name,
         format_moment(
             &moment, json_integer_value(json_object_get(last, "at")), client_wall_clock()));
-    choice_dialog_add_row(dialog, CHOICE_NOTHING, -1, "Leave everything as it is");
-    choice_dialog_add_row(dialog, EVERYWHERE, -1, "Set the old value%s%.200s",
-        same ? " again: " : "s again",
+    choice_dialog_add_row(dialog, CHOICE_NOTHING, -1, "Don't change anything");
+    choice_dialog_add_row(dialog, EVERYWHERE, -1, "Restore the old value%s%.200s",
+        same ? ": " : "s",
         !same              ? ""
         : first[0] != '\0' ? first
                            : "\"\"");
@@ -283,11 +283,11 @@ static void view_config_ask_to_undo(struct tui *tui, void *state)
 }
 
 static const struct binding view_config_bindings[] = {
-    { '\r', .word = "nodes", .run = view_config_open_item, .help = "shows the value of each node" },
+    { '\r', .word = "nodes", .run = view_config_open_item, .help = "shows the value on each node" },
     { 'e', .word = "edit", .run = view_config_edit, .is_available = view_config_is_free,
-        .help = "sets the directive at all nodes, or at one; asks first" },
+        .help = "sets the directive on all nodes, or on one; asks first" },
     { 'u', .word = "undo", .run = view_config_ask_to_undo, .is_available = view_config_is_free,
-        .help = "takes the last change back" },
+        .help = "undoes the last change" },
     { 0 },
 };
 

@@ -138,11 +138,11 @@ static void view_gossip_draw_disagreements(
     if (count == 0) {
         draw_shortened(area, 0, 0, area.cols, theme_style(ROLE_DIM),
             view_gossip_has_views(tui->model) ? "All nodes agree about slots, roles and epochs."
-                                              : "No node has told what it thinks.");
+                                              : "No node has reported its view yet.");
         return;
     }
-    draw_format(area, 0, 0, theme_style(ROLE_STRONG), "Where nodes disagree%s",
-        count > fit ? ", among others" : "");
+    draw_format(area, 0, 0, theme_style(ROLE_STRONG), "Disagreements%s",
+        count > fit ? " (not all are shown)" : "");
     for (int i = 0; i < count && i < fit; i++)
         draw_shortened(area, i + 1, 1, area.cols - 2, theme_style(ROLE_WARN_TEXT),
             gossip->disagreements[i].text);
@@ -231,7 +231,7 @@ static void view_gossip_draw_status(
     buffer_printf(&words, "%s about %s: %s", from_name,
         model_node_name(model, about, about_name, sizeof about_name), model_opinion_text(opinion));
     if (age >= 0)
-        buffer_printf(&words, ", last pong %s before", format_age(&text, age));
+        buffer_printf(&words, ", last pong %s earlier", format_age(&text, age));
     const struct model_view_line *said = model_find_line(model, from, about);
     if (said != NULL)
         buffer_printf(&words, ", epoch %llu", (unsigned long long)said->node->config_epoch);
@@ -284,10 +284,10 @@ static void view_gossip_draw(struct tui *tui, void *state, struct area area)
         }
     }
     scroll_draw_arrows(&gossip->rows, gossip->place);
-    const char *legend = gossip->cell_width != NARROW_CELL
-                             ? "what the node of a row reports about the node of a column, and the "
-                               "age of its last pong"
-                             : "o ok  x no link  h handshake  ? pfail  F fail  ! see below";
+    const char *legend =
+        gossip->cell_width != NARROW_CELL
+            ? "what each row's node reports about each column's node, and the age of the last pong"
+            : "o ok  x no link  h handshake  ? pfail  F fail  ! see below";
     bool scrolls = gossip->rows.count > gossip->rows.visible;
     int row = TITLE_ROWS + (scrolls ? gossip->rows.visible : gossip->rows.count);
     row += row < area.rows; /* a blank row, if there is room */

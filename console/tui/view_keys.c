@@ -384,7 +384,7 @@ static void view_keys_leave_slots(struct tui *tui, void *state)
 
 static void view_keys_ask_pattern(struct tui *tui, void *state)
 {
-    static const struct prompt_kind kind = { "keys with: ", .run = view_keys_match };
+    static const struct prompt_kind kind = { "key pattern: ", .run = view_keys_match };
     const struct view_keys *view = state;
     prompt_open(tui->prompt, &kind, strcmp(view->pattern, "*") == 0 ? "" : view->pattern, NULL);
 }
@@ -401,7 +401,7 @@ static void view_keys_take_type(struct tui *tui, void *context, int answer)
 
 static void view_keys_ask_type(struct tui *tui, void *state)
 {
-    struct choice_dialog *dialog = choice_dialog_new("Keys of which type?");
+    struct choice_dialog *dialog = choice_dialog_new("Filter keys by type");
     for (size_t i = 0; i < sizeof view_keys_types / sizeof *view_keys_types; i++)
         choice_dialog_add_row(dialog, (int)i, -1, "%s", i == 0 ? "all" : view_keys_types[i]);
     choice_dialog_open(tui, dialog, view_keys_take_type, NULL);
@@ -416,7 +416,7 @@ static void view_keys_take_expiry(struct tui *tui, void *context, int answer)
 
 static void view_keys_ask_expiry(struct tui *tui, void *state)
 {
-    struct choice_dialog *dialog = choice_dialog_new("Keys that expire when?");
+    struct choice_dialog *dialog = choice_dialog_new("Filter keys by expiry");
     for (size_t i = 0; i < sizeof view_keys_expiries / sizeof *view_keys_expiries; i++)
         choice_dialog_add_row(dialog, (int)i, -1, "%s", view_keys_expiries[i].choice);
     choice_dialog_open(tui, dialog, view_keys_take_expiry, NULL);
@@ -511,7 +511,7 @@ static void view_keys_delete_page(struct tui *tui, void *page)
 
 static const struct binding view_keys_page_bindings[6] = {
     { 'e', .word = "edit", .run = view_keys_edit_page,
-        .help = "changes the value, a long one in your editor; asks first" },
+        .help = "edits the value, in your editor if it is long; asks first" },
     { 't', .word = "expiry", .run = view_keys_expire_page,
         .help = "sets when the key expires; asks first" },
     { 'R', .word = "rename", .run = view_keys_rename_page, .help = "renames the key; asks first" },
@@ -535,23 +535,21 @@ static void view_keys_copy(struct tui *tui, void *state, struct buffer *out)
 
 static const struct binding view_keys_bindings[] = {
     { '\r', .other_key = KEY_RIGHT, .word = "open", .run = view_keys_open_item,
-        .help =
-            "opens the group, or shows the key and its value, of which elements can be changed" },
+        .help = "opens the group, or shows the key and its value, whose elements can be edited" },
     { KEY_ESCAPE, .other_key = KEY_LEFT, .word = "up", .run = view_keys_leave,
         .is_available = view_keys_is_inside, .help = "leaves the group" },
     { KEY_ESCAPE, .run = view_keys_turn, .is_available = view_keys_is_biggest },
     { KEY_ESCAPE, .word = "all slots", .run = view_keys_leave_slots,
-        .is_available = view_keys_has_slots, .help = "looks for the keys of all slots again" },
+        .is_available = view_keys_has_slots, .help = "scans the keys of all slots again" },
     { '\t', .word = "biggest", .current_word = view_keys_turn_word, .run = view_keys_turn,
-        .help = "the biggest keys of the group, or the tree" },
+        .help = "switches between the biggest keys of the group and the tree" },
     { 'm', .word = "match", .run = view_keys_ask_pattern,
-        .help = "finds keys by a pattern, on all nodes" },
+        .help = "finds keys by pattern, on all nodes" },
     { 'T', .word = "type", .run = view_keys_ask_type, .help = "finds only keys of one type" },
-    { 'E', .run = view_keys_ask_expiry,
-        .help = "finds only keys that expire soon, or late, or never" },
-    { 'r', .run = view_keys_repeat, .help = "looks for the keys again" },
+    { 'E', .run = view_keys_ask_expiry, .help = "finds keys by when they expire" },
+    { 'r', .run = view_keys_repeat, .help = "scans the keys again" },
     { 'e', .word = "edit", .run = view_keys_edit, .is_available = view_keys_is_on_key,
-        .help = "changes the value of a string, a long one in your editor; asks first" },
+        .help = "edits a string value, in your editor if it is long; asks first" },
     { 't', .word = "expiry", .run = view_keys_expire, .is_available = view_keys_is_on_key,
         .help = "sets when the key expires; asks first" },
     { 'R', .run = view_keys_rename, .is_available = view_keys_is_on_key,

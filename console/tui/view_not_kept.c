@@ -5,10 +5,9 @@
 static void view_not_kept_draw(struct tui *tui, void *state, struct area area)
 {
     int row = draw_wrapped(area, 1, 1, theme_style(ROLE_TEXT),
-        "This is the past, of which only the state of the nodes is kept: views 1 to 3 show it.",
-        true);
+        "The recording contains only the state of the nodes, which views 1 to 3 show.", true);
     if (tui->live != NULL)
-        draw_wrapped(area, row + 2, 1, theme_style(ROLE_DIM), "Esc goes back to now.", true);
+        draw_wrapped(area, row + 2, 1, theme_style(ROLE_DIM), "Esc returns to the present.", true);
 }
 
 const struct view view_not_kept = {

@@ -290,13 +290,13 @@ static void view_overview_mouse(struct tui *tui, void *state, const struct mouse
 
 static const struct binding view_overview_bindings[] = {
     { '\r', .word = "open", .current_word = view_overview_open_word, .run = view_overview_open_item,
-        .help = "opens the node, or says what to do about the problem" },
+        .help = "opens the node, or explains what to do about the problem" },
     { 'f', .word = "failover", .run = action_failover_current, .is_available = action_can_fail_over,
         .help = "makes a replica the primary of the node's shard" },
     { 'r', .word = "reshard", .run = view_overview_reshard,
         .help = "moves marked slots to another shard, or opens the map to mark some" },
     { '\t', .run = view_overview_switch, .is_available = view_overview_has_problems,
-        .help = "moves between the nodes and the problems" },
+        .help = "switches between the nodes and the problems" },
     { KEY_DOWN, .run = view_overview_switch, .is_available = view_overview_is_at_end_of_nodes },
     { KEY_UP, .run = view_overview_switch, .is_available = view_overview_is_at_first_problem },
     { 'e', .run = view_overview_show_events, .help = "shows all events" },

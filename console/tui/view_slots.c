@@ -117,8 +117,8 @@ static void view_slots_draw_scale(struct tui *tui, struct slots *slots, struct a
         return;
     }
     int col = slots->map.per_point == 1
-                  ? draw_text(line, 0, 0, dim, "1 slot a point")
-                  : draw_format(line, 0, 0, dim, "%u slots a point", slots->map.per_point);
+                  ? draw_text(line, 0, 0, dim, "1 slot per dot")
+                  : draw_format(line, 0, 0, dim, "%u slots per dot", slots->map.per_point);
     unsigned missing = SLOT_COUNT - model->served;
     if (model->open > 0)
         col = draw_format(
@@ -454,7 +454,7 @@ static void view_slots_copy(struct tui *tui, void *state, struct buffer *out)
 static void view_slots_show_keys(struct tui *tui, void *state)
 {
     if (past_is_shown(tui->past)) {
-        tui_show_message(tui, MODEL_NEUTRAL, "this is the past: its keys aren't known");
+        tui_show_message(tui, MODEL_NEUTRAL, "you are viewing a recording, which has no keys");
         return;
     }
     struct slot_set slots = { { 0 } };
@@ -558,7 +558,7 @@ static void view_slots_mouse(struct tui *tui, void *state, const struct mouse *m
 
 static const struct binding view_slots_bindings[] = {
     { ' ', .other_key = 'm', .word = "mark", .current_word = view_slots_mark_word,
-        .run = view_slots_mark, .help = "begins to mark slots at the cursor, and ends the range" },
+        .run = view_slots_mark, .help = "starts or ends a range of marked slots at the cursor" },
     { '\r', .run = view_slots_show_keys, .help = "shows the keys of the slots under the cursor" },
     { 'r', .word = "reshard", .run = view_slots_reshard,
         .help = "moves the marked slots to another shard" },
@@ -569,10 +569,9 @@ static const struct binding view_slots_bindings[] = {
     { '*', .word = "shard", .run = view_slots_mark_shard, .is_available = view_slots_has_shard,
         .help = "marks all slots of the shard under the cursor" },
     { 'c', .word = "heat", .current_word = view_slots_colours_word, .run = view_slots_next_colours,
-        .help = "changes what the colours show: owners, or keys, memory, CPU time or traffic of "
-                "slots" },
+        .help = "colours the map by owner, keys, memory, CPU time or traffic" },
     { '+', .other_key = '=', .run = view_slots_zoom_in,
-        .help = "zooms in, up to one slot in a cell" },
+        .help = "zooms in, down to one slot per cell" },
     { '-', .run = view_slots_zoom_out, .help = "zooms out" },
     { KEY_LEFT, .label = "arrows", .run = view_slots_left, .help = "move the cursor" },
     { KEY_RIGHT, .run = view_slots_right },
@@ -585,7 +584,7 @@ static const struct binding view_slots_bindings[] = {
     { '\t', .run = view_slots_next_owner, .help = "to the next owner's first slot" },
     { KEY_BTAB, .run = view_slots_previous_owner, .help = "back to this owner's first slot" },
     { 'n', .run = view_slots_next_range, .help = "to the next range of the same owner" },
-    { 'N', .run = view_slots_previous_range, .help = "to the range of the same owner before it" },
+    { 'N', .run = view_slots_previous_range, .help = "to the previous range of the same owner" },
     { KEY_ESCAPE, .run = view_slots_drop_range, .is_available = view_slots_is_marking,
         .help = "cancels the range" },
     { 0 },

@@ -17,12 +17,12 @@ static const struct {
     const struct list_kind *kind;
 } view_slow_log_pages[PAGE_COUNT] = {
     [PAGE_COMMANDS] = { "one by one",
-        "No command was slow. slowlog-log-slower-than says from how many microseconds on one is.",
+        "The slow log is empty. slowlog-log-slower-than sets its threshold, in microseconds.",
         &slow_log_kind },
-    [PAGE_SUMS] = { "by command", "No command was slow.", &slow_log_commands_kind },
+    [PAGE_SUMS] = { "by command", "The slow log is empty.", &slow_log_commands_kind },
     [PAGE_EVENTS] = { "latency events",
-        "Nothing took long. latency-monitor-threshold says from how many milliseconds on it does; "
-        "with 0, nodes don't look.",
+        "There are no latency events. latency-monitor-threshold sets the threshold, in "
+        "milliseconds; 0 disables the monitor.",
         &slow_log_events_kind },
 };
 
@@ -128,10 +128,10 @@ static void view_slow_log_open_item(struct tui *tui, void *state)
 
 static const struct binding view_slow_log_bindings[] = {
     { '\r', .word = "open", .run = view_slow_log_open_item,
-        .help = "shows the whole command, or the slow commands of that name" },
+        .help = "shows the full command, or the slow commands of that name" },
     { '\t', .word = "by command", .current_word = view_slow_log_turn_word,
         .run = view_slow_log_turn,
-        .help = "shows slow commands one by one, sums by command, or latency events" },
+        .help = "switches between single commands, totals per command, and latency events" },
     { 0 },
 };
 

@@ -254,7 +254,7 @@ static void view_tasks_ask_unfinished(struct tui *tui, void *state)
 {
     const struct tasks *tasks = state;
     struct choice_dialog *dialog = choice_dialog_new("Unfinished operations");
-    choice_dialog_add_text(dialog, "Which one goes on? Its plan is shown first.");
+    choice_dialog_add_text(dialog, "Choose an operation. Its plan is shown first.");
     for (size_t i = 0; i < tasks->unfinished.count; i++) {
         const struct operation_entry *entry = &tasks->unfinished.items[i];
         const char *summary = json_string_value(json_object_get(entry->about, "summary"));
@@ -263,8 +263,8 @@ static void view_tasks_ask_unfinished(struct tui *tui, void *state)
         choice_dialog_add_row(dialog, (int)entry->number, -1, "finish %u: %.300s", entry->number,
             summary != NULL ? summary : "");
         if (json_array_size(json_object_get(entry->about, "back")) > 0)
-            choice_dialog_add_row(dialog, (int)entry->number + UNFINISHED_TAKE_BACK, -1,
-                "take %u back", entry->number);
+            choice_dialog_add_row(
+                dialog, (int)entry->number + UNFINISHED_TAKE_BACK, -1, "undo %u", entry->number);
     }
     choice_dialog_open(tui, dialog, view_tasks_resume, NULL);
 }
@@ -377,7 +377,7 @@ static void view_tasks_draw_other(const struct operation_entry *entry, struct ar
     if (view_tasks_number(entry, "keys_done") > 0)
         draw_format(area, row++, 0, theme_style(ROLE_TEXT), "%s moved",
             format_keys(&keys, view_tasks_number(entry, "keys_done")));
-    text_print(text, sizeof text, "another slotctl does it: process %lld on %s, for %s",
+    text_print(text, sizeof text, "run by another slotctl: process %lld on %s, for %s",
         (long long)view_tasks_number(entry, "pid"), host != NULL ? host : "?",
         format_duration(&time, client_wall_clock() - view_tasks_number(entry, "started")));
     draw_wrapped(area, row, 0, theme_style(ROLE_DIM), text, true);
@@ -390,14 +390,14 @@ static void view_tasks_draw(struct tui *tui, void *state, struct area area)
     unsigned unfinished = view_tasks_count_unfinished(tasks);
     if (unfinished > 0)
         draw_format(view_tasks_last_row(&area), 0, 1, theme_style(ROLE_WARN_TEXT),
-            "%u unfinished operation%s: r goes on", unfinished, unfinished == 1 ? "" : "s");
+            "%u unfinished operation%s: r resumes", unfinished, unfinished == 1 ? "" : "s");
     int count = tasks->count, most = area.rows / LIST_SHARE + 1;
     if (count == 0) {
         area.x++;
         area.cols -= 2;
         draw_wrapped(area, 1, 0, theme_style(ROLE_DIM),
-            "No task was run from here yet. Mark slots on the map (2) and press r to move them, or "
-            "press f for a failover of the shard under the cursor.",
+            "No operation has been started here yet. Mark slots on the map (2) and press r to move "
+            "them, or press f to fail over the shard under the cursor.",
             true);
         return;
     }
@@ -432,10 +432,10 @@ static void view_tasks_show_command(struct tui *tui, void *state)
 static const struct binding view_tasks_bindings[] = {
     { '\r', .word = "output", .run = view_tasks_show_command,
         .is_available = view_tasks_is_on_command,
-        .help = "shows what the command has printed; there it can be cancelled" },
+        .help = "shows the output of the command, where it can also be cancelled" },
     { 'r', .word = "resume", .run = view_tasks_ask_unfinished,
         .is_available = view_tasks_has_unfinished,
-        .help = "finishes an operation that was interrupted, or takes it back; asks first" },
+        .help = "finishes or undoes an interrupted operation; asks first" },
     { 0 },
 };
 

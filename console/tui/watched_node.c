@@ -49,8 +49,8 @@ static void watched_node_take(void *context, struct client_answer *answer)
     if (answer->result != CLIENT_ANSWERED)
         tui_show_message(tui, MODEL_BAD, "%s", answer->error);
     else if (reply_text(answer->reply, &text) && watched_node_is_foreign(tui->live, text))
-        tui_show_message(tui, MODEL_BAD, "%s:%u is in another cluster; this shows it: %s",
-            address->ip, address->port, client_command(tui->client, address).text);
+        tui_show_message(tui, MODEL_BAD, "%s:%u is in another cluster; to open it: %s", address->ip,
+            address->port, client_command(tui->client, address).text);
     else
         model_add_seed(tui->live, address);
 }

@@ -44,7 +44,7 @@ static struct terminal *open_map(
 {
     struct terminal *terminal = open_dashboard(cluster, columns, rows, environment);
     terminal_press(terminal, "2");
-    terminal_wait(terminal, SHOW_MS, "slots a point");
+    terminal_wait(terminal, SHOW_MS, "slots per dot");
     return terminal;
 }
 
@@ -70,13 +70,13 @@ static void search(struct terminal *terminal, const char *what, const char *brin
 /* Opens the plan to move the marked slots. The keys choose the target. */
 static void plan_reshard(struct terminal *terminal, const char *choice)
 {
-    press(terminal, "r", "Which shard gets");
+    press(terminal, "r", "Which shard should get");
     press(terminal, choice, "Reshard: the plan");
 }
 
 static void ask_for_failover(struct terminal *terminal)
 {
-    press(terminal, "f", "is this what you want?");
+    press(terminal, "f", "Confirm the failover");
 }
 
 /* The slot's owner, as all nodes agree. */
@@ -122,7 +122,7 @@ Test(tui, shows_the_cluster_at_every_size)
     terminal_resize(terminal, 200, 50);
     terminal_wait(terminal, SHOW_MS, "epoch");
     terminal_wait(terminal, SHOW_MS, " 15600 "); /* of the slot map, beside the table */
-    press(terminal, "2", "1 slot a point");
+    press(terminal, "2", "1 slot per dot");
 
     terminal_resize(terminal, 40, 10);
     press(terminal, "1", "seen");
@@ -150,12 +150,12 @@ Test(tui, has_all_views)
     press(terminal, "Enter", node_id(cluster->nodes[0]));
     terminal_wait(terminal, SHOW_MS, "used for keys and values");
     press_away(terminal, "Escape", node_id(cluster->nodes[0]));
-    press(terminal, "2", "slots a point");
+    press(terminal, "2", "slots per dot");
     press(terminal, "3 l", ": ok, last pong");
     terminal_wait(terminal, SHOW_MS, "All nodes agree about slots, roles and epochs.");
-    click(terminal, "8 Tasks", "No task was run from here yet");
+    click(terminal, "8 Tasks", "No operation has been started here yet");
     press(terminal, "F1", "Everywhere");
-    press(terminal, "Escape", "No task was run from here yet");
+    press(terminal, "Escape", "No operation has been started here yet");
     press(terminal, "Escape", "trend");
     press(terminal, "e", "kind");
     press(terminal, "Escape", "trend");
@@ -204,9 +204,9 @@ Test(tui, takes_double_and_right_clicks)
     terminal_wait(terminal, SHOW_MS, "connected_clients"); /* INFO, under its own names */
     press_away(terminal, "Escape", node_id(cluster->nodes[5]));
     terminal_right_click_text(terminal, port_text(cluster->nodes[0]));
-    terminal_wait(terminal, SHOW_MS, "What to do here");
-    click(terminal, "makes a replica the primary", "is this what you want?");
-    press_away(terminal, "Escape", "is this what you want?");
+    terminal_wait(terminal, SHOW_MS, "Actions");
+    click(terminal, "makes a replica the primary", "Confirm the failover");
+    press_away(terminal, "Escape", "Confirm the failover");
     quit(terminal);
 }
 
@@ -244,7 +244,7 @@ Test(tui, reshards_by_keys)
     press(terminal, "r", "mark slots first");
     command(terminal, "mark 0-999");
     terminal_wait(terminal, SHOW_MS, "marked 1000 slots  0-999");
-    press(terminal, "r", "Which shard gets the 1000 marked slots?");
+    press(terminal, "r", "Which shard should get the 1000 marked slots?");
     press(terminal, "Enter", "Reshard: the plan");
     press_away(terminal, "Escape", "Reshard: the plan");
     cr_expect_eq(owner(cluster, 0), before, "leaving the plan must not run it");
@@ -255,7 +255,7 @@ Test(tui, reshards_by_keys)
     terminal_wait(terminal, OPERATION_MS, "done ");
     terminal_wait(terminal, SHOW_MS, "1000 slots with");
     terminal_wait(terminal, SHOW_MS, "clients waited");
-    press(terminal, "2", "slots a point");
+    press(terminal, "2", "slots per dot");
     terminal_wait_gone(terminal, SHOW_MS, "marked 1000 slots");
     cr_expect_neq(owner(cluster, 0), before);
     cr_expect_eq(owner(cluster, 0), owner(cluster, MARKED - 1));
@@ -272,7 +272,7 @@ Test(tui, a_long_plan_scrolls)
     struct terminal *terminal = open_dashboard(cluster, 80, 24, "");
     terminal_resize(terminal, 40, 10);
     press(terminal, "2", "Space mark  r reshard  ? help");
-    press(terminal, "g Space r", "Which shard gets");
+    press(terminal, "g Space r", "Which shard should get");
     press(terminal, "Enter", "Enter run it  PgDn more  Esc close");
     cr_expect(terminal_shows(terminal, "move "), "%s", terminal_screen(terminal));
     press(terminal, "NPage", last);
@@ -300,7 +300,7 @@ Test(tui, reshards_by_mouse)
 
     terminal_drag(terminal, MAP_COLUMN, MAP_ROW, MAP_COLUMN + 9, MAP_ROW);
     terminal_wait(terminal, SHOW_MS, "marked 656 slots  0-655");
-    click(terminal, "r reshard", "Which shard gets the 656 marked slots?");
+    click(terminal, "r reshard", "Which shard should get the 656 marked slots?");
     click(terminal, " 5462 slots ->  6118", "Reshard: the plan");
     terminal_click_text(terminal, "Enter run it");
     terminal_click_text(terminal, "8 Tasks");
@@ -381,7 +381,7 @@ Test(tui, runs_other_commands)
 
     command(terminal, "watch");
     terminal_wait(terminal, SHOW_MS, "running");
-    press(terminal, "Escape", "watch goes on");
+    press(terminal, "Escape", "watch is still running");
     press(terminal, "8", "Enter output");
     terminal_wait(terminal, SHOW_MS, "running for");
     press(terminal, "q", "A command is running");
@@ -448,8 +448,8 @@ Test(tui, adds_and_removes_nodes)
     kill(watch, SIGTERM);
     waitpid(watch, &status, 0);
     command(terminal, scratch_printf("failover %d", node_port(cluster->nodes[1])));
-    terminal_wait(terminal, SHOW_MS, "Which replica takes over?"); /* now there are two */
-    press_away(terminal, "Escape", "Which replica takes over?");
+    terminal_wait(terminal, SHOW_MS, "Which replica should take over?"); /* now there are two */
+    press_away(terminal, "Escape", "Which replica should take over?");
 
     command(terminal, scratch_printf("remove %d", node_port(cluster->nodes[1])));
     terminal_wait(terminal, SHOW_MS, "rebalance --weight");
@@ -473,7 +473,7 @@ Test(tui, fails_over_by_keys)
     struct node *primary = owner(cluster, 0), *replica = cluster_replica_of(cluster, primary);
     struct terminal *terminal = open_dashboard(cluster, 80, 24, "");
     ask_for_failover(terminal);
-    press_away(terminal, "Enter", "is this what you want?");
+    press_away(terminal, "Enter", "Confirm the failover");
     cr_expect_eq(owner(cluster, 0), primary, "the safe answer must be the default");
 
     ask_for_failover(terminal);
@@ -490,7 +490,7 @@ Test(tui, fails_over_by_mouse)
     struct node *primary = owner(cluster, 6000), *replica = cluster_replica_of(cluster, primary);
     struct terminal *terminal = open_dashboard(cluster, 80, 24, "");
     terminal_click_text(terminal, port_text(primary));
-    click(terminal, "f failover", "is this what you want?");
+    click(terminal, "f failover", "Confirm the failover");
     terminal_click_text(terminal, "Fail over: ");
     terminal_click_text(terminal, "8 Tasks");
     terminal_wait(terminal, OPERATION_MS, "done");
@@ -542,7 +542,7 @@ Test(tui, shows_more_of_what_it_cannot_repair)
     terminal_wait(terminal, OPERATION_MS, "refuses writes: the number of good replicas is 0");
     press(terminal, "g Enter", "Cause: ");
     press(terminal, "Enter", "What to do: start it again");
-    press(terminal, "Escape Enter", "The reason: ");
+    press(terminal, "Escape Enter", "Cause: ");
     press(terminal, "Down Down Enter", "min-replicas-to-write becomes 0");
     press(terminal, "Enter", "done in ");
     node_expect(primary, "[min-replicas-to-write, 0]", "CONFIG GET min-replicas-to-write");
@@ -645,7 +645,7 @@ Test(tui, goes_on_while_a_node_hangs)
     int slow = 0; /* once, the machine may be it */
     for (int i = 0; i < 3; i++) {
         int64_t deadline = wait_deadline(1500);
-        press(terminal, "2", "slots a point");
+        press(terminal, "2", "slots per dot");
         press(terminal, "3", "itself");
         slow += now_ms() > deadline;
     }
@@ -696,7 +696,7 @@ Test(tui, runs_on_plain_terminals)
         struct terminal *terminal = open_map(cluster, 80, 24, environments[i]);
         terminal_wait(terminal, SHOW_MS, "AAAAAAAA");
         terminal_wait(terminal, SHOW_MS, "BBBBBBBB");
-        terminal_wait(terminal, SHOW_MS, "16 slots a point");
+        terminal_wait(terminal, SHOW_MS, "16 slots per dot");
         expect_ascii(terminal, environments[i]);
         press(terminal, "1", "trend");
         cr_expect(terminal_shows(terminal, "AAAAAAAA") || strstr(environments[i], "screen") != NULL,
@@ -741,7 +741,7 @@ Test(tui, switches_to_another_saved_cluster)
     terminal_type(terminal, "cluster t");
     press(terminal, "Tab Enter", " two  OK ");
     command(terminal, "cluster three");
-    terminal_wait(terminal, SHOW_MS, "has no cluster [three]; there are one  two");
+    terminal_wait(terminal, SHOW_MS, "has no cluster [three]; available: one  two");
     command(terminal, "theme gray");
     terminal_wait(terminal, SHOW_MS, "there are dark, light, contrast, colorblind");
     quit(terminal);
@@ -753,10 +753,10 @@ Test(tui, zooms_with_the_wheel_down_to_one_slot)
     struct terminal *terminal = open_map(cluster, 80, 24, "");
     for (int i = 0; i < 8; i++)
         terminal_wheel(terminal, MAP_COLUMN + 4, MAP_ROW + 3, true);
-    terminal_wait(terminal, SHOW_MS, "1 slot a point");
+    terminal_wait(terminal, SHOW_MS, "1 slot per dot");
     terminal_wait(terminal, SHOW_MS, " 3480  3481  3482");
     for (int i = 0; i < 8; i++)
         terminal_wheel(terminal, MAP_COLUMN + 4, MAP_ROW + 3, false);
-    terminal_wait(terminal, SHOW_MS, "8 slots a point");
+    terminal_wait(terminal, SHOW_MS, "8 slots per dot");
     quit(terminal);
 }

@@ -165,7 +165,7 @@ static int count_changed(const struct value *value, const struct kind *kind, str
  * from a file. False: it can't be edited. */
 static bool edit(struct bytes text)
 {
-    static const char question[] = "Leave it as it is", refused[] = "this has NUL bytes";
+    static const char question[] = "Leave it as it is", refused[] = "this value has NUL bytes";
     file_write(scratch_printf("%s/next", scratch_folder()), text.data, text.len);
     terminal_press(terminal, "e");
     bool prompt = false;
@@ -277,7 +277,7 @@ Test(tui_edits, members_are_never_merged)
     node_expect(node, "1", "SADD a green");
     press(terminal, "e", "change it to: blue");
     terminal_press(terminal, "C-u");
-    enter(terminal, "green", "there is such a member already");
+    enter(terminal, "green", "this member already exists");
     node_expect(node, "2", "SCARD a");
     quit(terminal);
 }

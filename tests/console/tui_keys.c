@@ -62,12 +62,12 @@ Test(tui_keys, long_texts_are_changed_in_an_editor)
     press(terminal, "Down Enter", "a client has changed the key in the meantime");
     node_expect(node, "0one!", "GETRANGE text 1999 -1");
     press(terminal, "e", "the editor has 2006 bytes");
-    enter(terminal, "", "A client has changed it since you began");
+    enter(terminal, "", "A client has changed it since you started editing");
     press(terminal, "Down Enter", "changed text");
     node_expect(node, "onetwo", "GETRANGE text 2000 -1");
 
     press(terminal, "e", "the editor has 2006 bytes");
-    enter(terminal, "fail", "the editor ended with an error");
+    enter(terminal, "fail", "the editor exited with an error");
     node_expect(node, "onetwo", "GETRANGE text 2000 -1");
     expect_no_files();
     quit(terminal);
@@ -89,9 +89,9 @@ Test(tui_keys, bytes_that_are_no_text_change)
     node_expect(node, "!", "GETRANGE bytes 7 7");
 
     node_expect(node, "1001", "SETRANGE bytes 1000 x");
-    press(terminal, "e", "this has NUL bytes, which editors don't keep");
+    press(terminal, "e", "this value has NUL bytes, which editors don't preserve");
     node_expect(node, "5000001", "SETRANGE bytes 5000000 x");
-    press(terminal, "e", "this has more than 4 MB");
+    press(terminal, "e", "this value exceeds the editor's limit of 4 MB");
     quit(terminal);
 }
 
@@ -101,29 +101,29 @@ Test(tui_keys, expiry_and_name_change)
     struct node *node = cluster_owner_of_key(cluster, "{a}1");
     node_expect(node, "OK", "SET {a}1 value");
     struct terminal *terminal = open_keys(cluster, "", "", "1 found");
-    press(terminal, "t", "expires in (90, 15m, 2h, 7d; nothing: never)");
-    enter(terminal, "soon", "\"soon\" is no duration");
-    press(terminal, "t", "expires in (90, 15m, 2h, 7d; nothing: never)");
-    enter(terminal, "2h", "{a}1 is deleted in 2 h");
+    press(terminal, "t", "expires in (90, 15m, 2h, 7d; empty for never)");
+    enter(terminal, "soon", "\"soon\" is not a valid duration");
+    press(terminal, "t", "expires in (90, 15m, 2h, 7d; empty for never)");
+    enter(terminal, "2h", "{a}1 will expire in 2 h");
     press(terminal, "Down Enter", "changed {a}1");
     int64_t left = atoll(node_text(node, "TTL {a}1"));
     cr_expect(left > 7000 && left <= 7200, "%lld s are left", (long long)left);
-    press(terminal, "t", "expires in (90, 15m, 2h, 7d; nothing: never)");
-    press(terminal, "Enter", "{a}1 never expires");
+    press(terminal, "t", "expires in (90, 15m, 2h, 7d; empty for never)");
+    press(terminal, "Enter", "{a}1 will never expire");
     press(terminal, "Down Enter", "changed {a}1");
     node_expect(node, "-1", "TTL {a}1");
 
     press(terminal, "R", "new name: {a}1");
     terminal_press(terminal, "C-u");
-    enter(terminal, "b", "that name belongs to another slot");
+    enter(terminal, "b", "that name hashes to another slot");
     node_expect(node, "OK", "SET {a}2 taken");
     press(terminal, "R", "new name: {a}1");
     terminal_press(terminal, "C-u");
-    enter(terminal, "{a}2", "{a}1 is renamed to {a}2");
-    press(terminal, "Down Enter", "there is a key with the new name");
+    enter(terminal, "{a}2", "{a}1 will be renamed to {a}2");
+    press(terminal, "Down Enter", "a key with the new name already exists");
     press(terminal, "R", "new name: {a}1");
     terminal_press(terminal, "C-u");
-    enter(terminal, "{a}3", "{a}1 is renamed to {a}3");
+    enter(terminal, "{a}3", "{a}1 will be renamed to {a}3");
     press(terminal, "Down Enter", "changed {a}1");
     terminal_wait(terminal, SHOW_MS, " {a}3 ");
     node_expect(node, "value", "GET {a}3");
@@ -140,19 +140,19 @@ Test(tui_keys, nothing_changes_with_read_only)
     struct terminal *terminal = open_keys(cluster, "", " --read-only", "1 found");
     static const char *const keys[] = { "e", "t", "R", "d" };
     for (int i = 0; i < 4; i++)
-        press(terminal, keys[i], "slotctl is read-only here, so keys can't be changed");
+        press(terminal, keys[i], "slotctl is in read-only mode, so keys can't be changed");
     press(terminal, ":", ":");
-    enter(terminal, "set a other", "slotctl is read-only here");
-    press_away(terminal, "Escape", "slotctl is read-only here");
+    enter(terminal, "set a other", "slotctl is in read-only mode");
+    press_away(terminal, "Escape", "slotctl is in read-only mode");
     press(terminal, ":", ":");
     enter(terminal, "acl setuser ann >word", "acl setuser ann *"); /* no password is shown */
-    press_away(terminal, "Escape", "slotctl is read-only here");
+    press_away(terminal, "Escape", "slotctl is in read-only mode");
     press(terminal, "1 g f", "Fail over: ");
-    press(terminal, "Down Enter", "read-only here");
+    press(terminal, "Down Enter", "read-only mode");
     press(terminal, "7", "acl-pubsub-default");
     press(terminal, "e", "new value");
     press(terminal, "C-u x Enter", "Change a directive");
-    press(terminal, "Down Enter", "read-only here");
+    press(terminal, "Down Enter", "read-only mode");
     node_expect(node, "value", "GET a");
     cr_expect_eq(cluster_owner_of_slot(cluster, 0), first);
     quit(terminal);

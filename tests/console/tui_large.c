@@ -22,7 +22,7 @@ static void replay_large(int nodes, int seconds, const char *last_shard)
     terminal_wait(terminal, SHOW_MS, scratch_printf("%d/%d", nodes - 1, nodes - 1));
     press(terminal, "G", scratch_printf(" %s  ", last_shard));
     press(terminal, "3 G", scratch_printf("%s 10.0.", last_shard));
-    press(terminal, "2", "slots a point");
+    press(terminal, "2", "slots per dot");
     press(terminal, "q", "ended: 0");
     terminal_end(terminal);
 }

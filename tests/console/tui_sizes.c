@@ -20,7 +20,7 @@ static const struct {
 /* In the order of their keys, with a text that each shows at any size. */
 static const struct {
     const char *name, *shows;
-} views[] = { { "1 Overview", "5/5" }, { "2 Slots", " a point" }, { "3 Gossip", "itself" },
+} views[] = { { "1 Overview", "5/5" }, { "2 Slots", " per dot" }, { "3 Gossip", "itself" },
     { "4 Keys", " found" }, { "5 Slow log", "took" }, { "6 Clients", "last command" },
     { "7 Config", "directive" }, { "8 Tasks", "task" } };
 
@@ -106,7 +106,7 @@ static bool brings(struct terminal *terminal, const char *keys, const char *text
 static void reshard(struct terminal *terminal)
 {
     struct node *before = cluster_owner_of_slot(cluster, 0);
-    wait_done(terminal, brings(terminal, "Escape 2 g Space r", "Which shard gets"));
+    wait_done(terminal, brings(terminal, "Escape 2 g Space r", "Which shard should get"));
     press(terminal, "Enter", "Reshard: the plan");
     run_plan(terminal);
     wait_done(terminal, cluster_owner_of_slot(cluster, 0) != before);

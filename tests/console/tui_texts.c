@@ -42,7 +42,7 @@ Test(tui_texts, a_long_command_runs_as_a_whole)
     enter(terminal, line, "done");
     node_expect(node, "[(nil), 2, 3, 4, (nil)]", "MGET %s {u}:1 {u}:12 {u}:123 {u}:1234", first);
     press(terminal, "Escape :", ":");
-    enter(terminal, "del \"{u}:1\\x002\"", "a command can't have NUL bytes");
+    enter(terminal, "del \"{u}:1\\x002\"", "a command can't contain NUL bytes");
     node_expect(node, "2", "GET {u}:1");
     quit(terminal);
 }
@@ -85,12 +85,12 @@ Test(tui_texts, long_values_and_names_are_kept_whole)
     terminal_press(terminal, "C-u");
     terminal_paste(terminal, name, LONG);
     terminal_wait(terminal, SHOW_MS, "nnnend");
-    press(terminal, "Enter", "{a}1 is renamed to");
+    press(terminal, "Enter", "{a}1 will be renamed to");
     press(terminal, "Down Enter", "changed {a}1");
     node_expect(node, scratch_printf("%d", LONG), "STRLEN %s", name);
     press(terminal, "R", "nnnend");
     terminal_press(terminal, "BSpace");
-    press(terminal, "Enter", " is renamed to");
+    press(terminal, "Enter", " will be renamed to");
     press(terminal, "Down Enter", " changed");
     name[LONG - 1] = '\0';
     node_expect(node, scratch_printf("%d", LONG), "STRLEN %s", name);
@@ -112,7 +112,7 @@ Test(tui_texts, names_with_bytes_that_are_no_text_change)
     press(terminal, "4", "2 found");
     press(terminal, "G R", "new name: \"{a}\\x00b\\r\\n\\xff\"");
     terminal_press(terminal, "BSpace");
-    enter(terminal, "!\"", "is renamed to \"{a}\\x00b\\r\\n\\xff!\"");
+    enter(terminal, "!\"", "will be renamed to \"{a}\\x00b\\r\\n\\xff!\"");
     press(terminal, "Down Enter", "changed \"{a}\\x00b");
     node_expect(node, "1", "GET %b", other, sizeof other - 1);
     node_expect(node, "2", "GET {a}");
@@ -132,12 +132,12 @@ Test(tui_texts, a_text_that_cannot_be_taken_is_refused)
     struct terminal *terminal = open_dashboard(cluster);
     press(terminal, "4", "1 found");
     terminal_paste(terminal, "d\n\033[B\nq", 7);
-    terminal_wait(terminal, SHOW_MS, "text can be pasted only into a line");
+    terminal_wait(terminal, SHOW_MS, "text can be pasted only at a prompt");
     press(terminal, ":", ":");
     terminal_type(terminal, "del a ");
     terminal_paste(terminal, text, TOO_LONG);
-    press(terminal, "Enter", "this is too long for here");
-    press_away(terminal, "C-u", "this is too long for here");
+    press(terminal, "Enter", "the input is too long");
+    press_away(terminal, "C-u", "the input is too long");
     terminal_type(terminal, "del a");
     terminal_paste(terminal, "\ndel b", 6);
     press(terminal, "Enter", "several lines can't be pasted here");
@@ -148,9 +148,9 @@ Test(tui_texts, a_text_that_cannot_be_taken_is_refused)
     press(terminal, "Enter", "Argument list too long");
     press_away(terminal, "Escape", "Argument list too long");
     node_expect(node, "old", "GET a");
-    press(terminal, "/", "shows only what contains this");
+    press(terminal, "/", "shows only rows that contain this");
     terminal_paste(terminal, text, 1000);
-    press(terminal, "Enter", "this is too long for here");
+    press(terminal, "Enter", "the input is too long");
     press(terminal, "Escape", " a ");
     quit(terminal);
     free(text);
@@ -163,16 +163,16 @@ Test(tui_texts, a_long_directive_is_set_whole)
     char value[2000] = "1 1";
     for (int i = 2; i < 100; i++)
         sprintf(value + strlen(value), " %d %d", 10000 + i, i);
-    press(terminal, "7 /", "shows only what contains this");
+    press(terminal, "7 /", "shows only rows that contain this");
     enter(terminal, "save", "save");
     press(terminal, "g Down Down Down e", "new value:");
     enter(terminal, value, "Change a directive");
-    press(terminal, "Down Enter", "changed; u takes it back");
+    press(terminal, "Down Enter", "changed; u undoes it");
     node_expect(cluster->nodes[1], scratch_printf("[save, %s]", value), "CONFIG GET save");
     press(terminal, "e", "10099 99");
     terminal_press(terminal, "BSpace");
     press(terminal, "Enter", "Change a directive");
-    press(terminal, "Down Enter", "changed; u takes it back");
+    press(terminal, "Down Enter", "changed; u undoes it");
     value[strlen(value) - 1] = '\0';
     node_expect(cluster->nodes[1], scratch_printf("[save, %s]", value), "CONFIG GET save");
     quit(terminal);
@@ -205,7 +205,7 @@ Test(tui_texts, groups_with_long_names_open)
     press(terminal, "4", "2 found");
     press(terminal, "Enter", " second ");
     press(terminal, "Escape", "ggg");
-    press(terminal, "m", "keys with:");
+    press(terminal, "m", "key pattern:");
     enter(terminal, scratch_printf("%s:f", group), "1 found");
     quit(terminal);
     free(group);

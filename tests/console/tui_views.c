@@ -42,10 +42,10 @@ Test(tui_views, keys_are_a_tree)
     press(terminal, "Down Enter", "changed greeting");
     node_expect(node, "good morning", "GET greeting");
 
-    press(terminal, "d", "greeting is deleted");
+    press(terminal, "d", "greeting will be deleted");
     node_expect(node, "OK", "SET greeting again");
     press(terminal, "Down Enter", "greeting: nothing was done, because a client has changed");
-    press(terminal, "d", "greeting is deleted");
+    press(terminal, "d", "greeting will be deleted");
     press(terminal, "Down Enter", "deleted greeting");
     node_expect(node, "0", "EXISTS greeting");
 
@@ -63,18 +63,18 @@ Test(tui_views, keys_are_a_tree)
     press(terminal, "g Enter", "list of 3 items");
     press(terminal, "Escape Escape", "1,500");
     node_expect(node, "OK", "SET greeting soon EX 3000");
-    press(terminal, "E", "Keys that expire when?");
+    press(terminal, "E", "Filter keys by expiry");
     press(terminal, "Down Down Down Down Enter", "within an hour  1 found");
-    press(terminal, "E", "Keys that expire when?");
+    press(terminal, "E", "Filter keys by expiry");
     press(terminal, "Down Enter", "that never expire  1,501 found");
-    press(terminal, "E", "Keys that expire when?");
+    press(terminal, "E", "Filter keys by expiry");
     press(terminal, "Enter", "1,502 found");
     node_expect(node, "1", "DEL greeting");
-    press(terminal, "m", "keys with:");
+    press(terminal, "m", "key pattern:");
     enter(terminal, "user:12??", "100 found");
-    press(terminal, "T", "Keys of which type?");
+    press(terminal, "T", "Filter keys by type");
     press(terminal, "Down Down Enter", "of type list  0 found");
-    press(terminal, "T", "Keys of which type?");
+    press(terminal, "T", "Filter keys by type");
     press(terminal, "Enter m C-u Enter", "1,501 found");
     terminal_press(terminal, "2 /");
     enter(terminal, "queue", "belongs to slot 13011");
@@ -111,7 +111,7 @@ static void elements_change(void)
 
     press(terminal, "Escape Escape Down Enter", "list of 4 items");
     terminal_wait(terminal, SHOW_MS, "3  one");
-    press(terminal, "G d", "item 3 of b is deleted");
+    press(terminal, "G d", "item 3 of b will be deleted");
     press(terminal, "Down Enter", "list of 3 items");
     node_expect(list, "[zero, one, two]", "LRANGE b 0 -1");
 
@@ -150,11 +150,11 @@ static void elements_are_added(void)
     terminal_wait(terminal, SHOW_MS, "150-0  number 150");
     press(terminal, "G", " 51-0 "); /* the last of the first hundred */
     press(terminal, "G", " 1-0    number 1\n");
-    press(terminal, "d", "entry 1-0 of a is deleted");
+    press(terminal, "d", "entry 1-0 of a will be deleted");
     node_expect(stream, "151-0", "XADD a 151-0 number 151");
     press(terminal, "Down Enter", "deleted entry 1-0 of a");
     node_expect(stream, "150", "XLEN a");
-    press(terminal, "e", "an entry of a stream never changes: a adds another");
+    press(terminal, "e", "stream entries can't be edited: a adds an entry");
     press(terminal, "a", "add:   field value");
     enter(terminal, "city", "write: field value [field value ...]");
     press(terminal, "a", "add: ");
@@ -167,7 +167,7 @@ static void elements_are_added(void)
     press(terminal, "Escape Down Enter", "hash of 1 field");
     press(terminal, "a", "add:   field value");
     enter(terminal, "name Alan", "b gets a new field:");
-    press(terminal, "Down Enter", "nothing was done, because that is there already");
+    press(terminal, "Down Enter", "nothing was done, because it already exists");
     press(terminal, "a", "add: ");
     enter(terminal, "born 1912", "b gets a new field:");
     press(terminal, "Down Enter", "added to b");
@@ -194,9 +194,9 @@ static void slots_have_heat(void)
     node_expect(owner, "OK", "SET greeting %s", scratch_printf("%05000d", 7));
     bool told = node_text(owner, "CLUSTER SLOT-STATS SLOTSRANGE 12714 12714")[0] == '[';
     struct terminal *terminal = open_view(cluster, "2", "c by keys");
-    press(terminal, "c", "keys in a slot");
+    press(terminal, "c", "keys per slot");
     press(terminal, "c", "kB in slot 12714");
-    press(terminal, "c", "CPU time of a slot");
+    press(terminal, "c", "CPU time per slot");
     terminal_wait(terminal, SHOW_MS,
         told ? "16384 slots: cluster-slot-stats-enabled is off"
              : "16384 slots: no CLUSTER SLOT-STATS");
@@ -214,10 +214,10 @@ static void slots_have_heat(void)
         terminal_wait(terminal, SHOW_MS, "commands per slot, estimated from a sample");
         terminal_wait(terminal, SHOW_MS, "/s in slot 12714");
         node_end_load(load);
-        press(terminal, "c", "traffic of a slot");
+        press(terminal, "c", "traffic per slot");
         terminal_press(terminal, "c");
     }
-    terminal_wait(terminal, SHOW_MS, "slots a point");
+    terminal_wait(terminal, SHOW_MS, "slots per dot");
     quit(terminal);
 }
 
@@ -227,7 +227,7 @@ TEST_BOTH(tui_views, slots_have_heat)
 Test(tui_views, slow_log_is_of_all_nodes)
 {
     struct cluster *cluster = cluster_start(3, 0, "slowlog-log-slower-than -1\n");
-    struct terminal *terminal = open_view(cluster, "5", "No command was slow");
+    struct terminal *terminal = open_view(cluster, "5", "The slow log is empty");
     for (int i = 0; i < 2; i++) {
         node_expect(cluster->nodes[i], "OK", "CONFIG SET slowlog-log-slower-than 0");
         node_expect(cluster->nodes[i], "0", "PUBLISH from%d \033]0;title\007", i);
@@ -302,14 +302,14 @@ Test(tui_views, directives_change_and_change_back)
     struct cluster *cluster = cluster_start(3, 0, "maxmemory 100mb\n");
     setenv("XDG_STATE_HOME", scratch_printf("%s/state", scratch_folder()), 1);
     node_expect(cluster->nodes[1], "OK", "CONFIG SET maxmemory 200mb");
-    struct terminal *terminal = open_view(cluster, "7", "different at 1 of 3");
+    struct terminal *terminal = open_view(cluster, "7", "different on 1 of 3");
     press(terminal, "Enter", "209715200");
     press(terminal, "Escape e", "new value: 104857600");
     press(terminal, "C-u 3 0 0 m b Enter", "maxmemory 300mb");
-    press(terminal, "Down Enter", "changed; u takes it back");
+    press(terminal, "Down Enter", "changed; u undoes it");
     for (int i = 0; i < 3; i++)
         node_expect(cluster->nodes[i], "[maxmemory, 314572800]", "CONFIG GET maxmemory");
-    press(terminal, "u", "Set the old values again");
+    press(terminal, "u", "Restore the old values");
     terminal_press(terminal, "Down Enter");
     for (int i = 0; i < 3; i++)
         wait_until(SHOW_MS, strcmp(node_text(cluster->nodes[i], "CONFIG GET maxmemory"),
@@ -385,7 +385,7 @@ Test(tui_views, events_are_kept)
     press(terminals[1], "Escape", scratch_printf("%d  replica", node_port(primary)));
     terminal_press(terminals[1], ":");
     terminal_type(terminals[1], scratch_printf("failover %d", node_port(primary)));
-    press(terminals[1], "Enter", "is this what you want?");
+    press(terminals[1], "Enter", "Confirm the failover");
     press(terminals[1], "Down Enter", back);
     terminal_wait(terminals[0], SHOW_MS, back);
     wait_until(SHOW_MS, count_text(kept_events(), ": done in ") > 0);
@@ -401,7 +401,7 @@ Test(tui_views, events_are_kept)
     cr_expect_str_eq(output, "600\n");
     terminals[0] = open_view(cluster, "e", first);
     terminal_wait(terminals[0], SHOW_MS, back);
-    press(terminals[0], "Escape [", "stopped at");
+    press(terminals[0], "Escape [", "paused at");
     terminal_wait(terminals[0], SHOW_MS, first);
     quit(terminals[0]);
 }
@@ -420,13 +420,13 @@ Test(tui_views, the_past_can_be_shown)
     /* All nodes have answered it: that is more than stdio's buffer. */
     wait_until(SHOW_MS, file_size(file) > 4096);
     struct terminal *terminal = open_view(cluster, "1", was);
-    press(terminal, "]", "this is now");
+    press(terminal, "]", "this is the present");
     node_expect(replica, "OK", "CLUSTER FAILOVER");
     terminal_wait(terminal, SHOW_MS, is);
     terminal_press(terminal, ":");
     enter(terminal, "changes 00:00", "now a primary (was a replica)");
     press(terminal, "Escape", is);
-    press(terminal, "[ [ [ [ [ [", "stopped at");
+    press(terminal, "[ [ [ [ [ [", "paused at");
     terminal_wait(terminal, SHOW_MS, was);
     press(terminal, "f", "you are viewing a recording");
     press(terminal, "Enter", "The recording doesn't include INFO");
@@ -438,7 +438,7 @@ Test(tui_views, the_past_can_be_shown)
     press(terminal, "7", "acl-pubsub-default");
     terminal_press(terminal, "Enter");
     terminal_wait_gone(terminal, SHOW_MS, "u undo");
-    press(terminal, "[", "only the state of the nodes is kept");
+    press(terminal, "[", "recording contains only the state of the nodes");
     quit(terminal);
 
     wait_until(SHOW_MS, (shell_run(SHOW_MS, &output, "'%s' replay %s", console_path(), file),
@@ -455,6 +455,6 @@ Test(tui_views, the_past_can_be_shown)
     /* From the start, again if it has gone on too far meanwhile. */
     wait_until(SHOW_MS, (terminal_press(terminal, "{"), terminal_shows(terminal, was)));
     press(terminal, "}", is);
-    press(terminal, "4", "only the state of the nodes is kept");
+    press(terminal, "4", "recording contains only the state of the nodes");
     quit(terminal);
 }
