@@ -1,5 +1,5 @@
 /* How far a command is, for one that copies much: a line of the terminal that is written again and
- * again, and that the dashboard shows in its list of tasks. Nothing is shown where the output isn't
+ * again, and that the dashboard shows in its Jobs view. Nothing is shown where the output isn't
  * a terminal. */
 #ifndef CONSOLE_CLI_CLI_PROGRESS_H
 #define CONSOLE_CLI_CLI_PROGRESS_H

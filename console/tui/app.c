@@ -17,7 +17,7 @@ const struct view *const tui_views[VIEW_COUNT] = {
     [VIEW_SLOW_LOG] = &view_slow_log,
     [VIEW_CLIENTS] = &view_clients,
     [VIEW_CONFIG] = &view_config,
-    [VIEW_TASKS] = &view_tasks,
+    [VIEW_JOBS] = &view_jobs,
 };
 
 void tui_redraw(struct tui *tui)

@@ -33,7 +33,7 @@ enum tui_view {
     VIEW_SLOW_LOG,
     VIEW_CLIENTS,
     VIEW_CONFIG,
-    VIEW_TASKS,
+    VIEW_JOBS,
     VIEW_COUNT
 };
 
