@@ -76,7 +76,7 @@ struct operation *operation_start(struct client *client, const struct plan *plan
 void operation_free(struct operation *operation);
 
 /* Ends the operation as OPERATION_CANCELLED, as soon as that leaves a clear state: slots that are
- * moving are finished or put back first. A failover, and a create that is nearly done, finish. */
+ * moving are finished or rolled back first. A failover, and a create that is nearly done, finish. */
 void operation_cancel(struct operation *operation);
 /* Pauses a move of slots between two batches of keys, or continues it. Other operations can't
  * pause: no effect. */

@@ -20,7 +20,7 @@ static const struct {
     [PLAN_ADD_SLOTS] = { CHANGES, NOTHING },
     [PLAN_MEET] = { CHANGES, USES },
     [PLAN_REPLICATE] = { CHANGES, USES },
-    [PLAN_PUT_BACK] = { USES, NOTHING },
+    [PLAN_ROLL_BACK] = { USES, NOTHING },
     [PLAN_MOVE] = { USES, USES },
     [PLAN_FAILOVER_STEP] = { CHANGES, CHANGES },
     [PLAN_RESET] = { CHANGES, NOTHING },

@@ -46,7 +46,7 @@ enum plan_step_kind {
     PLAN_MEET,          /* node meets peer */
     PLAN_AGREE,         /* wait until all nodes see the same roles and slots */
     PLAN_REPLICATE,     /* node becomes replica of peer */
-    PLAN_PUT_BACK,      /* slots that node is migrating stay there: their target is gone */
+    PLAN_ROLL_BACK,     /* slots that node is migrating stay there: their target is gone */
     PLAN_MOVE,          /* slots move from peer to node */
     PLAN_FAILOVER_STEP, /* node takes over from peer */
     PLAN_RESET,         /* node forgets all others, and a replica its data */
@@ -133,7 +133,7 @@ struct plan_reshard_request {
     bool replace;                  /* see struct plan */
 };
 /* Moves slots to one primary. Open slots whose move has to be finished at `to` are always added. A
- * named open slot whose move can't be finished is first put back at its owner; one that moves
+ * named open slot whose move can't be finished is first rolled back to its owner; one that moves
  * elsewhere arrives there first. The plan has no steps where `to` has all these slots already. */
 bool plan_reshard(const struct model *model, const struct plan_reshard_request *request,
     struct plan *plan, struct error *error);

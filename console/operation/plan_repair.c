@@ -83,7 +83,7 @@ static bool plan_repair_finish_move(const struct repair *repair)
             "keys: %s",
             finding_node_name(model, successor).text, plan_failover_advice(model, successor).text);
     }
-    if (request.to == MODEL_NOBODY) /* put back where they are */
+    if (request.to == MODEL_NOBODY) /* rolled back where they are */
         request.to = model->slots[first].owner;
     if (request.to == MODEL_NOBODY)
         return error_set(repair->error, "the slots have no owner: repair that first");

@@ -17,7 +17,7 @@ struct reshard {
     int to;
     bool *is_source; /* by node of the model */
     /* The slots that move: not open before; open, on their way to the target; open, but their own
-     * target is gone, so that they are put back first; open, on their way to another primary, where
+     * target is gone, so that they are rolled back first; open, on their way to another primary, where
      * they arrive first. */
     struct slot_set chosen, resumed, stranded, detoured;
 };
@@ -169,8 +169,8 @@ static bool plan_reshard_choose_count(struct reshard *reshard, struct error *err
 
 /* --- the plan --- */
 
-/* Open slots whose target is gone are put back at their owner before they move. */
-static void plan_reshard_add_put_backs(struct reshard *reshard, struct plan *plan)
+/* Open slots whose target is gone are rolled back to their owner before they move. */
+static void plan_reshard_add_rollbacks(struct reshard *reshard, struct plan *plan)
 {
     const struct model *model = reshard->model;
     char name[64];
@@ -183,7 +183,7 @@ static void plan_reshard_add_put_backs(struct reshard *reshard, struct plan *pla
         if (!slot_set_next_range(&slots, &first, &last))
             continue;
         int node = plan_add_node(plan, model, owner);
-        plan_add_step(plan, PLAN_PUT_BACK, node, PLAN_NO_NODE)->slots =
+        plan_add_step(plan, PLAN_ROLL_BACK, node, PLAN_NO_NODE)->slots =
             memory_copy(&slots, sizeof slots);
         int lost = model->slots[first].migrating_to;
         if (lost != MODEL_NOBODY && model_node_is_lost(model->nodes[lost])) {
@@ -251,7 +251,7 @@ bool plan_reshard(const struct model *model, const struct plan_reshard_request *
     free(reshard.is_source);
     if (!chosen)
         return false;
-    plan_reshard_add_put_backs(&reshard, plan);
+    plan_reshard_add_rollbacks(&reshard, plan);
     plan_reshard_add_moves(model, reshard.to, &reshard.stranded, true, plan);
     plan_reshard_add_detours(&reshard, plan);
     plan_reshard_add_moves(model, reshard.to, &reshard.resumed, true, plan);

@@ -53,7 +53,7 @@ static const struct {
     [PLAN_MEET] = { "meet", "%n meets %p" },
     [PLAN_AGREE] = { "agree", "wait until all nodes agree" },
     [PLAN_REPLICATE] = { "replicate", "%n becomes a replica of %p" },
-    [PLAN_PUT_BACK] = { "put-back", "roll back the move of %s on %n" },
+    [PLAN_ROLL_BACK] = { "roll-back", "roll back the move of %s on %n" },
     [PLAN_MOVE] = { "move", "move %s%k from %p to %n" },
     [PLAN_FAILOVER_STEP] = { "failover", "%n takes over from %p" },
     [PLAN_RESET] = { "reset", "%n forgets the cluster" },

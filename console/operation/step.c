@@ -23,7 +23,7 @@ static void (*const step_functions[PLAN_STEP_KINDS])(struct operation *operation
     [PLAN_GIVE_UP] = step_give_up,
     [PLAN_AGREE] = step_wait,
     [PLAN_WAIT_OK] = step_wait,
-    [PLAN_PUT_BACK] = step_put_back,
+    [PLAN_ROLL_BACK] = step_roll_back,
     [PLAN_MOVE] = step_move,
     [PLAN_FAILOVER_STEP] = step_failover,
     [PLAN_UNPAUSE] = step_command,

@@ -64,7 +64,7 @@ struct operation {
     /* State of the running step. */
     struct step_move *move;     /* owned; see step_move.h */
     struct step_config *config; /* owned; see step_config.c */
-    unsigned next_slot;         /* of put-back */
+    unsigned next_slot;         /* of roll-back */
     unsigned waiting;       /* answers that are missing; of a failover: how often it was ordered; of
                                a sync: how often none was under way */
     bool agreed;            /* all answers so far were as expected */
@@ -156,7 +156,7 @@ void step_config_free(struct step_config *config); /* NULL is fine */
 void step_wait(struct operation *operation);
 void step_failover(struct operation *operation);
 void step_failover_fail(struct operation *operation, const char *why);
-void step_put_back(struct operation *operation);
+void step_roll_back(struct operation *operation);
 void step_claim(struct operation *operation);
 void step_give_up(struct operation *operation);
 void step_move(struct operation *operation);

@@ -3,7 +3,7 @@
  * its clients meanwhile.
  *
  * When the operation is cancelled or a slot fails, no new slot is begun. Slots that are moving are
- * finished, or put back where none of their keys has moved yet. Then the operation ends, so its
+ * finished, or rolled back where none of their keys has moved yet. Then the operation ends, so its
  * report is final. */
 #include "console/operation/step_move.h"
 #include "common/memory.h"
@@ -53,9 +53,9 @@ static void step_move_write_state(struct operation *operation)
             format_slots(&move->open).text, slot_set_count(&move->open) == 1 ? "is" : "are", source,
             target, move->open_keys, move->open_keys == 1 ? "" : "s");
     }
-    if (!slot_set_is_empty(&move->half_put_back)) {
+    if (!slot_set_is_empty(&move->half_rolled_back)) {
         snprintf(half, sizeof half, "; %s stayed on %s, but %s may still be in the importing state",
-            format_slots(&move->half_put_back).text, source, target);
+            format_slots(&move->half_rolled_back).text, source, target);
     }
     snprintf(operation->report.state, sizeof operation->report.state,
         "%u of %u slots were moved; %.230s%.230s", operation->slots_done, operation->slots_total,
@@ -67,12 +67,12 @@ static void step_move_end_cancelled(struct operation *operation)
     const struct step_move *move = operation->move;
     char finished[160] = "", back[160] = "";
     bool any_finished = !slot_set_is_empty(&move->finished),
-         any_back = !slot_set_is_empty(&move->put_back);
+         any_back = !slot_set_is_empty(&move->rolled_back);
     if (any_finished)
         snprintf(finished, sizeof finished, "; finished %s", format_slots(&move->finished).text);
     if (any_back) {
         snprintf(back, sizeof back, "%s rolled back %s", any_finished ? "," : ";",
-            format_slots(&move->put_back).text);
+            format_slots(&move->rolled_back).text);
     }
     step_end(operation, OPERATION_CANCELLED, "cancelled after %u of %u slots%s%s%s",
         operation->slots_done, operation->slots_total, finished, back,
@@ -204,10 +204,10 @@ void step_move_slot_done(struct moving_slot *slot)
     step_move_end_slot(slot);
 }
 
-void step_move_slot_put_back(struct moving_slot *slot, bool target_knows)
+void step_move_slot_roll_back(struct moving_slot *slot, bool target_knows)
 {
     struct step_move *move = slot->operation->move;
-    slot_set_add(target_knows ? &move->put_back : &move->half_put_back, slot->number);
+    slot_set_add(target_knows ? &move->rolled_back : &move->half_rolled_back, slot->number);
     step_move_end_slot(slot);
 }
 
@@ -234,7 +234,7 @@ void step_move_slot_failed(
     }
     move->failing = true;
     if (!slot->closed)
-        slot_set_add(slot->opened ? &move->open : &move->half_put_back, slot->number);
+        slot_set_add(slot->opened ? &move->open : &move->half_rolled_back, slot->number);
     move->open_keys += slot->keys_moved;
     step_move_end_slot(slot);
 }

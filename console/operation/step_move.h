@@ -117,13 +117,13 @@ struct step_move {
     struct move_count count;
 
     /* For the report of a cancelled or failed move. */
-    bool failing;                  /* a slot failed: no other is begun */
-    struct slot_set finished;      /* moved after the end was decided */
-    struct slot_set put_back;      /* still with the source, and closed */
-    struct slot_set half_put_back; /* the same, but the target may still say importing */
-    struct slot_set open;          /* failed in the middle */
-    unsigned open_keys;            /* keys of these that had moved */
-    char failure[512];             /* the first failure, and its node */
+    bool failing;                     /* a slot failed: no other is begun */
+    struct slot_set finished;         /* moved after the end was decided */
+    struct slot_set rolled_back;      /* still with the source, and closed */
+    struct slot_set half_rolled_back; /* the same, but the target may still say importing */
+    struct slot_set open;             /* failed in the middle */
+    unsigned open_keys;               /* keys of these that had moved */
+    char failure[512];                /* the first failure, and its node */
     int failed_at;
 };
 
@@ -136,7 +136,7 @@ bool step_move_wait_if_paused(struct moving_slot *slot, void (*next)(struct movi
 
 /* A slot ends in one of three ways; then the next one begins. */
 void step_move_slot_done(struct moving_slot *slot);
-void step_move_slot_put_back(struct moving_slot *slot, bool target_knows);
+void step_move_slot_roll_back(struct moving_slot *slot, bool target_knows);
 void step_move_slot_failed(
     struct moving_slot *slot, int node, const char *command, const char *error);
 

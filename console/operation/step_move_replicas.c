@@ -111,7 +111,7 @@ static void step_replicas_look_again(struct operation *operation)
         return;
     }
     event_add(replicas->timer, &wait);
-    if (step_move_is_ending(operation)) /* slots without moved keys are put back now */
+    if (step_move_is_ending(operation)) /* slots without moved keys are rolled back now */
         step_replicas_go_on(operation);
 }
 

@@ -137,7 +137,7 @@ static void step_slot_on_stable(
     struct moving_slot *slot = context;
     const struct step_move *move = operation->move;
     if (node == move->target) {
-        step_move_slot_put_back(slot, reply_is_ok(reply));
+        step_move_slot_roll_back(slot, reply_is_ok(reply));
     } else if (!reply_is_ok(reply)) {
         step_move_slot_failed(slot, node, "SETSLOT STABLE", error);
     } else {
@@ -146,10 +146,10 @@ static void step_slot_on_stable(
     }
 }
 
-/* Puts the slot back if the operation is ending and none of its keys has moved. Returns whether it
+/* Rolls the move back if the operation is ending and none of its keys has moved. Returns whether it
  * does; otherwise the slot is finished. A MIGRATE that found some keys at the target has moved the
  * others. */
-static bool step_slot_put_back(struct moving_slot *slot)
+static bool step_slot_roll_back(struct moving_slot *slot)
 {
     const struct operation *operation = slot->operation;
     if (!step_move_is_ending(operation) || slot->keys_moved > 0 || slot->failures > 0 ||
@@ -333,7 +333,7 @@ void step_move_slot_send(struct operation *operation)
             return;
         unsigned turn = first->queue_number;
         first->queue_number = 0;
-        if (step_move_wait_if_paused(first, step_slot_fetch_keys) || step_slot_put_back(first)) {
+        if (step_move_wait_if_paused(first, step_slot_fetch_keys) || step_slot_roll_back(first)) {
             step_slot_free_batch(first);
             continue;
         }
@@ -431,7 +431,7 @@ static void step_slot_on_keys(
 static void step_slot_fetch_keys(struct moving_slot *slot)
 {
     char count[16];
-    if (step_move_wait_if_paused(slot, step_slot_fetch_keys) || step_slot_put_back(slot))
+    if (step_move_wait_if_paused(slot, step_slot_fetch_keys) || step_slot_roll_back(slot))
         return;
     snprintf(count, sizeof count, "%u", step_slot_batch_size(slot->operation));
     step_move_slot_select(slot, slot->operation->move->source);

@@ -122,7 +122,7 @@ static void restart_without_nodes_conf(struct node *node)
 }
 
 /* The others never report a primary without an address as failed, so they elect no replica. */
-static void nodes_without_nodes_conf_are_put_back(void)
+static void nodes_without_nodes_conf_are_added_again(void)
 {
     struct cluster *cluster = cluster_start(3, 1, "cluster-node-timeout 20000\nsave \"\"\n");
     struct node *primary = cluster->nodes[0], *replica = cluster_replica_of(cluster, primary);
@@ -144,7 +144,7 @@ static void nodes_without_nodes_conf_are_put_back(void)
     cr_expect(node_has_role(replica, "master"), "%s", slotctl_output);
 }
 
-TEST_BOTH(console_findings, nodes_without_nodes_conf_are_put_back)
+TEST_BOTH(console_findings, nodes_without_nodes_conf_are_added_again)
 
 static void finds_silent_nodes(void)
 {

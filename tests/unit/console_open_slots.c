@@ -113,11 +113,11 @@ Test(console_open_slots, go_back_to_an_owner_whose_replica_was_the_target)
     expect_plan_summary(&plan, "roll back the move of slot 77 on A 7001");
     plan_move(77, node_at(7001), true);
     cr_assert_eq(plan.step_count, 1);
-    cr_assert_eq(plan.steps[0].kind, PLAN_PUT_BACK);
+    cr_assert_eq(plan.steps[0].kind, PLAN_ROLL_BACK);
     expect_plan_summary(&plan, "roll back the move of slot 77 on A 7001");
     plan_move(77, node_at(7002), true);
     cr_assert_eq(plan.step_count, 2);
-    cr_assert_eq(plan.steps[0].kind, PLAN_PUT_BACK);
+    cr_assert_eq(plan.steps[0].kind, PLAN_ROLL_BACK);
     cr_assert_eq(plan.steps[1].kind, PLAN_MOVE);
     cr_assert_eq(plan_slot_count(&plan), 1);
     expect_plan_command(&plan, "reshard --to %s --range 77", fake_cluster_id(1));
@@ -136,7 +136,7 @@ Test(console_open_slots, with_a_lost_target_go_back_unless_its_replica_can_take_
     fake_cluster_create(model, first, "10923-16383");
     fake_cluster_silence(model, 7003);
     plan_move(77, node_at(7002), true);
-    cr_assert_eq(plan.steps[0].kind, PLAN_PUT_BACK);
+    cr_assert_eq(plan.steps[0].kind, PLAN_ROLL_BACK);
     cr_assert(strstr(plan.notes, "7003, which is down") != NULL, "%s", plan.notes);
     teardown();
 

@@ -1,4 +1,4 @@
-/* Puts open slots back at their owner, because their target is gone. Before each, the other
+/* Rolls back the moves of open slots, because their target is gone. Before each, the other
  * primaries are asked whether they have keys of the slot. Clients could not reach such keys any
  * more, so then the move must be finished at that node instead. */
 #include "console/client/reply.h"
@@ -7,9 +7,9 @@
 #include "console/operation/step.h"
 #include <stdio.h>
 
-static void step_put_back_begin_slot(struct operation *operation);
+static void step_roll_back_begin_slot(struct operation *operation);
 
-static void step_put_back_fail(
+static void step_roll_back_fail(
     struct operation *operation, int node, const char *what, const char *error)
 {
     snprintf(operation->report.state, sizeof operation->report.state, "slot %u is still open on %s",
@@ -20,18 +20,18 @@ static void step_put_back_fail(
         step_node_name(operation, node), error != NULL ? error : "unexpected reply");
 }
 
-static void step_put_back_on_stable(
+static void step_roll_back_on_stable(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context)
 {
     if (!reply_is_ok(reply)) {
-        step_put_back_fail(operation, node, "SETSLOT STABLE", error);
+        step_roll_back_fail(operation, node, "SETSLOT STABLE", error);
         return;
     }
     operation->next_slot++;
-    step_put_back_begin_slot(operation);
+    step_roll_back_begin_slot(operation);
 }
 
-static void step_put_back_ask(
+static void step_roll_back_ask(
     struct operation *operation, int node, step_on_reply *done, const char *verb, const char *word)
 {
     char slot[16];
@@ -39,11 +39,11 @@ static void step_put_back_ask(
     step_ask_words(operation, node, done, NULL, "CLUSTER", verb, slot, word, NULL);
 }
 
-static void step_put_back_fail_at_holder(struct operation *operation, int node, long long count)
+static void step_roll_back_fail_at_holder(struct operation *operation, int node, long long count)
 {
     const struct plan_node *holder = &operation->plan.nodes[node];
     struct buffer ranges = { 0 };
-    step_put_back_fail(operation, node, "COUNTKEYSINSLOT", "it has keys");
+    step_roll_back_fail(operation, node, "COUNTKEYSINSLOT", "it has keys");
     format_ranges(step_current(operation)->slots, 0, &ranges);
     if (ranges.len < sizeof operation->report.resume - 200) {
         snprintf(operation->report.resume, sizeof operation->report.resume,
@@ -56,27 +56,27 @@ static void step_put_back_fail_at_holder(struct operation *operation, int node, 
         operation->next_slot, step_node_name(operation, node), count, count == 1 ? "" : "s");
 }
 
-static void step_put_back_on_counted(
+static void step_roll_back_on_counted(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context)
 {
     if (reply == NULL || reply->type != REDIS_REPLY_INTEGER)
-        step_put_back_fail(operation, node, "COUNTKEYSINSLOT", error);
+        step_roll_back_fail(operation, node, "COUNTKEYSINSLOT", error);
     else if (reply->integer > 0)
-        step_put_back_fail_at_holder(operation, node, reply->integer);
+        step_roll_back_fail_at_holder(operation, node, reply->integer);
     else if (--operation->waiting == 0)
-        step_put_back_ask(
-            operation, step_current(operation)->node, step_put_back_on_stable, "SETSLOT", "STABLE");
+        step_roll_back_ask(operation, step_current(operation)->node, step_roll_back_on_stable,
+            "SETSLOT", "STABLE");
 }
 
 /* All other primaries must have no keys of the slot, but for the one to which it moves next. */
-static bool step_put_back_must_be_empty(const struct operation *operation, int node)
+static bool step_roll_back_must_be_empty(const struct operation *operation, int node)
 {
     const struct plan_step *last = &operation->plan.steps[operation->plan.step_count - 1];
     return operation->plan.nodes[node].primary && node != step_current(operation)->node &&
            !(last->kind == PLAN_MOVE && last->node == node);
 }
 
-static void step_put_back_begin_slot(struct operation *operation)
+static void step_roll_back_begin_slot(struct operation *operation)
 {
     unsigned last;
     if (!slot_set_next_range(step_current(operation)->slots, &operation->next_slot, &last)) {
@@ -85,18 +85,19 @@ static void step_put_back_begin_slot(struct operation *operation)
     }
     operation->waiting = 1;
     for (size_t i = 0; i < operation->plan.node_count; i++) {
-        if (step_put_back_must_be_empty(operation, (int)i)) {
+        if (step_roll_back_must_be_empty(operation, (int)i)) {
             operation->waiting++;
-            step_put_back_ask(operation, (int)i, step_put_back_on_counted, "COUNTKEYSINSLOT", NULL);
+            step_roll_back_ask(
+                operation, (int)i, step_roll_back_on_counted, "COUNTKEYSINSLOT", NULL);
         }
     }
     if (--operation->waiting == 0)
-        step_put_back_ask(
-            operation, step_current(operation)->node, step_put_back_on_stable, "SETSLOT", "STABLE");
+        step_roll_back_ask(operation, step_current(operation)->node, step_roll_back_on_stable,
+            "SETSLOT", "STABLE");
 }
 
-void step_put_back(struct operation *operation)
+void step_roll_back(struct operation *operation)
 {
     operation->next_slot = 0;
-    step_put_back_begin_slot(operation);
+    step_roll_back_begin_slot(operation);
 }
