@@ -1,6 +1,6 @@
-/* The folder that a backup is written to. Its description, backup.json, comes last: a folder
- * without it has no complete backup. Until then the folder has a file that marks it as being
- * written. */
+/* The directory that a backup is written to. Its manifest, backup.json, is written last, so a
+ * directory without it holds no complete backup. Until then, a marker file shows that the backup is
+ * in progress. */
 #ifndef CONSOLE_CLI_BACKUP_FOLDER_H
 #define CONSOLE_CLI_BACKUP_FOLDER_H
 
@@ -19,24 +19,24 @@ struct backup_folder {
     bool made;
 };
 
-/* Whether a backup can be written there: the folder is empty, doesn't exist yet, or has only what
- * an interrupted backup has left. Changes nothing. */
+/* Checks whether a backup can be written there: the directory must be empty, not exist yet, or
+ * contain only the remains of an interrupted backup. Changes nothing. */
 bool backup_folder_check(const char *path, struct error *error);
-/* Makes the folder for its owner only, removes what an interrupted backup has left, and marks
- * it. */
+/* Creates the directory, accessible only to its owner, removes the remains of an interrupted
+ * backup, and creates the marker file. */
 bool backup_folder_begin(struct backup_folder *folder, const char *path, struct error *error);
 
-/* Opens a new file under a temporary name, for its owner only. Returns -1 where that fails. */
+/* Opens a new file under a temporary name, accessible only to its owner. Returns -1 on failure. */
 int backup_folder_open_file(struct backup_folder *folder, const char *name, struct error *error);
-/* Syncs the file to the disk, closes it, and gives it its name. */
+/* Syncs the file to disk, closes it, and renames it to its final name. */
 bool backup_folder_keep_file(
     struct backup_folder *folder, int fd, const char *name, struct error *error);
 
-/* Writes the description, which makes the backup complete. */
+/* Writes the manifest, which completes the backup. */
 bool backup_folder_finish(
     struct backup_folder *folder, const json_t *description, struct error *error);
-/* Removes the files of the backup, unless it is complete; and the folder, if backup_folder_begin
- * has made it. */
+/* Removes the files of an incomplete backup, and also the directory if backup_folder_begin created
+ * it. */
 void backup_folder_close(struct backup_folder *folder);
 
 #endif

@@ -29,19 +29,19 @@ int cli_fail_start(int argc, char **argv, int code, const char *error);
 /* Runs one command line within a run, as batch does. Returns the exit code. */
 int cli_run_words(struct cli *cli, int argc, char **argv);
 
-/* Prints the help of one command, or (NULL, or no command of that name) of slotctl; with `json`
- * what the command prints with --json. */
+/* Prints the help for one command, or for slotctl if the name is NULL or unknown. With `json`,
+ * describes the command's JSON output instead. */
 int cli_help(const char *name, bool json);
-/* Appends what the shell can offer for the last of these words, one a line, each with its meaning
- * behind a tab; a line "@files" stands for names of files. The words are what the user has typed
- * behind "slotctl"; the last may be empty. See conf/slotctl.bash-completion. */
+/* Appends the completions of the last word, one per line, each followed by a tab and its
+ * description; the line "@files" stands for file names. The words are what the user has typed after
+ * "slotctl"; the last may be empty. See conf/slotctl.bash-completion. */
 void cli_complete(int argc, char **argv, struct buffer *out);
-/* Which of these words begins a command of Redis, as in "exec GET key"; argc: the next one will; 0:
- * none does. */
+/* Returns the index of the word that starts a Redis command, as in "exec GET key": argc if the next
+ * word will, and 0 if there is none. */
 int cli_redis_word(int argc, char **argv);
 /* The arguments of a command, for a hint; NULL: there is no such command. */
 const char *cli_usage(const char *name);
-/* Flushes standard output. Returns code, or CLI_PROBLEM where the output couldn't be written. */
+/* Flushes standard output. Returns `code`, or CLI_PROBLEM if the output couldn't be written. */
 int cli_close_output(int code);
 
 /* Prints slotctl's man page, in the format of man(7). */

@@ -1,4 +1,4 @@
-/* Takes the arguments of a command apart by its row. */
+/* Parses the arguments of a command as its row describes them. */
 #ifndef CONSOLE_CLI_CLI_ARGUMENTS_H
 #define CONSOLE_CLI_CLI_ARGUMENTS_H
 

@@ -39,21 +39,22 @@ struct cli_command {
     const char *description; /* sentences; '\n' ends a paragraph; NULL: the summary says it all */
     struct cli_option options[CLI_OPTIONS_MAX + 1];
     struct cli_example examples[CLI_EXAMPLES_MAX + 1];
-    /* What --json prints beside cli_common_fields; ends with an empty row; NULL: nothing. */
+    /* The members that --json prints in addition to cli_common_fields, ending with an empty row;
+     * NULL if there are none. */
     const struct cli_field *fields;
     bool plans;               /* it makes plans, so cli_plan_fields are among its fields */
     bool lines;               /* with --json it prints one object a line, see cli_print_line */
     int words_min, words_max; /* how many arguments that aren't options; max -1: any number */
-    /* What the shell offers for the first of them: "get|set"; "@files": names of files;
-     * "@findings": kinds of findings, for all of them; NULL: nothing. */
+    /* The completions of the first argument: "get|set"; "@files" for file names; "@findings" for
+     * kinds of findings (in all arguments); or NULL. */
     const char *completion;
     bool opens_dashboard; /* in a terminal, see main.c */
     bool reads;           /* --read-only allows it: it changes nothing, or looks at that itself */
     bool own_nodes;       /* it names the nodes itself, and doesn't need those of -h */
     bool whole_timeout;   /* --timeout limits the whole command, and not each answer of a node */
     bool verbatim;        /* everything behind its first argument is an argument, also "--json" */
-    /* Finds what is wrong with the arguments, without a node; NULL: nothing is. Returns the exit
-     * code, as the next. */
+    /* Validates the arguments without contacting a node; may be NULL. Returns the exit code, as
+     * `run` does. */
     int (*check)(struct cli *cli, const struct cli_arguments *arguments);
     int (*run)(struct cli *cli, const struct cli_arguments *arguments);
 };
@@ -87,17 +88,17 @@ struct cli {
 
 /* --- answers --- */
 
-/* Keeps the sentence, which is printed when the command has ended; returns code. It may quote what
- * a node said: see text_vprint_lines. */
+/* Stores the error message, which is printed when the command has ended, and returns `code`. The
+ * message may quote a node's reply: see text_vprint_lines. */
 int cli_fail(struct cli *cli, enum cli_exit code, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 /* Prints to standard output; nothing with --json. */
 void cli_print(const struct cli *cli, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 void cli_print_buffer(const struct cli *cli, const struct buffer *text);
-/* With --json: prints the object as one line, at once. Takes it over. For commands that run until
- * they are stopped: cli->lines is set, and the document at the end is printed only if there was an
- * error, as a line, too. */
+/* With --json, prints the object at once as one line, and takes ownership of it. This is for
+ * commands that run until they are stopped: it sets cli->lines, so the final document is printed
+ * only after an error, and also as one line. */
 void cli_print_line(struct cli *cli, json_t *object);
 /* Prints a line that says what the command is going to do, and would do without --dry-run. In the
  * JSON document it is one of the "actions". */
@@ -112,14 +113,14 @@ int64_t cli_request_ms(const struct cli *cli);
 /* The time limit of a command with whole_timeout: --timeout, or 60 seconds. */
 int64_t cli_whole_ms(const struct cli *cli);
 
-/* The model of the cluster to which the node of -h and -p belongs. Every node has just been asked.
- * NULL where no node answers; the error is kept. */
+/* Returns the model of the cluster that -h and -p select, after polling every node. Returns NULL
+ * and stores the error if no node answers. */
 struct model *cli_model(struct cli *cli);
 /* The same model, without asking. */
 struct model *cli_model_unasked(struct cli *cli);
 /* A connection to one node. It stays open for later lines of a batch file; cli owns it. */
 struct client_node *cli_connection(struct cli *cli, const struct address *address);
-/* The same for another database than 0, which few clusters have. */
+/* The same for a database other than 0, which few clusters have. */
 struct client_node *cli_connection_database(
     struct cli *cli, const struct address *address, unsigned database);
 

@@ -4,10 +4,10 @@
 
 #include "console/cli/cli_command.h"
 
-/* Counts the keys of these slots of cli->model, and with `bytes` also what they take in memory.
- * What was counted in the last seconds isn't counted again. False: it took too long. */
+/* Counts the keys in these slots of cli->model, and with `bytes` also their memory usage. Counts
+ * from the last few seconds are reused. Returns false on timeout. */
 bool cli_count_keys(struct cli *cli, const struct slot_set *slots, bool bytes);
-/* Counts the keys that are where no client looks for them, see model_key_count_start_elsewhere. */
+/* Counts the keys on nodes that don't own their slots; see model_key_count_start_elsewhere. */
 bool cli_count_keys_elsewhere(struct cli *cli);
 
 #endif

@@ -28,8 +28,8 @@ struct cli_databases {
 bool cli_databases_init(struct cli_databases *databases, struct cli *cli, const char *only);
 void cli_databases_free(struct cli_databases *databases);
 
-/* Finds a database of the source. The first time, it asks the cluster whether that has it, too. The
- * result is valid until the next call. */
+/* Finds a database of the source. On first use, checks whether the cluster has it too. The result
+ * is valid until the next call. */
 struct cli_database *cli_databases_find(
     struct cli_databases *databases, struct cli *cli, uint64_t number);
 /* Adds up the keys of the databases that are copied, or of the others. */

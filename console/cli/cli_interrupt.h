@@ -1,4 +1,4 @@
-/* Ctrl-C and SIGTERM, for commands that have something to tidy up. */
+/* Handles Ctrl-C and SIGTERM for commands that need to clean up. */
 #ifndef CONSOLE_CLI_CLI_INTERRUPT_H
 #define CONSOLE_CLI_CLI_INTERRUPT_H
 
@@ -12,8 +12,8 @@ struct cli_interrupt {
 
 /* From now on a signal only makes client_run_until return false, and sets `happened`. */
 void cli_interrupt_catch(struct cli_interrupt *interrupt, struct cli *cli);
-/* Looks for signals and answers without waiting, for loops that don't run the event loop. Returns
- * whether there was a signal. */
+/* Checks for signals and replies without blocking, for loops that don't run the event loop. Returns
+ * whether a signal has arrived. */
 bool cli_interrupt_look(struct cli_interrupt *interrupt);
 /* A signal ends the program again. */
 void cli_interrupt_release(struct cli_interrupt *interrupt);

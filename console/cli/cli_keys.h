@@ -1,5 +1,5 @@
-/* Writes keys to the nodes that own their slots, or asks whether they are there. Requests go to all
- * owners at the same time, and redirects are followed. */
+/* Writes keys to the nodes that own their slots, or checks whether they exist. Requests go to all
+ * owners in parallel, and redirects are followed. */
 #ifndef CONSOLE_CLI_CLI_KEYS_H
 #define CONSOLE_CLI_CLI_KEYS_H
 
@@ -8,7 +8,7 @@
 
 struct cli_keys_request;
 
-/* Keys that have something in common: how many, and the names of the first. */
+/* A group of keys: their number, and the names of the first few. */
 struct cli_key_list {
     int64_t count;
     char names[200]; /* "a", "b", "c", ... */
@@ -30,7 +30,7 @@ struct cli_keys {
     STAILQ_HEAD(, cli_keys_request) redirected;
 };
 
-/* What RESTORE is told besides the value. */
+/* The arguments of RESTORE besides the value. */
 struct cli_key_times {
     int64_t expiry; /* milliseconds since 1970; 0: none */
     int64_t idle;   /* seconds; -1: not known */
@@ -39,32 +39,32 @@ struct cli_key_times {
 
 void cli_keys_init(struct cli_keys *keys, struct cli *cli, bool replace);
 
-/* Takes the payload over and leaves an empty buffer. Waits when too much is under way. False:
- * keys->failure says why. */
+/* Takes ownership of the payload and leaves an empty buffer. Blocks while too much data is in
+ * flight. On failure, returns false and sets keys->failure. */
 bool cli_keys_write(struct cli_keys *keys, unsigned database, struct bytes name,
     struct buffer *payload, const struct cli_key_times *times);
 /* Deletes the key, and counts it as written. */
 bool cli_keys_delete(struct cli_keys *keys, unsigned database, struct bytes name);
-/* Adds the key to `existing` if it is there. */
+/* Adds the key to `existing` if it exists. */
 bool cli_keys_look_for(struct cli_keys *keys, unsigned database, struct bytes name);
 /* Fails the command, and names the keys whose values were refused. */
 int cli_keys_fail_refused(struct cli *cli, const struct cli_keys *keys);
-/* Waits for all answers. After it, no request is left. */
+/* Waits for all outstanding replies. */
 bool cli_keys_finish(struct cli_keys *keys);
 
-/* Calls `write`, which is to write all keys that cli_keys_wants, and to call cli_keys_look now and
- * then. Waits for all answers. If a replica takes over meanwhile, it may lack the last keys: then
- * `write` is called again with the slots concerned. Returns false where keys->failure says why not
- * all keys are there. */
+/* Calls `write`, which must write every key for which cli_keys_wants is true, and call
+ * cli_keys_look periodically. Then waits for all replies. A replica that takes over in the meantime
+ * may lack the last keys, so `write` is then called again for the affected slots. Returns false and
+ * sets keys->failure if not all keys were written. */
 bool cli_keys_write_all(
     struct cli_keys *keys, void (*write)(void *context, struct cli_keys *keys), void *context);
 bool cli_keys_wants(const struct cli_keys *keys, struct bytes name);
-/* Looks for answers and for Ctrl-C, without waiting. False: keys->failure says why no more can be
- * written. */
+/* Checks for replies and for Ctrl-C without blocking. Returns false and sets keys->failure if no
+ * more keys can be written. */
 bool cli_keys_look(struct cli_keys *keys);
 
-/* Says for `slotctl resume` that keys are written to this cluster, and which command continues
- * that; see operation_about_command. */
+/* Records for `slotctl resume` that keys are being written to this cluster, and the command that
+ * continues the work; see operation_about_command. */
 json_t *cli_keys_about(
     const struct cli *cli, const char *name, const char *summary, const char *line);
 

@@ -1,12 +1,12 @@
-/* One command to several nodes at once. */
+/* Sends one command to several nodes at once. */
 #ifndef CONSOLE_CLI_CLI_NODES_H
 #define CONSOLE_CLI_CLI_NODES_H
 
 #include "console/cli/cli_command.h"
 #include <hiredis/hiredis.h>
 
-/* A node that a command goes to, and what it has answered. The model may change while nodes are
- * asked, so its indexes aren't kept. */
+/* A target of the command, and its reply. It has no model index, because the model may change while
+ * replies are outstanding. */
 struct cli_node {
     struct node_id id;
     struct address address;

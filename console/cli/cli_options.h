@@ -43,15 +43,15 @@ void cli_options_init(struct cli_options *options);
 /* Remembers an option, or "@NAME", for the commands that slotctl suggests. value: NULL if it has
  * none. */
 void cli_options_remember(struct cli_options *options, const char *word, const char *value);
-/* Finds out the seeds and the password when all options are taken. Options may follow later (in a
- * line of a batch file), and then it is called again. */
+/* Determines the seeds and the password once all options are parsed. It is called again if more
+ * options follow in a line of a batch file. */
 bool cli_options_finish(struct cli_options *options, struct error *error);
 
 enum { CLI_OPTION_UNKNOWN = -1, CLI_OPTION_WRONG = -2 };
 
-/* Finds the option argv[*at] in a table, and moves *at behind it and its value. Returns the row's
- * index or CLI_OPTION_UNKNOWN. *value is "" for an option without one, and NULL where the value is
- * missing. */
+/* Looks up the option argv[*at] in a table, and advances *at past the option and its value. Returns
+ * the row's index or CLI_OPTION_UNKNOWN. *value is "" if the option takes no value, and NULL if the
+ * value is missing. */
 int cli_options_find(
     const struct cli_option *table, int argc, char **argv, int *at, const char **value);
 /* Does the same for a global option, and stores its value. CLI_OPTION_WRONG: the error says why. */

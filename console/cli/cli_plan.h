@@ -9,11 +9,12 @@
  * plan. Returns the exit code. */
 int cli_plan_run(struct cli *cli, struct plan *plan);
 
-/* Asks the question at the terminal, or takes --yes for the answer. False: the error is kept. */
+/* Asks for confirmation at the terminal, unless --yes was given. Returns false and stores the error
+ * if the answer is not yes. */
 bool cli_plan_confirm(struct cli *cli, const char *question);
 
-/* Runs a command that consists of several plans, or of none: `slotctl resume` knows it as a whole.
- * `about`: see operation_about_command; it is taken over. Returns the exit code, which is that of
+/* Runs a command that consists of several plans, or of none, so that `slotctl resume` treats it as
+ * one operation. Takes ownership of `about` (see operation_about_command). Returns the exit code of
  * `run`. */
 int cli_plan_run_whole(struct cli *cli, json_t *about, int (*run)(void *context), void *context);
 

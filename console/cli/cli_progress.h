@@ -1,6 +1,6 @@
-/* How far a command is, for one that copies much: a line of the terminal that is written again and
- * again, and that the dashboard shows in its Jobs view. Nothing is shown where the output isn't
- * a terminal. */
+/* The progress of a command that copies a lot of data: one terminal line that is updated in place,
+ * and that the dashboard shows in its Jobs view. Nothing is printed if the output isn't a
+ * terminal. */
 #ifndef CONSOLE_CLI_CLI_PROGRESS_H
 #define CONSOLE_CLI_CLI_PROGRESS_H
 
@@ -16,8 +16,8 @@ struct cli_progress {
 
 enum cli_progress_unit { PROGRESS_BYTES, PROGRESS_KEYS };
 
-/* Shows "what: 12 MB of 400 MB  8.0 MB/s  48 s left", at most five times a second. all: about how
- * much there is; -1: not known. When `done` gets less, something new has begun. */
+/* Shows "what: 12 MB of 400 MB  8.0 MB/s  48 s left", at most five times per second. `all` is the
+ * approximate total, or -1 if it is unknown. If `done` decreases, a new phase has begun. */
 void cli_progress_show(struct cli_progress *progress, const struct cli *cli, const char *what,
     enum cli_progress_unit unit, int64_t done, int64_t all);
 /* Clears the line. */

@@ -1,4 +1,4 @@
-/* An RDB file that is read from its begin to its end. */
+/* Reads an RDB file sequentially. */
 #ifndef CONSOLE_CLI_CLI_RDB_H
 #define CONSOLE_CLI_CLI_RDB_H
 
@@ -24,7 +24,7 @@ void cli_rdb_close(struct cli_rdb *file); /* allowed twice, and after a failed o
 /* Reads up to the next key, function or module's data, or to the end of the file. After a key, its
  * value must be skipped. */
 bool cli_rdb_next(struct cli_rdb *file, struct rdb_record *record, struct error *error);
-/* Puts the file's name before an error of rdb_skip_value. Returns false. */
+/* Prefixes an error of rdb_skip_value with the file's name. Returns false. */
 bool cli_rdb_fail(const struct cli_rdb *file, struct error *error);
 
 /* How much has been read, in bytes. */

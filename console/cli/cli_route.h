@@ -5,12 +5,12 @@
 #include "console/cli/cli_command.h"
 #include <hiredis/hiredis.h>
 
-/* Asks the node at *address, and follows MOVED and ASK redirects; *address becomes that of the node
- * that answered. limit_ms is for each answer; 0: the default. The caller frees the reply, which may
- * be an error of that node. NULL: there was no answer. */
+/* Sends the command to the node at *address, follows MOVED and ASK redirects, and sets *address to
+ * the node that replied. limit_ms applies to each reply; 0 means the default. The caller frees the
+ * reply, which may be an error reply. Returns NULL if there was none. */
 redisReply *cli_route(struct cli *cli, const struct bytes *argv, size_t argc, int64_t limit_ms,
     struct address *address, struct error *error);
-/* The same for another database than 0. */
+/* The same for a database other than 0. */
 redisReply *cli_route_database(struct cli *cli, unsigned database, const struct bytes *argv,
     size_t argc, int64_t limit_ms, struct address *address, struct error *error);
 

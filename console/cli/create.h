@@ -4,8 +4,9 @@
 
 #include "console/cli/cli_command.h"
 
-/* A node that was down needs a moment to become a replica again. Until then, an empty cluster looks
- * as if it were only partly made. So this waits some seconds for one that serves all slots. */
+/* Waits a few seconds for a cluster that serves all slots. A restarted node needs a moment to
+ * become a replica again, and until then an empty cluster looks as if it had been only partly
+ * created. */
 void create_let_settle(
     struct cli *cli, const struct address *addresses, size_t count, unsigned replicas);
 

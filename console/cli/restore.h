@@ -33,15 +33,15 @@ struct restore {
     uint64_t checksum;    /* of all files */
 
     int64_t position; /* how many keys were read to be written, also those that aren't wanted */
-    /* How far a restore with --replace was when it was interrupted: it had written all keys up to
-     * `written`, and perhaps some of those up to `begun`. */
+    /* The progress of an interrupted restore with --replace: it had written all keys up to
+     * `written`, and possibly some of those up to `begun`. */
     int64_t written, begun;
     int64_t begun_at;             /* milliseconds since 1970 */
     struct cli_key_list doubtful; /* that may still be as before it, and have been used since */
 };
 
-/* Reads all files from begin to end, and changes nothing. False: it was interrupted, or the cluster
- * doesn't answer; there.failure says why. */
+/* Reads all files completely, and changes nothing. Returns false and sets there.failure if it is
+ * interrupted or the cluster doesn't answer. */
 bool restore_check(struct restore *restore);
 
 /* Whether the key is to be restored. *counter: what it counts as; NULL: it doesn't match. */
@@ -52,19 +52,19 @@ unsigned restore_database(struct restore *restore, const struct cli_rdb *input);
 
 /* --- restore_interrupted.c --- */
 
-/* Says for `slotctl resume` what is written, and which command continues that. */
+/* Records for `slotctl resume` what is being written, and the command that continues the work. */
 json_t *restore_about(const struct restore *restore);
-/* Looks whether the same restore was interrupted. Returns an exit code: a failure if it can't be
- * continued. */
+/* Checks whether the same restore was interrupted earlier. Returns an exit code, which is a failure
+ * if that restore can't be continued. */
 int restore_continue(struct restore *restore);
 /* To be called before each key that is read. */
 void restore_note_progress(struct restore *restore, struct cli_keys *keys);
-/* Whether the key is to be written. Sets keys->replace: what the interrupted restore has written is
- * only written again where it is missing. */
+/* Returns whether the key should be written, and sets keys->replace: keys that the interrupted
+ * restore has written are written again only if they are missing. */
 bool restore_may_write(struct restore *restore, struct cli_keys *keys, unsigned database,
     struct bytes name, const struct buffer *payload);
 
-/* At a terminal, one line that is written again and again. */
+/* In a terminal, shows one line that is updated in place. */
 void restore_show_progress(struct restore *restore, const char *what, int64_t bytes);
 
 #endif

@@ -11,14 +11,15 @@ enum wait_state {
     WAIT_STATES
 };
 
-/* Waits for limit_ms at most. Negative: as long as a full sync or a start takes, but not for ever
- * for a node that doesn't answer, or a replica that can't connect. Returns the exit code. */
+/* Waits for at most limit_ms. If that is negative, waits as long as a full sync or a startup takes,
+ * but not forever for a node that doesn't answer or a replica that can't connect. Returns the exit
+ * code. */
 int wait_until_cluster_is(struct cli *cli, enum wait_state state, int64_t limit_ms);
 /* Waits until this replica has all writes that its primary had when the waiting began. Other nodes
  * may be down. */
 int wait_until_replica_is_synced(struct cli *cli, const struct node_id *replica, int64_t limit_ms);
-/* Asks all nodes of the model. Gives these, which are among its seeds, some seconds to start: until
- * they take connections and have loaded their data. False where no node answers. */
+/* Polls all nodes of the model. These nodes, which are among its seeds, get a few seconds to accept
+ * connections and load their data. Returns false if no node answers. */
 bool wait_until_nodes_have_started(
     struct cli *cli, const struct address *nodes, size_t count, struct error *error);
 

@@ -16,7 +16,7 @@ struct address_map {
 
 /* Adds FROM=TO,..., where both are HOST or HOST:PORT. */
 bool address_map_add(struct address_map *map, struct bytes text, struct error *error);
-/* Where to connect for this address: it itself where the map has nothing for it. */
+/* Returns where to connect for this address: the address itself if it isn't mapped. */
 struct address address_map_find(const struct address_map *map, const struct address *address);
 
 #endif

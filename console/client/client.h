@@ -12,7 +12,7 @@
 struct event_base;
 struct client;
 
-/* Of connections, in CLIENT LIST. Some have more behind it, see model/changes.h and
+/* The name of connections in CLIENT LIST. Some have a suffix; see model/changes.h and
  * operation/step_move_others.c. */
 #define CLIENT_NAME "slotctl"
 
@@ -32,8 +32,8 @@ struct client_options {
     bool offline;                   /* connect to nobody: a recording is shown */
     struct tls_options tls;
     struct address_map map; /* where to connect instead of a node's address */
-    /* Other options that slotctl was given to connect, each behind a space: " @prod --tls".
-     * Commands that it suggests have them, too. */
+    /* The other connection options that slotctl was given, each preceded by a space: " @prod
+     * --tls". Suggested commands include them. */
     char again[CLIENT_TEXT_MAX];
 };
 
@@ -41,7 +41,7 @@ struct client_options {
  * system allows. NULL: a file that the options name
  * can't be used, or the system has no way to wait for sockets. */
 struct client *client_new(const struct client_options *options, struct error *error);
-/* All connections must be freed before. NULL is fine. */
+/* All connections must have been freed. Accepts NULL. */
 void client_free(struct client *client);
 
 const struct client_options *client_options(const struct client *client);
@@ -58,8 +58,8 @@ struct client_command client_command(const struct client *client, const struct a
  * "slotctl -h IP:PORT,IP:PORT". */
 struct client_command client_command_any(
     const struct client *client, const struct address *addresses, size_t count);
-/* Whether connections get names: until a node has refused one to our user, since each try would be
- * in its ACL LOG. */
+/* Whether connections are given names. This stops once a node denies it to our user, because every
+ * attempt would appear in its ACL LOG. */
 bool client_gives_names(const struct client *client);
 void client_give_no_names(struct client *client);
 /* For timers, signals and the terminal; owned by the client. */
@@ -69,8 +69,8 @@ struct event_base *client_base(const struct client *client);
 int64_t client_now(void);
 int64_t client_wall_clock(void);
 
-/* Runs the loop until ready(context) is true. Returns false where limit_ms passed before (negative:
- * no limit) or client_interrupt was called. Not to be called from inside the loop. */
+/* Runs the loop until ready(context) is true. Returns false if limit_ms expires first (a negative
+ * value means no limit) or client_interrupt is called. Must not be called from inside the loop. */
 bool client_run_until(
     struct client *client, bool (*ready)(void *context), void *context, int64_t limit_ms);
 /* Makes the running client_run_until return false. May be called from inside the loop. */

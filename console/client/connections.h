@@ -1,4 +1,4 @@
-/* Connections to several nodes: one for each address and database, made when it is first asked for. */
+/* A pool of connections: one per address and database, created on first use. */
 #ifndef CONSOLE_CLIENT_CONNECTIONS_H
 #define CONSOLE_CLIENT_CONNECTIONS_H
 
@@ -15,7 +15,7 @@ struct connections {
 
 struct client_node *connections_get(
     struct connections *connections, struct client *client, const struct address *address);
-/* The same for another database than 0. */
+/* The same for a database other than 0. */
 struct client_node *connections_get_database(struct connections *connections, struct client *client,
     const struct address *address, unsigned database);
 /* Closes them. Requests without an answer are dropped, without calling back. */

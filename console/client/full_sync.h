@@ -1,5 +1,5 @@
-/* Copies the data of a node as a new replica does: an RDB file with the state of one moment, or
- * the replication stream from that moment on. */
+/* Copies the data of a node as a new replica does: as an RDB file with a point-in-time snapshot, or
+ * as the replication stream from that point on. */
 #ifndef CONSOLE_CLIENT_FULL_SYNC_H
 #define CONSOLE_CLIENT_FULL_SYNC_H
 
@@ -12,8 +12,7 @@ struct client;
 struct full_sync;
 
 struct full_sync_receiver {
-    /* Gets the bytes of the file, in order. False: they can't be used, and the copy ends with this
-     * error. */
+    /* Receives the bytes of the file in order. Returning false aborts the copy with this error. */
     bool (*take)(void *context, struct bytes bytes, struct error *error);
     /* Called once, from the loop. error NULL: the file is complete. Must not free the copy. */
     void (*done)(void *context, const char *error);
@@ -24,10 +23,10 @@ struct full_sync_receiver {
     void (*stream)(void *context, struct bytes bytes);
 };
 
-/* Connects and asks for the data. The node is given up when it sends nothing for silence_ms. */
+/* Connects and requests the data. Gives up if the node sends nothing for silence_ms. */
 struct full_sync *full_sync_start(struct client *client, const struct address *address,
     int64_t silence_ms, const struct full_sync_receiver *receiver);
-/* Ends the copy if it still runs. NULL is fine. */
+/* Aborts the copy if it is still running. Accepts NULL. */
 void full_sync_free(struct full_sync *sync);
 
 /* Sends REPLCONF ACK once the stream has begun. The primary needs one within repl-timeout. */

@@ -45,7 +45,7 @@ struct client_answer {
     bool connected;    /* the node took the last connection, even if it didn't answer */
 };
 
-/* What is wrong, without the address of the node, with which errors of connections begin. */
+/* The error message without the node's address, which connection errors begin with. */
 const char *client_reason(const char *error);
 redisReply *client_answer_take(
     struct client_answer *answer); /* the caller frees: freeReplyObject */
@@ -59,16 +59,16 @@ void client_node_free(struct client_node *node);
 
 struct client *client_node_client(const struct client_node *node);
 const struct address *client_node_address(const struct client_node *node);
-/* Closes the connection if the address is another one than before. */
+/* Closes the connection if the address has changed. */
 void client_node_set_address(struct client_node *node, const struct address *address);
-/* Refuses all requests when the first connection has ended, and doesn't connect again: for WATCH
- * and whatever else a node remembers of a connection. To be called before the first request. */
+/* Disables reconnecting: all requests are refused once the first connection has ended. This is for
+ * WATCH and other per-connection state. Must be called before the first request. */
 void client_node_connect_once(struct client_node *node);
 /* Each connection begins with SELECT. Where the node refuses that, all requests are rejected. To be
  * called before the first request. */
 void client_node_select(struct client_node *node, unsigned database);
 unsigned client_node_database(const struct client_node *node);
-/* Closes the connection. All requests fail, with `why` behind the address. */
+/* Closes the connection. All requests fail with the address, followed by `why`. */
 void client_node_abort(struct client_node *node, const char *why);
 size_t client_node_pending(const struct client_node *node); /* requests without an answer */
 /* When the certificate that the node has shown expires, in seconds since 1970; 0: it has shown
@@ -81,25 +81,25 @@ int64_t client_node_certificate_end(const struct client_node *node);
 struct client_request *client_node_send(struct client_node *node, const struct bytes *argv,
     size_t argc, int64_t limit_ms, void (*done)(void *context, struct client_answer *answer),
     void *context);
-/* The same with zero-terminated words and a NULL behind the last. */
+/* The same with NUL-terminated words, followed by NULL. */
 struct client_request *client_node_send_words(struct client_node *node, int64_t limit_ms,
     void (*done)(void *context, struct client_answer *answer), void *context, ...)
     __attribute__((sentinel));
 /* Names the present connection "slotctl" in CLIENT LIST. False: the user may not do that. */
 bool client_node_name(struct client_node *node);
-/* Sends PING when all requests before it are answered, and holds those behind it back until its own
- * answer: so took_us is the time that the network and the node need. */
+/* Sends PING once all earlier requests are answered, and holds later ones back until its reply
+ * arrives, so that took_us is the round-trip time. */
 void client_node_measure(struct client_node *node, int64_t limit_ms,
     void (*done)(void *context, struct client_answer *answer), void *context);
-/* For PSYNC, whose answer has no end: the bytes go to `take` as they come, until the node is freed.
- * done is called if the connection ends, or if nothing comes for silence_ms. The connection must
- * have no other request. */
+/* For PSYNC, whose reply never ends: bytes are passed to `take` as they arrive, until the node is
+ * freed. `done` is called if the connection ends, or if nothing arrives for silence_ms. The
+ * connection must have no other request. */
 void client_node_stream(struct client_node *node, const struct bytes *argv, size_t argc,
     int64_t silence_ms, void (*take)(void *context, struct bytes bytes),
     void (*done)(void *context, struct client_answer *answer), void *context);
 /* Sends a command that has no reply on a connection that streams; nothing if it has ended. */
 void client_node_tell(struct client_node *node, const struct bytes *argv, size_t argc);
-/* done won't be called: for a context that is freed before. */
+/* Ensures that `done` is not called, for a context that is freed before the reply arrives. */
 void client_request_forget(struct client_request *request);
 
 /* Sends a request, runs the loop until the answer, and returns the reply, which the caller frees

@@ -66,13 +66,13 @@ struct client_request *node_dequeue(struct client_node *node, struct client_requ
 /* Calls done and frees the request, which the caller has taken out of its list. */
 void node_finish_request(struct client_node *node, struct client_request *request,
     enum client_result result, redisReply *reply, const char *error);
-/* Writes "10.0.0.1:6379", and behind it where the connection goes if that is somewhere else. `out`
- * has ADDRESS_TEXT_MAX bytes. */
+/* Writes "10.0.0.1:6379", followed by the mapped address if there is one. `out` has
+ * ADDRESS_TEXT_MAX bytes. */
 void node_write_address(const struct client_node *node, char *out);
 
 /* --- node_connection_limits.c --- */
 
-/* Has the timer fire at this time (client_now()), or before. */
+/* Makes the timer fire no later than this time (client_now()). */
 void node_set_timer(struct client_node *node, int64_t at);
 /* Sets the timer for the end of the present state. */
 void node_schedule(struct client_node *node);

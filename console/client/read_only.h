@@ -10,8 +10,9 @@ struct client_options;
 /* Whether the command is known to change neither keys nor the node. */
 bool read_only_allows(const struct bytes *argv, size_t argc);
 
-/* Whether the client may change anything; if not, the error says why. For all that consists of more
- * than a command, before it begins: it would leave half of its work, or a note of it. */
+/* Checks whether the client may change anything; if not, the error says why. Work that consists of
+ * several commands must call this first, or it would stop halfway, or leave a record of itself
+ * behind. */
 bool read_only_permits(const struct client_options *options, struct error *error);
 
 #endif

@@ -11,7 +11,7 @@ bool reply_is_error(const redisReply *reply);                   /* -... */
 bool reply_error_is(const redisReply *reply, const char *code); /* the error's first word */
 /* The text of a string, status or error; false for anything else. */
 bool reply_text(const redisReply *reply, struct bytes *text);
-/* "name:value" of INFO and CLUSTER INFO; false where there is no such line. */
+/* Finds "name:value" in a reply to INFO or CLUSTER INFO. Returns false if there is no such line. */
 bool reply_field(struct bytes info, const char *name, struct bytes *value);
 int64_t reply_field_number(struct bytes info, const char *name, int64_t otherwise);
 /* Takes the next "name=value" off a line of CLIENT LIST, which has blanks between them; false at

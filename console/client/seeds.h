@@ -1,4 +1,5 @@
-/* The nodes that a user names to begin with. The first that answers shows the way to all others. */
+/* The seed nodes, which the user specifies. All other nodes are discovered through the first seed
+ * that answers. */
 #ifndef CONSOLE_CLIENT_SEEDS_H
 #define CONSOLE_CLIENT_SEEDS_H
 
@@ -18,10 +19,11 @@ struct seeds {
 /* Reads HOST, HOST:PORT, V6 or [V6]:PORT. A host name that is too long for an address is
  * resolved. */
 bool seeds_parse_node(struct bytes text, struct address *node, struct error *error);
-/* Reads a list with commas, and replaces the seeds. */
+/* Parses a comma-separated list, and replaces the seeds. */
 bool seeds_parse(struct bytes text, struct seeds *seeds, struct error *error);
-/* Asks all at the same time, and drops all but the first that answers. Runs the loop, so it is not
- * to be called from inside it. False where none answers: the error has the reason of each. */
+/* Contacts all seeds in parallel, and keeps only the first that answers. Runs the loop, so it must
+ * not be called from inside it. If none answers, returns false, and the error lists the reason for
+ * each. */
 bool seeds_choose(struct client *client, struct seeds *seeds, struct error *error);
 
 #endif

@@ -1,5 +1,5 @@
-/* TLS for connections to nodes: OpenSSL through libevent's bufferevents. Errors are sentences that
- * say what is wrong; behind "; " they say what to do. */
+/* TLS for connections to nodes: OpenSSL through libevent's bufferevents. Each error message says
+ * what is wrong and then, after "; ", what to do. */
 #ifndef CONSOLE_CLIENT_TLS_H
 #define CONSOLE_CLIENT_TLS_H
 
@@ -20,9 +20,9 @@ struct tls_options {
     char cert[TLS_PATH_MAX]; /* our own certificate */
     char key[TLS_PATH_MAX];  /* its key; empty: it is in the same file */
     char name[TLS_NAME_MAX]; /* the only name that counts, also in the handshake (SNI) */
-    /* Names by which the user has named nodes of the cluster, with spaces between them. Nodes
-     * announce IP addresses, which few certificates have: one for any of these names is good for
-     * all nodes. */
+    /* The host names that the user gave for nodes of the cluster, separated by spaces. Nodes
+     * announce IP addresses, which few certificates contain, so a certificate for any of these
+     * names is accepted from all nodes. */
     char names[TLS_NAMES_MAX];
 };
 

@@ -4,8 +4,8 @@
 
 #include "common/error.h"
 
-/* Refuses a file that somebody else can change, or replace in its folder. One that doesn't exist is
- * fine. */
+/* Refuses a file that another user can modify, or replace in its directory. A file that doesn't
+ * exist is accepted. */
 bool trusted_file_check(const char *path, struct error *error);
 
 #endif

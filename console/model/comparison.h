@@ -1,4 +1,4 @@
-/* What is different in a cluster between two moments of a recording. */
+/* Finds the differences in a cluster between two points in a recording. */
 #ifndef CONSOLE_MODEL_COMPARISON_H
 #define CONSOLE_MODEL_COMPARISON_H
 
@@ -16,12 +16,12 @@ typedef void comparison_take(void *context, const char *subject, const char *tex
 /* Compares two models of the same cluster. */
 void comparison_run(
     const struct model *before, const struct model *after, comparison_take *take, void *context);
-/* The same for two moments of a recording, in milliseconds since 1970. Moments outside of it become
- * its begin or its end. */
+/* The same for two points in a recording, in milliseconds since 1970. Times outside the recording
+ * are clamped to its start or end. */
 void comparison_of_recording(struct client *client, struct recording *recording, int64_t *since,
     int64_t *until, comparison_take *take, void *context);
-/* Reads a local time: "02:00" or "02:00:30", the last such before `latest`, or with the date before
- * it, "2026-12-23 02:00". */
+/* Parses a local time: "02:00" or "02:00:30", meaning the last such time before `latest`, or with a
+ * date, as in "2026-12-23 02:00". */
 bool comparison_read_time(const char *text, int64_t latest, int64_t *wall, struct error *error);
 
 #endif

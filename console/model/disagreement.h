@@ -1,5 +1,5 @@
-/* Where a node knows something else about another than is true: which slots it owns, whether it is
- * a primary, or its epoch. After each change that is so for a moment, until gossip has told it. */
+/* Finds nodes whose view of another node is wrong: its slots, its role or its epoch. This is normal
+ * for a moment after each change, until gossip has spread it. */
 #ifndef CONSOLE_MODEL_DISAGREEMENT_H
 #define CONSOLE_MODEL_DISAGREEMENT_H
 

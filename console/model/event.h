@@ -40,7 +40,7 @@ struct model_log {
     struct model_event *ring; /* owned; NULL before the first event */
     uint64_t total;           /* events ever logged */
     bool consequences;        /* also log findings that others cause */
-    /* Losses of keys that no user has dismissed, without the newest where there are more. */
+    /* Key losses that no user has dismissed. If there are too many, the newest are dropped. */
     struct model_event losses[MODEL_LOSSES_MAX];
     unsigned loss_count;
 };

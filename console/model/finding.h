@@ -1,5 +1,5 @@
-/* One thing that is wrong with the cluster, and what the files with rows of the table (findings.h)
- * need to make it. */
+/* A finding is one thing that is wrong with the cluster. This header also has the helpers for the
+ * files that define rows of the table (findings.h). */
 #ifndef CONSOLE_MODEL_FINDING_H
 #define CONSOLE_MODEL_FINDING_H
 
@@ -16,7 +16,7 @@ struct format;
 struct model;
 struct model_node;
 
-/* A note needs nobody's attention, a warning needs it soon, a problem is felt by clients. */
+/* A note needs no attention, a warning needs attention soon, and a problem affects clients. */
 enum finding_severity { FINDING_NOTE, FINDING_WARNING, FINDING_PROBLEM };
 
 /* A repair that `slotctl fix` and the dashboard can plan, see operation/plan_repair.c. */
@@ -77,8 +77,8 @@ struct finding {
     char name[64];               /* of that node; empty: none */
     struct slot_set *slots;      /* owned; NULL: it isn't about slots */
     const struct finding *cause; /* goes away with this one; NULL: none */
-    /* Should be repaired first: its own repair only helps until then. It may be less bad by itself,
-     * so it is no `cause`. NULL: none. */
+    /* A finding that should be repaired first, because the repair of this one is only a workaround;
+     * or NULL. It may be less severe than this one, so it is not a `cause`. */
     const struct finding *reason;
     bool explains;         /* its node doesn't work, which causes some later findings */
     int64_t since;         /* client_now() when it was first found, or began where that is known */
@@ -124,31 +124,30 @@ const char *finding_kill_command(const struct model_node *node);
 /* Sets the repair, or advises the command where no other node answers. */
 void finding_set_kill(
     struct finding *finding, const struct model *model, const struct model_node *node);
-/* Whether the node answers, and has told its figures. */
+/* Whether the node answers and has reported its statistics. */
 bool finding_has_figures(const struct model_node *node);
 /* Bytes that count for maxmemory. */
 int64_t finding_counted_memory(const struct model_node *node);
 /* Why it will refuse writes, and not evict keys, when its memory is full: "maxmemory-policy is
  * noeviction"; empty: it evicts keys, or its policy isn't known. */
 struct finding_text finding_why_no_eviction(const struct model_node *node);
-/* The slot for which the node has most to do, and how much of its work that is in per cent; 0: not
- * known. */
+/* The slot that causes most of the node's load, and its share in percent; 0 if unknown. */
 unsigned finding_hottest_slot(
     const struct model *model, const struct model_node *node, unsigned *slot);
-/* How much one of its totals has grown lately, within finding_window; 0: not known. */
+/* How much one of the node's counters has grown within finding_window; 0 if unknown. */
 int64_t finding_growth(const struct model_node *node, int64_t total, int64_t earlier);
 const char *finding_window(struct format *out, const struct model_node *node); /* "20 s" */
-/* Seconds until a node reaches maxclients, if it gets more and more clients; -1: it doesn't. */
+/* The seconds until the node reaches maxclients, or -1 if its number of clients isn't rising. */
 int64_t finding_clients_full_in(const struct model_node *node);
 /* The first finding so far that explains what else is wrong with this node, or between it and
  * others; NULL: none. */
 const struct finding *finding_explaining(
     const struct findings *findings, const struct node_id *node);
 
-/* Why a process that takes connections may not answer: "it is paused, ..." */
+/* Why a process that accepts connections may not answer: "it may be stopped, ..." */
 extern const char finding_stuck_reasons[];
-/* What its clients can be given until this primary saves again: "; until then, 7004 can take over:
- * slotctl -h IP -p PORT failover 7004". Empty: it has no replica that saves and keeps up. */
+/* A workaround until this primary can save again: "; until then, 7004 can take over: slotctl -h IP
+ * -p PORT failover 7004". Empty if it has no replica that is in sync and can save. */
 struct finding_text finding_save_elsewhere(
     const struct model *model, const struct model_node *primary);
 /* What is wrong with a node, without its address in front. */

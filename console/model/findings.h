@@ -11,9 +11,9 @@
 #include <stddef.h>
 
 struct findings {
-    /* Owned. The worst first, and behind each finding those that it causes. Behind the first
-     * `count` are others that haven't lasted long enough yet or, while no node answers, may be over
-     * or not. */
+    /* Owned. The most serious come first, each followed by the findings that it causes. The items
+     * after the first `count` haven't lasted long enough yet, or can't be checked because no node
+     * answers. */
     struct finding **items;
     size_t count, total, capacity;
     unsigned problems, warnings; /* without those that others cause */
@@ -30,7 +30,7 @@ extern const struct finding_row findings_of_nodes[], findings_of_gossip[],
  * or ends. */
 void findings_update(struct model *model, int64_t now, int64_t wall);
 void findings_free(struct findings *findings);
-/* The rows of the table: 0, 1, 2 ...; NULL behind the last. */
+/* Returns the row with this index, or NULL after the last. */
 const struct finding_row *findings_row(unsigned index);
 const char *findings_severity_text(enum finding_severity severity); /* "problem" */
 /* An array without the findings that haven't lasted long enough. The caller owns it. */

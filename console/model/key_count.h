@@ -11,23 +11,23 @@ struct model_key_count;
 /* For model_key_count_start_elsewhere once a minute: costs less than 1 % of a CPU. */
 enum { MODEL_KEY_COUNT_NODES = 8 };
 
-/* Starts to count the keys of all slots of the set, and with `bytes` also what they take in memory:
- * nodes that don't tell it are asked for some keys of each slot. `done` is called once, later, from
- * the loop. Then the count has been freed; `failed` is the number of slots that could not be
- * counted: they have no owner, or it doesn't answer. */
+/* Starts counting the keys in all slots of the set, and with `bytes` also their memory usage, which
+ * is sampled on nodes that don't report it. `done` is called once, later, from the loop, when the
+ * count has already been freed. `failed` is the number of slots that could not be counted because
+ * they have no owner or it doesn't answer. */
 struct model_key_count *model_key_count_start(struct model *model, const struct slot_set *set,
     bool bytes, void (*done)(void *context, unsigned failed), void *context);
 /* Reads what the slots cost (slot_load.h), and their keys where the same answer has them. */
 struct model_key_count *model_key_count_start_loads(struct model *model, const struct slot_set *set,
     void (*done)(void *context, unsigned failed), void *context);
-/* Counts keys where no client looks for them: those of slots without an owner at all primaries that
- * answer, and those of all slots at nodes that have other numbers of keys than their slots had when
- * they were last counted. In a cluster with many writes that can be all nodes, and each costs 16384
- * requests. So at most `most` of them are asked, and others the next time; SIZE_MAX: all. */
+/* Counts misplaced keys: on all reachable primaries for slots without an owner, and for all slots
+ * on nodes whose number of keys differs from the last count of their slots. In a cluster with many
+ * writes that can be every node, at 16384 requests each. So at most `most` nodes are checked
+ * (SIZE_MAX for all), and the rest next time. */
 struct model_key_count *model_key_count_start_elsewhere(
     struct model *model, size_t most, void (*done)(void *context, unsigned failed), void *context);
-/* Of these slots those that are served, and whose keys (with `bytes`, also their bytes) aren't
- * known or were counted more than max_age_ms ago. */
+/* Selects the slots that are served, and whose keys (with `bytes`, also their bytes) are unknown or
+ * were counted more than max_age_ms ago. */
 void model_key_count_outdated(const struct model *model, const struct slot_set *slots, bool bytes,
     int64_t max_age_ms, struct slot_set *outdated);
 /* Stops and frees a count; `done` isn't called. Needed before model_free. NULL is fine. */

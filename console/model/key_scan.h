@@ -1,5 +1,5 @@
-/* Finds the keys of all primaries with SCAN, side by side. Each node has one SCAN at a time to
- * answer, so that its clients hardly notice. */
+/* Scans the keys of all primaries in parallel. Each node has only one SCAN in flight, so that its
+ * clients are hardly affected. */
 #ifndef CONSOLE_MODEL_KEY_SCAN_H
 #define CONSOLE_MODEL_KEY_SCAN_H
 
@@ -23,7 +23,7 @@ struct key_scan *key_scan_start(struct model *model, struct key_names *names,
     const struct key_scan_expiry *expiry, void (*changed)(void *context), void *context);
 void key_scan_free(struct key_scan *scan); /* stops it; NULL is fine */
 bool key_scan_is_running(const struct key_scan *scan);
-/* About how many of a hundred keys it has seen. */
+/* The approximate progress, in percent. */
 unsigned key_scan_percent(const struct key_scan *scan);
 /* Why not all keys were found: a node doesn't answer, or there are too many; "": there is no such
  * reason. */

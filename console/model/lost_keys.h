@@ -10,7 +10,7 @@ struct model_shard_keys;
 /* Compares the keys of all shards with those that they had under their last process. Needs the sums
  * of the shards. Logs an event for each loss. */
 void lost_keys_find(struct model *model, int64_t now, int64_t wall);
-/* The user knows of the losses so far. */
+/* Dismisses all losses so far. */
 void lost_keys_dismiss(struct model *model, int64_t wall);
 
 #endif

@@ -32,8 +32,7 @@ struct model_slot {
     int16_t migrating_to; /* the target that a node names for the slot that it migrates */
     int16_t importing_at; /* the node that says that it imports the slot */
     int16_t source; /* the node that migrates the slot, or the one named by the importing node */
-    /* A node that says that it has the slot, too. When it hears of the owner, it deletes its
-     * keys. */
+    /* Another node that claims the slot. It deletes its keys when it learns of the owner. */
     int16_t second_owner;
     bool disputed; /* nodes that answer name different owners */
     bool denied;   /* its owner, as the other nodes say, doesn't have it itself */
@@ -51,7 +50,7 @@ struct model_shard {
     unsigned slot_count;
     int first_slot;       /* the lowest; -1: none */
     int64_t keys, memory; /* of the primary; memory in bytes */
-    double ops;           /* operations a second of all its nodes */
+    double ops;           /* operations per second of all its nodes */
     struct model_history ops_history;
 };
 
@@ -88,7 +87,7 @@ struct model {
     unsigned covered, served, disputed, open;
     int64_t keys;   /* of all primaries */
     int64_t memory; /* of all nodes, in bytes */
-    double ops;     /* operations a second of all nodes */
+    double ops;     /* operations per second of all nodes */
     struct model_history ops_history;
     uint64_t epoch;           /* the highest current epoch that any node reports */
     struct findings findings; /* of the last merge */
@@ -120,7 +119,7 @@ void model_free(struct model *model); /* not from inside its callback; NULL is f
 /* Adds a node that the user named. Unlike other nodes it stays in the model even if no node of the
  * cluster knows it. False: it was there already. */
 bool model_add_seed(struct model *model, const struct address *address);
-/* From now on the node stays only as long as another node knows it. */
+/* From now on, the node stays in the model only as long as another node knows it. */
 void model_drop_seed(struct model *model, const struct address *address);
 
 /* --- finding nodes (model_names.c); all return an index, or MODEL_NOBODY --- */
@@ -132,9 +131,9 @@ int model_find_id(const struct model *model, const struct node_id *id);
 /* The same for a node in a view's line of that number. In large clusters it is much faster. */
 int model_find_line_node(const struct model *model, const struct model_view *view, size_t line);
 int model_find_address(const struct model *model, const struct address *address);
-/* Finds the one node that the name fits: an address ("127.0.0.1:7001"), a port (":7001" or "7001"),
- * or the first digits of an ID, but not the letter of a shard. The error says what would be
- * right. */
+/* Finds the only node that matches the name: an address ("127.0.0.1:7001"), a port (":7001" or
+ * "7001"), or the first digits of an ID, but not the letter of a shard. The error explains the
+ * valid forms. */
 int model_find_node(const struct model *model, struct bytes name, struct error *error);
 /* Finds several nodes, "A,B", each once. `nodes` has room for all nodes of the model. False with
  * the error of the first name that doesn't fit. */

@@ -8,7 +8,7 @@ struct model_pending_moves;
 
 /* Before the merge: keeps the shard that owns each slot. */
 void model_moves_remember_owners(struct model *model);
-/* After the merge: compares owners, and logs moves when no more of them have come for two
+/* After the merge, compares the owners, and logs the moves once there has been none for two
  * seconds. */
 void model_moves_log(struct model *model, int64_t now, int64_t wall);
 void model_moves_free(struct model_pending_moves *pending); /* NULL is fine */

@@ -143,7 +143,7 @@ struct model_node {
 
     bool has_view;   /* it has answered CLUSTER NODES */
     int64_t view_at; /* client_now() of that */
-    /* Client_wall_clock() of that; the view's pong times are on the same clock. */
+    /* client_wall_clock() of that; the view's pong times are on the same clock. */
     int64_t view_wall;
     struct model_view view; /* its CLUSTER NODES */
     /* Another node has said that this one has a new role or epoch; poll.c asks it then. */
@@ -177,7 +177,7 @@ struct model_node {
     int64_t rated_at;        /* client_now() */
     int64_t own_requests;    /* of this console, answered since rated_at; not counted in ops */
     int64_t client_commands; /* of a replica, see probe_commands.h; -1: not known */
-    double ops;              /* operations a second that clients ask for; -1: not known */
+    double ops;              /* operations per second that clients ask for; -1: not known */
     int64_t lag;             /* of a replica: bytes behind its primary; -1: not known */
     int64_t lag_earlier;     /* the same some time ago; -1: not known */
     int64_t clock_ahead;     /* ms that its clock is ahead of ours; 0: not known */

@@ -45,7 +45,7 @@ struct finding_text recovery_describe_copy(
 /* What is lost if the replica takes over now, in a sentence. */
 struct finding_text recovery_describe_loss(
     const struct model *model, int primary, const struct recovery *recovery);
-/* What is better than to let the replica take over now: "better start 7001 again". */
+/* The alternative to promoting the replica now: "it is safer to start 7001 again". */
 struct finding_text recovery_describe_alternative(
     const struct model *model, int primary, const struct recovery *recovery);
 /* What to do, the safe way first, and what each way loses. `command` lets the replica take over. */

@@ -9,9 +9,9 @@ struct model_known_shards;
 /* Fills model->shards anew and logs failovers. Nodes must have their slots, see
  * model_slots_count. */
 void model_shards_group(struct model *model, int64_t now, int64_t wall);
-/* Computes the figures of all shards: slots, keys, memory, operations a second. */
+/* Computes the figures of all shards: slots, keys, memory, operations per second. */
 void model_shards_sum(struct model *model);
-/* Adds the present operations a second to the histories of the cluster and of each shard. */
+/* Adds the present operations per second to the histories of the cluster and of each shard. */
 void model_shards_sample(struct model *model);
 /* Takes what a node has said about the shards of lost nodes, see probe_shards.h. */
 void model_shards_add_lost(struct model *model, struct bytes lines);

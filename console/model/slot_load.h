@@ -21,7 +21,7 @@ struct slot_load {
     enum slot_load_state state;
     int64_t at;               /* client_now() of the last reading, or of the last try */
     uint64_t cpu_us, traffic; /* counted until then; traffic: bytes in both directions */
-    float cpu, bytes; /* microseconds and bytes a second between two readings; -1: not known */
+    float cpu, bytes; /* microseconds and bytes per second between two readings; -1: not known */
     float commands;   /* a second, see slot_load_commands */
 };
 
@@ -30,7 +30,7 @@ struct slot_load slot_load_of(const struct model *model, unsigned slot);
 /* Keeps what a node has said about a slot: its counters, or the reason why there are none. */
 void slot_load_keep(struct model *model, unsigned slot, enum slot_load_state state, uint64_t cpu_us,
     uint64_t traffic);
-/* Keeps how many commands a second there are for a slot, by a sample. */
+/* Keeps how many commands per second there are for a slot, by a sample. */
 void slot_load_keep_commands(struct model *model, unsigned slot, double commands);
 /* The same, as long as the slot's node is busy; -1: it isn't, or wasn't looked at yet. */
 double slot_load_commands(const struct model *model, unsigned slot);

@@ -22,10 +22,10 @@ struct balance {
 /* Sets `has` and `share` of all nodes. At least one must have a weight. A node with a slot that is
  * larger than its share keeps that slot, and the others share the rest. */
 void balance_set_shares(struct balance *balance);
-/* How far the worst node is from its share, in per cent of that; INFINITY where a node has slots
+/* How far the worst node is from its share, in percent of that; INFINITY where a node has slots
  * that it should lose. */
 double balance_distance(const struct balance *balance);
-/* Changes `owners` until each node has its share, give or take `tolerance` per cent of it, or no
+/* Changes `owners` until each node has its share, give or take `tolerance` percent of it, or no
  * slot can move any more without making it worse. Updates `has`. */
 void balance_run(struct balance *balance, double tolerance);
 

@@ -12,7 +12,7 @@ struct operation_file;
 
 enum operation_event_kind {
     OPERATION_STEP,     /* the step `step` begins */
-    OPERATION_PROGRESS, /* figures changed; at most some 20 a second */
+    OPERATION_PROGRESS, /* figures changed; at most some 20 per second */
     OPERATION_PHASE,    /* text says what happened within the step */
     OPERATION_DONE,     /* the last event; see operation_report */
 };
@@ -32,7 +32,7 @@ struct operation_progress {
     int64_t keys_total;           /* planned; -1: not known */
     int slot;                     /* the lowest that is moving; -1: none */
     int64_t elapsed_ms;           /* without pauses */
-    double keys_rate, slots_rate; /* a second, over the last 8 seconds */
+    double keys_rate, slots_rate; /* per second, over the last 8 seconds */
     int64_t left_ms;              /* estimated; -1: not known */
     bool paused, cancelling;
 };
@@ -76,7 +76,7 @@ struct operation *operation_start(struct client *client, const struct plan *plan
 void operation_free(struct operation *operation);
 
 /* Ends the operation as OPERATION_CANCELLED, as soon as that leaves a clear state: slots that are
- * moving are finished or rolled back first. A failover, and a create that is nearly done, finish. */
+ * moving are finished or rolled back first. A failover or a nearly complete create finishes. */
 void operation_cancel(struct operation *operation);
 /* Pauses a move of slots between two batches of keys, or continues it. Other operations can't
  * pause: no effect. */

@@ -87,7 +87,7 @@ struct plan {
     bool loses_keys;              /* the user has accepted that */
     bool replace;                 /* of a reshard: overwrite keys that the target already has */
     enum plan_measure by;         /* of a rebalance */
-    /* Of a rebalance, in per cent: from which distance on it moves slots, and how far the worst
+    /* Of a rebalance, in percent: from which distance on it moves slots, and how far the worst
      * node is from its share now. */
     double threshold, distance;
     char finding[32]; /* of a repair: the name of the finding's row */
@@ -141,7 +141,7 @@ bool plan_reshard(const struct model *model, const struct plan_reshard_request *
 /* What a rebalance shall do, in one block of memory. */
 struct plan_rebalance_request {
     enum plan_measure by;
-    double threshold; /* per cent: nothing is done while no node is further from its share */
+    double threshold; /* percent: nothing is done while no node is further from its share */
     size_t weight_count;
     struct plan_weight {
         struct node_id node; /* a replica stands for its primary */

@@ -17,8 +17,8 @@ struct reshard {
     int to;
     bool *is_source; /* by node of the model */
     /* The slots that move: not open before; open, on their way to the target; open, but their own
-     * target is gone, so that they are rolled back first; open, on their way to another primary, where
-     * they arrive first. */
+     * target is gone, so that they are rolled back first; open, on their way to another primary,
+     * where they arrive first. */
     struct slot_set chosen, resumed, stranded, detoured;
 };
 

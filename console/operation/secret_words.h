@@ -4,8 +4,8 @@
 
 #include "common/bytes.h"
 
-/* Whether words[at] is a password or has one in it: behind an option of slotctl or the name of a
- * directive, or in AUTH, ACL SETUSER or a URI. */
+/* Whether words[at] is or contains a password: after a slotctl option or the name of a directive,
+ * or in AUTH, ACL SETUSER or a URI. */
 bool secret_words_has(const struct bytes *words, size_t at);
 
 #endif

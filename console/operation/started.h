@@ -1,5 +1,5 @@
-/* Remembers which nodes slotctl has restarted or added, so that later runs of this user don't wonder
- * why these have started long after others. */
+/* Remembers which nodes slotctl has restarted or added, so that later runs by the same user don't
+ * report them as unexpectedly restarted. */
 #ifndef CONSOLE_OPERATION_STARTED_H
 #define CONSOLE_OPERATION_STARTED_H
 

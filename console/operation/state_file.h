@@ -10,12 +10,12 @@
 /* Reads the file NAME.json. A new empty array where there is none. NULL: it can't be read. The
  * caller owns the value. */
 json_t *state_file_read(const char *name, struct error *error);
-/* Replaces the file in one step: after a crash it has the old or the new content. */
+/* Replaces the file atomically: after a crash it has either the old or the new content. */
 bool state_file_write(const char *name, const json_t *value, struct error *error);
 
 /* For more files in that folder: writes the path of `name` in it. */
 bool state_file_path(const char *name, char *path, size_t size, struct error *error);
-/* Makes the folder with this path, and those above it, unless it is there. */
+/* Creates the directory and its parents, unless they exist. */
 bool state_file_make_folder(char *folder, struct error *error);
 
 #endif

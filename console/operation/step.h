@@ -1,5 +1,5 @@
-/* A running operation from the inside, for the files that run its steps (step_*.c). Everything
- * happens in the client's loop. */
+/* The internals of a running operation, for the files that run its steps (step_*.c). Everything
+ * runs in the client's loop. */
 #ifndef CONSOLE_OPERATION_STEP_H
 #define CONSOLE_OPERATION_STEP_H
 
@@ -48,7 +48,7 @@ struct operation {
     int64_t paused_ms;   /* in all, without the present pause */
     int64_t progress_at; /* last event about progress */
     int64_t migrate_at;  /* when the running MIGRATE was sent */
-    /* The longest time for which a command can have had to wait, in ms; 0: none had to. */
+    /* The longest time that a client's command may have been delayed, in ms; 0 if none was. */
     int64_t held_up;
     bool cancelling;
 
@@ -94,7 +94,7 @@ void step_log(struct operation *operation, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 /* Notes that clients may have waited since then, because a node did something for the operation. */
 void step_held_up(struct operation *operation, int64_t since);
-/* Reports progress, at most some 20 times a second. */
+/* Reports progress, at most about 20 times per second. */
 void step_progress(struct operation *operation);
 
 /* --- going on and ending --- */
@@ -145,7 +145,7 @@ struct bytes *step_copy_arguments(const struct bytes *argv, size_t argc);
 
 void step_setup(struct operation *operation); /* all steps that are one command for each node */
 void step_setup_undo(struct operation *operation); /* ends a cancelled create */
-/* Lets a node of the plan meet another. */
+/* Makes one node of the plan meet another. */
 void step_setup_introduce(
     struct operation *operation, int node, int other, step_on_reply *on_reply);
 void step_command(struct operation *operation);

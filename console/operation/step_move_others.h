@@ -1,4 +1,4 @@
-/* Who else moves slots: what CLIENT LIST of a node says about that. */
+/* Uses a node's CLIENT LIST to detect other programs that are moving slots. */
 #ifndef CONSOLE_OPERATION_STEP_MOVE_OTHERS_H
 #define CONSOLE_OPERATION_STEP_MOVE_OTHERS_H
 

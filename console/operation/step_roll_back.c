@@ -1,6 +1,6 @@
 /* Rolls back the moves of open slots, because their target is gone. Before each, the other
- * primaries are asked whether they have keys of the slot. Clients could not reach such keys any
- * more, so then the move must be finished at that node instead. */
+ * primaries are asked whether they have keys of the slot. Clients could no longer reach such
+ * keys, so then the move must be finished at that node instead. */
 #include "console/client/reply.h"
 #include "console/model/format.h"
 #include "console/model/model.h"

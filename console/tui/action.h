@@ -29,12 +29,12 @@ void action_failover_node(struct tui *tui, int node, enum plan_failover_mode mod
 void action_failover_current(struct tui *tui, void *state);
 bool action_can_fail_over(struct tui *tui, void *state);
 
-/* Cancels the running operation, after a question. */
+/* Cancels the running operation, after confirmation. */
 void action_cancel(struct tui *tui);
-/* Shows another cluster of the user's file (console/client/saved.h), after a question if an
- * operation is running. */
+/* Switches to another saved cluster (console/client/saved.h). Asks for confirmation if an operation
+ * is running. */
 void action_switch(struct tui *tui, const char *cluster);
-/* Quits the dashboard, after a question if an operation is running. */
+/* Quits the dashboard. Asks for confirmation if an operation is running. */
 void action_quit(struct tui *tui);
 
 /* Says what the problem means and what can be done about it, and plans the repair. */

@@ -104,8 +104,8 @@ struct tui {
     int exit_code;
 };
 
-/* Draws the screen when the events that are there now have been handled; or later, if the last
- * drawing was less than a frame ago. */
+/* Schedules a redraw after the pending events have been handled, but no sooner than one frame after
+ * the last. */
 void tui_redraw(struct tui *tui);
 /* Shows a view, which must be in tui_views, and closes all dialogs. */
 void tui_show_view(struct tui *tui, enum tui_view view);
@@ -117,22 +117,23 @@ void tui_close_dialog(struct tui *tui);
 struct layer *tui_top_dialog(struct tui *tui);
 /* The view under the dialogs. */
 struct layer *tui_shown_view(struct tui *tui);
-/* What has the keys: the dialog on top, or else the view. */
+/* The layer with the keyboard focus: the top dialog, or else the view. */
 struct layer *tui_top(struct tui *tui);
 /* The list that has the cursor; NULL: there is none. */
 struct list *tui_current_list(struct tui *tui);
 /* Shows a message in the last line until the next key. */
 void tui_show_message(struct tui *tui, enum model_severity severity, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
-/* Leaves the terminal to another program: nothing is drawn, and no key is read; and takes it back,
- * where it was left. */
+/* Hands the terminal to another program, so that nothing is drawn and no key is read; and takes it
+ * back. */
 void tui_hand_over_terminal(struct tui *tui);
 void tui_take_back_terminal(struct tui *tui);
 /* Ends the dashboard as soon as no operation runs. */
 void tui_quit(struct tui *tui);
 /* Ends the dashboard now. */
 void tui_end(struct tui *tui, int exit_code);
-/* The shard under the cursor of what has the keys, as an index in the model; -1: none. */
+/* The shard under the cursor of the focused layer, as an index in the model; -1 if there is
+ * none. */
 int tui_current_shard(struct tui *tui);
 /* Moves the cursor to a slot or a node (-1: not given), in the current view or in another that can
  * show it. */
@@ -142,7 +143,7 @@ extern const struct view *const tui_views[VIEW_COUNT]; /* NULL: there is no such
 /* The keys that work everywhere; those that work where no dialog in a box is open; and among these,
  * those of the running operation. In app_bindings.c. */
 extern const struct binding tui_bindings[], tui_view_bindings[], tui_job_bindings[];
-/* Those for going back in time, which come before all others where no dialog in a box is open. */
+/* The bindings for the recording. They take precedence unless a boxed dialog is open. */
 extern const struct binding tui_past_bindings[];
 
 #endif

@@ -1,6 +1,6 @@
-/* Finds the keys that need most memory, with MEMORY USAGE of one key after the other, at all owners
- * side by side. The first results are those of keys from everywhere in the range, so they are
- * useful long before the end. */
+/* Finds the keys that use the most memory, by running MEMORY USAGE for each key, on all owners in
+ * parallel. The first results come from all over the range, so they are useful long before the
+ * end. */
 #ifndef CONSOLE_TUI_BIG_KEYS_H
 #define CONSOLE_TUI_BIG_KEYS_H
 
@@ -16,8 +16,8 @@ enum { BIG_KEYS_SHOWN = 200 };
 struct big_keys *big_keys_start(struct tui *tui, const struct key_names *names, size_t first,
     size_t end, void (*changed)(void *context), void *context);
 void big_keys_free(struct big_keys *keys); /* stops it; NULL is fine */
-/* Goes on for some seconds: called whenever the result is shown, so that nodes aren't asked for
- * what nobody sees. */
+/* Continues for a few more seconds. It is called whenever the result is shown, so that nodes aren't
+ * queried while nobody is looking. */
 void big_keys_go_on(struct big_keys *keys);
 /* Makes the biggest keys that were found the rows of the tree, the biggest first, without those
  * that aren't among the names any more. */

@@ -31,8 +31,8 @@ const struct binding *binding_find(
     const struct binding *bindings, int key, struct tui *tui, void *state);
 /* The columns that binding_draw_line needs for the whole table. */
 int binding_line_width(struct tui *tui, void *state, const struct binding *bindings);
-/* Draws the keys that are available now and their words, as many as fit behind col. A click on one
- * works like the key. Returns the column behind them. */
+/* Draws the available keys and their labels from `col` on, as many as fit. A click on one works
+ * like the key. Returns the next free column. */
 int binding_draw_line(struct tui *tui, void *state, const struct binding *bindings,
     struct area area, int row, int col);
 

@@ -1,5 +1,5 @@
 /* A dialog in which the user chooses one of several rows: a target, a replica, yes or no. The
- * cursor starts on the first row, so that is the safe answer if the others change something. */
+ * cursor starts on the first row, so that row must be the safe choice. */
 #ifndef CONSOLE_TUI_CHOICE_DIALOG_H
 #define CONSOLE_TUI_CHOICE_DIALOG_H
 

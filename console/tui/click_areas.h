@@ -1,5 +1,5 @@
-/* The places on the screen where a click works like a key: tabs, and the words in the line of keys.
- * The list is made anew with each drawing. */
+/* The screen areas in which a click works like a key: the tabs, and the labels in the footer. The
+ * list is rebuilt on every redraw. */
 #ifndef CONSOLE_TUI_CLICK_AREAS_H
 #define CONSOLE_TUI_CLICK_AREAS_H
 

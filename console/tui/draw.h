@@ -38,12 +38,11 @@ enum glyph {
 /* The character as text. */
 const char *draw_glyph_text(enum glyph glyph);
 
-/* Draws text in UTF-8 and cuts it at the right edge of the area. Returns the column behind it. */
+/* Draws UTF-8 text, clipped at the right edge of the area. Returns the next free column. */
 int draw_text(struct area area, int row, int col, struct style style, const char *text);
 int draw_format(struct area area, int row, int col, struct style style, const char *format, ...)
     __attribute__((format(printf, 5, 6)));
-/* Draws text into `width` columns. If it is longer, the last one shows that something is
- * missing. */
+/* Draws text into `width` columns. If it is truncated, the last column shows that. */
 void draw_shortened(
     struct area area, int row, int col, int width, struct style style, const char *text);
 /* Draws text that ends before column `end`. */

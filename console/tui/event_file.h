@@ -1,6 +1,5 @@
-/* Keeps the events of a cluster on the disk, so that they are there when the dashboard is started
- * again. Each cluster has a file of its own in the folder "events", see
- * console/operation/state_file.h. */
+/* Stores the events of a cluster on disk, so that they survive a restart of the dashboard. Each
+ * cluster has its own file in the directory "events"; see console/operation/state_file.h. */
 #ifndef CONSOLE_TUI_EVENT_FILE_H
 #define CONSOLE_TUI_EVENT_FILE_H
 
@@ -11,11 +10,11 @@ struct event_file;
 
 struct event_file *event_file_new(struct model *model);
 void event_file_free(struct event_file *file); /* writes what is new; NULL is fine */
-/* To be called about once a second. As soon as nodes have answered, adds the events of the file to
- * the model's log; from then on, writes those that are new. False, only once: events can't be kept,
- * and the error says why. */
+/* Must be called about once per second. As soon as nodes have answered, adds the events in the file
+ * to the model's log; from then on, writes new events. Returns false with an error, only once, if
+ * events can't be saved. */
 bool event_file_update(struct event_file *file, struct error *error);
-/* This dashboard will sleep for a while, so another one shall write what both see. */
+/* Lets another dashboard write the events while this one is suspended. */
 void event_file_pause(struct event_file *file);
 
 #endif

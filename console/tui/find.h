@@ -1,4 +1,4 @@
-/* What the user types behind "/": a slot's number, a node's name, or a key. */
+/* Finds what the user types after "/": a slot number, a node name, or a key. */
 #ifndef CONSOLE_TUI_FIND_H
 #define CONSOLE_TUI_FIND_H
 

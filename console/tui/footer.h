@@ -6,8 +6,8 @@
 
 struct tui;
 
-/* Draws into the last row of the area. A long message takes some rows above it, too, until the next
- * key. While an operation runs, its progress stands before the keys. */
+/* Draws into the last row of the area. A long message also covers some rows above it, until the
+ * next key. While an operation runs, its progress is shown before the keys. */
 void footer_draw(struct tui *tui, struct area area);
 
 #endif

@@ -10,7 +10,7 @@ struct tui;
 
 /* The verdict on the cluster, with the totals if all is well, else with the problem. */
 void header_draw_verdict(struct tui *tui, struct area line);
-/* The tabs; and behind them the totals, if `totals` and the first line has a problem instead. */
+/* Draws the tabs. If `totals` is set and the first line shows a problem, the totals follow them. */
 void header_draw_tabs(struct tui *tui, struct area line, bool totals);
 /* Whether the totals need a line of their own, because neither the first line nor that of the tabs
  * has room for them; on a screen of this size. */

@@ -1,7 +1,7 @@
-/* Changes one key, after asking: deletes or renames it, sets its expiry, or the value of a string;
- * or adds, changes or removes one element of a larger value. The key is watched (WATCH) from the
- * moment on at which it is read for the question, so nothing happens if a client changes it before
- * the answer. Streams aren't: their entries never change, and new ones may come all the time. */
+/* Changes one key after confirmation: deletes or renames it, sets its expiry or its string value,
+ * or adds, changes or removes one element. The key is watched (WATCH) from the moment it is read
+ * for the prompt, so nothing happens if a client changes it before the user confirms. Streams
+ * aren't watched: their entries never change, and new ones may arrive at any time. */
 #ifndef CONSOLE_TUI_KEY_CHANGE_H
 #define CONSOLE_TUI_KEY_CHANGE_H
 
@@ -16,7 +16,7 @@ enum key_change_kind { KEY_DELETE, KEY_RENAME, KEY_EXPIRE, KEY_EDIT, KEY_ADD };
 typedef void key_change_done(
     void *context, enum key_change_kind kind, struct bytes key, struct bytes text);
 
-/* Starts; a change that the user is being asked about is given up. `done` isn't called after
+/* Starts a change, and abandons any that is waiting for confirmation. `done` isn't called after
  * key_change_free. */
 void key_change_start(struct tui *tui, enum key_change_kind kind, struct bytes key,
     key_change_done *done, void *context);
@@ -26,8 +26,8 @@ void key_change_start(struct tui *tui, enum key_change_kind kind, struct bytes k
 void key_change_start_element(struct tui *tui, enum key_change_kind kind, struct bytes key,
     const struct key_type *type, struct bytes element, struct bytes text, key_change_done *done,
     void *context);
-/* Gives up what the user is being asked about; `done` isn't called. A text that was written in the
- * editor is kept for the next time. */
+/* Abandons the change that is waiting for confirmation, without calling `done`. Text from the
+ * editor is kept for the next attempt. */
 void key_change_end(struct tui *tui);
 void key_change_free(struct key_change *change); /* NULL is fine */
 

@@ -1,5 +1,5 @@
-/* One level of the tree of keys, as items of a list: groups of keys with one beginning up to the
- * next colon, and single keys. */
+/* One level of the key tree, as list items: groups of keys with the same prefix up to the next
+ * colon, and single keys. */
 #ifndef CONSOLE_TUI_KEY_TREE_H
 #define CONSOLE_TUI_KEY_TREE_H
 
@@ -50,8 +50,7 @@ void key_tree_add(struct key_tree *tree, const struct key_tree_row *row);
 void key_tree_read(struct key_tree *tree, const struct key_names *names);
 /* How many keys the level has, with those in its groups. */
 size_t key_tree_count_keys(const struct key_tree *tree);
-/* The name of a key; of a group, what its keys begin with. Valid until the names are sorted
- * again. */
+/* The name of a key, or the prefix of a group. Valid until the names are sorted again. */
 struct bytes key_tree_name(const struct key_tree *tree, int row);
 /* Asks the owners for type, expiry and memory of these rows, if that hasn't been done. */
 void key_tree_ask(struct key_tree *tree, struct tui *tui, const struct list_row *rows, int count);

@@ -83,11 +83,11 @@ struct list {
 
 void list_init(struct list *list, const struct list_kind *kind);
 void list_free(struct list *list);
-/* Tells the list that the view's items have changed. `items` is what the functions of the kind get;
- * it must stay valid until the next call. The cursor stays on its item, and the item in its row of
- * the screen. Rows are sorted anew only if there are new ones. */
+/* Tells the list that the view's items have changed. `items` is passed to the functions of the
+ * kind, and must stay valid until the next call. The cursor stays on its item, and the item stays
+ * in its screen row. Rows are sorted again only if there are new ones. */
 void list_update(struct list *list, const void *items, int count);
-/* Sorts the rows by what the items are now. A cursor on the first row stays there. */
+/* Sorts the rows by their current values. A cursor on the first row stays there. */
 void list_sort_again(struct list *list);
 /* Draws titles and rows. */
 void list_draw(struct list *list, struct area area);

@@ -1,6 +1,6 @@
-/* Sends the same commands to all nodes, again and again while a view needs the answers, and keeps
- * the last ones. The nodes get connections of their own for this, so that a long answer doesn't
- * hold up the model's. */
+/* Sends the same commands to all nodes periodically while a view needs the replies, and keeps the
+ * latest ones. It uses separate connections, so that a long reply doesn't delay the model's
+ * polling. */
 #ifndef CONSOLE_TUI_NODE_QUERY_H
 #define CONSOLE_TUI_NODE_QUERY_H
 
@@ -39,8 +39,8 @@ struct node_answer {
 struct node_query *node_query_new(struct tui *tui,
     const char *const commands[NODE_QUERY_COMMANDS][NODE_QUERY_WORDS], int64_t interval_ms);
 void node_query_free(struct node_query *query);
-/* Asks the nodes whose interval has passed. Called whenever the view is drawn. Returns a number
- * that is another one than before if there are new answers, or nodes have left. */
+/* Queries the nodes whose interval has passed. Called whenever the view is drawn. Returns a number
+ * that changes when there are new replies or nodes have left. */
 uint64_t node_query_run(struct node_query *query);
 /* Asks all nodes now. */
 void node_query_repeat(struct node_query *query);

@@ -20,7 +20,7 @@ enum {
     FIGURES_MS = 100, /* for each node: how long figures are shown before new ones are taken */
     FIGURES_MS_MAX = 6000,
     LARGE = 12,       /* nodes */
-    SPARK_LEAST = 20, /* operations a second: what is less looks small */
+    SPARK_LEAST = 20, /* operations per second: what is less looks small */
     BAR_CELLS = 8,
     FULL_PERCENT = 90,
     USUAL_OPS_LEAST = 50,

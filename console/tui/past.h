@@ -16,17 +16,17 @@ enum { PAST_STEP_MS = 10000, PAST_LEAP_MS = 300000 };
 struct past *past_new(struct tui *tui, struct recording *recording);
 void past_free(struct past *past);
 bool past_is_shown(const struct past *past);
-/* Goes to another moment. Forwards from the last one it goes back to now, unless the recording is
- * that of a file. */
+/* Moves to another point in time. Moving past the end returns to the present, unless the recording
+ * is a file. */
 void past_move(struct past *past, int64_t ms);
 void past_play(struct past *past); /* or stops */
-/* Back to now. False: the recording is that of a file, which has no now. */
+/* Returns to the present. Returns false if the recording is a file. */
 bool past_leave(struct past *past);
 /* Opens a page with what is different since that time (see comparison_read_time). */
 void past_compare(struct past *past, const char *time);
 /* Called once a second. */
 void past_tick(struct past *past);
-/* Which moment is shown, and the keys, for the last line. Nothing is drawn if it is now. */
+/* Draws the time that is shown, and the keys, into the last line. Draws nothing in the present. */
 void past_draw(const struct past *past, struct area line);
 
 #endif

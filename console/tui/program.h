@@ -1,5 +1,5 @@
-/* Commands of slotctl that the user gives behind ":". Each runs in a process and a terminal of its
- * own, so it does, asks and prints the same as in a shell, while the dashboard goes on. */
+/* Runs the slotctl commands that the user enters after ":". Each has its own process and terminal,
+ * so it behaves as in a shell while the dashboard keeps running. */
 #ifndef CONSOLE_TUI_PROGRAM_H
 #define CONSOLE_TUI_PROGRAM_H
 
@@ -10,12 +10,11 @@ struct programs;
 struct tui;
 
 struct programs *programs_new(struct tui *tui);
-/* Ends the commands that still run as if their terminals were closed: a plan comes to a clear end
- * first. */
+/* Terminates the running commands as if their terminals had been closed: an operation first stops
+ * cleanly. */
 void programs_free(struct programs *programs);
-/* Runs `slotctl WORDS...` on the cluster that the dashboard shows, and opens a page with what it
- * prints. When the page is closed, the command goes on. False, with a message, where it can't
- * start. */
+/* Runs `slotctl WORDS...` on the dashboard's cluster, and opens a page with its output. The command
+ * keeps running if the page is closed. Shows a message and returns false if it can't be started. */
 bool program_run(struct tui *tui, const struct bytes *words, size_t count);
 /* Opens the page of the newest command again. */
 void program_show_last(struct tui *tui);

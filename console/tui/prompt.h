@@ -21,7 +21,7 @@ struct prompt_kind {
     void (*run)(struct tui *tui, void *context, const char *text);
     /* Called after each change of the text, and with "" when it is given up with Esc. */
     void (*changed)(struct tui *tui, void *context, const char *text);
-    /* What can be typed after the text so far; shown behind it. */
+    /* A hint of what can follow the text typed so far; it is shown after the text. */
     const char *(*hint)(struct tui *tui, const char *text);
     /* Completes the text for Tab; it is terminated, also afterwards. */
     void (*complete)(struct tui *tui, struct buffer *text);

@@ -1,4 +1,4 @@
-/* What Tab can complete the last word of the line behind ":" to. */
+/* The completions of the last word at the ":" prompt. */
 #ifndef CONSOLE_TUI_PROMPT_CANDIDATES_H
 #define CONSOLE_TUI_PROMPT_CANDIDATES_H
 
@@ -14,7 +14,7 @@ struct prompt_candidates {
 };
 
 void prompt_candidates_free(struct prompt_candidates *candidates);
-/* Adds a word, unless it begins otherwise than what is typed, or is there already. */
+/* Adds a word, unless it doesn't begin with the typed prefix or is a duplicate. */
 void prompt_candidates_add(struct prompt_candidates *candidates, const char *word);
 /* The next word; NULL: there is none. *at: 0 at first. */
 const char *prompt_candidates_next(const struct prompt_candidates *candidates, size_t *at);
@@ -24,7 +24,7 @@ typedef void prompt_offer(struct tui *tui, struct prompt_candidates *candidates)
 prompt_offer prompt_offer_nodes, prompt_offer_shards, prompt_offer_themes, prompt_offer_clusters;
 void prompt_offer_files(struct prompt_candidates *candidates);
 
-/* Completes the line as far as all candidates agree. */
+/* Extends the line to the longest common prefix of the candidates. */
 void prompt_candidates_complete(const struct prompt_candidates *candidates, struct buffer *line);
 /* Writes the candidates with blanks between them. Returns `out`. */
 const char *prompt_candidates_list(

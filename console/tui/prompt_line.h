@@ -1,4 +1,4 @@
-/* The line behind ":". Its first word is a command of the dashboard, of slotctl, or of Redis. */
+/* The line at the ":" prompt. Its first word is a dashboard, slotctl or Redis command. */
 #ifndef CONSOLE_TUI_PROMPT_LINE_H
 #define CONSOLE_TUI_PROMPT_LINE_H
 
@@ -8,7 +8,7 @@ struct tui;
 
 /* Runs a line. Errors are shown as a message. */
 void prompt_line_run(struct tui *tui, const char *line);
-/* Completes the last word, as far as all that fits agrees. */
+/* Extends the last word to the longest common prefix of its completions. */
 void prompt_line_complete(struct tui *tui, struct buffer *line);
 /* What can be typed after the text so far; until the next call. */
 const char *prompt_line_hint(struct tui *tui, const char *line);

@@ -1,5 +1,5 @@
-/* Colours the slot map by a figure of each slot, instead of its owner: how many keys it has, and
- * what it costs. Nodes are asked for these figures only while the map shows them. */
+/* Colours the slot map by a statistic of each slot, such as its keys or its load, instead of by
+ * owner. Nodes are asked for these statistics only while the map shows them. */
 #ifndef CONSOLE_TUI_SLOT_HEAT_H
 #define CONSOLE_TUI_SLOT_HEAT_H
 

@@ -29,8 +29,8 @@ enum { TERMINAL_PASTE = 0x7000 /* the key that comes before pasted text */ };
 /* Appends what has arrived of it, but not much more than `most` bytes. False: more is to come. */
 bool terminal_read_paste(struct buffer *text, size_t most);
 
-/* Sends text to the clipboard of the terminal (OSC 52), which works through ssh, too. Whether the
- * terminal takes it can't be known. False: it is too long. */
+/* Sends text to the terminal's clipboard (OSC 52), which also works through ssh. There is no way to
+ * know whether the terminal accepts it. Returns false if the text is too long. */
 bool terminal_copy(struct bytes text);
 
 /* Whether the locale's character set is UTF-8. If not, everything is drawn in ASCII. */

@@ -7,8 +7,8 @@
 
 struct tui;
 
-/* Draws the tips at the end of the area, if there is room and nothing is wrong. A tip goes away
- * when that has happened. Returns how many rows they take. */
+/* Draws the tips at the bottom of the area, if there is room and nothing is wrong. A tip disappears
+ * once the user has tried it. Returns the number of rows used. */
 int tips_draw(struct tui *tui, struct area area);
 
 #endif

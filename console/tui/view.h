@@ -29,8 +29,8 @@ struct view {
     /* For a dialog in a box: how many rows and columns it would like to have, with the frame. A
      * dialog without this function takes the place of the view. */
     void (*size)(struct tui *tui, void *state, int *rows, int *cols);
-    /* Draws into the area, which is blank, and can be as small as 40x7. Called at least once a
-     * second while the view is shown, so this is also where a view asks nodes for what it needs. */
+    /* Draws into the area, which is blank and can be as small as 40x7. Called at least once per
+     * second while the view is shown, so this is also where a view requests data from the nodes. */
     void (*draw)(struct tui *tui, void *state, struct area area);
     /* The list that has the cursor, brought up to date (list_update). It gets all keys that lists
      * know, and the mouse. */
@@ -50,8 +50,8 @@ struct view {
     /* For a dialog whose title isn't its name. */
     const char *(*title)(void *state);
     const struct binding *bindings;
-    /* It asks the nodes for what it shows, which isn't kept: while the past is shown, view_not_kept
-     * takes its place. */
+    /* The view shows live data that is not recorded, so view_not_kept replaces it while the past is
+     * shown. */
     bool only_now;
 };
 
