@@ -227,7 +227,7 @@ static void node_page_draw_identity(
     if (primary != MODEL_NOBODY) {
         char name[NODE_TEXT_NAME_MAX];
         struct format lag;
-        col = node_page_draw_label(area, *row, "primary");
+        col = node_page_draw_label(area, *row, "follows");
         draw_format(area, (*row)++, col, theme_style(ROLE_TEXT), "%s, %s behind",
             model_node_name(model, primary, name, sizeof name),
             node->figures.link_up ? format_bytes(&lag, node->lag) : "disconnected and falling");

@@ -93,7 +93,7 @@ static void keys_left_behind_go_to_the_owner(void)
     struct writer *writer = writer_start(
         cluster, &(struct writer_options){ .threads = 2, .keys = 200000, .pause_us = 1 });
     writer_wait(writer, 1000, 20000);
-    const char *options = scratch_printf("-p %d", port), *part = "1 key of slot 15495";
+    const char *options = scratch_printf("-p %d", port), *part = "1 key in slot 15495";
     cr_expect(slotctl_finds(options, "keys-elsewhere", "warning", part) ||
                   slotctl_finds(options, "keys-elsewhere", "warning", part),
         "%s", slotctl_output);

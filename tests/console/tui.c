@@ -148,7 +148,7 @@ Test(tui, has_all_views)
     terminal_wait(terminal, SHOW_MS, "Try it out");
     cr_expect_null(strstr(terminal_screen(terminal), "Stop a node"), "this is no demo");
     press(terminal, "Enter", node_id(cluster->nodes[0]));
-    terminal_wait(terminal, SHOW_MS, "used for keys and values");
+    terminal_wait(terminal, SHOW_MS, "used_memory_rss");
     press_away(terminal, "Escape", node_id(cluster->nodes[0]));
     press(terminal, "2", "slots per dot");
     press(terminal, "3 l", ": ok, last pong");
@@ -366,7 +366,7 @@ Test(tui, runs_other_commands)
     press(terminal, "Enter", "SHARD  ROLE");
 
     command(terminal, "flushall");
-    terminal_wait(terminal, SHOW_MS, "Run flushall at 127.0.0.1:");
+    terminal_wait(terminal, SHOW_MS, "Run flushall on 127.0.0.1:");
     press(terminal, "Enter", "nothing was changed");
     press(terminal, "Escape", "trend");
     command(terminal, "call --at primaries flushall");
@@ -455,7 +455,7 @@ Test(tui, adds_and_removes_nodes)
     terminal_wait(terminal, SHOW_MS, "rebalance --weight");
     command(terminal,
         scratch_printf("rebalance --by keys --weight %d=0", node_port(cluster->nodes[1])));
-    terminal_wait(terminal, SHOW_MS, "over 2 primaries");
+    terminal_wait(terminal, SHOW_MS, "across 2 primaries");
     press_away(terminal, "Escape", "Rebalance");
     command(terminal, scratch_printf("remove %d", node_port(added)));
     terminal_wait(terminal, SHOW_MS, "from the cluster");
@@ -743,7 +743,7 @@ Test(tui, switches_to_another_saved_cluster)
     command(terminal, "cluster three");
     terminal_wait(terminal, SHOW_MS, "has no cluster [three]; available: one  two");
     command(terminal, "theme gray");
-    terminal_wait(terminal, SHOW_MS, "there are dark, light, contrast, colorblind");
+    terminal_wait(terminal, SHOW_MS, "available: dark, light, contrast, colorblind");
     quit(terminal);
 }
 
