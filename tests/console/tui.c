@@ -543,7 +543,7 @@ Test(tui, shows_more_of_what_it_cannot_repair)
     press(terminal, "g Enter", "Cause: ");
     press(terminal, "Enter", "What to do: start it again");
     press(terminal, "Escape Enter", "Cause: ");
-    press(terminal, "Down Down Enter", "min-replicas-to-write becomes 0");
+    press(terminal, "Down Down Enter", "set min-replicas-to-write to 0");
     press(terminal, "Enter", "done in ");
     node_expect(primary, "[min-replicas-to-write, 0]", "CONFIG GET min-replicas-to-write");
     quit(terminal);

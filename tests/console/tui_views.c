@@ -156,7 +156,7 @@ static void elements_are_added(void)
     node_expect(stream, "150", "XLEN a");
     press(terminal, "e", "stream entries can't be edited: a adds an entry");
     press(terminal, "a", "add:   field value");
-    enter(terminal, "city", "write: field value [field value ...]");
+    enter(terminal, "city", "enter: field value [field value ...]");
     press(terminal, "a", "add: ");
     enter(terminal, "city \"New York\" zip 10001", "a gets a new entry:");
     press(terminal, "Down Enter", "added to a");
