@@ -273,11 +273,11 @@ static void cli_man_write_files(struct buffer *out)
 {
     const char *before = "";
     buffer_append_text(out, ".SH FILES\n.TP\n.B ~/.config/slotctl/config\n");
-    cli_man_write_text(
-        out, "Saved clusters. A line such as [prod] is followed by the settings that \"slotctl "
-             "@prod\" uses, one per line, as NAME = VALUE. Settings before the first [NAME] apply "
-             "to all clusters. Options after @prod on the command line override them. Settings are "
-             "named like the options, without the dashes; nodes stands for -h:");
+    cli_man_write_text(out,
+        "Saved clusters. A line such as [prod] is followed by the settings that \"slotctl "
+        "@prod\" uses, one per line, as NAME = VALUE. Settings before the first [NAME] apply "
+        "to all clusters. Options after @prod on the command line override them. Settings are "
+        "named like the options, without the dashes; nodes stands for -h:");
     for (const struct cli_option *option = cli_global_options; option->name != NULL; option++) {
         if (option->setting != NULL) {
             buffer_printf(out, "%s%s", before, option->setting);
@@ -297,9 +297,9 @@ int cli_print_man(void)
                              "\\fBslotctl\\fR [\\fIoptions\\fR] [\\fIcommand\\fR ...]\n"
                              ".SH DESCRIPTION\n");
     cli_man_write_text(&out, help_purpose);
-    cli_man_write_text(
-        &out, "Without a command, it opens a live dashboard in the terminal; press ? there for a "
-              "list of keys. With a command, it runs the command and exits.");
+    cli_man_write_text(&out,
+        "Without a command, it opens a live dashboard in the terminal; press ? there for a "
+        "list of keys. With a command, it runs the command and exits.");
     buffer_append_text(&out, ".PP\n");
     cli_man_write_text(&out, help_names);
     buffer_append_text(&out, ".SH OPTIONS\nOptions may come before or after the command.\n");

@@ -37,9 +37,9 @@ Test(console_repairs, who_cannot_save_can_be_replaced)
     const struct finding *failed = fake_cluster_finding(model, "save-failed");
     cr_assert_not_null(failed);
     cr_assert(plan_repair(model, failed, NULL, &plan, &error), "%s", error.text);
-    cr_expect_str_eq(
-        plan.notes, "this will fail again if its disk is full: free some space first; until then, "
-                    "7005 can take over: slotctl -h 127.0.0.1 -p 7005 failover 7005\n");
+    cr_expect_str_eq(plan.notes,
+        "this will fail again if its disk is full: free some space first; until then, "
+        "7005 can take over: slotctl -h 127.0.0.1 -p 7005 failover 7005\n");
     plan_free(&plan);
     model_build_info(
         model, primary, BYTES("aof_last_write_status:err\r\nmaster_repl_offset:100\r\n"), 1000);
