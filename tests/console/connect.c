@@ -394,15 +394,16 @@ static const char *shown_arguments(pid_t pid)
 Test(console_connect, other_users_see_no_passwords)
 {
     struct node *node = node_start_owner("");
-    const char *const lines[] = { "-a word config set masterauth word",
-        scratch_printf("-u redis://:word@127.0.0.1:%d exec AUTH default word", node_port(node)),
-        "-a word --yes exec ACL SETUSER ann '>word'", "--yes call CONFIG SET requirepass word" };
+    const char *const lines[] = { "-a s3cr3t config set masterauth s3cr3t",
+        scratch_printf("-u redis://:s3cr3t@127.0.0.1:%d exec AUTH default s3cr3t", node_port(node)),
+        "-a s3cr3t --yes exec ACL SETUSER ann '>s3cr3t'",
+        "--yes call CONFIG SET requirepass s3cr3t" };
     node_pause(node);
     for (size_t i = 0; i < sizeof lines / sizeof *lines; i++) {
         pid_t pid =
             slotctl_start("/dev/null", scratch_printf("-p %d %s", node_port(node), lines[i]));
         cr_expect(wait_for(5000, strstr(shown_arguments(pid), " * ") != NULL), "%s", lines[i]);
-        cr_expect_null(strstr(shown_arguments(pid), "word"), "%s", shown_arguments(pid));
+        cr_expect_null(strstr(shown_arguments(pid), "s3cr3t"), "%s", shown_arguments(pid));
         kill(pid, SIGKILL);
         waitpid(pid, NULL, 0);
     }
