@@ -139,6 +139,15 @@ static void client_command_no_touch(struct call *call)
     client_command_switch_flag(call, SESSION_NO_TOUCH);
 }
 
+/* Unknown capabilities are ignored, so that newer clients can announce theirs. */
+static void client_command_capa(struct call *call)
+{
+    for (int i = 2; i < call->argc; i++)
+        if (bytes_is(call->argv[i], "redirect"))
+            call->session->flags |= SESSION_REDIRECTS;
+    reply_ok(call->reply);
+}
+
 static void client_command_reply(struct call *call)
 {
     struct session *session = call->session;
@@ -172,31 +181,56 @@ static const struct command_arg on_off_skip[] = { TOKEN("on", "ON"), TOKEN("off"
     TOKEN("skip", "SKIP"), { 0 } };
 static const struct command_arg pause_modes[] = { TOKEN("write", "WRITE"), TOKEN("all", "ALL"),
     { 0 } };
-static const struct command_arg types[] = { TOKEN("normal", "NORMAL"), TOKEN("master", "MASTER"),
-    TOKEN("replica", "REPLICA"), TOKEN("pubsub", "PUBSUB"), { 0 } };
 static const struct command_arg unblock_reasons[] = { TOKEN("timeout", "TIMEOUT"),
     TOKEN("error", "ERROR"), { 0 } };
 static const struct command_arg info_choices[] = { WITH("libname", ARG_STRING, "LIB-NAME"),
     WITH("libver", ARG_STRING, "LIB-VER"), { 0 } };
-static const struct command_arg kill_types[] = { TOKEN("normal", "NORMAL"),
-    { "master", ARG_PURE_TOKEN, 0, "MASTER", 0, "3.2.0", NULL }, TOKEN("slave", "SLAVE"),
-    { "replica", ARG_PURE_TOKEN, 0, "REPLICA", 0, "5.0.0", NULL }, TOKEN("pubsub", "PUBSUB"),
-    { 0 } };
-static const struct command_arg kill_filters[] = { OPTION("client-id", ARG_INTEGER, "ID", "2.8.12"),
-    { "normal_master_slave_pubsub", ARG_ONEOF, ARG_OPTIONAL, "TYPE", 0, "2.8.12", kill_types },
-    OPTION("username", ARG_STRING, "USER", NULL), OPTION("ip:port", ARG_STRING, "ADDR", NULL),
-    OPTION("ip:port", ARG_STRING, "LADDR", "6.2.0"), OPTION("yes/no", ARG_STRING, "SKIPME", NULL),
-    { 0 } };
-static const struct command_arg list_ids[] = { ARG_MANY("client-id", ARG_INTEGER), { 0 } };
-static const struct command_arg kill_forms[] = { ARG("ip:port", ARG_STRING),
-    { "new-format", ARG_ONEOF, ARG_MULTIPLE, NULL, 0, NULL, kill_filters }, { 0 } };
-
 static const struct command_arg yes_no[] = { TOKEN("yes", "YES"), TOKEN("no", "NO"), { 0 } };
+static const struct command_arg types[] = { TOKEN("normal", "NORMAL"), TOKEN("master", "MASTER"),
+    TOKEN("primary", "PRIMARY"), TOKEN("slave", "SLAVE"), TOKEN("replica", "REPLICA"),
+    TOKEN("pubsub", "PUBSUB"), { 0 } };
+static const struct command_arg filters[] = {
+    { "client-id", ARG_INTEGER, ARG_OPTIONAL | ARG_MULTIPLE, "ID", 0, NULL, NULL },
+    { "client-type", ARG_ONEOF, ARG_OPTIONAL, "TYPE", 0, NULL, types },
+    OPTION("username", ARG_STRING, "USER", NULL),
+    OPTION("ip:port", ARG_STRING, "ADDR", NULL),
+    OPTION("ip:port", ARG_STRING, "LADDR", NULL),
+    { "skipme", ARG_ONEOF, ARG_OPTIONAL, "SKIPME", 0, NULL, yes_no },
+    OPTION("seconds", ARG_INTEGER, "MAXAGE", NULL),
+    OPTION("seconds", ARG_INTEGER, "IDLE", "9.0.0"),
+    OPTION("name", ARG_STRING, "NAME", "9.0.0"),
+    OPTION("flags", ARG_STRING, "FLAGS", "9.0.0"),
+    OPTION("lib-name", ARG_STRING, "LIB-NAME", "9.0.0"),
+    OPTION("lib-ver", ARG_STRING, "LIB-VER", "9.0.0"),
+    OPTION("db", ARG_INTEGER, "DB", "9.0.0"),
+    OPTION("capa", ARG_STRING, "CAPA", "9.0.0"),
+    OPTION("ip", ARG_STRING, "IP", "9.0.0"),
+    { "client-id", ARG_INTEGER, ARG_OPTIONAL | ARG_MULTIPLE, "NOT-ID", 0, "9.0.0", NULL },
+    { "client-type", ARG_ONEOF, ARG_OPTIONAL, "NOT-TYPE", 0, "9.0.0", types },
+    OPTION("username", ARG_STRING, "NOT-USER", "9.0.0"),
+    OPTION("ip:port", ARG_STRING, "NOT-ADDR", "9.0.0"),
+    OPTION("ip:port", ARG_STRING, "NOT-LADDR", "9.0.0"),
+    OPTION("name", ARG_STRING, "NOT-NAME", "9.0.0"),
+    OPTION("flags", ARG_STRING, "NOT-FLAGS", "9.0.0"),
+    OPTION("lib-name", ARG_STRING, "NOT-LIB-NAME", "9.0.0"),
+    OPTION("lib-ver", ARG_STRING, "NOT-LIB-VER", "9.0.0"),
+    OPTION("db", ARG_INTEGER, "NOT-DB", "9.0.0"),
+    OPTION("capa", ARG_STRING, "NOT-CAPA", "9.0.0"),
+    OPTION("ip", ARG_STRING, "NOT-IP", "9.0.0"),
+    { 0 },
+};
+static const struct command_arg kill_forms[] = { ARG("ip:port", ARG_STRING),
+    { "new-format", ARG_BLOCK, 0, NULL, 0, NULL, filters }, { 0 } };
 
 static const struct command client_subcommands[] = {
     ROW("caching", client_command_caching, 3, ANYONE, "6.0.0", "O(1)",
         "Turns tracking on or off for the keys of the next command",
         .args = ARGS(CHOICE("mode", 0, yes_no))),
+    ROW("capa", client_command_capa, -3, ANYONE | CMD_ALLOW_BUSY, "8.0.0", "O(1)",
+        "Announces capabilities of this client. With `redirect`, a replica outside a cluster "
+        "answers "
+        "reads and writes with -REDIRECT and the address of its primary",
+        .args = ARGS(ARG_MANY("capability", ARG_STRING))),
     ROW("getredir", client_command_getredir, 2, ANYONE, "6.0.0", "O(1)",
         "Returns the ID of the client that gets the invalidations of this connection"),
     ROW("getname", client_command_getname, 2, ANYONE, "2.6.9", "O(1)",
@@ -210,18 +244,21 @@ static const struct command client_subcommands[] = {
         .history = HISTORY({ "2.8.12", "Takes filters" }, { "2.8.12", "New filter `ID`" },
             { "3.2.0", "New type `master`" },
             { "5.0.0", "New type `replica`, the same as `slave`" },
-            { "6.2.0", "New filter `LADDR`" }),
+            { "6.2.0", "New filter `LADDR`" },
+            { "8.0.0", "New filter `MAXAGE`; new type `primary`" },
+            { "9.0.0", "New filters for all other properties of a client, and their negations" }),
         .args = ARGS(CHOICE("filter", 0, kill_forms))),
     ROW("list", client_command_list, -2, ADMIN | CMD_PARKS | CMD_AFTER_PARKED, "2.4.0",
-        "O(N), N connections", "Lists the client connections", .tips = varies,
+        "O(N), N connections", "Lists the client connections, or those that match all filters",
+        .tips = varies,
         .history = HISTORY({ "2.8.12", "New field `id`" }, { "5.0.0", "New option `TYPE`" },
             { "6.0.0", "New field `user`" },
             { "6.2.0", "New fields `argv-mem`, `tot-mem`, `laddr` and `redir`; new option `ID`" },
             { "7.0.0", "New fields `resp`, `multi-mem`, `rbs` and `rbp`" },
-            { "7.0.3", "New field `ssub`" }),
-        .args = ARGS(
-            { "normal_master_replica_pubsub", ARG_ONEOF, ARG_OPTIONAL, "TYPE", 0, "5.0.0", types },
-            { "id", ARG_BLOCK, ARG_OPTIONAL, "ID", 0, "6.2.0", list_ids })),
+            { "7.0.3", "New field `ssub`" },
+            { "8.0.0", "New fields `watch`, `tot-net-in`, `tot-net-out` and `tot-cmds`" },
+            { "9.0.0", "New field `capa`; takes the filters of `CLIENT KILL`" }),
+        .args = filters),
     ROW("no-evict", client_command_no_evict, 3, ADMIN, "7.0.0", "O(1)",
         "Protects this connection from being closed when clients use too much memory",
         .args = ARGS(CHOICE("enabled", 0, on_off))),

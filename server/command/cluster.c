@@ -306,18 +306,15 @@ static void cluster_command_shards(struct call *call)
 
 /* ---- Flags of the client's session ---- */
 
+/* Also outside a cluster, for CLIENT CAPA redirect. */
 static void cluster_command_readonly(struct call *call)
 {
-    if (!call_check_cluster(call))
-        return;
     call->session->flags |= SESSION_READONLY;
     reply_ok(call->reply);
 }
 
 static void cluster_command_readwrite(struct call *call)
 {
-    if (!call_check_cluster(call))
-        return;
     call->session->flags &= ~(unsigned)SESSION_READONLY;
     reply_ok(call->reply);
 }

@@ -5,6 +5,7 @@
 #include "server/dispatch/acl_access.h"
 #include "server/dispatch/dispatch.h"
 #include "server/dispatch/evict.h"
+#include "server/dispatch/redirect.h"
 #include "server/dispatch/transaction.h"
 #include "server/sys/clock.h"
 #include "server/sys/log.h"
@@ -19,6 +20,8 @@ const char *admission_refusal_under(
 {
     if (session->flags & (SESSION_PRIMARY | SESSION_LOADER))
         return NULL;
+    if (session->flags & SESSION_REDIRECTS && redirect_to_primary(session, flags))
+        return redirect_to_primary(session, flags);
     if (flags & CMD_DENYOOM && session->executor->run.out_of_memory)
         return EVICT_REFUSAL;
     bool needs_disk = flags & (CMD_WRITE | CMD_NEEDS_DISK);

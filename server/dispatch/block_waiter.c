@@ -5,6 +5,7 @@
 #include "common/memory.h"
 #include "server/dispatch/async_reply.h"
 #include "server/dispatch/dispatch.h"
+#include "server/dispatch/redirect.h"
 #include <pthread.h>
 #include <sched.h>
 #include <stdlib.h>
@@ -158,6 +159,21 @@ static void block_waiter_free(struct block_waiter *waiter)
     free(waiter);
 }
 
+/* This node has become a replica. */
+static void block_waiter_reply_demoted(struct session *session)
+{
+    turn_begin(session->executor->turn);
+    const char *redirect = redirect_to_primary(session, CMD_WRITE);
+    if (redirect) {
+        reply_error(&session->reply, "%s", redirect);
+    } else {
+        reply_error(&session->reply, "UNBLOCKED force unblock from blocking operation, instance "
+                                     "state changed (master -> replica?)");
+        session->flags |= SESSION_CLOSE_AFTER_REPLY;
+    }
+    turn_end(session->executor->turn);
+}
+
 static void block_waiter_write_reply(struct session *session, struct block_waiter *waiter)
 {
     switch (waiter->outcome) {
@@ -174,9 +190,7 @@ static void block_waiter_write_reply(struct session *session, struct block_waite
         reply_error(&session->reply, "UNBLOCKED client unblocked via CLIENT UNBLOCK");
         break;
     case BLOCK_CHANGED:
-        reply_error(&session->reply, "UNBLOCKED force unblock from blocking operation, instance "
-                                     "state changed (master -> replica?)");
-        session->flags |= SESSION_CLOSE_AFTER_REPLY;
+        block_waiter_reply_demoted(session);
         break;
     }
 }

@@ -1,4 +1,4 @@
-/* Fields and flags are in Redis's order. */
+/* Fields and flags are in the order of Redis 7.0. Newer fields follow at the end. */
 #include "server/dispatch/client_info.h"
 
 #include "server/acl/acl_users.h"
@@ -8,7 +8,7 @@
 #include "server/pubsub/tracking.h"
 #include "server/request/call.h"
 
-static void client_append_flags(struct buffer *out, const struct session *session)
+void client_append_flags(struct buffer *out, const struct session *session)
 {
     unsigned flags = session->flags, tracking = session->tracking ? session->tracking->flags : 0;
     const struct {
@@ -39,6 +39,11 @@ static void client_append_flags(struct buffer *out, const struct session *sessio
         buffer_append_char(out, 'N');
 }
 
+const char *client_capabilities(const struct session *session)
+{
+    return session->flags & SESSION_REDIRECTS ? "r" : "";
+}
+
 void client_describe(struct buffer *out, const struct session *session, int64_t now)
 {
     struct session_figures figures = { 0 };
@@ -66,4 +71,8 @@ void client_describe(struct buffer *out, const struct session *session, int64_t 
     buffer_printf(out, " lib-name=%s lib-ver=%s",
         session->library_name ? session->library_name : "",
         session->library_version ? session->library_version : "");
+    buffer_printf(out, " capa=%s watch=%zu", client_capabilities(session), watch_count(session));
+    if (session->connection)
+        buffer_printf(out, " tot-net-in=%zu tot-net-out=%zu tot-cmds=%llu", figures.received,
+            figures.sent, (unsigned long long)session->commands);
 }

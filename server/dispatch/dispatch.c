@@ -18,6 +18,7 @@
 #include "server/pubsub/push.h"
 #include "server/pubsub/tracking.h"
 #include "server/request/command_keys.h"
+#include "server/request/pause.h"
 #include "server/stats/errorstats.h"
 #include "server/stats/latency.h"
 #include "server/stats/slot_stats.h"
@@ -122,6 +123,7 @@ static uint64_t dispatch_run_call(struct call *call)
         (call->entry->command->flags & (CMD_READONLY | CMD_SKIP_MONITOR)) == CMD_READONLY)
         tracking_remember(call->session, call);
     monitor_note(call);
+    call->session->commands++;
     if (!call->in_exec)
         call->session->last_command = call->entry->id + 1;
     return ticks;
@@ -188,10 +190,25 @@ static bool dispatch_is_between_roles(const struct call *call)
     return !call->slot && (condition_all() & BETWEEN) == BETWEEN;
 }
 
+/* While FAILOVER hands over, the new primary is still a replica and would send the client back. So
+ * the request waits. */
+static enum dispatch_result dispatch_redirect_to_primary(struct call *call, const char *error)
+{
+    if (pause_is_for(PAUSE_FAILOVER))
+        return DISPATCH_RETRY;
+    reply_error(call->reply, "%s", error);
+    if (call->entry->command->flags & CMD_EXEC)
+        transaction_discard(call->session);
+    call->refused = true;
+    return DISPATCH_DONE;
+}
+
 /* A transaction whose slot has moved is redirected, whatever else is wrong here: its client would
  * not try again after another error. */
 static enum dispatch_result dispatch_refuse_or_redirect(struct call *call, const char *error)
 {
+    if (redirect_to_primary(call->session, admission_flags(call->session, call->entry->command)))
+        return dispatch_redirect_to_primary(call, error);
     bool is_here = !(call->entry->command->flags & CMD_EXEC) || transaction_is_here(call);
     if (call->retry)
         return dispatch_wait_for_script(call);

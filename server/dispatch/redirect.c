@@ -10,6 +10,7 @@
 #include "server/config/config.h"
 #include "server/request/command_keys.h"
 #include "server/request/condition.h"
+#include <stdio.h>
 
 bool redirect_is_outdated(const struct session *session, const struct slot *slot)
 {
@@ -115,4 +116,22 @@ bool redirect_is_served(
         !(redirect->flags & CMD_WRITE))
         return true;
     return redirect_reply(session, reply, "MOVED", owned, number, endpoint);
+}
+
+/* ---- Outside a cluster ---- */
+
+static char redirect_primary_error[320]; /* written while all turns are stopped */
+
+void redirect_set_primary(const char *host, int port)
+{
+    snprintf(redirect_primary_error, sizeof(redirect_primary_error), "REDIRECT %s:%d", host, port);
+}
+
+const char *redirect_to_primary(const struct session *session, unsigned flags)
+{
+    if (!(session->flags & SESSION_REDIRECTS) || !(condition_all() & CONDITION_REPLICA) ||
+        config_is(CONFIG_CLUSTER_ENABLED))
+        return NULL;
+    unsigned redirected = session->flags & SESSION_READONLY ? CMD_WRITE : CMD_WRITE | CMD_READONLY;
+    return flags & redirected ? redirect_primary_error : NULL;
 }

@@ -37,4 +37,12 @@ static inline bool redirect_counts_missing(const struct slot *slot)
     return slot->serving == SLOT_MIGRATING || slot->serving == SLOT_IMPORTING;
 }
 
+/* ---- Outside a cluster: a replica sends clients to its primary (CLIENT CAPA redirect). ---- */
+
+/* This node has become a replica of host:port. While all turns are stopped. */
+void redirect_set_primary(const char *host, int port);
+/* The error "REDIRECT host:port" for a command with these flags (enum command_flag), valid until
+ * the end of the turn. NULL: the command is served here. Within a turn. */
+const char *redirect_to_primary(const struct session *session, unsigned flags);
+
 #endif

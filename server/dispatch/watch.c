@@ -9,8 +9,8 @@
  * holds a slot for long, watches can't leave that slot. */
 struct watcher {
     struct store *store;
-    struct watch *watches; /* used by the thread of its executor only, as are these two */
-    size_t memory;
+    struct watch *watches; /* used by the thread of its executor only, as are these three */
+    size_t count, memory;
     struct watcher *next; /* in executor->old_watchers */
     atomic_bool broken;   /* set by any thread that changes a watched key, under its slot's lock */
 };
@@ -112,6 +112,7 @@ void watch_add(struct session *session, struct slot *slot, struct bytes key, boo
         slot->watches->previous = &watch->next;
     slot->watches = watch;
     watcher->watches = watch;
+    watcher->count++;
     watcher->memory += sizeof(*watch) + key.len;
     watch_enter_bucket(watch);
 }
@@ -187,6 +188,11 @@ void watch_init(void)
 bool watch_is_broken(const struct session *session)
 {
     return session->watcher && atomic_load(&session->watcher->broken);
+}
+
+size_t watch_count(const struct session *session)
+{
+    return session->watcher ? session->watcher->count : 0;
 }
 
 size_t watch_memory(const struct session *session)

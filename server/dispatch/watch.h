@@ -19,6 +19,7 @@ void watch_remove_all_locked(struct session *session);
 bool watch_is_broken(const struct session *session);
 /* Bytes of the session's watches. */
 size_t watch_memory(const struct session *session);
+size_t watch_count(const struct session *session); /* keys that it watches */
 /* Whether a watched key has expired since WATCH, so that EXEC must not run. The slots are
  * locked. */
 bool watch_has_expired(struct store *store, struct session *session, int64_t now_ms);

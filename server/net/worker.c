@@ -388,6 +388,8 @@ static void worker_measure_session(const struct session *session, struct session
         .output_buffer = reply->bytes.len - connection->sent,
         .output_blobs = reply->blob_count - connection->blobs_sent + (stream > 0),
         .output_memory = reply->bytes.capacity + reply->blob_size + pushed + stream,
+        .received = connection->bytes_in,
+        .sent = connection->bytes_out,
         .is_writing = connection->writing,
         .fd = connection->fd };
     figures->memory = sizeof(*connection) + connection->input.capacity + figures->output_memory +

@@ -4,6 +4,7 @@
 #include "server/replication/role.h"
 
 #include "server/config/config.h"
+#include "server/dispatch/redirect.h"
 #include "server/journal/gate.h"
 #include "server/persistence/aof_switch.h"
 #include "server/persistence/data_set.h"
@@ -102,6 +103,8 @@ static bool role_apply_wanted(bool may_wait)
     role_set_target(&wanted);
     if (was_replica && !will)
         journal_history_shift(journal);
+    if (will)
+        redirect_set_primary(wanted.host, wanted.port);
     condition_set(CONDITION_REPLICA, will);
     condition_set(CONDITION_STALE, will);
     data_set_set_serving(!will);

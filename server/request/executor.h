@@ -44,7 +44,8 @@ struct request_memory {
 /* What the connection of a session takes, in bytes. */
 struct session_figures {
     size_t input, input_free, output_buffer, output_blobs, output_memory, memory;
-    bool is_writing; /* its socket was full */
+    size_t received, sent; /* since it was opened; without the stream to a replica */
+    bool is_writing;       /* its socket was full */
     int fd;
 };
 

@@ -43,6 +43,7 @@ enum session_flag {
      * no push may get into it. */
     SESSION_REPLYING = 1 << 18,
     SESSION_GONE = 1 << 19, /* its client has disconnected, but a suspended request still uses it */
+    SESSION_REDIRECTS = 1 << 20, /* CLIENT CAPA redirect: it follows -REDIRECT, see redirect.h */
 };
 
 struct session {
@@ -61,6 +62,7 @@ struct session {
     char peer[64], local[64]; /* address:port, written once before anyone else sees the session */
     int64_t created_ms, active_ms; /* Unix time */
     unsigned last_command;         /* 1 + id of the last command, for CLIENT LIST; 0: none yet */
+    uint64_t commands; /* that have run, including those of its transactions and scripts */
     struct block_waiter *waiter;   /* while it waits for keys: see block.h */
     struct suspension *suspension; /* of its suspended request: see suspension.h; NULL: none */
     struct queued_session *queued; /* while it waits for slots that scripts hold: see below */

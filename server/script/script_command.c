@@ -152,6 +152,7 @@ struct reply *script_command_run(
         return NULL;
     }
     dispatch_call(&nested);
+    outer->session->commands++;
     if (nested.entry->command->flags & CMD_MAY_REPLICATE)
         script->has_sent = outer->executor->run.must_finish = true;
     if (outer->session->flags & SESSION_TRACKING && nested.entry->command->flags & CMD_READONLY)

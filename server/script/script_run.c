@@ -24,6 +24,7 @@
 #include "server/dispatch/busy_scripts.h"
 #include "server/dispatch/dispatch.h"
 #include "server/dispatch/evict.h"
+#include "server/dispatch/redirect.h"
 #include "server/dispatch/slot_locks.h"
 #include "server/pubsub/monitor.h"
 #include "server/pubsub/push.h"
@@ -158,6 +159,8 @@ static const char *script_run_refuse(const struct call *call, const struct scrip
         return stale;
     if (flags & SCRIPT_NO_WRITES || is_trusted)
         return NULL;
+    if (redirect_to_primary(call->session, CMD_WRITE))
+        return redirect_to_primary(call->session, CMD_WRITE);
     if (conditions & CONDITION_REPLICA && config_is(CONFIG_REPLICA_READ_ONLY))
         return "READONLY You can't write against a read only replica.";
     if (conditions & CONDITION_RDB_FAILING && !(conditions & CONDITION_REPLICA))

@@ -268,6 +268,95 @@ Test(clients, client_kill_closes_the_named_clients)
         client_close(clients[i]);
 }
 
+static bool is_listed(struct node *node, const char *filters, int64_t id)
+{
+    const char *list = node_text(node, scratch_printf("CLIENT LIST %s", filters));
+    return strstr(scratch_printf("\n%s", list), scratch_printf("\nid=%lld ", (long long)id));
+}
+
+Test(clients, filters_choose_clients_by_their_properties)
+{
+    struct node *node = node_start("io-threads 2\nuser app on nopass +@all ~*\n");
+    struct client *other = client_open(node_port(node));
+    int64_t me = node_integer(node, "CLIENT ID"), id = client_integer(other, "CLIENT ID");
+    const char *commands[] = { "AUTH app x", "CLIENT SETNAME worker", "CLIENT SETINFO LIB-NAME lib",
+        "CLIENT SETINFO LIB-VER 1.2", "SELECT 3", "CLIENT CAPA redirect", "CLIENT NO-TOUCH on",
+        "CLIENT NO-EVICT on" };
+    for (size_t i = 0; i < sizeof(commands) / sizeof(*commands); i++)
+        client_expect(other, "OK", commands[i]);
+    const char *filters[] = { "USER app", "NAME worker", "LIB-NAME lib", "LIB-VER 1.2", "DB 3",
+        "CAPA r", "FLAGS Te", scratch_printf("ID 999 %lld 998", (long long)id) };
+    for (size_t i = 0; i < sizeof(filters) / sizeof(*filters); i++) {
+        const char *negation = scratch_printf("NOT-%s", filters[i]);
+        cr_expect(
+            is_listed(node, filters[i], id) && !is_listed(node, filters[i], me), "%s", filters[i]);
+        cr_expect(is_listed(node, negation, me) && !is_listed(node, negation, id), "%s", negation);
+    }
+    cr_expect(is_listed(node, "FLAGS N IP 127.0.0.1", me));
+    cr_expect_not(is_listed(node, "SKIPME yes", me));
+    cr_expect_not(is_listed(node, "MAXAGE 100000", id));
+    wait_until(5000, is_listed(node, "IDLE 1 MAXAGE 1", id));
+    cr_expect_not(is_listed(node, "IDLE 1", me));
+    node_expect(node, "0", "CLIENT KILL NAME worker NOT-DB 3");
+    node_expect(node, "1", "CLIENT KILL NAME worker NOT-DB 0");
+    cr_expect_null(client_try(other, "PING"));
+    client_close(other);
+}
+
+Test(clients, client_list_counts_commands_and_bytes)
+{
+    struct node *node = node_start("");
+    struct raw *raw = raw_open(node_port(node));
+    raw_expect(raw, "+OK\r\n", "CLIENT SETNAME a");
+    raw_expect(raw, "+OK\r\n", "WATCH a b a");
+    raw_expect(raw, ":1\r\n", "EVAL \"return redis.call('incr','n')\" 0");
+    const char *line = node_text(node, "CLIENT LIST NAME a");
+    cr_expect(strstr(line, " watch=2 tot-net-in=71 tot-net-out=14 tot-cmds=4\n"), "%s", line);
+    raw_close(raw);
+}
+
+Test(clients, replicas_redirect_clients_that_ask_for_it)
+{
+    struct node *primary = node_start("repl-diskless-sync-delay 0\n");
+    struct node *replica = node_start_replica(primary, "repl-diskless-sync-delay 0\n");
+    const char *to_primary = scratch_printf("-REDIRECT %s", node_address(primary));
+    const char *to_replica = scratch_printf("-REDIRECT %s", node_address(replica));
+    node_expect(primary, "OK", "CLIENT CAPA redirect");
+    node_expect(primary, "OK", "SET k v");
+    wait_until(10000, node_in_sync(replica, primary));
+    node_expect(replica, "v", "GET k");
+    node_expect(replica, "OK", "CLIENT CAPA redirect");
+    node_expect(replica, to_primary, "GET k");
+    node_expect(replica, "PONG", "PING");
+    node_expect(replica, "OK", "READONLY");
+    node_expect(replica, "v", "GET k");
+    node_expect(replica, to_primary, "SET k w");
+    node_expect(replica, to_primary, "EVAL %s 0", "#!lua\nreturn 1");
+
+    /* A transaction from before the failover is redirected only when the replica has taken over. */
+    node_expect(primary, "OK", "MULTI");
+    node_expect(primary, "QUEUED", "GET k");
+    struct client *admin = client_open(node_port(primary));
+    node_pause(replica);
+    client_expect(admin, "OK", "FAILOVER TO 127.0.0.1 %d TIMEOUT 1 FORCE", node_port(replica));
+    wait_until(10000, strstr(client_text(admin, "INFO replication"), "role:slave"));
+    cr_assert(client_queue(node_client(primary), "EXEC") && client_flush(node_client(primary)));
+    wait_until(10000, info_number(client_text(admin, "INFO clients"), "blocked_clients") == 1);
+    node_resume(replica);
+    client_expect_next(node_client(primary), to_replica);
+    node_expect(primary, "-ERR EXEC without MULTI", "EXEC");
+    node_expect(replica, "OK", "SET k w");
+
+    cr_assert(
+        client_queue(node_client(replica), "BLPOP list 0") && client_flush(node_client(replica)));
+    client_close(admin);
+    admin = client_open(node_port(replica));
+    wait_until(10000, info_number(client_text(admin, "INFO clients"), "blocked_clients") == 1);
+    client_expect(admin, "OK", "REPLICAOF 127.0.0.1 1");
+    client_expect_next(node_client(replica), "-REDIRECT 127.0.0.1:1");
+    client_close(admin);
+}
+
 Test(clients, idle_clients_are_closed_after_the_timeout)
 {
     struct node *node = node_start("timeout 3\n");

@@ -30,8 +30,10 @@ static const struct {
     { "set", "history", "the conditions of Redis 8.4" },
     { "migrate", "keys",
         "the option KEYS without an empty key before it is an error of MIGRATE itself" },
-    { "client|kill", "arguments", "arguments have no deprecated_since in slotd" },
-    { "client|list", "arguments", "arguments have no deprecated_since in slotd" },
+    { "client|kill", "arguments", "the filters of Valkey 9" },
+    { "client|kill", "history", "the filters of Valkey 9" },
+    { "client|list", "arguments", "the filters of Valkey 9" },
+    { "client|list", "history", "the filters of Valkey 9" },
     { "pfmerge", "keys", "without sources it has one key, which decides where it goes" },
     { "pubsub|help", "categories", "it is in @pubsub, as all of PUBSUB" },
 };

@@ -74,3 +74,8 @@ Test(recorded, hash_expiry)
 {
     run("tests/interop/recorded/hash_expiry.txt");
 }
+
+Test(recorded, client_filters)
+{
+    run("tests/interop/recorded/client_filters.txt");
+}
