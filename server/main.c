@@ -26,9 +26,9 @@
 #include "server/request/info.h"
 #include "server/request/pause.h"
 #include "server/script/script_info.h"
+#include "server/stats/commandlog.h"
 #include "server/stats/latency.h"
 #include "server/stats/slot_stats.h"
-#include "server/stats/slowlog.h"
 #include "server/store/lazy.h"
 #include "server/sys/clock.h"
 #include "server/sys/log.h"
@@ -92,7 +92,7 @@ static bool main_prepare(int argc, char **argv, struct error *error)
     process_title_init(argc, argv);
     config_report_ignored(main_log_ignored_directive);
     clock_init();
-    slowlog_init();
+    commandlog_init();
     latency_init();
     info_init();
     pubsub_init();

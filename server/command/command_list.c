@@ -8,6 +8,7 @@
     FAMILY(client_commands)                                                                        \
     FAMILY(cluster_commands)                                                                       \
     FAMILY(command_commands)                                                                       \
+    FAMILY(commandlog_commands)                                                                    \
     FAMILY(config_commands)                                                                        \
     FAMILY(connection_commands)                                                                    \
     FAMILY(debug_commands)                                                                         \
@@ -44,7 +45,6 @@
     FAMILY(set_combine_commands)                                                                   \
     FAMILY(set_commands)                                                                           \
     FAMILY(set_random_commands)                                                                    \
-    FAMILY(slowlog_commands)                                                                       \
     FAMILY(sort_commands)                                                                          \
     FAMILY(stream_add_commands)                                                                    \
     FAMILY(stream_claim_commands)                                                                  \

@@ -45,10 +45,6 @@ static const struct {
     { "cluster-databases", "a cluster has one database" },
     { "cluster-manual-failover-timeout", "the timeout of a manual failover is always 5 seconds" },
     { "cluster-slot-migration-log-max-len", "CLUSTER MIGRATESLOTS is not supported yet" },
-    { "commandlog-large-reply-max-len", "slotd does not log large requests and replies" },
-    { "commandlog-large-request-max-len", "slotd does not log large requests and replies" },
-    { "commandlog-reply-larger-than", "slotd does not log large requests and replies" },
-    { "commandlog-request-larger-than", "slotd does not log large requests and replies" },
     { "crash-memcheck-enabled", "a crash leaves a core file if the system is configured for it" },
     { "dual-channel-replication-enabled", "a full resynchronization always uses one connection" },
     { "dynamic-hz", "periodic tasks run ten times per second, or once per second while there is "

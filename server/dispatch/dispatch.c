@@ -19,10 +19,10 @@
 #include "server/pubsub/tracking.h"
 #include "server/request/command_keys.h"
 #include "server/request/pause.h"
+#include "server/stats/commandlog.h"
 #include "server/stats/errorstats.h"
 #include "server/stats/latency.h"
 #include "server/stats/slot_stats.h"
-#include "server/stats/slowlog.h"
 #include "server/sys/clock.h"
 #include "server/sys/log.h"
 #include <stdio.h>
@@ -99,6 +99,7 @@ static uint64_t dispatch_run_call(struct call *call)
     struct executor *executor = call->executor;
     struct command_counter *counter = &executor->commands[call->entry->id];
     call->errors = call->reply->errors;
+    size_t reply_before = reply_size(call->reply);
     uint64_t start = clock_ticks();
     call->entry->command->run(call);
     if (__builtin_expect(call->wants != DECLARED_SLOTS, 0))
@@ -116,7 +117,7 @@ static uint64_t dispatch_run_call(struct call *call)
             errorstats_count(call->reply->last_error);
         }
     }
-    slowlog_note(call, ticks);
+    commandlog_note(call, ticks, reply_size(call->reply) - reply_before);
     latency_note(call, ticks);
     /* EVAL_RO is not shown by MONITOR, and reads nothing itself: its commands do */
     if (__builtin_expect(call->session->flags & SESSION_TRACKING, 0) &&
@@ -146,13 +147,14 @@ void dispatch_try_again(struct call *call)
     struct executor *executor = call->executor;
     struct command_counter *counter = &executor->commands[call->entry->id];
     call->errors = call->reply->errors;
+    size_t reply_before = reply_size(call->reply);
     uint64_t start = clock_ticks();
     call->entry->command->run(call);
     uint64_t ticks = clock_ticks() - start;
     counter_add(&counter->ticks, ticks);
     call_journal(call);
     if (!call->still_waits)
-        slowlog_note(call, ticks);
+        commandlog_note(call, ticks, reply_size(call->reply) - reply_before);
     if (call->reply->errors == call->errors)
         return;
     counter_add(&counter->failed, 1);

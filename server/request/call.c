@@ -195,6 +195,18 @@ bool call_lock_slots(struct call *call, struct slot **slots, size_t *count)
 
 /* ---- Errors and arguments ---- */
 
+size_t call_request_size(const struct call *call)
+{
+    if (call->raw.len > 0)
+        return call->raw.len;
+    enum { MARKS = 5 }; /* $, and two line ends */
+    char digits[NUMBER_TEXT_MAX];
+    size_t size = 3 + number_format(digits, call->argc);
+    for (int i = 0; i < call->argc; i++)
+        size += MARKS + number_format(digits, (int64_t)call->argv[i].len) + call->argv[i].len;
+    return size;
+}
+
 struct bytes *call_copy_args(const struct bytes *argv, int argc, size_t *size)
 {
     *size = (size_t)argc * sizeof(struct bytes);

@@ -88,6 +88,10 @@ bool call_lock_slots(struct call *call, struct slot **slots, size_t *count);
  * bytes. */
 struct bytes *call_copy_args(const struct bytes *argv, int argc, size_t *size);
 
+/* The size of the request: the bytes received or, if it did not come as RESP from a socket, the
+ * bytes that it would have as RESP. */
+size_t call_request_size(const struct call *call);
+
 void call_error_arity(struct call *call);
 /* For a known subcommand with arguments that it does not take. */
 void call_error_subcommand(struct call *call);

@@ -1,6 +1,5 @@
 #include "server/stats/slot_stats.h"
 
-#include "common/number.h"
 #include "server/config/config.h"
 #include "server/sys/clock.h"
 #include <stdlib.h>
@@ -21,27 +20,13 @@ void slot_stats_init(void)
     config_on_change(CONFIG_CLUSTER_SLOT_STATS_ENABLED, slot_stats_apply_config);
 }
 
-/* Returns the size of the request: the bytes received or, if it did not come from a socket, the
- * bytes it would have as RESP. */
-static size_t slot_stats_request_size(const struct call *call)
-{
-    if (call->raw.len > 0)
-        return call->raw.len;
-    enum { MARKS = 5 }; /* $, and two line ends */
-    char digits[NUMBER_TEXT_MAX];
-    size_t size = 3 + number_format(digits, call->argc);
-    for (int i = 0; i < call->argc; i++)
-        size += MARKS + number_format(digits, (int64_t)call->argv[i].len) + call->argv[i].len;
-    return size;
-}
-
 void slot_stats_note(const struct call *call, uint64_t ticks, size_t reply_before)
 {
     if (!call->slot)
         return;
     struct slot_stats *stats = &slot_stats_counters[store_slot_number(call->store, call->slot)];
     stats->ticks += ticks;
-    stats->bytes_in += slot_stats_request_size(call);
+    stats->bytes_in += call_request_size(call);
     stats->bytes_out += reply_size(call->reply) - reply_before;
 }
 

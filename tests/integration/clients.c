@@ -315,6 +315,37 @@ Test(clients, client_list_counts_commands_and_bytes)
     raw_close(raw);
 }
 
+static void expect_newest_entry(struct node *node, const char *log, const char *part)
+{
+    const char *entry = node_text(node, "COMMANDLOG GET 1 %s", log);
+    cr_expect(strstr(entry, part), "%s: %s", log, entry);
+}
+
+Test(clients, large_requests_and_replies_are_logged_wherever_they_run)
+{
+    struct node *node =
+        node_start("commandlog-request-larger-than 1000\n"
+                   "commandlog-reply-larger-than 1000\ncommandlog-large-reply-max-len 2\n");
+    struct client *waiter = client_open(node_port(node));
+    const char *value = scratch_printf("%020000d", 0);
+    node_expect(node, "OK", "MULTI");
+    node_expect(node, "QUEUED", "SET k %s", value);
+    node_expect(node, "QUEUED", "GET k");
+    node_expect(node, "[OK, 000*", "EXEC");
+    expect_newest_entry(node, "large-request", ", 20030, [SET, k, 000");
+    expect_newest_entry(node, "large-reply", ", 20010, [GET, k], 127.0.0.1:");
+    node_expect(node, "20000", "EVAL %s 0", "return #redis.call('get', 'k')");
+    node_expect(node, "1", "COMMANDLOG LEN large-reply");
+    cr_assert(client_queue(waiter, "BLPOP list 0") && client_flush(waiter));
+    node_wait_blocked(node, 1);
+    node_expect(node, "1", "RPUSH list %s", value);
+    client_expect_next(waiter, "[list, 000*");
+    expect_newest_entry(node, "large-reply", ", 20024, [BLPOP, list, 0]");
+    node_expect(node, "000*", "GET k");
+    node_expect(node, "2", "COMMANDLOG LEN large-reply");
+    client_close(waiter);
+}
+
 Test(clients, replicas_redirect_clients_that_ask_for_it)
 {
     struct node *primary = node_start("repl-diskless-sync-delay 0\n");

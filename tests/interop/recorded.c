@@ -79,3 +79,8 @@ Test(recorded, client_filters)
 {
     run("tests/interop/recorded/client_filters.txt");
 }
+
+Test(recorded, commandlog)
+{
+    run("tests/interop/recorded/commandlog.txt");
+}

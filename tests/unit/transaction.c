@@ -10,8 +10,8 @@
 #include "server/dispatch/migrating_keys.h"
 #include "server/request/condition.h"
 #include "server/request/pause.h"
+#include "server/stats/commandlog.h"
 #include "server/stats/latency.h"
-#include "server/stats/slowlog.h"
 #include "server/sys/clock.h"
 #include "tests/support/journal_text.h"
 #include <criterion/criterion.h>
@@ -41,7 +41,7 @@ static void begin(void)
     cr_assert(config_load(NULL, 2, argv, &error), "%s", error.text);
     clock_init();
     command_table_init(command_families);
-    slowlog_init();
+    commandlog_init();
     latency_init();
     dispatch_init(false);
     store = store_create(4);
