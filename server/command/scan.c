@@ -1,10 +1,11 @@
-/* DBSIZE, KEYS, RANDOMKEY, SCAN: commands on the whole database. They go through the slots that
- * have keys, one after another, and hold a slot's lock only for a few of its keys at a time. So no
- * other client waits long, and the reply is not a snapshot of one moment. */
+/* DBSIZE, KEYS, RANDOMKEY, SCAN, CLUSTERSCAN: commands on the whole database. They go through the
+ * slots that have keys, one after another, and hold a slot's lock only for a few of its keys at a
+ * time. So no other client waits long, and the reply is not a snapshot of one moment. */
 #include "common/glob.h"
 #include "server/command/scan_cursor.h"
 #include "server/dispatch/expire_cycle.h"
 #include "server/dispatch/key.h"
+#include "server/dispatch/redirect.h"
 #include "server/dispatch/slot_scan.h"
 #include "server/pubsub/push.h"
 #include "server/request/command_rows.h"
@@ -48,15 +49,13 @@ static bool scan_matches(const struct filter *filter, const struct entry *entry)
     return filter->all || glob_matches(filter->pattern, entry_key(entry), false);
 }
 
-/* Scans a piece of a slot from *position on, at least `enough` entries if there are as many, and
- * moves *position. Replies with the keys that match and counts them in *found. Returns how many
+/* Scans a piece of a locked slot from *position on, at least `enough` entries if there are as many,
+ * and moves *position. Replies with the keys that match and counts them in *found. Returns how many
  * entries were scanned. */
-static size_t scan_reply_piece(struct call *call, unsigned number, uint64_t *position,
+static size_t scan_reply_piece(struct call *call, struct slot *slot, uint64_t *position,
     size_t enough, const struct filter *filter, struct slot_scan *scan, struct reply *reply,
     size_t *found)
 {
-    struct slot *slot = store_slot(call->store, call->database, number);
-    call_lock_slot(call, slot);
     *position = slot_scan_piece(call->store, slot, *position, enough, scan);
     for (size_t i = 0; i < scan->count; i++) {
         if (!scan_drops_expired(call, slot, scan->entries[i]) &&
@@ -65,7 +64,6 @@ static size_t scan_reply_piece(struct call *call, unsigned number, uint64_t *pos
             ++*found;
         }
     }
-    call_unlock_slot(call, slot);
     return scan->count;
 }
 
@@ -89,10 +87,15 @@ static void scan_keys(struct call *call)
     struct slot_scan scan = { 0 };
     size_t found = 0;
     struct reply_mark mark = reply_deferred(call->reply);
-    for (unsigned slot = first; (slot = scan_next_slot(call, slot)) <= last; slot++)
-        for (uint64_t position = 0; position < TABLE_SCAN_END;)
+    for (unsigned number = first; (number = scan_next_slot(call, number)) <= last; number++) {
+        struct slot *slot = store_slot(call->store, call->database, number);
+        for (uint64_t position = 0; position < TABLE_SCAN_END;) {
+            call_lock_slot(call, slot);
             scan_reply_piece(
                 call, slot, &position, SLOT_SCAN_PIECE, &filter, &scan, call->reply, &found);
+            call_unlock_slot(call, slot);
+        }
+    }
     reply_deferred_array(call->reply, mark, found);
     slot_scan_free(&scan);
 }
@@ -103,8 +106,27 @@ struct scan_args {
     struct scan_cursor cursor;
     size_t count;
     struct filter filter;
-    unsigned last; /* the last slot to scan */
+    unsigned last;             /* the last slot to scan */
+    bool takes_slot, has_slot; /* the option SLOT of CLUSTERSCAN; `last` is its value */
 };
+
+/* What one call has found so far. */
+struct scan_result {
+    struct slot_scan piece;
+    struct reply names;
+    size_t seen, found; /* entries that were scanned; keys in `names` */
+};
+
+static bool scan_parse_slot(struct call *call, struct bytes text, struct scan_args *args)
+{
+    if (args->has_slot)
+        reply_error(call->reply, "SLOT option can only be specified once");
+    else if (!slot_parse(text, &args->last))
+        reply_error(call->reply, "Invalid or out of range slot");
+    else
+        return args->has_slot = true;
+    return false;
+}
 
 static bool scan_parse_options(struct call *call, struct scan_args *args)
 {
@@ -127,6 +149,9 @@ static bool scan_parse_options(struct call *call, struct scan_args *args)
         } else if (has_value && bytes_is(word, "TYPE")) {
             args->filter.type = value;
             args->filter.type.data = value.data ? value.data : "";
+        } else if (has_value && args->takes_slot && bytes_is(word, "SLOT")) {
+            if (!scan_parse_slot(call, value, args))
+                return false;
         } else {
             call_error_syntax(call);
             return false;
@@ -143,7 +168,8 @@ static void scan_narrow(struct scan_args *args)
         return;
     if (args->cursor.slot < only)
         args->cursor = (struct scan_cursor){ only, 0 };
-    args->last = only;
+    if (only < args->last)
+        args->last = only;
 }
 
 /* Moves the cursor on to a slot with keys, if its own has none. False: all have been scanned. */
@@ -157,22 +183,36 @@ static bool scan_find_slot(const struct call *call, struct scan_args *args)
     return slot < SLOT_COUNT;
 }
 
-/* Scans until `count` entries have been seen. Returns the number of keys in the reply. */
-static size_t scan_continue(struct call *call, struct scan_args *args, struct reply *reply)
+/* Scans a piece of the cursor's slot, which is locked, and moves the cursor. */
+static void scan_step(
+    struct call *call, struct scan_args *args, struct slot *slot, struct scan_result *result)
 {
-    struct slot_scan scan = { 0 };
-    size_t seen = 0, found = 0;
-    while (scan_find_slot(call, args) && seen < args->count) {
-        size_t left = args->count - seen;
-        unsigned slot = args->cursor.slot;
-        uint64_t position = args->cursor.position;
-        seen += scan_reply_piece(call, slot, &position,
-            left < SLOT_SCAN_PIECE ? left : SLOT_SCAN_PIECE, &args->filter, &scan, reply, &found);
-        args->cursor = position < TABLE_SCAN_END ? (struct scan_cursor){ slot, (uint32_t)position }
-                                                 : (struct scan_cursor){ slot + 1, 0 };
-    }
-    slot_scan_free(&scan);
-    return found;
+    size_t left = args->count - result->seen;
+    uint64_t position = args->cursor.position;
+    result->seen +=
+        scan_reply_piece(call, slot, &position, left < SLOT_SCAN_PIECE ? left : SLOT_SCAN_PIECE,
+            &args->filter, &result->piece, &result->names, &result->found);
+    if (position < TABLE_SCAN_END)
+        args->cursor.position = (uint32_t)position;
+    else
+        args->cursor = (struct scan_cursor){ args->cursor.slot + 1, 0 };
+}
+
+static struct scan_result scan_begin_result(const struct call *call)
+{
+    return (struct scan_result){ .names = { .protocol = call->reply->protocol,
+                                     .muted = call->reply->muted } };
+}
+
+/* Also frees the result. */
+static void scan_reply_result(struct call *call, struct bytes cursor, struct scan_result *result)
+{
+    reply_array(call->reply, 2);
+    reply_bulk(call->reply, cursor);
+    reply_array(call->reply, result->found);
+    reply_raw(call->reply, buffer_bytes(&result->names.bytes));
+    reply_free(&result->names);
+    slot_scan_free(&result->piece);
 }
 
 static void scan_command(struct call *call)
@@ -185,15 +225,96 @@ static void scan_command(struct call *call)
     if (!scan_parse_options(call, &args))
         return;
     scan_narrow(&args);
-    struct reply names = { .protocol = call->reply->protocol, .muted = call->reply->muted };
-    size_t found = scan_continue(call, &args, &names);
+    struct scan_result result = scan_begin_result(call);
+    while (scan_find_slot(call, &args) && result.seen < args.count) {
+        struct slot *slot = store_slot(call->store, call->database, args.cursor.slot);
+        call_lock_slot(call, slot);
+        scan_step(call, &args, slot, &result);
+        call_unlock_slot(call, slot);
+    }
     char digits[NUMBER_TEXT_MAX];
     size_t len = number_format_unsigned(digits, scan_cursor_pack(args.cursor));
-    reply_array(call->reply, 2);
-    reply_bulk(call->reply, (struct bytes){ digits, len });
-    reply_array(call->reply, found);
-    reply_raw(call->reply, buffer_bytes(&names.bytes));
-    reply_free(&names);
+    scan_reply_result(call, (struct bytes){ digits, len }, &result);
+}
+
+/* ---- CLUSTERSCAN ----
+ *
+ * A slot without keys may be another node's. So no slot is skipped: each is locked, and the call
+ * ends at the first one that is served otherwise than the cursor's. */
+
+static bool scan_check_type(struct call *call, struct bytes name)
+{
+    for (int type = 0; type < TYPE_COUNT; type++)
+        if (!name.data || (type != TYPE_MODULE && bytes_is(name, type_of(type)->name)))
+            return true;
+    reply_error(call->reply, "unknown type name '%.*s'", BYTES_SHOWN(name, 64));
+    return false;
+}
+
+/* Whether the client may read the slot here, which is locked. If not, the redirect has been
+ * replied, or call->retry is set. */
+static bool scan_is_served(struct call *call, struct slot *slot)
+{
+    struct redirect redirect = { .slot = slot, .flags = CMD_READONLY, .key_count = 1 };
+    call->retry = !call->in_exec && redirect_is_outdated(call->session, slot);
+    return !call->retry && redirect_is_served(call->session, call->reply, &redirect);
+}
+
+/* False: the cursor's slot is not served here, see scan_is_served. */
+static bool scan_served_slots(struct call *call, struct scan_args *args, struct scan_result *result)
+{
+    struct slot *first = store_slot(call->store, call->database, args->cursor.slot);
+    call_lock_slot(call, first);
+    unsigned serving = first->serving;
+    bool is_served = scan_is_served(call, first);
+    if (is_served)
+        scan_step(call, args, first, result);
+    call_unlock_slot(call, first);
+    bool goes_on = is_served && serving != SLOT_IMPORTING; /* ASKING is for one slot */
+    while (goes_on && args->cursor.slot <= args->last && result->seen < args->count) {
+        struct slot *slot = store_slot(call->store, call->database, args->cursor.slot);
+        call_lock_slot(call, slot);
+        goes_on = slot->serving == serving && !redirect_is_outdated(call->session, slot);
+        if (goes_on)
+            scan_step(call, args, slot, result);
+        call_unlock_slot(call, slot);
+    }
+    return is_served;
+}
+
+/* CLUSTERSCAN cursor [MATCH pattern] [COUNT count] [TYPE type] [SLOT slot] */
+static void scan_clusterscan(struct call *call)
+{
+    struct scan_args args = {
+        .count = 10, .filter = { .all = true }, .last = SLOT_COUNT - 1, .takes_slot = true
+    };
+    if (!call_check_cluster(call) || !scan_parse_options(call, &args) ||
+        !scan_check_type(call, args.filter.type))
+        return;
+    uint32_t origin = store_hash(call->store, BYTES("origin")) & 0xffffff;
+    bool begins = bytes_is(call->argv[1], "0");
+    if (begins) {
+        args.cursor.slot = args.has_slot ? args.last : 0;
+    } else if (!scan_cursor_parse_routed(call->argv[1], origin, &args.cursor)) {
+        reply_error(call->reply, "Invalid cursor");
+        return;
+    } else if (args.has_slot && args.cursor.slot != args.last) {
+        reply_error(call->reply, "Cursor slot mismatch with SLOT argument");
+        return;
+    }
+    unsigned routed =
+        args.cursor.slot; /* the client has chosen this node for it, unless it begins */
+    scan_narrow(&args);
+    struct scan_result result = scan_begin_result(call);
+    if (!begins && args.cursor.slot == routed && routed <= args.last &&
+        !scan_served_slots(call, &args, &result))
+        return;
+    if (args.cursor.slot > args.last)
+        args.cursor.slot = SLOT_COUNT;
+    struct buffer cursor = { 0 };
+    scan_cursor_append_routed(&cursor, args.cursor, origin);
+    scan_reply_result(call, buffer_bytes(&cursor), &result);
+    buffer_free(&cursor);
 }
 
 /* ---- RANDOMKEY ---- */
@@ -317,6 +438,15 @@ static void scan_randomkey(struct call *call)
 /* ---- The table ---- */
 
 const struct command scan_commands[] = {
+    { "clusterscan", scan_clusterscan, -2, CMD_READONLY | CMD_ALL_SLOTS,
+        KEYS(ONE_KEY(KEY_NOT_KEY | KEY_CURSOR)), .categories = "@keyspace", .group = "cluster",
+        .since = "9.1.0", .complexity = "O(N) for a whole scan, N keys and slots in the cluster",
+        .summary = "Iterates over the keys of the whole cluster; each cursor is routed like a key",
+        .tips =
+            TIPS("nondeterministic_output", "request_policy:special", "response_policy:special"),
+        .args = ARGS(ARG("cursor", ARG_STRING), OPTION("pattern", ARG_PATTERN, "MATCH", NULL),
+            OPTION("count", ARG_INTEGER, "COUNT", NULL), OPTION("type", ARG_STRING, "TYPE", NULL),
+            OPTION("slot", ARG_INTEGER, "SLOT", NULL)) },
     { "dbsize", scan_dbsize, 1, CMD_READONLY | CMD_FAST | CMD_AFTER_PARKED,
         .categories = "@keyspace", .group = "server", .since = "1.0.0", .complexity = "O(1)",
         .summary = "Counts the keys in the current database",

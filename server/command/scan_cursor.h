@@ -1,8 +1,8 @@
-/* The cursor of SCAN, and the slot that a pattern belongs to. */
+/* The cursors of SCAN and CLUSTERSCAN, and the slot that a pattern belongs to. */
 #ifndef SERVER_COMMAND_SCAN_CURSOR_H
 #define SERVER_COMMAND_SCAN_CURSOR_H
 
-#include "common/bytes.h"
+#include "common/buffer.h"
 #include <stdint.h>
 
 /* A position of a scan. Slots are scanned in ascending order, and each slot from position 0 up to
@@ -20,6 +20,15 @@ struct scan_cursor scan_cursor_unpack(uint64_t number);
 /* Parses decimal digits, with or without a sign (-1 is 2^64 - 1); an empty text is 0. False: the
  * text is anything else, or has more than 64 bits. */
 bool scan_cursor_parse(struct bytes text, struct scan_cursor *cursor);
+
+/* The cursor of CLUSTERSCAN is "origin-{tag}-position". The tag makes it hash to its slot, so that
+ * clients send it to the node that serves this slot. A position means something only in the order
+ * of one process; `origin` is a fingerprint of that order, or 0 at the start of a slot. "0" is the
+ * end. Any thread. */
+void scan_cursor_append_routed(struct buffer *out, struct scan_cursor cursor, uint32_t origin);
+/* Parses such a cursor other than "0". One of another origin becomes the start of its slot. False:
+ * the text has another form. */
+bool scan_cursor_parse_routed(struct bytes text, uint32_t origin, struct scan_cursor *cursor);
 
 /* Whether all names that match the glob pattern belong to one slot: the pattern has a {tag} without
  * special characters before its end, or has no special characters at all. */

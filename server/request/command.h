@@ -66,6 +66,9 @@ enum key_spec_flag {
     KEY_NOT_KEY = 1 << 8,
     KEY_INCOMPLETE = 1 << 9,
     KEY_VARIABLE_FLAGS = 1 << 10,
+    /* Our own, and not shown. With KEY_NOT_KEY: only clients route by it; the command itself locks
+     * slots and redirects. */
+    KEY_CURSOR = 1 << 11,
 };
 
 enum key_begin { KEY_BEGIN_NONE, KEY_BEGIN_INDEX, KEY_BEGIN_KEYWORD, KEY_BEGIN_UNKNOWN };

@@ -102,7 +102,7 @@ static int command_keys_list_all(
     const struct key_spec *option =
         command_keys_find_option(search->command, argv, argc, &option_begin);
     for (const struct key_spec *spec = search->command->keys; spec && spec->begin; spec++) {
-        if (!search->routed && spec->flags & KEY_NOT_KEY)
+        if (spec->flags & KEY_NOT_KEY && (!search->routed || spec->flags & KEY_CURSOR))
             continue;
         int begin = spec->begin == KEY_BEGIN_INDEX && spec->index < argc ? spec->index : 0;
         if (spec == option)

@@ -32,9 +32,8 @@ static const char *ask(struct client *client, const char *line)
     return text;
 }
 
-static void run(const char *path)
+static void run_at(struct node *node, const char *path)
 {
-    struct node *node = node_start("");
     struct buffer record = { 0 };
     const char *command = "", *reply = "";
     char *rest = file_read(path, NULL);
@@ -60,6 +59,11 @@ static void run(const char *path)
     buffer_free(&record);
 }
 
+static void run(const char *path)
+{
+    run_at(node_start(""), path);
+}
+
 Test(recorded, string_conditions)
 {
     run("tests/interop/recorded/string_conditions.txt");
@@ -83,4 +87,9 @@ Test(recorded, client_filters)
 Test(recorded, commandlog)
 {
     run("tests/interop/recorded/commandlog.txt");
+}
+
+Test(recorded, slots)
+{
+    run_at(node_start_owner(""), "tests/interop/recorded/slots.txt");
 }

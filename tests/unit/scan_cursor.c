@@ -95,3 +95,18 @@ Test(scan_cursor, patterns_with_a_hash_tag_need_only_one_slot)
             cr_assert_eq(slot, slot_of_key(bytes_of(cases[i].key)), "%s", cases[i].pattern);
     }
 }
+
+Test(scan_cursor, routed_cursors_hash_to_their_slots_and_keep_positions_at_their_origin)
+{
+    struct buffer text = { 0 };
+    struct scan_cursor cursor;
+    for (uint32_t slot = 0; slot < SLOT_COUNT; slot++) {
+        text.len = 0;
+        scan_cursor_append_routed(&text, (struct scan_cursor){ slot, UINT32_MAX }, 7);
+        cr_assert(scan_cursor_parse_routed(buffer_bytes(&text), 7, &cursor));
+        cr_assert(cursor.slot == slot && cursor.position == UINT32_MAX, "slot %u", slot);
+    }
+    cr_assert(scan_cursor_parse_routed(buffer_bytes(&text), 8, &cursor));
+    cr_assert(cursor.slot == SLOT_COUNT - 1 && cursor.position == 0);
+    buffer_free(&text);
+}
