@@ -5,6 +5,7 @@
 #include "server/cluster/endpoint.h"
 #include "server/command/cluster_admin.h"
 #include "server/command/cluster_slot_stats.h"
+#include "server/command/flush.h"
 #include "server/config/config.h"
 #include "server/dispatch/slot_scan.h"
 #include "server/request/command_rows.h"
@@ -341,6 +342,8 @@ static const struct command_arg range_args[] = { ARG("start-slot", ARG_INTEGER),
     ARG("end-slot", ARG_INTEGER), { 0 } };
 static const struct command_arg failover_args[] = { TOKEN("force", "FORCE"),
     TOKEN("takeover", "TAKEOVER"), { 0 } };
+static const struct command_arg flush_args[] = { TOKEN("async", "ASYNC"), TOKEN("sync", "SYNC"),
+    { 0 } };
 static const struct command_arg reset_args[] = { TOKEN("hard", "HARD"), TOKEN("soft", "SOFT"),
     { 0 } };
 static const struct command_arg setslot_args[] = { WITH("node-id", ARG_STRING, "IMPORTING"),
@@ -381,6 +384,11 @@ static const struct command cluster_subcommands[] = {
     ROW("failover", cluster_admin_failover, -2, CHANGE, "3.0.0", "O(1)",
         "Promotes this replica to primary; nothing is lost while the old primary is reachable",
         .args = ARGS(CHOICE("options", ARG_OPTIONAL, failover_args))),
+    ROW("flushslot", flush_flushslot, -3,
+        CMD_WRITE | CMD_ADMIN | CMD_NO_ASYNC_LOADING | CMD_ALL_SLOTS, "9.0.0",
+        "O(N), N keys in the slot", "Deletes all keys that this node has in a slot",
+        .categories = "@keyspace",
+        .args = ARGS(ARG("slot", ARG_INTEGER), CHOICE("flush-type", ARG_OPTIONAL, flush_args))),
     ROW("flushslots", cluster_admin_flushslots, 2, CHANGE, "3.0.0", "O(1)",
         "Makes all slots of this node unassigned; the node must be empty"),
     ROW("forget", cluster_admin_forget, 3, CHANGE, "3.0.0", "O(1)",

@@ -1,6 +1,8 @@
-/* FLUSHALL and FLUSHDB. The locks of all slots are held for a moment: the slots' tables are taken
- * out, which is quick, and the command is journaled. So the journal has every write on the same
- * side of the flush as the data set. The tables are freed later. */
+/* FLUSHALL, FLUSHDB and CLUSTER FLUSHSLOT. The locks of all slots are held for a moment: the slots'
+ * tables are taken out, which is quick, and the command is journaled. So the journal has every
+ * write on the same side of the flush as the data set. The tables are freed later. */
+#include "server/command/flush.h"
+
 #include "server/config/config.h"
 #include "server/dispatch/async_reply.h"
 #include "server/dispatch/dispatch.h"
@@ -8,6 +10,7 @@
 #include "server/dispatch/watch.h"
 #include "server/journal/journal.h"
 #include "server/persistence/rdb_save.h"
+#include "server/pubsub/notify.h"
 #include "server/pubsub/tracking.h"
 #include "server/request/command_rows.h"
 #include "server/request/condition.h"
@@ -214,13 +217,14 @@ static void flush_late_keys(struct call *call, const struct flush *flush)
     }
 }
 
-static bool flush_parse_mode(struct call *call, bool *lazily)
+/* at: the position of the optional last argument. */
+static bool flush_parse_mode(struct call *call, int at, bool *lazily)
 {
     *lazily = config_is(CONFIG_LAZYFREE_LAZY_USER_FLUSH);
-    if (call->argc == 1)
+    if (call->argc == at)
         return true;
-    *lazily = bytes_is(call->argv[1], "ASYNC");
-    if (call->argc == 2 && (*lazily || bytes_is(call->argv[1], "SYNC")))
+    *lazily = bytes_is(call->argv[at], "ASYNC");
+    if (call->argc == at + 1 && (*lazily || bytes_is(call->argv[at], "SYNC")))
         return true;
     call_error_syntax(call);
     return false;
@@ -229,7 +233,7 @@ static bool flush_parse_mode(struct call *call, bool *lazily)
 static void flush_run(struct call *call, bool all)
 {
     bool lazily;
-    if (!flush_parse_mode(call, &lazily))
+    if (!flush_parse_mode(call, 1, &lazily))
         return;
     struct flush *flush = memory_alloc_zeroed(1, sizeof(*flush));
     flush->saves = all && !(condition_all() & CONDITION_LOADING);
@@ -258,6 +262,81 @@ static void flush_flushall(struct call *call)
 static void flush_flushdb(struct call *call)
 {
     flush_run(call, false);
+}
+
+/* ---- One slot ----
+ *
+ * The journal gets DEL commands, which every replica and every reader of the append-only file
+ * understands. */
+
+enum { DELETED_AT_ONCE = 128 };
+
+struct flush_deletion {
+    struct call *call;
+    struct bytes argv[1 + DELETED_AT_ONCE];
+    int argc;
+};
+
+static void flush_journal_deletion(struct flush_deletion *deletion)
+{
+    struct call *call = deletion->call;
+    if (deletion->argc > 1)
+        call_effect(call, deletion->argv, deletion->argc);
+    if (!call->executor->run.in_transaction)
+        call_flush_effects(call->executor, call->session);
+    deletion->argc = 1;
+}
+
+static void flush_announce_key(void *arg, table_cell *cell)
+{
+    struct flush_deletion *deletion = arg;
+    struct call *call = deletion->call;
+    struct bytes name = entry_key(table_cell_entry(cell));
+    call_changed(call);
+    tracking_touch(call->executor, call->session->id, name);
+    if (atomic_load_explicit(&notify_classes, memory_order_relaxed) & NOTIFY_GENERIC)
+        notify_send(call, name, NOTIFY_GENERIC, "del");
+    deletion->argv[deletion->argc++] = name;
+    if (deletion->argc > DELETED_AT_ONCE)
+        flush_journal_deletion(deletion);
+}
+
+/* The slot need not be this node's: the command is meant for keys that are left over. A primary
+ * may also send it to a replica outside its cluster. */
+void flush_flushslot(struct call *call)
+{
+    unsigned number;
+    bool lazily;
+    if (call_from_client(call) && !call_check_cluster(call))
+        return;
+    if (call->argc > 4) {
+        call_error_subcommand(call);
+        return;
+    }
+    if (!slot_parse(call->argv[2], &number)) {
+        reply_error(call->reply, "Invalid or out of range slot");
+        return;
+    }
+    if (!flush_parse_mode(call, 3, &lazily))
+        return;
+    struct slot *slot = store_slot(call->store, call->database, number);
+    struct flush *flush = memory_alloc_zeroed(1, sizeof(*flush));
+    flush->slots = memory_copy(&slot, sizeof(slot));
+    flush->slot_count = 1;
+    bool locks = !call->executor->run.holds_all_slots;
+    if (locks && !call_lock_slots(call, flush->slots, &flush->slot_count)) {
+        flush_free(flush);
+        return;
+    }
+    struct flush_deletion deletion = { call, { BYTES("DEL") }, 1 };
+    store_visit(slot, flush_announce_key, &deletion);
+    flush_journal_deletion(&deletion);
+    flush_take_tables(call, flush);
+    if (locks) {
+        slot_locks_finish(call->executor, &slot, 1);
+        store_unlock_many(&slot, 1);
+    }
+    flush_finish(call, flush, lazily);
 }
 
 /* ---- The table ---- */

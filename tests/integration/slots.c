@@ -1,5 +1,6 @@
 /* Commands for the keys of whole slots. */
 #include "tests/support/cluster.h"
+#include "tests/support/raw.h"
 #include "tests/support/scratch.h"
 #include "tests/support/wait.h"
 #include <stdlib.h>
@@ -34,4 +35,28 @@ Test(slots, clusterscan_finds_each_key_once_by_following_redirects)
     }
     for (int i = 0; i < KEYS; i++)
         cr_assert(seen[0][i] == 1 && seen[1][i] == 1, "key %d: %d, %d", i, seen[0][i], seen[1][i]);
+}
+
+Test(slots, flushslot_reaches_older_replicas_and_subscribers)
+{
+    struct node *primary =
+        node_start_owner("repl-diskless-sync-delay 0\nnotify-keyspace-events Kg\n");
+    struct node *replica =
+        node_start_program("redis-server", "replicaof 127.0.0.1 %d\n", node_port(primary));
+    node_expect(primary, "OK", "SET b 1");
+    node_expect(primary, "OK", "SET c 1");
+    node_expect(
+        primary, "(nil)", "EVAL %s 0", "for i = 1, 300 do redis.call('set', '{a}' .. i, i) end");
+    wait_until(10000, node_in_sync(replica, primary));
+    struct raw *subscriber =
+        raw_open_subscriber(node_port(primary), "SUBSCRIBE __keyspace@0__:{a}7");
+    node_expect(primary, "OK", "CLUSTER FLUSHSLOT 15495");
+    raw_expect_message(subscriber, "message", "__keyspace@0__:{a}7", "del");
+    node_expect(primary, "OK", "MULTI");
+    node_expect(primary, "QUEUED", "CLUSTER FLUSHSLOT 3300");
+    node_expect(primary, "[OK]", "EXEC");
+    wait_until(10000, node_in_sync(replica, primary));
+    node_expect(primary, "[c]", "KEYS *");
+    node_expect(replica, "[c]", "KEYS *");
+    raw_close(subscriber);
 }
