@@ -22,11 +22,21 @@ static void save_command(struct call *call)
         async_reply_send_result(async_reply, &error);
 }
 
+static void save_cancel(struct call *call)
+{
+    if (rdb_save_cancel_background())
+        reply_simple(call->reply, "Background saving cancelled");
+    else
+        reply_error(call->reply, "Background saving is currently not in progress or scheduled");
+}
+
 static void save_bgsave(struct call *call)
 {
     struct error error;
     bool schedule = call->argc == 2 && bytes_is(call->argv[1], "SCHEDULE");
-    if (call->argc > 1 && !schedule)
+    if (call->argc == 2 && bytes_is(call->argv[1], "CANCEL"))
+        save_cancel(call);
+    else if (call->argc > 1 && !schedule)
         call_error_syntax(call);
     else if (!rdb_save_begin(schedule, NULL, NULL, &error))
         reply_error(call->reply, "%s", error.text);
@@ -51,6 +61,12 @@ static void save_bgrewriteaof(struct call *call)
                                       : "Background append only file rewriting started");
 }
 
+static const struct command_arg bgsave_operations[] = {
+    { "schedule", ARG_PURE_TOKEN, 0, "SCHEDULE", 0, "3.2.2", NULL },
+    { "cancel", ARG_PURE_TOKEN, 0, "CANCEL", 0, "8.1.0", NULL },
+    { 0 },
+};
+
 const struct command save_commands[] = {
     { "save", save_command, 1,
         .flags = CMD_ADMIN | CMD_NOSCRIPT | CMD_NO_ASYNC_LOADING | CMD_NO_MULTI | CMD_ALL_SLOTS,
@@ -58,9 +74,10 @@ const struct command save_commands[] = {
         .summary = "Saves the data set to the RDB file, and replies when that is done" },
     { "bgsave", save_bgsave, -1, .flags = CMD_ADMIN | CMD_NOSCRIPT | CMD_NO_ASYNC_LOADING,
         .group = "server", .since = "1.0.0", .complexity = "O(1)",
-        .summary = "Saves the data set to the RDB file in the background",
-        .history = HISTORY({ "3.2.2", "New option `SCHEDULE`" }),
-        .args = ARGS(OPTION("schedule", ARG_PURE_TOKEN, "SCHEDULE", "3.2.2")) },
+        .summary = "Saves the data set to the RDB file in the background, or cancels that",
+        .history =
+            HISTORY({ "3.2.2", "New option `SCHEDULE`" }, { "8.1.0", "New option `CANCEL`" }),
+        .args = ARGS(CHOICE("operation", ARG_OPTIONAL, bgsave_operations)) },
     { "lastsave", save_lastsave, 1, .flags = CMD_LOADING | CMD_STALE | CMD_FAST,
         .categories = "@admin @dangerous", .group = "server", .since = "1.0.0",
         .complexity = "O(1)", .summary = "Returns the Unix time when the RDB file was last saved",

@@ -34,6 +34,7 @@ static struct {
     struct save *wanted_by;   /* who waits for that one */
     const struct snapshot_target *target; /* of the running save */
     bool cancelled;                       /* the running save was: that is no failure */
+    bool is_awaited;                      /* somebody waits for the running save */
     bool last_cancelled, last_ok;
     int64_t last_save, last_try, started; /* Unix seconds */
     int64_t last_seconds;                 /* -1: none yet */
@@ -41,6 +42,9 @@ static struct {
     uint64_t saves, last_copied;
     int64_t refusing_since; /* monotonic ms: since when clients can't write; 0: they can */
 } state = { .last_ok = true, .last_seconds = -1 };
+
+/* BGSAVE CANCEL has ended the running save. Written under mutex; the snapshotter reads it. */
+static _Atomic bool abandoned;
 
 static uint64_t rdb_save_count_changes(void)
 {
@@ -140,8 +144,8 @@ static void rdb_save_record_result(const struct error *error, bool is_awaited)
     uint64_t copied = snapshotter_progress(snapshotter).copied;
     pthread_mutex_lock(&mutex);
     state.last_copied = copied;
-    state.saving = false;
     state.target = NULL;
+    state.cancelled = atomic_exchange(&abandoned, false) || state.cancelled;
     state.last_ok = !error || (state.last_ok && (is_awaited || state.cancelled));
     state.last_cancelled = error && state.cancelled;
     state.cancelled = false;
@@ -155,8 +159,8 @@ static void rdb_save_record_result(const struct error *error, bool is_awaited)
     struct save *waiting = state.wanted_by;
     state.save_wanted = false;
     state.wanted_by = NULL;
-    if (again)
-        state.saving = true;
+    state.saving = again;
+    state.is_awaited = waiting != NULL;
     rdb_save_update_condition();
     pthread_mutex_unlock(&mutex);
     rdb_save_log_result(error, is_awaited);
@@ -180,8 +184,12 @@ static void rdb_save_done(void *context, const struct error *error)
 static void rdb_save_start(struct save *save)
 {
     char *path = config_text(CONFIG_DBFILENAME);
-    struct snapshot_target *target = snapshot_file_create(&(struct snapshot_file_options){
-        .path = path, .begin = rdb_save_begins, .done = rdb_save_done, .context = save });
+    struct snapshot_target *target =
+        snapshot_file_create(&(struct snapshot_file_options){ .path = path,
+            .begin = rdb_save_begins,
+            .done = rdb_save_done,
+            .context = save,
+            .abandoned = &abandoned });
     pthread_mutex_lock(&mutex);
     state.started = state.last_try = clock_unix_ms() / 1000;
     state.target = target;
@@ -206,6 +214,8 @@ bool rdb_save_begin(bool schedule, rdb_save_done_fn *done, void *context, struct
             state.wanted_by = save;
         }
     }
+    if (!busy)
+        state.is_awaited = save != NULL;
     state.saving = true;
     pthread_mutex_unlock(&mutex);
     if (busy)
@@ -222,6 +232,21 @@ bool rdb_save_after_flush(rdb_save_done_fn *done, void *context)
         snapshotter_cancel_one(snapshotter, state.target, "FLUSHALL has deleted the data");
     pthread_mutex_unlock(&mutex);
     return config_text_is_set(CONFIG_SAVE) && rdb_save_begin(true, done, context, NULL);
+}
+
+bool rdb_save_cancel_background(void)
+{
+    pthread_mutex_lock(&mutex);
+    bool ends = state.saving && !state.is_awaited;
+    bool unschedules = state.save_wanted && !state.wanted_by;
+    if (ends)
+        atomic_store(&abandoned, true);
+    if (ends && state.target) /* faster than its next write */
+        snapshotter_cancel_one(snapshotter, state.target, "the save was cancelled");
+    if (unschedules)
+        state.save_wanted = false;
+    pthread_mutex_unlock(&mutex);
+    return ends || unschedules;
 }
 
 /* ---- Save points ---- */

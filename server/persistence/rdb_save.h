@@ -25,6 +25,10 @@ bool rdb_save_begin(bool schedule, rdb_save_done_fn *done, void *context, struct
 /* After FLUSHALL: cancels a running save. Where save points are set, it writes a new file, so that
  * the keys do not come back at the next start, and calls done. False: none are set. */
 bool rdb_save_after_flush(rdb_save_done_fn *done, void *context);
+/* BGSAVE CANCEL: ends the running save and drops the scheduled one, unless SAVE, FLUSHALL or a
+ * shutdown waits for them. The old file stays, and rewrites of the AOF and full syncs go on. False:
+ * there is no such save. */
+bool rdb_save_cancel_background(void);
 /* Begins a save if a save point is reached, or if writes are refused because the last one has
  * failed. now: Unix time in seconds. */
 void rdb_save_if_due(int64_t now);

@@ -13,11 +13,19 @@ struct file_target {
     struct rdb_sink sink;
 };
 
+static bool snapshot_file_is_wanted(const struct file_target *file, struct error *error)
+{
+    return !file->options.abandoned || !*file->options.abandoned ||
+           error_set(error, "the save was cancelled");
+}
+
 static bool snapshot_file_prepare(void *context, struct error *error)
 {
     struct file_target *file = context;
-    file->created = rdb_file_create(&file->file, file->path, error);
-    file->sink = rdb_file_sink(&file->file);
+    file->created =
+        snapshot_file_is_wanted(file, error) && rdb_file_create(&file->file, file->path, error);
+    if (file->created)
+        file->sink = rdb_file_sink(&file->file);
     return file->created;
 }
 
@@ -30,7 +38,8 @@ static bool snapshot_file_begin(void *context, struct error *error)
 static bool snapshot_file_write(void *context, struct bytes data, struct error *error)
 {
     struct file_target *file = context;
-    return file->sink.write(file->sink.context, data, error);
+    return snapshot_file_is_wanted(file, error) &&
+           file->sink.write(file->sink.context, data, error);
 }
 
 static void snapshot_file_finish(void *context, const struct error *error)

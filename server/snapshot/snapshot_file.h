@@ -13,6 +13,9 @@ struct snapshot_file_options {
      * Otherwise no file was written, and an older one is unchanged. */
     void (*done)(void *context, const struct error *error);
     void *context;
+    /* May be NULL. Once any thread has set it, the file is given up, and the old one stays. Other
+     * targets of the same snapshot go on. */
+    const _Atomic bool *abandoned;
 };
 
 /* To be passed to snapshotter_request. Frees itself after `done`. */

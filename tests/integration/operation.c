@@ -567,6 +567,31 @@ Test(operation, the_log_tells_how_saves_end)
 }
 
 /* Programs look once after BGSAVE to learn how much there is to save. */
+Test(operation, bgsave_cancel_keeps_the_old_file_and_is_no_failure)
+{
+    const char *none = "-ERR Background saving is currently not in progress or scheduled";
+    struct node *node = node_start("save 3600 1000000\n");
+    node_expect(node, none, "BGSAVE CANCEL");
+    node_expect(node, "OK", "SAVE");
+    node_expect(node, "(nil)", "EVAL %s 0", "for i = 1, 10000 do redis.call('set', i, i) end");
+    node_expect(node, "OK", "CONFIG SET rdb-key-save-delay 20000");
+    node_expect(node, "Background saving started", "BGSAVE");
+    node_expect(node, "Background saving started", "BGSAVE SCHEDULE");
+    node_expect(node, "Background saving cancelled", "BGSAVE CANCEL");
+    wait_until(10000, node_info_is(node, "rdb_bgsave_in_progress", "0"));
+    cr_expect(node_info_is(node, "rdb_last_bgsave_status", "ok"));
+    cr_expect_eq(node_info_number(node, "rdb_saves"), 1);
+
+    struct client *saver = client_open(node_port(node));
+    cr_assert(client_queue(saver, "SAVE") && client_flush(saver));
+    wait_until(10000, node_info_is(node, "rdb_bgsave_in_progress", "1"));
+    node_expect(node, none, "BGSAVE CANCEL");
+    node_kill(node);
+    client_close(saver);
+    node_restart(node);
+    node_expect(node, "0", "DBSIZE");
+}
+
 Test(operation, info_shows_the_keys_of_a_save_at_once)
 {
     struct node *node = node_start("cluster-enabled no\nenable-debug-command yes\n");

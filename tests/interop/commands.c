@@ -28,6 +28,8 @@ static const struct {
     { "zscan", "arguments", "the option NOSCORES of Valkey 8.1" },
     { "set", "arguments", "the conditions of Redis 8.4" },
     { "set", "history", "the conditions of Redis 8.4" },
+    { "bgsave", "arguments", "the option CANCEL of Valkey 8.1" },
+    { "bgsave", "history", "the option CANCEL of Valkey 8.1" },
     { "migrate", "keys",
         "the option KEYS without an empty key before it is an error of MIGRATE itself" },
     { "client|kill", "arguments", "the filters of Valkey 9" },
