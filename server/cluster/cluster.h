@@ -98,6 +98,7 @@ void cluster_configure(struct cluster *cluster, const struct cluster_config *con
  * owner. Both are logged. Does nothing on a replica. */
 void cluster_verify_keys(struct cluster *cluster, int64_t now);
 
+enum { CLUSTER_FAILOVER_TIMEOUT = 5000 /* ms; of a manual failover */ };
 enum { CLUSTER_TICK = 100 /* ms */ };
 void cluster_tick(struct cluster *cluster, int64_t now);
 /* After how many ms the next tick must come: CLUSTER_TICK, or up to 1000 while all is well. Any

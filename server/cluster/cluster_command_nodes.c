@@ -142,6 +142,14 @@ bool cluster_failover(
     return true;
 }
 
+bool cluster_hand_over(struct cluster *cluster, int64_t now)
+{
+    cluster_begin_input(cluster, now);
+    bool invited = manual_failover_invite(cluster);
+    cluster_end_input(cluster);
+    return invited;
+}
+
 static void cluster_forget_all(struct cluster *cluster)
 {
     for (size_t i = cluster->nodes.count; i-- > 0;)

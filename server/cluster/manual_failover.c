@@ -10,6 +10,9 @@
  * A replica that has never completed a synchronization has nothing to take over with: it refuses.
  * While one is under way, equal offsets mean nothing, so step 3 needs the link to the primary.
  *
+ * A primary can invite a replica to do this (SHUTDOWN FAILOVER), with an MFSTART in the opposite
+ * direction. Redis and Valkey ignore that message.
+ *
  * With FORCE, only step 4 is done. After five seconds the failover is given up; the clients of the
  * primary wait for at most ten. */
 #include "server/cluster/manual_failover.h"
@@ -19,7 +22,7 @@
 
 #include <inttypes.h>
 
-enum { TIMEOUT = 5000 /* ms */, PAUSE_FACTOR = 2 };
+enum { TIMEOUT = CLUSTER_FAILOVER_TIMEOUT, PAUSE_FACTOR = 2 };
 
 void manual_failover_end(struct cluster *cluster)
 {
@@ -47,6 +50,34 @@ void manual_failover_link_up(struct cluster *cluster, struct cluster_node *node)
     if (manual->deadline != 0 && node == cluster->myself->primary && !manual->may_start &&
         !manual->has_offset)
         outgoing_header_only(cluster, node, MESSAGE_MFSTART, 0);
+}
+
+bool manual_failover_invite(struct cluster *cluster)
+{
+    struct cluster_node *best = NULL;
+    for (size_t i = 0; i < cluster->nodes.count; i++) {
+        struct cluster_node *node = cluster->nodes.items[i];
+        if (node->primary == cluster->myself && link_is_up(node) &&
+            !node_has(node, NODE_PFAIL | NODE_FAIL | NODE_NO_FAILOVER) &&
+            (best == NULL || node->offset > best->offset))
+            best = node;
+    }
+    if (best == NULL)
+        return false;
+    cluster_log(cluster, LOG_NOTICE, "Asking replica %s to take over", best->id.text);
+    outgoing_header_only(cluster, best, MESSAGE_MFSTART, 0);
+    return true;
+}
+
+void manual_failover_invited(struct cluster *cluster, const struct cluster_node *primary)
+{
+    if (primary != cluster->myself->primary || cluster->config.replica_no_failover ||
+        cluster->manual_failover.deadline != 0 ||
+        !cluster->host.replication(cluster->host.context).has_data)
+        return;
+    cluster_log(
+        cluster, LOG_NOTICE, "The primary is shutting down and asks this node to take over");
+    manual_failover_begin(cluster, false);
 }
 
 /* If the same replica asks again, writes stay paused: the last offset may be on its way already. */

@@ -35,4 +35,10 @@ void manual_failover_check(struct cluster *cluster);
 /* On both, whether it has succeeded or not; does nothing if none is under way. */
 void manual_failover_end(struct cluster *cluster);
 
+/* On a primary: asks the reachable replica with the highest offset to begin a manual failover.
+ * False: there is none that may take over. */
+bool manual_failover_invite(struct cluster *cluster);
+/* That request has come from this node. */
+void manual_failover_invited(struct cluster *cluster, const struct cluster_node *primary);
+
 #endif

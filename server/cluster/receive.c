@@ -253,9 +253,14 @@ static void receive_auth_ack(struct cluster *cluster, struct incoming *in)
     election_vote_received(cluster, in->sender, in->message->current_epoch);
 }
 
+/* The sender's role is that in the message: a late request of a replica that has taken over since
+ * is no invitation. */
 static void receive_mfstart(struct cluster *cluster, struct incoming *in)
 {
-    manual_failover_requested(cluster, in->sender);
+    if (node_id_is_set(&in->message->primary))
+        manual_failover_requested(cluster, in->sender);
+    else
+        manual_failover_invited(cluster, in->sender);
 }
 
 static void receive_update(struct cluster *cluster, struct incoming *in)

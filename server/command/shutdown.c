@@ -1,11 +1,13 @@
 /* SHUTDOWN, and how the server shuts down, whoever asks for it. Worker 0 goes through the steps,
  * ten times a second, and never waits in one of them:
  *
- *   1. Writes are paused.
- *   2. MIGRATEs and long scripts end, replicas catch up, and an append-only file that is new gets
+ *   1. With FAILOVER, a replica takes over by a manual failover, or the time for that runs out.
+ *      With SAFE, the shutdown fails if this node still has slots.
+ *   2. Writes are paused.
+ *   3. MIGRATEs and long scripts end, replicas catch up, and an append-only file that is new gets
  *      all data, until the time-out is over.
- *   3. The data is saved, in the snapshotter's thread.
- *   4. The workers stop, and main.c closes everything.
+ *   4. The data is saved, in the snapshotter's thread.
+ *   5. The workers stop, and main.c closes everything.
  *
  * With NOSAVE, no step waits for a script.
  *
@@ -13,6 +15,9 @@
  * better than none. */
 #include "server/command/shutdown.h"
 
+#include "server/cluster/bus_thread.h"
+#include "server/cluster/cluster_command.h"
+#include "server/cluster/current_view.h"
 #include "server/command/migration.h"
 #include "server/config/config.h"
 #include "server/dispatch/async_reply.h"
@@ -49,8 +54,10 @@ static struct shutdown {
     bool decided;    /* the workers stop: it can't be aborted any more */
     unsigned number; /* tells it from a later one, if it is aborted */
     unsigned flags;
-    int64_t patient_until; /* Unix ms; then scripts are ended that keep writes from being paused */
-    int64_t deadline;      /* Unix ms; 0: writes are not paused yet */
+    int64_t patient_until;  /* Unix ms; then scripts are ended that keep writes from being paused */
+    int64_t deadline;       /* Unix ms; 0: writes are not paused yet */
+    int64_t failover_until; /* Unix ms; 0: no replica has been asked to take over */
+    bool may_leave;         /* step 1 is done */
     enum save_state save;
     struct error error;        /* of the save */
     struct callback *refusals; /* of clients that wait for the end */
@@ -67,7 +74,8 @@ bool shutdown_begin(unsigned flags, void (*refused)(void *arg), void *arg)
         shutdown_state.asked = true;
         shutdown_state.number++;
         shutdown_state.flags = flags;
-        shutdown_state.deadline = 0;
+        shutdown_state.deadline = shutdown_state.failover_until = 0;
+        shutdown_state.may_leave = false;
         shutdown_state.patient_until =
             clock_unix_ms() + config_number(CONFIG_SHUTDOWN_TIMEOUT) * 1000;
         shutdown_state.save = SAVE_NOT_BEGUN;
@@ -115,6 +123,63 @@ static bool shutdown_cancel(unsigned number)
 }
 
 /* ---- The steps, in worker 0 ---- */
+
+static bool shutdown_has_slots(void)
+{
+    const struct cluster_view *view = current_view_hold();
+    bool has = view && view->nodes[view->myself].slot_count > 0;
+    current_view_release(view);
+    return has;
+}
+
+/* In the bus thread. */
+static void shutdown_hand_over(struct cluster *cluster, int64_t now, void *number)
+{
+    if (cluster_hand_over(cluster, now))
+        return;
+    pthread_mutex_lock(&shutdown_mutex);
+    if (shutdown_is_open((unsigned)(uintptr_t)number))
+        shutdown_state.failover_until = clock_unix_ms();
+    pthread_mutex_unlock(&shutdown_mutex);
+}
+
+static bool shutdown_waits_for_failover(const struct shutdown *now)
+{
+    if (!(now->flags & SHUTDOWN_FAILOVER) || condition_all() & CONDITION_LOADING)
+        return false;
+    if (now->failover_until == 0) {
+        pthread_mutex_lock(&shutdown_mutex);
+        if (shutdown_is_open(now->number))
+            shutdown_state.failover_until = clock_unix_ms() + CLUSTER_FAILOVER_TIMEOUT;
+        pthread_mutex_unlock(&shutdown_mutex);
+        bus_thread_post(shutdown_hand_over, NULL, (void *)(uintptr_t)now->number);
+        return true;
+    }
+    if (clock_unix_ms() < now->failover_until)
+        return true;
+    log_write(LOG_WARNING, "No replica has taken over. SHUTDOWN FAILOVER needs a replica that runs "
+                           "slotd, is in sync and does not have cluster-replica-no-failover");
+    return false;
+}
+
+/* False: the shutdown has to wait, or has been cancelled. */
+static bool shutdown_leave_slots(const struct shutdown *now)
+{
+    if (shutdown_has_slots() && shutdown_waits_for_failover(now))
+        return false;
+    if ((now->flags & (SHUTDOWN_SAFE | SHUTDOWN_FORCE)) == SHUTDOWN_SAFE && shutdown_has_slots()) {
+        log_write(LOG_WARNING,
+            "This node is a primary with slots, so a shutdown with SAFE is refused. "
+            "Add FAILOVER to let a replica take over first");
+        shutdown_cancel(now->number);
+        return false;
+    }
+    pthread_mutex_lock(&shutdown_mutex);
+    if (shutdown_is_open(now->number))
+        shutdown_state.may_leave = true;
+    pthread_mutex_unlock(&shutdown_mutex);
+    return true;
+}
 
 /* False: a script that has written is still running, or the shutdown has been aborted in the
  * meantime. */
@@ -255,7 +320,7 @@ static void shutdown_tick(struct executor *executor, unsigned worker, unsigned w
     struct shutdown now = shutdown_state;
     pthread_mutex_unlock(&shutdown_mutex);
     if (!now.asked || now.decided || now.save == SAVE_RUNS ||
-        (!now.deadline && !shutdown_pause(&now)))
+        (!now.may_leave && !shutdown_leave_slots(&now)) || (!now.deadline && !shutdown_pause(&now)))
         return;
     bool in_time = !(now.flags & SHUTDOWN_NOW) && executor->now < now.deadline;
     if (in_time && shutdown_is_aof_incomplete())
@@ -290,7 +355,7 @@ static bool shutdown_parse_flag(struct bytes word, unsigned *flags)
         const char *word;
         enum shutdown_flag flag;
     } words[] = { { "save", SHUTDOWN_SAVE }, { "nosave", SHUTDOWN_NOSAVE }, { "now", SHUTDOWN_NOW },
-        { "force", SHUTDOWN_FORCE } };
+        { "force", SHUTDOWN_FORCE }, { "safe", SHUTDOWN_SAFE }, { "failover", SHUTDOWN_FAILOVER } };
     for (size_t i = 0; i < sizeof(words) / sizeof(*words); i++) {
         if (bytes_is(word, words[i].word)) {
             *flags |= words[i].flag;
@@ -366,7 +431,7 @@ static void shutdown_run_abort(struct call *call)
     reply_ok(call->reply);
 }
 
-/* SHUTDOWN [NOSAVE | SAVE] [NOW] [FORCE] [ABORT] */
+/* SHUTDOWN [NOSAVE | SAVE] [NOW] [FORCE] [SAFE] [FAILOVER] [ABORT] */
 static void shutdown_run(struct call *call)
 {
     unsigned flags = 0;
@@ -382,6 +447,10 @@ static void shutdown_run(struct call *call)
     }
     if (abort_it) {
         shutdown_run_abort(call);
+        return;
+    }
+    if (flags & SHUTDOWN_FAILOVER && !config_is(CONFIG_CLUSTER_ENABLED)) {
+        reply_error(call->reply, "SHUTDOWN FAILOVER is only supported in cluster mode.");
         return;
     }
     const char *busy = flags & SHUTDOWN_NOSAVE ? NULL : busy_script_error();
@@ -408,10 +477,13 @@ const struct command shutdown_commands[] = {
         .flags = CMD_ADMIN | CMD_NOSCRIPT | CMD_LOADING | CMD_STALE | CMD_ALLOW_BUSY | CMD_NO_MULTI,
         .group = "server", .since = "1.0.0", .complexity = "O(N) when saving, N keys in all",
         .summary = "Saves the data if save points are set, and exits",
-        .history = HISTORY({ "7.0.0", "New options `NOW`, `FORCE` and `ABORT`" }),
+        .history = HISTORY({ "7.0.0", "New options `NOW`, `FORCE` and `ABORT`" },
+            { "9.0.0", "New options `SAFE` and `FAILOVER`" }),
         .args = ARGS({ "nosave_save", ARG_ONEOF, ARG_OPTIONAL, NULL, 0, NULL, nosave_save },
             OPTION("now", ARG_PURE_TOKEN, "NOW", "7.0.0"),
             OPTION("force", ARG_PURE_TOKEN, "FORCE", "7.0.0"),
+            OPTION("safe", ARG_PURE_TOKEN, "SAFE", "9.0.0"),
+            OPTION("failover", ARG_PURE_TOKEN, "FAILOVER", "9.0.0"),
             OPTION("abort", ARG_PURE_TOKEN, "ABORT", "7.0.0")) },
     { 0 },
 };

@@ -7,10 +7,12 @@
 
 /* Options of a shutdown. */
 enum shutdown_flag {
-    SHUTDOWN_SAVE = 1,   /* save even without save points */
-    SHUTDOWN_NOSAVE = 2, /* do not save even with save points */
-    SHUTDOWN_NOW = 4,    /* do not wait for replicas that lag behind */
-    SHUTDOWN_FORCE = 8,  /* exit even if saving fails */
+    SHUTDOWN_SAVE = 1,      /* save even without save points */
+    SHUTDOWN_NOSAVE = 2,    /* do not save even with save points */
+    SHUTDOWN_NOW = 4,       /* do not wait for replicas that lag behind */
+    SHUTDOWN_FORCE = 8,     /* exit even if saving fails, or if SAFE objects */
+    SHUTDOWN_SAFE = 16,     /* do not exit as a primary with slots */
+    SHUTDOWN_FAILOVER = 32, /* let a replica take over first */
 };
 
 /* Handles SIGTERM and SIGINT in the event loop of worker 0. Before the workers start. */

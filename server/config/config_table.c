@@ -150,7 +150,8 @@ static bool config_check_oom_values(const char *text, struct error *error)
     return count == VALUES || error_set(error, "wrong number of arguments");
 }
 
-static const char *const shutdown_words[] = { "default", "save", "nosave", "now", "force" };
+static const char *const shutdown_words[] = { "default", "save", "nosave", "now", "force", "safe",
+    "failover" };
 enum {
     SHUTDOWN_WORDS = sizeof(shutdown_words) / sizeof(shutdown_words[0]),
     WORD_SAVE = 1,
@@ -178,7 +179,7 @@ static bool config_check_shutdown(const char *text, struct error *error)
     bool said[SHUTDOWN_WORDS] = { false };
     if (text[0] == '\0' || !config_parse_shutdown(text, said))
         return error_set(error, "argument(s) must be one of the following: default, save, "
-                                "nosave, now, force");
+                                "nosave, now, force, safe, failover");
     return !(said[WORD_SAVE] && said[WORD_NOSAVE]) ||
            error_set(error, "shutdown options SAVE and NOSAVE can't be used simultaneously");
 }

@@ -1,6 +1,7 @@
 /* Ends of a server that is in the middle of something: it must end soon, without a report of a
  * sanitizer, and with all data on disk. */
 #include "tests/support/bad_host.h"
+#include "tests/support/cluster.h"
 #include "tests/support/node.h"
 #include "tests/support/raw.h"
 #include "tests/support/scratch.h"
@@ -294,4 +295,24 @@ Test(shutdown, does_not_wait_for_a_name_server)
     node_expect(node, "OK", "REPLICAOF primary.example 6379");
     wait_until(10000, node_info_is(node, "master_link_status", "down"));
     stop_well(node);
+}
+
+Test(shutdown, with_failover_and_safe_exits_only_when_a_replica_has_taken_over)
+{
+    const char *refused = "-ERR Errors trying to SHUTDOWN. Check logs.";
+    struct cluster *cluster = cluster_start(1, 1, "cluster-replica-no-failover yes\n");
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[1];
+    node_expect(primary, "OK", "CONFIG SET shutdown-on-sigterm %s", "safe failover");
+    node_expect(primary, "[shutdown-on-sigterm, safe failover]", "CONFIG GET shutdown-on-sigterm");
+    node_expect(primary, refused, "SHUTDOWN SAFE");
+    wait_until(10000, cluster_sees(primary, replica, "nofailover"));
+    node_expect(primary, refused, "SHUTDOWN SAFE FAILOVER");
+    node_expect(replica, "OK", "CONFIG SET cluster-replica-no-failover no");
+    wait_until(10000, !cluster_sees(primary, replica, "nofailover"));
+    node_expect(primary, "OK", "SET k v");
+    /* A manual failover may time out on a busy machine. */
+    wait_until(30000, node_try(primary, "SHUTDOWN SAFE FAILOVER") == NULL);
+    cr_expect_eq(node_wait_exit(primary, 20000), 0);
+    wait_until(10000, node_has_role(replica, "master")); /* nobody else could have voted */
+    node_expect(replica, "v", "GET k");
 }

@@ -30,6 +30,8 @@ static const struct {
     { "set", "history", "the conditions of Redis 8.4" },
     { "bgsave", "arguments", "the option CANCEL of Valkey 8.1" },
     { "bgsave", "history", "the option CANCEL of Valkey 8.1" },
+    { "shutdown", "arguments", "the options SAFE and FAILOVER of Valkey 9" },
+    { "shutdown", "history", "the options SAFE and FAILOVER of Valkey 9" },
     { "migrate", "keys",
         "the option KEYS without an empty key before it is an error of MIGRATE itself" },
     { "client|kill", "arguments", "the filters of Valkey 9" },
