@@ -136,7 +136,9 @@ void cluster_tick(struct cluster *cluster, int64_t now)
 
 int cluster_tick_interval(const struct cluster *cluster)
 {
-    return health_is_quiet(cluster) ? health_quiet_interval(cluster) : CLUSTER_TICK;
+    return cluster->config.ping_interval == 0 && health_is_quiet(cluster)
+               ? health_quiet_interval(cluster)
+               : CLUSTER_TICK;
 }
 
 uint64_t cluster_link_accepted(

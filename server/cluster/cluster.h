@@ -29,7 +29,8 @@ enum { CLUSTER_BUS_PORT_OFFSET = 10000 }; /* bus port = client port + this, unle
 
 /* The cluster-* directives, and where this node listens. */
 struct cluster_config {
-    int64_t node_timeout; /* ms, at least 1 */
+    int64_t node_timeout;  /* ms, at least 1 */
+    int64_t ping_interval; /* ms; 0: half of the node timeout, which is also the limit */
     bool require_full_coverage;
     bool allow_reads_when_down; /* only copied into the views */
     bool allow_replica_migration;

@@ -36,6 +36,11 @@ bool cluster_count_failure_reports(
 /* DEBUG CLUSTERLINK KILL: closes the links to and from a node. They are opened again soon. */
 bool cluster_close_links(
     struct cluster *cluster, struct bytes id, bool to, bool from, int64_t now, struct error *error);
+/* DEBUG DROP-CLUSTER-PACKET-FILTER: received messages of this type (enum message_type) are dropped
+ * from now on. -2: all; any other number: none. */
+void cluster_drop_messages(struct cluster *cluster, int64_t type);
+/* DEBUG CLOSE-CLUSTER-LINK-ON-PACKET-DROP: whether the link of such a message is closed, too. */
+void cluster_close_on_drop(struct cluster *cluster, bool closes);
 /* CLUSTER SAVECONFIG */
 void cluster_save_conf(struct cluster *cluster, int64_t now);
 

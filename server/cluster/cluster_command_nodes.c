@@ -240,3 +240,16 @@ void cluster_save_conf(struct cluster *cluster, int64_t now)
     cluster_begin_input(cluster, now);
     effects_save(&cluster->effects, true);
 }
+
+void cluster_drop_messages(struct cluster *cluster, int64_t type)
+{
+    enum { ALL_TYPES = -2 };
+    cluster->dropped_types = type == ALL_TYPES                   ? UINT32_MAX
+                             : type >= 0 && type < MESSAGE_TYPES ? 1u << type
+                                                                 : 0;
+}
+
+void cluster_close_on_drop(struct cluster *cluster, bool closes)
+{
+    cluster->closes_on_drop = closes;
+}

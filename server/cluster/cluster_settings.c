@@ -15,6 +15,7 @@ static const struct cluster_setting {
     size_t offset, size; /* of the field */
 } cluster_settings[] = {
     SETTING(CONFIG_CLUSTER_NODE_TIMEOUT, node_timeout),
+    SETTING(CONFIG_CLUSTER_PING_INTERVAL, ping_interval),
     SETTING(CONFIG_CLUSTER_REQUIRE_FULL_COVERAGE, require_full_coverage),
     SETTING(CONFIG_CLUSTER_ALLOW_READS_WHEN_DOWN, allow_reads_when_down),
     SETTING(CONFIG_CLUSTER_ALLOW_REPLICA_MIGRATION, allow_replica_migration),

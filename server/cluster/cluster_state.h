@@ -45,6 +45,8 @@ struct cluster {
     bool check_health;         /* health_check() is due at the end of the input */
     bool pong_to_all;          /* a PONG to all nodes is due when the effects are taken */
     uint64_t random_state;     /* of cluster_random_below() */
+    uint32_t dropped_types;    /* see cluster_drop_messages(): a bit for each message type */
+    bool closes_on_drop;
     uint64_t sent[MESSAGE_TYPES], received[MESSAGE_TYPES];
 };
 

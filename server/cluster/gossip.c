@@ -206,9 +206,10 @@ static bool gossip_is_ping_due(const struct cluster *cluster, const struct clust
 {
     if (cluster->manual_failover.paused && cluster->manual_failover.replica == node)
         return link_is_up(node);
-    return node->ping_sent == 0 &&
-           cluster->now - node->pong_received >
-               cluster->config.node_timeout / 2 - health_ping_early(cluster);
+    int64_t interval = cluster->config.node_timeout / 2 - health_ping_early(cluster);
+    if (cluster->config.ping_interval > 0 && cluster->config.ping_interval < interval)
+        interval = cluster->config.ping_interval;
+    return node->ping_sent == 0 && cluster->now - node->pong_received > interval;
 }
 
 void gossip_tick(struct cluster *cluster)

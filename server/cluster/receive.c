@@ -327,6 +327,20 @@ static struct cluster_node *receive_find_sender(
     return sender == NULL || node_has(sender, NODE_HANDSHAKE) ? NULL : sender;
 }
 
+/* For tests: see cluster_drop_messages. */
+static void receive_drop(struct cluster *cluster, struct cluster_link *link, enum message_type type)
+{
+    if (cluster->closes_on_drop) {
+        cluster_log(cluster, LOG_WARNING,
+            "Closing a link that has received a dropped message of type %u", type);
+        links_close(cluster, link);
+        return;
+    }
+    cluster_log(cluster, LOG_VERBOSE, "Dropping a cluster bus message of type %u", type);
+    if (!link->inbound && type == MESSAGE_PONG)
+        receive_match_ping(link); /* the next PONG answers the next PING */
+}
+
 bool receive_message(struct cluster *cluster, uint64_t id, const void *data, size_t len)
 {
     struct message message;
@@ -341,6 +355,10 @@ bool receive_message(struct cluster *cluster, uint64_t id, const void *data, siz
         return false;
     }
     cluster->received[message.type]++;
+    if (cluster->dropped_types >> message.type & 1) {
+        receive_drop(cluster, link, message.type);
+        return false;
+    }
     struct incoming in = { link, receive_find_sender(cluster, link, &message), &message };
     if (in.sender != NULL && in.sender != cluster->myself)
         receive_from_member(cluster, &in);

@@ -177,6 +177,42 @@ void cluster_admin_kill_links(struct call *call)
     cluster_admin_send(call, job);
 }
 
+/* Outside a cluster there are no messages to drop. */
+static void cluster_admin_send_drop_option(struct call *call, cluster_admin_fn *run)
+{
+    int64_t number;
+    if (!call_integer(call, 2, &number))
+        return;
+    if (!config_is(CONFIG_CLUSTER_ENABLED)) {
+        reply_ok(call->reply);
+        return;
+    }
+    struct cluster_admin *job = cluster_admin_create(run);
+    job->number = number;
+    cluster_admin_send(call, job);
+}
+
+static void cluster_admin_run_drop(struct cluster_admin *job, struct cluster *cluster, int64_t now)
+{
+    cluster_drop_messages(cluster, job->number);
+}
+
+void cluster_admin_drop_messages(struct call *call)
+{
+    cluster_admin_send_drop_option(call, cluster_admin_run_drop);
+}
+
+static void cluster_admin_run_close_on_drop(
+    struct cluster_admin *job, struct cluster *cluster, int64_t now)
+{
+    cluster_close_on_drop(cluster, job->number != 0);
+}
+
+void cluster_admin_close_on_drop(struct call *call)
+{
+    cluster_admin_send_drop_option(call, cluster_admin_run_close_on_drop);
+}
+
 static void cluster_admin_run_forget(
     struct cluster_admin *job, struct cluster *cluster, int64_t now)
 {

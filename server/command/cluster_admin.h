@@ -12,5 +12,7 @@ command_fn_t cluster_admin_meet, cluster_admin_forget, cluster_admin_addslots,
     cluster_admin_links;
 /* DEBUG CLUSTERLINK KILL to|from|all node-id */
 command_fn_t cluster_admin_kill_links;
+/* DEBUG DROP-CLUSTER-PACKET-FILTER type, DEBUG CLOSE-CLUSTER-LINK-ON-PACKET-DROP 0|1 */
+command_fn_t cluster_admin_drop_messages, cluster_admin_close_on_drop;
 
 #endif

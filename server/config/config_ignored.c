@@ -49,6 +49,7 @@ static const struct {
     { "dual-channel-replication-enabled", "a full resynchronization always uses one connection" },
     { "dynamic-hz", "periodic tasks run ten times per second, or once per second while there is "
                     "nothing to do" },
+    { "enable-debug-assert", "additional checks are compiled in by make VARIANT=debug" },
     { "enable-module-command", "modules are not supported" },
     { "extended-redis-compatibility",
         "slotd always reports the names and the version of Redis to clients" },

@@ -1,5 +1,6 @@
 /* DEBUG subcommands that crash or restart the process, and those that load the data again while
  * clients write. */
+#include "tests/support/cluster.h"
 #include "tests/support/node.h"
 #include "tests/support/scratch.h"
 #include "tests/support/wait.h"
@@ -157,4 +158,29 @@ Test(debug, aof_flush_sleep_holds_up_replies)
     node_expect(node, "OK", "SET k v");
     cr_expect_geq(now_ms() - start, SLEEP_MS);
     node_expect(node, "OK", "DEBUG AOF-FLUSH-SLEEP 0");
+}
+
+static int64_t cluster_counter(struct node *node, const char *name)
+{
+    return info_number(node_text(node, "CLUSTER INFO"), name);
+}
+
+Test(debug, bus_messages_can_be_dropped_and_pings_made_frequent)
+{
+    struct cluster *cluster = cluster_start_nodes(
+        2, 0, "enable-debug-command yes\nenable-debug-assert yes\ncluster-node-timeout 600000\n");
+    struct node *one = cluster->nodes[0], *other = cluster->nodes[1];
+    node_expect(other, "OK", "DEBUG DROP-CLUSTER-PACKET-FILTER 2");
+    node_expect(other, "OK", "DEBUG CLOSE-CLUSTER-LINK-ON-PACKET-DROP 1");
+    node_expect(one, "OK", "CLUSTER MEET 127.0.0.1 %d", node_port(other));
+    wait_until(10000, cluster_counter(other, "cluster_stats_messages_meet_received") >= 2);
+    cr_expect_eq(cluster_counter(other, "cluster_known_nodes"), 1);
+    node_expect(other, "OK", "DEBUG DROP-CLUSTER-PACKET-FILTER -1");
+    wait_until(10000, cluster_sees(other, one, "master") && cluster_sees(one, other, "master"));
+
+    /* Otherwise a node with this timeout sends at most one PING per second. */
+    const char *pings = "cluster_stats_messages_ping_sent";
+    node_expect(one, "OK", "CONFIG SET cluster-ping-interval 1");
+    int64_t since = now_ms(), before = cluster_counter(one, pings);
+    wait_until(10000, cluster_counter(one, pings) - before > 4 + (now_ms() - since) / 1000);
 }

@@ -636,7 +636,8 @@ Test(config, passwords_are_secret)
 /* How many lines a directive has there: one, or one for each class of clients. */
 static unsigned lines_in_annotated_file(const struct directive *row)
 {
-    bool for_tests = row->id == CONFIG_KEY_LOAD_DELAY || row->id == CONFIG_RDB_KEY_SAVE_DELAY;
+    bool for_tests = row->id == CONFIG_KEY_LOAD_DELAY || row->id == CONFIG_RDB_KEY_SAVE_DELAY ||
+                     row->id == CONFIG_CLUSTER_PING_INTERVAL;
     if (for_tests || row->flags & DIRECTIVE_IGNORED)
         return 0;
     return row->type == &config_type_output_limits ? 3 : 1;
