@@ -48,6 +48,7 @@ struct cluster {
     uint32_t dropped_types;    /* see cluster_drop_messages(): a bit for each message type */
     bool closes_on_drop;
     uint64_t sent[MESSAGE_TYPES], received[MESSAGE_TYPES];
+    uint64_t bytes_sent[MESSAGE_TYPES], bytes_received[MESSAGE_TYPES];
 };
 
 /* Every input (a function of cluster.h or cluster_command.h that is given `now`) begins with the

@@ -151,6 +151,8 @@ struct cluster_view *cluster_view_create(
     view->size = cluster->health.size;
     memcpy(view->sent, cluster->sent, sizeof(view->sent));
     memcpy(view->received, cluster->received, sizeof(view->received));
+    memcpy(view->bytes_sent, cluster->bytes_sent, sizeof(view->bytes_sent));
+    memcpy(view->bytes_received, cluster->bytes_received, sizeof(view->bytes_received));
     cluster_view_share_slots(cluster, before, view);
     cluster_view_copy_links(cluster, view);
     return view;

@@ -49,6 +49,7 @@ struct cluster_view {
     uint64_t current_epoch;
     unsigned size; /* primaries with slots */
     uint64_t sent[MESSAGE_TYPES], received[MESSAGE_TYPES];
+    uint64_t bytes_sent[MESSAGE_TYPES], bytes_received[MESSAGE_TYPES];
     struct cluster_view_link *links; /* of known nodes */
     size_t link_count;
 };

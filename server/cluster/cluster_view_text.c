@@ -84,6 +84,33 @@ static void cluster_view_render_message_counts(
     buffer_printf(out, "cluster_stats_messages_%s:%" PRIu64 "\r\n", direction, sum);
 }
 
+static void cluster_view_render_bytes(
+    const uint64_t *bytes, const char *direction, struct buffer *out)
+{
+    uint64_t sum = 0;
+    for (unsigned type = 0; type < MESSAGE_TYPES; type++)
+        sum += bytes[type];
+    buffer_printf(out, "cluster_stats_bytes_%s:%" PRIu64 "\r\n", direction, sum);
+    buffer_printf(out, "cluster_stats_pubsub_bytes_%s:%" PRIu64 "\r\n", direction,
+        bytes[MESSAGE_PUBLISH] + bytes[MESSAGE_PUBLISHSHARD]);
+    buffer_printf(
+        out, "cluster_stats_module_bytes_%s:%" PRIu64 "\r\n", direction, bytes[MESSAGE_MODULE]);
+}
+
+/* Counts the nodes that have this flag, and those of them that vote: primaries with slots. */
+static void cluster_view_render_failures(
+    const struct cluster_view *view, unsigned flag, const char *name, struct buffer *out)
+{
+    unsigned nodes = 0, voters = 0;
+    for (size_t i = 0; i < view->node_count; i++) {
+        const struct cluster_view_node *node = &view->nodes[i];
+        nodes += (node->flags & flag) != 0;
+        voters += node->flags & flag && node->slot_count > 0;
+    }
+    buffer_printf(
+        out, "cluster_nodes_%s:%u\r\ncluster_voting_nodes_%s:%u\r\n", name, nodes, name, voters);
+}
+
 static uint64_t cluster_view_my_epoch(const struct cluster_view *view)
 {
     const struct cluster_view_node *node = &view->nodes[view->myself];
@@ -111,5 +138,9 @@ void cluster_view_render_info(
         view->node_count, view->size, view->current_epoch, cluster_view_my_epoch(view));
     cluster_view_render_message_counts(view->sent, "sent", out);
     cluster_view_render_message_counts(view->received, "received", out);
+    cluster_view_render_bytes(view->bytes_sent, "sent", out);
+    cluster_view_render_bytes(view->bytes_received, "received", out);
+    cluster_view_render_failures(view, NODE_PFAIL, "pfail", out);
+    cluster_view_render_failures(view, NODE_FAIL, "fail", out);
     buffer_printf(out, "total_cluster_links_buffer_limit_exceeded:%" PRIu64 "\r\n", links_closed);
 }

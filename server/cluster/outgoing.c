@@ -66,6 +66,7 @@ static void outgoing_send_on(struct cluster *cluster, const struct cluster_link 
     if (withdrawal_is_silent(cluster))
         return;
     cluster->sent[type]++;
+    cluster->bytes_sent[type] += bytes->len;
     effects_send(&cluster->effects, link->id, bytes);
 }
 

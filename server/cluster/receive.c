@@ -355,6 +355,7 @@ bool receive_message(struct cluster *cluster, uint64_t id, const void *data, siz
         return false;
     }
     cluster->received[message.type]++;
+    cluster->bytes_received[message.type] += len;
     if (cluster->dropped_types >> message.type & 1) {
         receive_drop(cluster, link, message.type);
         return false;

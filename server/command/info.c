@@ -17,6 +17,7 @@ static const struct section {
     { "clients", "Clients", IN_DEFAULT | IN_ALL | IN_EVERYTHING },
     { "memory", "Memory", IN_DEFAULT | IN_ALL | IN_EVERYTHING },
     { "persistence", "Persistence", IN_DEFAULT | IN_ALL | IN_EVERYTHING },
+    { "threads", "Threads", IN_ALL | IN_EVERYTHING },
     { "stats", "Stats", IN_DEFAULT | IN_ALL | IN_EVERYTHING },
     { "replication", "Replication", IN_DEFAULT | IN_ALL | IN_EVERYTHING },
     { "cpu", "CPU", IN_DEFAULT | IN_ALL | IN_EVERYTHING },

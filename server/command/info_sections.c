@@ -87,9 +87,9 @@ static void info_write_server(struct buffer *out)
         "redis_version:" INFO_REDIS_VERSION "\r\nserver_name:slotd\r\nslotd_version:" SLOTD_VERSION
         "\r\nredis_git_sha1:00000000\r\nredis_git_dirty:0\r\nredis_build_id:%" PRIx64 "\r\n",
         info_build_id());
-    buffer_printf(out, "redis_mode:%s\r\nos:%s %s %s\r\narch_bits:%zu\r\n",
-        config_is(CONFIG_CLUSTER_ENABLED) ? "cluster" : "standalone", system.sysname,
-        system.release, system.machine, sizeof(void *) * 8);
+    const char *mode = config_is(CONFIG_CLUSTER_ENABLED) ? "cluster" : "standalone";
+    buffer_printf(out, "redis_mode:%s\r\nserver_mode:%s\r\nos:%s %s %s\r\narch_bits:%zu\r\n", mode,
+        mode, system.sysname, system.release, system.machine, sizeof(void *) * 8);
     buffer_printf(out,
         "monotonic_clock:POSIX "
         "clock_gettime\r\nmultiplexing_api:epoll\r\natomicvar_api:c11-builtin\r\n"
@@ -206,6 +206,7 @@ static void info_write_memory(struct buffer *out)
     info_write_bytes(out, "used_memory", usage.used);
     info_write_bytes(out, "used_memory_rss", usage.rss);
     info_write_bytes(out, "used_memory_peak", usage.peak);
+    buffer_printf(out, "used_memory_peak_time:%" PRId64 "\r\n", usage.peak_ms / 1000);
     buffer_printf(
         out, "used_memory_peak_perc:%.2f%%\r\n", 100.0 * (double)usage.used / (double)usage.peak);
     buffer_printf(out,
@@ -241,6 +242,11 @@ static void info_write_expiry(
         "expired_stale_perc:%.2f\r\nexpired_time_cap_reached_count:%" PRIu64
         "\r\nexpire_cycle_cpu_milliseconds:%" PRIu64 "\r\n",
         rates->expire_expired * 100, total->expire_cut_short, total->expire_us / 1000);
+    /* Only the expiry cycle removes fields. Redis calls them subkeys. */
+    buffer_printf(out,
+        "expired_keys_active:%" PRIu64 "\r\nexpired_subkeys_active:%" PRIu64
+        "\r\nexpired_fields:%" PRIu64 "\r\n",
+        total->expired_actively, total->expired_fields, total->expired_fields);
 }
 
 /* With several workers, each of them is what Redis calls an I/O thread. */
@@ -253,6 +259,25 @@ static void info_write_sockets(struct buffer *out, const struct executor_counter
         "\r\nreply_buffer_shrinks:%" PRIu64 "\r\n",
         total->reads, total->writes, threaded ? total->reads : 0, threaded ? total->writes : 0,
         total->reply_shrinks);
+    buffer_printf(out,
+        "client_query_buffer_limit_disconnections:%" PRIu64
+        "\r\nclient_output_buffer_limit_disconnections:%" PRIu64 "\r\n",
+        total->closed_for_input, total->closed_for_output);
+}
+
+/* Sums over the event loops of all workers. */
+static void info_write_event_loops(
+    struct buffer *out, const struct executor_counters *total, const struct stats_rates *rates)
+{
+    buffer_printf(out,
+        "eventloop_cycles:%" PRIu64 "\r\neventloop_duration_sum:%" PRIu64
+        "\r\neventloop_duration_cmd_sum:%" PRIu64 "\r\n",
+        total->turns, clock_ticks_to_us(total->busy_ticks),
+        clock_ticks_to_us(total->request_ticks));
+    buffer_printf(out,
+        "instantaneous_eventloop_cycles_per_sec:%.0f\r\n"
+        "instantaneous_eventloop_duration_usec:%.0f\r\n",
+        rates->turns, rates->turn_us);
 }
 
 static void info_write_stats(struct buffer *out)
@@ -276,6 +301,7 @@ static void info_write_stats(struct buffer *out)
         total.errors);
     info_write_expiry(out, &total, &rates);
     info_write_sockets(out, &total);
+    info_write_event_loops(out, &total, &rates);
     stats_append_rates(out);
     buffer_printf(out, "migrate_cached_sockets:%d\r\n", migrate_connection_count());
 }

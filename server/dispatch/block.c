@@ -10,6 +10,7 @@
 #include "server/dispatch/redirect.h"
 #include "server/request/command_keys.h"
 #include "server/request/condition.h"
+#include "server/request/info.h"
 #include "server/sys/clock.h"
 #include "server/sys/periodic.h"
 #include <math.h>
@@ -293,5 +294,6 @@ static void block_check_waiters(struct executor *executor, unsigned worker, unsi
 
 void block_init(void)
 {
+    info_register("clients", block_queue_append_info);
     periodic_add(block_check_waiters, true);
 }

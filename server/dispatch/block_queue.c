@@ -11,6 +11,8 @@ struct block_table {
 };
 
 static _Atomic uint64_t last_turn; /* over all queues */
+/* For INFO: all queues, and those with `also_gone` waiters. Any thread. */
+static atomic_size_t all_queues, also_gone_queues;
 
 static struct block_queue **block_queue_chain(const struct block_table *table, uint64_t hash)
 {
@@ -63,6 +65,7 @@ struct block_queue *block_queue_of(struct slot *slot, uint64_t hash, struct byte
     queue->next = *chain;
     *chain = queue;
     table->count++;
+    atomic_fetch_add(&all_queues, 1);
     return queue;
 }
 
@@ -74,6 +77,7 @@ static void block_queue_free(struct slot *slot, struct block_queue *queue)
         at = &(*at)->next;
     *at = queue->next;
     free(queue);
+    atomic_fetch_sub(&all_queues, 1);
     if (--table->count > 0)
         return;
     free(table->chains);
@@ -89,7 +93,8 @@ void block_queue_add(struct block_queue *queue, struct block_place *place, bool 
     place->previous = queue->last;
     *queue->last = place;
     queue->last = &place->next;
-    queue->also_gone += also_gone;
+    if (also_gone && queue->also_gone++ == 0)
+        atomic_fetch_add(&also_gone_queues, 1);
 }
 
 bool block_queue_ends_with(const struct block_queue *queue, const struct block_waiter *waiter)
@@ -108,7 +113,8 @@ void block_queue_remove(struct block_place *place, bool also_gone)
         place->next->previous = place->previous;
     else
         queue->last = place->previous;
-    queue->also_gone -= also_gone;
+    if (also_gone && --queue->also_gone == 0)
+        atomic_fetch_sub(&also_gone_queues, 1);
     if (!queue->first)
         block_queue_free(place->slot, queue);
 }
@@ -119,4 +125,10 @@ void block_queue_visit(
     for (size_t i = 0; slot->blocked && i < slot->blocked->size; i++)
         for (struct block_queue *queue = slot->blocked->chains[i]; queue; queue = queue->next)
             visit(queue, arg);
+}
+
+void block_queue_append_info(struct buffer *out)
+{
+    buffer_printf(out, "total_blocking_keys:%zu\r\ntotal_blocking_keys_on_nokey:%zu\r\n",
+        atomic_load(&all_queues), atomic_load(&also_gone_queues));
 }

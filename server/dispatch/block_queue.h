@@ -3,6 +3,7 @@
 #ifndef SERVER_DISPATCH_BLOCK_QUEUE_H
 #define SERVER_DISPATCH_BLOCK_QUEUE_H
 
+#include "common/buffer.h"
 #include "server/store/store.h"
 #include <stdbool.h>
 
@@ -44,5 +45,7 @@ void block_queue_remove(struct block_place *place, bool also_gone);
 /* Calls visit for all queues of the slot. */
 void block_queue_visit(
     struct slot *slot, void (*visit)(struct block_queue *queue, void *arg), void *arg);
+/* Appends the fields of INFO that count the queues. Needs no lock. */
+void block_queue_append_info(struct buffer *out);
 
 #endif

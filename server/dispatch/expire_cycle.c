@@ -215,6 +215,7 @@ static bool expire_cycle_scan_slot(
         uint64_t next = store_scan(slot, round->position, SCAN, expire_cycle_look_at, finding);
         for (size_t i = 0; i < finding->over; i++)
             expire_cycle_remove(executor, round->database, slot, finding->entries[i]);
+        counter_add(&executor->counters.expired_actively, finding->over);
         for (size_t i = 0; i < finding->hash_count; i++)
             if (expire_cycle_remove_fields(executor, round->database, slot, finding->hashes[i]))
                 next = round->position;

@@ -1,6 +1,7 @@
 #include "server/dispatch/watch.h"
 
 #include "common/memory.h"
+#include "server/request/info.h"
 #include "server/sys/periodic.h"
 #include <pthread.h>
 #include <stdlib.h>
@@ -36,6 +37,9 @@ enum { BUCKETS = 1 << 16, MUTEXES = 64 };
 static struct watch *buckets[BUCKETS];
 static pthread_mutex_t mutexes[MUTEXES] = { [0 ... MUTEXES - 1] = PTHREAD_MUTEX_INITIALIZER };
 
+/* For INFO: sessions with a watcher, and different keys in the index. Any thread. */
+static atomic_size_t watching_sessions, watched_keys;
+
 static struct watch **watch_lock_bucket(uint64_t hash)
 {
     pthread_mutex_lock(&mutexes[hash % MUTEXES]);
@@ -67,9 +71,21 @@ static bool watch_exists(
     return found;
 }
 
+/* Whether the bucket has a watch for the same key. Its mutex is held, and the watch is not in
+ * it. */
+static bool watch_has_twin(const struct watch *watch, const struct watch *bucket)
+{
+    struct bytes key = { watch->key, watch->key_len };
+    while (bucket && !(bucket->hash == watch->hash && watch_is_for(bucket, watch->slot, key)))
+        bucket = bucket->next_in_bucket;
+    return bucket != NULL;
+}
+
 static void watch_enter_bucket(struct watch *watch)
 {
     struct watch **bucket = watch_lock_bucket(watch->hash);
+    if (!watch_has_twin(watch, *bucket))
+        atomic_fetch_add(&watched_keys, 1);
     watch->next_in_bucket = *bucket;
     watch->previous_in_bucket = bucket;
     if (*bucket)
@@ -80,10 +96,12 @@ static void watch_enter_bucket(struct watch *watch)
 
 static void watch_leave_bucket(struct watch *watch)
 {
-    watch_lock_bucket(watch->hash);
+    struct watch **bucket = watch_lock_bucket(watch->hash);
     *watch->previous_in_bucket = watch->next_in_bucket;
     if (watch->next_in_bucket)
         watch->next_in_bucket->previous_in_bucket = watch->previous_in_bucket;
+    if (!watch_has_twin(watch, *bucket))
+        atomic_fetch_sub(&watched_keys, 1);
     watch_unlock_bucket(watch->hash);
 }
 
@@ -94,6 +112,7 @@ void watch_add(struct session *session, struct slot *slot, struct bytes key, boo
     if (!session->watcher) {
         session->watcher = memory_alloc_zeroed(1, sizeof(*session->watcher));
         session->watcher->store = store;
+        atomic_fetch_add(&watching_sessions, 1);
     }
     struct watcher *watcher = session->watcher;
     if (watch_exists(watcher, slot, hash, key))
@@ -163,8 +182,11 @@ static void watch_free_old(struct executor *executor, unsigned worker, unsigned 
 static void watch_free_all(struct session *session, bool locked)
 {
     struct watcher *watcher = session->watcher;
+    if (!watcher)
+        return;
     session->watcher = NULL;
-    if (!watcher || watch_free_watcher(watcher, locked))
+    atomic_fetch_sub(&watching_sessions, 1);
+    if (watch_free_watcher(watcher, locked))
         return;
     watcher->next = session->executor->old_watchers;
     session->executor->old_watchers = watcher;
@@ -180,8 +202,15 @@ void watch_remove_all_locked(struct session *session)
     watch_free_all(session, true);
 }
 
+static void watch_append_info(struct buffer *out)
+{
+    buffer_printf(out, "watching_clients:%zu\r\ntotal_watched_keys:%zu\r\n",
+        atomic_load(&watching_sessions), atomic_load(&watched_keys));
+}
+
 void watch_init(void)
 {
+    info_register("clients", watch_append_info);
     periodic_add(watch_free_old, true);
 }
 

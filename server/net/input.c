@@ -146,6 +146,7 @@ static void input_accept(struct connection *connection, ssize_t got)
         log_write(LOG_WARNING,
             "Closing client %s: its query buffer has exceeded client-query-buffer-limit",
             connection->session.peer);
+        counter_add(&executor->counters.closed_for_input, 1);
         connection_close(connection);
         return;
     }

@@ -107,6 +107,7 @@ static void output_close_over_limit(struct connection *connection)
     log_write(LOG_WARNING,
         "Closing client %s: its output buffer has exceeded client-output-buffer-limit",
         connection->session.peer);
+    counter_add(&connection->worker->executor->counters.closed_for_output, 1);
     connection_close(connection);
 }
 

@@ -25,6 +25,7 @@
 #include "server/pubsub/push.h"
 #include "server/request/call.h"
 #include "server/request/info.h"
+#include "server/request/pause.h"
 #include "server/request/suspension.h"
 #include "server/stats/client_memory.h"
 #include "server/stats/stats.h"
@@ -101,8 +102,10 @@ static void worker_go_on(struct worker *worker)
 
 static void worker_run_turn(struct worker *worker)
 {
+    uint64_t start = clock_ticks();
     pipeline_run_ready(worker);
     worker_go_on(worker);
+    counter_add(&worker->executor->counters.request_ticks, clock_ticks() - start);
     worker_send_replies(worker);
     worker_free_closed(worker);
     client_memory_evict(worker->executor);
@@ -234,9 +237,8 @@ static void worker_measure_clients(struct worker *worker)
     client_memory_end_round(worker->executor, &sum);
 }
 
-static void worker_on_tick(evutil_socket_t fd, short what, void *arg)
+static void worker_tick(struct worker *worker)
 {
-    struct worker *worker = arg;
     int64_t now = clock_unix_ms();
     worker->executor->now = worker->tick_time = now;
     periodic_run(worker->executor, worker->number, shared.workers);
@@ -254,6 +256,14 @@ static void worker_on_tick(evutil_socket_t fd, short what, void *arg)
         worker_wake_others();
 }
 
+static void worker_on_tick(evutil_socket_t fd, short what, void *arg)
+{
+    struct worker *worker = arg;
+    uint64_t start = clock_ticks();
+    worker_tick(worker);
+    counter_add(&worker->executor->counters.busy_ticks, clock_ticks() - start);
+}
+
 /* Ends the rest if there was an event: the next tick comes in 100 ms then. The offsets that
  * replicas tell every second are no events. But as the worker is awake, the next tick comes with
  * them, and not a moment later. */
@@ -266,7 +276,7 @@ static void worker_check_rest(struct worker *worker)
     if (has_events || !worker_may_rest(worker))
         worker_set_rest(worker, false);
     else if (clock_unix_ms() - worker->tick_time >= REST_TICK_MIN_MS)
-        worker_on_tick(-1, 0, worker);
+        worker_tick(worker);
 }
 
 static void worker_on_alarm(evutil_socket_t fd, short what, void *arg)
@@ -428,11 +438,14 @@ static void *worker_run(void *arg)
     while (!atomic_load_explicit(&stopping, memory_order_relaxed)) {
         bool must_go_on = suspension_any_ready(worker->executor);
         event_base_loop(worker->base, EVLOOP_ONCE | (must_go_on ? EVLOOP_NONBLOCK : 0));
+        uint64_t start = clock_ticks();
         input_read(worker);
         worker_free_closed(worker); /* requests of this turn must not find these clients */
         worker_check_rest(worker);
         size_t found = worker->ready.count;
         worker_run_turn(worker);
+        counter_add(&worker->executor->counters.turns, 1);
+        counter_add(&worker->executor->counters.busy_ticks, clock_ticks() - start);
         if (worker->flush.count == 0 && !suspension_any_ready(worker->executor))
             wakeup_delay_sleep(&worker->delay, found);
     }
@@ -489,16 +502,29 @@ static void worker_info_clients(struct buffer *out)
     }
     buffer_printf(out, "connected_clients:%zu\r\n", workers_client_count() - replicas);
     buffer_printf(out, "blocked_clients:%zu\r\n", async_reply_count() + waiting);
-    unsigned conditions = condition_all(); /* the field is Valkey's */
-    buffer_printf(out, "paused_actions:%s\r\n",
-        conditions & CONDITION_ALL_PAUSED      ? "all"
-        : conditions & CONDITION_WRITES_PAUSED ? "write"
-                                               : "none");
+    pause_append_info(out, clock_unix_ms());
 }
 
 static void worker_info_stats(struct buffer *out)
 {
     buffer_printf(out, "rejected_connections:%llu\r\n", (unsigned long long)listener_rejected());
+}
+
+/* Reads and writes count from the start: CONFIG RESETSTAT resets only their sums. */
+static void worker_info_threads(struct buffer *out)
+{
+    for (unsigned i = 0; i < shared.workers; i++) {
+        const struct executor_counters *counters = &workers[i].executor->counters;
+        buffer_printf(out, "io_thread_%u:clients=%u,reads=%llu,writes=%llu\r\n", i,
+            atomic_load(&workers[i].load), (unsigned long long)counters->reads,
+            (unsigned long long)counters->writes);
+    }
+}
+
+static void worker_info_cpu(struct buffer *out)
+{
+    uint64_t us = clock_ticks_to_us(workers[0].executor->counters.busy_ticks);
+    buffer_printf(out, "used_active_time_main_thread:%.6f\r\n", (double)us / 1e6);
 }
 
 bool workers_open(const struct workers_config *config, struct error *error)
@@ -507,6 +533,8 @@ bool workers_open(const struct workers_config *config, struct error *error)
     pipeline_init();
     info_register("clients", worker_info_clients);
     info_register("stats", worker_info_stats);
+    info_register("threads", worker_info_threads);
+    info_register("cpu", worker_info_cpu);
     stats_on_reset(listener_reset_stats);
     for (unsigned i = 0; i < shared.workers; i++)
         if (!worker_init(&workers[i], i, error))

@@ -313,6 +313,8 @@ static void persistence_info(struct buffer *out)
     buffer_printf(out, "rdb_last_bgsave_time_sec:%lld\r\n", (long long)saves.last_seconds);
     buffer_printf(out, "rdb_current_bgsave_time_sec:%lld\r\n", (long long)saves.current_seconds);
     buffer_printf(out, "rdb_saves:%llu\r\n", (unsigned long long)saves.saves);
+    buffer_printf(
+        out, "rdb_saves_consecutive_failures:%llu\r\n", (unsigned long long)saves.failures);
     buffer_printf(out, "rdb_last_load_keys_expired:%llu\r\n", (unsigned long long)loaded.expired);
     buffer_printf(out, "rdb_last_load_keys_loaded:%llu\r\n", (unsigned long long)loaded.keys);
     buffer_printf(out, "loaded_from:%s\r\nloaded_offset:%lld\r\nloaded_ms_ago:%lld\r\n",

@@ -39,7 +39,7 @@ static struct {
     int64_t last_save, last_try, started; /* Unix seconds */
     int64_t last_seconds;                 /* -1: none yet */
     uint64_t saved_changes, started_changes;
-    uint64_t saves, last_copied;
+    uint64_t saves, failures, last_copied;
     int64_t refusing_since; /* monotonic ms: since when clients can't write; 0: they can */
 } state = { .last_ok = true, .last_seconds = -1 };
 
@@ -83,6 +83,7 @@ struct rdb_save_figures rdb_save_figures(void)
         .last_ok = state.last_ok,
         .changes = rdb_save_count_changes() - state.saved_changes,
         .saves = state.saves,
+        .failures = state.failures,
         .last_copied = state.last_copied,
         .last_save = state.last_save,
         .last_seconds = state.last_seconds,
@@ -148,6 +149,7 @@ static void rdb_save_record_result(const struct error *error, bool is_awaited)
     state.cancelled = atomic_exchange(&abandoned, false) || state.cancelled;
     state.last_ok = !error || (state.last_ok && (is_awaited || state.cancelled));
     state.last_cancelled = error && state.cancelled;
+    state.failures = error ? state.failures + !state.cancelled : 0;
     state.cancelled = false;
     state.last_seconds = now - state.started;
     if (!error) {

@@ -46,6 +46,7 @@ struct rdb_save_figures {
     bool saving, last_ok;
     uint64_t changes; /* since the last save */
     uint64_t saves;
+    uint64_t failures;    /* saves that have failed since the last one that succeeded */
     uint64_t last_copied; /* bytes that writers had to copy for the last save */
     int64_t last_save;    /* Unix time in seconds */
     /* duration of the last save and of the running one; -1: none */

@@ -180,6 +180,13 @@ static void channel_session_resize(struct subscriptions *all, size_t capacity)
     all->capacity = capacity;
 }
 
+static atomic_size_t channel_subscribed_sessions; /* with SESSION_SUBSCRIBED; any thread */
+
+size_t channel_subscriber_count(void)
+{
+    return atomic_load(&channel_subscribed_sessions);
+}
+
 static void channel_session_add(struct session *session, struct subscription *subscription)
 {
     if (!session->subscriptions)
@@ -192,16 +199,22 @@ static void channel_session_add(struct session *session, struct subscription *su
     subscription->next_in_session = *bucket;
     *bucket = subscription;
     all->counts[subscription->channel->kind]++;
-    if ((unsigned)subscription->channel->kind < CHANNEL_PUBSUB_KINDS)
+    if ((unsigned)subscription->channel->kind < CHANNEL_PUBSUB_KINDS &&
+        !(session->flags & SESSION_SUBSCRIBED)) {
         session->flags |= SESSION_SUBSCRIBED;
+        atomic_fetch_add(&channel_subscribed_sessions, 1);
+    }
 }
 
 /* Updates the session's flag after a subscription has ended, and frees an empty table. */
 static void channel_session_shrink(struct session *session)
 {
     struct subscriptions *all = session->subscriptions;
-    if (channel_count_kinds(all, CHANNEL_PUBSUB_KINDS) == 0)
+    if (channel_count_kinds(all, CHANNEL_PUBSUB_KINDS) == 0 &&
+        session->flags & SESSION_SUBSCRIBED) {
         session->flags &= ~(unsigned)SESSION_SUBSCRIBED;
+        atomic_fetch_sub(&channel_subscribed_sessions, 1);
+    }
     if (channel_count_kinds(all, CHANNEL_KINDS) > 0)
         return;
     free(all->buckets);

@@ -110,5 +110,7 @@ static inline struct channel *channel_hold(struct channel *channel)
     return channel;
 }
 size_t channel_count(enum channel_kind kind);
+/* Sessions that are subscribed to at least one channel or pattern. Any thread. */
+size_t channel_subscriber_count(void);
 
 #endif

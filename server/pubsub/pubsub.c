@@ -279,8 +279,14 @@ static void pubsub_append_stats_info(struct buffer *out)
         channel_count(CHANNEL_PLAIN), channel_count(CHANNEL_PATTERN), channel_count(CHANNEL_SHARD));
 }
 
+static void pubsub_append_clients_info(struct buffer *out)
+{
+    buffer_printf(out, "pubsub_clients:%zu\r\n", channel_subscriber_count());
+}
+
 void pubsub_init(void)
 {
     channel_init();
+    info_register("clients", pubsub_append_clients_info);
     info_register("stats", pubsub_append_stats_info);
 }

@@ -367,10 +367,12 @@ static void replicas_check_introduced(struct session *session, int64_t now_unix)
 {
     int64_t timeout = config_number(CONFIG_TIMEOUT) * 1000;
     int64_t most = config_number(CONFIG_OUTPUT_LIMIT_NORMAL_HARD);
-    if (timeout > 0 && now_unix - session->active_ms > timeout)
+    if (timeout > 0 && now_unix - session->active_ms > timeout) {
         connection_close(connection_of(session));
-    else if (most > 0 && reply_size(&session->reply) > (size_t)most)
+    } else if (most > 0 && reply_size(&session->reply) > (size_t)most) {
+        counter_add(&session->executor->counters.closed_for_output, 1);
         connection_close(connection_of(session));
+    }
 }
 
 static bool replicas_is_over_limit(struct replica *replica, int64_t now)
@@ -413,8 +415,10 @@ static const char *replicas_find_fault(struct replica *replica, int64_t now)
         return "it has not sent any data within repl-timeout";
     if (replica->announced && journal_reader_is_cut(replica->reader))
         return "the replication ID has changed";
-    if (replica->announced && replicas_is_over_limit(replica, now))
+    if (replica->announced && replicas_is_over_limit(replica, now)) {
+        counter_add(&replica->executor->counters.closed_for_output, 1);
         return "its output buffer has exceeded client-output-buffer-limit replica";
+    }
     return NULL;
 }
 

@@ -90,6 +90,36 @@ bool pause_stops_begun_writes(void)
     return stops;
 }
 
+/* Of several pauses, the strictest is shown, and of those the longest. */
+void pause_append_info(struct buffer *out, int64_t now_ms)
+{
+    static const char *const reasons[PAUSE_PURPOSES] = { [PAUSE_CLIENT] = "client_pause",
+        [PAUSE_FAILOVER] = "failover_in_progress",
+        [PAUSE_SHUTDOWN] = "shutdown_in_progress",
+        [PAUSE_RELOAD] = "reload_in_progress" };
+    const char *reason = "none";
+    int64_t until_ms = 0;
+    bool all = false;
+    pthread_mutex_lock(&pause_mutex);
+    for (int i = 0; i < PAUSE_PURPOSES; i++) {
+        bool is_for_all = !pauses[i].writes_only;
+        if (pauses[i].until_ms &&
+            (is_for_all == all ? pauses[i].until_ms > until_ms : is_for_all)) {
+            reason = reasons[i];
+            until_ms = pauses[i].until_ms;
+            all = is_for_all;
+        }
+    }
+    pthread_mutex_unlock(&pause_mutex);
+    int64_t left = until_ms > now_ms && until_ms < INT64_MAX ? until_ms - now_ms : 0;
+    buffer_printf(out,
+        "paused_reason:%s\r\npaused_actions:%s\r\npaused_timeout_milliseconds:%lld\r\n", reason,
+        all        ? "all"
+        : until_ms ? "write"
+                   : "none",
+        (long long)left);
+}
+
 void pause_tick(int64_t now_ms)
 {
     if (!pause_is_on())

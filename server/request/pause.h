@@ -3,6 +3,7 @@
 #ifndef SERVER_REQUEST_PAUSE_H
 #define SERVER_REQUEST_PAUSE_H
 
+#include "common/buffer.h"
 #include "server/request/condition.h"
 
 enum pause_purpose { PAUSE_CLIENT, PAUSE_FAILOVER, PAUSE_SHUTDOWN, PAUSE_RELOAD, PAUSE_PURPOSES };
@@ -20,6 +21,8 @@ bool pause_is_for(enum pause_purpose purpose);
 /* Whether a write must wait although its request had begun before the pause. At a shutdown it need
  * not: that waits for the end of such requests. */
 bool pause_stops_begun_writes(void);
+/* Appends the fields of INFO about pauses, which are Valkey's. now_ms: Unix time. */
+void pause_append_info(struct buffer *out, int64_t now_ms);
 /* Ends the pauses whose time is over. Called about ten times a second. */
 void pause_tick(int64_t now_ms);
 /* Whether requests wait for any purpose. Then nothing may expire or be evicted, either. */

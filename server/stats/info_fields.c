@@ -16,8 +16,15 @@ static const struct field clients[] = {
     { "client_recent_max_output_buffer", NULL },
     { "blocked_clients", NULL },
     { "tracking_clients", "0" },
+    { "pubsub_clients", NULL },
+    { "watching_clients", NULL },
     { "clients_in_timeout_table", NULL },
+    { "total_watched_keys", NULL },
+    { "total_blocking_keys", NULL },
+    { "total_blocking_keys_on_nokey", NULL },
+    { "paused_reason", NULL },
     { "paused_actions", NULL },
+    { "paused_timeout_milliseconds", NULL },
     { "busy_script", NULL },
     { NULL, NULL },
 };
@@ -29,6 +36,7 @@ static const struct field memory[] = {
     { "used_memory_rss_human", NULL },
     { "used_memory_peak", NULL },
     { "used_memory_peak_human", NULL },
+    { "used_memory_peak_time", NULL },
     { "used_memory_peak_perc", NULL },
     { "used_memory_overhead", NULL },
     { "used_memory_startup", NULL },
@@ -93,6 +101,7 @@ static const struct field persistence[] = {
     { "rdb_last_bgsave_time_sec", NULL },
     { "rdb_current_bgsave_time_sec", NULL },
     { "rdb_saves", NULL },
+    { "rdb_saves_consecutive_failures", NULL },
     { "rdb_last_cow_size", "0" },
     { "rdb_last_load_keys_expired", NULL },
     { "rdb_last_load_keys_loaded", NULL },
@@ -143,11 +152,16 @@ static const struct field stats[] = {
     { "sync_partial_ok", NULL },
     { "sync_partial_err", NULL },
     { "expired_keys", NULL },
+    { "expired_keys_active", NULL },
+    { "expired_subkeys", NULL },
+    { "expired_subkeys_active", NULL },
+    { "expired_fields", NULL },
     { "expired_stale_perc", NULL },
     { "expired_time_cap_reached_count", NULL },
     { "expire_cycle_cpu_milliseconds", NULL },
     { "evicted_keys", NULL },
     { "evicted_clients", "0" },
+    { "evicted_scripts", "0" },
     { "total_eviction_exceeded_time", NULL },
     { "current_eviction_exceeded_time", NULL },
     { "keyspace_hits", NULL },
@@ -175,8 +189,15 @@ static const struct field stats[] = {
     { "total_writes_processed", NULL },
     { "io_threaded_reads_processed", NULL },
     { "io_threaded_writes_processed", NULL },
+    { "client_query_buffer_limit_disconnections", NULL },
+    { "client_output_buffer_limit_disconnections", NULL },
     { "reply_buffer_shrinks", NULL },
     { "reply_buffer_expands", "0" },
+    { "eventloop_cycles", NULL },
+    { "eventloop_duration_sum", NULL },
+    { "eventloop_duration_cmd_sum", NULL },
+    { "instantaneous_eventloop_cycles_per_sec", NULL },
+    { "instantaneous_eventloop_duration_usec", NULL },
     { NULL, NULL },
 };
 
@@ -224,7 +245,7 @@ bool info_find(struct bytes lines, const char *name, struct bytes *value)
 
 /* The lines of a section. */
 struct section_lines {
-    struct bytes lines[80]; /* len 0: already used */
+    struct bytes lines[128]; /* len 0: already used */
     size_t count;
 };
 

@@ -2,6 +2,7 @@
 
 #include "common/memory.h"
 #include "server/request/command.h"
+#include "server/sys/clock.h"
 #include <pthread.h>
 #include <stdlib.h>
 
@@ -140,6 +141,11 @@ void stats_rates(struct stats_rates *rates)
         rates->commands = (double)(to->commands - from->commands) / seconds;
         rates->bytes_in = (double)(to->bytes_in - from->bytes_in) / seconds;
         rates->bytes_out = (double)(to->bytes_out - from->bytes_out) / seconds;
+        uint64_t turns = to->turns - from->turns;
+        rates->turns = (double)turns / seconds;
+        if (turns > 0)
+            rates->turn_us =
+                (double)clock_ticks_to_us(to->busy_ticks - from->busy_ticks) / (double)turns;
         uint64_t looked = to->expire_checked - from->expire_checked;
         if (looked > 0)
             rates->expire_expired =

@@ -19,6 +19,8 @@ void stats_on_reset(void (*reset)(void));
 struct stats_rates {
     double commands;            /* per second */
     double bytes_in, bytes_out; /* per second */
+    double turns;               /* of all workers, per second */
+    double turn_us;             /* their mean duration */
     double expire_expired;      /* the part of the sampled keys with an expiry that had expired */
 };
 bool stats_tick(int64_t now_monotonic_ms);

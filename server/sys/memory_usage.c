@@ -159,8 +159,10 @@ static void memory_usage_refresh(int64_t now)
         noted_balance = balance;
     atomic_store(&noted, 0);
     memory_usage_ask_allocator(&last);
-    if (last.used > last.peak)
+    if (last.used > last.peak) {
         last.peak = last.used;
+        last.peak_ms = clock_unix_ms();
+    }
     atomic_store(&told_used, (int64_t)last.used);
     atomic_store(&told_ms, now);
 }

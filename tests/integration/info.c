@@ -1,0 +1,134 @@
+/* The fields of INFO and CLUSTER INFO that Redis 7.0 does not have: each follows what it counts. */
+#include "tests/support/cluster.h"
+#include "tests/support/raw.h"
+#include "tests/support/scratch.h"
+#include "tests/support/wait.h"
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <time.h>
+#include <unistd.h>
+
+TestSuite(info, .init = nodes_begin, .fini = nodes_end, .timeout = 60);
+
+static void expect_soon(struct node *node, const char *field, int64_t value)
+{
+    cr_assert(wait_for(10000, node_info_number(node, field) == value), "%s is %lld, not %lld",
+        field, (long long)node_info_number(node, field), (long long)value);
+}
+
+static int clients_of_worker(struct node *node, int worker)
+{
+    const char *line =
+        info_field(node_text(node, "INFO threads"), scratch_printf("io_thread_%d", worker));
+    cr_assert_not_null(line);
+    return atoi(line + strlen("clients="));
+}
+
+Test(info, counts_what_clients_subscribe_to_watch_and_wait_for)
+{
+    struct node *node = node_start("io-threads 2\n");
+    struct raw *subscriber = raw_open_subscriber(node_port(node), "SUBSCRIBE a");
+    struct raw *one = raw_open(node_port(node)), *other = raw_open(node_port(node));
+    raw_expect(subscriber, "*3\r\n$10\r\npsubscribe\r\n$1\r\nb\r\n:2\r\n", "PSUBSCRIBE b");
+    expect_soon(node, "pubsub_clients", 1);
+    raw_expect(one, "+OK\r\n", "WATCH a b");
+    raw_expect(other, "+OK\r\n", "WATCH b c");
+    expect_soon(node, "watching_clients", 2);
+    expect_soon(node, "total_watched_keys", 3);
+    raw_expect(one, "+OK\r\n", "UNWATCH");
+    expect_soon(node, "watching_clients", 1);
+    expect_soon(node, "total_watched_keys", 2);
+    node_expect(node, "OK", "XGROUP CREATE stream group $ MKSTREAM");
+    cr_assert(raw_send_text(one, "BLPOP a b 0\r\n"));
+    cr_assert(raw_send_text(other, "XREADGROUP GROUP group me BLOCK 0 STREAMS stream >\r\n"));
+    expect_soon(node, "total_blocking_keys", 3);
+    expect_soon(node, "total_blocking_keys_on_nokey", 1);
+    wait_until(10000, clients_of_worker(node, 0) + clients_of_worker(node, 1) == 4);
+    raw_close(subscriber);
+    raw_close(one);
+    raw_close(other);
+    const char *fields[] = { "pubsub_clients", "watching_clients", "total_watched_keys",
+        "total_blocking_keys", "total_blocking_keys_on_nokey" };
+    for (size_t i = 0; i < sizeof(fields) / sizeof(*fields); i++)
+        expect_soon(node, fields[i], 0);
+
+    node_expect(node, "OK", "CLIENT PAUSE 1000000 WRITE");
+    cr_expect(node_info_is(node, "paused_reason", "client_pause"));
+    int64_t left = node_info_number(node, "paused_timeout_milliseconds");
+    cr_expect(left > 0 && left <= 1000000);
+    node_expect(node, "OK", "CLIENT UNPAUSE");
+    cr_expect(node_info_is(node, "paused_reason", "none"));
+    expect_soon(node, "paused_timeout_milliseconds", 0);
+}
+
+Test(info, counts_clients_that_exceed_their_buffer_limits)
+{
+    struct node *node =
+        node_start("client-query-buffer-limit 1mb\nclient-output-buffer-limit normal 1mb 0 0\n");
+    struct client *client = client_open(node_port(node));
+    cr_expect_null(client_try(client, "SET k %s", scratch_printf("%02000000d", 0)));
+    expect_soon(node, "client_query_buffer_limit_disconnections", 1);
+    expect_soon(node, "client_output_buffer_limit_disconnections", 0);
+    node_expect(node, "2000001", "SETRANGE k 2000000 x");
+    cr_expect_null(client_try(client, "GET k"));
+    expect_soon(node, "client_output_buffer_limit_disconnections", 1);
+    node_expect(node, "OK", "CONFIG RESETSTAT");
+    expect_soon(node, "client_query_buffer_limit_disconnections", 0);
+    client_close(client);
+}
+
+Test(info, counts_expiry_failed_saves_and_the_time_of_event_loops)
+{
+    int64_t started = time(NULL);
+    struct node *node = node_start("enable-debug-command yes\n");
+    node_expect(node, "OK", "SET k v PX 1");
+    node_expect(node, "1", "HSETEX h PX 1 FIELDS 2 a 1 b 2");
+    expect_soon(node, "expired_keys_active", 1);
+    expect_soon(node, "expired_subkeys_active", 2);
+    expect_soon(node, "expired_fields", 2);
+    cr_expect_geq(node_info_number(node, "used_memory_peak_time"), started);
+    cr_expect(node_info_is(node, "server_mode", "standalone"));
+
+    cr_assert_eq(mkdir(node_path(node, "dump.rdb"), 0700), 0);
+    node_expect(node, "-ERR*", "SAVE");
+    node_expect(node, "-ERR*", "SAVE");
+    expect_soon(node, "rdb_saves_consecutive_failures", 2);
+    cr_assert_eq(rmdir(node_path(node, "dump.rdb")), 0);
+    node_expect(node, "OK", "SAVE");
+    expect_soon(node, "rdb_saves_consecutive_failures", 0);
+
+    const char *fields[] = { "eventloop_cycles", "eventloop_duration_sum",
+        "eventloop_duration_cmd_sum" };
+    const int64_t least[] = { 1, 15000, 15000 };
+    const char *before = node_text(node, "INFO stats");
+    node_expect(node, "OK", "DEBUG SLEEP 0.02");
+    for (int i = 0; i < 3; i++)
+        wait_until(
+            10000, node_info_number(node, fields[i]) - info_number(before, fields[i]) >= least[i]);
+    wait_until(10000, node_info_number(node, "instantaneous_eventloop_cycles_per_sec") > 0);
+    wait_until(10000, node_info_number(node, "instantaneous_eventloop_duration_usec") > 0);
+    wait_until(10000, atof(node_info(node, "used_active_time_main_thread")) > 0);
+}
+
+static int64_t cluster_field(struct node *node, const char *field)
+{
+    return info_number(node_text(node, "CLUSTER INFO"), field);
+}
+
+Test(info, of_the_cluster_counts_bytes_and_failing_nodes)
+{
+    struct cluster *cluster = cluster_start(2, 0, "");
+    struct node *one = cluster->nodes[0], *other = cluster->nodes[1];
+    cr_expect_eq(cluster_field(one, "cluster_stats_pubsub_bytes_sent"), 0);
+    node_expect(one, "0", "PUBLISH channel %s", scratch_printf("%010000d", 0));
+    wait_until(10000, cluster_field(one, "cluster_stats_pubsub_bytes_sent") > 10000);
+    int64_t sent = cluster_field(one, "cluster_stats_pubsub_bytes_sent");
+    wait_until(10000, cluster_field(other, "cluster_stats_pubsub_bytes_received") == sent);
+    cr_expect_gt(cluster_field(one, "cluster_stats_bytes_sent"), sent);
+    cr_expect_gt(cluster_field(other, "cluster_stats_bytes_received"), sent);
+    node_kill(other);
+    wait_until(10000, cluster_field(one, "cluster_voting_nodes_pfail") == 1);
+    cr_expect_eq(cluster_field(one, "cluster_nodes_pfail"), 1);
+    cr_expect_eq(cluster_field(one, "cluster_nodes_fail"), 0); /* one of two is no majority */
+}
