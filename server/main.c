@@ -27,6 +27,7 @@
 #include "server/request/pause.h"
 #include "server/script/script_info.h"
 #include "server/stats/commandlog.h"
+#include "server/stats/hotkeys.h"
 #include "server/stats/latency.h"
 #include "server/stats/slot_stats.h"
 #include "server/store/lazy.h"
@@ -100,6 +101,7 @@ static bool main_prepare(int argc, char **argv, struct error *error)
     script_info_init();
     dispatch_init(config_is(CONFIG_CLUSTER_ENABLED));
     slot_stats_init();
+    hotkeys_init();
     acl_log_init();
     return acl_users_init(error) && notify_init(error);
 }

@@ -21,6 +21,7 @@
     FAMILY(hash_commands)                                                                          \
     FAMILY(hash_expire_commands)                                                                   \
     FAMILY(hash_random_commands)                                                                   \
+    FAMILY(hotkeys_commands)                                                                       \
     FAMILY(hyperloglog_commands)                                                                   \
     FAMILY(info_commands)                                                                          \
     FAMILY(generic_commands)                                                                       \

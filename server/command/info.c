@@ -21,6 +21,7 @@ static const struct section {
     { "stats", "Stats", IN_DEFAULT | IN_ALL | IN_EVERYTHING },
     { "replication", "Replication", IN_DEFAULT | IN_ALL | IN_EVERYTHING },
     { "cpu", "CPU", IN_DEFAULT | IN_ALL | IN_EVERYTHING },
+    { "hotkeys", "Hotkeys", IN_ALL | IN_EVERYTHING },
     { "modules", "Modules", IN_DEFAULT | IN_ALL | IN_EVERYTHING },
     { "commandstats", "Commandstats", IN_ALL | IN_EVERYTHING },
     { "errorstats", "Errorstats", IN_DEFAULT | IN_ALL | IN_EVERYTHING },

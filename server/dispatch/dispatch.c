@@ -21,6 +21,7 @@
 #include "server/request/pause.h"
 #include "server/stats/commandlog.h"
 #include "server/stats/errorstats.h"
+#include "server/stats/hotkeys.h"
 #include "server/stats/latency.h"
 #include "server/stats/slot_stats.h"
 #include "server/sys/clock.h"
@@ -132,14 +133,20 @@ static uint64_t dispatch_run_call(struct call *call)
 
 void dispatch_call(struct call *call)
 {
-    if (__builtin_expect(!slot_stats_are_on(), 1)) {
+    unsigned meters = stats_meters_on();
+    if (__builtin_expect(meters == 0, 1)) {
         dispatch_run_call(call);
         return;
     }
     size_t before = reply_size(call->reply);
     uint64_t ticks = dispatch_run_call(call);
-    if (call->wants == DECLARED_SLOTS)
-        slot_stats_note(call, ticks, before);
+    if (call->wants != DECLARED_SLOTS)
+        return;
+    size_t reply_bytes = reply_size(call->reply) - before;
+    if (meters & METER_SLOTS)
+        slot_stats_note(call, ticks, reply_bytes);
+    if (meters & METER_HOTKEYS)
+        hotkeys_note(call, ticks, reply_bytes);
 }
 
 void dispatch_try_again(struct call *call)

@@ -4,12 +4,11 @@
 #include "server/sys/clock.h"
 #include <stdlib.h>
 
-atomic_bool slot_stats_enabled;
 static struct slot_stats slot_stats_counters[SLOT_COUNT]; /* each under the lock of its slot */
 
 static bool slot_stats_apply_config(enum config_id id, struct error *error)
 {
-    atomic_store(&slot_stats_enabled,
+    stats_set_meter(METER_SLOTS,
         config_is(CONFIG_CLUSTER_SLOT_STATS_ENABLED) && config_is(CONFIG_CLUSTER_ENABLED));
     return true;
 }
@@ -20,14 +19,14 @@ void slot_stats_init(void)
     config_on_change(CONFIG_CLUSTER_SLOT_STATS_ENABLED, slot_stats_apply_config);
 }
 
-void slot_stats_note(const struct call *call, uint64_t ticks, size_t reply_before)
+void slot_stats_note(const struct call *call, uint64_t ticks, size_t reply_bytes)
 {
     if (!call->slot)
         return;
     struct slot_stats *stats = &slot_stats_counters[store_slot_number(call->store, call->slot)];
     stats->ticks += ticks;
     stats->bytes_in += call_request_size(call);
-    stats->bytes_out += reply_size(call->reply) - reply_before;
+    stats->bytes_out += reply_bytes;
 }
 
 struct slot_stats slot_stats_get(unsigned number)

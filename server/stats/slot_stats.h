@@ -7,24 +7,22 @@
 #define SERVER_STATS_SLOT_STATS_H
 
 #include "server/request/call.h"
+#include "server/stats/stats.h"
 
 /* The counters of one slot; guarded by the slot's lock. */
 struct slot_stats {
     uint64_t ticks, bytes_in, bytes_out;
 };
 
-/* Written when the configuration changes, read by all. */
-extern atomic_bool slot_stats_enabled;
 static inline bool slot_stats_are_on(void)
 {
-    return atomic_load_explicit(&slot_stats_enabled, memory_order_relaxed);
+    return stats_meters_on() & METER_SLOTS;
 }
 
 /* Applies the directive now and when it changes; before any thread runs. */
 void slot_stats_init(void);
-/* Counts a command that has run for so many ticks. reply_before: size of the reply buffer before
- * the command. The slot is locked. */
-void slot_stats_note(const struct call *call, uint64_t ticks, size_t reply_before);
+/* Counts a command that has run for so many ticks. The slot is locked. */
+void slot_stats_note(const struct call *call, uint64_t ticks, size_t reply_bytes);
 /* The slot is locked. */
 struct slot_stats slot_stats_get(unsigned number);
 void slot_stats_reset(unsigned number);

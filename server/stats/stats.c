@@ -104,6 +104,16 @@ void stats_on_reset(void (*reset)(void))
     stats_reset_functions[reset_count++] = reset;
 }
 
+atomic_uint stats_meters;
+
+void stats_set_meter(enum stats_meter meter, bool on)
+{
+    if (on)
+        atomic_fetch_or(&stats_meters, meter);
+    else
+        atomic_fetch_and(&stats_meters, ~(unsigned)meter);
+}
+
 bool stats_tick(int64_t now_monotonic_ms)
 {
     pthread_mutex_lock(&mutex);

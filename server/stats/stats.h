@@ -14,6 +14,16 @@ void stats_reset(void);
 /* Registers a function that stats_reset calls; before any thread runs. */
 void stats_on_reset(void (*reset)(void));
 
+/* Measurements of single commands that are usually off. They are bits of one word, so that a
+ * command pays one branch for all of them. Any thread. */
+enum stats_meter { METER_SLOTS = 1, METER_HOTKEYS = 2 };
+extern atomic_uint stats_meters;
+static inline unsigned stats_meters_on(void)
+{
+    return atomic_load_explicit(&stats_meters, memory_order_relaxed);
+}
+void stats_set_meter(enum stats_meter meter, bool on);
+
 /* Rates over the last 1.6 seconds. stats_tick is called ten times a second, by one thread, and
  * returns whether commands have run since the last call. */
 struct stats_rates {

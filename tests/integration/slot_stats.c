@@ -96,3 +96,50 @@ Test(slot_stats, wrong_arguments_are_refused)
     node_expect(alone, "-ERR This instance has cluster support disabled",
         "CLUSTER SLOT-STATS SLOTSRANGE 0 1");
 }
+
+/* ---- HOTKEYS ---- */
+
+static void expect_hotkeys(struct node *node, const char *part)
+{
+    const char *report = node_text(node, "HOTKEYS GET");
+    cr_expect(strstr(report, part), "%s is not in %s", part, report);
+}
+
+Test(slot_stats, hotkeys_adds_up_the_keys_of_all_workers)
+{
+    struct node *node = node_start_owner("io-threads 2\n");
+    struct client *other = client_open(node_port(node));
+    node_expect(node, "OK", "HOTKEYS START METRICS 2 CPU NET COUNT 3");
+    node_expect(node, "OK", "SET a 1"); /* 27 + 5 bytes */
+    client_expect(other, "1", "GET a"); /* 20 + 7 */
+    client_expect(other, "OK", "MULTI");
+    client_expect(other, "QUEUED", "MGET {b}1 {b}1"); /* 34 + 14 */
+    client_expect(other, "QUEUED", "GET {b}2");       /* 23 + 5 */
+    client_expect(other, "[[(nil), (nil)], (nil)]", "EXEC");
+    node_expect(node, "1", "EVAL %s 1 c", "return redis.call('get', 'a')"); /* 64 + 7 */
+    node_expect(node, "OK", "HOTKEYS STOP");
+    node_expect(node, "1", "GET a");
+    expect_hotkeys(node, "[[tracking-active, 0, sample-ratio, 1, selected-slots, [[0, 16383]], ");
+    expect_hotkeys(node, "total-net-bytes, 206, by-cpu-time-us, [");
+    expect_hotkeys(node, "by-net-bytes, [c, 71, a, 59, {b}1, 48]]]");
+    client_close(other);
+}
+
+Test(slot_stats, hotkeys_samples_the_selected_slots_until_its_time_is_over)
+{
+    struct node *node = node_start_owner("");
+    node_expect(node, "OK", "HOTKEYS START METRICS 1 NET SAMPLE 4 SLOTS 3 15495 2 1");
+    for (int i = 0; i < 400; i++)
+        cr_assert(client_queue(node_client(node), "GET %s", i % 2 ? "a" : "b")); /* 25 bytes */
+    client_expect_success(node_client(node), 400);
+    expect_hotkeys(node, "selected-slots, [[1, 2], [15495]], ");
+    expect_hotkeys(
+        node, "all-commands-selected-slots, 5000, net-bytes-all-commands-all-slots, 10000");
+    const char *keys = strstr(node_text(node, "HOTKEYS GET"), "by-net-bytes, [a, ");
+    cr_assert_not_null(keys);
+    cr_expect_lt(atoi(keys + strlen("by-net-bytes, [a, ")), 3000);
+    node_expect(node, "OK", "HOTKEYS STOP");
+    node_expect(node, "OK", "HOTKEYS START METRICS 1 NET DURATION 1");
+    expect_hotkeys(node, "by-net-bytes, []");
+    wait_until(10000, strstr(node_text(node, "INFO hotkeys"), "hotkeys-tracking-active:0"));
+}

@@ -93,3 +93,8 @@ Test(recorded, slots)
 {
     run_at(node_start_owner(""), "tests/interop/recorded/slots.txt");
 }
+
+Test(recorded, hotkeys)
+{
+    run_at(node_start_owner(""), "tests/interop/recorded/hotkeys.txt");
+}
