@@ -68,8 +68,8 @@ const struct cli_command check_command = {
         "become problems. It changes nothing. The exit code is 1 if there is a problem, and 5 if "
         "there are only warnings; notes don't count.",
     .options = { [CHECK_HOT_KEYS] = { "--hot-keys", NULL,
-                     "also find the busiest keys and slots: runs MONITOR for up to a second on "
-                     "each busy primary" },
+                     "also find the busiest keys and slots: runs HOTKEYS or MONITOR for a second "
+                     "on each busy primary" },
         [CHECK_QUIET] = { "--quiet", NULL, "print nothing when all is well, for cron" } },
     .examples = { { "slotctl -p 7001 check",
         "Discovers the cluster through the node on port 7001, and checks every node." } },

@@ -304,8 +304,8 @@ const struct cli_command fix_command = {
         "before they are overwritten; after the first 200, they are only counted.\n"
         "Some repairs have side effects: a script is killed, connections are closed, or a node may "
         "use more memory. --yes applies them only if you name the finding. Notes, too, are "
-        "repaired only if you name them. If you name hot-slot or hot-key, MONITOR runs for up to a "
-        "second on each busy primary.\n"
+        "repaired only if you name them. If you name hot-slot or hot-key, HOTKEYS or MONITOR runs "
+        "for a second on each busy primary.\n"
         "fix can be interrupted and run again.",
     .options = { [FIX_ACCEPT_LOSS] = { "--accept-loss", "SLOTS|all",
                      "slots whose keys may be lost: 0-99,200, or all" } },

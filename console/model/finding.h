@@ -67,7 +67,7 @@ struct finding_row {
         const struct finding_row *row, const struct model *model, struct findings *findings);
     const char *clients; /* what clients notice of it, without a full stop */
     enum finding_place place;
-    bool needs_monitor; /* found only when the user has asked for MONITOR, see load_sample.h */
+    bool needs_monitor; /* found only when the user has asked for hot keys, see load_sample.h */
 };
 
 struct finding {

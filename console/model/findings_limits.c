@@ -230,8 +230,7 @@ static void findings_find_busiest(
             finding_set_repair(finding, model, REPAIR_LOAD, MODEL_NOBODY);
         else
             finding_advise(finding,
-                "a few keys or slots cause this; to find them (runs MONITOR for a second): %s "
-                "check --hot-keys",
+                "a few keys or slots cause this; to find them: %s check --hot-keys",
                 finding_command(model, node).text);
     }
 }
@@ -247,6 +246,11 @@ static void findings_explain_load(struct findings *findings, const struct findin
     }
 }
 
+static const char *findings_load_measure(const struct model_load *load)
+{
+    return load->is_of_traffic ? "traffic" : "commands";
+}
+
 static void findings_find_hot_keys(
     const struct finding_row *row, const struct model *model, struct findings *findings)
 {
@@ -256,8 +260,8 @@ static void findings_find_hot_keys(
         if (load->at == 0 || node->ops < LOAD_SAMPLE_BUSY || load->key_percent < MUCH_PERCENT)
             continue;
         struct finding *finding = finding_add(findings, row, model, i,
-            "the key \"%s\" (slot %u) accounts for %u%% of the commands on %s", load->key,
-            load->key_slot, load->key_percent, finding_node_name(model, i).text);
+            "the key \"%s\" (slot %u) accounts for %u%% of the %s on %s", load->key, load->key_slot,
+            load->key_percent, findings_load_measure(load), finding_node_name(model, i).text);
         finding->once = true;
         finding_advise(finding, "moving slots doesn't help: split the data across several keys, "
                                 "cache it in the clients (CLIENT TRACKING), or read from replicas");
@@ -279,7 +283,8 @@ static void findings_find_hot_slots(
         bool measured = slot_load_of(model, slot).cpu > 0;
         struct finding *finding =
             finding_add(findings, row, model, i, "slot %u accounts for %u%% of the %s on %s", slot,
-                percent, measured ? "CPU time" : "commands", finding_node_name(model, i).text);
+                percent, measured ? "CPU time" : findings_load_measure(&node->load),
+                finding_node_name(model, i).text);
         finding->once = !measured;
         if (percent < ALONE_PERCENT)
             finding_set_repair(finding, model, REPAIR_HOT_SLOT, MODEL_NOBODY);

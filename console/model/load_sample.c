@@ -6,6 +6,7 @@
 #include "common/words.h"
 #include "console/client/client.h"
 #include "console/client/node.h"
+#include "console/model/hot_keys.h"
 #include "console/model/key_count.h"
 #include "console/model/permission.h"
 #include "console/model/poll.h"
@@ -45,10 +46,12 @@ struct load_sample {
     struct node_id id; /* of the node; empty: none is looked at */
     struct address address;
     unsigned step;
-    int64_t monitor_until; /* client_now(); no MONITOR begins after that */
+    int64_t monitor_until; /* client_now(); no HOTKEYS or MONITOR begins after that */
     struct event *timer;
     struct client_node *connection;  /* for MONITOR, and then for COMMAND INFO */
     struct model_key_count *reading; /* of what slots cost */
+    struct hot_keys *search;         /* with HOTKEYS */
+    struct model_load found;         /* by it; `at` is 0 if MONITOR is needed */
     struct load_command *commands;
     size_t count, part_end;
     char line[LINE_SIZE];
@@ -90,6 +93,38 @@ static void load_sample_read_slots(struct load_sample *sample)
             model_key_count_start_loads(sample->model, &slots, load_sample_slots_read, sample);
 }
 
+/* --- HOTKEYS --- */
+
+static struct model_node *load_sample_node(const struct load_sample *sample)
+{
+    int node = model_find_id(sample->model, &sample->id);
+    return node == MODEL_NOBODY ? NULL : sample->model->nodes[node];
+}
+
+static void load_sample_take_hot_keys(void *context, const struct hot_keys_result *result)
+{
+    struct load_sample *sample = context;
+    struct model *model = sample->model;
+    int node = model_find_id(model, &sample->id);
+    if (result != NULL)
+        sample->found = result->load;
+    for (unsigned s = 0; result != NULL && node != MODEL_NOBODY && s < SLOT_COUNT; s++)
+        if (model->slots[s].owner == node)
+            slot_load_keep_commands(model, s, model->nodes[node]->ops * result->shares[s]);
+    hot_keys_free(sample->search);
+    sample->search = NULL;
+    load_sample_wait(sample, 0);
+}
+
+static void load_sample_ask_hot_keys(struct load_sample *sample)
+{
+    if (client_now() >= sample->monitor_until)
+        load_sample_wait(sample, 0);
+    else
+        sample->search = hot_keys_start(
+            model_poll_client(sample->model), &sample->address, load_sample_take_hot_keys, sample);
+}
+
 /* --- MONITOR --- */
 
 /* Takes the next "word" off the line. False: it has none, or not to its end. */
@@ -109,12 +144,6 @@ static bool load_sample_take_word(const char **line, char *word, size_t size)
         word[end - start] = '\0';
     }
     return true;
-}
-
-static struct model_node *load_sample_node(const struct load_sample *sample)
-{
-    int node = model_find_id(sample->model, &sample->id);
-    return node == MODEL_NOBODY ? NULL : sample->model->nodes[node];
 }
 
 /* "+1700000000.123456 [0 127.0.0.1:50000] "set" "key" "value"" */
@@ -152,7 +181,7 @@ static void load_sample_listen(struct load_sample *sample)
 {
     struct bytes argv[] = { BYTES("MONITOR") };
     const struct model_node *node = load_sample_node(sample);
-    if (node == NULL || permission_is_refused(node, PERMISSION_MONITOR) ||
+    if (node == NULL || sample->found.at != 0 || permission_is_refused(node, PERMISSION_MONITOR) ||
         client_now() >= sample->monitor_until) {
         load_sample_wait(sample, 0);
         return;
@@ -296,8 +325,10 @@ static struct model_load load_sample_evaluate(struct load_sample *sample)
 static void load_sample_stop(struct load_sample *sample)
 {
     model_key_count_cancel(sample->reading);
+    hot_keys_free(sample->search);
     client_node_free(sample->connection);
     free(sample->commands);
+    sample->search = NULL;
     sample->reading = NULL;
     sample->connection = NULL;
     sample->commands = NULL;
@@ -309,14 +340,14 @@ static void load_sample_end(struct load_sample *sample)
 {
     struct model_node *node = load_sample_node(sample);
     if (node != NULL)
-        node->load = load_sample_evaluate(sample);
+        node->load = sample->found.at != 0 ? sample->found : load_sample_evaluate(sample);
     load_sample_stop(sample);
     load_sample_next(sample);
 }
 
 static void (*const load_sample_steps[])(struct load_sample *sample) = { load_sample_read_slots,
-    load_sample_listen, load_sample_pause, load_sample_listen, load_sample_pause,
-    load_sample_listen, load_sample_pause, load_sample_listen, load_sample_pause,
+    load_sample_ask_hot_keys, load_sample_listen, load_sample_pause, load_sample_listen,
+    load_sample_pause, load_sample_listen, load_sample_pause, load_sample_listen, load_sample_pause,
     load_sample_ask_positions, load_sample_read_slots, load_sample_end };
 
 static void load_sample_timer_fired(evutil_socket_t fd, short what, void *context)
@@ -351,6 +382,7 @@ void load_sample_next(struct load_sample *sample)
     sample->id = next->id;
     sample->address = next->address;
     sample->step = 0;
+    sample->found.at = 0;
     sample->count = 0;
     sample->commands = memory_alloc_zeroed(COMMANDS_MAX, sizeof *sample->commands);
     load_sample_wait(sample, 0);
@@ -358,7 +390,8 @@ void load_sample_next(struct load_sample *sample)
 
 void load_sample_monitor(struct load_sample *sample)
 {
-    load_sample_stop(sample);
+    if (sample->search == NULL) /* else it would leave its session at the node */
+        load_sample_stop(sample);
     sample->monitor_until = client_now() + MONITOR_MS;
     for (size_t i = 0; i < sample->model->node_count; i++) {
         sample->model->nodes[i]->load.at = 0;

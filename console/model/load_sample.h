@@ -1,7 +1,7 @@
 /* Finds the key and the slot that cause most of a busy node's load. Slot statistics are read once
- * per minute from nodes that keep them. No server keeps statistics per key. MONITOR can sample
- * commands, but slows the node down and exposes user data, so it runs only on request: in four
- * short bursts within about a second, on one node at a time. */
+ * per minute from nodes that keep them. Keys are examined only on request, on one node at a time:
+ * with HOTKEYS if possible (hot_keys.h), and otherwise with MONITOR. MONITOR slows the node down and
+ * exposes user data, so it runs in four short bursts within about a second. */
 #ifndef CONSOLE_MODEL_LOAD_SAMPLE_H
 #define CONSOLE_MODEL_LOAD_SAMPLE_H
 
@@ -14,7 +14,7 @@ enum { LOAD_SAMPLE_BUSY = 1000 /* operations per second of a node that is worth 
 
 struct load_sample *load_sample_new(struct model *model);
 void load_sample_free(struct load_sample *sample); /* before the model; NULL is fine */
-/* Lets MONITOR run once at each busy primary, within the next minute. */
+/* Lets HOTKEYS or MONITOR run once at each busy primary, within the next minute. */
 void load_sample_monitor(struct load_sample *sample);
 /* Starts sampling the next node, if one is due and no other is being sampled. Must be called after
  * each round. */

@@ -102,7 +102,8 @@ enum { MODEL_MIGRATIONS = 16 };
 struct model_load {
     int64_t at; /* client_now() of that; 0: it wasn't looked at lately */
     unsigned key_percent,
-        slot_percent; /* of the commands: for the key and for the slot with most */
+        slot_percent;   /* of the commands: for the key and for the slot with most */
+    bool is_of_traffic; /* the percentages are of the bytes of requests and replies instead */
     unsigned key_slot, slot;
     char key[64]; /* with escapes for unusual bytes; its begin */
 };

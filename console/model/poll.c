@@ -170,8 +170,9 @@ void model_poll_sample_load(struct model *model)
         model->poll->load = load_sample_new(model);
 }
 
-const char model_poll_monitor_notice[] = "running MONITOR for up to a second on each primary with "
-                                         "more than 1000 commands per second, one at a time";
+const char model_poll_monitor_notice[] =
+    "running HOTKEYS or MONITOR for a second on each primary with more than 1000 commands per "
+    "second, one at a time";
 
 void model_poll_monitor(struct model *model)
 {

@@ -31,8 +31,8 @@ void model_poll_record(struct model *model, struct recording *recording);
 
 /* From now on also looks what busy nodes have most to do for, see load_sample.h. */
 void model_poll_sample_load(struct model *model);
-/* The same, once with MONITOR. Only for users who have asked for it; model_poll_monitor_notice tells
- * them what it does. */
+/* The same, once with HOTKEYS or MONITOR. Only for users who have asked for it;
+ * model_poll_monitor_notice tells them what it does. */
 void model_poll_monitor(struct model *model);
 extern const char model_poll_monitor_notice[];
 

@@ -311,7 +311,7 @@ const struct prompt_command prompt_commands[] = {
         .summary = "shows what has changed since a time in the recording, such as 02:00",
         .words_min = 1, .words_max = 2, .run = prompt_run_changes },
     { "hot-keys", .usage = "",
-        .summary = "finds the busiest keys: runs MONITOR for up to a second on busy primaries",
+        .summary = "finds the busiest keys: runs HOTKEYS or MONITOR briefly on busy primaries",
         .run = prompt_run_hot_keys },
     { "output", .usage = "", .summary = "shows the output of the last command again",
         .run = prompt_run_output },

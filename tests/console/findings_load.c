@@ -241,12 +241,30 @@ static bool has_run_monitor(struct node *node)
     return strstr(node_text(node, "INFO commandstats"), "cmdstat_monitor") != NULL;
 }
 
-/* As slotctl_finds, for what only MONITOR shows. */
+/* As slotctl_finds, for what only HOTKEYS or MONITOR shows. */
 static bool finds_with_monitor(const char *kind, const char *part)
 {
     slotctl("-p %d --json check --hot-keys", port);
-    return slotctl_printed("running MONITOR for up to a second on each primary") &&
+    return slotctl_printed("running HOTKEYS or MONITOR for a second on each") &&
            slotctl_found(kind, "note", NULL, part);
+}
+
+static bool has_hotkeys(struct node *node)
+{
+    return node_text(node, "HOTKEYS HELP")[0] != '-';
+}
+
+/* The node is under load, and slotctl has just found `hot` with HOTKEYS. Afterwards it has results
+ * that slotctl must not replace. */
+static void expect_foreign_session_is_only_read(struct node *node, const char *hot)
+{
+    node_expect(node, "(nil)", "HOTKEYS GET");
+    node_expect(node, "OK", "HOTKEYS START METRICS 1 NET SAMPLE 2");
+    cr_expect(wait_for(FINDING_LIMIT_MS, finds_with_monitor("hot-key", hot)), "%s", slotctl_output);
+    cr_expect(slotctl_printed("of the traffic"), "%s", slotctl_output);
+    cr_expect_not(has_run_monitor(node));
+    node_expect(node, "[[tracking-active, 1, sample-ratio, 2, *", "HOTKEYS GET");
+    node_expect(node, "OK", "HOTKEYS STOP");
 }
 
 Test(console_findings_load, finds_heavy_load, LONG_TEST)
@@ -292,6 +310,18 @@ Test(console_findings_load, finds_heavy_load, LONG_TEST)
             "the key \"%s\" (slot %u) accounts for", key, slot_of_key(bytes_of(key)));
         cr_expect(wait_for(FINDING_LIMIT_MS, finds_with_monitor("hot-key", hot)), "%s: %s", hot,
             slotctl_output);
+        bool tracks = has_hotkeys(primaries[n]);
+        if (tracks && n > 0) {
+            cr_expect_not(has_run_monitor(primaries[n]));
+            node_end_load(load);
+            continue;
+        }
+        if (tracks) {
+            expect_foreign_session_is_only_read(primaries[n], hot);
+            cr_expect(wait_for(FINDING_LIMIT_MS, finds_with_monitor("hot-key", hot)), "%s",
+                slotctl_output);
+            node_expect(primaries[n], "[[tracking-active, 0, sample-ratio, 2, *", "HOTKEYS GET");
+        }
         cr_expect(has_run_monitor(primaries[n]));
         /* Without the permission for MONITOR, slotctl tries it only once. */
         node_expect(primaries[n], "OK", "ACL SETUSER default -monitor");
@@ -311,7 +341,8 @@ Test(console_findings_load, finds_heavy_load, LONG_TEST)
             scratch_printf("{%s}:__rand_int__", cluster_find_key(cluster, primaries[n])));
     expect_found(
         port, "hot-slot", "note", scratch_printf("CPU time on %s", node_port_text(primaries[0])));
-    const char *seen = scratch_printf("commands on %s", node_port_text(primaries[1]));
+    const char *seen = scratch_printf("%s on %s",
+        has_hotkeys(primaries[1]) ? "traffic" : "commands", node_port_text(primaries[1]));
     cr_expect(wait_for(FINDING_LIMIT_MS, finds_with_monitor("hot-slot", seen)), "%s: %s", seen,
         slotctl_output);
     for (int n = 0; n < 2; n++)

@@ -210,7 +210,7 @@ static void slots_have_heat(void)
     } else {
         pid_t load = node_start_load(owner, "greeting");
         terminal_press(terminal, ":");
-        enter(terminal, "hot-keys", "running MONITOR for up to a second on each primary");
+        enter(terminal, "hot-keys", "running HOTKEYS or MONITOR for a second on each");
         terminal_wait(terminal, SHOW_MS, "commands per slot, estimated from a sample");
         terminal_wait(terminal, SHOW_MS, "/s in slot 12714");
         node_end_load(load);
