@@ -22,8 +22,8 @@ static void cli_findings_count_keys(struct cli *cli)
 }
 
 /* Whether all that was found has lasted long enough, the other nodes have had time to notice the
- * nodes that don't answer us, and all busy nodes were looked at. What needs longer than SETTLE_MS
- * isn't waited for. */
+ * nodes that don't answer us, and all busy nodes were looked at before the last merge. What needs
+ * longer than SETTLE_MS isn't waited for. */
 static bool cli_findings_have_settled(void *context)
 {
     const struct model *model = context;
@@ -33,7 +33,7 @@ static bool cli_findings_have_settled(void *context)
             return false;
     for (size_t i = 0; i < model->node_count; i++)
         if ((model->nodes[i]->unnoticed && model->nodes[i]->health != MODEL_HIDDEN) ||
-            load_sample_is_due(model->nodes[i]))
+            load_sample_is_due(model->nodes[i]) || model->nodes[i]->load.at >= model->merged_at)
             return false;
     return true;
 }

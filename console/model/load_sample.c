@@ -198,7 +198,7 @@ static void load_sample_pause(struct load_sample *sample)
 {
     client_node_free(sample->connection);
     sample->connection = NULL;
-    load_sample_wait(sample, PAUSE_MS);
+    load_sample_wait(sample, sample->found.at != 0 ? 0 : PAUSE_MS);
 }
 
 /* --- which words are keys --- */
@@ -339,8 +339,10 @@ static void load_sample_stop(struct load_sample *sample)
 static void load_sample_end(struct load_sample *sample)
 {
     struct model_node *node = load_sample_node(sample);
-    if (node != NULL)
+    if (node != NULL) {
         node->load = sample->found.at != 0 ? sample->found : load_sample_evaluate(sample);
+        node->load.at = client_now();
+    }
     load_sample_stop(sample);
     load_sample_next(sample);
 }

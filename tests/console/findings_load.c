@@ -350,6 +350,17 @@ Test(console_findings_load, finds_heavy_load, LONG_TEST)
     expect_over(port, "hot-slot");
 }
 
+/* No other finding makes check wait here. */
+Test(console_findings_load, finds_the_hot_key_of_a_single_node)
+{
+    struct node *node = node_start_owner("");
+    port = node_port(node);
+    pid_t load = node_start_load(node, "hot key");
+    cr_expect(wait_for(FINDING_LIMIT_MS, finds_with_monitor("hot-key", "the key \"hot key\"")),
+        "%s", slotctl_output);
+    node_end_load(load);
+}
+
 Test(console_findings_load, finds_bad_hosts, LONG_TEST)
 {
     enum { HOURS_25 = 25 * 3600, PAGES = 10000 };
