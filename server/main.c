@@ -232,7 +232,7 @@ int main(int argc, char **argv)
     }
     workers_run();
     signal(SIGINT, SIG_DFL); /* another one ends the process at once, as before */
-    int status = shutdown_exit_status();
+    int status = shutdown_after_workers();
     bool was_loaded = atomic_load(&loaded);
     if (was_loaded && !main_close())
         status = EXIT_FAILURE;

@@ -89,11 +89,6 @@ bool shutdown_begin(unsigned flags, void (*refused)(void *arg), void *arg)
     return begun;
 }
 
-int shutdown_exit_status(void)
-{
-    return exit_status;
-}
-
 /* Whether it is still under way, and can be aborted. shutdown_mutex is held. */
 static bool shutdown_is_open(unsigned number)
 {
@@ -243,6 +238,13 @@ static void shutdown_stop(const struct shutdown *now)
     if (busy_script_any())
         shutdown_exit_now();
     workers_stop();
+}
+
+int shutdown_after_workers(void)
+{
+    if (busy_script_any())
+        shutdown_exit_now();
+    return exit_status;
 }
 
 /* After a failure: with FORCE the shutdown goes on, else it is cancelled. */

@@ -23,7 +23,9 @@ bool shutdown_open(struct event_base *base, struct error *error);
  * shutdown is aborted, the server goes on, and worker 0 or the aborting thread calls
  * refused(arg); refused may be NULL. */
 bool shutdown_begin(unsigned flags, void (*refused)(void *arg), void *arg);
-/* The exit status that the shutdown asks for. After the workers have stopped. */
-int shutdown_exit_status(void);
+/* To be called when the workers have stopped. Returns the exit status that the shutdown asks for.
+ * If a script has begun in their last turns and not ended, it exits instead: that script keeps its
+ * slots for ever, and a snapshot may be waiting for them. */
+int shutdown_after_workers(void);
 
 #endif

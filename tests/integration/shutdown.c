@@ -68,6 +68,31 @@ Test(shutdown, without_saving_does_not_wait_for_a_script_that_has_written)
     check_nosave("redis.call('set', KEYS[1], 'v')");
 }
 
+/* The next script has waited for the slot since before SIGTERM, and BGSAVE waits behind it. LCS
+ * takes until the next tick, so that the shutdown looks for scripts between the two. */
+Test(shutdown, does_not_wait_for_a_script_that_begins_in_the_last_turn)
+{
+    struct node *node = node_start("save \"\"\nio-threads 1\nshutdown-timeout 1\n"
+                                   "busy-reply-threshold 0\n");
+    node_expect(node, "OK", "MSET k v long %s", scratch_printf("%0*d", 7000, 0));
+    struct client *first = begin_script(node, ""), *next = client_open(node_port(node));
+    cr_assert(client_queue(next, "EVAL_RO %s 1 k", "while true do end") && client_flush(next));
+    node_wait_blocked(node, 1);
+    node_expect(node, "Background saving started", "BGSAVE");
+    wait_until(10000, node_info_number(node, "current_save_keys_total") > 0);
+    struct client *killer = client_open(node_port(node));
+    kill(node_pid(node), SIGTERM);
+    wait_until(10000, node_log_has(node, "Shutting down"));
+    client_queue(killer, "SCRIPT KILL");
+    for (int i = 0; i < 3; i++)
+        client_queue(killer, "LCS long long LEN");
+    client_flush(killer);
+    node_wait_exit(node, 20000);
+    client_close(killer);
+    client_close(next);
+    client_close(first);
+}
+
 /* Their copy is the only one that stays. */
 Test(shutdown, without_saving_lets_replicas_catch_up_beside_a_script)
 {
