@@ -7,6 +7,7 @@
 #include "server/script/script_flags.h"
 #include "server/script/script_run.h"
 #include <ctype.h>
+#include <stdlib.h>
 
 /* Runs the script with this SHA1. body: its text, or data NULL; see script_cache_push. */
 static void eval_run_sha(struct call *call, const char *sha, struct bytes body, bool read_only)
@@ -117,6 +118,18 @@ static void eval_script_exists(struct call *call)
     }
 }
 
+static void eval_script_show(struct call *call)
+{
+    char sha[SHA1_HEX + 1];
+    struct bytes body;
+    char *copy = eval_read_sha(call->argv[2], sha) ? script_cache_copy_body(sha, &body) : NULL;
+    if (copy)
+        reply_bulk(call->reply, body);
+    else
+        reply_error(call->reply, "NOSCRIPT No matching script.");
+    free(copy);
+}
+
 /* SYNC and ASYNC do the same: each Lua state is replaced later, by its own thread. */
 static void eval_script_flush(struct call *call)
 {
@@ -181,6 +194,10 @@ static const struct command script_subcommands[] = {
         .summary = "Adds a script to the script cache without running it",
         .tips = TIPS("request_policy:all_nodes", "response_policy:all_succeeded"),
         .args = ARGS(ARG("script", ARG_STRING)) },
+    { "show", eval_script_show, 3, CMD_NOSCRIPT | CMD_STALE, .group = "scripting", .since = "8.0.0",
+        .complexity = "O(N), N bytes of the script",
+        .summary = "Returns the text of a script in the script cache",
+        .args = ARGS(ARG("sha1", ARG_STRING)) },
     { 0 }
 };
 

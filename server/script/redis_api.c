@@ -1,6 +1,6 @@
-/* The functions of the Lua table `redis`. They check their arguments as Redis does, and pass the
- * work to the host of the script (script_host.h). An error is a table {err = "CODE text"}:
- * redis.call raises it, redis.pcall returns it. */
+/* The functions of the Lua table `redis`, which is also named `server`, as in Valkey. They check
+ * their arguments as Redis does, and pass the work to the host of the script (script_host.h). An
+ * error is a table {err = "CODE text"}: redis.call raises it, redis.pcall returns it. */
 #include "server/script/redis_api.h"
 
 #include "common/memory.h"
@@ -273,6 +273,8 @@ static void redis_api_push_common(lua_State *L)
     redis_api_set_constants(L, log_levels);
     lua_pushliteral(L, INFO_REDIS_VERSION);
     lua_setfield(L, -2, "REDIS_VERSION");
+    lua_pushliteral(L, "slotd");
+    lua_setfield(L, -2, "SERVER_NAME");
 }
 
 void redis_api_push(lua_State *L, enum vm_kind kind)

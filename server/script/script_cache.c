@@ -112,8 +112,7 @@ enum request_writes script_cache_writes(const char sha[SHA1_HEX + 1])
     return writes;
 }
 
-/* Returns a copy of the script's text, which the caller frees; NULL: it is not cached. */
-static char *script_cache_copy_body(const char *sha, struct bytes *body)
+char *script_cache_copy_body(const char sha[SHA1_HEX + 1], struct bytes *body)
 {
     char *copy = NULL;
     pthread_mutex_lock(&mutex);

@@ -15,6 +15,9 @@ bool script_cache_push(struct vm *vm, const char sha[SHA1_HEX + 1], struct bytes
     unsigned *flags, struct error *error);
 
 bool script_cache_has(const char sha[SHA1_HEX + 1]);
+/* Returns a copy of the script's text, which the caller frees, and points *body to it. NULL: the
+ * script is not cached. */
+char *script_cache_copy_body(const char sha[SHA1_HEX + 1], struct bytes *body);
 /* What the flags of a cached script say about writes. */
 enum request_writes script_cache_writes(const char sha[SHA1_HEX + 1]);
 /* Deletes all scripts. Each Lua state is replaced when it is next used. */

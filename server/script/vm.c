@@ -319,6 +319,15 @@ static int vm_keep_reference(lua_State *L)
     return luaL_ref(L, LUA_REGISTRYINDEX);
 }
 
+/* Pops the table of redis_api.h, and stores it under both of its names in the table below it. */
+static void vm_set_api(lua_State *L)
+{
+    sandbox_make_readonly(L);
+    lua_pushvalue(L, -1);
+    lua_setfield(L, -3, "server");
+    lua_setfield(L, -2, "redis");
+}
+
 static void vm_open_globals(struct vm *vm)
 {
     lua_State *L = vm->L;
@@ -333,8 +342,7 @@ static void vm_open_globals(struct vm *vm)
     vm_add_library(L, globals, lib_struct_open, "struct");
     vm_add_library(L, globals, lib_cmsgpack_open, "cmsgpack");
     redis_api_push(L, vm->kind);
-    sandbox_make_readonly(L);
-    lua_setfield(L, globals, "redis");
+    vm_set_api(L);
     lua_pushcfunction(L, vm_handle_error);
     vm->ref_handler = vm_keep_reference(L);
     if (vm->kind == VM_EVAL)
@@ -362,8 +370,7 @@ struct vm *vm_create(enum vm_kind kind)
     if (kind == VM_FUNCTIONS) {
         lua_newtable(L);
         redis_api_push_loading(L);
-        sandbox_make_readonly(L);
-        lua_setfield(L, -2, "redis");
+        vm_set_api(L);
         vm->ref_library_globals = luaL_ref(L, LUA_REGISTRYINDEX);
     }
     return vm;
