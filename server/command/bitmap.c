@@ -239,28 +239,64 @@ static struct entry *bitmap_create_result(
     return entry_create_raw(name, BYTES(""), blob, ENTRY_NO_EXPIRY);
 }
 
+static const struct {
+    const char *name;
+    bool needs_two; /* sources */
+    bool is_newer;  /* than Redis 7.0: its result is journaled, which every replica understands */
+} bitmap_operations[BITMAP_OPERATIONS] = {
+    [BITMAP_AND] = { "AND" },
+    [BITMAP_OR] = { "OR" },
+    [BITMAP_XOR] = { "XOR" },
+    [BITMAP_NOT] = { "NOT" },
+    [BITMAP_DIFF] = { "DIFF", .needs_two = true, .is_newer = true },
+    [BITMAP_DIFF1] = { "DIFF1", .needs_two = true, .is_newer = true },
+    [BITMAP_ANDOR] = { "ANDOR", .needs_two = true, .is_newer = true },
+    [BITMAP_ONE] = { "ONE", .is_newer = true },
+};
+
+/* False: the error has been replied. */
+static bool bitmap_parse_operation(struct call *call, unsigned *operation)
+{
+    unsigned i = 0;
+    while (i < BITMAP_OPERATIONS && !bytes_is(call->argv[1], bitmap_operations[i].name))
+        i++;
+    *operation = i;
+    if (i == BITMAP_OPERATIONS)
+        call_error_syntax(call);
+    else if (i == BITMAP_NOT && call->argc != 4)
+        reply_error(call->reply, "BITOP NOT must be called with a single source key.");
+    else if (bitmap_operations[i].needs_two && call->argc < 5)
+        reply_error(call->reply, "ERR BITOP %s must be called with at least two source keys.",
+            bitmap_operations[i].name);
+    else
+        return true;
+    return false;
+}
+
+/* result NULL: the key was deleted. */
+static void bitmap_journal_result(struct call *call, const struct entry *result)
+{
+    char scratch[NUMBER_TEXT_MAX];
+    struct bytes name = call->argv[2];
+    if (result)
+        call_effect(call, (struct bytes[]){ BYTES("SET"), name, entry_string(result, scratch) }, 3);
+    else
+        call_effect(call, (struct bytes[]){ BYTES("DEL"), name }, 2);
+}
+
 static void bitmap_bitop(struct call *call)
 {
-    static const char *const names[] = {
-        [BITMAP_AND] = "AND", [BITMAP_OR] = "OR", [BITMAP_XOR] = "XOR", [BITMAP_NOT] = "NOT"
-    };
-    unsigned operation = 0;
-    while (operation <= BITMAP_NOT && !bytes_is(call->argv[1], names[operation]))
-        operation++;
-    if (operation > BITMAP_NOT) {
-        call_error_syntax(call);
+    unsigned operation;
+    if (!bitmap_parse_operation(call, &operation))
         return;
-    }
-    if (operation == BITMAP_NOT && call->argc != 4) {
-        reply_error(call->reply, "BITOP NOT must be called with a single source key.");
-        return;
-    }
     struct sources sources;
     if (bitmap_read_sources(call, &sources)) {
         struct entry *result =
             sources.longest > 0 ? bitmap_create_result(operation, &sources, call->argv[2]) : NULL;
         struct key key;
         bool there = key_write(call, 2, &key);
+        if (bitmap_operations[operation].is_newer && (result || there))
+            bitmap_journal_result(call, result);
         if (result) {
             key_set(call, &key, result);
             key_notify(call, &key, NOTIFY_STRING, "set");
@@ -275,6 +311,9 @@ static void bitmap_bitop(struct call *call)
 
 /* ---- The table ---- */
 
+static const struct command_arg operation_args[] = { TOKEN("and", "AND"), TOKEN("or", "OR"),
+    TOKEN("xor", "XOR"), TOKEN("not", "NOT"), TOKEN("diff", "DIFF"), TOKEN("diff1", "DIFF1"),
+    TOKEN("andor", "ANDOR"), TOKEN("one", "ONE"), { 0 } };
 static const struct command_arg unit_args[] = { TOKEN("byte", "BYTE"), TOKEN("bit", "BIT"), { 0 } };
 static const struct command_arg count_range_args[] = { ARG("start", ARG_INTEGER),
     ARG("end", ARG_INTEGER), { "index_unit", ARG_ONEOF, ARG_OPTIONAL, NULL, 0, "7.0.0", unit_args },
@@ -294,8 +333,9 @@ const struct command bitmap_commands[] = {
     { "bitop", bitmap_bitop, -4, CMD_WRITE | CMD_DENYOOM,
         KEYS(KEYS_AT(2, KEY_OW | KEY_UPDATE, 0), KEYS_AT(3, KEY_RO | KEY_ACCESS, -1)),
         .group = "bitmap", .since = "2.6.0", .complexity = "O(N), N bytes of all sources",
-        .summary = "Combines strings bit by bit with AND, OR, XOR or NOT, and stores the result",
-        .args = ARGS(ARG("operation", ARG_STRING), ARG("destkey", ARG_KEY),
+        .summary = "Combines strings bit by bit, and stores the result",
+        .history = HISTORY({ "8.2.0", "New operations `DIFF`, `DIFF1`, `ANDOR` and `ONE`" }),
+        .args = ARGS(CHOICE("operation", 0, operation_args), ARG("destkey", ARG_KEY),
             { "key", ARG_KEY, ARG_MULTIPLE, NULL, 1, NULL, NULL }) },
     { "bitpos", bitmap_bitpos, -3, CMD_READONLY, KEYS(ONE_KEY(KEY_RO | KEY_ACCESS)),
         .group = "bitmap", .since = "2.8.7", .complexity = "O(N), N bytes searched",

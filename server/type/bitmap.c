@@ -102,37 +102,71 @@ int64_t bitmap_find(struct bytes bytes, int64_t first, int64_t last, bool bit)
 
 /* ---- Joining ---- */
 
+/* Combines the bytes of one more source with `to`, which has `len` bytes. */
+static void bitmap_join_source(
+    enum bitmap_operation operation, struct bytes source, char *restrict to, size_t len)
+{
+    const char *restrict from = source.data;
+    switch (operation) {
+    case BITMAP_AND:
+    case BITMAP_ANDOR:
+        for (size_t i = 0; i < source.len; i++)
+            to[i] &= from[i];
+        memset(to + source.len, 0, len - source.len);
+        break;
+    case BITMAP_OR:
+        for (size_t i = 0; i < source.len; i++)
+            to[i] |= from[i];
+        break;
+    case BITMAP_XOR:
+        for (size_t i = 0; i < source.len; i++)
+            to[i] ^= from[i];
+        break;
+    default: /* BITMAP_DIFF and BITMAP_DIFF1 */
+        for (size_t i = 0; i < source.len; i++)
+            to[i] &= (char)~from[i];
+    }
+}
+
+/* Works in blocks, so that the bits that were seen so far need no allocation. */
+static void bitmap_join_one(const struct bytes *sources, size_t count, char *out, size_t len)
+{
+    enum { BLOCK = 4096 };
+    memset(out, 0, len);
+    for (size_t at = 0; at < len; at += BLOCK) {
+        char seen[BLOCK] = { 0 }, *restrict once = out + at;
+        for (size_t source = 0; source < count; source++) {
+            size_t left = sources[source].len > at ? sources[source].len - at : 0;
+            size_t part = left < BLOCK ? left : BLOCK;
+            for (size_t i = 0; i < part; i++) {
+                char bits = sources[source].data[at + i];
+                once[i] = (char)((once[i] & ~bits) | (bits & ~seen[i]));
+                seen[i] |= bits;
+            }
+        }
+    }
+}
+
 void bitmap_join(enum bitmap_operation operation, const struct bytes *sources, size_t count,
     char *out, size_t len)
 {
+    if (operation == BITMAP_ONE) {
+        bitmap_join_one(sources, count, out, len);
+        return;
+    }
+    if (operation == BITMAP_DIFF1 || operation == BITMAP_ANDOR) {
+        bitmap_join(BITMAP_OR, sources + 1, count - 1, out, len);
+        bitmap_join_source(operation, sources[0], out, len);
+        return;
+    }
     if (sources[0].len > 0)
         memcpy(out, sources[0].data, sources[0].len);
     memset(out + sources[0].len, 0, len - sources[0].len);
     if (operation == BITMAP_NOT)
         for (size_t i = 0; i < len; i++)
             out[i] = (char)~out[i];
-    for (size_t source = 1; source < count; source++) {
-        const char *restrict from = sources[source].data;
-        char *restrict to = out;
-        size_t common = sources[source].len;
-        switch (operation) {
-        case BITMAP_AND:
-            for (size_t i = 0; i < common; i++)
-                to[i] &= from[i];
-            memset(out + common, 0, len - common);
-            break;
-        case BITMAP_OR:
-            for (size_t i = 0; i < common; i++)
-                to[i] |= from[i];
-            break;
-        case BITMAP_XOR:
-            for (size_t i = 0; i < common; i++)
-                to[i] ^= from[i];
-            break;
-        case BITMAP_NOT:
-            break;
-        }
-    }
+    for (size_t source = 1; source < count; source++)
+        bitmap_join_source(operation, sources[source], out, len);
 }
 
 /* ---- Fields ---- */

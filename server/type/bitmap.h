@@ -14,9 +14,20 @@ int64_t bitmap_count_range(struct bytes bytes, int64_t first, int64_t last);
  * -1: there is none. */
 int64_t bitmap_find(struct bytes bytes, int64_t first, int64_t last, bool bit);
 
-enum bitmap_operation { BITMAP_AND, BITMAP_OR, BITMAP_XOR, BITMAP_NOT };
+enum bitmap_operation {
+    BITMAP_AND,
+    BITMAP_OR,
+    BITMAP_XOR,
+    BITMAP_NOT,
+    BITMAP_DIFF,  /* set in the first source, and in none of the others */
+    BITMAP_DIFF1, /* not set in the first source, but in one of the others */
+    BITMAP_ANDOR, /* set in the first source, and in one of the others */
+    BITMAP_ONE,   /* set in exactly one source */
+    BITMAP_OPERATIONS
+};
 /* Combines the sources into out, of `len` bytes. No source may be longer; shorter ones are padded
- * with zeroes. BITMAP_NOT takes one source, of len bytes. count is at least 1. */
+ * with zeroes. BITMAP_NOT takes one source, of len bytes. count is at least 1, and at least 2
+ * for the operations that compare the first source with the others. */
 void bitmap_join(enum bitmap_operation operation, const struct bytes *sources, size_t count,
     char *out, size_t len);
 

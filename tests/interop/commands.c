@@ -32,6 +32,8 @@ static const struct {
     { "bgsave", "history", "the option CANCEL of Valkey 8.1" },
     { "shutdown", "arguments", "the options SAFE and FAILOVER of Valkey 9" },
     { "shutdown", "history", "the options SAFE and FAILOVER of Valkey 9" },
+    { "bitop", "arguments", "the operations of Redis 8.2" },
+    { "bitop", "history", "the operations of Redis 8.2" },
     { "migrate", "keys",
         "the option KEYS without an empty key before it is an error of MIGRATE itself" },
     { "client|kill", "arguments", "the filters of Valkey 9" },

@@ -98,3 +98,8 @@ Test(recorded, hotkeys)
 {
     run_at(node_start_owner(""), "tests/interop/recorded/hotkeys.txt");
 }
+
+Test(recorded, bitop)
+{
+    run("tests/interop/recorded/bitop.txt");
+}
