@@ -6,6 +6,7 @@
 #include "server/request/command_rows.h"
 
 #include "common/memory.h"
+#include "common/number.h"
 #include "common/partial_sort.h"
 #include <stdlib.h>
 
@@ -21,7 +22,8 @@ enum geo_search_option {
     FROM_POINT = 16,
     BY_RADIUS = 32,
     BY_BOX = 64,
-    ANY = 128,
+    BY_POLYGON = 128,
+    ANY = 256,
 };
 
 struct geo_match {
@@ -37,7 +39,7 @@ struct geo_search {
     bool may_store; /* STORE and STOREDIST are allowed */
     struct key key;
     bool exists; /* the key */
-    struct geo_shape shape;
+    struct geo_shape shape; /* its vertices are owned */
     unsigned options; /* enum geo_search_option */
     enum geo_search_order order;
     int64_t count; /* 0: all */
@@ -64,7 +66,7 @@ static bool geo_search_parse_distance(
 
 static bool geo_search_parse_radius(struct call *call, int index, struct geo_shape *shape)
 {
-    shape->is_box = false;
+    shape->kind = GEO_CIRCLE;
     return geo_search_parse_distance(
                call, index, "need numeric radius", "radius cannot be negative", &shape->radius) &&
            geo_parse_unit(call, call->argv[index + 1], &shape->unit);
@@ -72,7 +74,7 @@ static bool geo_search_parse_radius(struct call *call, int index, struct geo_sha
 
 static bool geo_search_parse_box(struct call *call, int index, struct geo_shape *shape)
 {
-    shape->is_box = true;
+    shape->kind = GEO_BOX;
     if (!geo_search_parse_distance(call, index, "need numeric width", NULL, &shape->width) ||
         !geo_search_parse_distance(call, index + 1, "need numeric height", NULL, &shape->height))
         return false;
@@ -81,6 +83,28 @@ static bool geo_search_parse_box(struct call *call, int index, struct geo_shape 
         return false;
     }
     return geo_parse_unit(call, call->argv[index + 2], &shape->unit);
+}
+
+/* Reads the number of vertices at argv[index], and the vertices. Distances are in metres. */
+static bool geo_search_parse_polygon(struct call *call, int index, struct geo_shape *shape)
+{
+    int64_t count;
+    if (!number_parse(call->argv[index], &count)) {
+        reply_error(call->reply, "invalid number of vertices");
+        return false;
+    }
+    if (count < 3 || count > (call->argc - index - 1) / 2) {
+        reply_error(call->reply, "ERR GEOSEARCH BYPOLYGON must have at least 3 vertices");
+        return false;
+    }
+    shape->kind = GEO_POLYGON;
+    shape->vertex_count = (size_t)count;
+    shape->vertices = memory_resize(shape->vertices, (size_t)count * sizeof(*shape->vertices));
+    for (int i = 0; i < count; i++)
+        if (!geo_parse_point(call, index + 1 + 2 * i, &shape->vertices[i]))
+            return false;
+    shape->center = geo_polygon_center(shape->vertices, shape->vertex_count);
+    return true;
 }
 
 static bool geo_search_parse_member(struct call *call, int index, struct geo_search *search)
@@ -134,21 +158,27 @@ static int geo_search_parse_area(struct call *call, int at, struct geo_search *s
     struct bytes word = call->argv[at];
     int left = call->argc - at - 1;
     unsigned options = search->options;
-    if (left >= 1 && !(options & FROM_POINT) && bytes_is(word, "FROMMEMBER")) {
+    if (left >= 1 && !(options & (FROM_POINT | BY_POLYGON)) && bytes_is(word, "FROMMEMBER")) {
         search->options |= FROM_MEMBER;
         return geo_search_parse_member(call, at + 1, search) ? 1 : -1;
     }
-    if (left >= 2 && !(options & FROM_MEMBER) && bytes_is(word, "FROMLONLAT")) {
+    if (left >= 2 && !(options & (FROM_MEMBER | BY_POLYGON)) && bytes_is(word, "FROMLONLAT")) {
         search->options |= FROM_POINT;
         return geo_parse_point(call, at + 1, &search->shape.center) ? 2 : -1;
     }
-    if (left >= 2 && !(options & BY_BOX) && bytes_is(word, "BYRADIUS")) {
+    if (left >= 2 && !(options & (BY_BOX | BY_POLYGON)) && bytes_is(word, "BYRADIUS")) {
         search->options |= BY_RADIUS;
         return geo_search_parse_radius(call, at + 1, &search->shape) ? 2 : -1;
     }
-    if (left >= 3 && !(options & BY_RADIUS) && bytes_is(word, "BYBOX")) {
+    if (left >= 3 && !(options & (BY_RADIUS | BY_POLYGON)) && bytes_is(word, "BYBOX")) {
         search->options |= BY_BOX;
         return geo_search_parse_box(call, at + 1, &search->shape) ? 3 : -1;
+    }
+    if (left >= 2 && !(options & (FROM_MEMBER | FROM_POINT | BY_RADIUS | BY_BOX)) &&
+        bytes_is(word, "BYPOLYGON")) {
+        search->options |= BY_POLYGON;
+        bool ok = geo_search_parse_polygon(call, at + 1, &search->shape);
+        return ok ? 1 + 2 * (int)search->shape.vertex_count : -1;
     }
     return 0;
 }
@@ -191,16 +221,17 @@ static bool geo_search_parse_options(struct call *call, int first, struct geo_se
 static bool geo_search_is_complete(struct call *call, const struct geo_search *search)
 {
     const unsigned with = WITH_DISTANCE | WITH_HASH | WITH_POINT;
+    bool needs_center = geo_search_is_geosearch(search) && !(search->options & BY_POLYGON);
     int name_len = (int)call->argv[0].len;
     const char *name = call->argv[0].data; /* as the client has written it */
     if (search->store && search->options & with)
         reply_error(call->reply,
             "%s is not compatible with WITHDIST, WITHHASH and WITHCOORD options",
             search->kind == SEARCH_STORE ? "GEOSEARCHSTORE" : "STORE option in GEORADIUS");
-    else if (geo_search_is_geosearch(search) && !(search->options & (FROM_MEMBER | FROM_POINT)))
+    else if (needs_center && !(search->options & (FROM_MEMBER | FROM_POINT)))
         reply_error(call->reply,
             "exactly one of FROMMEMBER or FROMLONLAT can be specified for %.*s", name_len, name);
-    else if (geo_search_is_geosearch(search) && !(search->options & (BY_RADIUS | BY_BOX)))
+    else if (needs_center && !(search->options & (BY_RADIUS | BY_BOX)))
         reply_error(call->reply, "exactly one of BYRADIUS and BYBOX can be specified for %.*s",
             name_len, name);
     else if (search->options & ANY && search->count == 0)
@@ -330,6 +361,30 @@ static void geo_search_reply(struct call *call, const struct geo_search *search)
     }
 }
 
+static double geo_search_stored_score(
+    const struct geo_search *search, const struct geo_match *match)
+{
+    return search->store_distance ? match->distance / search->shape.unit : match->score;
+}
+
+/* Only Valkey 9 knows polygons. So the result is journaled, which every replica understands. */
+static void geo_search_journal_result(struct call *call, const struct geo_search *search)
+{
+    enum { BATCH = 64 }; /* members of one ZADD */
+    char scores[BATCH][128];
+    struct bytes argv[2 + 2 * BATCH] = { BYTES("ZADD"), call->argv[search->store] };
+    call_effect(call, (struct bytes[]){ BYTES("DEL"), argv[1] }, 2);
+    for (size_t i = 0; i < search->match_count; i++) {
+        const struct geo_match *match = &search->matches[i];
+        size_t at = i % BATCH;
+        size_t len = number_format_double(scores[at], geo_search_stored_score(search, match));
+        argv[2 + 2 * at] = (struct bytes){ scores[at], len };
+        argv[3 + 2 * at] = match->member;
+        if (at + 1 == BATCH || i + 1 == search->match_count)
+            call_effect(call, argv, 4 + 2 * (int)at);
+    }
+}
+
 static void geo_search_store(struct call *call, const struct geo_search *search)
 {
     struct zset_limits limits = zset_key_limits();
@@ -337,12 +392,13 @@ static void geo_search_store(struct call *call, const struct geo_search *search)
     double now;
     for (size_t i = 0; i < search->match_count; i++) {
         const struct geo_match *match = &search->matches[i];
-        double score = search->store_distance ? match->distance / search->shape.unit : match->score;
-        zset_add(&result, match->member, score, 0, &limits, &now);
+        zset_add(&result, match->member, geo_search_stored_score(search, match), 0, &limits, &now);
     }
     zset_shrink(&result, &limits);
     size_t count = zset_key_store(call, search->store, &result,
         geo_search_is_geosearch(search) ? "geosearchstore" : "georadiusstore");
+    if (search->shape.kind == GEO_POLYGON && call->changed)
+        geo_search_journal_result(call, search);
     reply_integer(call->reply, (int64_t)count);
 }
 
@@ -389,10 +445,10 @@ static void geo_search_run(struct call *call, enum geo_search_kind kind, bool ma
     int options;
     search.exists =
         key_read_type(call, kind == SEARCH_STORE ? 2 : 1, TYPE_ZSET, &search.key, &wrong);
-    if (wrong || !geo_search_parse_positional(call, &search, &options) ||
-        !geo_search_parse_options(call, options, &search) || !geo_search_is_complete(call, &search))
-        return;
-    geo_search_finish(call, &search);
+    if (!wrong && geo_search_parse_positional(call, &search, &options) &&
+        geo_search_parse_options(call, options, &search) && geo_search_is_complete(call, &search))
+        geo_search_finish(call, &search);
+    free(search.shape.vertices);
 }
 
 static void geo_geosearch(struct call *call)
@@ -442,9 +498,12 @@ static const struct command_arg circle_args[] = { WITH("radius", ARG_DOUBLE, "BY
     CHOICE("unit", 0, geo_unit_args), { 0 } };
 static const struct command_arg box_args[] = { WITH("width", ARG_DOUBLE, "BYBOX"),
     ARG("height", ARG_DOUBLE), CHOICE("unit", 0, geo_unit_args), { 0 } };
+static const struct command_arg polygon_args[] = { WITH("num-vertices", ARG_INTEGER, "BYPOLYGON"),
+    { "vertices", ARG_BLOCK, ARG_MULTIPLE, NULL, 0, NULL, longitude_latitude_args }, { 0 } };
 static const struct command_arg by_args[] = { { "circle", ARG_BLOCK, 0, NULL, 0, NULL,
                                                   circle_args },
-    { "box", ARG_BLOCK, 0, NULL, 0, NULL, box_args }, { 0 } };
+    { "box", ARG_BLOCK, 0, NULL, 0, NULL, box_args },
+    { "polygon", ARG_BLOCK, 0, NULL, 0, "9.0.0", polygon_args }, { 0 } };
 
 /* clang-format off */
 #define COUNT_ARG(choices) { "count", ARG_BLOCK, ARG_OPTIONAL, NULL, 0, NULL, choices }
@@ -470,6 +529,7 @@ static const struct command_arg by_args[] = { { "circle", ARG_BLOCK, 0, NULL, 0,
 #define SEARCH_COMPLEXITY "O(N+log(M)) for N members in and around the area, M in the geo index"
 #define ANY_HISTORY { "6.2.0", "New option `ANY` of `COUNT`" }
 #define UNIT_HISTORY { "7.0.0", "Units may be written in capital letters" }
+#define POLYGON_HISTORY { "9.0.0", "New option `BYPOLYGON`" }
 /* clang-format on */
 
 const struct command geo_search_commands[] = {
@@ -507,17 +567,17 @@ const struct command geo_search_commands[] = {
         .replaced_by = "`GEOSEARCH` with the `BYRADIUS` and `FROMMEMBER` arguments" },
     { "geosearch", geo_geosearch, -7, CMD_READONLY, KEYS(ONE_KEY(KEY_RO | KEY_ACCESS)),
         .group = "geo", .since = "6.2.0", .complexity = SEARCH_COMPLEXITY,
-        .summary = "Returns the members in a circle or a rectangle",
-        .history = HISTORY(UNIT_HISTORY),
-        .args = ARGS(KEY_ARG, CHOICE("from", 0, from_args), CHOICE("by", 0, by_args), ORDER_ARG,
-            COUNT_ARG(count_args), DETAIL_ARGS) },
+        .summary = "Returns the members in a circle, a rectangle or a polygon",
+        .history = HISTORY(UNIT_HISTORY, POLYGON_HISTORY),
+        .args = ARGS(KEY_ARG, CHOICE("from", ARG_OPTIONAL, from_args), CHOICE("by", 0, by_args),
+            ORDER_ARG, COUNT_ARG(count_args), DETAIL_ARGS) },
     { "geosearchstore", geo_geosearchstore, -8, CMD_WRITE | CMD_DENYOOM,
         KEYS(ONE_KEY(KEY_OW | KEY_UPDATE), KEYS_AT(2, KEY_RO | KEY_ACCESS, 0)), .group = "geo",
         .since = "6.2.0", .complexity = SEARCH_COMPLEXITY,
-        .summary = "Stores the members in a circle or a rectangle under another key",
-        .history = HISTORY(UNIT_HISTORY),
+        .summary = "Stores the members in a circle, a rectangle or a polygon under another key",
+        .history = HISTORY(UNIT_HISTORY, POLYGON_HISTORY),
         .args = ARGS({ "destination", ARG_KEY, 0, NULL, 0, NULL, NULL },
-            { "source", ARG_KEY, 0, NULL, 1, NULL, NULL }, CHOICE("from", 0, from_args),
+            { "source", ARG_KEY, 0, NULL, 1, NULL, NULL }, CHOICE("from", ARG_OPTIONAL, from_args),
             CHOICE("by", 0, by_args), ORDER_ARG, COUNT_ARG(count_args),
             OPTION("storedist", ARG_PURE_TOKEN, "STOREDIST", NULL)) },
     { 0 }

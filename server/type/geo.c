@@ -132,10 +132,45 @@ double geo_distance(struct geo_point a, struct geo_point b)
     return 2.0 * EARTH_RADIUS * asin(sqrt(u * u + cos(latitude) * cos(other) * v * v));
 }
 
+struct geo_point geo_polygon_center(const struct geo_point *vertices, size_t count)
+{
+    double x = 0, y = 0, z = 0;
+    for (size_t i = 0; i < count; i++) {
+        double longitude = geo_radians(vertices[i].longitude);
+        double latitude = geo_radians(vertices[i].latitude);
+        x += cos(latitude) * cos(longitude);
+        y += cos(latitude) * sin(longitude);
+        z += sin(latitude);
+    }
+    return (struct geo_point){ geo_degrees(atan2(y, x)), geo_degrees(atan2(z, hypot(x, y))) };
+}
+
+/* The even-odd rule: a point is inside if an odd number of edges are east of it. Edges are straight
+ * lines in degrees, so none crosses the 180th meridian. */
+static bool geo_polygon_has(const struct geo_shape *shape, struct geo_point point)
+{
+    bool inside = false;
+    struct geo_point from = shape->vertices[shape->vertex_count - 1];
+    for (size_t i = 0; i < shape->vertex_count; from = shape->vertices[i++]) {
+        struct geo_point to = shape->vertices[i];
+        if ((from.latitude > point.latitude) == (to.latitude > point.latitude))
+            continue;
+        double part = (point.latitude - to.latitude) / (from.latitude - to.latitude);
+        inside ^= point.longitude < to.longitude + part * (from.longitude - to.longitude);
+    }
+    return inside;
+}
+
 bool geo_shape_has(const struct geo_shape *shape, struct geo_point point, double *distance)
 {
     struct geo_point center = shape->center;
-    if (!shape->is_box) {
+    if (shape->kind == GEO_POLYGON) {
+        if (!geo_polygon_has(shape, point))
+            return false;
+        *distance = geo_distance(center, point);
+        return true;
+    }
+    if (shape->kind == GEO_CIRCLE) {
         *distance = geo_distance(center, point);
         return *distance <= shape->radius * shape->unit;
     }
@@ -150,12 +185,12 @@ bool geo_shape_has(const struct geo_shape *shape, struct geo_point point, double
 
 /* ---- Covering a shape ---- */
 
-/* The bounding box of the shape, in degrees. */
+/* The bounding box of a circle or box, in degrees. */
 static struct geo_area geo_shape_bounds(const struct geo_shape *shape)
 {
     struct geo_point center = shape->center;
-    double high = shape->unit * (shape->is_box ? shape->height / 2 : shape->radius);
-    double wide = shape->unit * (shape->is_box ? shape->width / 2 : shape->radius);
+    double high = shape->unit * (shape->kind == GEO_BOX ? shape->height / 2 : shape->radius);
+    double wide = shape->unit * (shape->kind == GEO_BOX ? shape->width / 2 : shape->radius);
     double up = geo_degrees(high / EARTH_RADIUS);
     /* Use the latitude nearest to a pole: there a degree of longitude is shortest. */
     double narrow = center.latitude < 0 ? center.latitude - up : center.latitude + up;
@@ -210,20 +245,56 @@ static bool geo_is_same_cell(struct geo_cell a, struct geo_cell b)
     return a.longitude == b.longitude && a.latitude == b.latitude;
 }
 
+/* The middle one of the nine cells that cover a circle or box. */
+static struct geo_cell geo_shape_cell(const struct geo_shape *shape, const struct geo_area *bounds)
+{
+    double half_width = shape->width / 2, half_height = shape->height / 2;
+    double metres = shape->kind == GEO_BOX
+                        ? sqrt(half_width * half_width + half_height * half_height)
+                        : shape->radius;
+    unsigned step = geo_choose_step(metres * shape->unit, shape->center.latitude);
+    struct geo_cell cell = geo_cell_at(shape->center, step, GEO_LATITUDE_MAX);
+    if (step > 1 && !geo_neighbours_cover(cell, bounds))
+        cell = geo_cell_at(shape->center, step - 1, GEO_LATITUDE_MAX);
+    return cell;
+}
+
+static struct geo_area geo_polygon_bounds(const struct geo_shape *shape)
+{
+    struct geo_area bounds = { INFINITY, -INFINITY, INFINITY, -INFINITY };
+    for (size_t i = 0; i < shape->vertex_count; i++) {
+        bounds.west = fmin(bounds.west, shape->vertices[i].longitude);
+        bounds.east = fmax(bounds.east, shape->vertices[i].longitude);
+        bounds.south = fmin(bounds.south, shape->vertices[i].latitude);
+        bounds.north = fmax(bounds.north, shape->vertices[i].latitude);
+    }
+    return bounds;
+}
+
+/* The same for a polygon, whose center may be far from the middle of its bounding box: the smallest
+ * cell in that middle that is at least half as wide and high as the box. */
+static struct geo_cell geo_polygon_cell(const struct geo_area *bounds)
+{
+    double part = fmax((bounds->east - bounds->west) / (2 * GEO_LONGITUDE_MAX),
+        (bounds->north - bounds->south) / (2 * GEO_LATITUDE_MAX));
+    struct geo_point middle = { (bounds->west + bounds->east) / 2,
+        (bounds->south + bounds->north) / 2 };
+    unsigned step = GEO_STEP_MAX;
+    while (step > 1 && ldexp(part, (int)step) > 2)
+        step--;
+    return geo_cell_at(middle, step, GEO_LATITUDE_MAX);
+}
+
 unsigned geo_shape_cover(const struct geo_shape *shape, struct geo_box boxes[GEO_BOXES])
 {
     static const struct {
         int east, north;
     } ways[GEO_BOXES] = { { 0, 0 }, { 0, 1 }, { 0, -1 }, { 1, 0 }, { -1, 0 }, { 1, 1 }, { -1, 1 },
         { 1, -1 }, { -1, -1 } };
-    struct geo_area bounds = geo_shape_bounds(shape);
-    double half_width = shape->width / 2, half_height = shape->height / 2;
-    double metres =
-        shape->is_box ? sqrt(half_width * half_width + half_height * half_height) : shape->radius;
-    unsigned step = geo_choose_step(metres * shape->unit, shape->center.latitude);
-    struct geo_cell cell = geo_cell_at(shape->center, step, GEO_LATITUDE_MAX);
-    if (step > 1 && !geo_neighbours_cover(cell, &bounds))
-        cell = geo_cell_at(shape->center, --step, GEO_LATITUDE_MAX);
+    bool is_polygon = shape->kind == GEO_POLYGON;
+    struct geo_area bounds = is_polygon ? geo_polygon_bounds(shape) : geo_shape_bounds(shape);
+    struct geo_cell cell = is_polygon ? geo_polygon_cell(&bounds) : geo_shape_cell(shape, &bounds);
+    unsigned step = cell.step;
     struct geo_area area = geo_cell_area(cell);
     /* Sides on which the shape ends within the middle cell. Not used where cells wrap around. */
     bool no_south = step > 1 && area.south < bounds.south;

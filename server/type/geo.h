@@ -8,6 +8,7 @@
 #define SERVER_TYPE_GEO_H
 
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
 enum { GEO_STEP_MAX = 26, GEO_TEXT_LEN = 11, GEO_BOXES = 9 };
@@ -36,13 +37,19 @@ double geo_distance(struct geo_point a, struct geo_point b); /* metres */
 
 /* --- Searches. --- */
 
-/* The area of a search: a circle or a box around a point. */
+/* The area of a search: a circle or a box around a point, or a polygon. */
 struct geo_shape {
     struct geo_point center;
-    bool is_box;
+    enum { GEO_CIRCLE, GEO_BOX, GEO_POLYGON } kind;
     double radius, width, height; /* in units */
     double unit;                  /* metres */
+    struct geo_point *vertices;   /* of a polygon; they belong to the owner of the shape */
+    size_t vertex_count;
 };
+
+/* The center of a polygon, from which distances are measured: the mean of its vertices on the
+ * sphere. */
+struct geo_point geo_polygon_center(const struct geo_point *vertices, size_t count);
 
 /* Whether the point is in the shape. *distance: from the center, in metres. */
 bool geo_shape_has(const struct geo_shape *shape, struct geo_point point, double *distance);

@@ -103,3 +103,8 @@ Test(recorded, bitop)
 {
     run("tests/interop/recorded/bitop.txt");
 }
+
+Test(recorded, polygon)
+{
+    run("tests/interop/recorded/polygon.txt");
+}

@@ -439,6 +439,8 @@ static const struct command_pattern unpredictable_patterns[] = {
         .comparison = NORMALIZE_IGNORE },
     { "GEOSEARCHSTORE z z FROMLONLAT 10 40 BYRADIUS 5000 km STOREDIST", .weight = 2,
         .comparison = NORMALIZE_IGNORE },
+    { "GEOSEARCHSTORE z z BYPOLYGON 3 -180 -85.0511287 -180 80 170 -85.0511287 STOREDIST",
+        .weight = 2, .comparison = NORMALIZE_IGNORE },
     { "COPY z h REPLACE", .weight = 2, .comparison = NORMALIZE_IGNORE },
     { "COPY q q REPLACE", .weight = 2, .comparison = NORMALIZE_IGNORE },
     { "COPY h z REPLACE", .weight = 2, .comparison = NORMALIZE_IGNORE },

@@ -66,6 +66,36 @@ static bool is_in_boxes(const struct geo_box *boxes, unsigned count, double scor
     return false;
 }
 
+Test(geo, boxes_cover_a_polygon_anywhere)
+{
+    srand(5);
+    for (int i = 0; i < 3000; i++) {
+        struct geo_point around = { random_between(-180, 180), random_between(-85, 85) },
+                         corners[3];
+        double degrees = exp(random_between(-8, 6)), distance;
+        for (int j = 0; j < 3; j++)
+            corners[j] = (struct geo_point){
+                fmax(-180, fmin(180, around.longitude + random_between(-degrees, degrees))),
+                fmax(-85, fmin(85, around.latitude + random_between(-degrees, degrees)))
+            };
+        struct geo_shape shape = { .kind = GEO_POLYGON, .vertices = corners, .vertex_count = 3 };
+        struct geo_box boxes[GEO_BOXES];
+        unsigned count = geo_shape_cover(&shape, boxes);
+        for (int j = 0; j < 3; j++) { /* a point near each vertex */
+            struct geo_point a = corners[j], b = corners[(j + 1) % 3], c = corners[(j + 2) % 3];
+            double score = (double)geo_encode(
+                (struct geo_point){ (98 * a.longitude + b.longitude + c.longitude) / 100,
+                    (98 * a.latitude + b.latitude + c.latitude) / 100 });
+            if (geo_shape_has(&shape, geo_decode(score), &distance))
+                cr_assert(
+                    is_in_boxes(boxes, count, score), "%d: %f %f", i, a.longitude, a.latitude);
+        }
+        for (unsigned a = 0; a < count; a++)
+            for (unsigned b = a + 1; b < count; b++)
+                cr_assert(boxes[a].max <= boxes[b].min || boxes[b].max <= boxes[a].min);
+    }
+}
+
 /* Not near the poles and the 180th meridian, where Redis misses some members. */
 Test(geo, boxes_cover_the_search_area_without_overlap)
 {
@@ -73,8 +103,8 @@ Test(geo, boxes_cover_the_search_area_without_overlap)
     for (int i = 0; i < 3000; i++) {
         struct geo_point center = { random_between(-120, 120), random_between(-60, 60) };
         double size = exp(random_between(0, 13));
-        struct geo_shape shape = { center, rand() % 2, size, size * random_between(0.1, 2),
-            size * random_between(0.1, 2), 1 };
+        struct geo_shape shape = { center, rand() % 2 ? GEO_BOX : GEO_CIRCLE, size,
+            size * random_between(0.1, 2), size * random_between(0.1, 2), 1 };
         struct geo_box boxes[GEO_BOXES];
         unsigned count = geo_shape_cover(&shape, boxes);
         cr_assert_geq(count, 1);
