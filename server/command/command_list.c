@@ -50,6 +50,7 @@
     FAMILY(stream_add_commands)                                                                    \
     FAMILY(stream_claim_commands)                                                                  \
     FAMILY(stream_commands)                                                                        \
+    FAMILY(stream_delete_commands)                                                                 \
     FAMILY(stream_group_commands)                                                                  \
     FAMILY(stream_info_commands)                                                                   \
     FAMILY(stream_read_commands)                                                                   \

@@ -1,5 +1,5 @@
-/* XLEN, XRANGE, XDEL and XSETID: the commands on single streams, without groups. XADD and XTRIM are
- * in stream_add.c, XREAD is in stream_read.c. */
+/* XLEN, XRANGE and XSETID: the commands on single streams, without groups. XADD and XTRIM are in
+ * stream_add.c, XDEL is in stream_delete.c, XREAD is in stream_read.c. */
 #include "server/command/stream_key.h"
 #include "server/request/command_rows.h"
 
@@ -51,40 +51,6 @@ static void stream_xrange(struct call *call)
 static void stream_xrevrange(struct call *call)
 {
     stream_run_range(call, true);
-}
-
-/* ---- Removing ---- */
-
-static void stream_xdel(struct call *call)
-{
-    struct key key;
-    bool wrong, first_is_deleted = false;
-    int64_t deleted = 0;
-    if (!key_write_type(call, 1, TYPE_STREAM, &key, &wrong)) {
-        if (!wrong)
-            reply_integer(call->reply, 0);
-        return;
-    }
-    if (!stream_check_ids(call, 2))
-        return;
-    struct stream *stream = stream_key_begin_change(call, &key);
-    for (int i = 2; i < call->argc; i++) {
-        struct stream_id id;
-        stream_id_from_text(call->argv[i], 0, &id);
-        if (!stream_delete(stream, id))
-            continue;
-        deleted++;
-        first_is_deleted |= stream_id_compare(id, stream->first_id) == 0;
-        if (stream_id_compare(id, stream->max_deleted_id) > 0)
-            stream->max_deleted_id = id;
-    }
-    if (first_is_deleted)
-        stream->first_id = stream->length ? stream_edge(stream, true) : STREAM_ID_MIN;
-    if (deleted > 0) {
-        key_did_change(call, &key);
-        key_notify(call, &key, NOTIFY_STREAM, "xdel");
-    }
-    reply_integer(call->reply, deleted);
 }
 
 /* ---- XSETID ---- */
@@ -166,10 +132,6 @@ static void stream_xsetid(struct call *call)
 /* ---- The table ---- */
 
 const struct command stream_commands[] = {
-    { "xdel", stream_xdel, -3, CMD_WRITE | CMD_FAST, KEYS(ONE_KEY(KEY_RW | KEY_DELETE)),
-        .group = "stream", .since = "5.0.0", .complexity = "O(1) for each given ID",
-        .summary = "Removes entries from a stream",
-        .args = ARGS(KEY_ARG, ARG_MANY("id", ARG_STRING)) },
     { "xlen", stream_xlen, 2, CMD_READONLY | CMD_FAST, KEYS(ONE_KEY(KEY_RO)), .group = "stream",
         .since = "5.0.0", .complexity = "O(1)", .summary = "Counts the entries of a stream",
         .args = ARGS(KEY_ARG) },

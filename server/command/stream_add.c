@@ -1,4 +1,5 @@
-/* XADD and XTRIM, which share the options that say how a stream is trimmed. */
+/* XADD and XTRIM, which share the options that say how a stream is trimmed. Options that
+ * Redis 7.0 does not have are not journaled; their effects are, as commands of their own. */
 #include "server/command/stream_key.h"
 #include "server/config/config.h"
 #include "server/request/command_rows.h"
@@ -11,6 +12,7 @@
 
 struct stream_add_args {
     struct stream_trim trim;
+    enum stream_references references;
     int value_at;   /* the argument with the length or ID to trim to; 0: none */
     int id_at;      /* XADD: the argument with the ID of the new entry */
     bool limited;   /* LIMIT was given */
@@ -126,6 +128,8 @@ static bool stream_add_parse(
             ok = stream_parse_trim_limit(call, ++i, args);
         } else if (new_id && bytes_is(option, "NOMKSTREAM")) {
             args->no_stream = true;
+        } else if (stream_parse_references(option, &args->references)) {
+            continue;
         } else if (new_id) {
             args->id_at = i;
         } else {
@@ -153,7 +157,69 @@ static struct bytes stream_trim_option(const struct stream_add_args *args)
     return args->trim.by == STREAM_TRIM_ID ? BYTES("MINID") : BYTES("MAXLEN");
 }
 
+/* ---- Trimming with DELREF and ACKED ---- */
+
+struct stream_trimming {
+    struct call *call;
+    const struct key *key;
+    bool has_kept; /* an entry, so that the next ones leave gaps */
+};
+
+static enum stream_trim_choice stream_trim_choose_all(void *arg, struct stream_id id)
+{
+    struct stream_trimming *trimming = arg;
+    stream_acknowledge_everywhere(trimming->call, trimming->key, id);
+    return STREAM_TRIM_REMOVE;
+}
+
+static enum stream_trim_choice stream_trim_choose_acknowledged(void *arg, struct stream_id id)
+{
+    struct stream_trimming *trimming = arg;
+    struct stream *stream = stream_from_entry(trimming->key->entry);
+    if (stream_group_any_unread(stream, id))
+        return STREAM_TRIM_STOP;
+    if (stream_group_any_pending(stream, id)) {
+        trimming->has_kept = true;
+        return STREAM_TRIM_KEEP;
+    }
+    if (!trimming->has_kept)
+        return STREAM_TRIM_REMOVE;
+    stream_effect_delete(trimming->call, trimming->key, id);
+    /* As that XDEL does on a replica. A Redis primary, which sends ACKED itself, does not. */
+    if (call_from_client(trimming->call) && stream_id_compare(id, stream->max_deleted_id) > 0)
+        stream->max_deleted_id = id;
+    return STREAM_TRIM_REMOVE;
+}
+
+/* Trims the stream of the key, and journals that as XACK, XDEL and an XTRIM to the length that
+ * remains. Returns how many entries were removed. */
+static uint64_t stream_trim_with_effects(
+    struct call *call, const struct key *key, const struct stream_add_args *args)
+{
+    struct stream *stream = stream_from_entry(key->entry);
+    struct stream_trimming trimming = { call, key, false };
+    struct stream_trim trim = args->trim;
+    trim.arg = &trimming;
+    if (args->references == STREAM_DELREF)
+        trim.choose = stream_trim_choose_all;
+    else if (args->references == STREAM_ACKED)
+        trim.choose = stream_trim_choose_acknowledged;
+    uint64_t trimmed = stream_trim(stream, &trim);
+    char digits[NUMBER_TEXT_MAX];
+    struct bytes length = { digits, number_format_unsigned(digits, stream->length) };
+    if (trimmed > 0)
+        call_effect(
+            call, (struct bytes[]){ BYTES("XTRIM"), key->name, BYTES("MAXLEN"), length }, 4);
+    return trimmed;
+}
+
 /* ---- XADD ---- */
+
+/* Whether the request has options that Redis 7.0 does not have. */
+static bool stream_add_is_newer(const struct stream_add_args *args)
+{
+    return args->references != STREAM_NO_OPTION;
+}
 
 /* Chooses the ID of the new entry. False: it would not be larger than the last ID. */
 static bool stream_xadd_choose_id(const struct call *call, const struct stream *stream,
@@ -182,7 +248,7 @@ static void stream_xadd_effect(struct call *call, const struct stream *stream,
     struct bytes *argv = memory_alloc(((size_t)fields + 6) * sizeof(*argv));
     argv[argc++] = BYTES("XADD");
     argv[argc++] = call->argv[1];
-    if (args->trim.by != STREAM_TRIM_NONE) {
+    if (args->trim.by != STREAM_TRIM_NONE && !stream_add_is_newer(args)) {
         argv[argc++] = stream_trim_option(args);
         argv[argc++] = BYTES("=");
         argv[argc++] = args->trim.approximate ? stream_trim_result(stream, args, trim_text)
@@ -219,6 +285,23 @@ static bool stream_xadd_append(struct call *call, struct stream *stream,
     return false;
 }
 
+/* Journals the new entry of the key's stream, and trims the stream. Returns how many entries were
+ * removed. */
+static uint64_t stream_xadd_finish(struct call *call, const struct key *key,
+    const struct stream_add_args *args, const struct stream_new_id *new_id, struct stream_id id)
+{
+    struct stream *stream = stream_from_entry(key->entry);
+    bool trims = args->trim.by != STREAM_TRIM_NONE;
+    if (stream_add_is_newer(args)) {
+        stream_xadd_effect(call, stream, args, id);
+        return trims ? stream_trim_with_effects(call, key, args) : 0;
+    }
+    uint64_t trimmed = trims ? stream_trim(stream, &args->trim) : 0;
+    if (args->trim.approximate || !new_id->given || !new_id->seq_given)
+        stream_xadd_effect(call, stream, args, id);
+    return trimmed;
+}
+
 static void stream_xadd(struct call *call)
 {
     struct stream_add_args args;
@@ -250,7 +333,6 @@ static void stream_xadd(struct call *call)
             stream_release(stream);
         return;
     }
-    uint64_t trimmed = args.trim.by != STREAM_TRIM_NONE ? stream_trim(stream, &args.trim) : 0;
     if (exists) {
         key_did_change(call, &key);
         block_signal(call, &key);
@@ -258,12 +340,11 @@ static void stream_xadd(struct call *call)
         key_set(call, &key,
             entry_create_value(key.name, TYPE_STREAM, ENCODING_STREAM, stream, ENTRY_NO_EXPIRY));
     }
+    uint64_t trimmed = stream_xadd_finish(call, &key, &args, &new_id, id);
     stream_reply_id(call, id);
     key_notify(call, &key, NOTIFY_STREAM, "xadd");
     if (trimmed > 0)
         key_notify(call, &key, NOTIFY_STREAM, "xtrim");
-    if (args.trim.approximate || !new_id.given || !new_id.seq_given)
-        stream_xadd_effect(call, stream, &args, id);
 }
 
 /* ---- XTRIM ---- */
@@ -281,12 +362,14 @@ static void stream_xtrim(struct call *call)
         return;
     }
     struct stream *stream = stream_key_begin_change(call, &key);
-    uint64_t trimmed = stream_trim(stream, &args.trim);
+    bool is_newer = stream_add_is_newer(&args);
+    uint64_t trimmed =
+        is_newer ? stream_trim_with_effects(call, &key, &args) : stream_trim(stream, &args.trim);
     if (trimmed > 0) {
         key_did_change(call, &key);
         key_notify(call, &key, NOTIFY_STREAM, "xtrim");
     }
-    if (trimmed > 0 && args.trim.approximate) {
+    if (trimmed > 0 && args.trim.approximate && !is_newer) {
         char text[STREAM_ID_TEXT_MAX];
         call_effect(call,
             (struct bytes[]){ BYTES("XTRIM"), key.name, stream_trim_option(&args), BYTES("="),
@@ -317,9 +400,11 @@ const struct command stream_add_commands[] = {
         .group = "stream", .since = "5.0.0", .complexity = "O(1) to add, O(N) to trim N entries",
         .summary = "Adds an entry to the end of a stream", .tips = TIPS("nondeterministic_output"),
         .history = HISTORY({ "6.2.0", "New options `NOMKSTREAM`, `MINID` and `LIMIT`" },
-            { "7.0.0", "New form of the ID: `<ms>-*`" }),
+            { "7.0.0", "New form of the ID: `<ms>-*`" },
+            { "8.2.0", "New options `KEEPREF`, `DELREF` and `ACKED`" }),
         .args = ARGS(KEY_ARG,
             { "nomkstream", ARG_PURE_TOKEN, ARG_OPTIONAL, "NOMKSTREAM", 0, "6.2.0", NULL },
+            { "condition", ARG_ONEOF, ARG_OPTIONAL, NULL, 0, "8.2.0", stream_references_args },
             { "trim", ARG_BLOCK, ARG_OPTIONAL, NULL, 0, NULL, trim_block },
             CHOICE("id_or_auto", 0, id_choice),
             { "field_value", ARG_BLOCK, ARG_MULTIPLE, NULL, 0, NULL, field_block }) },
@@ -327,7 +412,9 @@ const struct command stream_add_commands[] = {
         .since = "5.0.0", .complexity = "O(N) for N removed entries",
         .summary = "Removes the oldest entries of a stream",
         .tips = TIPS("nondeterministic_output"),
-        .history = HISTORY({ "6.2.0", "New options `MINID` and `LIMIT`" }),
-        .args = ARGS(KEY_ARG, { "trim", ARG_BLOCK, 0, NULL, 0, NULL, trim_block }) },
+        .history = HISTORY({ "6.2.0", "New options `MINID` and `LIMIT`" },
+            { "8.2.0", "New options `KEEPREF`, `DELREF` and `ACKED`" }),
+        .args = ARGS(KEY_ARG, { "trim", ARG_BLOCK, 0, NULL, 0, NULL, trim_block },
+            { "condition", ARG_ONEOF, ARG_OPTIONAL, NULL, 0, "8.2.0", stream_references_args }) },
     { 0 }
 };

@@ -182,7 +182,7 @@ static void stream_xack(struct call *call)
         reply_integer(call->reply, 0);
         return;
     }
-    if (!stream_check_ids(call, 3))
+    if (!stream_check_ids(call, 3, call->argc))
         return;
     struct stream_group *group =
         stream_group_find(stream_key_begin_change(call, &key), call->argv[2]);

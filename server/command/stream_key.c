@@ -1,6 +1,7 @@
 #include "server/command/stream_key.h"
 
 #include "common/number.h"
+#include "server/request/command_rows.h"
 #include <errno.h>
 #include <stdlib.h>
 
@@ -49,10 +50,10 @@ bool stream_parse_id(struct call *call, int index, uint64_t missing, struct stre
     return stream_id_from_text(call->argv[index], missing, id) || stream_refuse_id(call);
 }
 
-bool stream_check_ids(struct call *call, int first)
+bool stream_check_ids(struct call *call, int first, int end)
 {
     struct stream_id id;
-    for (int i = first; i < call->argc; i++)
+    for (int i = first; i < end; i++)
         if (!stream_parse_id(call, i, 0, &id))
             return false;
     return true;
@@ -177,4 +178,49 @@ void stream_effect_position(
     struct bytes argv[] = { BYTES("XGROUP"), BYTES("SETID"), key->name, stream_group_name(group),
         stream_id_format(group->last_id, id_text), BYTES("ENTRIESREAD"), read };
     call_effect(call, argv, sizeof(argv) / sizeof(*argv));
+}
+
+/* ---- Removing entries that groups refer to ---- */
+
+const struct command_arg stream_references_args[] = { TOKEN("keepref", "KEEPREF"),
+    TOKEN("delref", "DELREF"), TOKEN("acked", "ACKED"), { 0 } };
+
+bool stream_parse_references(struct bytes word, enum stream_references *references)
+{
+    if (*references != STREAM_NO_OPTION)
+        return false;
+    if (bytes_is(word, "KEEPREF"))
+        *references = STREAM_KEEPREF;
+    else if (bytes_is(word, "DELREF"))
+        *references = STREAM_DELREF;
+    else if (bytes_is(word, "ACKED"))
+        *references = STREAM_ACKED;
+    return *references != STREAM_NO_OPTION;
+}
+
+bool stream_acknowledge(
+    struct call *call, const struct key *key, struct stream_group *group, struct stream_id id)
+{
+    char text[STREAM_ID_TEXT_MAX];
+    if (!stream_pending_remove(group, id))
+        return false;
+    call_changed(call);
+    call_effect(call,
+        (struct bytes[]){
+            BYTES("XACK"), key->name, stream_group_name(group), stream_id_format(id, text) },
+        4);
+    return true;
+}
+
+void stream_acknowledge_everywhere(struct call *call, const struct key *key, struct stream_id id)
+{
+    struct stream *stream = stream_from_entry(key->entry);
+    for (uint32_t i = 0; i < stream->group_count; i++)
+        stream_acknowledge(call, key, stream->groups[i], id);
+}
+
+void stream_effect_delete(struct call *call, const struct key *key, struct stream_id id)
+{
+    char text[STREAM_ID_TEXT_MAX];
+    call_effect(call, (struct bytes[]){ BYTES("XDEL"), key->name, stream_id_format(id, text) }, 3);
 }

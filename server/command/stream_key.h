@@ -26,8 +26,8 @@ bool stream_parse_id_part(struct bytes text, uint64_t *part);
 bool stream_id_from_text(struct bytes text, uint64_t missing, struct stream_id *id);
 /* The same for argv[index]. False: the error has been replied. */
 bool stream_parse_id(struct call *call, int index, uint64_t missing, struct stream_id *id);
-/* Checks the IDs from argv[first] to the last argument. False: the error has been replied. */
-bool stream_check_ids(struct call *call, int first);
+/* Checks the IDs from argv[first] to argv[end - 1]. False: the error has been replied. */
+bool stream_check_ids(struct call *call, int first, int end);
 /* Reads one end of an interval: -, + or an ID; "(" before the ID excludes it. False: the error has
  * been replied. */
 bool stream_parse_interval_end(struct call *call, int index, bool is_start, struct stream_id *id);
@@ -58,5 +58,28 @@ void stream_effect_claim(struct call *call, const struct key *key, const struct 
 /* Journals up to where the group has read, as an XGROUP SETID. */
 void stream_effect_position(
     struct call *call, const struct key *key, const struct stream_group *group);
+
+/* --- Removing entries that groups refer to. --- */
+
+enum stream_references {
+    STREAM_NO_OPTION, /* the same as STREAM_KEEPREF */
+    STREAM_KEEPREF,   /* a removed entry stays pending */
+    STREAM_DELREF,    /* it is also removed from the pending entries of all groups */
+    STREAM_ACKED,     /* only entries that all groups have read and acknowledged are removed */
+};
+
+/* Reads KEEPREF, DELREF or ACKED. False: it is another word, or one of them was read before. */
+bool stream_parse_references(struct bytes word, enum stream_references *references);
+/* The three words, for the rows of command tables. */
+extern const struct command_arg stream_references_args[];
+
+/* Removes the entry from the pending ones of the group, and journals that as an XACK. False: it was
+ * not pending. After stream_key_begin_change. */
+bool stream_acknowledge(
+    struct call *call, const struct key *key, struct stream_group *group, struct stream_id id);
+/* The same in all groups of the stream. */
+void stream_acknowledge_everywhere(struct call *call, const struct key *key, struct stream_id id);
+/* Journals an XDEL of the entry. */
+void stream_effect_delete(struct call *call, const struct key *key, struct stream_id id);
 
 #endif

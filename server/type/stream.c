@@ -489,23 +489,29 @@ static struct stream_id stream_node_last_id(const struct stream *stream, size_t 
     return entry.id;
 }
 
-/* Deletes entries at the beginning of the first node until the limit is reached. */
-static uint64_t stream_trim_node(struct stream *stream, const struct stream_trim *trim)
+/* Deletes entries of a node from its beginning on. *done: the trim has ended within the node. */
+static uint64_t stream_trim_node(
+    struct stream *stream, size_t index, const struct stream_trim *trim, bool *done)
 {
-    struct stream_node *node = stream_own_node(stream, 0);
+    struct stream_node *node = stream_own_node(stream, index);
     struct stream_cursor cursor = { .stream = stream };
     struct stream_entry entry;
     uint64_t deleted = 0;
-    stream_cursor_enter_node(&cursor, 0);
-    while (cursor.at) {
+    stream_cursor_enter_node(&cursor, index);
+    for (*done = false; cursor.at;) {
         const unsigned char *flags = cursor.at;
         size_t place = (size_t)(flags - node->pack->bytes);
-        if (trim->by == STREAM_TRIM_LENGTH && stream->length - deleted <= trim->length)
-            break;
         bool gone = stream_cursor_read_entry(&cursor, &entry) & STREAM_ENTRY_DELETED;
-        if (trim->by == STREAM_TRIM_ID && stream_id_compare(entry.id, trim->id) >= 0)
+        enum stream_trim_choice choice = gone ? STREAM_TRIM_KEEP : STREAM_TRIM_REMOVE;
+        if (trim->by == STREAM_TRIM_LENGTH ? stream->length - deleted <= trim->length
+                                           : stream_id_compare(entry.id, trim->id) >= 0)
+            choice = STREAM_TRIM_STOP;
+        else if (!gone && trim->choose)
+            choice = trim->choose(trim->arg, entry.id);
+        *done = choice == STREAM_TRIM_STOP;
+        if (*done)
             break;
-        if (gone)
+        if (choice == STREAM_TRIM_KEEP)
             continue;
         size_t next = cursor.at ? (size_t)(cursor.at - node->pack->bytes) : 0;
         stream_mark_deleted(node, node->pack->bytes + place); /* the flags keep their size */
@@ -519,13 +525,23 @@ static uint64_t stream_trim_node(struct stream *stream, const struct stream_trim
 uint64_t stream_trim(struct stream *stream, const struct stream_trim *trim)
 {
     uint64_t deleted = 0;
-    while (stream->node_count > 0) {
+    bool done = false;
+    for (size_t index = 0; index < stream->node_count && !done;) {
         if (trim->by == STREAM_TRIM_LENGTH && stream->length <= trim->length)
             break;
         uint64_t entries =
-            (uint64_t)stream_integer_at(listpack_first(stream_nodes(stream)[0]->pack));
+            (uint64_t)stream_integer_at(listpack_first(stream_nodes(stream)[index]->pack));
         if (trim->limit && deleted + entries > trim->limit)
             break;
+        if (trim->choose) {
+            uint64_t removed = stream_trim_node(stream, index, trim, &done);
+            deleted += removed;
+            if (removed == entries)
+                stream_remove_node(stream, index);
+            else
+                index++;
+            continue;
+        }
         bool whole = trim->by == STREAM_TRIM_LENGTH
                          ? stream->length - entries >= trim->length
                          : stream_id_compare(stream_node_last_id(stream, 0), trim->id) < 0;
@@ -536,7 +552,7 @@ uint64_t stream_trim(struct stream *stream, const struct stream_trim *trim)
             continue;
         }
         if (!trim->approximate)
-            deleted += stream_trim_node(stream, trim);
+            deleted += stream_trim_node(stream, 0, trim, &done);
         break;
     }
     stream->first_id = stream->length ? stream_edge(stream, true) : STREAM_ID_MIN;

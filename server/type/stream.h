@@ -105,12 +105,17 @@ bool stream_has_tombstone_from(const struct stream *stream, struct stream_id id)
 bool stream_delete(struct stream *stream, struct stream_id id);
 
 enum stream_trim_by { STREAM_TRIM_NONE, STREAM_TRIM_LENGTH, STREAM_TRIM_ID };
+enum stream_trim_choice { STREAM_TRIM_REMOVE, STREAM_TRIM_KEEP, STREAM_TRIM_STOP };
 struct stream_trim {
     enum stream_trim_by by;
     bool approximate;    /* remove only whole listpacks */
     uint64_t length;     /* number of entries that may stay */
     struct stream_id id; /* entries below this ID are removed */
     uint64_t limit;      /* remove at most so many entries, in whole listpacks; 0: no limit */
+    /* Is asked about each entry that would be removed, in the order of the IDs; `approximate` has no
+     * effect then. It must not change the entries. NULL: all are removed. */
+    enum stream_trim_choice (*choose)(void *arg, struct stream_id id);
+    void *arg;
 };
 /* Returns how many entries were removed. */
 uint64_t stream_trim(struct stream *stream, const struct stream_trim *trim);

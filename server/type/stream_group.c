@@ -251,6 +251,22 @@ bool stream_pending_remove(struct stream_group *group, struct stream_id id)
     return idmap_remove(&group->pending, id);
 }
 
+bool stream_group_any_unread(const struct stream *stream, struct stream_id id)
+{
+    for (uint32_t i = 0; i < stream->group_count; i++)
+        if (stream_id_compare(stream->groups[i]->last_id, id) < 0)
+            return true;
+    return false;
+}
+
+bool stream_group_any_pending(const struct stream *stream, struct stream_id id)
+{
+    for (uint32_t i = 0; i < stream->group_count; i++)
+        if (idmap_find(&stream->groups[i]->pending, id))
+            return true;
+    return false;
+}
+
 /* ---- How far a group has read ---- */
 
 int64_t stream_group_estimate_read(const struct stream *stream, struct stream_id id)

@@ -62,6 +62,11 @@ struct stream_pending *stream_pending_give(
     struct stream_group *group, struct stream_id id, struct stream_consumer *consumer);
 bool stream_pending_remove(struct stream_group *group, struct stream_id id);
 
+/* Whether a group of the stream has not been delivered the entry yet; whether the entry is pending
+ * in a group. The entry need not exist. */
+bool stream_group_any_unread(const struct stream *stream, struct stream_id id);
+bool stream_group_any_pending(const struct stream *stream, struct stream_id id);
+
 /* How many entries of the stream are at or below the ID, if that is known without counting them;
  * otherwise STREAM_ENTRIES_READ_UNKNOWN. */
 int64_t stream_group_estimate_read(const struct stream *stream, struct stream_id id);

@@ -108,3 +108,8 @@ Test(recorded, polygon)
 {
     run("tests/interop/recorded/polygon.txt");
 }
+
+Test(recorded, stream_references)
+{
+    run("tests/interop/recorded/stream_references.txt");
+}
