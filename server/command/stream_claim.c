@@ -142,7 +142,7 @@ static bool stream_claim_entry(struct call *call, struct key *key, struct stream
         return false;
     struct stream_consumer *consumer = stream_ensure_consumer(call, key, group, call->argv[3]);
     struct stream_pending *pending = stream_pending_give(group, id, consumer);
-    pending->delivered_ms = args->delivered_ms;
+    stream_pending_set_time(group, pending, args->delivered_ms);
     if (is_new)
         pending->deliveries = 1;
     if (args->deliveries >= 0)
@@ -241,7 +241,7 @@ static void stream_claim_take(struct call *call, struct key *key, struct stream_
     struct stream_consumer *consumer, struct stream_id id, bool only_id)
 {
     struct stream_pending *pending = stream_pending_give(group, id, consumer);
-    pending->delivered_ms = call->now;
+    stream_pending_set_time(group, pending, call->now);
     if (!only_id)
         pending->deliveries++;
     stream_claim_reply(call, key, group, id, pending, only_id);

@@ -89,8 +89,13 @@ void stream_reply_id(struct call *call, struct stream_id id)
 
 void stream_reply_entry(struct call *call, struct stream_entry *entry)
 {
-    char name_scratch[NUMBER_TEXT_MAX], value_scratch[NUMBER_TEXT_MAX];
     reply_array(call->reply, 2);
+    stream_reply_id_and_fields(call, entry);
+}
+
+void stream_reply_id_and_fields(struct call *call, struct stream_entry *entry)
+{
+    char name_scratch[NUMBER_TEXT_MAX], value_scratch[NUMBER_TEXT_MAX];
     stream_reply_id(call, entry->id);
     reply_array(call->reply, entry->field_count * 2);
     for (size_t i = 0; i < entry->field_count; i++) {

@@ -37,7 +37,10 @@ bool stream_parse_interval_end(struct call *call, int index, bool is_start, stru
 void stream_reply_id(struct call *call, struct stream_id id);
 /* An array of the ID and the array of fields and values. */
 void stream_reply_entry(struct call *call, struct stream_entry *entry);
-/* The same for the entry with this ID. False: there is none, and nothing has been written. */
+/* Its two elements alone. */
+void stream_reply_id_and_fields(struct call *call, struct stream_entry *entry);
+/* stream_reply_entry for the entry with this ID. False: there is none, and nothing has been
+ * written. */
 bool stream_reply_entry_by_id(struct call *call, const struct stream *stream, struct stream_id id);
 /* An array of the entries from `from` to `to`, both included; at most `limit` (0: all). */
 void stream_reply_range(struct call *call, const struct stream *stream, struct stream_id from,

@@ -1,18 +1,21 @@
 /* XREAD and XREADGROUP. XREAD returns the entries of several streams after given IDs. XREADGROUP
  * returns entries that no consumer of the group has got yet, or those that the consumer has not
- * acknowledged. Both may wait for new entries. XREADGROUP journals each delivery as an XCLAIM, and
- * then up to where the group has read. */
+ * acknowledged; with CLAIM, the new entries follow those that have been pending for too long. Both
+ * may wait for new entries. XREADGROUP journals each delivery as an XCLAIM, and then up to where the
+ * group has read. */
 #include "server/command/stream_key.h"
 #include "server/dispatch/key.h"
 #include "server/request/command_rows.h"
 
 #include "common/memory.h"
+#include "common/number.h"
 #include <stdlib.h>
 
 struct read_args {
     bool is_xreadgroup;
-    bool waits, no_ack;
+    bool waits, no_ack, claims;
     int64_t timeout_ms;
+    int64_t min_idle_ms;          /* of CLAIM */
     uint64_t count;               /* 0: all */
     int first_key, key_count;     /* arguments; the IDs follow the keys */
     struct bytes group, consumer; /* of XREADGROUP */
@@ -57,6 +60,18 @@ static bool stream_read_parse_count(struct call *call, int at, struct read_args 
     return true;
 }
 
+static bool stream_read_parse_claim(struct call *call, int at, struct read_args *args)
+{
+    args->claims = true;
+    if (!number_parse(call->argv[at], &args->min_idle_ms))
+        reply_error(call->reply, "min-idle-time is not an integer or out of range");
+    else if (args->min_idle_ms < 0)
+        reply_error(call->reply, "min-idle-time must be a positive integer");
+    else
+        return true;
+    return false;
+}
+
 static bool stream_read_parse_options(struct call *call, struct read_args *args)
 {
     for (int i = 1; i < call->argc && !args->first_key; i++) {
@@ -72,6 +87,9 @@ static bool stream_read_parse_options(struct call *call, struct read_args *args)
             ok = block_timeout_ms(call, ++i, &args->timeout_ms);
         } else if (bytes_is(option, "COUNT") && more) {
             ok = stream_read_parse_count(call, ++i, args);
+        } else if (bytes_is(option, "CLAIM") && more) {
+            ok = stream_read_is_allowed(call, args, "CLAIM") &&
+                 stream_read_parse_claim(call, ++i, args);
         } else if (bytes_is(option, "STREAMS") && more) {
             ok = stream_read_parse_streams(call, i, args);
         } else if (bytes_is(option, "GROUP") && more >= 2) {
@@ -192,33 +210,66 @@ static void stream_read_deliver(struct call *call, const struct key *key, struct
     if (no_ack)
         return;
     struct stream_pending *pending = stream_pending_give(group, id, consumer);
-    pending->delivered_ms = call->now;
+    stream_pending_set_time(group, pending, call->now);
     pending->deliveries = 1;
     stream_effect_claim(call, key, group, id, stream_consumer_name(consumer), pending);
 }
 
-/* Delivers the entries after the group's last one to the consumer. */
-static void stream_read_reply_new(struct call *call, const struct key *key, struct stream *stream,
-    struct stream_group *group, struct stream_consumer *consumer, const struct read_args *args)
+/* An entry as CLAIM returns it: with the ms since its last delivery and the number of deliveries,
+ * both before this one. */
+static void stream_read_reply_counted(
+    struct call *call, struct stream_entry *entry, int64_t idle_ms, uint64_t deliveries)
 {
+    reply_array(call->reply, 4);
+    stream_reply_id_and_fields(call, entry);
+    reply_integer(call->reply, idle_ms);
+    reply_integer(call->reply, (int64_t)deliveries);
+}
+
+/* Gives a pending entry that is in the stream to the consumer. */
+static void stream_read_claim(struct call *call, const struct key *key, struct stream_group *group,
+    struct stream_consumer *consumer, struct stream_id id)
+{
+    struct stream_cursor cursor = stream_walk(stream_from_entry(key->entry), id, id, false);
+    struct stream_entry entry;
+    stream_next(&cursor, &entry);
+    struct stream_pending *pending = stream_pending_give(group, id, consumer);
+    int64_t idle_ms;
+    if (__builtin_sub_overflow(call->now, pending->delivered_ms, &idle_ms))
+        idle_ms = INT64_MAX; /* RESTORE accepts any time */
+    stream_read_reply_counted(call, &entry, idle_ms, pending->deliveries++);
+    stream_pending_set_time(group, pending, call->now);
+    stream_effect_claim(call, key, group, id, stream_consumer_name(consumer), pending);
+    call_changed(call);
+}
+
+/* Delivers the entries after the group's last one to the consumer. `count` entries are in the reply
+ * already; returns how many there are afterwards. */
+static uint64_t stream_read_reply_new(struct call *call, const struct key *key,
+    struct stream_group *group, struct stream_consumer *consumer, const struct read_args *args,
+    uint64_t count)
+{
+    struct stream *stream = stream_from_entry(key->entry);
     struct stream_id from = group->last_id;
-    uint64_t count = 0;
-    struct reply_mark mark = reply_deferred(call->reply);
+    uint64_t before = count;
     if (stream_id_increase(&from)) {
         struct stream_cursor cursor = stream_walk(stream, from, STREAM_ID_MAX, false);
         struct stream_entry entry;
         while ((args->count == 0 || count < args->count) && stream_next(&cursor, &entry)) {
             struct stream_id id = entry.id;
-            stream_reply_entry(call, &entry);
+            if (args->claims)
+                stream_read_reply_counted(call, &entry, 0, 0);
+            else
+                stream_reply_entry(call, &entry);
             stream_read_deliver(call, key, stream, group, consumer, id, args->no_ack);
             count++;
         }
     }
-    reply_deferred_array(call->reply, mark, count);
-    if (count > 0) {
+    if (count > before) {
         call_changed(call);
         stream_effect_position(call, key, group);
     }
+    return count;
 }
 
 /* Repeats the entries after `from` that the consumer has not acknowledged yet. */
@@ -240,7 +291,7 @@ static void stream_read_reply_pending(struct call *call, const struct stream *st
                 continue;
             }
             struct stream_pending *pending = idmap_change(&group->pending, id, false, NULL);
-            pending->delivered_ms = call->now;
+            stream_pending_set_time(group, pending, call->now);
             pending->deliveries++;
         }
     }
@@ -266,14 +317,25 @@ static bool stream_read_for_group(
     struct stream *stream = stream_key_begin_change(call, key);
     struct stream_group *group = stream_group_find(stream, args->group);
     bool history = stream_id_compare(args->after[i], STREAM_ID_MAX) != 0;
-    if (!history && !stream_read_has_later(stream, group->last_id))
+    struct stream_idle *idle = NULL;
+    size_t idle_count = 0;
+    if (args->claims && !history)
+        idle = stream_pending_find_idle(
+            stream, group, call->now - args->min_idle_ms, args->count, &idle_count);
+    if (!history && !idle && !stream_read_has_later(stream, group->last_id))
         return false;
     struct stream_consumer *consumer = stream_ensure_consumer(call, key, group, args->consumer);
     stream_read_begin_reply(call, key);
-    if (history)
+    if (history) {
         stream_read_reply_pending(call, stream, group, consumer, args->after[i], args->count);
-    else
-        stream_read_reply_new(call, key, stream, group, consumer, args);
+        return true;
+    }
+    struct reply_mark mark = reply_deferred(call->reply);
+    for (size_t at = 0; at < idle_count; at++)
+        stream_read_claim(call, key, group, consumer, idle[at].id);
+    free(idle);
+    reply_deferred_array(
+        call->reply, mark, stream_read_reply_new(call, key, group, consumer, args, idle_count));
     return true;
 }
 
@@ -334,6 +396,7 @@ static void stream_read_block(struct call *call, const struct read_args *args)
                             .count = args->key_count,
                             .type = TYPE_STREAM,
                             .also_gone = args->is_xreadgroup,
+                            .polls = args->claims,
                             .timeout_ms = args->timeout_ms,
                             .nothing = BLOCK_NULL_ARRAY,
                             .argv = argv,
@@ -378,7 +441,7 @@ static const struct command_arg group_block[] = { ARG("group", ARG_STRING),
     KEYS({ KEY_BEGIN_KEYWORD, KEY_RO | KEY_ACCESS, start, "STREAMS", KEY_FIND_RANGE, -1, 1, 2, 0,  \
         0, NULL })
 
-#define READ_OPTIONS OPTIONS({ "BLOCK", 1 }, { "COUNT", 1 }, { "GROUP", 2 })
+#define READ_OPTIONS OPTIONS({ "BLOCK", 1 }, { "CLAIM", 1 }, { "COUNT", 1 }, { "GROUP", 2 })
 
 const struct command stream_read_commands[] = {
     { "xread", stream_xread, -4, CMD_READONLY | CMD_BLOCKING | CMD_MOVABLE_KEYS, STREAMS_KEYS(1),
@@ -391,12 +454,16 @@ const struct command stream_read_commands[] = {
             { "streams", ARG_BLOCK, 0, "STREAMS", 0, NULL, streams_block }) },
     { "xreadgroup", stream_xreadgroup, -7, CMD_WRITE | CMD_BLOCKING | CMD_MOVABLE_KEYS,
         STREAMS_KEYS(4), .first_option = 1, .options = READ_OPTIONS, .group = "stream",
-        .since = "5.0.0", .complexity = "O(N) for N returned entries",
+        .since = "5.0.0",
+        .complexity =
+            "O(N) for N returned entries; where CLAIM finds entries, O(M) for M pending ones",
+        .history = HISTORY({ "8.4.0", "New option `CLAIM`" }),
         .summary =
             "Delivers new entries to a consumer of a group, or repeats its unacknowledged ones",
         .args = ARGS({ "group_consumer", ARG_BLOCK, 0, "GROUP", 0, NULL, group_block },
             OPTION("count", ARG_INTEGER, "COUNT", NULL),
             OPTION("milliseconds", ARG_INTEGER, "BLOCK", NULL),
+            OPTION("min-idle-time", ARG_INTEGER, "CLAIM", "8.4.0"),
             { "noack", ARG_PURE_TOKEN, ARG_OPTIONAL, "NOACK", 0, NULL, NULL },
             { "streams", ARG_BLOCK, 0, "STREAMS", 0, NULL, streams_block }) },
     { 0 }

@@ -121,6 +121,7 @@ void block_on_keys(struct call *call, const struct block_wish *wish)
     waiter->entry = call->entry;
     waiter->type = wish->type;
     waiter->also_gone = wish->also_gone;
+    waiter->polls = wish->polls;
     waiter->as_primary = !(condition_all() & CONDITION_REPLICA);
     if (wish->timeout_ms > 0 &&
         __builtin_add_overflow(clock_monotonic_ms(), wish->timeout_ms, &waiter->deadline))
@@ -284,12 +285,16 @@ static void block_check_waiters(struct executor *executor, unsigned worker, unsi
     struct block_waiters *waiters = executor->waiters;
     if (!waiters)
         return;
-    bool replica = condition_all() & CONDITION_REPLICA;
-    for (struct block_waiter *waiter = waiters->first; waiter; waiter = waiter->next)
+    bool replica = condition_all() & CONDITION_REPLICA, polls = false;
+    for (struct block_waiter *waiter = waiters->first; waiter; waiter = waiter->next) {
+        polls |= waiter->polls;
         if (dispatch_is_cluster())
             block_check_slot(waiter);
         else if (waiter->as_primary && replica)
             block_waiter_end(waiter, BLOCK_CHANGED);
+    }
+    if (polls)
+        block_serve_polling(executor);
 }
 
 void block_init(void)

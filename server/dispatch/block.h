@@ -27,6 +27,7 @@ struct block_wish {
     int count;
     enum type_id type;  /* the command is tried again for a key that has this type */
     bool also_gone;     /* and for one that was removed or has another type (XREADGROUP) */
+    bool polls; /* and about ten times per second, because time alone can end the wait (CLAIM) */
     int64_t timeout_ms; /* 0: none */
     enum block_nothing nothing;
     /* The request to try again, copied; its keys are at the same positions. NULL: the call's own.
@@ -95,6 +96,8 @@ static inline void block_serve_rest(struct executor *executor)
     if (__builtin_expect(executor->run.marked_count > 0, 0))
         block_serve_marked_rest(executor);
 }
+/* Tries again the commands of the executor's waiters that poll. In its thread, outside a turn. */
+void block_serve_polling(struct executor *executor);
 
 /* --- For the owners of sessions. --- */
 

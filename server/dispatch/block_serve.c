@@ -5,6 +5,7 @@
 #include "server/request/command_keys.h"
 
 #include "common/memory.h"
+#include "server/dispatch/admission.h"
 #include "server/dispatch/dispatch.h"
 #include "server/dispatch/expire_cycle.h"
 #include "server/dispatch/migrating_keys.h"
@@ -12,6 +13,7 @@
 #include "server/journal/journal.h"
 #include "server/pubsub/push.h"
 #include "server/request/condition.h"
+#include "server/request/write_lease.h"
 #include "server/sys/latency_events.h"
 #include <stdlib.h>
 
@@ -299,4 +301,51 @@ void block_serve_marked_rest(struct executor *executor)
             executor->run.marked[kept++] = item;
     }
     executor->run.marked_count = kept;
+}
+
+/* ---- Waiters that poll ---- */
+
+/* No write of a client has been admitted before this try, so the same checks are made here. */
+static bool block_may_poll(struct block_waiter *waiter)
+{
+    struct call call = { .session = &waiter->stand_in,
+        .entry = waiter->entry,
+        .argv = waiter->argv,
+        .argc = waiter->argc };
+    return block_may_serve(waiter) && !(condition_all() & CONDITION_CLUSTER_DOWN) &&
+           !admission_refusal(call.session, call.entry->command->flags) &&
+           !admission_must_wait(&call);
+}
+
+/* The waiter is freed by this thread, so it stays valid after it has been served. */
+static void block_poll(struct executor *executor, struct block_waiter *waiter)
+{
+    struct command_keys keys;
+    if (!block_waiter_lock_slots(waiter))
+        return; /* the next try will do */
+    command_keys_find(&keys, waiter->entry->command, waiter->argv, waiter->argc);
+    for (int i = 0; i < keys.count && block_may_poll(waiter); i++) {
+        int expected = BLOCK_WAITING;
+        if (!atomic_compare_exchange_strong(&waiter->state, &expected, BLOCK_SERVING))
+            break;
+        waiter->tried = waiter->argv[keys.positions[i]];
+        block_try_again(executor, waiter);
+    }
+    command_keys_free(&keys);
+    slot_locks_finish(executor, waiter->slots, waiter->slot_count);
+    block_waiter_unlock_slots(waiter);
+}
+
+void block_serve_polling(struct executor *executor)
+{
+    turn_begin(executor->turn);
+    executor_read_clock(executor);
+    write_lease_check(executor->now);
+    for (struct block_waiter *waiter = executor->waiters->first; waiter; waiter = waiter->next)
+        if (waiter->polls)
+            block_poll(executor, waiter);
+    block_serve_rest(executor);
+    turn_end(executor->turn);
+    push_flush(executor);
+    journal_wake(executor->journal);
 }

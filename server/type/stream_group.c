@@ -71,6 +71,7 @@ struct stream_group *stream_group_add(
     group->name_len = name.len;
     group->last_id = last_id;
     group->entries_read = entries_read;
+    group->oldest_ms = INT64_MIN;
     idmap_init(&group->pending, sizeof(struct stream_pending));
     stream->groups =
         memory_resize(stream->groups, (stream->group_count + 1) * sizeof(*stream->groups));
@@ -249,6 +250,62 @@ bool stream_pending_remove(struct stream_group *group, struct stream_id id)
         return false;
     idmap_remove(&group->by_number[pending->consumer]->pending, id);
     return idmap_remove(&group->pending, id);
+}
+
+void stream_pending_set_time(struct stream_group *group, struct stream_pending *pending, int64_t ms)
+{
+    pending->delivered_ms = ms;
+    if (ms < group->oldest_ms)
+        group->oldest_ms = ms;
+}
+
+static int stream_pending_compare_idle(const void *a, const void *b)
+{
+    const struct stream_idle *left = a, *right = b;
+    if (left->delivered_ms != right->delivered_ms)
+        return left->delivered_ms < right->delivered_ms ? -1 : 1;
+    return stream_id_compare(left->id, right->id);
+}
+
+/* Sorts the entries, and returns how many of them are wanted. */
+static size_t stream_pending_sort_idle(struct stream_idle *found, size_t count, uint64_t max)
+{
+    if (count > 1)
+        qsort(found, count, sizeof(*found), stream_pending_compare_idle);
+    return max && count > max ? (size_t)max : count;
+}
+
+struct stream_idle *stream_pending_find_idle(const struct stream *stream,
+    struct stream_group *group, int64_t until_ms, uint64_t max, size_t *count)
+{
+    struct stream_idle *found = NULL;
+    size_t capacity = 0;
+    *count = 0;
+    if (group->oldest_ms > until_ms)
+        return NULL;
+    struct idmap_cursor cursor = idmap_seek(&group->pending, STREAM_ID_MIN);
+    struct stream_id id;
+    const void *value;
+    bool is_full = false; /* the first `max` of those found are sorted */
+    group->oldest_ms = INT64_MAX;
+    while (idmap_next(&cursor, &id, &value)) {
+        int64_t ms = ((const struct stream_pending *)value)->delivered_ms;
+        bool wanted = ms <= until_ms && !(is_full && ms >= found[max - 1].delivered_ms);
+        if (wanted && !stream_has(stream, id))
+            continue;
+        if (ms < group->oldest_ms)
+            group->oldest_ms = ms;
+        if (!wanted)
+            continue;
+        MEMORY_RESERVE(found, capacity, *count + 1);
+        found[(*count)++] = (struct stream_idle){ id, ms };
+        if (max && *count / 2 >= max) {
+            *count = stream_pending_sort_idle(found, *count, max);
+            is_full = true;
+        }
+    }
+    *count = stream_pending_sort_idle(found, *count, max);
+    return found;
 }
 
 bool stream_group_any_unread(const struct stream *stream, struct stream_id id)

@@ -30,6 +30,7 @@ struct stream_group {
     struct stream_id last_id;           /* of the last delivered entry */
     int64_t entries_read;               /* or STREAM_ENTRIES_READ_UNKNOWN */
     struct idmap pending;               /* struct stream_pending */
+    int64_t oldest_ms; /* nothing that can be claimed was delivered before this Unix time */
     struct stream_consumer **consumers; /* owned; sorted by name */
     size_t consumer_count;
     struct stream_consumer **by_number; /* NULL for a number that is not used */
@@ -61,6 +62,20 @@ struct stream_consumer *stream_consumer_of(
 struct stream_pending *stream_pending_give(
     struct stream_group *group, struct stream_id id, struct stream_consumer *consumer);
 bool stream_pending_remove(struct stream_group *group, struct stream_id id);
+/* Sets the time of the last delivery of an entry that stream_pending_give has returned. */
+void stream_pending_set_time(
+    struct stream_group *group, struct stream_pending *pending, int64_t ms);
+
+struct stream_idle {
+    struct stream_id id;
+    int64_t delivered_ms;
+};
+/* Finds the pending entries that were last delivered at or before the Unix time `until_ms` and are
+ * still in the stream: at most `max` (0: all), the oldest deliveries first. The caller frees the
+ * array, which is NULL if *count is 0. Looks at all pending entries, unless the last search has
+ * shown that none is so old. */
+struct stream_idle *stream_pending_find_idle(const struct stream *stream,
+    struct stream_group *group, int64_t until_ms, uint64_t max, size_t *count);
 
 /* Whether a group of the stream has not been delivered the entry yet; whether the entry is pending
  * in a group. The entry need not exist. */

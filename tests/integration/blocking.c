@@ -507,6 +507,31 @@ Test(blocking, replica_has_the_results_of_blocking_commands)
 
 /* A replica keeps an expired key until its primary deletes it. Until then no command sees the key,
  * and no blocked client is served from it. */
+/* No command writes to the stream while the client waits. */
+Test(blocking, xreadgroup_claims_an_entry_that_becomes_idle)
+{
+    if (!server_is_slotd())
+        cr_skip_test("redis-server 7.0 has no CLAIM");
+    struct node *node = node_start("enable-debug-command yes\nio-threads 1\n");
+    node_expect(node, "OK", "XGROUP CREATE empty g 0 MKSTREAM");
+    node_expect(node, "OK", "XGROUP CREATE s g 0 MKSTREAM");
+    node_expect(node, "1-0", "XADD s 1 f v");
+    node_expect(node, "*", "XREADGROUP GROUP g first STREAMS s >");
+    struct raw *raw = raw_open(node_port(node));
+    raw_send_text(raw, "XREADGROUP GROUP g second CLAIM 1000000 BLOCK 0 STREAMS empty s > >\r\n");
+    node_wait_blocked(node, 1);
+    /* The entry is idle for long enough at once, but claiming it is a write. */
+    node_expect(node, "OK", "DEBUG PAUSE-CRON 1");
+    node_expect(node, "[1-0]", "XCLAIM s g first 0 1 IDLE 1000000 JUSTID");
+    node_expect(node, "OK", "CLIENT PAUSE 1000000 WRITE");
+    node_expect(node, "OK", "DEBUG PAUSE-CRON 0");
+    assert_for(300, node_info_number(node, "blocked_clients") == 1);
+    node_expect(node, "OK", "CLIENT UNPAUSE");
+    cr_expect_gt(raw_read_reply(raw, 10000).len, strlen("*-1\r\n"));
+    node_expect(node, "[1, 1-0, 1-0, [[second, 1]]]", "XPENDING s g");
+    raw_close(raw);
+}
+
 Test(blocking, replica_hides_expired_keys)
 {
     static const char *const made[] = { "RPUSH l a b", "HSET h a b", "SADD t a", "SADD i 1",

@@ -42,6 +42,8 @@ static const struct {
     { "xadd", "history", "the options of Redis 8" },
     { "xtrim", "arguments", "the options of Redis 8" },
     { "xtrim", "history", "the options of Redis 8" },
+    { "xreadgroup", "arguments", "the option CLAIM of Redis 8.4" },
+    { "xreadgroup", "history", "the option CLAIM of Redis 8.4" },
     { "migrate", "keys",
         "the option KEYS without an empty key before it is an error of MIGRATE itself" },
     { "client|kill", "arguments", "the filters of Valkey 9" },

@@ -113,3 +113,8 @@ Test(recorded, stream_references)
 {
     run("tests/interop/recorded/stream_references.txt");
 }
+
+Test(recorded, stream_claim)
+{
+    run("tests/interop/recorded/stream_claim.txt");
+}
