@@ -53,6 +53,7 @@
     FAMILY(stream_delete_commands)                                                                 \
     FAMILY(stream_group_commands)                                                                  \
     FAMILY(stream_info_commands)                                                                   \
+    FAMILY(stream_producer_commands)                                                               \
     FAMILY(stream_read_commands)                                                                   \
     FAMILY(string_commands)                                                                        \
     FAMILY(string_condition_commands)                                                              \

@@ -1,6 +1,6 @@
 /* XADD and XTRIM, which share the options that say how a stream is trimmed. Options that
  * Redis 7.0 does not have are not journaled; their effects are, as commands of their own. */
-#include "server/command/stream_key.h"
+#include "server/command/stream_producer.h"
 #include "server/config/config.h"
 #include "server/request/command_rows.h"
 
@@ -17,6 +17,8 @@ struct stream_add_args {
     int id_at;      /* XADD: the argument with the ID of the new entry */
     bool limited;   /* LIMIT was given */
     bool no_stream; /* NOMKSTREAM: do not create the stream */
+    struct bytes producer, iid;          /* of IDMP and IDMPAUTO; empty: none */
+    char auto_iid[STREAM_IDMP_AUTO_LEN]; /* `iid` points here with IDMPAUTO */
 };
 
 /* Reads the arguments of MAXLEN or MINID. *at: the index of that word, then of its last
@@ -57,6 +59,24 @@ static bool stream_parse_trim_limit(struct call *call, int at, struct stream_add
     if (limit >= 0)
         return true;
     reply_error(call->reply, "The LIMIT argument must be >= 0.");
+    return false;
+}
+
+/* Reads the arguments of IDMP or IDMPAUTO. *at: as for stream_parse_trim. */
+static bool stream_parse_producer(
+    struct call *call, int *at, struct stream_add_args *args, bool is_auto)
+{
+    if (args->producer.len > 0) {
+        reply_error(call->reply, "syntax error, IDMP/IDMPAUTO specified multiple times");
+        return false;
+    }
+    args->producer = call->argv[++*at];
+    args->iid =
+        is_auto ? (struct bytes){ args->auto_iid, STREAM_IDMP_AUTO_LEN } : call->argv[++*at];
+    if (args->producer.len > 0 && args->iid.len > 0)
+        return true;
+    reply_error(call->reply, "syntax error, %s requires a non-empty %s ID",
+        is_auto ? "IDMPAUTO" : "IDMP", args->producer.len > 0 ? "idempotent" : "producer");
     return false;
 }
 
@@ -128,6 +148,10 @@ static bool stream_add_parse(
             ok = stream_parse_trim_limit(call, ++i, args);
         } else if (new_id && bytes_is(option, "NOMKSTREAM")) {
             args->no_stream = true;
+        } else if (new_id && bytes_is(option, "IDMP") && i + 2 < call->argc) {
+            ok = stream_parse_producer(call, &i, args, false);
+        } else if (new_id && bytes_is(option, "IDMPAUTO") && more) {
+            ok = stream_parse_producer(call, &i, args, true);
         } else if (stream_parse_references(option, &args->references)) {
             continue;
         } else if (new_id) {
@@ -138,6 +162,11 @@ static bool stream_add_parse(
         }
         if (!ok || (args->id_at && !stream_xadd_parse_id(call, args->id_at, new_id)))
             return false;
+    }
+    if (args->producer.len > 0 && args->id_at && new_id->given && call_from_client(call)) {
+        reply_error(
+            call->reply, "syntax error, IDMP/IDMPAUTO can be used only with auto-generated IDs");
+        return false;
     }
     return stream_check_trim(call, args);
 }
@@ -218,7 +247,7 @@ static uint64_t stream_trim_with_effects(
 /* Whether the request has options that Redis 7.0 does not have. */
 static bool stream_add_is_newer(const struct stream_add_args *args)
 {
-    return args->references != STREAM_NO_OPTION;
+    return args->references != STREAM_NO_OPTION || args->producer.len > 0;
 }
 
 /* Chooses the ID of the new entry. False: it would not be larger than the last ID. */
@@ -285,6 +314,25 @@ static bool stream_xadd_append(struct call *call, struct stream *stream,
     return false;
 }
 
+/* For IDMP and IDMPAUTO. False: nothing is to be added, and the reply has been written. */
+static bool stream_xadd_is_new(
+    struct call *call, struct key *key, struct stream_add_args *args, bool has_id)
+{
+    if (!stream_producer_is_allowed(call))
+        return false;
+    if (args->iid.data == args->auto_iid)
+        stream_idmp_hash_fields(&call->argv[args->id_at + 1],
+            (size_t)(call->argc - args->id_at - 1) / 2, args->auto_iid);
+    if (has_id)
+        return true;
+    if (stream_producer_reply_duplicate(call, key, args->producer, args->iid))
+        return false;
+    /* A Redis primary sends its duplicates on, with * for the ID. Here the record has expired. */
+    if (!call_from_client(call))
+        reply_null(call->reply);
+    return call_from_client(call);
+}
+
 /* Journals the new entry of the key's stream, and trims the stream. Returns how many entries were
  * removed. */
 static uint64_t stream_xadd_finish(struct call *call, const struct key *key,
@@ -294,6 +342,8 @@ static uint64_t stream_xadd_finish(struct call *call, const struct key *key,
     bool trims = args->trim.by != STREAM_TRIM_NONE;
     if (stream_add_is_newer(args)) {
         stream_xadd_effect(call, stream, args, id);
+        if (args->producer.len > 0)
+            stream_producer_record(call, key, args->producer, args->iid, id);
         return trims ? stream_trim_with_effects(call, key, args) : 0;
     }
     uint64_t trimmed = trims ? stream_trim(stream, &args->trim) : 0;
@@ -327,6 +377,8 @@ static void stream_xadd(struct call *call)
         reply_null(call->reply);
         return;
     }
+    if (args.producer.len > 0 && !stream_xadd_is_new(call, &key, &args, new_id.given))
+        return;
     struct stream *stream = exists ? stream_key_begin_change(call, &key) : stream_create();
     if (!stream_xadd_append(call, stream, &args, &new_id, &id)) {
         if (!exists)
@@ -390,6 +442,10 @@ static const struct command_arg trim_block[] = { CHOICE("strategy", 0, strategy_
     OPTION("count", ARG_INTEGER, "LIMIT", "6.2.0"), { 0 } };
 static const struct command_arg id_choice[] = { TOKEN("auto_id", "*"), ARG("id", ARG_STRING),
     { 0 } };
+static const struct command_arg idmp_block[] = { ARG("pid", ARG_STRING), ARG("iid", ARG_STRING),
+    { 0 } };
+static const struct command_arg idmp_choice[] = { WITH("pid", ARG_STRING, "IDMPAUTO"),
+    { "pid_iid", ARG_BLOCK, 0, "IDMP", 0, NULL, idmp_block }, { 0 } };
 static const struct command_arg field_block[] = { ARG("field", ARG_STRING),
     ARG("value", ARG_STRING), { 0 } };
 
@@ -401,10 +457,12 @@ const struct command stream_add_commands[] = {
         .summary = "Adds an entry to the end of a stream", .tips = TIPS("nondeterministic_output"),
         .history = HISTORY({ "6.2.0", "New options `NOMKSTREAM`, `MINID` and `LIMIT`" },
             { "7.0.0", "New form of the ID: `<ms>-*`" },
-            { "8.2.0", "New options `KEEPREF`, `DELREF` and `ACKED`" }),
+            { "8.2.0", "New options `KEEPREF`, `DELREF` and `ACKED`" },
+            { "8.6.0", "New options `IDMP` and `IDMPAUTO`" }),
         .args = ARGS(KEY_ARG,
             { "nomkstream", ARG_PURE_TOKEN, ARG_OPTIONAL, "NOMKSTREAM", 0, "6.2.0", NULL },
             { "condition", ARG_ONEOF, ARG_OPTIONAL, NULL, 0, "8.2.0", stream_references_args },
+            { "idmp", ARG_ONEOF, ARG_OPTIONAL, NULL, 0, "8.6.0", idmp_choice },
             { "trim", ARG_BLOCK, ARG_OPTIONAL, NULL, 0, NULL, trim_block },
             CHOICE("id_or_auto", 0, id_choice),
             { "field_value", ARG_BLOCK, ARG_MULTIPLE, NULL, 0, NULL, field_block }) },

@@ -2,6 +2,7 @@
 #include "server/command/stream_key.h"
 #include "server/request/command_rows.h"
 #include "server/request/help.h"
+#include "server/type/stream_idmp.h"
 
 enum { FULL_DEFAULT = 10 }; /* entries and pending entries that FULL lists without COUNT */
 
@@ -83,8 +84,23 @@ static size_t stream_info_count_tree_nodes(const struct stream *stream)
     return count.nodes;
 }
 
-static void stream_info_common_fields(struct call *call, const struct stream *stream)
+static void stream_info_idmp_fields(struct call *call, const struct stream_idmp *idmp)
 {
+    uint64_t producers, records;
+    stream_idmp_count(idmp, call->now, &producers, &records);
+    stream_info_integer_field(call, "idmp-duration", idmp->limits.duration);
+    stream_info_integer_field(call, "idmp-maxsize", idmp->limits.size);
+    stream_info_integer_field(call, "pids-tracked", producers);
+    stream_info_integer_field(call, "iids-tracked", records);
+    stream_info_integer_field(call, "iids-added", idmp->added);
+    stream_info_integer_field(call, "iids-duplicates", idmp->duplicates);
+}
+
+/* Begins the reply, a map. The caller adds `more` fields. */
+static void stream_info_common_fields(struct call *call, const struct stream *stream, size_t more)
+{
+    enum { COMMON_FIELDS = 7, IDMP_FIELDS = 6 };
+    reply_map(call->reply, COMMON_FIELDS + (stream->idmp ? IDMP_FIELDS : 0) + more);
     stream_info_integer_field(call, "length", stream->length);
     stream_info_integer_field(call, "radix-tree-keys", stream_node_count(stream));
     stream_info_integer_field(call, "radix-tree-nodes", stream_info_count_tree_nodes(stream));
@@ -92,6 +108,8 @@ static void stream_info_common_fields(struct call *call, const struct stream *st
     stream_info_id_field(call, "max-deleted-entry-id", stream->max_deleted_id);
     stream_info_integer_field(call, "entries-added", stream->entries_added);
     stream_info_id_field(call, "recorded-first-entry-id", stream->first_id);
+    if (stream->idmp)
+        stream_info_idmp_fields(call, stream->idmp);
 }
 
 static void stream_info_edge_field(
@@ -193,8 +211,7 @@ static void stream_info_reply_group(struct call *call, const struct stream *stre
 
 static void stream_info_reply_full(struct call *call, const struct stream *stream, uint64_t limit)
 {
-    reply_map(call->reply, 9);
-    stream_info_common_fields(call, stream);
+    stream_info_common_fields(call, stream, 2);
     stream_info_field(call, "entries");
     stream_reply_range(call, stream, STREAM_ID_MIN, STREAM_ID_MAX, false, limit);
     stream_info_field(call, "groups");
@@ -222,8 +239,7 @@ static void stream_xinfo_stream(struct call *call)
         stream_info_reply_full(call, stream, limit < 0 ? FULL_DEFAULT : (uint64_t)limit);
         return;
     }
-    reply_map(call->reply, 10);
-    stream_info_common_fields(call, stream);
+    stream_info_common_fields(call, stream, 3);
     stream_info_integer_field(call, "groups", stream->group_count);
     stream_info_edge_field(call, "first-entry", stream, true);
     stream_info_edge_field(call, "last-entry", stream, false);

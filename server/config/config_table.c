@@ -567,6 +567,8 @@ const struct directive config_directives[] = {
         "128"),
     NUMBER("socket-mark-id", NULL, SOCKET_MARK_ID, IMMUTABLE, 0, UINT32_MAX, "0"),
     BOOL("stop-writes-on-bgsave-error", NULL, STOP_WRITES_ON_BGSAVE_ERROR, 0, "yes"),
+    NUMBER("stream-idmp-duration", NULL, STREAM_IDMP_DURATION, 0, 1, 86400, "100"),
+    NUMBER("stream-idmp-maxsize", NULL, STREAM_IDMP_MAXSIZE, 0, 1, 10000, "100"),
     SIZE("stream-node-max-bytes", NULL, STREAM_NODE_MAX_BYTES, 0, 0, ANY, "4096"),
     NUMBER("stream-node-max-entries", NULL, STREAM_NODE_MAX_ENTRIES, 0, 0, ANY, "100"),
     CHOICE("supervised", SUPERVISED, IMMUTABLE, "no", supervised, NULL),

@@ -1,14 +1,18 @@
 /* Streams in RDB: the listpacks, the counters, then the groups with their pending entries. Redis
- * has three formats:
+ * has five formats:
  *
  *   1   before 7.0   read
  *   2   7.0          read and written; more about deleted entries
- *   3   7.2          read; more about consumers */
+ *   3   7.2          read; more about consumers
+ *   4   8.6          read, and written for streams that use idempotent IDs, which it adds
+ *   5   8.8          read, unless XNACK has released entries */
 #include "server/snapshot/rdb_value.h"
 
 #include "common/memory.h"
+#include "server/config/config.h"
 #include "server/type/stream.h"
 #include "server/type/stream_group.h"
+#include "server/type/stream_idmp.h"
 #include <endian.h>
 #include <stdlib.h>
 
@@ -34,18 +38,21 @@ static void rdb_stream_write_ms(struct rdb_writer *writer, int64_t ms)
 }
 
 static void rdb_stream_write_consumer(
-    struct rdb_writer *writer, const struct stream_consumer *consumer)
+    struct rdb_writer *writer, const struct stream_consumer *consumer, bool fourth_form)
 {
     struct idmap_cursor cursor = idmap_seek(&consumer->pending, STREAM_ID_MIN);
     struct stream_id id;
     rdb_write_string(writer, stream_consumer_name(consumer));
     rdb_stream_write_ms(writer, consumer->seen_ms);
+    if (fourth_form) /* when it last got an entry, which slotd does not keep */
+        rdb_stream_write_ms(writer, consumer->seen_ms);
     rdb_write_length(writer, consumer->pending.count);
     while (idmap_next(&cursor, &id, NULL))
         rdb_stream_write_raw_id(writer, id);
 }
 
-static void rdb_stream_write_group(struct rdb_writer *writer, const struct stream_group *group)
+static void rdb_stream_write_group(
+    struct rdb_writer *writer, const struct stream_group *group, bool fourth_form)
 {
     struct idmap_cursor cursor = idmap_seek(&group->pending, STREAM_ID_MIN);
     struct stream_id id;
@@ -62,12 +69,12 @@ static void rdb_stream_write_group(struct rdb_writer *writer, const struct strea
     }
     rdb_write_length(writer, group->consumer_count);
     for (size_t i = 0; i < group->consumer_count; i++)
-        rdb_stream_write_consumer(writer, group->consumers[i]);
+        rdb_stream_write_consumer(writer, group->consumers[i], fourth_form);
 }
 
-static void rdb_stream_write(struct rdb_writer *writer, const struct entry *entry)
+static void rdb_stream_write_parts(
+    struct rdb_writer *writer, const struct stream *stream, bool fourth_form)
 {
-    const struct stream *stream = entry_value(entry);
     char raw[STREAM_ID_BYTES];
     rdb_write_length(writer, stream_node_count(stream));
     for (size_t i = 0; i < stream_node_count(stream); i++) {
@@ -82,7 +89,35 @@ static void rdb_stream_write(struct rdb_writer *writer, const struct entry *entr
     rdb_write_length(writer, stream->entries_added);
     rdb_write_length(writer, stream->group_count);
     for (uint32_t i = 0; i < stream->group_count; i++)
-        rdb_stream_write_group(writer, stream->groups[i]);
+        rdb_stream_write_group(writer, stream->groups[i], fourth_form);
+}
+
+static void rdb_stream_write(struct rdb_writer *writer, const struct entry *entry)
+{
+    rdb_stream_write_parts(writer, entry_value(entry), false);
+}
+
+static void rdb_stream_write_with_idmp(struct rdb_writer *writer, const struct entry *entry)
+{
+    const struct stream *stream = entry_value(entry);
+    const struct stream_idmp *idmp = stream->idmp;
+    rdb_stream_write_parts(writer, stream, true);
+    rdb_write_length(writer, idmp->limits.duration);
+    rdb_write_length(writer, idmp->limits.size);
+    rdb_write_length(writer, idmp->producer_count);
+    for (size_t i = 0; i < idmp->producer_count; i++) {
+        const struct stream_producer *producer = idmp->producers[i];
+        rdb_write_string(writer, (struct bytes){ producer->name, producer->name_len });
+        rdb_write_length(writer, producer->records.count);
+        for (size_t at = 0; at < producer->records.count; at++) {
+            struct bytes iid;
+            struct stream_id id = stream_idmp_record(producer, at, &iid);
+            rdb_write_string(writer, iid);
+            rdb_stream_write_id(writer, id);
+        }
+    }
+    rdb_write_length(writer, idmp->added);
+    rdb_write_length(writer, idmp->duplicates);
 }
 
 /* ---- Reading ---- */
@@ -285,19 +320,66 @@ static bool rdb_stream_read_group(
     return repaired;
 }
 
-/* Which entries producers have added, for XADD IDMP, which slotd does not have. */
-static bool rdb_stream_skip_producers(struct rdb_reader *reader, struct error *error)
+/* Reads a string that must not be empty into the buffer. */
+static bool rdb_stream_read_name(
+    struct rdb_reader *reader, struct buffer *name, struct error *error)
 {
-    uint64_t length, producers, ids;
-    bool ok = rdb_read_length(reader, &length, error) && rdb_read_length(reader, &length, error) &&
-              rdb_read_length(reader, &producers, error);
-    for (; ok && producers > 0; producers--) {
-        ok = rdb_skip_string(reader, error) && rdb_read_length(reader, &ids, error);
-        for (; ok && ids > 0; ids--)
-            ok = rdb_skip_string(reader, error) && rdb_read_length(reader, &length, error) &&
-                 rdb_read_length(reader, &length, error);
+    struct bytes text;
+    if (!rdb_read_string(reader, &text, error))
+        return false;
+    if (text.len == 0)
+        return error_set(error, "a stream has an empty producer ID or idempotent ID");
+    name->len = 0;
+    buffer_append(name, text.data, text.len);
+    return true;
+}
+
+static bool rdb_stream_read_producer(
+    struct rdb_reader *reader, struct stream_idmp *idmp, struct error *error)
+{
+    struct buffer name = { 0 }, iid = { 0 };
+    struct stream_id id;
+    uint64_t count = 0;
+    bool ok = rdb_stream_read_name(reader, &name, error) && rdb_read_length(reader, &count, error);
+    if (ok && count > idmp->limits.size)
+        ok = error_set(error, "a producer has more idempotent IDs than its stream allows");
+    for (; ok && count > 0; count--) {
+        ok = rdb_stream_read_name(reader, &iid, error) && rdb_stream_read_id(reader, &id, error);
+        if (ok) /* at the time 0 nothing has expired */
+            stream_idmp_add(idmp, buffer_bytes(&name), buffer_bytes(&iid), id, 0);
     }
-    return ok && rdb_read_length(reader, &length, error) && rdb_read_length(reader, &length, error);
+    buffer_free(&name);
+    buffer_free(&iid);
+    return ok;
+}
+
+/* Redis 8.6 writes this part for every stream. Where it says no more than the directives do, the
+ * stream is kept without it, so that older servers can read what slotd writes. */
+static bool rdb_stream_read_idmp(
+    struct rdb_reader *reader, struct stream *stream, struct error *error)
+{
+    uint64_t duration, size, producers;
+    if (!rdb_read_length(reader, &duration, error) || !rdb_read_length(reader, &size, error) ||
+        !rdb_read_length(reader, &producers, error))
+        return false;
+    if (duration < 1 || duration > STREAM_IDMP_DURATION_MAX || size < 1 ||
+        size > STREAM_IDMP_SIZE_MAX)
+        return error_set(error, "the limits of a stream's idempotent IDs are out of range");
+    struct stream_idmp *idmp = stream->idmp =
+        stream_idmp_create((struct stream_idmp_limits){ (uint32_t)duration, (uint32_t)size });
+    for (; producers > 0; producers--)
+        if (!rdb_stream_read_producer(reader, idmp, error))
+            return false;
+    if (!rdb_read_length(reader, &idmp->added, error) ||
+        !rdb_read_length(reader, &idmp->duplicates, error))
+        return false;
+    if (idmp->producer_count == 0 && idmp->added == 0 && idmp->duplicates == 0 &&
+        (int64_t)duration == config_number(CONFIG_STREAM_IDMP_DURATION) &&
+        (int64_t)size == config_number(CONFIG_STREAM_IDMP_MAXSIZE)) {
+        stream_idmp_free(idmp);
+        stream->idmp = NULL;
+    }
+    return true;
 }
 
 static bool rdb_stream_read_parts(
@@ -311,7 +393,7 @@ static bool rdb_stream_read_parts(
     for (; groups > 0; groups--)
         if (!rdb_stream_read_group(reader, stream, form, error))
             return false;
-    return form < RDB_TYPE_STREAM_LISTPACKS_4 || rdb_stream_skip_producers(reader, error);
+    return form < RDB_TYPE_STREAM_LISTPACKS_4 || rdb_stream_read_idmp(reader, stream, error);
 }
 
 /* On failure some pending entries may have no consumer yet; stream_release does not need it. */
@@ -330,5 +412,5 @@ const struct rdb_value_form rdb_stream_forms[] = { { RDB_TYPE_STREAM_LISTPACKS_2
                                                        rdb_stream_read },
     { RDB_TYPE_STREAM_LISTPACKS, TYPE_STREAM, 0, NULL, rdb_stream_read },
     { RDB_TYPE_STREAM_LISTPACKS_3, TYPE_STREAM, 0, NULL, rdb_stream_read },
-    { RDB_TYPE_STREAM_LISTPACKS_4, TYPE_STREAM, 0, NULL, rdb_stream_read },
+    { RDB_TYPE_STREAM_LISTPACKS_4, TYPE_STREAM, 0, rdb_stream_write_with_idmp, rdb_stream_read },
     { RDB_TYPE_STREAM_LISTPACKS_5, TYPE_STREAM, 0, NULL, rdb_stream_read }, { 0 } };

@@ -5,7 +5,9 @@
 #include "server/snapshot/ziplist.h"
 #include "server/store/access.h"
 #include "server/sys/clock.h"
+#include "server/sys/log.h"
 #include "server/type/expiry_index.h"
+#include "server/type/stream.h"
 #include <stdlib.h>
 
 void rdb_value_write_listpack(struct rdb_writer *writer, const struct entry *entry)
@@ -41,6 +43,19 @@ static const struct rdb_value_form *rdb_value_form_of_type(uint8_t type)
     return NULL;
 }
 
+/* Clients cannot add idempotent IDs with this format, but a stream may have had them before. */
+static void rdb_value_warn_of_idmp(const struct entry *entry)
+{
+    static atomic_bool warned;
+    if (!atomic_exchange(&warned, true))
+        log_write(LOG_WARNING,
+            "With 'rdb-format valkey', streams are written without their idempotent IDs (XADD "
+            "IDMP) "
+            "and their settings of XCFGSET. All entries are written. The first such stream is "
+            "'%.*s'",
+            BYTES_SHOWN(rdb_value_shown_name(entry_key(entry)), 128));
+}
+
 /* Every type and encoding of an entry has a row, so one is always found. */
 static const struct rdb_value_form *rdb_value_form_of(
     const struct rdb_writer *writer, const struct entry *entry)
@@ -48,6 +63,11 @@ static const struct rdb_value_form *rdb_value_form_of(
     if (entry_next_member_expiry(entry) != EXPIRY_NEVER)
         return rdb_value_form_of_type(
             writer->valkey ? RDB_TYPE_HASH_VALKEY : RDB_TYPE_HASH_EXPIRIES);
+    if (entry->type == TYPE_STREAM && ((const struct stream *)entry_value(entry))->idmp) {
+        if (!writer->valkey)
+            return rdb_value_form_of_type(RDB_TYPE_STREAM_LISTPACKS_4);
+        rdb_value_warn_of_idmp(entry);
+    }
     for (size_t i = 0; i < FAMILIES; i++) {
         for (const struct rdb_value_form *form = families[i]; form->read; form++)
             if (form->type == entry->type && form->encodings & 1u << entry->encoding)

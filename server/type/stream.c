@@ -3,6 +3,7 @@
 #include "common/memory.h"
 #include "server/type/refs.h"
 #include "server/type/stream_group.h"
+#include "server/type/stream_idmp.h"
 #include "server/type/stream_node.h"
 #include <stddef.h>
 #include <stdlib.h>
@@ -122,6 +123,8 @@ void stream_release(struct stream *stream)
         stream_node_release(stream_nodes(stream)[i]);
     for (uint32_t i = 0; i < stream->group_count; i++)
         stream_group_free(stream->groups[i]);
+    if (stream->idmp)
+        stream_idmp_free(stream->idmp);
     free(stream->nodes);
     free(stream->groups);
     free(stream);
@@ -148,6 +151,8 @@ struct stream *stream_own(struct stream *stream)
         mine->groups = memory_alloc(mine->group_count * sizeof(struct stream_group *));
     for (uint32_t i = 0; i < mine->group_count; i++)
         mine->groups[i] = stream_group_clone(stream->groups[i]);
+    if (stream->idmp)
+        mine->idmp = stream_idmp_clone(stream->idmp);
     stream_release(stream);
     return mine;
 }
@@ -159,7 +164,7 @@ size_t stream_memory(const struct stream *stream)
                   stream->group_count * sizeof(*stream->groups);
     for (uint32_t i = 0; i < stream->group_count; i++)
         size += stream_group_memory(stream->groups[i]);
-    return size;
+    return size + (stream->idmp ? stream_idmp_memory(stream->idmp) : 0);
 }
 
 static void stream_value_release(void *value, enum encoding encoding)
@@ -190,7 +195,7 @@ static size_t stream_value_effort(const void *value, enum encoding encoding)
     size_t effort = 1 + stream->node_count * 2;
     for (uint32_t i = 0; i < stream->group_count; i++)
         effort += stream_group_effort(stream->groups[i]);
-    return effort;
+    return effort + (stream->idmp ? stream_idmp_effort(stream->idmp) : 0);
 }
 
 const struct type stream_type = { "stream", stream_value_release, stream_value_memory,

@@ -25,6 +25,7 @@
 
 struct stream_node;
 struct stream_group;
+struct stream_idmp;
 
 struct stream {
     _Atomic uint32_t refs; /* of the whole stream; only this is used by several threads */
@@ -38,6 +39,7 @@ struct stream {
     struct stream_id first_id;
     struct stream_id max_deleted_id;
     size_t pack_memory; /* bytes of all listpacks */
+    struct stream_idmp *idmp; /* owned; NULL until it is first needed: see stream_idmp.h */
 };
 
 extern const struct type stream_type;

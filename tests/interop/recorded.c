@@ -118,3 +118,8 @@ Test(recorded, stream_claim)
 {
     run("tests/interop/recorded/stream_claim.txt");
 }
+
+Test(recorded, stream_idmp)
+{
+    run("tests/interop/recorded/stream_idmp.txt");
+}

@@ -194,6 +194,31 @@ Test(replication, valkey_9_replicates_from_slotd)
     follow_newer(NULL, find_peer("valkey"), "rdb-format valkey\n");
 }
 
+/* One comes with the full sync, the other in the stream. */
+Test(replication, idempotent_ids_reach_replicas)
+{
+    if (!server_is_slotd())
+        cr_skip_test("redis-server 7.0 has no XADD IDMP");
+    struct node *primary = node_start("repl-diskless-sync-delay 0\n");
+    node_expect(primary, "99999999999999-0", "XADD s 99999999999999 f v");
+    node_expect(primary, "OK", "XGROUP CREATE s group 0");
+    node_expect(primary, "1", "XGROUP CREATECONSUMER s group consumer");
+    node_expect(primary, "99999999999999-1", "XADD s IDMP p before * f v");
+    struct node *replica = node_start_replica(primary, "");
+    wait_until(20000, node_in_sync(replica, primary));
+    node_expect(primary, "99999999999999-2", "XADD s IDMPAUTO p MAXLEN 0 * f v");
+    wait_until(20000, node_in_sync(replica, primary));
+    node_expect(replica, "OK", "REPLICAOF NO ONE");
+    node_expect(replica, "99999999999999-1", "XADD s IDMP p before * f v");
+    node_expect(replica, "99999999999999-2", "XADD s IDMPAUTO p * f v");
+    node_expect(replica, "0", "XLEN s");
+    /* Valkey's format has no place for them. */
+    node_expect(primary, "OK", "CONFIG SET rdb-format valkey");
+    node_expect(primary, "-ERR idempotent IDs need*", "XADD s IDMP p after * f v");
+    node_expect(primary, "OK", "SAVE");
+    cr_expect(node_log_has(primary, "without their idempotent IDs"));
+}
+
 /* Values in both forms, as DUMP and RESTORE hand them on. */
 static void restore_newer(const char *name, const char *format)
 {

@@ -3,6 +3,7 @@
 #include "server/type/stream.h"
 
 #include "server/type/stream_group.h"
+#include "server/type/stream_idmp.h"
 #include <criterion/criterion.h>
 #include <stdlib.h>
 
@@ -221,4 +222,29 @@ Test(stream, pending_entries_are_those_of_a_plain_array)
     expect_pending(clone->groups[0], clone_owner);
     stream_release(stream);
     stream_release(clone);
+}
+
+Test(stream, idempotent_ids_expire_and_are_freed)
+{
+    struct stream_idmp *idmp = stream_idmp_create((struct stream_idmp_limits){ 1, 2 });
+    struct stream_id id;
+    stream_idmp_add(idmp, BYTES("p"), BYTES("a"), (struct stream_id){ 5000, 0 }, 5000);
+    stream_idmp_add(idmp, BYTES("p"), BYTES("b"), (struct stream_id){ 5001, 0 }, 5001);
+    stream_idmp_add(idmp, BYTES("p"), BYTES("b"), (struct stream_id){ 5002, 0 }, 5002);
+    cr_expect(stream_idmp_find(idmp, BYTES("p"), BYTES("a"), 5999, &id) && id.ms == 5000);
+    cr_expect_not(stream_idmp_find(idmp, BYTES("p"), BYTES("a"), 6000, &id));
+    struct stream_idmp *clone = stream_idmp_clone(idmp);
+    /* Each producer adds one entry and never comes back. Those of 100 are remembered at a time. */
+    for (int64_t now = 6000; now < 56000; now += 10) {
+        char name[NUMBER_TEXT_MAX];
+        stream_idmp_add(idmp, (struct bytes){ name, number_format(name, now * 7919 % 100003) },
+            BYTES("a"), (struct stream_id){ (uint64_t)now, 0 }, now);
+        cr_assert_lt(idmp->producer_count, 400);
+    }
+    uint64_t producers, records;
+    stream_idmp_count(idmp, 55990, &producers, &records);
+    cr_expect(producers == 100 && records == 100);
+    stream_idmp_free(idmp);
+    cr_expect(stream_idmp_find(clone, BYTES("p"), BYTES("b"), 6000, &id) && id.ms == 5002);
+    stream_idmp_free(clone);
 }

@@ -1,0 +1,239 @@
+/* Each producer has a dictionary to find its records, and an array that says which one goes next.
+ * A clone shares the items of the dictionaries. */
+#include "server/type/stream_idmp.h"
+
+#include "common/memory.h"
+#include <stdlib.h>
+
+#define XXH_INLINE_ALL
+#include <xxhash.h>
+
+enum { SWEPT_PER_ADD = 2 }; /* producers; more than an addition can create */
+
+/* ---- The records of a producer ---- */
+
+static size_t stream_idmp_item_size(size_t iid_len)
+{
+    return sizeof(struct dict_item) + STREAM_ID_BYTES + iid_len;
+}
+
+struct stream_id stream_idmp_record(
+    const struct stream_producer *producer, size_t at, struct bytes *iid)
+{
+    *iid = dict_key(&producer->records, producer->order[at]);
+    return stream_id_decode(producer->order[at]->data);
+}
+
+static bool stream_idmp_has_expired(
+    const struct stream_idmp *idmp, const struct dict_item *item, int64_t now)
+{
+    int64_t latest = now - (int64_t)idmp->limits.duration * 1000;
+    return latest >= 0 && stream_id_decode(item->data).ms <= (uint64_t)latest;
+}
+
+/* Removes `count` records from the index `first` on. */
+static void stream_idmp_remove_records(struct stream_producer *producer, size_t first, size_t count)
+{
+    if (count == 0)
+        return;
+    for (size_t at = first; at < first + count; at++) {
+        struct bytes iid = dict_key(&producer->records, producer->order[at]);
+        struct dict_item *item = dict_remove(&producer->records, dict_hash(iid), iid);
+        dict_forget_size(&producer->records, stream_idmp_item_size(iid.len));
+        dict_item_release(item);
+    }
+    memmove(producer->order + first, producer->order + first + count,
+        (producer->records.count - first) * sizeof(*producer->order));
+}
+
+static void stream_idmp_free_producer(struct stream_producer *producer)
+{
+    dict_free(&producer->records);
+    free(producer->order);
+    free(producer);
+}
+
+/* ---- Producers ---- */
+
+/* The index of the producer with this name, or where it belongs. */
+static size_t stream_idmp_place(const struct stream_idmp *idmp, struct bytes name, bool *there)
+{
+    size_t low = 0, high = idmp->producer_count;
+    for (*there = false; low < high && !*there;) {
+        size_t middle = (low + high) / 2;
+        const struct stream_producer *producer = idmp->producers[middle];
+        int order = bytes_compare((struct bytes){ producer->name, producer->name_len }, name);
+        *there = order == 0;
+        if (order < 0)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return high;
+}
+
+static struct stream_producer *stream_idmp_ensure_producer(
+    struct stream_idmp *idmp, struct bytes name)
+{
+    bool there;
+    size_t at = stream_idmp_place(idmp, name, &there);
+    if (there)
+        return idmp->producers[at];
+    struct stream_producer *producer = memory_alloc_zeroed(1, sizeof(*producer) + name.len);
+    dict_init(&producer->records, STREAM_ID_BYTES);
+    producer->name_len = name.len;
+    memcpy(producer->name, name.data, name.len);
+    MEMORY_RESERVE(idmp->producers, idmp->producer_capacity, idmp->producer_count + 1);
+    memmove(idmp->producers + at + 1, idmp->producers + at,
+        (idmp->producer_count++ - at) * sizeof(*idmp->producers));
+    return idmp->producers[at] = producer;
+}
+
+/* Frees the expired records of the next producer, and the producer if it has no others. */
+static void stream_idmp_sweep(struct stream_idmp *idmp, int64_t now)
+{
+    size_t at = idmp->swept = (idmp->swept + idmp->producer_count - 1) % idmp->producer_count;
+    struct stream_producer *producer = idmp->producers[at];
+    size_t expired = 0;
+    while (expired < producer->records.count &&
+           stream_idmp_has_expired(idmp, producer->order[expired], now))
+        expired++;
+    if (expired < producer->records.count) {
+        stream_idmp_remove_records(producer, 0, expired);
+        return;
+    }
+    stream_idmp_free_producer(producer);
+    memmove(idmp->producers + at, idmp->producers + at + 1,
+        (--idmp->producer_count - at) * sizeof(*idmp->producers));
+}
+
+/* ---- Creating and freeing ---- */
+
+struct stream_idmp *stream_idmp_create(struct stream_idmp_limits limits)
+{
+    struct stream_idmp *idmp = memory_alloc_zeroed(1, sizeof(*idmp));
+    idmp->limits = limits;
+    return idmp;
+}
+
+struct stream_idmp *stream_idmp_clone(const struct stream_idmp *idmp)
+{
+    struct stream_idmp *clone = memory_copy(idmp, sizeof(*idmp));
+    clone->producer_capacity = idmp->producer_count + 1;
+    clone->producers = memory_alloc(clone->producer_capacity * sizeof(*clone->producers));
+    for (size_t i = 0; i < idmp->producer_count; i++) {
+        const struct stream_producer *from = idmp->producers[i];
+        struct stream_producer *to = memory_copy(from, sizeof(*from) + from->name_len);
+        dict_clone(&to->records, &from->records);
+        to->capacity = from->records.count;
+        to->order = memory_copy(from->order, to->capacity * sizeof(*to->order));
+        clone->producers[i] = to;
+    }
+    return clone;
+}
+
+void stream_idmp_clear(struct stream_idmp *idmp)
+{
+    while (idmp->producer_count > 0)
+        stream_idmp_free_producer(idmp->producers[--idmp->producer_count]);
+}
+
+void stream_idmp_free(struct stream_idmp *idmp)
+{
+    stream_idmp_clear(idmp);
+    free(idmp->producers);
+    free(idmp);
+}
+
+size_t stream_idmp_memory(const struct stream_idmp *idmp)
+{
+    size_t size = sizeof(*idmp) + idmp->producer_capacity * sizeof(*idmp->producers);
+    for (size_t i = 0; i < idmp->producer_count; i++) {
+        const struct stream_producer *producer = idmp->producers[i];
+        size += sizeof(*producer) + producer->name_len + dict_memory(&producer->records) +
+                producer->capacity * sizeof(*producer->order);
+    }
+    return size;
+}
+
+size_t stream_idmp_effort(const struct stream_idmp *idmp)
+{
+    size_t effort = 2;
+    for (size_t i = 0; i < idmp->producer_count; i++)
+        effort += 3 + idmp->producers[i]->records.count;
+    return effort;
+}
+
+/* ---- Records ---- */
+
+bool stream_idmp_find(const struct stream_idmp *idmp, struct bytes producer, struct bytes iid,
+    int64_t now, struct stream_id *id)
+{
+    bool there;
+    size_t at = stream_idmp_place(idmp, producer, &there);
+    const struct dict_item *item =
+        there ? dict_find(&idmp->producers[at]->records, dict_hash(iid), iid) : NULL;
+    if (!item || stream_idmp_has_expired(idmp, item, now))
+        return false;
+    *id = stream_id_decode(item->data);
+    return true;
+}
+
+void stream_idmp_add(struct stream_idmp *idmp, struct bytes producer, struct bytes iid,
+    struct stream_id id, int64_t now)
+{
+    for (int i = 0; i < SWEPT_PER_ADD && idmp->producer_count > 0; i++)
+        stream_idmp_sweep(idmp, now);
+    struct stream_producer *owner = stream_idmp_ensure_producer(idmp, producer);
+    uint64_t hash = dict_hash(iid);
+    const struct dict_item *old = dict_find(&owner->records, hash, iid);
+    size_t at = 0;
+    while (old && owner->order[at] != old)
+        at++;
+    if (old || owner->records.count == idmp->limits.size)
+        stream_idmp_remove_records(owner, at, 1);
+    struct dict_item *item = dict_item_create(STREAM_ID_BYTES, iid, 0);
+    stream_id_encode(id, item->data);
+    MEMORY_RESERVE(owner->order, owner->capacity, owner->records.count + 1);
+    owner->order[owner->records.count] = item;
+    dict_insert(&owner->records, hash, item, stream_idmp_item_size(iid.len));
+    idmp->added++;
+}
+
+void stream_idmp_count(
+    const struct stream_idmp *idmp, int64_t now, uint64_t *producers, uint64_t *records)
+{
+    *producers = *records = 0;
+    for (size_t i = 0; i < idmp->producer_count; i++) {
+        const struct stream_producer *producer = idmp->producers[i];
+        uint64_t before = *records;
+        for (size_t at = 0; at < producer->records.count; at++)
+            *records += !stream_idmp_has_expired(idmp, producer->order[at], now);
+        *producers += *records > before;
+    }
+}
+
+/* The same bytes as in the payloads that Redis 8.6 dumps, so that a duplicate is recognized after a
+ * failover between the two: each pair is hashed with the length of its name in the middle, and the
+ * sums of the hashes are mixed with their XOR. */
+void stream_idmp_hash_fields(const struct bytes *fields, size_t count, char *iid)
+{
+    uint64_t sum[2] = { 0 }, mixed[2] = { 0 };
+    XXH3_state_t state;
+    XXH3_INITSTATE(&state);
+    for (const struct bytes *pair = fields; pair < fields + 2 * count; pair += 2) {
+        uint64_t name_len = htole64(pair[0].len);
+        XXH3_128bits_reset(&state);
+        XXH3_128bits_update(&state, pair[0].data, pair[0].len);
+        XXH3_128bits_update(&state, &name_len, sizeof(name_len));
+        XXH3_128bits_update(&state, pair[1].data, pair[1].len);
+        XXH128_hash_t hash = XXH3_128bits_digest(&state);
+        sum[0] += hash.low64;
+        sum[1] += hash.high64;
+        mixed[0] ^= hash.high64;
+        mixed[1] ^= hash.low64;
+    }
+    for (int i = 0; i < 2; i++)
+        sum[i] = htole64(sum[i] ^ (mixed[i] << 1 | mixed[i] >> 63));
+    memcpy(iid, sum, STREAM_IDMP_AUTO_LEN);
+}
