@@ -6,6 +6,7 @@
 #include "server/command/cluster_admin.h"
 #include "server/command/cluster_slot_stats.h"
 #include "server/command/flush.h"
+#include "server/command/slot_migration.h"
 #include "server/config/config.h"
 #include "server/dispatch/slot_scan.h"
 #include "server/request/command_rows.h"
@@ -447,6 +448,9 @@ static const struct command cluster_subcommands[] = {
         .history = HISTORY({ "4.0.0", "Also returns the IDs of the nodes" },
             { "7.0.0", "Also returns other addresses and names of each node" }),
         .deprecated_since = "7.0.0", .replaced_by = "`CLUSTER SHARDS`"),
+    ROW("syncslots", slot_migration_syncslots, -3, CMD_ADMIN | CMD_STALE | CMD_REPLICATED, "8.4.0",
+        "O(1)", "Tells a replica of Redis or Valkey about a slot migration; not for clients",
+        .is_internal = true),
     { 0 },
 };
 

@@ -96,7 +96,8 @@ static const char *dump_form_name(uint8_t type)
 static struct entry *dump_read_payload(struct call *call, int64_t expiry)
 {
     struct rdb_key key = { .name = call->argv[1], .expiry = expiry };
-    if (!rdb_payload_verify(call->argv[3])) {
+    if (call_from_client(call) ? !rdb_payload_verify(call->argv[3])
+                               : !rdb_payload_verify_replicated(call->argv[3])) {
         reply_error(call->reply, "ERR %s", RDB_PAYLOAD_BAD_TAIL);
         return NULL;
     }

@@ -21,7 +21,7 @@ struct bytes rdb_payload_end(struct rdb_writer *writer)
     return buffer_bytes(pending);
 }
 
-bool rdb_payload_verify(struct bytes payload)
+static bool rdb_payload_check_tail(struct bytes payload, bool may_lack_checksum)
 {
     uint16_t version;
     uint64_t crc;
@@ -32,7 +32,18 @@ bool rdb_payload_verify(struct bytes payload)
     version = le16toh(version);
     return (version <= RDB_VERSION_READ_MAX || version == RDB_VERSION_VALKEY) &&
            (atomic_load_explicit(&rdb_skips_checksums, memory_order_relaxed) ||
+               (may_lack_checksum && crc == 0) ||
                le64toh(crc) == crc64(0, payload.data, payload.len - CHECKSUM_LEN));
+}
+
+bool rdb_payload_verify(struct bytes payload)
+{
+    return rdb_payload_check_tail(payload, false);
+}
+
+bool rdb_payload_verify_replicated(struct bytes payload)
+{
+    return rdb_payload_check_tail(payload, true);
 }
 
 bool rdb_payload_open(struct bytes payload, uint8_t *type, struct rdb_reader *reader)

@@ -20,6 +20,9 @@ struct bytes rdb_payload_end(struct rdb_writer *writer);
 
 /* Whether the length, the version (one that slotd reads) and the checksum are right. */
 bool rdb_payload_verify(struct bytes payload);
+/* The same for a payload from a primary, whose checksum may be 0: Redis 8.4 computes none for the
+ * keys of a slot that it migrates. */
+bool rdb_payload_verify_replicated(struct bytes payload);
 /* Opens a payload that was verified: returns the type byte, and a reader that stands before the
  * value and ends after it. The caller frees the reader. If reading then fails, the reply is
  * RDB_PAYLOAD_BAD_VALUE. Bytes that are left after the value are ignored, as redis-server does. */

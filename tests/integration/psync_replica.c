@@ -1,5 +1,6 @@
 /* The replication protocol, byte for byte: the test is the primary of the node. */
 #include "common/resp.h"
+#include "common/words.h"
 #include "tests/support/file.h"
 #include "tests/support/node.h"
 #include "tests/support/raw.h"
@@ -319,6 +320,56 @@ Test(psync_replica, unknown_command_stops_replication)
         node_expect(replica, "OK", "REPLICAOF 127.0.0.1 %d", fake->port);
         cr_expect_str_eq(fake_primary_handshake(fake),
             scratch_printf("PSYNC " HISTORY_A " %d", 101 + (int)strlen(SELECT_0 SET_K("1"))));
+    }
+    fake_primary_close(fake);
+}
+
+/* Sends the commands of a file, one in each line. Returns the number of bytes. */
+static long long fake_primary_send_file(struct fake_primary *fake, const char *path)
+{
+    struct buffer stream = { 0 };
+    char *rest = file_read(path, NULL);
+    cr_assert_not_null(rest, "%s is missing", path);
+    for (char *line; (line = strsep(&rest, "\n")) != NULL;) {
+        struct words words = { 0 };
+        if (*line == '#' || *line == '\0')
+            continue;
+        cr_assert(words_split(bytes_of(line), &words), "%s", line);
+        resp_write_command(&stream, words.items, words.count);
+        words_free(&words);
+    }
+    long long len = (long long)stream.len;
+    fake_primary_send(fake, stream.data, stream.len);
+    buffer_free(&stream);
+    return len;
+}
+
+/* The expected replies are those of the primary at the end of the recording. */
+Test(psync_replica, replica_applies_the_stream_of_redis_8_6)
+{
+    struct fake_primary *fake = fake_primary_open();
+    struct node *replica = start_replica_of(fake, "");
+    if (is_slotd(replica)) {
+        fake_primary_full_sync(fake);
+        long long len = fake_primary_send_file(fake, "tests/interop/recorded/redis_8.6.stream");
+        wait_until(10000, node_info_number(replica, "slave_repl_offset") == 100 + len);
+        node_expect(replica, "7", "DBSIZE");
+        node_expect(replica, "0", "EXISTS {a}leaves");
+        node_expect(replica, "[4102444800000]", "HPEXPIRETIME {b}hash FIELDS 1 a");
+        node_expect(replica, "[cd, v, v]", "MGET {b}x {b}m {b}string");
+        node_expect(replica, "[610]", "BITFIELD_RO {b}bits GET u16 0");
+        node_expect(
+            replica, "[2, 99999999999999-0, 99999999999999-3, [[c, 2]]]", "XPENDING {b}s g");
+        node_expect(replica, "4", "XLEN {b}s");
+        cr_expect(
+            strstr(node_text(replica, "XINFO STREAM {b}s"), "iids-added, 3, iids-duplicates, 1,"));
+        cr_expect(strstr(node_text(replica, "XINFO STREAM {b}limits"), "idmp-maxsize, 7,"));
+        /* After a failover, the producers' duplicates are still recognized. */
+        node_expect(replica, "OK", "REPLICAOF NO ONE");
+        node_expect(replica, "99999999999999-1", "XADD {b}s IDMPAUTO p * f v");
+        node_expect(replica, "99999999999999-2", "XADD {b}s IDMP p a * f 2");
+        node_expect(replica, "-ERR slotd accepts*", "TRIMSLOTS RANGES 1 0 16383");
+        node_expect(replica, "7", "DBSIZE");
     }
     fake_primary_close(fake);
 }

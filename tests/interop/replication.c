@@ -1,5 +1,4 @@
 /* slotd and redis-server replicate from each other, outside a cluster. */
-#include "tests/support/file.h"
 #include "tests/support/node.h"
 #include "tests/support/scratch.h"
 #include "tests/support/shell.h"
@@ -133,15 +132,6 @@ Test(replication, failover_command_works_with_redis)
     wait_until(10000, node_same_data(first, second));
 }
 
-/* Another server that `make deps` has fetched, or the test is skipped. */
-static const char *find_peer(const char *name)
-{
-    const char *path = scratch_printf("build/peers/%s/server", name);
-    if (!file_exists(path))
-        cr_skip_test("there is no %s: `make deps` could not fetch it", path);
-    return path;
-}
-
 static void write_newer_kinds(struct node *primary)
 {
     node_expect(primary, "3", "HSET small kept 1 timed 2 gone 3");
@@ -176,22 +166,22 @@ static void follow_newer(const char *leads, const char *follows, const char *for
 
 Test(replication, slotd_replicates_from_redis_8)
 {
-    follow_newer(find_peer("redis"), NULL, "");
+    follow_newer(node_find_peer("redis"), NULL, "");
 }
 
 Test(replication, redis_8_replicates_from_slotd)
 {
-    follow_newer(NULL, find_peer("redis"), "");
+    follow_newer(NULL, node_find_peer("redis"), "");
 }
 
 Test(replication, slotd_replicates_from_valkey_9)
 {
-    follow_newer(find_peer("valkey"), NULL, "");
+    follow_newer(node_find_peer("valkey"), NULL, "");
 }
 
 Test(replication, valkey_9_replicates_from_slotd)
 {
-    follow_newer(NULL, find_peer("valkey"), "rdb-format valkey\n");
+    follow_newer(NULL, node_find_peer("valkey"), "rdb-format valkey\n");
 }
 
 /* One comes with the full sync, the other in the stream. */
@@ -222,7 +212,7 @@ Test(replication, idempotent_ids_reach_replicas)
 /* Values in both forms, as DUMP and RESTORE hand them on. */
 static void restore_newer(const char *name, const char *format)
 {
-    struct node *other = node_start_program(find_peer(name), "%s", "");
+    struct node *other = node_start_program(node_find_peer(name), "%s", "");
     struct node *node = node_start("%s", format);
     struct node *const pairs[][2] = { { other, node }, { node, other } };
     for (int i = 0; i < 2; i++) {

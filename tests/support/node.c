@@ -140,6 +140,14 @@ struct node *node_prepare_program(const char *program, const char *config, ...)
     return node;
 }
 
+const char *node_find_peer(const char *name)
+{
+    const char *path = scratch_printf("build/peers/%s/server", name);
+    if (!file_exists(path))
+        cr_skip_test("there is no %s: `make deps` could not fetch it", path);
+    return path;
+}
+
 struct node *node_start(const char *config, ...)
 {
     va_list args;

@@ -5,6 +5,7 @@
 #include <criterion/criterion.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 /* The command that reads a value of each type; %b is the key. group: 0 where the order of the
  * elements counts. Otherwise they are sorted, in groups of this size (a field and its value are
@@ -58,6 +59,15 @@ static void value_write_sorted(struct buffer *out, const redisReply *reply, size
     free(parts);
 }
 
+/* Redis 7.2 and later write a score with fewer digits than 7.0. */
+static void value_write_scored(struct buffer *out, const redisReply *reply)
+{
+    for (size_t i = 0; i + 1 < reply->elements; i += 2) {
+        value_write_reply(out, reply->element[i]);
+        buffer_printf(out, "%.17g ", strtod(reply->element[i + 1]->str, NULL));
+    }
+}
+
 struct buffer value_text(struct client *client, const char *key, size_t len)
 {
     struct buffer out = { 0 };
@@ -72,6 +82,9 @@ struct buffer value_text(struct client *client, const char *key, size_t len)
         cr_assert_not_null(reply, "no reply: %s", client_error(client));
         if (value_commands[i].group && reply->type == REDIS_REPLY_ARRAY)
             value_write_sorted(&out, reply, value_commands[i].group);
+        else if (strcmp(type->str, "zset") == 0 && reply->elements > 0 &&
+                 reply->element[0]->type == REDIS_REPLY_STRING)
+            value_write_scored(&out, reply);
         else
             value_write_reply(&out, reply);
         freeReplyObject(reply);

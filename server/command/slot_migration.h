@@ -1,0 +1,10 @@
+/* What slot_migration.c defines for the table of CLUSTER. */
+#ifndef SERVER_COMMAND_SLOT_MIGRATION_H
+#define SERVER_COMMAND_SLOT_MIGRATION_H
+
+#include "server/request/command.h"
+
+/* CLUSTER SYNCSLOTS subcommand [argument ...] */
+command_fn_t slot_migration_syncslots;
+
+#endif
