@@ -60,9 +60,8 @@ static void debug_object(struct call *call)
     snprintf(line, sizeof(line),
         "Value at:%p refcount:1 encoding:%s serializedlength:%zu lru:%u lru_seconds_idle:%" PRId64
         "%s",
-        (const void *)entry, type_encoding_name((enum encoding)entry->encoding),
-        debug_serialized_length(entry), (unsigned)entry->access,
-        access_idle_seconds(entry, call->now), extra);
+        (const void *)entry, entry_encoding_name(entry), debug_serialized_length(entry),
+        (unsigned)entry->access, access_idle_seconds(entry, call->now), extra);
     debug_unlock_key(call, &key);
     reply_simple(call->reply, line);
 }

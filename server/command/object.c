@@ -18,7 +18,7 @@ static void object_encoding(struct call *call)
 {
     struct key key;
     if (object_look(call, &key))
-        reply_bulk_text(call->reply, type_encoding_name(key.entry->encoding));
+        reply_bulk_text(call->reply, entry_encoding_name(key.entry));
 }
 
 /* OBJECT FREQ or IDLETIME works, depending on what maxmemory-policy measures: see access.h. */

@@ -15,12 +15,12 @@ static void set_sadd(struct call *call)
         return;
     int64_t added = 0;
     struct set_member member = set_member_of(call->argv[2]);
-    struct set set = exists ? set_key_begin_change(call, &key) : set_create_for(&member);
-    size_t intset_max = set_key_intset_max();
+    struct set_limits limits = set_key_limits();
+    struct set set = exists ? set_key_begin_change(call, &key) : set_create_for(&member, &limits);
     for (int i = 2; i < call->argc; i++) {
         if (i > 2)
             member = set_member_of(call->argv[i]);
-        added += set_add(&set, &member, intset_max);
+        added += set_add(&set, &member, &limits);
     }
     if (added > 0) {
         set_key_end_change(call, &key, &set);
@@ -92,8 +92,9 @@ static void set_smove(struct call *call)
         return;
     }
     bool exists = key_write(call, 2, &to);
-    struct set set = exists ? set_key_begin_change(call, &to) : set_create_for(&member);
-    if (set_add(&set, &member, set_key_intset_max())) {
+    struct set_limits limits = set_key_limits();
+    struct set set = exists ? set_key_begin_change(call, &to) : set_create_for(&member, &limits);
+    if (set_add(&set, &member, &limits)) {
         set_key_end_change(call, &to, &set);
         key_notify(call, &to, NOTIFY_SET, "sadd");
     }

@@ -156,18 +156,18 @@ static void set_sintercard(struct call *call)
 
 struct set_result {
     struct set set;
-    size_t intset_max;
+    struct set_limits limits;
 };
 
 static struct set_result set_combine_create_result(void)
 {
-    return (struct set_result){ set_create(), set_key_intset_max() };
+    return (struct set_result){ set_create(), set_key_limits() };
 }
 
 static bool set_combine_add_member(void *arg, const struct set_member *member)
 {
     struct set_result *result = arg;
-    set_add(&result->set, member, result->intset_max);
+    set_add(&result->set, member, &result->limits);
     return true;
 }
 
@@ -176,7 +176,7 @@ static void set_combine_add_set(struct set_result *result, const struct set *set
     struct set_iterator iterator = set_iterate(set);
     struct set_member member;
     while (set_next(&iterator, &member))
-        set_add(&result->set, &member, result->intset_max);
+        set_add(&result->set, &member, &result->limits);
 }
 
 static void set_combine_unite(struct set_inputs *inputs, struct set_result *result)

@@ -12,10 +12,12 @@ static inline struct set set_from_entry(const struct entry *entry)
     return (struct set){ entry_value(entry), entry->encoding };
 }
 
-/* Up to how many members a set of integers is kept as an intset: set-max-intset-entries. */
-static inline size_t set_key_intset_max(void)
+/* The limits of the small encodings, as configured. */
+static inline struct set_limits set_key_limits(void)
 {
-    return (size_t)config_number(CONFIG_SET_MAX_INTSET_ENTRIES);
+    return (struct set_limits){ (size_t)config_number(CONFIG_SET_MAX_INTSET_ENTRIES),
+        (size_t)config_number(CONFIG_SET_MAX_LISTPACK_ENTRIES),
+        (size_t)config_number(CONFIG_SET_MAX_LISTPACK_VALUE) };
 }
 
 /* A change of an existing key's set: begin, change the set, end. */

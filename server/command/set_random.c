@@ -9,11 +9,14 @@
 #include "server/type/sample.h"
 #include <stdlib.h>
 
-/* Different members drawn at random: items of a dictionary, or the integers of an intset. */
+/* Different members drawn at random: items of a dictionary, the integers of an intset, or elements
+ * in a copy of a listpack, which stay where they are while members are removed. */
 struct set_sample {
     const struct dict *dict;
     struct dict_item **items;
     int64_t *integers;
+    struct listpack *pack;
+    const unsigned char **elements;
 };
 
 /* Draws `wanted` members; the set has more. */
@@ -25,8 +28,17 @@ static struct set_sample set_random_draw(const struct set *set, size_t wanted)
         drawn.items = sample_items(drawn.dict, wanted);
         return drawn;
     }
+    struct sample sample = { set_count(set), wanted };
+    if (set->encoding == ENCODING_LISTPACK) {
+        drawn.pack = listpack_copy(set->value);
+        drawn.elements = memory_alloc((wanted + 1) * sizeof(*drawn.elements));
+        const unsigned char *at = listpack_first(drawn.pack);
+        for (size_t taken = 0; taken < wanted; at = listpack_next(drawn.pack, at))
+            if (sample_takes(&sample))
+                drawn.elements[taken++] = at;
+        return drawn;
+    }
     const struct intset *all = set->value;
-    struct sample sample = { intset_count(all), wanted };
     drawn.integers = memory_alloc((wanted + 1) * sizeof(int64_t));
     for (size_t i = 0, taken = 0; taken < wanted; i++)
         if (sample_takes(&sample))
@@ -39,6 +51,8 @@ static struct set_member set_random_drawn_member(
 {
     if (drawn->dict)
         return set_item_member(drawn->dict, drawn->items[i]);
+    if (drawn->pack)
+        return set_member_of(listpack_get(drawn->elements[i], scratch));
     return (struct set_member){ .text = { scratch, number_format(scratch, drawn->integers[i]) },
         .integer = drawn->integers[i],
         .is_integer = true };
@@ -48,6 +62,9 @@ static void set_random_free_drawn(struct set_sample *drawn)
 {
     free(drawn->items);
     free(drawn->integers);
+    free(drawn->elements);
+    if (drawn->pack)
+        listpack_free(drawn->pack);
 }
 
 /* ---- SPOP ---- */

@@ -91,8 +91,6 @@ static const struct {
         "a replica always continues to replicate if its disk fails" },
     { "replica-lazy-flush", "large values are always freed in the background" },
     { "sanitize-dump-payload", "payloads of RESTORE are always checked completely" },
-    { "set-max-listpack-entries", "sets of strings are hash tables, as in Redis 7.0" },
-    { "set-max-listpack-value", "sets of strings are hash tables, as in Redis 7.0" },
     { "slot-migration-max-failover-repl-bytes", "CLUSTER MIGRATESLOTS is not supported yet" },
     { "tls-auth-clients", "TLS is not supported yet" },
     { "tls-auth-clients-user", "TLS is not supported yet" },

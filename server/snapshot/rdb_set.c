@@ -1,15 +1,17 @@
-/* Sets in RDB. Intsets are written as they are, other sets member by member. Listpacks, which Redis
- * 7.2 and Valkey 8 write, are read. As in redis-server, a set of integers within the configured
- * limit becomes an intset, and a duplicate member is an error. An intset in the wrong order can be
+/* Sets in RDB. Intsets are written as they are, other sets member by member: Redis 7.0 cannot read
+ * the listpacks that Redis 7.2 and Valkey write. A set within the configured limits becomes an intset
+ * or a listpack, and a duplicate member is an error. An intset in the wrong order can be
  * repaired. */
 #include "server/snapshot/rdb_value.h"
 
 #include "server/config/config.h"
 #include "server/type/set.h"
 
-static size_t rdb_set_intset_max(void)
+static struct set_limits rdb_set_limits(void)
 {
-    return (size_t)config_number(CONFIG_SET_MAX_INTSET_ENTRIES);
+    return (struct set_limits){ (size_t)config_number(CONFIG_SET_MAX_INTSET_ENTRIES),
+        (size_t)config_number(CONFIG_SET_MAX_LISTPACK_ENTRIES),
+        (size_t)config_number(CONFIG_SET_MAX_LISTPACK_VALUE) };
 }
 
 /* Takes over the set. */
@@ -21,8 +23,8 @@ static struct entry *rdb_set_make_entry(const struct rdb_key *key, const struct 
 static bool rdb_set_add_member(struct set *set, struct bytes text, struct error *error)
 {
     struct set_member member = set_member_of(text);
-    return set_add(set, &member, rdb_set_intset_max()) ||
-           error_set(error, "a set has a duplicate member");
+    struct set_limits limits = rdb_set_limits();
+    return set_add(set, &member, &limits) || error_set(error, "a set has a duplicate member");
 }
 
 static void rdb_set_write_members(struct rdb_writer *writer, const struct entry *entry)
@@ -45,7 +47,7 @@ static struct entry *rdb_set_read_members(
         rdb_refuse_empty(reader, error);
         return NULL;
     }
-    struct set set = count > rdb_set_intset_max() ? set_create_table(0) : set_create();
+    struct set set = count > rdb_set_limits().intset_entries ? set_create_table(0) : set_create();
     bool ok = true;
     for (uint64_t i = 0; i < count && ok; i++) {
         struct bytes text;
@@ -66,12 +68,13 @@ static void rdb_set_write_intset(struct rdb_writer *writer, const struct entry *
 static struct set rdb_set_from_integers(struct bytes bytes)
 {
     struct set set = set_create();
+    struct set_limits limits = rdb_set_limits();
     struct intset *integers = intset_from(bytes);
     for (size_t i = 0; i < intset_count(integers); i++) {
         char digits[NUMBER_TEXT_MAX];
         struct bytes text = { digits, number_format(digits, intset_at(integers, i)) };
         struct set_member member = set_member_of(text);
-        set_add(&set, &member, rdb_set_intset_max());
+        set_add(&set, &member, &limits);
     }
     intset_release(integers);
     return set;
@@ -91,7 +94,7 @@ static struct entry *rdb_set_read_intset(
     if (!valid && !rdb_repair(reader, "an intset is not in order", error))
         return NULL;
     struct set set = valid ? set_from_intset(intset_from(bytes)) : rdb_set_from_integers(bytes);
-    if (set_count(&set) > rdb_set_intset_max())
+    if (set_count(&set) > rdb_set_limits().intset_entries)
         set_make_table(&set);
     return rdb_set_make_entry(key, &set);
 }
@@ -118,8 +121,10 @@ static struct entry *rdb_set_read_listpack(
     return rdb_set_make_entry(key, &set);
 }
 
-const struct rdb_value_form rdb_set_forms[] = { { RDB_TYPE_SET, TYPE_SET, 1u << ENCODING_HASHTABLE,
-                                                    rdb_set_write_members, rdb_set_read_members },
+const struct rdb_value_form rdb_set_forms[] = {
+    { RDB_TYPE_SET, TYPE_SET, 1u << ENCODING_HASHTABLE | 1u << ENCODING_LISTPACK,
+        rdb_set_write_members, rdb_set_read_members },
     { RDB_TYPE_SET_INTSET, TYPE_SET, 1u << ENCODING_INTSET, rdb_set_write_intset,
         rdb_set_read_intset },
-    { RDB_TYPE_SET_LISTPACK, TYPE_SET, 0, NULL, rdb_set_read_listpack }, { 0 } };
+    { RDB_TYPE_SET_LISTPACK, TYPE_SET, 0, NULL, rdb_set_read_listpack }, { 0 }
+};

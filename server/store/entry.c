@@ -3,6 +3,7 @@
 #include "common/memory.h"
 #include "common/number.h"
 #include "server/type/hash.h"
+#include "server/type/list.h"
 #include <stdlib.h>
 
 _Static_assert(sizeof(struct entry) == 12, "the header of an entry is 12 bytes");
@@ -213,4 +214,10 @@ int64_t entry_next_member_expiry(const struct entry *entry)
     return entry->type == TYPE_HASH
                ? hash_next_expiry(&(struct hash){ entry_value(entry), entry->encoding, 0 })
                : EXPIRY_NEVER;
+}
+
+const char *entry_encoding_name(const struct entry *entry)
+{
+    bool is_pack = entry->type == TYPE_LIST && list_is_listpack(entry_value(entry));
+    return type_encoding_name(is_pack ? ENCODING_LISTPACK : (enum encoding)entry->encoding);
 }

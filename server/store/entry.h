@@ -151,4 +151,7 @@ static inline char *entry_inline(struct entry *entry)
     return entry->data + entry_expiry_size(entry) + entry_pointer_size(entry) + entry->key_len;
 }
 
+/* The name of the value's encoding, as OBJECT ENCODING returns it. */
+const char *entry_encoding_name(const struct entry *entry);
+
 #endif

@@ -84,6 +84,7 @@ static void *list_value_own(void *value, enum encoding encoding)
     struct list *copy = list_create(list->fill, list->compress);
     copy->chunks = list->chunks;
     copy->height = list->height;
+    copy->was_large = list->was_large;
     copy->count = list->count;
     copy->bytes = list->bytes;
     copy->root = list->root;
@@ -566,7 +567,7 @@ static void list_remove_at_end(struct list *list, enum list_end end, size_t coun
     list->count -= count;
 }
 
-void list_remove(struct list *list, size_t index, size_t count)
+static void list_remove_elements(struct list *list, size_t index, size_t count)
 {
     size_t left = count;
     while (left > 0) {
@@ -588,4 +589,30 @@ void list_remove(struct list *list, size_t index, size_t count)
     }
     if (list->count > 0)
         list_compress_around(list, index < list->count ? index : list->count - 1);
+}
+
+static bool list_has_one_pack(const struct list *list)
+{
+    return list->chunks == 1 && list->height == 0 && list->root.chunk->kind == LIST_CHUNK_PACKED;
+}
+
+bool list_is_listpack(const struct list *list)
+{
+    return list_has_one_pack(list) && !list->was_large &&
+           list->root.chunk->size <= (list->fill < 0 ? list_chunk_size_limit(list) : SAFE_SIZE);
+}
+
+static bool list_is_half_a_pack(const struct list *list)
+{
+    if (!list_has_one_pack(list))
+        return false;
+    return list->fill < 0 ? list->root.chunk->size <= list_chunk_size_limit(list) / 2
+                          : list->count <= (size_t)list->fill / 2;
+}
+
+void list_remove(struct list *list, size_t index, size_t count)
+{
+    bool was_large = !list_is_listpack(list);
+    list_remove_elements(list, index, count);
+    list->was_large = was_large && !list_is_half_a_pack(list);
 }

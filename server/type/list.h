@@ -19,6 +19,7 @@ struct list {
     int16_t fill;      /* list-max-listpack-size when the list was created */
     uint16_t compress; /* number of chunks at each end that stay uncompressed; 0: no compression */
     uint8_t height;    /* levels of branches above the chunks */
+    bool was_large;    /* it has had several chunks, and not been half of one since */
     size_t count;      /* elements */
     size_t bytes;      /* of all chunks */
     union {
@@ -34,6 +35,10 @@ enum list_end { LIST_HEAD, LIST_TAIL };
 /* Creates an empty list. fill and compress may have any value that the two directives can have. */
 struct list *list_create(int64_t fill, int64_t compress);
 void list_release(struct list *list);
+
+/* Whether clients are told that the list is a listpack. It is one while it has a single chunk. As in
+ * Valkey, a list that was larger counts as one only after it has shrunk to half a chunk. */
+bool list_is_listpack(const struct list *list);
 
 /* Elements of at least this size get a chunk of their own; only tests change it. */
 extern _Atomic size_t list_plain_min;

@@ -26,7 +26,7 @@ enum encoding {
     ENCODING_RAW,       /* string: inline bytes, or a struct blob */
     ENCODING_EMBSTR,    /* string: at most ENCODING_EMBSTR_MAX bytes, always inline */
     ENCODING_INT,       /* string: an int64_t, inline */
-    ENCODING_LISTPACK,  /* hash, sorted set: a struct listpack */
+    ENCODING_LISTPACK,  /* hash, set, sorted set: a struct listpack */
     ENCODING_INTSET,    /* set: a struct intset */
     ENCODING_HASHTABLE, /* hash, set */
     ENCODING_QUICKLIST, /* list */

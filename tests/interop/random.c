@@ -7,6 +7,7 @@
 #include "tests/support/random_commands.h"
 #include "tests/support/raw.h"
 #include "tests/support/scratch.h"
+#include "tests/support/shell.h"
 #include "tests/support/value.h"
 #include "tests/support/wait.h"
 #include <stdio.h>
@@ -25,6 +26,7 @@ struct sides {
     struct node *node[2];
     struct raw *raw[2];
     int64_t apart_ms; /* the longest time in which both have run the same commands */
+    bool packs_sets;  /* the server under test keeps small sets in listpacks */
     int differences;
     int shown[RANDOM_COMMANDS_PATTERNS_MAX]; /* how many differences each pattern has had */
 };
@@ -53,7 +55,8 @@ static void compare_batch(struct sides *sides, const struct command_pattern **ba
         char difference[24];
         snprintf(difference, sizeof(difference), "%lld", (long long)time_difference(sides));
         struct normalize normalize = { batch[i]->comparison, bytes_of(difference) };
-        if (normalize_equal(&normalize, replies[0], replies[1]))
+        if (normalize_equal(&normalize, replies[0], replies[1]) ||
+            normalize_equal_with_listpack(sides->packs_sets, replies[0], replies[1]))
             continue;
         sides->differences++;
         if (sides->shown[random_commands_pattern_index(batch[i])]++ < SHOWN)
@@ -138,6 +141,11 @@ static void compare_servers(int protocol)
             "set-max-intset-entries 6\n");
         node_expect(sides.node[side], "OK", "CLUSTER ADDSLOTSRANGE 0 16383");
     }
+    /* One run has the encodings of Redis 7.0, so that each "hashtable" is compared exactly. */
+    sides.packs_sets = server_is_slotd() && protocol == 3;
+    if (server_is_slotd())
+        node_expect(sides.node[1], "OK", "CONFIG SET set-max-listpack-entries %d",
+            sides.packs_sets ? 8 : 0);
     for (int side = 0; side < 2; side++) {
         wait_until(
             10000, strstr(node_text(sides.node[side], "CLUSTER INFO"), "cluster_state:ok") != NULL);

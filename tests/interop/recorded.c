@@ -123,3 +123,8 @@ Test(recorded, stream_idmp)
 {
     run("tests/interop/recorded/stream_idmp.txt");
 }
+
+Test(recorded, encodings)
+{
+    run("tests/interop/recorded/encodings.txt");
+}

@@ -269,3 +269,28 @@ bool normalize_equal(const struct normalize *normalize, struct bytes a, struct b
     buffer_free(&other);
     return equal;
 }
+
+static bool normalize_skip_text(struct bytes *reply, const char *text)
+{
+    size_t len = strlen(text);
+    if (reply->len < len || memcmp(reply->data, text, len) != 0)
+        return false;
+    *reply = (struct bytes){ reply->data + len, reply->len - len };
+    return true;
+}
+
+bool normalize_equal_with_listpack(bool of_sets, struct bytes a, struct bytes b)
+{
+    for (;;) {
+        while (a.len > 0 && b.len > 0 && a.data[0] == b.data[0]) {
+            a = (struct bytes){ a.data + 1, a.len - 1 };
+            b = (struct bytes){ b.data + 1, b.len - 1 };
+        }
+        if (a.len == 0 && b.len == 0)
+            return true;
+        bool is_large = normalize_skip_text(&a, "9\r\nquicklist\r\n") ||
+                        (of_sets && normalize_skip_text(&a, "9\r\nhashtable\r\n"));
+        if (!is_large || !normalize_skip_text(&b, "8\r\nlistpack\r\n"))
+            return false;
+    }
+}

@@ -31,4 +31,8 @@ bool normalize_by_name(struct bytes name, enum normalize_kind *kind, bool *takes
 /* Errors are always compared byte for byte, except with NORMALIZE_IGNORE. */
 bool normalize_equal(const struct normalize *normalize, struct bytes a, struct bytes b);
 
+/* Whether the replies are the same, except that b may have the bulk string "listpack" where a has
+ * "quicklist" or, with of_sets, "hashtable": Redis 7.0 has no listpacks for lists and sets. */
+bool normalize_equal_with_listpack(bool of_sets, struct bytes a, struct bytes b);
+
 #endif

@@ -222,7 +222,7 @@ static bool script_replies_equal(
     struct run *run, const struct modifiers *modifiers, const struct bytes *replies)
 {
     struct buffer hidden[SIDES] = { 0 };
-    if (bytes_equal(replies[0], replies[1]))
+    if (normalize_equal_with_listpack(false, replies[0], replies[1]))
         return true;
     for (int side = 0; side < SIDES; side++)
         script_replace_values(run, side, replies[side], &hidden[side]);
@@ -487,7 +487,8 @@ static bool script_run_directive(struct run *run, const char *line, bool *stop)
 /* Reads the lines about the servers: their redis.conf, and whether they are in cluster mode. */
 static void script_read_head(const char *text, const char **config, bool *cluster)
 {
-    config[0] = config[1] = "";
+    config[0] = "";
+    config[1] = server_is_slotd() ? "set-max-listpack-entries 0\n" : ""; /* as in Redis 7.0 */
     *cluster = true;
     for (const char *line = text; *line != 0;) {
         size_t len = strcspn(line, "\n");

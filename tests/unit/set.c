@@ -37,7 +37,7 @@ static void expect_equal(const struct set *set, const struct expected *expected,
 }
 
 static void change_one_member(
-    struct set *set, struct expected *expected, int integers, size_t intset_max)
+    struct set *set, struct expected *expected, int integers, const struct set_limits *limits)
 {
     char text[32];
     int number = (int)random_below(MEMBERS);
@@ -49,14 +49,16 @@ static void change_one_member(
         expected->count -= *has;
         *has = false;
     } else {
-        cr_assert_eq(set_add(set, &member, intset_max), !*has);
+        cr_assert_eq(set_add(set, &member, limits), !*has);
         expected->count += !*has;
         *has = true;
     }
 }
 
-static void change_randomly(int integers, size_t intset_max)
+static void change_randomly(
+    int integers, size_t intset_max, size_t listpack_max, enum encoding at_end)
 {
+    struct set_limits limits = { intset_max, listpack_max, 64 };
     struct set set = set_create(), other = { 0 };
     struct expected expected = { .count = 0 }, expected_in_other = expected;
     for (int step = 0; step < STEPS; step++) {
@@ -66,24 +68,24 @@ static void change_randomly(int integers, size_t intset_max)
             other = (struct set){ set_type.share(set.value, set.encoding), set.encoding };
             expected_in_other = expected;
         }
-        change_one_member(&set, &expected, integers, intset_max);
+        change_one_member(&set, &expected, integers, &limits);
         if (step % 167 == 0) {
             expect_equal(&set, &expected, integers);
             expect_equal(&other, &expected_in_other, integers);
         }
     }
-    bool stays = integers == MEMBERS && intset_max >= MEMBERS;
-    cr_assert_eq(set.encoding, stays ? ENCODING_INTSET : ENCODING_HASHTABLE);
+    cr_assert_eq(set.encoding, at_end);
     set_free(&other);
     set_free(&set);
 }
 
 Test(set, random_changes_give_the_same_as_a_plain_table)
 {
-    change_randomly(MEMBERS, MEMBERS);
-    change_randomly(MEMBERS, 40);
-    change_randomly(MEMBERS - 1, MEMBERS);
-    change_randomly(0, MEMBERS);
+    change_randomly(MEMBERS, MEMBERS, 0, ENCODING_INTSET);
+    change_randomly(MEMBERS, 40, MEMBERS, ENCODING_HASHTABLE);
+    change_randomly(MEMBERS - 1, MEMBERS, 0, ENCODING_HASHTABLE);
+    change_randomly(0, MEMBERS, 40, ENCODING_HASHTABLE);
+    change_randomly(MEMBERS / 2, MEMBERS, MEMBERS, ENCODING_LISTPACK);
 }
 
 /* As SUNIONSTORE does. Either set may be freed first. */
@@ -93,12 +95,12 @@ Test(set, sets_may_share_their_members)
     char text[32];
     for (int i = 0; i < MEMBERS; i++) {
         struct set_member member = member_named(i, 0, text);
-        set_add(&from, &member, 0);
+        set_add(&from, &member, &(struct set_limits){ 0 });
     }
     struct set_iterator iterator = set_iterate(&from);
     struct set_member member;
     while (set_next(&iterator, &member))
-        cr_assert(set_add(&to, &member, 0));
+        cr_assert(set_add(&to, &member, &(struct set_limits){ 0 }));
     for (int i = 0; i < MEMBERS; i += 2) {
         member = member_named(i, 0, text);
         cr_assert(set_remove(&from, &member));
@@ -115,13 +117,16 @@ Test(set, sets_may_share_their_members)
 
 Test(set, a_random_member_is_a_member)
 {
-    for (int integers = 0; integers <= MEMBERS; integers += MEMBERS) {
+    for (enum encoding encoding = ENCODING_LISTPACK; encoding <= ENCODING_HASHTABLE; encoding++) {
+        int integers = encoding == ENCODING_INTSET ? MEMBERS : 25;
+        struct set_limits limits = { MEMBERS, encoding == ENCODING_LISTPACK ? MEMBERS : 0, 64 };
         struct set set = set_create();
         char text[32], scratch[NUMBER_TEXT_MAX];
         for (int i = 0; i < 50; i++) {
             struct set_member member = member_named(i, integers, text);
-            set_add(&set, &member, MEMBERS);
+            set_add(&set, &member, &limits);
         }
+        cr_assert_eq(set.encoding, encoding);
         for (int i = 0; i < 1000; i++) {
             struct set_member member = set_random(&set, scratch);
             cr_assert(set_has(&set, &member));
