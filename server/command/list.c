@@ -122,6 +122,9 @@ static void list_lset(struct call *call)
     if (!call_integer(call, 2, &index))
         return;
     int64_t count = (int64_t)list_from_entry(key.entry)->count;
+    /* For a small list, Redis 8 and Valkey 9 use only the lower 32 bits of the index. */
+    if ((index >= count || index < -count) && !call_from_client(call))
+        index = (int32_t)index;
     if (index >= count || index < -count) {
         reply_error(call->reply, "index out of range");
         return;

@@ -50,6 +50,8 @@ static void follow_random_commands(const char *peer)
     buffer_free(&requests);
     raw_close(raw);
     cr_assert_gt(node_integer(primary, "DBSIZE"), 5);
+    node_expect(primary, "2", "RPUSH list a b");
+    node_text(primary, "LSET list 4294967297 c"); /* succeeds there */
     expect_same_data(primary, replica);
 }
 
