@@ -47,7 +47,6 @@
     FAMILY(set_commands)                                                                           \
     FAMILY(set_random_commands)                                                                    \
     FAMILY(slot_migration_commands)                                                                \
-    FAMILY(slowlog_commands)                                                                       \
     FAMILY(sort_commands)                                                                          \
     FAMILY(stream_add_commands)                                                                    \
     FAMILY(stream_claim_commands)                                                                  \
