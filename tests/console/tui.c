@@ -148,7 +148,7 @@ Test(tui, has_all_views)
     terminal_wait(terminal, SHOW_MS, "Try it out");
     cr_expect_null(strstr(terminal_screen(terminal), "Stop a node"), "this is no demo");
     press(terminal, "Enter", node_id(cluster->nodes[0]));
-    terminal_wait(terminal, SHOW_MS, "used_memory_rss");
+    terminal_wait(terminal, SHOW_MS, "connected_clients");
     press_away(terminal, "Escape", node_id(cluster->nodes[0]));
     press(terminal, "2", "slots per dot");
     press(terminal, "3 l", ": ok, last pong");
