@@ -33,12 +33,13 @@ struct connection {
     struct session session;
     struct worker *worker;
     int fd;
-    bool reading; /* the readable event is on */
-    bool writing; /* the writable event is on: the socket was full */
-    bool waiting; /* its next request could not run yet and will be tried again */
-    bool closing; /* freed at the end of the turn */
-    bool skipped; /* this turn has parsed requests of it that could not run */
-    bool resumed; /* connection_want_run was called after this turn had parsed its input */
+    bool reading;        /* the readable event is on */
+    bool writing;        /* the writable event is on: the socket was full */
+    bool waiting;        /* its next request could not run yet and will be tried again */
+    bool waits_to_block; /* while `waiting`: that request is a blocking command, such as BLPOP */
+    bool closing;        /* freed at the end of the turn */
+    bool skipped;        /* this turn has parsed requests of it that could not run */
+    bool resumed;        /* connection_want_run was called after this turn had parsed its input */
     struct event readable, writable;
     struct buffer input; /* capacity 0 while it is empty: the memory is shared (input.h) */
     size_t consumed;     /* bytes of input whose requests have run */

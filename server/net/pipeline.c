@@ -212,6 +212,8 @@ static void pipeline_run_request(struct worker *worker, struct request *request,
     } else {
         session->flags |= skip;
         connection->skipped = true;
+        connection->waits_to_block =
+            request->entry && request->entry->command->flags & CMD_BLOCKING;
     }
 }
 
@@ -350,13 +352,15 @@ static void pipeline_drop_executed(struct connection *connection)
     connection->consumed = 0;
 }
 
-/* While the next request of a connection must wait, no more than this is read from it. But a client
- * that waits for keys must get no element once it has gone, which only reading on can show. */
+/* While the next request of a connection must wait, no more than this is read from it. But only
+ * reading on shows that a client has gone, so that is done if it is blocked (BLPOP, WAIT), which may
+ * last for ever, or about to block: it must get no element then. */
 static void pipeline_limit_input(struct connection *connection)
 {
     enum { ENOUGH = 1024 * 1024 };
     bool enough = pipeline_is_blocked(connection) && connection->input.len > ENOUGH &&
-                  !connection->session.waiter;
+                  !(connection->session.flags & SESSION_PARKED) &&
+                  !(connection->waiting && connection->waits_to_block);
     connection_set_reading(connection, !enough);
 }
 

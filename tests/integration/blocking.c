@@ -370,17 +370,26 @@ Test(blocking, disconnected_clients_take_no_element)
 }
 
 /* The end of the connection comes after more requests than a node usually reads ahead. */
-Test(blocking, a_client_that_has_sent_much_more_takes_no_element_when_it_has_gone)
+static void leave_after_much_input(struct node *node, const char *request)
 {
-    struct node *node = node_start("");
     struct raw *going = raw_open(node_port(node));
-    raw_send_text(going, "BLPOP k 0\r\n");
+    raw_send_text(going, request);
     node_wait_blocked(node, 1);
     raw_send_text(going, scratch_printf("*2\r\n$4\r\nECHO\r\n$1300000\r\n%0*d\r\n", 1300000, 0));
     raw_close(going);
     node_wait_blocked(node, 0);
+}
+
+Test(blocking, a_client_that_has_sent_much_more_takes_no_element_when_it_has_gone)
+{
+    struct node *node = node_start("");
+    leave_after_much_input(node, "BLPOP k 0\r\n");
+    leave_after_much_input(node, "WAIT 1 0\r\n");
     node_expect(node, "1", "RPUSH k v");
-    node_expect(node, "1", "LLEN k");
+    node_expect(node, "OK", "CLIENT PAUSE 600000 WRITE");
+    leave_after_much_input(node, "BLPOP k 0\r\n");
+    node_expect(node, "OK", "CLIENT UNPAUSE");
+    node_expect(node, "2", "RPUSH k v");
 }
 
 /* The worker hears of the end of one connection and of a push on another one at the same time. */
