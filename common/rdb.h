@@ -15,10 +15,12 @@
 #include <stdint.h>
 
 enum {
-    RDB_VERSION = 10,          /* slotd writes it; Redis 7.0 and later read it */
-    RDB_VERSION_READ_MAX = 14, /* the newest that slotd reads: Redis 8.8 */
-    RDB_VERSION_VALKEY = 80,   /* that of Valkey 9; its types from 22 on differ from Redis's */
-    RDB_VERSION_CHECKSUM = 5,  /* the first version with a checksum at its end */
+    RDB_VERSION = 10, /* slotd writes it if the data allows; Redis 7.0 and later read it */
+    RDB_VERSION_FIELD_EXPIRY = 12, /* the first with hash fields that expire: Redis 7.4 */
+    RDB_VERSION_IDMP = 13,         /* the first with idempotent IDs of streams: Redis 8.6 */
+    RDB_VERSION_READ_MAX = 14,     /* the newest that slotd reads: Redis 8.8 */
+    RDB_VERSION_VALKEY = 80,       /* that of Valkey 9; its types from 22 on differ from Redis's */
+    RDB_VERSION_CHECKSUM = 5,      /* the first version with a checksum at its end */
     RDB_MAGIC_LEN = 5,
     RDB_HEADER_LEN = 9,
     RDB_KEY_RECORD_MIN = 3,          /* bytes of a key with its value: a type and two lengths */

@@ -195,7 +195,8 @@ void rdb_write_preamble(struct rdb_writer *writer, const struct rdb_preamble *pr
     if (writer->valkey)
         snprintf(header, sizeof(header), "VALKEY%03d", RDB_VERSION_VALKEY);
     else
-        snprintf(header, sizeof(header), "REDIS%04d", RDB_VERSION);
+        snprintf(header, sizeof(header), "REDIS%04u",
+            (unsigned)(preamble->version ? preamble->version : RDB_VERSION) % 10000);
     rdb_writer_put(writer, header, RDB_HEADER_LEN);
     rdb_write_aux(writer, "redis-ver", bytes_of(redis_version));
     rdb_write_aux_number(writer, "redis-bits", 64);

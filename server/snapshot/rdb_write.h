@@ -57,6 +57,7 @@ bool rdb_writer_flush(struct rdb_writer *writer, struct error *error);
 
 /* The fields that redis-server 7.0 writes after the header. */
 struct rdb_preamble {
+    int version;          /* of Redis's format; 0: RDB_VERSION */
     int64_t created;      /* Unix time in seconds */
     uint64_t used_memory; /* bytes */
     const char *repl_id;  /* 40 digits; NULL: no repl-* fields */

@@ -9,6 +9,8 @@
 #include "server/store/turn.h"
 #include "server/sys/clock.h"
 #include "server/sys/thread.h"
+#include "server/type/expiry_index.h"
+#include "server/type/stream_idmp.h"
 #include <pthread.h>
 #include <stdlib.h>
 #include <time.h>
@@ -138,6 +140,10 @@ static void snapshot_begin_targets(struct snapshotter *snapshotter, struct rdb_p
     size_t begun = 0;
     int64_t stopped_at = clock_monotonic_us();
     turn_stop_all();
+    /* An older server refuses a newer version, but crashes on a type that it doesn't know. */
+    preamble->version = stream_idmp_any()    ? RDB_VERSION_IDMP
+                        : expiry_index_any() ? RDB_VERSION_FIELD_EXPIRY
+                                             : RDB_VERSION;
     if (snapshotter->options.moment)
         snapshotter->options.moment(snapshotter->options.context, preamble);
     for (size_t i = 0; i < snapshotter->count; i++) {

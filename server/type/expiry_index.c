@@ -1,6 +1,7 @@
 #include "server/type/expiry_index.h"
 
 #include "common/memory.h"
+#include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -12,6 +13,8 @@ struct expiry_index {
     unsigned depth;
     int64_t times[];
 };
+
+static atomic_size_t expiry_indexes; /* how many exist; any thread */
 
 static size_t expiry_index_size(unsigned depth)
 {
@@ -28,17 +31,26 @@ struct expiry_index *expiry_index_create(void)
     struct expiry_index *index = memory_alloc(expiry_index_size(0));
     *index = (struct expiry_index){ .depth = 0 };
     index->times[0] = index->times[1] = EXPIRY_NEVER;
+    expiry_indexes++;
     return index;
 }
 
 struct expiry_index *expiry_index_copy(const struct expiry_index *index)
 {
+    expiry_indexes++;
     return memory_copy(index, expiry_index_size(index->depth));
 }
 
 void expiry_index_free(struct expiry_index *index)
 {
+    if (index)
+        expiry_indexes--;
     free(index);
+}
+
+bool expiry_index_any(void)
+{
+    return expiry_indexes > 0;
 }
 
 size_t expiry_index_memory(const struct expiry_index *index)

@@ -9,6 +9,7 @@
 #ifndef SERVER_TYPE_EXPIRY_INDEX_H
 #define SERVER_TYPE_EXPIRY_INDEX_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -18,7 +19,9 @@ struct expiry_index;
 
 struct expiry_index *expiry_index_create(void);
 struct expiry_index *expiry_index_copy(const struct expiry_index *index);
-void expiry_index_free(struct expiry_index *index);           /* NULL is allowed */
+void expiry_index_free(struct expiry_index *index); /* NULL is allowed */
+/* Whether any value of the process has an index, and so members that expire. Any thread. */
+bool expiry_index_any(void);
 size_t expiry_index_memory(const struct expiry_index *index); /* bytes */
 
 /* A member with this hash expires at that time. members: how many there are in the dictionary. The

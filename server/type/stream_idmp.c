@@ -3,12 +3,15 @@
 #include "server/type/stream_idmp.h"
 
 #include "common/memory.h"
+#include <stdatomic.h>
 #include <stdlib.h>
 
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
 enum { SWEPT_PER_ADD = 2 }; /* producers; more than an addition can create */
+
+static atomic_size_t stream_idmp_instances; /* how many exist; any thread */
 
 /* ---- The records of a producer ---- */
 
@@ -113,6 +116,7 @@ struct stream_idmp *stream_idmp_create(struct stream_idmp_limits limits)
 {
     struct stream_idmp *idmp = memory_alloc_zeroed(1, sizeof(*idmp));
     idmp->limits = limits;
+    stream_idmp_instances++;
     return idmp;
 }
 
@@ -129,6 +133,7 @@ struct stream_idmp *stream_idmp_clone(const struct stream_idmp *idmp)
         to->order = memory_copy(from->order, to->capacity * sizeof(*to->order));
         clone->producers[i] = to;
     }
+    stream_idmp_instances++;
     return clone;
 }
 
@@ -143,6 +148,12 @@ void stream_idmp_free(struct stream_idmp *idmp)
     stream_idmp_clear(idmp);
     free(idmp->producers);
     free(idmp);
+    stream_idmp_instances--;
+}
+
+bool stream_idmp_any(void)
+{
+    return stream_idmp_instances > 0;
 }
 
 size_t stream_idmp_memory(const struct stream_idmp *idmp)

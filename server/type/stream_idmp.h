@@ -35,6 +35,7 @@ struct stream_idmp {
 struct stream_idmp *stream_idmp_create(struct stream_idmp_limits limits);
 struct stream_idmp *stream_idmp_clone(const struct stream_idmp *idmp);
 void stream_idmp_free(struct stream_idmp *idmp);
+bool stream_idmp_any(void); /* whether any stream of the process has one; any thread */
 size_t stream_idmp_memory(const struct stream_idmp *idmp); /* bytes */
 size_t stream_idmp_effort(const struct stream_idmp *idmp); /* about the allocations to free */
 /* Removes all records; the counters stay. */

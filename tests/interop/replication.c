@@ -1,4 +1,5 @@
 /* slotd and redis-server replicate from each other, outside a cluster. */
+#include "tests/support/file.h"
 #include "tests/support/node.h"
 #include "tests/support/scratch.h"
 #include "tests/support/shell.h"
@@ -182,6 +183,30 @@ Test(replication, slotd_replicates_from_valkey_9)
 Test(replication, valkey_9_replicates_from_slotd)
 {
     follow_newer(NULL, node_find_peer("valkey"), "rdb-format valkey\n");
+}
+
+static bool saves_version(struct node *node, const char *header)
+{
+    node_expect(node, "OK", "SAVE");
+    return memcmp(file_read(node_path(node, "dump.rdb"), NULL), header, strlen(header)) == 0;
+}
+
+Test(replication, files_have_the_oldest_version_that_fits_their_data)
+{
+    if (!server_is_slotd())
+        cr_skip_test("redis-server 7.0 has only one version");
+    struct node *primary = node_start("repl-diskless-sync-delay 0\n");
+    node_expect(primary, "*", "XADD s IDMP p i * f v");
+    node_expect(primary, "1", "HSETEX h EX 1000 FIELDS 1 f v");
+    cr_expect(saves_version(primary, "REDIS0013"));
+    node_expect(primary, "1", "DEL s");
+    wait_until(10000, saves_version(primary, "REDIS0012"));
+    struct node *old =
+        node_start_program("redis-server", "replicaof 127.0.0.1 %d\n", node_port(primary));
+    wait_until(20000, node_log_has(old, "Can't handle RDB format version 12"));
+    node_expect(primary, "[1]", "HPERSIST h FIELDS 1 f");
+    wait_until(20000, node_in_sync(old, primary));
+    node_expect(old, "v", "HGET h f");
 }
 
 /* One comes with the full sync, the other in the stream. */
