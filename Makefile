@@ -51,11 +51,17 @@ COMMON_OBJ := $(call objects,$(COMMON_SRC))
 SERVER_OBJ := $(call objects,$(SERVER_SRC))
 CONSOLE_OBJ := $(call objects,$(CONSOLE_SRC))
 
+# These are slotd under other names.
+CHECKERS = slotd-check-aof slotd-check-rdb
+
 .PHONY: all
-all: $(OUT)/slotd $(OUT)/slotctl ## build slotd and slotctl into build/
+all: $(OUT)/slotd $(OUT)/slotctl $(addprefix $(OUT)/,$(CHECKERS)) ## build slotd and slotctl into build/
 
 $(OUT)/slotd: $(SERVER_OBJ) $(COMMON_OBJ)
 	$(Q)$(CC) $(LDFLAGS) -o $@ $^ $(SERVER_LIBS)
+
+$(OUT)/slotd-check-%: | $(OUT)/slotd
+	@ln -sf slotd $@
 
 $(OUT)/slotctl: $(CONSOLE_OBJ) $(COMMON_OBJ)
 	$(Q)$(CC) $(LDFLAGS) -o $@ $^ $(CONSOLE_LIBS)
@@ -341,6 +347,9 @@ install: all ## install below PREFIX (/usr/local): programs, man pages, slotd.co
 	$(OUT)/slotctl --print-man >"$(MANDIR)/man1/slotctl.1"
 	sed 's|/usr/local/share/slotd/slotd.conf|$(CONFIG)|' conf/slotd.8 >"$(MANDIR)/man8/slotd.8"
 	chmod 644 "$(MANDIR)/man1/slotctl.1" "$(MANDIR)/man8/slotd.8"
+	install -m 644 conf/slotd-check-aof.8 "$(MANDIR)/man8"
+	ln -sf slotd-check-aof.8 "$(MANDIR)/man8/slotd-check-rdb.8"
+	for name in $(CHECKERS); do ln -sf slotd "$(BINDIR)/$$name"; done
 	install -D -m 644 conf/slotd.sysusers "$(SYSUSERSDIR)/slotd.conf"
 	install -d "$(UNITDIR)"
 	sed 's|/usr/local/bin|$(PREFIX)/bin|' conf/slotd@.service >"$(UNITDIR)/slotd@.service"
@@ -350,6 +359,7 @@ install: all ## install below PREFIX (/usr/local): programs, man pages, slotd.co
 uninstall: ## remove what install has put there; changed configuration and data stay
 	rm -f "$(BINDIR)/slotd" "$(BINDIR)/slotctl" "$(COMPLETIONDIR)/slotctl" "$(ZSHDIR)/_slotctl" "$(SYSUSERSDIR)/slotd.conf" \
 		"$(UNITDIR)/slotd@.service" "$(MANDIR)/man1/slotctl.1" "$(MANDIR)/man8/slotd.8"
+	for name in $(CHECKERS); do rm -f "$(BINDIR)/$$name" "$(MANDIR)/man8/$$name.8"; done
 	if cmp -s conf/slotd.conf "$(DESTDIR)$(CONFIG)"; then rm "$(DESTDIR)$(CONFIG)"; fi
 	rmdir "$(dir $(DESTDIR)$(CONFIG))" 2>/dev/null || true
 

@@ -1,6 +1,7 @@
 /* slotd: reads the configuration, starts the threads, loads the data, and runs until a shutdown. */
 #include "server/acl/acl_log.h"
 #include "server/acl/acl_users.h"
+#include "server/check.h"
 #include "server/cluster/bus_thread.h"
 #include "server/cluster_hooks.h"
 #include "server/command/command_list.h"
@@ -209,6 +210,10 @@ static void main_exit(int status)
 
 int main(int argc, char **argv)
 {
+    if (argc > 0 && strstr(basename(argv[0]), "check-aof") != NULL)
+        return check_aof_main(argc, argv);
+    if (argc > 0 && strstr(basename(argv[0]), "check-rdb") != NULL)
+        return check_rdb_main(argc, argv);
     restart_remember(argv);
     if (argc == 2 && main_is_option(argv[1], "-v", "--version")) {
         /* Programs that start a server themselves look for "v=" or the first number. */

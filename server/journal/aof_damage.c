@@ -80,3 +80,13 @@ const char *aof_damage_find(struct bytes tail)
             return "a length is wrong";
     return aof_damage_is_unfinished_command(tail) ? NULL : "expected a command";
 }
+
+int64_t aof_damage_count_commands(struct bytes bytes)
+{
+    const char *end = bytes.data + bytes.len;
+    int64_t count = 0;
+    bool converted;
+    for (const char *at = bytes.data; (at = memchr(at, '*', (size_t)(end - at))) != NULL; at++)
+        count += aof_damage_begins_command(at, end, &converted);
+    return count;
+}

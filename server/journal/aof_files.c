@@ -10,6 +10,7 @@
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/sendfile.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -105,6 +106,57 @@ int64_t aof_files_size(const struct aof_files *files, const char *name)
 {
     struct stat status;
     return fstatat(files->fd, name, &status, 0) == 0 ? (int64_t)status.st_size : -1;
+}
+
+bool aof_files_is_last_written(
+    const struct aof_files *files, const struct aof_manifest *manifest, size_t index)
+{
+    for (size_t i = index + 1; i < manifest->count; i++)
+        if (aof_files_size(files, manifest->files[i].name) != 0)
+            return false;
+    return true;
+}
+
+/* Copies the bytes of `source` from `at` to `size` to a new file, whose name this writes. */
+static bool aof_files_keep_end(const struct aof_files *files, const char *name, int source,
+    int64_t size, int64_t at, char copy[AOF_NAME_MAX + 1], struct error *error)
+{
+    int64_t number = clock_unix_ms();
+    int fd;
+    do { /* another file may have got the number in the same millisecond */
+        snprintf(copy, AOF_NAME_MAX + 1, "%.230s.cut-%lld", name, (long long)number++);
+        fd = openat(files->fd, copy, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    } while (fd < 0 && errno == EEXIST);
+    off_t from = at;
+    ssize_t copied = 1;
+    while (fd >= 0 && from < size && copied > 0)
+        copied = sendfile(fd, source, &from, (size_t)(size - from));
+    bool ok = fd >= 0 && from == size && fsync(fd) == 0 && fsync(files->fd) == 0;
+    if (!ok)
+        aof_files_error(files, copy,
+            "cannot save the bytes before removing them. Free some disk space or make the "
+            "directory writable, then try again",
+            error);
+    if (!ok && fd >= 0)
+        unlinkat(files->fd, copy, 0);
+    if (fd >= 0)
+        close(fd);
+    return ok;
+}
+
+bool aof_files_cut(const struct aof_files *files, const char *name, int64_t size, int64_t at,
+    char copy[AOF_NAME_MAX + 1], struct error *error)
+{
+    int fd = openat(files->fd, name, O_RDWR | O_CLOEXEC);
+    if (fd < 0)
+        return aof_files_error(files, name, "cannot open the file for writing", error);
+    bool ok = aof_files_keep_end(files, name, fd, size, at, copy, error);
+    if (ok && aof_files_size(files, name) != size)
+        ok = error_set(error, "%s/%s has changed since it was read", files->dirname, name);
+    if (ok && (ftruncate(fd, at) != 0 || fsync(fd) != 0))
+        ok = aof_files_error(files, name, "cannot truncate the file", error);
+    close(fd);
+    return ok;
 }
 
 static char *aof_files_manifest_name(const struct aof_files *files)

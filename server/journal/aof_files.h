@@ -60,5 +60,12 @@ bool aof_files_make_empty(struct aof_files *files, const char *name, bool rdb, s
 bool aof_files_error(
     const struct aof_files *files, const char *name, const char *what, struct error *error);
 int64_t aof_files_size(const struct aof_files *files, const char *name); /* -1: not there */
+/* Whether all files after the one with this index are empty, so that it was written to last. */
+bool aof_files_is_last_written(
+    const struct aof_files *files, const struct aof_manifest *manifest, size_t index);
+/* Truncates a file of `size` bytes to `at` bytes. The rest is first copied to a new file beside it,
+ * whose name is written to `copy`, and fsynced. Fails if the file has another size by then. */
+bool aof_files_cut(const struct aof_files *files, const char *name, int64_t size, int64_t at,
+    char copy[AOF_NAME_MAX + 1], struct error *error);
 
 #endif

@@ -5,6 +5,7 @@
  * aof_damage.c tells the two apart. And nothing is cut off before there is a copy of it.
  *
  * A transaction is read twice: first to find its EXEC, then to run its commands. */
+#include "server/journal/aof_load.h"
 #include "common/resp.h"
 #include "server/config/config.h"
 #include "server/journal/aof_damage.h"
@@ -17,7 +18,6 @@
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/sendfile.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -30,13 +30,17 @@ static const int64_t BULK_MAX = INT64_C(4) * 1024 * 1024 * 1024;
 
 /* A file that is being read. */
 struct input {
-    struct aof *aof;
+    const struct aof_files *files;
+    bool last;               /* no later file has data */
+    bool may_truncate;       /* aof-load-truncated */
+    struct aof_check *check; /* not NULL: the file is only checked */
     const struct aof_loader *loader;
     struct aof_load_result *result;
     const char *name;
     int fd;
     int64_t size;
     int64_t offset;     /* in the file, of the first byte in `data` that has not been consumed */
+    int64_t valid;      /* the end of the last complete command or transaction */
     struct buffer data; /* bytes of the file */
     size_t used;        /* bytes at the start of `data` that have been consumed */
     struct resp_reader reader;
@@ -50,12 +54,24 @@ enum outcome { COMMAND, END, TRUNCATED, FAILED };
 static bool aof_load_report_fault(
     const struct input *in, struct error *error, const char *fault, const char *what)
 {
+    const struct aof_files *files = in->files;
+    /* A base whose first bytes are wrong may be an RDB file, and nothing of it would remain. */
+    bool keeps_data = in->valid > 0 || strstr(in->name, ".incr.") != NULL;
+    if (in->check != NULL) {
+        in->check->valid = keeps_data ? in->valid : -1;
+        return error_set(error, "%s/%s: %s at offset %lld: %s", files->dirname, in->name, fault,
+            (long long)in->offset, what);
+    }
+    char advice[sizeof error->text] = "";
+    if (in->last && keeps_data)
+        snprintf(advice, sizeof advice,
+            ". If there is none, slotd-check-aof --fix %s/%s.manifest removes the remaining %lld "
+            "bytes",
+            files->dirname, files->filename, (long long)(in->size - in->valid));
     return error_set(error,
         "%s reading the append only file %s/%s at offset %lld: %s. The file was not changed. "
-        "Restore it from a backup or a replica. If there is none, copy the file, then run "
-        "redis-check-aof --fix, which deletes the remaining %lld bytes",
-        fault, in->aof->files.dirname, in->name, (long long)in->offset, what,
-        (long long)(in->size - in->offset));
+        "Restore it from a backup or a replica%s",
+        fault, files->dirname, in->name, (long long)in->offset, what, advice);
 }
 
 static bool aof_load_report_damage(const struct input *in, struct error *error, const char *what)
@@ -83,7 +99,7 @@ static bool aof_load_read_more(struct input *in, bool *failed, struct error *err
     } while (count < 0 && errno == EINTR);
     if (count < 0) {
         *failed = true;
-        return aof_files_error(&in->aof->files, in->name, "cannot read the file", error);
+        return aof_files_error(in->files, in->name, "cannot read the file", error);
     }
     in->data.len += (size_t)count;
     return count > 0;
@@ -182,8 +198,8 @@ static bool aof_load_apply_command(struct input *in, int64_t at, struct error *e
     if (aof_load_is_stream_command(in->reader.argv[0]))
         return true;
     if (!in->loader->apply(in->loader->context, in->reader.argv, in->reader.argc, error)) {
-        return error_prefix(error, "cannot load %s/%s at offset %lld", in->aof->files.dirname,
-            in->name, (long long)at);
+        return error_prefix(
+            error, "cannot load %s/%s at offset %lld", in->files->dirname, in->name, (long long)at);
     }
     in->result->commands++;
     key_delay(CONFIG_KEY_LOAD_DELAY, NULL);
@@ -191,64 +207,35 @@ static bool aof_load_apply_command(struct input *in, int64_t at, struct error *e
     return true;
 }
 
-/* Copies the end of the file, from `at` on, to a file beside it, whose name this writes. */
-static bool aof_load_keep_end(
-    struct input *in, int64_t at, char name[NAME_MAX], struct error *error)
-{
-    int64_t number = clock_unix_ms();
-    int fd;
-    do { /* another file may have got the number in the same millisecond */
-        snprintf(name, NAME_MAX, "%s.cut-%lld", in->name, (long long)number++);
-        fd = openat(in->aof->files.fd, name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-    } while (fd < 0 && errno == EEXIST);
-    off_t from = at;
-    ssize_t copied = 1;
-    while (fd >= 0 && from < in->size && copied > 0)
-        copied = sendfile(fd, in->fd, &from, (size_t)(in->size - from));
-    bool ok = fd >= 0 && from == in->size && fsync(fd) == 0 && fsync(in->aof->files.fd) == 0;
-    if (!ok)
-        aof_files_error(&in->aof->files, name,
-            "cannot save the incomplete command at the end of the append-only file before removing "
-            "it. Free some disk space or make the directory writable, then start again",
-            error);
-    if (!ok && fd >= 0)
-        unlinkat(in->aof->files.fd, name, 0);
-    if (fd >= 0)
-        close(fd);
-    return ok;
-}
-
 /* Cuts off the file at `at`, the end of its last complete command or transaction. */
-static bool aof_load_truncate(struct input *in, int64_t at, bool last, struct error *error)
+static bool aof_load_truncate(struct input *in, int64_t at, struct error *error)
 {
     const char *damage =
         aof_damage_find((struct bytes){ in->data.data + in->used, in->data.len - in->used });
-    char copy[NAME_MAX];
+    char copy[AOF_NAME_MAX + 1];
+    in->valid = at;
     if (damage)
         return aof_load_report_damage(in, error, damage);
     in->offset = at;
-    if (!last) {
+    if (!in->last) {
         return aof_load_report_fault(in, error, "Unexpected end of file",
             "it ends in the middle of a command or transaction, but the next file has data");
     }
-    if (!atomic_load(&in->aof->load_truncated)) {
+    if (!in->may_truncate) {
         return aof_load_report_fault(in, error, "Unexpected end of file",
             "it ends in the middle of a command or transaction. With aof-load-truncated yes, slotd "
             "removes the incomplete command and starts");
     }
     if (at == in->size)
         return true;
-    if (!aof_load_keep_end(in, at, copy, error))
-        return false;
-    if (ftruncate(in->fd, at) != 0 || fsync(in->fd) != 0) {
-        return aof_files_error(&in->aof->files, in->name,
-            "cannot remove the incomplete command at the end of the file", error);
-    }
+    if (!aof_files_cut(in->files, in->name, in->size, at, copy, error))
+        return error_prefix(
+            error, "cannot remove the incomplete command at the end of the append-only file");
     log_write(LOG_WARNING,
         "%s/%s ends in the middle of a command or transaction. It was truncated at offset %lld, "
         "and the last %lld bytes were saved as %s/%s",
-        in->aof->files.dirname, in->name, (long long)at, (long long)(in->size - at),
-        in->aof->files.dirname, copy);
+        in->files->dirname, in->name, (long long)at, (long long)(in->size - at), in->files->dirname,
+        copy);
     in->result->truncated = in->size - at;
     in->size = at;
     return true;
@@ -290,10 +277,11 @@ static bool aof_load_apply_transaction(
 }
 
 /* Loads the RESP part of a file, from in->offset on. */
-static bool aof_load_commands(struct input *in, bool last, struct error *error)
+static bool aof_load_commands(struct input *in, struct error *error)
 {
     for (;;) {
         int64_t at = in->offset, from = at, to = at;
+        in->valid = at;
         enum outcome outcome = aof_load_next_command(in, error);
         bool multi =
             outcome == COMMAND && in->reader.argc == 1 && bytes_is(in->reader.argv[0], "multi");
@@ -306,7 +294,7 @@ static bool aof_load_commands(struct input *in, bool last, struct error *error)
             return false;
         case TRUNCATED:
             /* in->offset may be behind a timestamp: it is complete, and stays */
-            return aof_load_truncate(in, multi ? at : in->offset, last, error);
+            return aof_load_truncate(in, multi ? at : in->offset, error);
         case COMMAND:
             if (multi ? !aof_load_apply_transaction(in, from, to, in->offset, error)
                       : !aof_load_apply_command(in, at, error))
@@ -324,31 +312,32 @@ static bool aof_load_has_rdb(const struct input *in)
            (memcmp(magic, "REDIS", 5) == 0 || memcmp(magic, "VALKEY", 6) == 0);
 }
 
-static bool aof_load_contents(struct input *in, bool last, struct error *error)
+static bool aof_load_contents(struct input *in, struct error *error)
 {
     if (aof_load_has_rdb(in)) {
         int64_t len = in->loader->load_rdb(in->loader->context, in->fd, in->name, error);
         if (len < 0 || len > in->size)
-            return error_prefix(error, "%s/%s", in->aof->files.dirname, in->name);
+            return error_prefix(error, "%s/%s", in->files->dirname, in->name);
         aof_load_seek(in, len);
     }
-    bool good = aof_load_commands(in, last, error);
+    bool good = aof_load_commands(in, error);
     aof_load_report_progress(in, true);
     return good;
 }
 
-static bool aof_load_report_missing(const struct aof *aof, const char *name, struct error *error)
+static bool aof_load_report_missing(
+    const struct aof_files *files, const char *name, struct error *error)
 {
-    return error_set(error, "cannot open %s/%s, which the manifest lists: %s", aof->files.dirname,
-        name, strerror(errno));
+    return error_set(error, "cannot open %s/%s, which the manifest lists: %s", files->dirname, name,
+        strerror(errno));
 }
 
-static bool aof_load_file(struct input *in, bool last, struct error *error)
+static bool aof_load_file(struct input *in, struct error *error)
 {
     struct stat status;
-    in->fd = openat(in->aof->files.fd, in->name, (last ? O_RDWR : O_RDONLY) | O_CLOEXEC);
+    in->fd = openat(in->files->fd, in->name, O_RDONLY | O_CLOEXEC);
     if (in->fd < 0 || fstat(in->fd, &status) != 0) {
-        aof_load_report_missing(in->aof, in->name, error);
+        aof_load_report_missing(in->files, in->name, error);
         if (in->fd >= 0)
             close(in->fd);
         return false;
@@ -357,7 +346,7 @@ static bool aof_load_file(struct input *in, bool last, struct error *error)
     if (status.st_mtime > in->result->modified)
         in->result->modified = status.st_mtime;
     aof_load_seek(in, 0);
-    bool good = aof_load_contents(in, last, error);
+    bool good = aof_load_contents(in, error);
     in->result->bytes += in->size;
     buffer_free(&in->data);
     resp_reader_free(&in->reader);
@@ -365,13 +354,21 @@ static bool aof_load_file(struct input *in, bool last, struct error *error)
     return good;
 }
 
-/* Whether all files after this one are empty, so that it is the last one that was written to. */
-static bool aof_load_is_last_written(struct aof *aof, size_t index)
+bool aof_load_check(const struct aof_files *files, const char *name, bool last,
+    const struct aof_loader *loader, struct aof_check *check, struct error *error)
 {
-    for (size_t i = index + 1; i < aof->manifest.count; i++)
-        if (aof_files_size(&aof->files, aof->manifest.files[i].name) != 0)
-            return false;
-    return true;
+    struct aof_load_result result = { 0 };
+    struct input in = { .files = files,
+        .last = last,
+        .check = check,
+        .loader = loader,
+        .result = &result,
+        .name = name };
+    *check = (struct aof_check){ .valid = -1 };
+    bool good = aof_load_file(&in, error);
+    check->size = in.size;
+    check->commands = result.commands;
+    return good;
 }
 
 /* Checks that all files exist, and adds up their sizes. */
@@ -382,7 +379,7 @@ static bool aof_load_measure(struct aof *aof, int64_t *total, struct error *erro
         const struct aof_file *file = &aof->manifest.files[i];
         int64_t size = file->type == AOF_HISTORY ? 0 : aof_files_size(&aof->files, file->name);
         if (size < 0)
-            return aof_load_report_missing(aof, file->name, error);
+            return aof_load_report_missing(&aof->files, file->name, error);
         *total += size;
     }
     return true;
@@ -400,13 +397,15 @@ static bool aof_load_all_files(struct aof *aof, const struct aof_loader *loader,
         const struct aof_file *file = &aof->manifest.files[i];
         if (file->type == AOF_HISTORY)
             continue;
-        struct input in = { .aof = aof,
+        struct input in = { .files = &aof->files,
+            .last = aof_files_is_last_written(&aof->files, &aof->manifest, i),
+            .may_truncate = atomic_load(&aof->load_truncated),
             .loader = loader,
             .result = result,
             .name = file->name,
             .base_done = result->bytes,
             .total = total };
-        if (!aof_load_file(&in, aof_load_is_last_written(aof, i), error))
+        if (!aof_load_file(&in, error))
             return false;
         if (file->type == AOF_BASE)
             atomic_store(&aof->base_size, in.size);

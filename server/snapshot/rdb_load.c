@@ -64,6 +64,7 @@ static bool rdb_load_key(struct rdb_inserter *inserter, struct rdb_reader *reade
         if (is_expired && options->expired)
             options->expired(options->context, database, key->name);
         result->expired += is_expired;
+        result->keys += !is_expired;
         return true;
     }
     result->keys++;
@@ -104,10 +105,11 @@ static bool rdb_load_records(struct store *store, struct rdb_inserter *inserter,
         if (record.kind == RDB_RECORD_DATABASE)
             database = record.database;
         if (record.kind == RDB_RECORD_SIZES) {
-            rdb_inserter_expect(inserter, record.keys);
+            if (inserter)
+                rdb_inserter_expect(inserter, record.keys);
             result->announced += record.keys;
         }
-        if (database >= store_databases(store))
+        if (store && database >= store_databases(store))
             return error_set(error,
                 "the file has data in database %llu, but there are only %u databases. Raise the "
                 "directive databases",
@@ -127,8 +129,8 @@ static bool rdb_load_records(struct store *store, struct rdb_inserter *inserter,
 bool rdb_load(struct store *store, struct rdb_reader *reader,
     const struct rdb_load_options *options, struct rdb_load_result *result, struct error *error)
 {
-    struct rdb_inserter *inserter = rdb_inserter_create(store, options->replace);
+    struct rdb_inserter *inserter = store ? rdb_inserter_create(store, options->replace) : NULL;
     *result = (struct rdb_load_result){ 0 };
     bool ok = rdb_load_records(store, inserter, reader, options, result, error);
-    return rdb_inserter_finish(inserter, error) && ok;
+    return (!inserter || rdb_inserter_finish(inserter, error)) && ok;
 }

@@ -14,7 +14,7 @@ struct rdb_load_options {
     void (*expired)(void *context, unsigned database, struct bytes name);
     bool replace; /* replace keys that exist already */
     /* Not 0: only checks whether the file can be read, up to the first record that ends after so
-     * many bytes. Nothing is added to the store. */
+     * many bytes. Nothing is added to the store, which may be NULL. */
     uint64_t check;
     /* Called for each auxiliary field ("repl-id", "repl-offset", ...). May be NULL. */
     void (*aux)(void *context, struct bytes name, struct bytes value);
@@ -27,7 +27,7 @@ struct rdb_load_options {
 };
 
 struct rdb_load_result {
-    uint64_t keys, expired; /* loaded, skipped */
+    uint64_t keys, expired; /* loaded or checked, skipped */
     uint64_t announced;     /* in all databases whose beginning was read */
     uint64_t empty;         /* skipped, because their collections had no members */
     uint64_t repaired;      /* loaded, but were not quite right: see rdb_repair */

@@ -1,0 +1,21 @@
+/* Reads one part of an append-only file as aof_load does, but changes nothing. With the same code,
+ * slotd-check-aof and slotd can't disagree about a file. */
+#ifndef SERVER_JOURNAL_AOF_LOAD_H
+#define SERVER_JOURNAL_AOF_LOAD_H
+
+#include "server/journal/aof.h"
+#include "server/journal/aof_files.h"
+
+struct aof_check {
+    int64_t size;     /* of the file, in bytes */
+    int64_t commands; /* that were passed to the loader */
+    /* After a failure: the length to which the file can be truncated to make it valid. -1: that
+     * would not help, for example because the RDB data is damaged. */
+    int64_t valid;
+};
+
+/* last: no later part has data. False and error if the file can't be loaded as it is. Blocks. */
+bool aof_load_check(const struct aof_files *files, const char *name, bool last,
+    const struct aof_loader *loader, struct aof_check *check, struct error *error);
+
+#endif

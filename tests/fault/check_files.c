@@ -1,0 +1,110 @@
+/* slotd-check-aof and slotd-check-rdb, with files that a server has written. */
+#include "tests/support/file.h"
+#include "tests/support/node.h"
+#include "tests/support/scratch.h"
+#include "tests/support/shell.h"
+#include <criterion/criterion.h>
+#include <string.h>
+
+TestSuite(check_files, .init = nodes_begin, .fini = nodes_end, .timeout = 120);
+
+#define SET(key) "*3\r\n$3\r\nSET\r\n$1\r\n" key "\r\n$1\r\nv\r\n" /* 27 bytes */
+#define MULTI "*1\r\n$5\r\nMULTI\r\n"
+#define EXEC "*1\r\n$4\r\nEXEC\r\n"
+#define MANIFEST "appendonlydir/appendonly.aof.manifest"
+
+static struct node *node;
+
+/* Runs the program in the folder of the node, with the answer as its input. */
+static void expect_check(int code, const char *part, const char *answer, const char *command)
+{
+    const char *output, *arguments = strchr(command, ' ');
+    int got = shell_run(60000, &output, "cd %s && exec -a slotd-check-%.3s %s%s <<<'%s'",
+        node_folder(node), command, server_path(), arguments, answer);
+    cr_expect_eq(got, code, "%s: exit code %d: %s", command, got, output);
+    cr_expect_not_null(strstr(output, part), "%s: no \"%s\" in: %s", command, part, output);
+}
+
+/* Returns the path of the increment, which is empty. The base has two keys. */
+static const char *start_node(void)
+{
+    if (!server_is_slotd())
+        cr_skip_test("the programs of Redis have other texts");
+    node = node_start("appendonly yes\n");
+    node_expect(node, "2", "RPUSH list a b");
+    node_expect(node, "1", "HSET hash field value");
+    node_text(node, "BGREWRITEAOF");
+    node_wait_aof_rewrite(node);
+    node_expect(node, "OK", "SAVE");
+    return node_path(node, "appendonlydir/appendonly.aof.2.incr.aof");
+}
+
+Test(check_files, fix_keeps_a_copy_and_lets_the_server_start)
+{
+    static const char removed[] = MULTI SET("b") "damage" SET("c") EXEC SET("d");
+    const char *increment = start_node();
+    const char *damaged = scratch_printf("%s%s", SET("a"), removed);
+    expect_check(0, "valid RDB data, 2 keys", "", "aof " MANIFEST);
+    file_write_text(increment, damaged);
+    expect_check(1, "open for writing", "y", "aof --fix " MANIFEST);
+    node_kill(node);
+
+    const char *log = node_expect_refusal(node, NULL);
+    const char *advice = scratch_printf(
+        "slotd-check-aof --fix " MANIFEST " removes the remaining %zu bytes", strlen(removed));
+    cr_expect_not_null(strstr(log, advice), "%s", log);
+    const char *loss = scratch_printf(
+        "at offset 27 keeps 1 command, and loses the last %zu bytes with about 5 commands",
+        strlen(removed));
+    expect_check(1, loss, "y", "aof " MANIFEST);
+    expect_check(1, "was not changed", "", "aof --fix " MANIFEST);
+    cr_assert_str_eq(file_read(increment, NULL), damaged);
+
+    expect_check(
+        0, "are in appendonlydir/appendonly.aof.2.incr.aof.cut-", "y", "aof --fix " MANIFEST);
+    const char *copy;
+    shell_run(60000, &copy, "cat %s.cut-*", increment);
+    cr_expect_str_eq(copy, removed);
+    node_restart(node);
+    node_expect(node, "3", "DBSIZE");
+}
+
+Test(check_files, fix_refuses_what_truncating_cannot_repair)
+{
+    const char *increment = start_node();
+    const char *base = node_path(node, "appendonlydir/appendonly.aof.2.base.rdb");
+    const char *later = "file later.incr.aof seq 3 type i\n";
+    long size = file_size(base);
+    node_kill(node);
+    for (long offset = 0; offset >= -1; offset--) { /* the magic, and the checksum */
+        file_flip(base, offset);
+        expect_check(1, "--fix cannot repair this.", "y", "aof --fix " MANIFEST);
+        cr_expect_null(strstr(node_expect_refusal(node, NULL), "--fix"), "%s", node_log(node));
+        cr_assert_eq(file_size(base), size);
+        file_flip(base, offset);
+    }
+    file_write_text(increment, SET("a") "*1\r\n$7\r\nNO.SUCH\r\n");
+    expect_check(1, "offset 27: unknown command 'NO.SUCH'", "y", "aof --fix " MANIFEST);
+
+    file_write_text(increment, SET("a") "*3\r\n$3");
+    file_append(node_path(node, MANIFEST), later, strlen(later));
+    expect_check(1, "later files", "y", "aof --fix " MANIFEST); /* which is missing */
+    file_write_text(node_path(node, "appendonlydir/later.incr.aof"), SET("b"));
+    expect_check(1, "later files", "y", "aof --fix " MANIFEST);
+    cr_expect_eq(file_size(increment), 27 + 6);
+    expect_check(1, "loses the last 6 bytes", "", scratch_printf("aof %s", increment));
+    expect_check(1, "Name the manifest", "", "aof appendonlydir");
+    expect_check(1, "No such file", "", "aof appendonlydir/other.manifest");
+    expect_check(2, "Usage", "", "aof --fix");
+}
+
+Test(check_files, rdb_file_is_read_to_its_end)
+{
+    start_node();
+    const char *path = node_path(node, "dump.rdb");
+    expect_check(0, "dump.rdb: valid RDB data, 2 keys", "", "rdb dump.rdb");
+    file_flip(path, -1);
+    expect_check(1, "checksum", "", "rdb dump.rdb");
+    file_truncate(path, file_size(path) - 12);
+    expect_check(1, "whose value begins at byte", "", "rdb dump.rdb");
+}
