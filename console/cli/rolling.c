@@ -5,6 +5,7 @@
 #include "common/words.h"
 #include "console/cli/cli_nodes.h"
 #include "console/cli/cli_plan.h"
+#include "console/cli/rolling_to.h"
 #include "console/cli/wait.h"
 #include "console/client/client.h"
 #include "console/model/changes.h"
@@ -17,7 +18,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-enum { ROLLING_AT };
+enum { ROLLING_AT, ROLLING_TO };
 
 extern char **environ;
 
@@ -109,6 +110,19 @@ static int rolling_hand_over(struct cli *cli, const struct cli_node *node)
                : cli_fail(cli, CLI_PROBLEM, "%s", error.text);
 }
 
+/* A command that restarts the old program succeeds, too. */
+static int rolling_check_program(struct cli *cli, const struct cli_node *node, const char *program)
+{
+    if (cli_model(cli) == NULL)
+        return CLI_NO_CONNECTION;
+    if (rolling_to_runs(cli->model, &node->id, program))
+        return CLI_DONE;
+    int index = model_find_id(cli->model, &node->id);
+    return cli_fail(cli, CLI_PROBLEM, "%s runs %s after the command, not %s", node->name,
+        index != MODEL_NOBODY ? cli->model->nodes[index]->figures.version : "an unknown program",
+        program);
+}
+
 /* turn: "2 of 6". */
 static int rolling_do_node(struct cli *cli, const struct cli_node *node, const char *turn,
     const struct cli_arguments *arguments)
@@ -123,7 +137,10 @@ static int rolling_do_node(struct cli *cli, const struct cli_node *node, const c
         started_remember(&node->id);
     }
     rolling_free_words(words);
-    return code == CLI_DONE ? wait_until_cluster_is(cli, WAIT_SYNCED, -1) : code;
+    if (code == CLI_DONE)
+        code = wait_until_cluster_is(cli, WAIT_SYNCED, -1);
+    const char *program = arguments->values[ROLLING_TO];
+    return code == CLI_DONE && program != NULL ? rolling_check_program(cli, node, program) : code;
 }
 
 /* Replicas come first: then those that take over are new already. */
@@ -157,12 +174,19 @@ struct rolling {
     const struct cli_arguments *arguments;
     const struct cli_node *node; /* whose turn it is */
     char turn[48];
+    bool commands_checked; /* see rolling_to_check_commands */
 };
 
 static int rolling_do_next(void *context)
 {
-    const struct rolling *rolling = context;
-    return rolling_do_node(rolling->cli, rolling->node, rolling->turn, rolling->arguments);
+    struct rolling *rolling = context;
+    const char *program = rolling->arguments->values[ROLLING_TO];
+    int code = program != NULL && !rolling->commands_checked
+                   ? rolling_to_check_commands(rolling->cli, program, &rolling->commands_checked)
+                   : CLI_DONE;
+    return code == CLI_DONE
+               ? rolling_do_node(rolling->cli, rolling->node, rolling->turn, rolling->arguments)
+               : code;
 }
 
 /* What is left when it is the turn of this node. */
@@ -172,7 +196,10 @@ static json_t *rolling_about(
     struct buffer line = { 0 };
     char summary[100];
     json_t *changes = json_array();
-    buffer_append_text(&line, "rolling --at ");
+    buffer_append_text(&line, "rolling ");
+    if (arguments->values[ROLLING_TO] != NULL)
+        buffer_printf(&line, "--to %s ", arguments->values[ROLLING_TO]);
+    buffer_append_text(&line, "--at ");
     for (size_t i = done; i < nodes->count; i++) {
         buffer_printf(&line, "%s%s", i > done ? "," : "", nodes->items[i].id.text);
         json_array_append_new(changes, json_string(nodes->items[i].id.text));
@@ -254,13 +281,51 @@ static int rolling_check_all_answer(struct cli *cli)
     return code;
 }
 
+/* Leaves out the nodes that run the program already, and checks that it can replace the others. */
+static int rolling_prepare_replacement(
+    struct cli *cli, struct cli_nodes *nodes, const char *program)
+{
+    size_t left = 0;
+    bool checked;
+    for (size_t i = 0; i < nodes->count; i++)
+        if (!rolling_to_runs(cli->model, &nodes->items[i].id, program))
+            nodes->items[left++] = nodes->items[i];
+    nodes->count = left;
+    if (left == 0) {
+        cli_print(cli, "Nothing to do: the nodes run %s already.\n", program);
+        cli_set(cli, "nodes_done", json_integer(0));
+        return CLI_DONE;
+    }
+    int code = rolling_to_check_nodes(cli, nodes, program);
+    if (code == CLI_DONE)
+        code = rolling_to_check_commands(cli, program, &checked);
+    if (code == CLI_DONE)
+        cli_print(cli, "%zu %s will run %s. Each primary first hands over to a replica.\n%s", left,
+            left == 1 ? "node" : "nodes", program,
+            checked ? ""
+                    : "After the first node, slotctl checks that it has the commands that your "
+                      "clients use.\n");
+    return code;
+}
+
+static int rolling_check(struct cli *cli, const struct cli_arguments *arguments)
+{
+    const char *program = arguments->values[ROLLING_TO];
+    if (program == NULL || strcmp(program, "slotd") == 0 || strcmp(program, "redis") == 0 ||
+        strcmp(program, "valkey") == 0)
+        return CLI_DONE;
+    return cli_fail(cli, CLI_USAGE, "--to must be slotd, redis or valkey, not \"%.60s\"", program);
+}
+
 static int rolling_run(struct cli *cli, const struct cli_arguments *arguments)
 {
     struct cli_nodes nodes;
     int code = cli_nodes_choose(cli, "--at", arguments->values[ROLLING_AT], &nodes);
     if (code == CLI_DONE)
         code = rolling_check_all_answer(cli);
-    if (code == CLI_DONE) {
+    if (code == CLI_DONE && arguments->values[ROLLING_TO] != NULL)
+        code = rolling_prepare_replacement(cli, &nodes, arguments->values[ROLLING_TO]);
+    if (code == CLI_DONE && nodes.count > 0) {
         rolling_sort(cli->model, &nodes);
         for (size_t i = 0; i < nodes.count; i++) {
             char **words = rolling_words(arguments, &nodes.items[i]);
@@ -284,22 +349,30 @@ static const struct cli_field rolling_fields[] = {
 
 const struct cli_command rolling_command = {
     .name = "rolling",
-    .usage = "[--at NODES] COMMAND [ARGUMENT...]",
+    .usage = "[--at NODES] [--to PROGRAM] COMMAND [ARGUMENT...]",
     .summary = "restart or upgrade one node at a time, by running a command",
     .description =
         "Runs the command on this machine, once for each node: replicas first, then each primary "
         "after a replica has taken over from it. {host}, {port} and {id} in the arguments are "
         "replaced with the node's values. The command must not return before the node has stopped. "
         "slotctl continues with the next node when all nodes answer and all replicas are in sync. "
-        "If a node is down at the start, nothing is run.",
+        "If a node is down at the start, nothing is run.\n"
+        "With --to, the command must restart the node with that program. Nodes that already run it "
+        "are skipped. Nothing is run if the cluster has data that slotd can't load, and no further "
+        "node is restarted if the program lacks a command that clients have used.",
     .options = { [ROLLING_AT] = { "--at", "primaries|replicas|A,B",
-                     "only these nodes (default all)" } },
+                     "only these nodes (default all)" },
+        [ROLLING_TO] = { "--to", "slotd|redis|valkey",
+            "the program that replaces the present one" } },
     .examples = { { "slotctl -p 7001 rolling ssh {host} systemctl restart slotd@{port}",
-        "Restarts all nodes without downtime." } },
+                      "Restarts all nodes without downtime." },
+        { "slotctl -p 7001 rolling --to slotd ssh {host} systemctl restart redis-server",
+            "Replaces Redis with slotd, once the service has been changed to start slotd." } },
     .words_min = 1,
     .words_max = -1,
     .verbatim = true,
     .fields = rolling_fields,
     .plans = true,
+    .check = rolling_check,
     .run = rolling_run,
 };

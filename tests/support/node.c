@@ -403,6 +403,11 @@ void node_add_config(struct node *node, const char *config, ...)
     file_append(node_path(node, "redis.conf"), more, strlen(more));
 }
 
+void node_set_program(struct node *node, const char *program)
+{
+    node->program = program_path(program);
+}
+
 void node_limit_files(struct node *node, int files)
 {
     node->files = files;

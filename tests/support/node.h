@@ -78,6 +78,8 @@ void node_write_config(struct node *node, const char *config, ...)
 /* Appends lines to the redis.conf. */
 void node_add_config(struct node *node, const char *config, ...)
     __attribute__((format(printf, 2, 3)));
+/* Sets the program for the next start of the process. */
+void node_set_program(struct node *node, const char *program);
 /* Sets RLIMIT_NOFILE for the next start of the process; 0: the test's own limit. */
 void node_limit_files(struct node *node, int files);
 

@@ -1,0 +1,19 @@
+/* The checks of `rolling --to PROGRAM`, which replaces the server program of a running cluster. */
+#ifndef CONSOLE_CLI_ROLLING_TO_H
+#define CONSOLE_CLI_ROLLING_TO_H
+
+#include "console/cli/cli_nodes.h"
+
+/* Whether the node ran this program ("slotd", "redis" or "valkey") when it was last asked. */
+bool rolling_to_runs(const struct model *model, const struct node_id *node, const char *program);
+
+/* Fails if one of these nodes is a primary without a replica, or, if the program is slotd, has data
+ * or settings that slotd doesn't support. Changes nothing. Returns an exit code. */
+int rolling_to_check_nodes(struct cli *cli, struct cli_nodes *nodes, const char *program);
+
+/* Fails if a node that runs another program has executed commands that read or write keys, and that
+ * this program doesn't have. Only a node that runs the program can tell, so *checked is false as
+ * long as there is none. Changes nothing. Returns an exit code. */
+int rolling_to_check_commands(struct cli *cli, const char *program, bool *checked);
+
+#endif

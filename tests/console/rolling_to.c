@@ -1,0 +1,136 @@
+/* rolling --to: slotd replaces Redis or Valkey while clients write, and is replaced again. */
+#include "tests/support/file.h"
+#include "tests/support/scratch.h"
+#include "tests/support/slotctl.h"
+#include "tests/support/wait.h"
+#include "tests/support/writer.h"
+#include <stdlib.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+TestSuite(console_rolling_to, .init = nodes_begin, .fini = nodes_end, .timeout = 400);
+
+static const char *slotd, *old_server;
+static struct cluster *cluster;
+static int port;
+
+static void start_old_cluster(const char *server, int primaries, const char *config)
+{
+    if (!server_is_slotd())
+        cr_skip_test("the server under test is not slotd");
+    if (strchr(server, '/') != NULL && access(server, X_OK) != 0)
+        cr_skip_test("there is no %s: `make deps` could not fetch it", server);
+    slotd = server_path();
+    old_server = server;
+    setenv("SERVER", server, 1);
+    cluster = cluster_start(primaries, 1,
+        "appendonly yes\ncluster-node-timeout 20000\nrepl-diskless-sync-delay 0\n%s", config);
+    port = cluster_first_port(cluster);
+}
+
+/* Returns the exit code of rolling. Its command names the node in a file, and waits until the test
+ * has restarted that node with the program and the arguments. */
+static int roll(const char *name, const char *program, const char *arguments)
+{
+    const char *output = scratch_printf("%s/output", scratch_folder());
+    const char *turn = scratch_printf("%s/turn", scratch_folder());
+    struct writer *writer = writer_start(cluster,
+        &(struct writer_options){ .threads = 1, .keys = 20, .pause_us = 5000, .reply_ms = 60000 });
+    int status;
+    writer_wait_round(writer, SLOTCTL_LIMIT_MS);
+    pid_t pid = slotctl_start(output,
+        scratch_printf("-p %d --yes rolling --to %s sh -c 'echo {id} >$0.new && mv $0.new $0 && "
+                       "while [ -e $0 ]; do sleep 0.1; done' %s",
+            port, name, turn));
+    for (;;) {
+        wait_until(SLOTCTL_LIMIT_MS, file_exists(turn) || slotctl_has_ended(pid));
+        if (!file_exists(turn))
+            break;
+        struct node *node = cluster_node_by_id(cluster, strtok(file_read(turn, NULL), "\n"));
+        writer_wait_round(writer, SLOTCTL_LIMIT_MS);
+        node_stop(node);
+        node_set_program(node, program);
+        node_spawn(node, arguments);
+        node_wait_ready(node, SLOTCTL_LIMIT_MS);
+        unlink(turn);
+    }
+    waitpid(pid, &status, 0);
+    slotctl_output = file_read(output, NULL);
+    writer_stop(writer);
+    cr_expect_eq(writer_report(writer).errors, 0, "%s", writer_report(writer).first_error);
+    cr_expect_eq(writer_count_lost(writer, INT64_MAX), 0);
+    writer_free(writer);
+    return WEXITSTATUS(status);
+}
+
+static int count_slotd(void)
+{
+    int count = 0;
+    for (int i = 0; i < cluster->count; i++)
+        count += node_info(cluster->nodes[i], "slotd_version") != NULL;
+    return count;
+}
+
+static void expect_refusal(const char *part)
+{
+    cr_expect_eq(slotctl("-p %d --yes rolling --to slotd echo has-run", port), 1);
+    cr_expect(slotctl_printed(part) && !slotctl_printed("has-run"), "%s", slotctl_output);
+}
+
+Test(console_rolling_to, slotd_replaces_redis)
+{
+    start_old_cluster("redis-server", 1, "");
+    cr_expect_eq(slotctl("-p %d --yes rolling --to slotd true", port), 1, "%s", slotctl_output);
+    cr_expect(slotctl_printed("after the command, not slotd"), "%s", slotctl_output);
+    cr_assert_eq(roll("slotd", slotd, NULL), 0, "%s", slotctl_output);
+    cr_expect_eq(count_slotd(), 2);
+    cr_expect_eq(slotctl("-p %d rolling --to slotd false", port), 0, "%s", slotctl_output);
+
+    /* Redis 7.0 lacks this command, so it must not take over. */
+    struct node *primary = cluster->nodes[1];
+    node_expect(primary, "[-2]", "HTTL hash FIELDS 1 field");
+    cr_expect_eq(roll("redis", old_server, NULL), 1, "%s", slotctl_output);
+    cr_expect(slotctl_printed("has executed the command httl"), "%s", slotctl_output);
+    cr_expect(node_has_role(primary, "master"));
+}
+
+static void replace_and_return(const char *name, const char *arguments)
+{
+    struct node *owner = cluster_owner_of_key(cluster, "hash");
+    cr_assert_eq(slotctl("-p %d wait synced", port), 0, "%s", slotctl_output);
+    for (int i = 0; i < cluster->count; i++) { /* removes the traces of what was refused */
+        node_wait_aof_rewrite(cluster->nodes[i]);
+        node_text(cluster->nodes[i], "BGREWRITEAOF");
+        node_wait_aof_rewrite(cluster->nodes[i]);
+        node_expect(cluster->nodes[i], "OK", "CONFIG RESETSTAT");
+    }
+    node_expect(owner, "1", "HSET hash field value");
+    node_expect(owner, "[1]", "HEXPIRE hash 100000 FIELDS 1 field");
+    cr_assert_eq(roll("slotd", slotd, arguments), 0, "%s", slotctl_output);
+    cr_expect_eq(count_slotd(), cluster->count);
+    cr_assert_eq(roll(name, old_server, NULL), 0, "%s", slotctl_output);
+    cr_expect_eq(count_slotd(), 0);
+    node_expect(cluster_owner_of_key(cluster, "hash"), "[1]", "HPERSIST hash FIELDS 1 field");
+}
+
+Test(console_rolling_to, redis_8_is_replaced_and_returns, LONG_TEST)
+{
+    start_old_cluster("build/peers/redis/server", 2, "");
+    struct node *owner = cluster_owner_of_key(cluster, "vectors");
+    node_expect(owner, "1", "VADD vectors VALUES 2 1 2 element");
+    expect_refusal("has vector sets, such as the key \"vectors\"");
+    node_expect(owner, "1", "DEL vectors");
+    replace_and_return("redis", NULL);
+}
+
+Test(console_rolling_to, valkey_is_replaced_and_returns, LONG_TEST)
+{
+    start_old_cluster("build/peers/valkey/server", 2, "cluster-databases 2\n");
+    struct node *owner = cluster_owner_of_key(cluster, "key");
+    node_expect(owner, "OK", "SELECT 1");
+    node_expect(owner, "OK", "SET key value");
+    expect_refusal("has keys in database 1");
+    node_expect(owner, "1", "DEL key");
+    node_expect(owner, "OK", "SELECT 0");
+    replace_and_return("valkey", "--rdb-format valkey");
+}
