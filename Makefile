@@ -15,6 +15,18 @@ OUT_asan = build/asan
 OUT_tsan = build/tsan
 OUT := $(OUT_$(VARIANT))
 
+# `make static ARCH=arm64` cross-compiles, with libraries that are unpacked below build/arm64.
+ARCH =
+ifeq ($(ARCH),arm64)
+OUT := build/arm64
+CC = aarch64-linux-gnu-gcc
+CROSS_ROOT = $(OUT)/libraries
+CPPFLAGS += -isystem $(CROSS_ROOT)/usr/include -isystem $(CROSS_ROOT)/usr/include/aarch64-linux-gnu
+LDFLAGS += -L$(CROSS_ROOT)/usr/lib/aarch64-linux-gnu
+else ifneq ($(ARCH),)
+$(error ARCH must be arm64, or empty for the architecture of this machine)
+endif
+
 FLAGS_release = -O3 -g -fno-omit-frame-pointer
 # SLOTD_CHECKS: each use of a key is checked (server/dispatch/key.c, server/store/store.c).
 FLAGS_debug = -O0 -g3 -DSLOTD_CHECKS
@@ -83,7 +95,7 @@ HEADERS = stdio.h event2/event.h liburing.h hiredis/hiredis.h ncurses.h jansson.
 	liblzf/lzf.h openssl/ssl.h lua5.1/lua.h xxhash.h
 $(OUT)/obj/libraries:
 	@mkdir -p $(@D)
-	@printf '#include <%s>\n' $(HEADERS) | $(CC) -E - >/dev/null || \
+	@printf '#include <%s>\n' $(HEADERS) | $(CC) $(CPPFLAGS) -E - >/dev/null || \
 		{ echo "make: a compiler or a library is missing. To install what is needed: tests/tool/deps build" >&2; exit 1; }
 	@touch $@
 
@@ -364,8 +376,8 @@ uninstall: ## remove what install has put there; changed configuration and data 
 	rmdir "$(dir $(DESTDIR)$(CONFIG))" 2>/dev/null || true
 
 .PHONY: static
-static: ## build slotctl as one file for any Linux of this architecture: build/slotctl-static
-	@tests/tool/deps release
+static: ## build slotctl as one file for any Linux of this architecture: build/slotctl-static; ARCH=arm64: build/arm64/slotctl-static
+	@tests/tool/deps $(or $(ARCH),release) $(CROSS_ROOT)
 	@$(BUILT) $(OUT)/slotctl-static
 
 # The version of the packages is that of the programs.
@@ -380,7 +392,7 @@ deb: ## build the Debian packages slotctl and slotd into build/deb/
 	cd build/deb/source && dpkg-buildpackage --build=binary --no-sign
 
 .PHONY: check-packages
-check-packages: ## build and use the packages and the static slotctl in a bare Debian 12 and 13 (root; debootstrap, systemd-container)
+check-packages: ## run the demo, and build and use the packages and the static slotctl, in a bare Debian 12 and 13 (root; debootstrap, systemd-container)
 	tests/tool/check-packages
 
 .PHONY: screenshots
