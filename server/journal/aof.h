@@ -148,6 +148,8 @@ const char *aof_rewrite_path(const struct aof *aof);
  * renames it, writes the manifest and deletes the old files. Blocks; for the snapshot's thread.
  * False and error: the rewrite is aborted, and the old files stay valid. */
 bool aof_rewrite_finish(struct aof *aof, struct error *error);
+/* Counts a rewrite that has failed before aof_rewrite_begin, for example to create its file. */
+void aof_rewrite_fail_early(struct aof *aof);
 /* The snapshot failed: deletes its file; the old files stay valid. Blocks. */
 void aof_rewrite_abort(struct aof *aof);
 /* Whether a rewrite is due, for one of three reasons: the first one after aof_start_with_rewrite

@@ -341,6 +341,14 @@ static void aof_rewrite_count_failure(struct aof *aof)
         clock_monotonic_ms() + (pause < BACKOFF_MAX_MS ? pause : BACKOFF_MAX_MS);
 }
 
+void aof_rewrite_fail_early(struct aof *aof)
+{
+    pthread_mutex_lock(&aof->mutex);
+    if (atomic_load(&aof->on))
+        aof_rewrite_count_failure(aof);
+    pthread_mutex_unlock(&aof->mutex);
+}
+
 void aof_rewrite_abort(struct aof *aof)
 {
     pthread_mutex_lock(&aof->files_mutex); /* so the writer is not in the middle of its switch */

@@ -53,8 +53,12 @@ struct snapshotter *persistence_snapshotter(void)
 
 /* ---- Rewriting the AOF ---- */
 
+static atomic_bool
+    rewrite_has_begun; /* from persistence_rewrite_begins until the rewrite is done */
+
 static bool persistence_rewrite_begins(void *context, struct error *error)
 {
+    atomic_store(&rewrite_has_begun, true);
     int db = condition_all() & CONDITION_REPLICA ? stream_database() : JOURNAL_NO_DB;
     return aof_rewrite_begin(aof, journal_offset(journal), db, error);
 }
@@ -69,6 +73,8 @@ static void persistence_rewrite_done(void *context, const struct error *error)
 {
     struct error failure = { "" };
     bool ok = !error && aof_rewrite_finish(aof, &failure);
+    if (!atomic_exchange(&rewrite_has_begun, false))
+        aof_rewrite_fail_early(aof);
     if (error)
         aof_rewrite_abort(aof);
     if (ok)

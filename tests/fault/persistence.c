@@ -449,6 +449,17 @@ Test(persistence, aof_is_rewritten_when_it_has_grown)
     node_expect(node, "1000", "DBSIZE");
 }
 
+/* Monitoring depends on the status, and automatic rewrites must not be repeated without a pause. */
+Test(persistence, rewrite_that_cannot_create_its_file_counts_as_failed)
+{
+    struct node *node = node_start("appendonly yes\n");
+    folder_remove(node_path(node, "appendonlydir"));
+    node_text(node, "BGREWRITEAOF");
+    wait_until(20000, node_info_is(node, "aof_last_bgrewrite_status", "err"));
+    cr_expect_eq(node_info_number(node, "aof_rewrites_consecutive_failures"), 1);
+    node_kill(node);
+}
+
 /* As in Redis, BGREWRITEAOF makes the files although appendonly is off. */
 Test(persistence, aof_can_be_written_while_it_is_off)
 {
