@@ -297,6 +297,12 @@ static void findings_find_resyncs(
     }
 }
 
+/* The node that the user has named by a host name keeps that name as its address. */
+static bool findings_is_ip(const char *text)
+{
+    return strchr(text, ':') != NULL || text[strspn(text, "0123456789.")] == '\0';
+}
+
 /* The host is lost together with all copies of the data. What a lost node announces may be no
  * host at all. */
 static void findings_find_shared_hosts(
@@ -306,7 +312,8 @@ static void findings_find_shared_hosts(
     bool other_hosts = false;
     for (size_t i = 0; i < model->node_count; i++) {
         const struct model_node *node = model->nodes[i];
-        const char *ip = model_node_is_lost(node) ? "" : node->address.ip; /* "": not known */
+        bool known = !model_node_is_lost(node) && findings_is_ip(node->address.ip);
+        const char *ip = known ? node->address.ip : "";
         other_hosts |= first[0] != '\0' && ip[0] != '\0' && strcmp(ip, first) != 0;
         first = ip[0] != '\0' ? ip : first;
     }

@@ -420,6 +420,18 @@ Test(console_findings, a_reshard_under_way_is_no_finding)
     }
 }
 
+/* As with slotctl -h localhost. */
+Test(console_findings, name_of_the_first_node_is_no_second_host)
+{
+    fake_cluster_create(model, "0-5460", "10923-16383");
+    strcpy(model->nodes[fake_cluster_find(model, 7002)]->address.ip, "localhost");
+    findings_update(model, model->merged_at, model->merged_wall);
+    cr_expect_null(fake_cluster_finding(model, "one-host"));
+    strcpy(model->nodes[fake_cluster_find(model, 7002)]->address.ip, "10.9.9.9");
+    findings_update(model, model->merged_at, model->merged_wall);
+    cr_expect_not_null(fake_cluster_finding(model, "one-host"));
+}
+
 /* Another node, with another ID, has been started at its address. That makes no second host. */
 Test(console_findings, name_a_node_without_an_address)
 {
