@@ -1,11 +1,14 @@
 /* replace: puts a new node in the place of another. The new one becomes a replica in the other's
  * shard, takes over when it has all data, and the other leaves. Each part is a plan of its own;
- * what was done in an interrupted run is not done again. */
+ * what was done in an interrupted run is not done again.
+ *
+ * The new node may also be the old one itself, which has come back without its nodes.conf. */
 #include "console/cli/add.h"
 #include "console/cli/cli_plan.h"
 #include "console/cli/wait.h"
 #include "console/client/client.h"
 #include "console/model/changes.h"
+#include "console/model/poll.h"
 #include "console/operation/operation_about.h"
 #include <stdio.h>
 
@@ -125,6 +128,63 @@ static int replace_check(struct replacement *replacement)
     return code;
 }
 
+/* --- a node that has come back without its nodes.conf --- */
+
+static int replace_plan_return(struct replacement *replacement, struct plan *plan)
+{
+    struct cli *cli = replacement->cli;
+    struct error error;
+    model_add_seed(cli->model, &replacement->address);
+    if (!wait_until_nodes_have_started(cli, &replacement->address, 1, &error))
+        return cli_fail(cli, CLI_NO_CONNECTION, "%s", error.text);
+    const struct model *model = cli_model(cli);
+    if (model == NULL)
+        return CLI_NO_CONNECTION;
+    int old = model_find_id(model, &replacement->old);
+    if (old == MODEL_NOBODY)
+        return cli_fail(cli, CLI_PROBLEM, "the old node has left the cluster");
+    return plan_rejoin(model, old, &replacement->address, plan, &error)
+               ? CLI_DONE
+               : cli_fail(cli, CLI_PROBLEM, "%s", error.text);
+}
+
+static int replace_all_steps_of_return(void *context)
+{
+    struct replacement *replacement = context;
+    struct plan plan = { 0 };
+    int code = CLI_DONE;
+    bool again = true;
+    for (int i = 0; i < 2 && again && code == CLI_DONE; i++) {
+        code = replace_plan_return(replacement, &plan);
+        again = plan.kind == PLAN_FAILOVER;
+        if (code == CLI_DONE && plan.step_count > 0)
+            code = cli_plan_run(replacement->cli, &plan);
+    }
+    return code == CLI_DONE ? replace_remove(replacement) : code;
+}
+
+static int replace_announce_return(
+    struct replacement *replacement, const char *old_name, const char *new_name)
+{
+    struct plan plan = { 0 };
+    int code = replace_plan_return(replacement, &plan);
+    if (code != CLI_DONE)
+        return code;
+    cli_print(replacement->cli, "%s", plan.notes);
+    if (plan.kind == PLAN_FAILOVER)
+        cli_announce(replacement->cli, "%s takes over from %s", plan.nodes[plan.steps[0].node].name,
+            old_name);
+    cli_announce(replacement->cli, "%s %s, and the other nodes forget %s", new_name,
+        plan.step_count == 0                             ? "is a member already"
+        : plan.kind == PLAN_ADD && plan.nodes[0].primary ? "joins as a primary"
+                                                         : "joins as a replica",
+        old_name);
+    plan_free(&plan);
+    return CLI_DONE;
+}
+
+/* --- the command --- */
+
 /* It goes on when it is given again, until the old node has gone. */
 static json_t *replace_about(const struct replacement *replacement, const char *new_name)
 {
@@ -151,23 +211,27 @@ static int replace_run(struct cli *cli, const struct cli_arguments *arguments)
     address_format(new_name, &replacement.address);
     if (address_equal(&node->address, &replacement.address))
         return cli_fail(cli, CLI_USAGE, "%s can't replace itself", old_name);
-    bool replica = node->replica; /* the check asks all nodes again */
-    if ((code = replace_check(&replacement)) != CLI_DONE)
+    /* The checks ask all nodes again, after which `node` may be gone. */
+    bool replica = node->replica, returns = node->address.port == 0;
+    struct address changed[] = { replacement.address, node->address };
+    code = returns ? replace_announce_return(&replacement, old_name, new_name)
+                   : replace_check(&replacement);
+    if (code != CLI_DONE)
         return code;
-    cli_announce(cli,
-        "%s %s a replica in the shard of %s, receives its data%s, and %s leaves the cluster",
-        new_name, replace_has_joined(&replacement) ? "is already" : "becomes", old_name,
-        replica ? "" : ", takes over its slots", old_name);
+    if (!returns)
+        cli_announce(cli,
+            "%s %s a replica in the shard of %s, receives its data%s, and %s leaves the cluster",
+            new_name, replace_has_joined(&replacement) ? "is already" : "becomes", old_name,
+            replica ? "" : ", takes over its slots", old_name);
     if (cli->options.dry_run)
         return CLI_DONE;
     if (!cli_plan_confirm(cli, "Replace it?"))
         return CLI_NOT_CONFIRMED;
     bool yes = cli->options.yes;
     cli->options.yes = true; /* for the plans that it consists of */
-    struct address changed[] = { node->address, replacement.address };
-    changes_announce(cli->model, changed, 2);
-    code = cli_plan_run_whole(
-        cli, replace_about(&replacement, new_name), replace_all_steps, &replacement);
+    changes_announce(cli->model, changed, returns ? 1 : 2);
+    code = cli_plan_run_whole(cli, replace_about(&replacement, new_name),
+        returns ? replace_all_steps_of_return : replace_all_steps, &replacement);
     cli->options.yes = yes;
     return code;
 }
@@ -184,7 +248,10 @@ const struct cli_command replace_command = {
     .description =
         "The new node becomes a replica, receives all data, and takes over if NODE is a primary. "
         "Then NODE leaves the cluster. Nothing is lost, and clients can read and write all keys "
-        "throughout. To continue after an interruption, run the same command again.",
+        "throughout. To continue after an interruption, run the same command again.\n"
+        "It also puts back a node that was restarted without its nodes.conf: NODE is its old ID, "
+        "and HOST:PORT its address. The node serves its slots again if it has their newest keys. "
+        "Otherwise it becomes a replica in its shard, and its keys are replaced.",
     .examples = { { "slotctl -p 7001 replace 7003 10.0.0.9:7001",
         "Replaces the node on port 7003 with one on another host." } },
     .words_min = 2,

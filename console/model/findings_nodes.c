@@ -33,14 +33,10 @@ static void findings_advise_removal(
     if (entry == NULL || (primary != MODEL_NOBODY && model_node_is_lost(model->nodes[primary])))
         return;
     struct client_command command = finding_command(model, entry);
-    if (primary != MODEL_NOBODY)
-        finding_advise(finding,
-            "if it was restarted without its nodes.conf, add it again: %s replace %s HOST:PORT; if "
-            "it is gone for good: %s remove %s",
-            command.text, finding->name, command.text, finding->name);
-    else
-        finding_advise(
-            finding, "if it is gone for good: %s remove %s", command.text, finding->name);
+    finding_advise(finding,
+        "if it was restarted without its nodes.conf, add it again: %s replace %s HOST:PORT; if it "
+        "is gone for good: %s remove %s",
+        command.text, finding->name, command.text, finding->name);
 }
 
 /* A primary that has been replaced becomes a replica when it is back, and its data is deleted. If

@@ -102,18 +102,19 @@ static void findings_advise_recovery(struct finding *finding, const struct model
 }
 
 /* It came back without its nodes.conf, so it is another node now. Since the others can't ask the old
- * one any more, they never report it as failed, and elect no replica. */
-static void findings_advise_nameless(
-    struct finding *finding, const struct model *model, const struct recovery *recovery)
+ * one any more, they may never report it as failed, and elect no replica. */
+static void findings_advise_nameless(struct finding *finding, const struct model *model,
+    int primary, const struct recovery *recovery)
 {
-    finding_set_repair(finding, model, REPAIR_FAILOVER, recovery->replica);
-    struct finding_text replica = finding_node_name(model, recovery->replica);
-    char command[sizeof finding->advice];
-    memcpy(command, finding->advice, sizeof command);
-    finding_advise(finding,
-        "it was restarted without its nodes.conf. Let its replica %s take over: %.300s; then add "
-        "it again as an empty node: slotctl add HOST:PORT --to %s",
-        replica.text, command, replica.text);
+    char otherwise[sizeof finding->advice];
+    const struct model_node *entry = finding_entry(model);
+    findings_advise_recovery(finding, model, primary, recovery);
+    memcpy(otherwise, finding->advice, sizeof otherwise);
+    if (entry != NULL)
+        finding_advise(finding,
+            "if it has come back without its nodes.conf, put it back: %s replace %s HOST:PORT; "
+            "otherwise %s",
+            finding_command(model, entry).text, finding->name, otherwise);
 }
 
 /* What can be done about a primary that is lost. */
@@ -126,8 +127,8 @@ static void findings_advise_takeover(struct finding *finding, const struct model
         return;
     if (finding_has_just_returned(primary))
         finding_advise(finding, "wait: the other nodes will soon mark it as reachable");
-    else if (primary->address.port == 0 && recovery.copy != RECOVERY_NO_COPY)
-        findings_advise_nameless(finding, model, &recovery);
+    else if (primary->address.port == 0)
+        findings_advise_nameless(finding, model, index, &recovery);
     else if (primary->contact < MODEL_NO_ANSWER)
         finding_advise(
             finding, "make sure that the nodes can connect to each other's cluster bus ports");

@@ -50,6 +50,7 @@ enum plan_step_kind {
     PLAN_MOVE,          /* slots move from peer to node */
     PLAN_FAILOVER_STEP, /* node takes over from peer */
     PLAN_RESET,         /* node forgets all others, and a replica its data */
+    PLAN_EMPTY,         /* node, which knows no others, deletes its keys and gives up its slots */
     PLAN_FORGET,        /* all others forget node */
     PLAN_CLAIM,         /* node becomes the owner of slots, with a new config epoch */
     PLAN_GIVE_UP,       /* node no longer owns slots, but peer does; it keeps their keys */
@@ -117,6 +118,13 @@ bool plan_create_is_partly_made(
 /* Adds empty nodes, see plan_create, to the cluster of the other nodes of the model: as replicas in
  * the shard of the node `to`, or (MODEL_NOBODY) as primaries without slots. */
 bool plan_add(const struct model *model, const struct address *nodes, size_t count, int to,
+    struct plan *plan, struct error *error);
+
+/* Puts back the node at this address, a seed of the model, which was `old` until it came back without
+ * its nodes.conf. It becomes a replica in its shard, or serves its slots again if it has their newest
+ * keys. If a replica has to take over first, the plan is that failover, and has to be made again
+ * afterwards. It has no steps where the node is a member already. `old` is left to plan_remove. */
+bool plan_rejoin(const struct model *model, int old, const struct address *address,
     struct plan *plan, struct error *error);
 
 /* Removes a node, which must have no slots and no replicas. If it answers, it is reset. */

@@ -17,6 +17,7 @@ static void (*const step_functions[PLAN_STEP_KINDS])(struct operation *operation
     [PLAN_MEET] = step_setup,
     [PLAN_REPLICATE] = step_setup,
     [PLAN_RESET] = step_setup,
+    [PLAN_EMPTY] = step_setup,
     [PLAN_FORGET] = step_setup,
     [PLAN_BUMP_EPOCH] = step_setup,
     [PLAN_CLAIM] = step_claim,

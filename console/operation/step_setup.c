@@ -1,10 +1,12 @@
 /* The steps that make a cluster or change its members. Each is one command to one node; only FORGET
  * goes to all other nodes. */
+#include "common/memory.h"
 #include "console/client/client.h"
 #include "console/client/reply.h"
 #include "console/operation/started.h"
 #include "console/operation/step.h"
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 /* Reports the state that is left, and the command that continues from it. A create begins anew
@@ -69,12 +71,14 @@ static void step_setup_on_done(
 /* Nodes older than Redis 7.0 don't know ADDSLOTSRANGE, and are not supported. */
 static void step_setup_add_slots(struct operation *operation, const struct plan_step *step)
 {
-    enum { RANGES_MAX = 16, DIGITS = 8 };
-    char numbers[2 * RANGES_MAX][DIGITS];
-    struct bytes argv[2 + 2 * RANGES_MAX] = { BYTES("CLUSTER"), BYTES("ADDSLOTSRANGE") };
-    size_t argc = 2;
+    enum { DIGITS = 8 };
+    size_t most = 2 * (size_t)slot_set_count(step->slots), argc = 2;
+    char(*numbers)[DIGITS] = memory_alloc((most + 1) * sizeof *numbers);
+    struct bytes *argv = memory_alloc((2 + most) * sizeof *argv);
     unsigned first = 0, last;
-    while (argc + 2 <= 2 + 2 * RANGES_MAX && slot_set_next_range(step->slots, &first, &last)) {
+    argv[0] = BYTES("CLUSTER");
+    argv[1] = BYTES("ADDSLOTSRANGE");
+    while (slot_set_next_range(step->slots, &first, &last)) {
         unsigned ends[2] = { first, last };
         for (int i = 0; i < 2; i++) {
             char *number = numbers[argc - 2];
@@ -85,6 +89,8 @@ static void step_setup_add_slots(struct operation *operation, const struct plan_
     }
     step_ask(operation, step->node, STEP_TRIES, operation->options.request_ms, step_setup_on_done,
         NULL, argv, argc);
+    free(numbers);
+    free(argv);
 }
 
 static void step_setup_set_epoch(struct operation *operation, const struct plan_step *step)
@@ -143,6 +149,20 @@ static void step_setup_reset(struct operation *operation, const struct plan_step
     step_ask_words(operation, step->node, step_setup_on_left, NULL, "CLUSTER", "RESET", NULL);
 }
 
+static void step_setup_on_flushed(
+    struct operation *operation, int node, redisReply *reply, const char *error, void *context)
+{
+    if (reply_is_ok(reply))
+        step_ask_words(operation, node, step_setup_on_done, NULL, "CLUSTER", "FLUSHSLOTS", NULL);
+    else
+        step_setup_fail(operation, node, error != NULL ? error : "unexpected answer");
+}
+
+static void step_setup_empty(struct operation *operation, const struct plan_step *step)
+{
+    step_ask_words(operation, step->node, step_setup_on_flushed, NULL, "FLUSHALL", "ASYNC", NULL);
+}
+
 /* A node may have forgotten the removed one already: slotd and Redis 7.2 tell each other. */
 static void step_setup_on_forgotten(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context)
@@ -184,6 +204,7 @@ void step_setup(struct operation *operation)
         [PLAN_MEET] = step_setup_meet,
         [PLAN_REPLICATE] = step_setup_replicate,
         [PLAN_RESET] = step_setup_reset,
+        [PLAN_EMPTY] = step_setup_empty,
         [PLAN_FORGET] = step_setup_forget,
         [PLAN_BUMP_EPOCH] = step_setup_bump_epoch,
     };

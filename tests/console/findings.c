@@ -114,37 +114,72 @@ static void finds_a_wrong_announced_address(void)
 
 TEST_BOTH(console_findings, finds_a_wrong_announced_address)
 
-static void restart_without_nodes_conf(struct node *node)
+/* Restarts the node without its nodes.conf. Returns its old ID. */
+static const char *restart_without_nodes_conf(struct node *node)
 {
+    const char *id = scratch_printf("%.8s", node_id(node));
     node_kill(node);
     cr_assert_eq(unlink(node_path(node, "nodes.conf")), 0);
     node_launch(node);
+    return id;
 }
 
-/* The others never report a primary without an address as failed, so they elect no replica. */
+/* Does what check advises. */
+static int put_back(
+    int port, const char *kind, const char *severity, const char *id, struct node *node)
+{
+    expect_found(port, kind, severity, scratch_printf("%s has no address any more", id));
+    cr_expect(slotctl_printed(scratch_printf("replace %s HOST:PORT", id)), "%s", slotctl_output);
+    return slotctl("-p %d --yes replace %s %s", port, id, node_address(node));
+}
+
+/* No replica is elected by itself. */
 static void nodes_without_nodes_conf_are_added_again(void)
 {
-    struct cluster *cluster = cluster_start(3, 1, "cluster-node-timeout 20000\nsave \"\"\n");
+    enum { KEYS = 200 };
+    struct cluster *cluster =
+        cluster_start(3, 1, "cluster-node-timeout 20000\ncluster-replica-no-failover yes\n");
     struct node *primary = cluster->nodes[0], *replica = cluster_replica_of(cluster, primary);
     struct node *other = cluster_replica_of(cluster, cluster->nodes[1]);
     int port = node_port(cluster->nodes[1]);
-    const char *id = scratch_printf("%s", node_id(other));
-    expect_clean(port);
-    restart_without_nodes_conf(other);
-    expect_found(port, "node-down", "warning", "has lost its address");
-    cr_expect(slotctl_printed(scratch_printf("replace %.8s HOST:PORT", id)), "%s", slotctl_output);
-    cr_expect_eq(slotctl("-p %d --yes replace %.8s %s", port, id, node_address(other)), 0, "%s",
-        slotctl_output);
-    expect_clean(port);
+    cluster_fill(cluster, "key:", KEYS);
+    cr_assert_eq(slotctl("-p %d wait synced", port), 0, "%s", slotctl_output);
+    node_expect(primary, "OK", "SAVE");
+    node_expect(other, "OK", "SAVE");
 
-    restart_without_nodes_conf(primary);
-    expect_found(port, "slots-not-served", "problem", "has lost its address");
-    cr_expect_eq(slotctl("-p %d --yes fix --accept-loss all slots-not-served", port), 0, "%s",
-        slotctl_output);
-    cr_expect(node_has_role(replica, "master"), "%s", slotctl_output);
+    const char *id = restart_without_nodes_conf(other),
+               *first = restart_without_nodes_conf(primary);
+    cr_expect_eq(put_back(port, "node-down", "warning", id, primary), 1, "%s", slotctl_output);
+    cr_expect(slotctl_printed("don't belong to the shard of"), "%s", slotctl_output);
+    cr_expect_gt(node_integer(primary, "DBSIZE"), 0);
+    cr_assert_eq(
+        put_back(port, "slots-not-served", "problem", first, primary), 0, "%s", slotctl_output);
+    cr_expect(slotctl_printed("deletes its data"), "it met nobody before: %s", slotctl_output);
+    cr_expect(node_has_role(replica, "master"), "an RDB file may be old: %s", slotctl_output);
+    cr_assert_eq(put_back(port, "node-down", "warning", id, other), 0, "%s", slotctl_output);
+    expect_clean(port);
+    cr_expect_eq(cluster_count_wrong(cluster, "key:", KEYS), 0);
 }
 
 TEST_BOTH(console_findings, nodes_without_nodes_conf_are_added_again)
+
+/* No other node has its keys. */
+static void a_primary_without_nodes_conf_keeps_its_keys(void)
+{
+    enum { KEYS = 200 };
+    struct cluster *cluster = cluster_start(3, 0, "");
+    struct node *primary = cluster->nodes[0];
+    int port = node_port(cluster->nodes[1]);
+    cluster_fill(cluster, "key:", KEYS);
+    node_expect(primary, "OK", "SAVE");
+    const char *id = restart_without_nodes_conf(primary);
+    cr_assert_eq(
+        put_back(port, "slots-not-served", "problem", id, primary), 0, "%s", slotctl_output);
+    expect_clean(port);
+    cr_expect_eq(cluster_count_wrong(cluster, "key:", KEYS), 0);
+}
+
+TEST_BOTH(console_findings, a_primary_without_nodes_conf_keeps_its_keys)
 
 static void finds_silent_nodes(void)
 {

@@ -1,0 +1,252 @@
+/* Plans for a node that has come back without its nodes.conf. It has a new ID and knows no other
+ * node. If it has loaded keys, it has taken their slots, which shows whose keys they are. The others
+ * still know its old ID, but without an address.
+ *
+ * What the cluster has is read from the view of a member: in the model, the slots that the node has
+ * taken may count as its own. */
+#include "common/memory.h"
+#include "console/model/format.h"
+#include "console/model/model.h"
+#include "console/model/recovery.h"
+#include "console/operation/plan_build.h"
+
+struct rejoin {
+    const struct model *model;
+    int old, node;                 /* the old ID, and the node as it is now */
+    const struct model_view *view; /* of a member */
+    struct slot_set taken;         /* by the node */
+    struct plan *plan;
+    struct error *error;
+};
+
+static struct slot_set plan_rejoin_slots(const struct model_view *view, const struct node_id *id)
+{
+    struct slot_set slots = { { 0 } };
+    const struct model_view_line *line = model_view_find(view, id, 0);
+    for (size_t i = 0; line != NULL && i < line->node->range_count; i++)
+        slot_set_add_range(&slots, line->node->ranges[i].first, line->node->ranges[i].last);
+    return slots;
+}
+
+static const struct model_view *plan_rejoin_find_view(const struct rejoin *rejoin)
+{
+    const struct model *model = rejoin->model;
+    for (int i = 0; i < (int)model->node_count; i++) {
+        const struct model_node *member = model->nodes[i];
+        if (i != rejoin->node && member->has_view && member->contact == MODEL_ANSWERED &&
+            model_view_find(&member->view, &model->nodes[rejoin->old]->id, 0) != NULL)
+            return &member->view;
+    }
+    return NULL;
+}
+
+/* The primary of the shard of the old ID, which may be that itself; MODEL_NOBODY: not known. */
+static int plan_rejoin_find_primary(const struct rejoin *rejoin)
+{
+    const struct model *model = rejoin->model;
+    const struct model_node *old = model->nodes[rejoin->old];
+    struct slot_set slots = plan_rejoin_slots(rejoin->view, &old->id);
+    if (old->replica || !slot_set_is_empty(&slots))
+        return plan_primary_of(model, rejoin->old);
+    for (int i = 0; i < (int)model->node_count; i++) {
+        slots = plan_rejoin_slots(rejoin->view, &model->nodes[i]->id);
+        if (slot_set_overlaps(&slots, &rejoin->taken))
+            return i;
+    }
+    int primary = old->shard >= 0 ? model->shards[old->shard].primary : MODEL_NOBODY;
+    return primary != rejoin->old ? primary : MODEL_NOBODY;
+}
+
+static bool plan_rejoin_check_slots(const struct rejoin *rejoin, int primary)
+{
+    const struct model *model = rejoin->model;
+    struct slot_set slots = plan_rejoin_slots(rejoin->view, &model->nodes[primary]->id);
+    bool fits = !slot_set_is_empty(&rejoin->taken) || model->nodes[rejoin->node]->figures.keys == 0;
+    for (unsigned s = 0; s < SLOT_COUNT; s++)
+        fits &= !slot_set_has(&rejoin->taken, s) || slot_set_has(&slots, s);
+    return fits || error_set(rejoin->error,
+                       "%s has keys or slots that don't belong to the shard of %s, so it may be "
+                       "another node. Copy its keys with slotctl import before you empty it",
+                       finding_node_name(model, rejoin->node).text,
+                       finding_node_name(model, rejoin->old).text);
+}
+
+/* The keys of the node are replaced by those of `holder`, as they would be if it still had its
+ * nodes.conf. That is refused where most of them would be gone. */
+static bool plan_rejoin_check_copy(const struct rejoin *rejoin, int holder)
+{
+    const struct model *model = rejoin->model;
+    const struct model_node *other = model->nodes[holder];
+    int64_t keys = model->nodes[rejoin->node]->figures.keys;
+    struct format own, others;
+    if (model_node_is_lost(other) || other->figures_at == 0 || other->figures.loading)
+        return error_set(rejoin->error,
+            "%s, which has the keys of the shard, isn't ready: slotctl check says why",
+            finding_node_name(model, holder).text);
+    return keys <= 2 * other->figures.keys ||
+           error_set(rejoin->error,
+               "%s has %s, and %s only %s, so it may have the only copy of them. Copy them with "
+               "slotctl import before you empty it",
+               finding_node_name(model, rejoin->node).text, format_keys(&own, keys),
+               finding_node_name(model, holder).text, format_count(&others, other->figures.keys));
+}
+
+static int plan_rejoin_begin(const struct rejoin *rejoin)
+{
+    int node = plan_add_node(rejoin->plan, rejoin->model, rejoin->node);
+    rejoin->plan->nodes[node].letter[0] = '\0';
+    return node;
+}
+
+/* Other nodes that were given to slotctl are no members. */
+static void plan_rejoin_add_members(const struct rejoin *rejoin)
+{
+    const struct model *model = rejoin->model;
+    for (int i = 0; i < (int)model->node_count; i++)
+        if (!model_node_is_lost(model->nodes[i]) &&
+            model_view_find(rejoin->view, &model->nodes[i]->id, 0) != NULL)
+            plan_add_node(rejoin->plan, model, i);
+}
+
+static void plan_rejoin_note_deletion(const struct rejoin *rejoin, int holder)
+{
+    const struct model *model = rejoin->model;
+    struct format own, others;
+    if (model->nodes[rejoin->node]->figures.keys > 0)
+        plan_note(rejoin->plan, "%s deletes the %s that it has loaded, and copies the %s of %s",
+            finding_node_name(model, rejoin->node).text,
+            format_keys(&own, model->nodes[rejoin->node]->figures.keys),
+            format_count(&others, model->nodes[holder]->figures.keys),
+            finding_node_name(model, holder).text);
+}
+
+static bool plan_rejoin_as_replica(const struct rejoin *rejoin, int primary)
+{
+    struct plan *plan = rejoin->plan;
+    const struct model_node *own = rejoin->model->nodes[rejoin->node];
+    if (!plan_rejoin_check_copy(rejoin, primary))
+        return false;
+    int node = plan_rejoin_begin(rejoin), peer = plan_add_node(plan, rejoin->model, primary);
+    plan_rejoin_add_members(rejoin);
+    plan->nodes[node].primary = false;
+    if (own->view.line_count == 1 && !slot_set_is_empty(&rejoin->taken)) {
+        plan_add_step(plan, PLAN_EMPTY, node, PLAN_NO_NODE)->keys = own->figures.keys;
+        plan_rejoin_note_deletion(rejoin, primary);
+    }
+    plan_add_step(plan, PLAN_MEET, node, peer);
+    plan_add_step(plan, PLAN_AGREE, PLAN_NO_NODE, PLAN_NO_NODE);
+    plan_add_step(plan, PLAN_REPLICATE, node, peer);
+    plan_add_step(plan, PLAN_AGREE, PLAN_NO_NODE, PLAN_NO_NODE);
+    plan_add_step(plan, PLAN_SYNC, node, peer);
+    return true;
+}
+
+/* The node gets the highest epoch before it meets anybody: if it lost a slot, it would delete its
+ * keys. */
+static bool plan_rejoin_as_primary(const struct rejoin *rejoin)
+{
+    const struct model *model = rejoin->model;
+    struct plan *plan = rejoin->plan;
+    struct slot_set missing = plan_rejoin_slots(rejoin->view, &model->nodes[rejoin->old]->id);
+    struct format keys;
+    int node = plan_rejoin_begin(rejoin);
+    plan_rejoin_add_members(rejoin);
+    plan->nodes[node].slots_after = slot_set_count(&missing);
+    for (unsigned b = 0; b < SLOT_BITMAP_SIZE; b++)
+        missing.bits[b] &= ~rejoin->taken.bits[b];
+    plan_add_step(plan, PLAN_SET_EPOCH, node, PLAN_NO_NODE)->count = model->epoch + 1;
+    if (!slot_set_is_empty(&missing))
+        plan_add_step(plan, PLAN_ADD_SLOTS, node, PLAN_NO_NODE)->slots =
+            memory_copy(&missing, sizeof missing);
+    plan_add_step(plan, PLAN_MEET, node, node + 1);
+    plan_add_step(plan, PLAN_AGREE, PLAN_NO_NODE, PLAN_NO_NODE);
+    plan_note(plan, "%s serves the slots of %s again, with the %s that it has loaded",
+        plan->nodes[node].name, finding_node_name(model, rejoin->old).text,
+        format_keys(&keys, model->nodes[rejoin->node]->figures.keys));
+    return true;
+}
+
+/* The node is no member yet, so it must not be among those that have to agree: they would be
+ * introduced to it. */
+static bool plan_rejoin_fail_over(const struct rejoin *rejoin, const struct recovery *recovery)
+{
+    const struct model *model = rejoin->model;
+    struct plan *plan = rejoin->plan;
+    size_t kept = 0;
+    if (!plan_rejoin_check_copy(rejoin, recovery->replica) ||
+        !plan_failover(model, recovery->replica, PLAN_FAILOVER_FORCE, plan, rejoin->error))
+        return false;
+    for (size_t i = 0; i < plan->node_count; i++) /* the steps name the first two only */
+        if (!node_id_equal(&plan->nodes[i].id, &model->nodes[rejoin->node]->id))
+            plan->nodes[kept++] = plan->nodes[i];
+    plan->node_count = kept;
+    plan->notes[0] = '\0'; /* they advise to start the primary again */
+    plan_note(plan, "%s", recovery_describe_loss(model, rejoin->old, recovery).text);
+    plan_rejoin_note_deletion(rejoin, recovery->replica);
+    return true;
+}
+
+/* The old ID still has its slots. They go to the node that has the newest keys. */
+static bool plan_rejoin_with_slots(const struct rejoin *rejoin)
+{
+    const struct model *model = rejoin->model;
+    const struct model_node *node = model->nodes[rejoin->node];
+    struct recovery recovery = recovery_find(model, rejoin->old, MODEL_NOBODY);
+    bool has_keys = node->figures.keys > 0;
+    bool has_all = strcmp(node->settings.values[SETTING_APPENDONLY], "yes") == 0;
+    bool has_copy = recovery.replica != MODEL_NOBODY && recovery.copy != RECOVERY_NO_COPY;
+    if (has_copy && !(has_keys && has_all &&
+                        node->figures.keys >= model->nodes[recovery.replica]->figures.keys))
+        return plan_rejoin_fail_over(rejoin, &recovery);
+    if (!has_keys || (!has_all && recovery.lost_replica != MODEL_NOBODY))
+        return error_set(rejoin->error,
+            "%s has %s, and no replica of %s that answers has a copy: slotctl check says how to "
+            "get "
+            "the keys back",
+            finding_node_name(model, rejoin->node).text,
+            has_keys ? "no append-only file" : "no keys",
+            finding_node_name(model, rejoin->old).text);
+    return plan_rejoin_as_primary(rejoin);
+}
+
+static bool plan_rejoin_check_node(const struct rejoin *rejoin)
+{
+    const struct model *model = rejoin->model;
+    const struct model_node *node = model->nodes[rejoin->node];
+    struct finding_text name = finding_node_name(model, rejoin->node);
+    if (node->trouble[0] != '\0')
+        return model_node_fail(node, rejoin->error);
+    if (!node->has_view || node->figures_at == 0 || node->figures.loading)
+        return error_set(rejoin->error, "%s hasn't loaded its data yet: try again", name.text);
+    if (rejoin->view == NULL)
+        return error_set(rejoin->error, "no node of the cluster answers");
+    if (node->view.line_count > 1 && model_view_find(rejoin->view, &node->id, 0) == NULL)
+        return error_set(rejoin->error, "%s is in another cluster already", name.text);
+    return true;
+}
+
+bool plan_rejoin(const struct model *model, int old, const struct address *address,
+    struct plan *plan, struct error *error)
+{
+    struct rejoin rejoin = { model, old, model_find_address(model, address), .plan = plan,
+        .error = error };
+    *plan = (struct plan){ .kind = PLAN_ADD, .seconds = -1 };
+    if (rejoin.node == MODEL_NOBODY)
+        return error_set(error, "%s:%u is known under another address", address->ip, address->port);
+    const struct model_node *node = model->nodes[rejoin.node];
+    rejoin.view = plan_rejoin_find_view(&rejoin);
+    if (!plan_rejoin_check_node(&rejoin))
+        return false;
+    rejoin.taken = plan_rejoin_slots(&node->view, &node->id);
+    if (node->view.line_count > 1 && (node->replica || !slot_set_is_empty(&rejoin.taken)))
+        return true; /* it is back already */
+    int primary = plan_rejoin_find_primary(&rejoin);
+    if (primary == MODEL_NOBODY)
+        return error_set(error,
+            "the shard of %s isn't known: use slotctl add HOST:PORT --to NODE, and slotctl remove",
+            finding_node_name(model, old).text);
+    if (!plan_rejoin_check_slots(&rejoin, primary))
+        return false;
+    return primary == old ? plan_rejoin_with_slots(&rejoin)
+                          : plan_rejoin_as_replica(&rejoin, primary);
+}
