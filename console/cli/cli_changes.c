@@ -64,11 +64,14 @@ static bool changes_find(
         return true;
     const redisReply *flags = row->element[CHANGES_FLAGS];
     bool movable = changes_has_flag(flags, "movablekeys");
-    if (changes_has_flag(flags, "write") || changes_has_flag(flags, "admin"))
+    if (strcasecmp(subcommand, "script|flush") == 0) /* its flags don't tell */
+        *more = true;
+    else if (changes_has_flag(flags, "write") || changes_has_flag(flags, "admin"))
         *more = !movable && row->element[CHANGES_FIRST_KEY]->integer == 0;
     else
         *more = movable && !changes_has_flag(flags, "readonly");
-    if (!*more && !is_subcommand)
+    /* What holds for CLUSTER with an unknown subcommand doesn't hold for CLUSTER RESET. */
+    if (!*more && !is_subcommand && row->element[CHANGES_FIRST_KEY]->integer > 0)
         json_object_set_new(cli->harmless, argv[0].data, json_true());
     return true;
 }

@@ -14,6 +14,7 @@
 #include <event2/event.h>
 #include <signal.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <unistd.h>
 
 enum { PLAN_SIGNALS = 3 };
@@ -48,7 +49,8 @@ struct plan_run {
 
 bool cli_plan_confirm(struct cli *cli, const char *question)
 {
-    char answer[16];
+    char *answer = NULL;
+    size_t size = 0;
     struct error error;
     if (!read_only_permits(&cli->options.client, &error)) {
         cli_fail(cli, CLI_NOT_CONFIRMED, "%s", error.text);
@@ -64,8 +66,9 @@ bool cli_plan_confirm(struct cli *cli, const char *question)
     }
     fflush(stdout);
     fprintf(stderr, "%s [y/N] ", question);
-    bool yes = fgets(answer, sizeof answer, stdin) != NULL &&
+    bool yes = getline(&answer, &size, stdin) > 0 &&
                (strcasecmp(answer, "y\n") == 0 || strcasecmp(answer, "yes\n") == 0);
+    free(answer);
     if (!yes)
         cli_fail(cli, CLI_NOT_CONFIRMED, "not confirmed: nothing was changed");
     return yes;

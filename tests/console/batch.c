@@ -458,6 +458,10 @@ static void only_confirmed_commands_change_everything(void)
     expect_confirmation(port, "FCALL clean 0", true);
     expect_confirmation(port, "CONFIG SET maxmemory 1gb", true);
     expect_confirmation(port, "ACL LOG RESET", true);
+    expect_confirmation(port, "SCRIPT FLUSH", true);
+    slotctl("-p %d batch --keep-going %s", port,
+        write_script("exec CONFIG x\nexec CONFIG SET maxmemory 1\n"));
+    cr_expect(slotctl_printed(":2: nothing was changed"), "%s", slotctl_output);
     cr_expect_eq(slotctl("-p %d exec GET a", port), 0);
     cr_expect_str_eq(slotctl_output, "5\n");
     cr_expect_eq(slotctl("-p %d --yes exec FLUSHALL", port), 0, "%s", slotctl_output);
