@@ -17,6 +17,17 @@ static const char *const changes_streams[] = { "SUBSCRIBE", "PSUBSCRIBE", "SSUBS
 static const char *const changes_sessions[] = { "MULTI", "EXEC", "DISCARD", "WATCH", "UNWATCH",
     "SELECT" };
 
+/* The same, but they are of use alone: in a shell, AUTH tells whether a password is right. */
+static bool changes_is_setting(const struct cli_arguments *arguments)
+{
+    static const char *const names[] = { "AUTH", "HELLO", "RESET", "READONLY", "ASKING" };
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++)
+        if (strcasecmp(arguments->words[0], names[i]) == 0)
+            return true;
+    return arguments->count > 1 && strcasecmp(arguments->words[0], "CLIENT") == 0 &&
+           strcasecmp(arguments->words[1], "REPLY") == 0;
+}
+
 int cli_changes_check(struct cli *cli, const struct cli_arguments *arguments)
 {
     for (size_t i = 0; i < sizeof changes_streams / sizeof *changes_streams; i++)
@@ -30,6 +41,11 @@ int cli_changes_check(struct cli *cli, const struct cli_arguments *arguments)
                 "%s affects later commands on the same connection, but slotctl sends each command "
                 "to the node that owns its key: use a script (EVAL) or redis-cli",
                 changes_sessions[i]);
+    if (cli->in_file && changes_is_setting(arguments))
+        return cli_fail(cli, CLI_USAGE,
+            "%s changes one connection, and the lines that follow may go to other nodes: give "
+            "options such as --user before batch, or use redis-cli",
+            arguments->words[0]);
     return CLI_DONE;
 }
 

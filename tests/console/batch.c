@@ -417,7 +417,8 @@ Test(console_batch, lines_with_zero_bytes_do_not_run)
 Test(console_batch, commands_for_a_connection_are_refused)
 {
     static const char *const lines[] = { "exec MULTI", "exec WATCH a", "exec select 1",
-        "call MULTI", "call SUBSCRIBE news", "exec MONITOR" };
+        "call MULTI", "call SUBSCRIBE news", "exec MONITOR", "exec AUTH ann word",
+        "exec client reply skip" };
     int port = node_port(node_start_owner(""));
     for (size_t i = 0; i < sizeof lines / sizeof *lines; i++) {
         const char *script = write_script(scratch_printf("exec SET a 1\n%s\n", lines[i]));
