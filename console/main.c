@@ -79,8 +79,8 @@ static struct shown *main_switch(
 {
     struct cli_options options;
     int code;
-    cli_options_init(&options);
-    if (!cli_config_take(&options, NULL, error) || !cli_config_take(&options, cluster, error))
+    if (!cli_options_init(&options, error) || !cli_config_take(&options, NULL, error) ||
+        !cli_config_take(&options, cluster, error))
         return NULL;
     options.client.read_only |= before->client.read_only;
     options.no_mouse |= before->no_mouse;
@@ -206,8 +206,7 @@ int main(int argc, char **argv)
     if (argc > 1 && strcmp(argv[1], "--print-man") == 0) /* make install */
         return cli_print_man();
     argv = main_take_arguments(argc, argv);
-    cli_options_init(&options);
-    if (!cli_config_take(&options, NULL, &error))
+    if (!cli_options_init(&options, &error) || !cli_config_take(&options, NULL, &error))
         return cli_fail_start(argc, argv, CLI_USAGE, error.text);
     while (at < argc && (argv[at][0] == '-' || argv[at][0] == '@')) {
         if (argv[at][0] == '@') {

@@ -17,7 +17,8 @@ static bool cli_config_give(struct cli_options *options, const struct cli_option
     const char *home = getenv("HOME");
     if (strcmp(option->value, "FILE") != 0 || strncmp(value, "~/", 2) != 0 || home == NULL)
         return option->take(options, value, error);
-    snprintf(path, sizeof path, "%.1000s%s", home, value + 1);
+    if ((size_t)snprintf(path, sizeof path, "%s%s", home, value + 1) >= sizeof path)
+        return error_set(error, "the path is longer than %zu bytes", sizeof path - 1);
     return option->take(options, path, error);
 }
 

@@ -225,14 +225,13 @@ const struct cli_option cli_global_options[] = {
     { 0 },
 };
 
-void cli_options_init(struct cli_options *options)
+bool cli_options_init(struct cli_options *options, struct error *error)
 {
     *options = (struct cli_options){ 0 };
-    const char *password = getenv("SLOTCTL_AUTH");
-    if (password != NULL && strlen(password) < sizeof options->client.password)
-        snprintf(options->client.password, sizeof options->client.password, "%s", password);
-    const char *no_color = getenv("NO_COLOR");
+    const char *password = getenv("SLOTCTL_AUTH"), *no_color = getenv("NO_COLOR");
     options->no_color = no_color != NULL && no_color[0] != '\0';
+    return password == NULL || cli_options_password(options, password, error) ||
+           error_prefix(error, "SLOTCTL_AUTH");
 }
 
 /* Gets the password once. */

@@ -38,8 +38,8 @@ struct cli_option {
 /* The global options. */
 extern const struct cli_option cli_global_options[];
 
-/* Sets the defaults, and the password of SLOTCTL_AUTH. */
-void cli_options_init(struct cli_options *options);
+/* Sets the defaults, and the password of SLOTCTL_AUTH. False: that is too long. */
+bool cli_options_init(struct cli_options *options, struct error *error);
 /* Remembers an option, or "@NAME", for the commands that slotctl suggests. value: NULL if it has
  * none. */
 void cli_options_remember(struct cli_options *options, const char *word, const char *value);

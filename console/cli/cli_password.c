@@ -1,17 +1,25 @@
 /* A password is one line without its end. */
 #include "console/cli/cli_password.h"
 
+#include "console/client/client.h"
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 
-static bool cli_password_take_line(FILE *from, char *password, size_t size)
+_Static_assert(CLIENT_TEXT_MAX == 512, "an error names the limit");
+
+/* Returns what is wrong with the first line; NULL: nothing. */
+static const char *cli_password_take_line(FILE *from, char *password, size_t size)
 {
-    if (fgets(password, (int)size, from) == NULL)
-        return false;
-    password[strcspn(password, "\r\n")] = '\0';
-    return password[0] != '\0';
+    size_t len = 0;
+    for (int byte; (byte = getc(from)) != EOF && byte != '\n' && byte != '\r';) {
+        if (byte == '\0' || len + 1 == size)
+            return byte == '\0' ? "has a NUL byte" : "is longer than 511 bytes";
+        password[len++] = (char)byte;
+    }
+    password[len] = '\0';
+    return len == 0 ? "is empty" : NULL;
 }
 
 bool cli_password_read(const char *path, char *password, size_t size, struct error *error)
@@ -21,12 +29,13 @@ bool cli_password_read(const char *path, char *password, size_t size, struct err
     if (file == NULL)
         return error_set(error, "can't read the password file %.300s: %s", path, strerror(errno));
     bool open = fstat(fileno(file), &info) != 0 || (info.st_mode & 077) != 0;
-    bool taken = !open && cli_password_take_line(file, password, size);
+    const char *wrong = open ? NULL : cli_password_take_line(file, password, size);
     fclose(file);
     if (open)
         return error_set(error,
             "other users can read the password file %.200s; run: chmod 600 %.200s", path, path);
-    return taken || error_set(error, "the password file %.300s is empty", path);
+    return wrong == NULL ||
+           error_set(error, "the first line of the password file %.300s %s", path, wrong);
 }
 
 bool cli_password_run(const char *command, char *password, size_t size, struct error *error)
@@ -34,8 +43,9 @@ bool cli_password_run(const char *command, char *password, size_t size, struct e
     FILE *output = popen(command, "re");
     if (output == NULL)
         return error_set(error, "can't run the password command: %s", strerror(errno));
-    bool taken = cli_password_take_line(output, password, size);
-    int status = pclose(output);
-    return (taken && status == 0) ||
-           error_set(error, "the password command failed, or printed nothing: %.200s", command);
+    const char *wrong = cli_password_take_line(output, password, size);
+    if (pclose(output) != 0)
+        return error_set(error, "the password command failed: %.200s", command);
+    return wrong == NULL ||
+           error_set(error, "the first line of the password command %s: %.200s", wrong, command);
 }

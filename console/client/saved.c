@@ -1,6 +1,7 @@
 /* Reads the file line by line. What a setting means is up to the caller. */
 #include "console/client/saved.h"
 
+#include "common/buffer.h"
 #include "console/client/trusted_file.h"
 #include <ctype.h>
 #include <errno.h>
@@ -8,15 +9,35 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { PATH_LENGTH = 1024, LINE_LENGTH = 2048 };
+enum { LINE_LENGTH = 2048 };
 
-static void saved_write_path(char *path)
+/* The caller frees the path. */
+static struct buffer saved_path(void)
 {
     const char *folder = getenv("XDG_CONFIG_HOME"), *home = getenv("HOME");
+    struct buffer path = { 0 };
     if (folder != NULL && folder[0] == '/')
-        snprintf(path, PATH_LENGTH, "%s/slotctl/config", folder);
+        buffer_printf(&path, "%s/slotctl/config", folder);
     else
-        snprintf(path, PATH_LENGTH, "%s/.config/slotctl/config", home != NULL ? home : "");
+        buffer_printf(&path, "%s/.config/slotctl/config", home != NULL ? home : "");
+    buffer_terminate(&path);
+    return path;
+}
+
+/* Reads a line to its end, however long it is. *whole: all of it is in `line`, and it has no NUL
+ * byte. False: the file has ended. */
+static bool saved_read_line(FILE *file, char line[LINE_LENGTH], bool *whole)
+{
+    size_t len = 0;
+    int byte;
+    *whole = true;
+    while ((byte = getc(file)) != EOF && byte != '\n') {
+        *whole = *whole && byte != '\0' && len + 1 < LINE_LENGTH;
+        if (*whole)
+            line[len++] = (char)byte;
+    }
+    line[len] = '\0';
+    return byte != EOF || len > 0 || !*whole;
 }
 
 /* Cuts spaces off both ends. */
@@ -51,12 +72,11 @@ static bool saved_take_line(char *line,
     return take(context, saved_trim(line), saved_trim(equals + 1), error);
 }
 
-bool saved_read(const char *cluster,
+static bool saved_read_file(const char *path, const char *cluster,
     bool (*take)(void *context, const char *name, const char *value, struct error *error),
     void *context, struct error *error)
 {
-    char path[PATH_LENGTH], line[LINE_LENGTH];
-    saved_write_path(path);
+    char line[LINE_LENGTH];
     if (!trusted_file_check(path, error))
         return false;
     FILE *file = fopen(path, "re");
@@ -64,15 +84,18 @@ bool saved_read(const char *cluster,
         return (cluster == NULL && errno == ENOENT) ||
                error_set(error, "can't read %.300s: %s", path, strerror(errno));
     }
-    bool wanted = cluster == NULL, found = wanted, good = true;
-    for (unsigned number = 1; good && fgets(line, sizeof line, file) != NULL; number++) {
-        bool whole = strlen(line) < sizeof line - 1;
+    bool wanted = cluster == NULL, found = wanted, good = true, whole;
+    for (unsigned number = 1; good && saved_read_line(file, line, &whole); number++) {
         char *text = saved_trim(line), *name;
-        if (text[0] == '\0' || text[0] == '#' || text[0] == ';')
+        if ((text[0] == '\0' && whole) || text[0] == '#' || text[0] == ';')
             continue;
         if (!whole) {
-            good = error_set(error, "%.300s:%u: the line is too long", path, number);
-        } else if ((name = saved_cluster(text)) != NULL) {
+            good = error_set(
+                error, "%.300s:%u: the line is too long, or has a NUL byte", path, number);
+        } else if ((name = saved_cluster(text)) != NULL && strlen(name) >= SAVED_NAME_MAX) {
+            good = error_set(error, "%.300s:%u: the name is longer than %d bytes", path, number,
+                SAVED_NAME_MAX - 1);
+        } else if (name != NULL) {
             wanted = cluster != NULL && strcmp(name, cluster) == 0;
             found |= wanted;
         } else if (wanted && !saved_take_line(text, take, context, error)) {
@@ -83,16 +106,28 @@ bool saved_read(const char *cluster,
     return good && (found || error_set(error, "%.300s has no cluster [%.60s]", path, cluster));
 }
 
+bool saved_read(const char *cluster,
+    bool (*take)(void *context, const char *name, const char *value, struct error *error),
+    void *context, struct error *error)
+{
+    struct buffer path = saved_path();
+    bool read = saved_read_file(path.data, cluster, take, context, error);
+    buffer_free(&path);
+    return read;
+}
+
 void saved_list(struct saved_names *names)
 {
-    char path[PATH_LENGTH], line[LINE_LENGTH];
+    char line[LINE_LENGTH];
+    bool whole;
+    struct buffer path = saved_path();
+    FILE *file = fopen(path.data, "re");
+    buffer_free(&path);
     names->count = 0;
-    saved_write_path(path);
-    FILE *file = fopen(path, "re");
-    while (file != NULL && names->count < SAVED_CLUSTERS_MAX &&
-           fgets(line, sizeof line, file) != NULL) {
+    while (
+        file != NULL && names->count < SAVED_CLUSTERS_MAX && saved_read_line(file, line, &whole)) {
         const char *name = saved_cluster(saved_trim(line));
-        if (name != NULL)
+        if (whole && name != NULL && strlen(name) < SAVED_NAME_MAX)
             snprintf(names->items[names->count++], SAVED_NAME_MAX, "%s", name);
     }
     if (file != NULL)

@@ -383,6 +383,37 @@ Test(console_connect, named_clusters)
     cr_expect(slotctl_printed("@command\n"), "%s", slotctl_output);
 }
 
+/* The beginning of a password is another password, and the end of a comment is no setting. */
+Test(console_connect, passwords_and_settings_are_never_cut)
+{
+    const char *most = scratch_printf("%0511d", 0),
+               *file = scratch_printf("%s/word", scratch_folder());
+    int port = node_port(node_start_owner(""));
+    cr_assert_eq(slotctl("-p %d --yes exec CONFIG SET requirepass %s", port, most), 0);
+    file_write_text(file, most);
+    cr_assert_eq(chmod(file, 0600), 0);
+    cr_expect_eq(
+        slotctl("-p %d --password-file %s exec PING", port, file), 0, "%s", slotctl_output);
+    file_write_text(file, scratch_printf("%s1", most));
+    cr_expect_eq(
+        slotctl("-p %d --password-file %s exec PING", port, file), 2, "%s", slotctl_output);
+    cr_expect_eq(slotctl("-p %d --password-command 'cat %s' exec PING", port, file), 2);
+    file_write(file, "ab\0cd", 5);
+    cr_expect_eq(
+        slotctl("-p %d --password-file %s exec PING", port, file), 2, "%s", slotctl_output);
+
+    config_write(scratch_printf("#%02046duser = nobody\n", 0));
+    cr_expect_eq(slotctl("-p %d -a %s exec PING", port, most), 0, "%s", slotctl_output);
+    file_write(scratch_printf("%s/slotctl/config", scratch_folder()), "user = default\0x\n", 17);
+    cr_expect_eq(slotctl("-p %d -a %s exec PING", port, most), 2, "%s", slotctl_output);
+    config_write(scratch_printf("[%064d]\n", 0));
+    cr_expect_eq(slotctl("-p %d -a %s exec PING", port, most), 2, "%s", slotctl_output);
+
+    config_write("");
+    setenv("SLOTCTL_AUTH", scratch_printf("%s1", most), 1);
+    cr_expect_eq(slotctl("-p %d exec PING", port), 2, "%s", slotctl_output);
+}
+
 /* What ps shows to everybody. */
 static const char *shown_arguments(pid_t pid)
 {
