@@ -16,12 +16,29 @@ static bool secret_words_is_name(struct bytes word)
     return config_change_is_secret(name);
 }
 
+static bool secret_words_is(struct bytes word, const char *text)
+{
+    return word.len == strlen(text) && strncasecmp(word.data, text, word.len) == 0;
+}
+
+/* "config set masterauth --at 7001 word": options stand between the name and its value. */
+static bool secret_words_follows_option(const struct bytes *words, size_t at)
+{
+    for (size_t i = 1; i < at; i++)
+        if (bytes_start_with(words[i], BYTES("-")) && !bytes_start_with(words[i - 1], BYTES("-")) &&
+            secret_words_is_name(words[i - 1]) && i > 1 && secret_words_is(words[i - 2], "set"))
+            return true;
+    return false;
+}
+
 bool secret_words_has(const struct bytes *words, size_t at)
 {
     struct bytes word = words[at];
     bool is_uri =
         memmem(word.data, word.len, "://", 3) != NULL && memchr(word.data, '@', word.len) != NULL;
     bool is_rule = word.len > 1 && strchr("><#!", word.data[0]) != NULL; /* ACL SETUSER ann >word */
-    bool has_user = at > 1 && (bytes_is(words[at - 2], "AUTH") || bytes_is(words[at - 2], "AUTH2"));
-    return is_uri || is_rule || has_user || (at > 0 && secret_words_is_name(words[at - 1]));
+    bool has_user = at > 1 && (secret_words_is(words[at - 2], "AUTH") ||
+                                  secret_words_is(words[at - 2], "AUTH2"));
+    return is_uri || is_rule || has_user || secret_words_follows_option(words, at) ||
+           (at > 0 && secret_words_is_name(words[at - 1]));
 }
