@@ -13,6 +13,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/auxv.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 static int main_usage(const char *message)
@@ -104,6 +105,7 @@ static int main_show(struct shown *shown)
             .theme = theme[0] != '\0' ? theme : NULL,
             .no_mouse = shown->options.no_mouse,
             .commands = &main_commands,
+            .inherited = { (const char *)&shown->options, sizeof shown->options },
             .message = error.text[0] != '\0' ? error.text : NULL };
         int code = tui_run(&tui, next);
         theme = ""; /* the user may have chosen another one */
@@ -184,6 +186,39 @@ static char **main_take_arguments(int argc, char **argv)
     return copies;
 }
 
+/* Takes the options and the arguments that the dashboard has written, see TUI_COMMAND_OPTION. They
+ * stay until the end. */
+static bool main_inherit(struct cli_options *options, int *argc, char ***argv, struct error *error)
+{
+    static char *all, **words;
+    struct address node;
+    struct stat file;
+    size_t start = sizeof *options + sizeof node, count = 1;
+    if (fstat(TUI_COMMAND_FD, &file) != 0 || file.st_size <= (off_t)start)
+        return error_set(error, TUI_COMMAND_OPTION " is for the dashboard only");
+    size_t len = (size_t)file.st_size;
+    all = memory_alloc_zeroed(1, len + 1);
+    if (pread(TUI_COMMAND_FD, all, len, 0) != (ssize_t)len)
+        return error_set(error, "can't read the command of the dashboard");
+    close(TUI_COMMAND_FD);
+    memcpy(options, all, sizeof *options);
+    memcpy(&node, all + sizeof *options, sizeof node);
+    options->no_color = true;
+    options->port = node.port; /* as with -h and -p */
+    node.port = 0;
+    options->seeds.nodes[0] = node;
+    options->seeds.count = 1;
+    for (size_t at = start; at < len; at += strlen(all + at) + 1)
+        count++;
+    words = memory_alloc_zeroed(count + 1, sizeof *words);
+    words[0] = (*argv)[0];
+    for (size_t at = start, i = 1; at < len; at += strlen(all + at) + 1)
+        words[i++] = all + at;
+    *argc = (int)count;
+    *argv = words;
+    return true;
+}
+
 /* For `make static`: the NSS modules of a host crash programs that were linked with another glibc. So
  * a program without a dynamic linker uses only what it has itself. */
 static void main_avoid_modules(void)
@@ -206,7 +241,9 @@ int main(int argc, char **argv)
     if (argc > 1 && strcmp(argv[1], "--print-man") == 0) /* make install */
         return cli_print_man();
     argv = main_take_arguments(argc, argv);
-    if (!cli_options_init(&options, &error) || !cli_config_take(&options, NULL, &error))
+    bool inherits = argc == 2 && strcmp(argv[1], TUI_COMMAND_OPTION) == 0;
+    if (inherits ? !main_inherit(&options, &argc, &argv, &error)
+                 : !cli_options_init(&options, &error) || !cli_config_take(&options, NULL, &error))
         return cli_fail_start(argc, argv, CLI_USAGE, error.text);
     while (at < argc && (argv[at][0] == '-' || argv[at][0] == '@')) {
         if (argv[at][0] == '@') {

@@ -68,8 +68,13 @@ static bool cli_options_uri(struct cli_options *options, const char *value, stru
     struct bytes nodes;
     if (strchr(value, '@') != NULL) /* it has a password */
         options->password_file[0] = options->password_command[0] = '\0';
-    return uri_parse(value, &nodes, &options->client, error) &&
-           (nodes.len == 0 || seeds_parse(nodes, &options->seeds, error));
+    if (!uri_parse(value, &nodes, &options->client, error))
+        return false;
+    if (strncasecmp(value, "rediss:", 7) == 0)
+        cli_options_remember(options, "--tls", NULL);
+    if (options->client.user[0] != '\0')
+        cli_options_remember(options, "--user", options->client.user);
+    return nodes.len == 0 || seeds_parse(nodes, &options->seeds, error);
 }
 
 static bool cli_options_map(struct cli_options *options, const char *value, struct error *error)
@@ -294,8 +299,17 @@ int cli_options_find(
     return CLI_OPTION_UNKNOWN;
 }
 
+static bool cli_options_has_word(const char *text, const char *word)
+{
+    for (const char *at = strstr(text, word); at != NULL; at = strstr(at + 1, word))
+        if (at[strlen(word)] == ' ' || at[strlen(word)] == '\0')
+            return true;
+    return false;
+}
+
 void cli_options_remember(struct cli_options *options, const char *word, const char *value)
 {
+    static const char too_long[] = " YOUR-OPTIONS";
     char *again = options->client.again;
     size_t before = strlen(again);
     struct buffer text = { 0 };
@@ -307,9 +321,11 @@ void cli_options_remember(struct cli_options *options, const char *word, const c
     }
     buffer_terminate(&text);
     /* Given twice, an option must leave the same bytes: see cli_same_connection. */
-    if (before + text.len < sizeof options->client.again && strstr(again, text.data) == NULL) {
-        memcpy(again + before, text.data, text.len);
-        again[before + text.len] = '\0';
+    if (!cli_options_has_word(again, text.data) && strcmp(again, too_long) != 0) {
+        if (before + text.len < sizeof options->client.again)
+            memcpy(again + before, text.data, text.len + 1);
+        else /* a command that lacks some of them would connect in another way */
+            strcpy(again, too_long);
     }
     buffer_free(&text);
 }

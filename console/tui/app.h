@@ -66,6 +66,7 @@ struct tui {
     uint64_t letters_kept; /* model->log.total when the letters of shards were last remembered */
     struct prompt *prompt;
     const struct tui_commands *commands; /* NULL: there is only a recording */
+    struct bytes inherited;              /* see struct tui_options */
     struct redis_commands *redis_commands;
     struct watched_node *watched_node;
     struct programs *programs;

@@ -12,13 +12,16 @@
 #include "console/tui/output.h"
 #include "console/tui/past.h"
 #include "console/tui/scroll.h"
+#include "console/tui/tui.h"
 #include <errno.h>
 #include <event2/event.h>
+#include <fcntl.h>
 #include <ncurses.h>
 #include <pty.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/mman.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -165,23 +168,19 @@ static void program_ready(evutil_socket_t fd, short what, void *context)
     tui_redraw(program->tui);
 }
 
-/* Replaces the process by slotctl. The password is in the environment, where other users don't see
- * it. */
-static void program_exec(const struct client_options *options, struct words *line)
+/* Replaces the process by slotctl, which reads all that it needs from the file. */
+static void program_exec(int file)
 {
-    char **argv = memory_alloc_zeroed(line->count + 1, sizeof *argv);
-    for (size_t i = 0; i < line->count; i++)
-        argv[i] = memory_copy_as_text(line->items[i].data, line->items[i].len);
-    if (options->password[0] != '\0')
-        setenv("SLOTCTL_AUTH", options->password, 1);
-    setenv("NO_COLOR", "1", 1);
-    close_range(STDERR_FILENO + 1, ~0U, 0);
-    execv("/proc/self/exe", argv);
+    char *argv[] = { "slotctl", TUI_COMMAND_OPTION, NULL };
+    if (dup2(file, TUI_COMMAND_FD) == TUI_COMMAND_FD && fcntl(TUI_COMMAND_FD, F_SETFD, 0) == 0) {
+        close_range(TUI_COMMAND_FD + 1, ~0U, 0);
+        execv("/proc/self/exe", argv);
+    }
     fprintf(stderr, "slotctl can't be started: %s\n", strerror(errno));
     _exit(1);
 }
 
-static bool program_spawn(struct program *program, struct words *line)
+static bool program_spawn(struct program *program, int file)
 {
     struct winsize size = { .ws_row = 24, .ws_col = (unsigned short)program->output.columns };
     sigset_t none, before;
@@ -189,7 +188,7 @@ static bool program_spawn(struct program *program, struct words *line)
     sigprocmask(SIG_SETMASK, &none, &before);
     program->pid = forkpty(&program->terminal, NULL, NULL, &size);
     if (program->pid == 0)
-        program_exec(client_options(program->tui->client), line);
+        program_exec(file);
     sigprocmask(SIG_SETMASK, &before, NULL);
     if (program->pid < 0)
         return false;
@@ -409,30 +408,40 @@ void program_show_last(struct tui *tui)
         program_show_page(tui, 0);
 }
 
-static void program_write_line(
-    struct tui *tui, const struct bytes *words, size_t count, struct buffer *line, char *title)
+static void program_write_title(const struct bytes *words, size_t count, char *title)
 {
-    struct buffer typed = { 0 }, shown = { 0 };
-    for (size_t i = 0; i < count; i++) {
-        buffer_append_char(&typed, ' ');
-        words_quote(&typed, words[i]);
+    struct buffer shown = { 0 };
+    for (size_t i = 0; i < count && shown.len <= PROGRAM_TITLE; i++) {
         buffer_append_char(&shown, ' ');
         words_quote(&shown, secret_words_has(words, i) ? BYTES("*") : words[i]);
     }
-    buffer_terminate(&typed);
     buffer_terminate(&shown);
     text_print(title, PROGRAM_TITLE, "%s", shown.data + 1);
     buffer_free(&shown);
+}
+
+/* Returns a file in memory with what TUI_COMMAND_OPTION describes; -1: errno says why not. */
+static int program_write_file(const struct tui *tui, const struct bytes *words, size_t count)
+{
     const struct address *node = &tui->live->nodes[model_any_node(tui->live)]->address;
-    buffer_printf(line, "%s%s%s", client_command(tui->client, node).text,
-        client_options(tui->client)->read_only ? " --read-only" : "", typed.data);
-    buffer_free(&typed);
+    struct buffer text = { 0 };
+    buffer_append(&text, tui->inherited.data, tui->inherited.len);
+    buffer_append(&text, node, sizeof *node);
+    for (size_t i = 0; i < count; i++) {
+        buffer_append(&text, words[i].data, words[i].len);
+        buffer_append_char(&text, '\0');
+    }
+    int file = memfd_create("command", MFD_CLOEXEC);
+    if (file >= 0 && pwrite(file, text.data, text.len, 0) != (ssize_t)text.len) {
+        close(file);
+        file = -1;
+    }
+    buffer_free(&text);
+    return file;
 }
 
 bool program_run(struct tui *tui, const struct bytes *words, size_t count)
 {
-    struct buffer text = { 0 };
-    struct words line = { 0 };
     if (past_is_shown(tui->past)) {
         tui_show_message(tui, MODEL_BAD, "you are viewing a recording: commands can't be run");
         return false;
@@ -446,12 +455,14 @@ bool program_run(struct tui *tui, const struct bytes *words, size_t count)
     program->started = client_wall_clock();
     program->terminal = -1;
     output_init(&program->output, COLS - 2);
-    program_write_line(tui, words, count, &text, program->title);
-    bool started = words_split(buffer_bytes(&text), &line) && program_spawn(program, &line);
-    words_free(&line);
-    buffer_free(&text);
+    program_write_title(words, count, program->title);
+    int file = program_write_file(tui, words, count);
+    bool started = file >= 0 && program_spawn(program, file);
+    int why = errno;
+    if (file >= 0)
+        close(file);
     if (!started) {
-        tui_show_message(tui, MODEL_BAD, "the command can't be started: %s", strerror(errno));
+        tui_show_message(tui, MODEL_BAD, "the command can't be started: %s", strerror(why));
         program->pid = 0;
         program_free(program);
         return false;

@@ -221,6 +221,7 @@ int tui_run(const struct tui_options *options, char next[SAVED_NAME_MAX])
     struct tui tui = { .name = options->name,
         .client = options->client,
         .commands = options->commands,
+        .inherited = options->inherited,
         .model = options->model,
         .live = options->model,
         .letters_kept = UINT64_MAX };

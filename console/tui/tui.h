@@ -2,6 +2,7 @@
 #ifndef CONSOLE_TUI_TUI_H
 #define CONSOLE_TUI_TUI_H
 
+#include "common/bytes.h"
 #include "console/client/saved.h"
 #include <stdbool.h>
 
@@ -18,6 +19,12 @@ struct tui_commands {
     const char *(*usage)(const char *name);
 };
 
+/* Such a process has this as its only argument, because every user can see arguments, and they may
+ * have passwords. It reads from the descriptor: tui_options.inherited, the struct address of a node,
+ * and the words of the command, each with a NUL byte behind it. */
+#define TUI_COMMAND_OPTION "--from-dashboard"
+enum { TUI_COMMAND_FD = 3 };
+
 struct tui_options {
     struct client *client;
     /* One of these; the caller frees it afterwards. */
@@ -27,7 +34,8 @@ struct tui_options {
     const char *theme;           /* a name of the table in theme.c; NULL: the first */
     bool no_mouse;               /* the terminal keeps the mouse, for selecting text */
     const struct tui_commands *commands; /* NULL: a recording is shown, and no command can run */
-    const char *message;                 /* shown at first; NULL: none */
+    struct bytes inherited; /* the options of these commands; must outlive the dashboard */
+    const char *message;    /* shown at first; NULL: none */
 };
 
 /* Runs the dashboard on standard input and output until the user quits, and runs the event loop of

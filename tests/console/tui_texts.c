@@ -47,6 +47,30 @@ Test(tui_texts, a_long_command_runs_as_a_whole)
     quit(terminal);
 }
 
+/* Commands connect as the dashboard does, however its options were given and however long they
+ * are. Other users see none of their words. */
+Test(tui_texts, commands_have_the_options_of_the_dashboard)
+{
+    struct node *node = node_start_owner("");
+    node_expect(node, "OK", "ACL SETUSER ann on >word ~* +@all");
+    struct terminal *terminal = terminal_start(
+        100, 24, "", "%s -u redis://ann:word@127.0.0.1:%d", console_path(), node_port(node));
+    terminal_wait(terminal, SHOW_MS, "16384");
+    press(terminal, ":", ":");
+    enter(terminal, "acl whoami", "done");
+    terminal_wait(terminal, SHOW_MS, "\"ann\"");
+    press(terminal, "Escape :", ":");
+    enter(terminal, "config set masterauth secret", "Change it?");
+    const char *arguments;
+    shell_run(SHOW_MS, &arguments,
+        "f=$(grep -ls '^PPid:.%d$' /proc/[0-9]*/status); tr '\\0' ' ' <${f%%status}cmdline",
+        terminal_process(terminal));
+    cr_expect_str_eq(arguments, "slotctl --from-dashboard ");
+    press(terminal, "Down Enter", "done");
+    node_expect(node, "[masterauth, secret]", "CONFIG GET masterauth");
+    terminal_end(terminal);
+}
+
 /* The slots, the weights and the search that are typed behind : may be long, too. */
 Test(tui_texts, a_long_list_of_slots_is_marked)
 {
@@ -144,10 +168,11 @@ Test(tui_texts, a_text_that_cannot_be_taken_is_refused)
     press_away(terminal, "Escape", "several lines");
     press(terminal, ":", ":");
     terminal_type(terminal, "set a ");
-    terminal_paste(terminal, text, 200000); /* no process can have such an argument */
-    press(terminal, "Enter", "Argument list too long");
-    press_away(terminal, "Escape", "Argument list too long");
     node_expect(node, "old", "GET a");
+    terminal_paste(terminal, text, 200000); /* more than an argument of a process can have */
+    press(terminal, "Enter", "done");
+    press_away(terminal, "Escape", "done");
+    node_expect(node, "200000", "STRLEN a");
     press(terminal, "/", "shows only rows that contain this");
     terminal_paste(terminal, text, 1000);
     press(terminal, "Enter", "the input is too long");
