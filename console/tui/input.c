@@ -14,6 +14,7 @@
 #include "console/tui/prompt.h"
 #include "console/tui/screen.h"
 #include "console/tui/terminal.h"
+#include <limits.h>
 #include <ncurses.h>
 #include <signal.h>
 #include <sys/ioctl.h>
@@ -202,32 +203,30 @@ static void input_read_mouse(struct tui *tui)
 
 /* --- Keys --- */
 
-/* status: KEY_CODE_YES where `input` is the number of a function key, OK where it is a
- * character. */
-static void input_take_key(struct tui *tui, int status, wint_t input)
+/* key: a byte, or above UCHAR_MAX the number of a function key. Characters come byte by byte, as
+ * they are sent to the nodes: ncurses would drop those that the locale doesn't have. */
+static void input_take_key(struct tui *tui, int key)
 {
-    int key = (int)input;
-    wchar_t character = status == OK ? (wchar_t)input : 0;
     /* Views know what is under the cursor only when they have been drawn. */
     if (tui->undrawn)
         screen_draw(tui);
-    if (status == KEY_CODE_YES && key == KEY_MOUSE) {
+    if (key == KEY_MOUSE) {
         input_read_mouse(tui);
         return;
     }
-    if (status == OK && key == CTRL_Z) {
+    if (key == CTRL_Z) {
         raise(SIGTSTP); /* tui_signal_came handles it */
         return;
     }
-    if (key == '\n' || (status == KEY_CODE_YES && key == KEY_ENTER))
+    if (key == '\n' || key == KEY_ENTER)
         key = '\r';
-    if (status == OK && (key == DELETE || key == BACKSPACE))
+    if (key == DELETE || key == BACKSPACE)
         key = KEY_BACKSPACE;
     /* Keys that were typed before a dialog could be seen are no answer to it. */
-    if ((key == KEY_RESIZE && status == KEY_CODE_YES) || tui->dialog_opened)
+    if (key == KEY_RESIZE || tui->dialog_opened)
         return;
-    if (status == OK && key > DELETE && !prompt_is_open(tui->prompt))
-        return; /* no binding has such a character, and its number may be that of a function key */
+    if (key > DELETE && key <= UCHAR_MAX && !prompt_is_open(tui->prompt))
+        return; /* no binding has such a character */
     if (screen_is_too_small()) {
         if (key == 'q')
             action_quit(tui);
@@ -235,7 +234,7 @@ static void input_take_key(struct tui *tui, int status, wint_t input)
     }
     if (prompt_is_open(tui->prompt)) {
         tui->message[0] = '\0';
-        prompt_key(tui->prompt, tui, key, key < ' ' || status != OK ? 0 : character);
+        prompt_key(tui->prompt, tui, key);
     } else {
         input_press(tui, key);
     }
@@ -255,6 +254,8 @@ static bool input_take_paste(struct tui *tui)
         i += is_return && i + 1 < text->len && text->data[i + 1] == '\n';
     }
     len -= len > 0 && text->data[len - 1] == '\n';
+    if (text->len > PROMPT_MAX) /* its end is missing, so it must stay too long */
+        len = text->len;
     if (prompt_is_open(tui->prompt))
         prompt_paste(tui->prompt, tui, (struct bytes){ text->data, len });
     else if (!tui->dialog_opened)
@@ -281,37 +282,32 @@ static void input_draw(struct tui *tui)
  * C. Its characters are no keys that the user has pressed. False: it was the Esc key. */
 static bool input_skip_sequence(void)
 {
-    wint_t next, input;
-    int status = get_wch(&next);
-    if (status == OK && next == '[') {
-        int more = get_wch(&input);
+    int next = getch();
+    if (next == '[') {
+        int more = getch();
         bool sequence = more != ERR;
-        while (more == OK && (input < '@' || input == '['))
-            more = get_wch(&input);
+        while (more != ERR && (more < '@' || more == '['))
+            more = getch();
         if (sequence)
             return true;
     }
-    if (status == OK)
-        unget_wch((wchar_t)next);
-    else if (status == KEY_CODE_YES)
-        ungetch((int)next);
+    if (next != ERR)
+        ungetch(next);
     return false;
 }
 
 bool input_read(struct tui *tui)
 {
-    int waiting = 0, status;
-    wint_t input;
+    int waiting = 0, key;
     bool any = tui->pasting;
     tui->dialog_opened = false;
     if (ioctl(STDIN_FILENO, FIONREAD, &waiting) != 0 || waiting == 0)
         return false;
-    while (!tui->ended && (!tui->pasting || input_take_paste(tui)) &&
-           (status = get_wch(&input)) != ERR) {
-        if (status == KEY_CODE_YES && input == TERMINAL_PASTE)
+    while (!tui->ended && (!tui->pasting || input_take_paste(tui)) && (key = getch()) != ERR) {
+        if (key == TERMINAL_PASTE)
             tui->pasting = true;
-        else if (status != OK || input != KEY_ESCAPE || !input_skip_sequence())
-            input_take_key(tui, status, input);
+        else if (key != KEY_ESCAPE || !input_skip_sequence())
+            input_take_key(tui, key);
         any = true;
     }
     if (any && !tui->ended)

@@ -1,5 +1,5 @@
 /* Edits one line: Left, Right, Home, End, Backspace and Ctrl-U work as in a shell, and Up and Down
- * go through the history. The text is kept in the locale's encoding.
+ * go through the history. The text is kept as the terminal sends it.
  *
  * What is typed may be a command or the name of a key, so half of it would do harm. If a part can't
  * be taken, Enter has no effect until the user begins again. */
@@ -136,15 +136,6 @@ static void prompt_insert(struct prompt *prompt, struct bytes text)
     buffer_terminate(all);
 }
 
-static void prompt_type(struct prompt *prompt, wchar_t character)
-{
-    char bytes[MB_LEN_MAX];
-    mbstate_t state = { 0 };
-    size_t n = wcrtomb(bytes, character, &state);
-    if (n != (size_t)-1)
-        prompt_insert(prompt, (struct bytes){ bytes, n });
-}
-
 static void prompt_erase(struct prompt *prompt)
 {
     struct buffer *all = &prompt->text;
@@ -178,7 +169,7 @@ static void prompt_cancel(struct prompt *prompt, struct tui *tui)
     prompt_close(prompt);
 }
 
-static void prompt_edit(struct prompt *prompt, struct tui *tui, int key, wchar_t character)
+static void prompt_edit(struct prompt *prompt, struct tui *tui, int key)
 {
     switch (key) {
     case KEY_BACKSPACE:
@@ -214,8 +205,8 @@ static void prompt_edit(struct prompt *prompt, struct tui *tui, int key, wchar_t
         }
         break;
     default:
-        if (character >= L' ')
-            prompt_type(prompt, character);
+        if (key >= ' ' && key <= UCHAR_MAX)
+            prompt_insert(prompt, (struct bytes){ &(char){ (char)key }, 1 });
     }
 }
 
@@ -225,14 +216,14 @@ static void prompt_tell(const struct prompt *prompt, struct tui *tui)
         prompt->kind->changed(tui, prompt->context, prompt->text.data);
 }
 
-void prompt_key(struct prompt *prompt, struct tui *tui, int key, wchar_t character)
+void prompt_key(struct prompt *prompt, struct tui *tui, int key)
 {
     if (key == '\r' && prompt->refused == NULL) {
         prompt_run(prompt, tui);
     } else if (key == KEY_ESCAPE || (key == KEY_BACKSPACE && prompt->text.len == 0)) {
         prompt_cancel(prompt, tui);
     } else {
-        prompt_edit(prompt, tui, key, character);
+        prompt_edit(prompt, tui, key);
         prompt_tell(prompt, tui);
     }
 }

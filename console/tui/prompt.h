@@ -35,8 +35,8 @@ bool prompt_is_open(const struct prompt *prompt);
 void prompt_open(
     struct prompt *prompt, const struct prompt_kind *kind, const char *text, void *context);
 void prompt_close(struct prompt *prompt);
-/* Gets all keys while the prompt is open. character: what the key types; 0: nothing. */
-void prompt_key(struct prompt *prompt, struct tui *tui, int key, wchar_t character);
+/* Gets all keys while the prompt is open. A character comes byte by byte. */
+void prompt_key(struct prompt *prompt, struct tui *tui, int key);
 /* Inserts text that was pasted, with '\n' between its lines. */
 void prompt_paste(struct prompt *prompt, struct tui *tui, struct bytes text);
 /* Draws the prompt and moves the terminal's cursor into it. */

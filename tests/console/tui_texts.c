@@ -47,6 +47,23 @@ Test(tui_texts, a_long_command_runs_as_a_whole)
     quit(terminal);
 }
 
+/* As with ssh to a host that lacks the locale of the terminal. */
+Test(tui_texts, characters_are_typed_in_any_locale)
+{
+    static const char *const locales[] = { "LC_ALL=C", "LC_ALL=C.UTF-8" };
+    struct node *node = node_start_owner("");
+    for (int i = 0; i < 2; i++) {
+        node_expect(node, "OK", "MSET {a}caf 1 {a}caf\xc3\xa9 2");
+        struct terminal *terminal =
+            terminal_start(100, 24, locales[i], "%s -p %d", console_path(), node_port(node));
+        terminal_wait(terminal, SHOW_MS, "16384");
+        press(terminal, ":", ":");
+        enter(terminal, "del {a}caf\xc3\xa9", "done");
+        node_expect(node, "[1, (nil)]", "MGET {a}caf {a}caf\xc3\xa9");
+        terminal_end(terminal);
+    }
+}
+
 /* Commands connect as the dashboard does, however its options were given and however long they
  * are. Other users see none of their words. */
 Test(tui_texts, commands_have_the_options_of_the_dashboard)
@@ -173,6 +190,13 @@ Test(tui_texts, a_text_that_cannot_be_taken_is_refused)
     press(terminal, "Enter", "done");
     press_away(terminal, "Escape", "done");
     node_expect(node, "200000", "STRLEN a");
+    node_expect(node, "OK", "SET a old");
+    press(terminal, "e", "new value: old");
+    press_away(terminal, "C-u", "new value: old");
+    text[1 << 20] = '\n'; /* the first byte too many, which looks like the end of the text */
+    terminal_paste(terminal, text, TOO_LONG);
+    press(terminal, "Enter", "this is too long for here");
+    press_away(terminal, "Escape", "this is too long for here");
     press(terminal, "/", "shows only rows that contain this");
     terminal_paste(terminal, text, 1000);
     press(terminal, "Enter", "the input is too long");
