@@ -34,7 +34,7 @@ enum event_file_lock { LOCK_SHARED_EVENTS, LOCK_CHANGES };
 struct event_file {
     struct model *model;
     int fd;           /* -1: not open */
-    bool failed;      /* it can't be opened */
+    bool failed;      /* the last attempt to open or to write it */
     char head[HEAD];  /* as it is in the file */
     uint64_t written; /* model->log.total, when last written */
     bool writes_all;  /* has the lock of the shared events */
@@ -278,20 +278,38 @@ static void event_file_shorten(const struct event_file *file)
     free((char *)text.data);
 }
 
-/* All that can go wrong with one write is that events are missing later. */
-static void event_file_append(struct event_file *file, const struct buffer *lines)
+/* On a full disk, a part may be written without an error. */
+static bool event_file_write_at(const struct event_file *file, struct bytes text, off_t at)
+{
+    for (size_t done = 0; done < text.len;) {
+        ssize_t written = pwrite(file->fd, text.data + done, text.len - done, at + (off_t)done);
+        if (written <= 0)
+            return false;
+        done += (size_t)written;
+    }
+    return true;
+}
+
+/* Writes all lines or none. */
+static bool event_file_append(
+    struct event_file *file, const struct buffer *lines, struct error *error)
 {
     char head[HEAD];
     event_file_make_head(file->model, head);
-    if (memcmp(head, file->head, HEAD) != 0) {
-        memcpy(file->head, head, HEAD);
-        (void)!pwrite(file->fd, head, HEAD, 0);
-    }
+    if (memcmp(head, file->head, HEAD) != 0 &&
+        !event_file_write_at(file, (struct bytes){ head, HEAD }, 0))
+        return error_set(error, "can't write their file: %s", strerror(errno));
+    memcpy(file->head, head, HEAD);
     off_t end = lseek(file->fd, 0, SEEK_END);
-    if (lines->len > 0 && end >= HEAD)
-        (void)!write(file->fd, lines->data, lines->len);
+    end = end > HEAD ? end : HEAD;
+    if (!event_file_write_at(file, buffer_bytes(lines), end)) {
+        error_set(error, "can't write their file: %s", strerror(errno));
+        (void)!ftruncate(file->fd, end);
+        return false;
+    }
     if (end > HEAD + EVENTS_BYTES)
         event_file_shorten(file);
+    return true;
 }
 
 static void event_file_add_line(struct buffer *lines, const struct model_event *event)
@@ -316,27 +334,31 @@ static bool event_file_has(
     return false;
 }
 
-static void event_file_write(struct event_file *file)
+/* What can't be written is tried again the next time. */
+static bool event_file_write(struct event_file *file, struct error *error)
 {
     const struct model_log *log = &file->model->log;
     struct buffer lines = { 0 };
     if (file->written == log->total || !event_file_set_lock(file, LOCK_CHANGES, F_WRLCK))
-        return;
+        return true;
     bool all = event_file_set_lock(file, LOCK_SHARED_EVENTS, F_WRLCK);
     size_t count = 0;
     struct model_event *others = all && !file->writes_all ? event_file_load(file, &count) : NULL;
-    file->writes_all = all;
     for (size_t ago = MODEL_EVENTS_MAX; ago-- > 0;) {
         const struct model_event *event = model_log_at(log, ago);
         if (event != NULL && event->number > file->written &&
             (all || event->kind == MODEL_EVENT_OPERATION) && !event_file_has(others, count, event))
             event_file_add_line(&lines, event);
     }
-    event_file_append(file, &lines);
+    bool written = event_file_append(file, &lines, error);
     event_file_set_lock(file, LOCK_CHANGES, F_UNLCK);
-    file->written = log->total;
+    if (written) {
+        file->writes_all = all;
+        file->written = log->total;
+    }
     free(others);
     buffer_free(&lines);
+    return written;
 }
 
 /* --- The whole --- */
@@ -349,18 +371,17 @@ struct event_file *event_file_new(struct model *model)
     return file;
 }
 
-bool event_file_update(struct event_file *file, struct error *error)
+enum event_file_news event_file_update(struct event_file *file, struct error *error)
 {
-    if (file->fd >= 0) {
-        event_file_write(file);
-    } else if (!file->failed && file->model->rounds > 0 && file->model->covered > 0) {
-        file->failed = !event_file_open(file, error);
-        if (file->failed)
-            return false;
+    bool failed_before = file->failed;
+    if (file->fd < 0 && (file->model->rounds == 0 || file->model->covered == 0))
+        return EVENT_FILE_AS_BEFORE;
+    if (file->fd < 0 && event_file_open(file, error))
         event_file_fill_log(file);
-        event_file_write(file);
-    }
-    return true;
+    file->failed = file->fd < 0 || !event_file_write(file, error);
+    return file->failed == failed_before ? EVENT_FILE_AS_BEFORE
+           : file->failed                ? EVENT_FILE_FAILS
+                                         : EVENT_FILE_WORKS_AGAIN;
 }
 
 void event_file_pause(struct event_file *file)
@@ -371,10 +392,11 @@ void event_file_pause(struct event_file *file)
 
 void event_file_free(struct event_file *file)
 {
+    struct error error;
     if (file == NULL)
         return;
     if (file->fd >= 0) {
-        event_file_write(file);
+        event_file_write(file, &error);
         close(file->fd);
     }
     free(file);

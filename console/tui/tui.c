@@ -64,8 +64,6 @@ static void tui_give_memory_back(void)
         malloc_trim(0);
 }
 
-/* Ages and the time of day grow even if nothing happens. Mostly new figures have just been drawn, and
- * these with them. */
 static void tui_remember_letters(struct tui *tui)
 {
     if (tui->live == NULL || tui->live->rounds == 0 || tui->live->log.total == tui->letters_kept)
@@ -74,15 +72,26 @@ static void tui_remember_letters(struct tui *tui)
     shard_letters_remember(tui->live);
 }
 
+static void tui_keep_events(struct tui *tui)
+{
+    struct error error;
+    enum event_file_news news =
+        tui->event_file != NULL ? event_file_update(tui->event_file, &error) : EVENT_FILE_AS_BEFORE;
+    if (news == EVENT_FILE_FAILS)
+        tui_show_message(tui, MODEL_NEUTRAL, "events aren't kept for later: %s", error.text);
+    else if (news == EVENT_FILE_WORKS_AGAIN)
+        tui_show_message(tui, MODEL_GOOD, "events are kept again");
+}
+
+/* Ages and the time of day grow even if nothing happens. Mostly new figures have just been drawn, and
+ * these with them. */
 static void tui_tick_fired(evutil_socket_t fd, short what, void *context)
 {
     struct tui *tui = context;
-    struct error error;
     past_tick(tui->past);
     tui_give_memory_back();
     tui_remember_letters(tui);
-    if (tui->event_file != NULL && !event_file_update(tui->event_file, &error))
-        tui_show_message(tui, MODEL_NEUTRAL, "events can't be saved: %s", error.text);
+    tui_keep_events(tui);
     if (tui->quits && jobs_running(tui->jobs) == NULL)
         tui_end(tui, tui->exit_code);
     if (client_now() - tui->drawn_at >= TICK_MS * 9 / 10)

@@ -6,6 +6,7 @@
 #include "tests/support/scratch.h"
 #include "tests/support/shell.h"
 #include "tests/support/slotctl.h"
+#include "tests/support/small_disk.h"
 #include "tests/support/wait.h"
 #include <criterion/criterion.h>
 #include <signal.h>
@@ -404,6 +405,25 @@ Test(tui_views, events_are_kept)
     press(terminals[0], "Escape [", "paused at");
     terminal_wait(terminals[0], SHOW_MS, first);
     quit(terminals[0]);
+}
+
+/* The disk is full when the dashboard starts. */
+Test(tui_views, events_are_kept_when_the_disk_has_room_again)
+{
+    const char *disk = small_disk_mount(256);
+    small_disk_fill(disk);
+    setenv("XDG_STATE_HOME", disk, 1);
+    struct node *node = node_start_owner("");
+    struct terminal *terminal =
+        terminal_start(120, 30, "", "%s -p %d", console_path(), node_port(node));
+    terminal_wait(terminal, SHOW_MS, "16384");
+    node_expect(node, "OK", "CLUSTER DELSLOTS 77");
+    terminal_wait(terminal, SHOW_MS, "No space left on device");
+    terminal_wait(terminal, SHOW_MS, "slot 77 has no owner");
+    cr_assert_eq(unlink(scratch_printf("%s/filler", disk)), 0);
+    terminal_wait(terminal, SHOW_MS, "events are kept again");
+    wait_until(SHOW_MS, count_text(kept_events(), "slot 77 has no owner") > 0);
+    quit(terminal);
 }
 
 /* A recording of a failover, in the dashboard and as text; and the same in the dashboard's own last
