@@ -2,6 +2,7 @@
  * what has changed. Slots that have been moved are no longer marked, so that the marked slots are
  * those still to be moved. */
 #include "console/tui/jobs.h"
+#include "console/client/read_only.h"
 
 #include "common/memory.h"
 #include "console/model/changes.h"
@@ -120,9 +121,14 @@ static void jobs_take_event(void *context, const struct operation_event *event)
 
 bool jobs_may_start(struct jobs *jobs)
 {
+    struct error error;
     if (past_is_shown(jobs->tui->past)) {
         tui_show_message(
             jobs->tui, MODEL_BAD, "you are viewing a recording: nothing can be changed");
+        return false;
+    }
+    if (!read_only_permits(client_options(jobs->tui->client), &error)) {
+        tui_show_message(jobs->tui, MODEL_BAD, "%s", error.text);
         return false;
     }
     if (jobs->operation == NULL)

@@ -26,7 +26,7 @@ struct job {
 
 struct jobs *jobs_new(struct tui *tui);
 void jobs_free(struct jobs *jobs);
-/* False, with a message, if an operation is running. */
+/* False, with a message, if an operation is running, the past is shown, or slotctl is read-only. */
 bool jobs_may_start(struct jobs *jobs);
 /* Starts the plan. False, with a message, if an operation is running. */
 bool jobs_start(struct jobs *jobs, const struct plan *plan);

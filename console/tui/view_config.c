@@ -1,6 +1,7 @@
 /* The directives of all nodes. They can be changed at all nodes or at one, and changes can be taken
  * back: operation/config_change.h. */
 #include "common/memory.h"
+#include "console/client/read_only.h"
 #include "console/model/format.h"
 #include "console/model/poll.h"
 #include "console/operation/config_change.h"
@@ -210,11 +211,20 @@ static bool view_config_is_free(struct tui *tui, void *state)
     return ((const struct view_config *)state)->change == NULL;
 }
 
+static bool view_config_may_change(struct tui *tui)
+{
+    struct error error;
+    bool permitted = read_only_permits(client_options(tui->client), &error);
+    if (!permitted)
+        tui_show_message(tui, MODEL_BAD, "%s", error.text);
+    return permitted;
+}
+
 static void view_config_edit(struct tui *tui, void *state)
 {
     static const struct prompt_kind kind = { "new value: ", .run = view_config_ask };
     const struct directive *directive = view_config_current(tui, state);
-    if (directive == NULL)
+    if (directive == NULL || !view_config_may_change(tui))
         return;
     char *value = memory_copy_as_text(directive->value.data, directive->value.len);
     prompt_open(
@@ -255,6 +265,8 @@ static void view_config_ask_to_undo(struct tui *tui, void *state)
 {
     struct error error;
     struct format moment;
+    if (!view_config_may_change(tui))
+        return;
     json_t *last = view_config_last_change(state, &error), *value;
     const char *id, *first = NULL;
     bool same = true;

@@ -147,12 +147,11 @@ Test(tui_keys, nothing_changes_with_read_only)
     press(terminal, ":", ":");
     enter(terminal, "acl setuser ann >word", "acl setuser ann *"); /* no password is shown */
     press_away(terminal, "Escape", "slotctl is in read-only mode");
-    press(terminal, "1 g f", "Fail over: ");
-    press(terminal, "Down Enter", "read-only mode");
+    press(terminal, "1 g f", "read-only here"); /* at once, without a plan */
+    press_away(terminal, "2", "read-only here");
+    press(terminal, "r", "read-only mode");
     press(terminal, "7", "acl-pubsub-default");
-    press(terminal, "e", "new value");
-    press(terminal, "C-u x Enter", "Change a directive");
-    press(terminal, "Down Enter", "read-only mode");
+    press(terminal, "e", "read-only mode");
     node_expect(node, "value", "GET a");
     cr_expect_eq(cluster_owner_of_slot(cluster, 0), first);
     quit(terminal);
