@@ -283,13 +283,32 @@ static uint64_t config_change_new_port(
         return node->address.port;
     if (strcmp(last, "port") == 0 && number_parse_unsigned(bytes_of(value), &port) && port > 0)
         return port;
-    if ((strcmp(last, "ip") == 0 || strcmp(last, "hostname") == 0) && value[0] != '\0')
+    if ((strncmp(last, "ip", 2) == 0 || strcmp(last, "hostname") == 0) && value[0] != '\0')
         *host = value;
     return node->address.port;
 }
 
+/* A node whose old value isn't known would be left out. */
+static bool config_change_check_values(const struct config_request *request, struct error *error)
+{
+    if (json_object_size(request->to) == 0)
+        return error_set(
+            error, "the value must be text in UTF-8; CONFIG SET takes any bytes, in slotctl call");
+    for (size_t i = 0; i < request->count; i++) {
+        const char *id = request->nodes[i].id.text;
+        if (json_object_get(request->to, id) != NULL && json_object_get(request->from, id) == NULL)
+            return error_set(error,
+                "%s doesn't answer, has no %.60s, or has a value that isn't UTF-8: set it at the "
+                "other nodes only",
+                request->nodes[i].name, request->directive);
+    }
+    return true;
+}
+
 bool config_change_check(const struct config_request *request, struct error *error)
 {
+    if (!config_change_check_values(request, error))
+        return false;
     if (!config_change_is_own(request->directive))
         return true;
     if (json_object_size(request->to) > 1 && config_change_is_uniform(request->to) &&
@@ -375,11 +394,13 @@ bool config_change_is_secret(const char *directive)
 bool config_change_is_own(const char *directive)
 {
     static const char *const own[] = { "aclfile", "appenddirname", "appendfilename", "bind",
-        "bus-port", "cluster-announce-bus-port", "cluster-announce-hostname", "cluster-announce-ip",
-        "cluster-announce-port", "cluster-announce-tls-port", "cluster-config-file", "cluster-port",
-        "dbfilename", "dir", "logfile", "pidfile", "port", "replica-announce-ip",
-        "replica-announce-port", "replicaof", "slave-announce-ip", "slave-announce-port", "slaveof",
-        "tls-port", "unixsocket" };
+        "bus-port", "cluster-announce-bus-port", "cluster-announce-client-ipv4",
+        "cluster-announce-client-ipv6", "cluster-announce-client-port",
+        "cluster-announce-client-tls-port", "cluster-announce-hostname",
+        "cluster-announce-human-nodename", "cluster-announce-ip", "cluster-announce-port",
+        "cluster-announce-tls-port", "cluster-config-file", "cluster-port", "dbfilename", "dir",
+        "logfile", "pidfile", "port", "replica-announce-ip", "replica-announce-port", "replicaof",
+        "slave-announce-ip", "slave-announce-port", "slaveof", "tls-port", "unixsocket" };
     for (size_t i = 0; i < sizeof own / sizeof *own; i++)
         if (strcmp(directive, own[i]) == 0)
             return true;

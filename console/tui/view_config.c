@@ -9,6 +9,7 @@
 #include "console/tui/choice_dialog.h"
 #include "console/tui/directives.h"
 #include "console/tui/page.h"
+#include "console/tui/program.h"
 #include "console/tui/prompt.h"
 #include "console/tui/views.h"
 #include <stdio.h>
@@ -163,20 +164,13 @@ static void view_config_set(struct tui *tui, void *context, int answer)
 {
     const struct config_wish *wish = context;
     struct view_config *view = tui->views[VIEW_CONFIG].state;
-    json_t *from = view_config_values(view, wish->directive), *to = json_object(), *value;
-    const char *id;
-    json_object_foreach(from, id, value)
-    {
-        if (answer < ONE_NODE || strcmp(id, wish->nodes[answer - ONE_NODE].text) == 0)
-            json_object_set_new(to, id, json_string(wish->value));
-    }
-    if (json_object_size(to) > 0)
-        view_config_start(view, &(struct config_request){ .directive = wish->directive,
-                                    .from = from,
-                                    .to = to,
-                                    .rewrite = answer == IN_FILES });
-    else
-        tui_show_message(tui, MODEL_BAD, "nothing was set, because the value is not valid UTF-8");
+    json_t *from = view_config_values(view, wish->directive), *to = json_object();
+    for (size_t i = 0; i < wish->count; i++)
+        if (answer < ONE_NODE || i == (size_t)(answer - ONE_NODE))
+            json_object_set_new(to, wish->nodes[i].text, json_string(wish->value));
+    view_config_start(view,
+        &(struct config_request){
+            .directive = wish->directive, .from = from, .to = to, .rewrite = answer == IN_FILES });
     json_decref(from);
     json_decref(to);
 }
@@ -261,6 +255,20 @@ static void view_config_undo(struct tui *tui, void *context, int answer)
     json_decref(last);
 }
 
+/* Whether a node announces another address than before the change. */
+static bool view_config_has_moved(const struct model *model, const json_t *change)
+{
+    char now[ADDRESS_TEXT_MAX];
+    for (size_t i = 0; i < model->node_count; i++) {
+        const json_t *before =
+            json_object_get(json_object_get(change, "addresses"), model->nodes[i]->id.text);
+        address_format(now, &model->nodes[i]->address);
+        if (json_is_string(before) && strcmp(json_string_value(before), now) != 0)
+            return true;
+    }
+    return false;
+}
+
 static void view_config_ask_to_undo(struct tui *tui, void *state)
 {
     struct error error;
@@ -272,6 +280,11 @@ static void view_config_ask_to_undo(struct tui *tui, void *state)
     bool same = true;
     if (last == NULL) {
         tui_show_message(tui, MODEL_NEUTRAL, "%s", error.text);
+        return;
+    }
+    if (view_config_has_moved(tui->model, last)) { /* the command looks for it at the old one */
+        program_run(tui, (struct bytes[]){ BYTES("config"), BYTES("undo") }, 2);
+        json_decref(last);
         return;
     }
     json_object_foreach(json_object_get(last, "values"), id, value)

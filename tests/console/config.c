@@ -1,4 +1,5 @@
 /* `slotctl config`: changes of directives, and how they are taken back. */
+#include "tests/support/dashboard.h"
 #include "tests/support/scratch.h"
 #include "tests/support/slotctl.h"
 #include "tests/support/wait.h"
@@ -39,6 +40,18 @@ static void nodes_keep_their_own_addresses(void)
     node_expect(b, "[cluster-announce-port, 0]", shown);
     wait_until(20000, is_announced(cluster, old));
 
+    /* The same with the key u of the dashboard. */
+    cr_assert_eq(slotctl(set, port, "cluster-announce-port", new, at_b), 0, "%s", slotctl_output);
+    wait_until(20000, is_announced(cluster, new));
+    struct terminal *terminal = terminal_start(100, 24, "", "%s -p %d", console_path(), port);
+    terminal_wait(terminal, SHOW_MS, scratch_printf(" %d ", new));
+    press(terminal, "7", "acl-pubsub-default");
+    press(terminal, "u", "Change it?");
+    press(terminal, "Down Enter", "done");
+    terminal_end(terminal);
+    node_expect(b, "[cluster-announce-port, 0]", shown);
+    wait_until(20000, is_announced(cluster, old));
+
     cr_assert_eq(slotctl(set, port, "port", new, scratch_printf("%s --rewrite", at_b)), 0, "%s",
         slotctl_output);
     wait_until(20000, is_announced(cluster, new));
@@ -69,6 +82,12 @@ static void changes_of_passwords_are_not_skipped(void)
     node_expect(a, "[maxmemory, 104857600]", shown);
     cr_expect_eq(slotctl("-p %d --yes config undo maxmemory", port), 0, "%s", slotctl_output);
     node_expect(a, "[maxmemory, 0]", shown);
+
+    /* Such values can't be kept either. No node is left out without a word. */
+    cr_expect_eq(slotctl("-p %d --yes config set masteruser a\xff", port), 2, "%s", slotctl_output);
+    node_expect(a, "OK", "CONFIG SET masteruser a\xff");
+    cr_expect_eq(slotctl("-p %d --yes config set masteruser ann", port), 2, "%s", slotctl_output);
+    node_expect(a, "OK", "CONFIG SET masteruser %s", "");
 
     /* From then on, the nodes let only those in who know it. */
     cr_expect_eq(slotctl("-p %d --yes config set requirepass word --rewrite", port), 0, "%s",
