@@ -200,6 +200,15 @@ static void status_write_table(
     }
 }
 
+/* What slotctl can't see; NULL: nothing. */
+static const char *status_unseen(const struct model *model)
+{
+    for (size_t i = 0; i < model->findings.count; i++)
+        if (model->findings.items[i]->row->limits_sight)
+            return model->findings.items[i]->text;
+    return NULL;
+}
+
 static void status_write_summary(
     const struct cli *cli, const struct model *model, struct buffer *out)
 {
@@ -292,6 +301,7 @@ static json_t *status_to_json(const struct model *model)
     }
     json_object_set_new(status, "verdict", json_string(model_level_text(model->verdict.level)));
     json_object_set_new(status, "text", json_string(model->verdict.text));
+    json_object_set_new(status, "unseen", json_pack("s?", status_unseen(model)));
     json_object_set_new(status, "shards", json_integer((json_int_t)model->shard_count));
     json_object_set_new(status, "slots_covered", json_integer(model->covered));
     json_object_set_new(status, "slots_served", json_integer(model->served));
@@ -313,6 +323,8 @@ static void status_print(struct cli *cli, const struct model *model, const char 
     buffer_append_text(&out, before);
     status_write_summary(cli, model, &out);
     status_write_table(cli, &out, rows, count);
+    if (status_unseen(model) != NULL)
+        buffer_printf(&out, "\nnote: %s\n", status_unseen(model));
     cli_print_buffer(cli, &out);
     free(rows);
     buffer_free(&out);
@@ -373,6 +385,7 @@ static int status_run(struct cli *cli, const struct cli_arguments *arguments)
 static const struct cli_field status_fields[] = {
     { "verdict", "waiting, OK, warning or FAIL" },
     { "text", "a summary of the most serious problem" },
+    { "unseen", "what the user may not see, in a sentence; or null" },
     { "shards", "number of shards" },
     { "slots_covered", "slots that have an owner" },
     { "slots_served", "slots that are being served" },

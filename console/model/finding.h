@@ -67,6 +67,7 @@ struct finding_row {
         const struct finding_row *row, const struct model *model, struct findings *findings);
     const char *clients; /* what clients notice of it, without a full stop */
     enum finding_place place;
+    bool limits_sight;  /* other findings may be missing because of it, so `status` shows it, too */
     bool needs_monitor; /* found only when the user has asked for hot keys, see load_sample.h */
 };
 

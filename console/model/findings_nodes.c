@@ -276,7 +276,7 @@ const struct finding_row findings_of_nodes[] = {
     { "node-refuses", FINDING_WARNING, 0, findings_find_refusing,
         "nothing, if their credentials are accepted", FINDING_AT_NODE },
     { "permission-missing", FINDING_NOTE, 0, findings_find_missing_permissions, "nothing",
-        FINDING_AT_NODE },
+        FINDING_AT_NODE, .limits_sight = true },
     { "node-loading", FINDING_WARNING, 0, findings_find_loading,
         "nothing for now: it serves no slots", FINDING_AT_NODE },
     { "slots-busy", FINDING_PROBLEM, 0, findings_find_busy_slots,

@@ -82,6 +82,7 @@ static void key_count_free_request(struct counting *counting)
 }
 
 static void key_count_take_keys(struct counting *counting, const redisReply *reply);
+static void key_count_take_stats(struct counting *counting, const redisReply *reply);
 
 static void key_count_answered(void *context, struct client_answer *answer)
 {
@@ -92,6 +93,9 @@ static void key_count_answered(void *context, struct client_answer *answer)
         count->model->nodes[node]->own_requests++;
     if (node != MODEL_NOBODY && counting->take == key_count_take_keys)
         permission_keep(count->model->nodes[node], PERMISSION_COUNT_KEYS,
+            reply_error_is(answer->reply, "NOPERM"));
+    if (node != MODEL_NOBODY && counting->take == key_count_take_stats)
+        permission_keep(count->model->nodes[node], PERMISSION_SLOT_STATS,
             reply_error_is(answer->reply, "NOPERM"));
     if (counting->previous != NULL)
         counting->previous->next = counting->next;

@@ -300,6 +300,7 @@ static void probe_take_cluster_info(void *context, struct client_answer *answer)
     } else if (reply_error_is(answer->reply, "NOPERM")) {
         probe->node->says_ok = true; /* it isn't known to be bad */
     }
+    permission_keep(probe->node, PERMISSION_STATE, reply_error_is(answer->reply, "NOPERM"));
     probe_count_answer(probe);
 }
 
@@ -443,6 +444,7 @@ static void probe_take_shards(void *context, struct client_answer *answer)
     struct buffer lost = { 0 };
     if (answer->error == NULL)
         probe_shards_write(answer->reply, &lost);
+    permission_keep(probe->node, PERMISSION_SHARDS, reply_error_is(answer->reply, "NOPERM"));
     model_shards_add_lost(probe->probing->model, buffer_bytes(&lost));
     if (lost.len > 0)
         probe_record(probe, RECORDING_SHARDS, buffer_bytes(&lost));

@@ -76,8 +76,11 @@ static void says_what_the_user_may_not_see(void)
     node_expect(cluster->nodes[1], "OK",
         "ACL SETUSER default -config -cluster +cluster|nodes +cluster|info");
     expect_found(port, "permission-missing", "note",
-        "1 of 3 nodes deny this user CONFIG GET, CLUSTER COUNTKEYSINSLOT; not checked: settings, "
-        "misplaced keys");
+        "1 of 3 nodes deny this user CONFIG GET, CLUSTER COUNTKEYSINSLOT");
+    cr_expect(slotctl_printed("; not checked: settings, misplaced keys"), "%s", slotctl_output);
+    node_expect(cluster->nodes[1], "OK", "ACL SETUSER default -cluster|info");
+    slotctl("-p %d status", node_port(cluster->nodes[1]));
+    cr_expect(slotctl_printed("CLUSTER INFO, CLUSTER SHARDS"), "%s", slotctl_output);
     node_expect(cluster->nodes[1], "OK", "ACL SETUSER default +@all");
     expect_over(port, "permission-missing");
 }
