@@ -364,6 +364,8 @@ static int status_run(struct cli *cli, const struct cli_arguments *arguments)
 {
     bool quiet = arguments->values[STATUS_QUIET] != NULL;
     cli->lines = arguments->values[STATUS_WATCH] != NULL;
+    if (cli->lines && quiet)
+        return cli_fail(cli, CLI_USAGE, "give --watch or --quiet, not both");
     if (cli->lines)
         cli->poll_ms = WATCH_MS;
     struct model *model = status_find_rates(cli);
