@@ -163,6 +163,29 @@ static void findings_find_slow_nodes(
     }
 }
 
+/* check doesn't look for a minute, so it gets what is known before that. */
+static void findings_find_slow_pings(
+    const struct finding_row *row, const struct model *model, struct findings *findings)
+{
+    struct format time;
+    for (int i = 0; i < (int)model->node_count; i++) {
+        const struct model_history *pings = &model->nodes[i]->latency_history;
+        if (model->nodes[i]->contact != MODEL_ANSWERED || pings->count < 2 || pings->count >= PINGS)
+            continue;
+        double least = model_history_at(pings, 0);
+        for (unsigned p = 1; p < pings->count; p++)
+            least = model_history_at(pings, p) < least ? model_history_at(pings, p) : least;
+        if (least <= SLOW_PING_MS)
+            continue;
+        struct finding *finding =
+            finding_add(findings, row, model, i, "%s has taken %s or more for each PING so far",
+                finding_node_name(model, i).text, format_duration(&time, (int64_t)least));
+        finding->once = true;
+        finding_advise(finding, "to see whether that lasts for a minute: %s watch",
+            finding_command(model, model->nodes[i]).text);
+    }
+}
+
 /* The mean of all other primaries; -1: there is none. */
 static double findings_mean_of_others(const struct model *model, const struct model_node *node,
     double (*load_of)(const struct model_node *node))
@@ -304,6 +327,7 @@ const struct finding_row findings_of_limits[] = {
         FINDING_IN_SLOW_LOG },
     { "slow-node", FINDING_WARNING, SLOW_MS, findings_find_slow_nodes, "high latency",
         FINDING_IN_SLOW_LOG },
+    { "slow-ping", FINDING_NOTE, 0, findings_find_slow_pings, "slow answers", FINDING_IN_SLOW_LOG },
     { "old-save", FINDING_WARNING, 0, findings_find_old_saves,
         "nothing, but a crash now would lose these changes", FINDING_AT_NODE },
     { "evicting", FINDING_NOTE, 0, findings_find_evictions, "keys disappear before they expire",

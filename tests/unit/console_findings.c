@@ -643,6 +643,21 @@ Test(console_findings, name_nodes_that_answer_slowly)
     cr_expect_null(fake_cluster_finding(model, "slow-node"));
 }
 
+Test(console_findings, name_slow_pings_at_once)
+{
+    fake_cluster_create(model, "0-5460", "10923-16383");
+    struct model_node *node = model->nodes[fake_cluster_find(model, 7002)];
+    answer_pings(node, 1, 450);
+    fake_cluster_update(model);
+    cr_expect_null(fake_cluster_finding(model, "slow-ping"), "once means nothing");
+    answer_pings(node, 1, 900);
+    fake_cluster_update(model);
+    cr_expect_not_null(fake_cluster_finding(model, "slow-ping"));
+    answer_pings(node, 1, 2);
+    fake_cluster_update(model);
+    cr_expect_null(fake_cluster_finding(model, "slow-ping"));
+}
+
 Test(console_findings, name_primaries_with_far_more_data)
 {
     static const int ports[] = { 7001, 7002, 7003 };
