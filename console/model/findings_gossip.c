@@ -19,11 +19,53 @@ static const struct finding *findings_slot_problem(const struct findings *findin
     return NULL;
 }
 
+/* Whether the node answers us and reaches the others, while none of them has a bus link to it. */
+static bool findings_is_unreachable(const struct model *model, int index)
+{
+    unsigned others = 0;
+    int64_t age;
+    if (!model->nodes[index]->member || model->nodes[index]->contact != MODEL_ANSWERED)
+        return false;
+    for (int i = 0; i < (int)model->node_count; i++) {
+        if (i == index || !model->nodes[i]->member || model->nodes[i]->contact != MODEL_ANSWERED)
+            continue;
+        enum model_opinion opinion = model_opinion(model, i, index, &age);
+        if ((opinion != MODEL_THINKS_NO_LINK && opinion != MODEL_THINKS_PFAIL) ||
+            model_opinion(model, index, i, &age) != MODEL_THINKS_OK)
+            return false;
+        others++;
+    }
+    return others > 0;
+}
+
+/* Clients are redirected to that address, too. It isn't the one at which we have reached the node,
+ * unless only the bus port is wrong. */
+static void findings_find_wrong_addresses(
+    const struct finding_row *row, const struct model *model, struct findings *findings)
+{
+    for (int i = 0; i < (int)model->node_count; i++) {
+        const struct model_node *node = model->nodes[i];
+        if (!findings_is_unreachable(model, i))
+            continue;
+        struct finding *finding = finding_add(findings, row, model, i,
+            "no other node can connect to %s at the address that it announces, %s:%u with the bus "
+            "port %u",
+            finding_node_name(model, i).text, node->announced.ip, node->announced.port,
+            node->announced.bus_port);
+        finding->explains = true;
+        if (node->slot_count > 0 && !address_equal(&node->announced, &node->address))
+            finding->severity = FINDING_PROBLEM;
+        finding_advise(finding, "set cluster-announce-ip and cluster-announce-bus-port there to an "
+                                "address at which the "
+                                "others reach it, or open its bus port in the firewall");
+    }
+}
+
 static void findings_find_suspected(
     const struct finding_row *row, const struct model *model, struct findings *findings)
 {
     for (int i = 0; i < (int)model->node_count; i++)
-        if (model->nodes[i]->health == MODEL_SUSPECTED)
+        if (model->nodes[i]->health == MODEL_SUSPECTED && !findings_is_unreachable(model, i))
             finding_advise(finding_add(findings, row, model, i,
                                "%s answers, but other nodes suspect that it is down",
                                finding_node_name(model, i).text),
@@ -102,7 +144,8 @@ struct findings_links {
     int unknown_node, no_link_node; /* one of them */
 };
 
-static struct findings_links findings_count_links(const struct model *model, int from)
+static struct findings_links findings_count_links(
+    const struct model *model, const struct findings *findings, int from)
 {
     struct findings_links links = { 0, 0, MODEL_NOBODY, MODEL_NOBODY };
     for (int about = 0; about < (int)model->node_count; about++) {
@@ -114,7 +157,8 @@ static struct findings_links findings_count_links(const struct model *model, int
         if (opinion == MODEL_THINKS_NOTHING || opinion == MODEL_THINKS_HANDSHAKE) {
             links.unknown++;
             links.unknown_node = about;
-        } else if (opinion == MODEL_THINKS_NO_LINK) {
+        } else if (opinion == MODEL_THINKS_NO_LINK &&
+                   finding_explaining(findings, &model->nodes[about]->id) == NULL) {
             links.no_link++;
             links.no_link_node = about;
         }
@@ -130,7 +174,7 @@ static void findings_find_strangers(
         if (!node->has_view || !node->member || node->contact != MODEL_ANSWERED ||
             model_is_forgotten(model, i))
             continue;
-        struct findings_links links = findings_count_links(model, i);
+        struct findings_links links = findings_count_links(model, findings, i);
         if (links.unknown > 0) {
             struct finding *finding = finding_add(findings, row, model, i,
                 "%s doesn't know %u other node%s, including %s", finding_node_name(model, i).text,
@@ -167,6 +211,9 @@ static void findings_find_equal_epochs(
 }
 
 const struct finding_row findings_of_gossip[] = {
+    { "wrong-address", FINDING_WARNING, GOSSIP_MS, findings_find_wrong_addresses,
+        "they can't follow redirects to this node, unless only its bus port is wrong",
+        FINDING_IN_GOSSIP },
     { "node-suspected", FINDING_WARNING, SUSPECTED_MS, findings_find_suspected,
         "nothing yet; if most primaries can't reach it, a replica takes over", FINDING_IN_GOSSIP },
     { "cluster-state-fail", FINDING_PROBLEM, GOSSIP_MS, findings_find_refusing_state,

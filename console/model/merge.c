@@ -245,6 +245,40 @@ static bool merge_is_hidden(const struct model *model, int index, int64_t wall)
     return hidden;
 }
 
+/* Whether the viewer has had no pong from a node for twice its node timeout, and still doesn't
+ * suspect it. Its other pongs tell the time, so clocks don't matter. */
+static bool merge_is_still_heard(
+    const struct model_node *viewer, const struct model_view_line *line)
+{
+    int64_t limit = 2 * setting_number(&viewer->settings, SETTING_NODE_TIMEOUT, 0);
+    if (limit == 0 || line->pong_received == 0 || (line->node->flags & NODE_PFAIL) != 0)
+        return false;
+    for (size_t i = 0; i < viewer->view.line_count; i++)
+        if (viewer->view.lines[i].pong_received - line->pong_received > limit)
+            return true;
+    return false;
+}
+
+/* Whether the node goes on sending to the others, of which none can connect to it. */
+static bool merge_only_sends(const struct model *model, int index)
+{
+    unsigned viewers = 0, hearing = 0;
+    if (model->nodes[index]->contact != MODEL_NO_CONNECTION ||
+        model->nodes[index]->address.port == 0)
+        return false;
+    for (int i = 0; i < (int)model->node_count; i++) {
+        const struct model_node *viewer = model->nodes[i];
+        if (i == index || !viewer->has_view || viewer->contact != MODEL_ANSWERED)
+            continue;
+        const struct model_view_line *line = model_find_line(model, i, index);
+        if (line != NULL && line->node->connected)
+            return false;
+        viewers += line != NULL;
+        hearing += line != NULL && merge_is_still_heard(viewer, line);
+    }
+    return 2 * hearing > viewers;
+}
+
 static bool merge_is_told_lag(const struct model_node *replica, int64_t now)
 {
     return replica->told_lag_at != 0 && now - replica->told_lag_at < TOLD_LAG_MS;
@@ -261,6 +295,10 @@ static enum model_health merge_node_health(
     node->unnoticed = silent && opinions.knowing > 0 && opinions.pfail + opinions.fail == 0;
     if (opinions.fail > 0 && (silent || 2 * opinions.fail > opinions.knowing))
         return MODEL_FAILED;
+    if (silent && merge_only_sends(model, index)) {
+        node->misplaced = true;
+        return MODEL_HIDDEN;
+    }
     if (silent)
         return opinions.pfail == 0 && merge_is_hidden(model, index, wall) ? MODEL_HIDDEN
                                                                           : MODEL_SILENT;

@@ -132,7 +132,7 @@ struct model_node {
     /* It doesn't answer us, and no other node reports it as pfail or fail: they may still reach it,
      * or may not have noticed yet. */
     bool unnoticed;
-    /* It is hidden, and its replicas can't connect to it either: the address that it announces is
+    /* It is hidden, and its replicas or all other nodes can't connect to it either: the address that it announces is
      * wrong. */
     bool misplaced;
     char trouble[400];   /* why it doesn't answer; empty: it does */

@@ -118,6 +118,19 @@ static void finds_a_wrong_announced_address(void)
 
 TEST_BOTH(console_findings, finds_a_wrong_announced_address)
 
+/* Here slotctl reaches the node, at the address that the user has given. */
+static void finds_a_wrong_address_of_the_first_node(void)
+{
+    struct cluster *cluster = cluster_start(3, 0, "cluster-node-timeout 60000\n");
+    int port = cluster_first_port(cluster);
+    node_expect(cluster->nodes[0], "OK", "CONFIG SET cluster-announce-ip 127.0.0.77");
+    expect_found(port, "wrong-address", "problem", "the address that it announces, 127.0.0.77");
+    cr_expect(slotctl_printed("\"problems\": 1"), "%s", slotctl_output);
+    cr_expect_not(slotctl_printed("has no bus link"), "%s", slotctl_output);
+}
+
+TEST_BOTH(console_findings, finds_a_wrong_address_of_the_first_node)
+
 /* Restarts the node without its nodes.conf. Returns its old ID. */
 static const char *restart_without_nodes_conf(struct node *node)
 {

@@ -253,6 +253,30 @@ Test(console_model, shards_get_the_letters_of_earlier_consoles)
     cr_expect_str_eq(model->shards[2].letter, "G");
 }
 
+/* 7003 announces a wrong IP address. The others get its pings, so they never elect a replica. */
+Test(console_model, a_node_that_only_sends_has_a_wrong_address)
+{
+    make_healthy();
+    for (int64_t age = 29000; age <= 31000; age += 2000) {
+        for (int viewer = 0; viewer < 2; viewer++) {
+            const char *text = "";
+            for (int i = 0; i < 3; i++)
+                text = scratch_printf("%s%s 127.0.0.1:%d@%d %smaster - 0 %lld %d %s %s\n", text,
+                    ids[i], 7001 + i, 17001 + i, i == viewer ? "myself," : "",
+                    (long long)(i == 2 ? unix_now - age : unix_now), i + 1,
+                    i == 2 ? "disconnected" : "connected", healthy[i].slots);
+            cr_assert(model_build_view(model, index_of(viewer), bytes_of(text), now, unix_now));
+            setting_keep(&model->nodes[index_of(viewer)]->settings, BYTES("cluster-node-timeout"),
+                BYTES("15000"));
+        }
+        for (int i = 2; i < NODES && index_of(i) != MODEL_NOBODY; i++)
+            model_build_trouble(model, index_of(i), MODEL_NO_CONNECTION, "refused", now);
+        merge();
+        cr_expect_eq(strstr(model->verdict.text, "the address that it announces") != NULL,
+            age > 30000, "%s", model->verdict.text);
+    }
+}
+
 Test(console_model, the_highest_epoch_owns_a_disputed_slot)
 {
     struct node_line stale[NODES];
