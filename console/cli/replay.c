@@ -36,8 +36,8 @@ static int replay_compare(
             !comparison_read_time(values[REPLAY_UNTIL], end, &until, &error)))
         return cli_fail(cli, CLI_USAGE, "%s", error.text);
     struct replay_comparison comparison = { cli, until, 0 };
-    comparison_of_recording(
-        cli->client, recording, &since, &until, replay_print_difference, &comparison);
+    comparison_of_recording(cli->client, recording, cli_model_unasked(cli), &since, &until,
+        replay_print_difference, &comparison);
     cli_print(cli, "%s between %s and %s\n",
         comparison.count == 0 ? "nothing has changed" : "these are the changes",
         format_day_clock(&from, since, end), format_day_clock(&to, until, end));

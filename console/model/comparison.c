@@ -239,10 +239,11 @@ void comparison_run(
     comparison_of_findings(&comparison);
 }
 
-void comparison_of_recording(struct client *client, struct recording *recording, int64_t *since,
-    int64_t *until, comparison_take *take, void *context)
+void comparison_of_recording(struct client *client, struct recording *recording,
+    const struct model *letters, int64_t *since, int64_t *until, comparison_take *take,
+    void *context)
 {
-    struct replay *before = replay_new(client, recording, NULL);
+    struct replay *before = replay_new(client, recording, letters);
     *since = replay_go_to(before, *since);
     struct replay *after = replay_new(client, recording, replay_model(before));
     *until = replay_go_to(after, *until);

@@ -17,9 +17,10 @@ typedef void comparison_take(void *context, const char *subject, const char *tex
 void comparison_run(
     const struct model *before, const struct model *after, comparison_take *take, void *context);
 /* The same for two points in a recording, in milliseconds since 1970. Times outside the recording
- * are clamped to its start or end. */
-void comparison_of_recording(struct client *client, struct recording *recording, int64_t *since,
-    int64_t *until, comparison_take *take, void *context);
+ * are clamped to its start or end. Shards get the letters that they have in `letters`. */
+void comparison_of_recording(struct client *client, struct recording *recording,
+    const struct model *letters, int64_t *since, int64_t *until, comparison_take *take,
+    void *context);
 /* Parses a local time: "02:00" or "02:00:30", meaning the last such time before `latest`, or with a
  * date, as in "2026-12-23 02:00". */
 bool comparison_read_time(const char *text, int64_t latest, int64_t *wall, struct error *error);

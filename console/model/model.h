@@ -42,7 +42,7 @@ struct model_slot {
 /* A primary with its replicas. A shard keeps its letter and its place for as long as the model
  * lives: after a failover, the same shard has another primary. */
 struct model_shard {
-    char letter[4];                  /* "A" to "Z", then "AA" ...; by the lowest address */
+    char letter[4];                  /* "A" to "Z", then "AA" ...; see shards.c */
     unsigned number;                 /* 0, 1, 2 ...; the dashboard's colours go by it */
     int primary;                     /* index in nodes; MODEL_NOBODY: it has none any more */
     int members[MODEL_REPLICAS_MAX]; /* all other nodes: replicas, and former primaries */

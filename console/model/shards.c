@@ -157,13 +157,28 @@ static int shards_first_node(const struct model *model, int primary)
     return first;
 }
 
-static int shards_compare(const void *a, const void *b, void *model)
+/* Where most of its slots are: the start of the range that has more than half of them. Shards with
+ * scattered slots come behind the others, as they have mostly joined later; then those without any. */
+static int shards_place(const struct model_node *primary)
 {
-    return shards_first_node(model, *(const int *)a) - shards_first_node(model, *(const int *)b);
+    unsigned first = 0, last;
+    for (; slot_set_next_range(&primary->slots, &first, &last); first = last + 1)
+        if (2 * (last - first + 1) > primary->slot_count)
+            return (int)first;
+    return SLOT_COUNT + shards_lowest_slot(primary);
 }
 
-/* Makes a new shard for each of these primaries, in the order of the lowest address of its nodes.
- * Neither failovers nor moved slots change that, so every console gives the same letters. */
+static int shards_compare(const void *a, const void *b, void *context)
+{
+    const struct model *model = context;
+    int one = *(const int *)a, other = *(const int *)b;
+    int order = shards_place(model->nodes[one]) - shards_place(model->nodes[other]);
+    return order != 0 ? order : shards_first_node(model, one) - shards_first_node(model, other);
+}
+
+/* Makes a new shard for each of these primaries, in the order of their slots. That stays the same
+ * when nodes leave, join or change roles, and when some slots move, so consoles on other machines
+ * give the same letters. */
 static void shards_add_new(
     struct model *model, struct model_known_shards *known, int *unplaced, size_t count)
 {
@@ -367,6 +382,14 @@ static void shards_write_to_model(struct model *model, struct model_known_shards
 void model_shards_group(struct model *model, int64_t now, int64_t wall)
 {
     struct model_known_shards *known = shards_of(model);
+    bool has_ids = false;
+    for (size_t i = 0; i < model->node_count; i++)
+        has_ids |= node_id_is_set(&model->nodes[i]->id);
+    if (known->restored && !has_ids) { /* no node has said yet which cluster this is */
+        for (size_t i = 0; i < model->node_count; i++)
+            model->nodes[i]->shard = -1;
+        return;
+    }
     if (known->restored)
         shards_choose_restored(model, known);
     shards_find_primaries(model, known);

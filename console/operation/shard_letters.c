@@ -65,7 +65,7 @@ static bool shard_letters_is_of(const struct model *model, const json_t *entry)
     return false;
 }
 
-/* Where the list can't be kept, the letters are those by address. */
+/* Where the list can't be kept, the letters are those by slots. */
 void shard_letters_remember(const struct model *model)
 {
     struct error error;

@@ -6,6 +6,7 @@
 #include "console/model/format.h"
 #include "console/model/replay.h"
 #include "console/model/shown_time.h"
+#include "console/operation/shard_letters.h"
 #include "console/tui/app.h"
 #include "console/tui/page.h"
 #include <stdio.h>
@@ -26,6 +27,8 @@ static void past_show(struct past *past, int64_t at)
 {
     if (past->replay == NULL) {
         past->replay = replay_new(past->tui->client, past->recording, past->tui->live);
+        if (past->tui->live == NULL)
+            shard_letters_recall(replay_model(past->replay));
         if (tui_views[past->tui->current]->only_now)
             tui_show_view(past->tui, past->tui->current); /* closes its pages, which show now */
     }
@@ -120,8 +123,8 @@ void past_compare(struct past *past, const char *time)
         return;
     }
     struct page *page = page_new("What has changed");
-    comparison_of_recording(
-        past->tui->client, past->recording, &since, &until, past_add_difference, page);
+    comparison_of_recording(past->tui->client, past->recording, past->tui->model, &since, &until,
+        past_add_difference, page);
     snprintf(title, sizeof title, "These are all the differences between %s and %s.",
         format_day_clock(&from, since, until), format_clock(&to, until));
     page_add(page, ROLE_DIM, NULL, "%s", title);

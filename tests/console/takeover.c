@@ -188,8 +188,7 @@ static const char *letter_of(const struct cluster *cluster, int observer, struct
     return letter;
 }
 
-/* Shards are named by the lowest address of their nodes, but only at first: here that one leaves,
- * and joins another shard. */
+/* The first node leaves its shard, and joins another one. */
 static void letters_survive_nodes_that_leave(void)
 {
     struct cluster *cluster = cluster_start(3, 1, "");
@@ -203,6 +202,7 @@ static void letters_survive_nodes_that_leave(void)
     node_expect(first, "OK", "CLUSTER REPLICATE %s", node_id(last));
     cr_expect(
         wait_for(30000, strcmp(letter_of(cluster, 2, first), others) == 0), "%s", slotctl_output);
+    setenv("XDG_STATE_HOME", scratch_printf("%s/another-machine", scratch_folder()), 1);
     cr_expect_str_eq(letter_of(cluster, 1, heir), letter, "%s", slotctl_output);
     cr_expect_str_eq(letter_of(cluster, 1, last), others, "%s", slotctl_output);
 }

@@ -148,13 +148,13 @@ Test(console_model, one_view_makes_all_nodes_known)
 
 /* 7004 has taken over from 7001 and has the highest slots now. A console that starts then must show
  * the same letters as one that has run since before. */
-Test(console_model, letters_of_shards_depend_on_addresses_alone)
+Test(console_model, letters_of_shards_depend_on_where_most_slots_are)
 {
     static const struct node_line changed[NODES] = {
-        { "slave", 3, 9, "" },
+        { "slave", 2, 3, "" },
         { "master", -1, 2, "5461-10922" },
-        { "master", -1, 3, "0-5460" },
-        { "master", -1, 9, "10923-16383" },
+        { "master", -1, 3, "0-999 10923-16383" },
+        { "master", -1, 9, "1000-5460" },
     };
     add_given_address(0);
     reply_at(0, 0, changed, NODES);
@@ -245,6 +245,7 @@ Test(console_model, shards_get_the_letters_of_earlier_consoles)
     restore_shard(5, ids[1]);
     restore_shard(5, ids[2]);
     restore_shard(2, ids[0]);
+    merge(); /* no node has answered yet */
     make_healthy();
     cr_assert_eq(model->shard_count, 3);
     cr_expect_str_eq(model->shards[0].letter, "C");
