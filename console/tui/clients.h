@@ -43,7 +43,11 @@ struct client_hosts {
 extern const char *const clients_query[NODE_QUERY_COMMANDS][NODE_QUERY_WORDS];
 extern const struct list_kind clients_kind, client_hosts_kind;
 
-enum { CLIENTS_BY_OPS = 4, CLIENT_HOSTS_BY_COUNT = 1 }; /* columns, see list.sort */
+enum {
+    CLIENTS_BY_OPS = 4,
+    CLIENT_HOSTS_BY_COUNT = 1,
+    CLIENT_HOSTS_BY_OPS = 3
+}; /* columns, see list.sort */
 
 /* Rates are measured since the last call. */
 void clients_read(struct clients *clients, const struct node_query *answers);

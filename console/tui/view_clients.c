@@ -47,6 +47,17 @@ static void view_clients_close(struct tui *tui, void *state)
     free(view);
 }
 
+/* The busiest stay at the top, until the user moves the cursor down or marks a row. */
+static void view_clients_update(struct list *list, const void *items, int count, bool has_rates)
+{
+    bool follows = has_rates && list->scroll.cursor == 0 && list->marked_count == 0;
+    list_update(list, items, count);
+    if (follows) {
+        list->scroll.cursor = 0;
+        list_sort_again(list);
+    }
+}
+
 static struct list *view_clients_list(struct tui *tui, void *state)
 {
     struct view_clients *view = state;
@@ -56,10 +67,12 @@ static struct list *view_clients_list(struct tui *tui, void *state)
         view->changes = changes;
         clients_read(&view->clients, view->answers);
         clients_sum(&view->hosts, &view->clients);
-        list_update(&view->list, &view->clients, view->clients.count);
-        list_update(&view->host_list, &view->hosts, view->hosts.count);
-        if (!had_rates && view->clients.has_rates)
-            list_sort_again(&view->list);
+        if (!had_rates && view->clients.has_rates && view->host_list.sort == CLIENT_HOSTS_BY_COUNT)
+            view->host_list.sort = CLIENT_HOSTS_BY_OPS;
+        view_clients_update(
+            &view->list, &view->clients, view->clients.count, view->clients.has_rates);
+        view_clients_update(
+            &view->host_list, &view->hosts, view->hosts.count, view->clients.has_rates);
     }
     return view->by_host ? &view->host_list : &view->list;
 }

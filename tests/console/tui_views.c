@@ -247,16 +247,17 @@ Test(tui_views, slow_log_is_of_all_nodes)
 }
 
 /* Lets the client work, until the other one is below it on the screen. */
-static bool shows_busy_first(struct terminal *terminal, struct client *busy)
+static bool shows_busy_first(
+    struct terminal *terminal, struct client *busy, const char *name, const char *other_name)
 {
     for (int i = 0; i < 50; i++)
         client_expect(busy, "PONG", "PING");
     const char *screen = terminal_screen(terminal);
-    const char *first = strstr(screen, "worker-busy"), *other = strstr(screen, "worker-calm");
+    const char *first = strstr(screen, name), *other = strstr(screen, other_name);
     return strstr(screen, "ops/s") != NULL && first != NULL && other != NULL && first < other;
 }
 
-/* Only Valkey tells what each client does. */
+/* Of the servers of the tests, only Valkey tells what each client does. Later the other one works. */
 Test(tui_views, busy_clients_come_first)
 {
     const char *server = "build/peers/valkey/server";
@@ -269,7 +270,8 @@ Test(tui_views, busy_clients_come_first)
     client_expect(calm, "OK", "CLIENT SETNAME worker-calm");
     client_expect(busy, "OK", "CLIENT SETNAME worker-busy");
     struct terminal *terminal = open_view(cluster, "6", "worker-calm");
-    wait_until(SHOW_MS, shows_busy_first(terminal, busy));
+    wait_until(SHOW_MS, shows_busy_first(terminal, busy, "worker-busy", "worker-calm"));
+    wait_until(SHOW_MS, shows_busy_first(terminal, calm, "worker-calm", "worker-busy"));
     quit(terminal);
     client_close(calm);
     client_close(busy);
