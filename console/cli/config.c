@@ -126,7 +126,7 @@ static void config_write_names(
 static void config_write_values(
     struct buffer *out, const struct cli_nodes *nodes, const char *name, json_t *values)
 {
-    bool secret = config_change_is_secret(name), differs = config_differs(values);
+    bool secret = setting_name_is_secret(name), differs = config_differs(values);
     json_t *shown = json_object();
     const char *id;
     json_t *value;
@@ -179,7 +179,7 @@ static int config_show(
             continue;
         }
         config_write_values(&out, nodes, name, values);
-        if (config_change_is_secret(name))
+        if (setting_name_is_secret(name))
             config_hide(values);
     }
     size_t count = json_object_size(directives);
@@ -253,7 +253,7 @@ static void config_announce(
     out.len--; /* the last end of a line */
     cli_announce(cli, "%.*s", (int)out.len, out.data);
     buffer_free(&out);
-    if (config_change_is_secret(request->directive)) {
+    if (setting_name_is_secret(request->directive)) {
         config_hide(from);
         config_hide(to);
     }
@@ -280,7 +280,7 @@ static json_t *config_about(const struct config_request *request)
     words_quote(&line, bytes_of(value));
     buffer_printf(&line, "%s%s", at.data, request->rewrite ? " --rewrite" : "");
     buffer_printf(&back, "config undo %s%s", request->directive, at.data);
-    if (!config_change_is_secret(request->directive)) {
+    if (!setting_name_is_secret(request->directive)) {
         json_array_append_new(lines, json_stringn(line.data, line.len));
         json_array_append_new(backs, json_stringn(back.data, back.len));
     }

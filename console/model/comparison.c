@@ -199,6 +199,67 @@ static void comparison_of_settings(const struct comparison *comparison)
     }
 }
 
+/* Takes the next of the lines "NAME VALUE". */
+static bool comparison_next_setting(struct bytes *lines, struct bytes *name, struct bytes *value)
+{
+    const char *end = lines->len > 0 ? memchr(lines->data, '\n', lines->len) : NULL;
+    const char *blank = end != NULL ? memchr(lines->data, ' ', (size_t)(end - lines->data)) : NULL;
+    if (blank == NULL)
+        return false;
+    *name = (struct bytes){ lines->data, (size_t)(blank - lines->data) };
+    *value = (struct bytes){ blank + 1, (size_t)(end - blank - 1) };
+    *lines = (struct bytes){ end + 1, lines->len - (size_t)(end + 1 - lines->data) };
+    return true;
+}
+
+/* Adds to {"NAME": [a sentence for each node]}. */
+static void comparison_find_other_settings(
+    const struct comparison *comparison, int node, json_t *changes)
+{
+    const struct model_node *after = comparison->after->nodes[node];
+    int old = model_find_id(comparison->before, &after->id);
+    struct bytes now = buffer_bytes(&after->other_settings), name, value, old_name, old_value;
+    struct bytes before =
+        old != MODEL_NOBODY ? buffer_bytes(&comparison->before->nodes[old]->other_settings) : now;
+    if (bytes_equal(before, now))
+        return;
+    while (comparison_next_setting(&now, &name, &value)) {
+        struct bytes rest = before;
+        bool found = false;
+        while (!found && comparison_next_setting(&rest, &old_name, &old_value))
+            found = bytes_equal(name, old_name);
+        before = found ? rest : before; /* both are sorted */
+        if (!found || bytes_equal(value, old_value))
+            continue;
+        char key[100], text[400];
+        text_print(key, sizeof key, "%.*s", BYTES_SHOWN(name, 99));
+        text_print(text, sizeof text, "%s of %s is %.*s now, and was %.*s", key,
+            finding_node_name(comparison->after, node).text, BYTES_SHOWN(value, 120),
+            BYTES_SHOWN(old_value, 120));
+        if (json_object_get(changes, key) == NULL)
+            json_object_set_new(changes, key, json_array());
+        json_array_append_new(json_object_get(changes, key), json_string(text));
+    }
+}
+
+static void comparison_of_other_settings(const struct comparison *comparison)
+{
+    json_t *changes = json_object(), *texts;
+    const char *name;
+    for (int i = 0; i < (int)comparison->after->node_count; i++)
+        comparison_find_other_settings(comparison, i, changes);
+    json_object_foreach(changes, name, texts)
+    {
+        const char *first = json_string_value(json_array_get(texts, 0));
+        if (json_array_size(texts) > 1)
+            comparison_add(comparison, "settings", "%s; it has changed at %zu more", first,
+                json_array_size(texts) - 1);
+        else if (first != NULL)
+            comparison_add(comparison, "settings", "%s", first);
+    }
+    json_decref(changes);
+}
+
 static bool comparison_has_finding(const struct model *model, const struct finding *finding)
 {
     for (size_t i = 0; i < model->findings.count; i++) {
@@ -236,6 +297,7 @@ void comparison_run(
     comparison_of_slots(&comparison);
     comparison_of_keys(&comparison);
     comparison_of_settings(&comparison);
+    comparison_of_other_settings(&comparison);
     comparison_of_findings(&comparison);
 }
 

@@ -8,6 +8,7 @@
 void model_node_free(struct model_node *node)
 {
     model_view_free(&node->view);
+    buffer_free(&node->other_settings);
     free(node->strays);
     free(node);
 }

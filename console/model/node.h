@@ -186,6 +186,8 @@ struct model_node {
     int64_t told_lag_at;     /* client_now(); 0: its primary tells nothing */
     bool syncs;              /* a replica that gets a full sync, or waits for it */
     struct model_history ops_history, latency_history; /* latency in ms */
+    /* Owned; see setting_write_others. Empty unless there is a recording. */
+    struct buffer other_settings;
     struct model_probe *probe; /* its connection and timer; NULL: not polled */
 };
 

@@ -166,7 +166,16 @@ static void probe_record_settings(const struct model_probe *probe)
     struct buffer text = { 0 };
     setting_write_all(&probe->node->settings, &text);
     probe_record(probe, RECORDING_SETTINGS, buffer_bytes(&text));
+    if (probe->node->other_settings.len > 0)
+        probe_record(probe, RECORDING_OTHER_SETTINGS, buffer_bytes(&probe->node->other_settings));
     buffer_free(&text);
+}
+
+/* A change of a directive is recorded at once, however short room is. */
+static void probe_keep_settings(struct model_probe *probe)
+{
+    probe->kept = true;
+    probe->settings_kept_at = probe->started;
 }
 
 /* --- One poll --- */
@@ -419,11 +428,30 @@ static void probe_take_setting(void *context, struct client_answer *answer)
 {
     struct model_probe *probe = context;
     const redisReply *reply = answer->reply;
+    struct model_settings before = probe->node->settings;
     struct bytes name, value;
     if (answer->error == NULL && reply != NULL && reply->elements == 2 &&
         reply_text(reply->element[0], &name) && reply_text(reply->element[1], &value))
         setting_keep(&probe->node->settings, name, value);
+    if (memcmp(&before, &probe->node->settings, sizeof before) != 0)
+        probe_keep_settings(probe);
     permission_keep(probe->node, PERMISSION_CONFIG, reply_error_is(reply, "NOPERM"));
+    probe_count_answer(probe);
+}
+
+static void probe_take_other_settings(void *context, struct client_answer *answer)
+{
+    struct model_probe *probe = context;
+    struct buffer *kept = &probe->node->other_settings, text = { 0 };
+    if (answer->error == NULL)
+        setting_write_others(answer->reply, &text);
+    if (text.len > 0 && !bytes_equal(buffer_bytes(&text), buffer_bytes(kept))) {
+        buffer_free(kept);
+        *kept = text;
+        probe_keep_settings(probe);
+    } else {
+        buffer_free(&text);
+    }
     probe_count_answer(probe);
 }
 
@@ -436,6 +464,12 @@ static void probe_ask_directives(struct model_probe *probe, int64_t limit)
         client_node_send_words(probe->connection, limit, probe_take_setting, probe, "CONFIG", "GET",
             setting_name(s), NULL);
     }
+    if (probe->probing->recording == NULL)
+        return;
+    probe->waiting++;
+    probe->node->own_requests++;
+    client_node_send_words(
+        probe->connection, limit, probe_take_other_settings, probe, "CONFIG", "GET", "*", NULL);
 }
 
 static void probe_take_shards(void *context, struct client_answer *answer)

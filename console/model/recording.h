@@ -30,6 +30,7 @@ enum recording_kind {
     RECORDING_ROUND,           /* empty: all nodes have been asked; without an address */
     RECORDING_CLIENT_COMMANDS, /* that clients have sent to a replica, see probe_commands.h */
     RECORDING_SHARDS,          /* of lost nodes, see probe_shards.h */
+    RECORDING_OTHER_SETTINGS,  /* see setting_write_others */
     RECORDING_KINDS
 };
 

@@ -102,6 +102,10 @@ static void replay_take_from_node(
     case RECORDING_SETTINGS:
         setting_read_all(&model->nodes[node]->settings, entry->text);
         break;
+    case RECORDING_OTHER_SETTINGS:
+        model->nodes[node]->other_settings.len = 0;
+        buffer_append(&model->nodes[node]->other_settings, entry->text.data, entry->text.len);
+        break;
     case RECORDING_CONTACT:
         model_build_contact(model, node, entry->wall);
         break;

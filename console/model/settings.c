@@ -1,10 +1,14 @@
 /* The names of the directives, and their values. */
 #include "console/model/settings.h"
 
+#include "common/memory.h"
 #include "common/number.h"
 #include "common/text.h"
+#include "common/words.h"
+#include "console/client/reply.h"
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 static const char *const setting_names[] = {
@@ -27,6 +31,13 @@ static const char *const setting_names[] = {
 bool setting_is_secret(enum setting setting)
 {
     return setting >= SETTING_PASSWORD;
+}
+
+bool setting_name_is_secret(const char *directive)
+{
+    size_t len = strlen(directive);
+    return strstr(directive, "pass") != NULL ||
+           (len >= 4 && strcmp(directive + len - 4, "auth") == 0); /* also Valkey's primaryauth */
 }
 
 /* FNV-1a. An empty value stays empty. */
@@ -96,6 +107,41 @@ void setting_read_all(struct model_settings *settings, struct bytes text)
             setting_keep(settings, (struct bytes){ at, (size_t)(blank - at) },
                 (struct bytes){ blank + 1, (size_t)(newline - blank - 1) });
     }
+}
+
+/* replicaof changes with the role, which is compared anyway. */
+static bool setting_is_other(const char *name)
+{
+    char usual[100];
+    for (unsigned s = 0; s < SETTING_COUNT; s++)
+        if (strcmp(name, setting_names[s]) == 0)
+            return false;
+    return strpbrk(name, " \n") == NULL && !setting_name_is_secret(name) &&
+           !setting_usual_name(name, usual, sizeof usual) && strcmp(name, "replicaof") != 0;
+}
+
+static int setting_compare_names(const void *a, const void *b)
+{
+    return strcmp((**(redisReply * *const *)a)->str, (**(redisReply * *const *)b)->str);
+}
+
+void setting_write_others(const struct redisReply *reply, struct buffer *out)
+{
+    enum { OTHERS_MAX = 64 * 1024 };
+    redisReply ***pairs = memory_alloc((reply->elements / 2 + 1) * sizeof *pairs);
+    struct bytes name, value;
+    size_t count = 0;
+    for (size_t i = 0; i + 1 < reply->elements; i += 2)
+        if (reply_text(reply->element[i], &name) && reply_text(reply->element[i + 1], &value) &&
+            name.len + value.len < OTHERS_MAX / 16 && setting_is_other(name.data))
+            pairs[count++] = &reply->element[i];
+    qsort(pairs, count, sizeof *pairs, setting_compare_names);
+    for (size_t i = 0; i < count && out->len < OTHERS_MAX * 3 / 4; i++) {
+        buffer_printf(out, "%s ", pairs[i][0]->str);
+        words_quote(out, (struct bytes){ pairs[i][1]->str, pairs[i][1]->len });
+        buffer_append_char(out, '\n');
+    }
+    free(pairs);
 }
 
 int64_t setting_number(

@@ -5,6 +5,8 @@
 #include "common/buffer.h"
 #include <stdint.h>
 
+struct redisReply;
+
 enum setting {
     SETTING_NODE_TIMEOUT,
     SETTING_FULL_COVERAGE,
@@ -36,6 +38,8 @@ const char *setting_name(enum setting setting);
 bool setting_usual_name(const char *name, char *usual, size_t size);
 /* Whether its value must not be shown. */
 bool setting_is_secret(enum setting setting);
+/* Whether any directive holds a password, which is neither shown nor kept. */
+bool setting_name_is_secret(const char *directive);
 /* Keeps the value of a directive; others than those above are left out. */
 void setting_keep(struct model_settings *settings, struct bytes name, struct bytes value);
 /* Writes lines "NAME VALUE" of those that are known. Of secrets, only 8 bits of the checksum are
@@ -43,6 +47,9 @@ void setting_keep(struct model_settings *settings, struct bytes name, struct byt
 void setting_write_all(const struct model_settings *settings, struct buffer *out);
 /* Reads such lines; others are left out. */
 void setting_read_all(struct model_settings *settings, struct bytes text);
+/* Writes sorted lines "NAME VALUE" of the other directives in a reply to CONFIG GET *, with the value
+ * quoted as a word, and at most 64 KB of them. Passwords and second names are left out. */
+void setting_write_others(const struct redisReply *reply, struct buffer *out);
 /* The value as a number; `otherwise` where it isn't known or no number. */
 int64_t setting_number(
     const struct model_settings *settings, enum setting setting, int64_t otherwise);

@@ -86,7 +86,7 @@ json_t *config_change_last_of(
         return NULL;
     }
     const char *name = json_string_value(json_object_get(kept, "name"));
-    if (config_change_is_secret(name)) {
+    if (setting_name_is_secret(name)) {
         error_set(error,
             "%.60s was changed last, but slotctl doesn't store passwords: set the old one "
             "yourself. config undo NAME undoes the last change to another directive",
@@ -111,7 +111,7 @@ static json_t *config_change_old_values(const struct config_change *change)
     {
         if (json_object_get(change->to, id) != NULL)
             json_object_set_new(values, id,
-                config_change_is_secret(change->directive) ? json_null() : json_incref(old));
+                setting_name_is_secret(change->directive) ? json_null() : json_incref(old));
     }
     return values;
 }
@@ -383,13 +383,6 @@ void config_change_free(struct config_change *change)
 }
 
 /* --- Directives --- */
-
-bool config_change_is_secret(const char *directive)
-{
-    size_t len = strlen(directive);
-    return strstr(directive, "pass") != NULL ||
-           (len >= 4 && strcmp(directive + len - 4, "auth") == 0); /* also Valkey's primaryauth */
-}
 
 bool config_change_is_own(const char *directive)
 {

@@ -55,8 +55,6 @@ json_t *config_change_last(const struct config_node *nodes, size_t count, struct
 json_t *config_change_last_of(
     const struct config_node *nodes, size_t count, const char *directive, struct error *error);
 
-/* Whether the directive holds a password, which is neither shown nor kept. */
-bool config_change_is_secret(const char *directive);
 /* Whether nodes have different values on purpose: their addresses, ports and files. */
 bool config_change_is_own(const char *directive);
 

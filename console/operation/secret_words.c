@@ -1,7 +1,8 @@
 #include "console/operation/secret_words.h"
 
-#include "console/operation/config_change.h"
+#include "console/model/settings.h"
 #include <ctype.h>
+#include <strings.h>
 
 /* Whether a password follows. The names of options that begin with --password don't count: a file or
  * a command follows them. */
@@ -13,7 +14,7 @@ static bool secret_words_is_name(struct bytes word)
     for (size_t i = 0; i < word.len; i++)
         name[i] = (char)tolower((unsigned char)word.data[i]);
     name[word.len] = '\0';
-    return config_change_is_secret(name);
+    return setting_name_is_secret(name);
 }
 
 static bool secret_words_is(struct bytes word, const char *text)

@@ -6,6 +6,7 @@
 #include "common/memory.h"
 #include "common/text.h"
 #include "common/words.h"
+#include "console/model/poll.h"
 #include "console/operation/secret_words.h"
 #include "console/tui/app.h"
 #include "console/tui/choice_dialog.h"
@@ -139,6 +140,7 @@ static void program_ended(struct program *program)
     program->ended = client_wall_clock();
     program->status = WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
     output_end(&program->output);
+    model_poll_ask_settings(program->tui->live); /* it may have changed some */
     if (!program->shown)
         tui_show_message(program->tui, program->status == 0 ? MODEL_GOOD : MODEL_BAD,
             "%s has finished%s; :output shows its output", program->title,

@@ -428,6 +428,16 @@ Test(tui_views, events_are_kept_when_the_disk_has_room_again)
     quit(terminal);
 }
 
+/* Closes the page that is open, and opens that of changes since before the dashboard began. */
+static bool shows_change(struct terminal *terminal, const char *text)
+{
+    press_away(terminal, "Escape",
+        terminal_shows(terminal, "What has changed") ? "What has changed" : "slowlog-max-len 77");
+    terminal_press(terminal, ":");
+    enter(terminal, "changes 2020-01-01 00:00", "What has changed");
+    return terminal_shows(terminal, text);
+}
+
 /* A recording of a failover, in the dashboard and as text; and the same in the dashboard's own last
  * hour. */
 Test(tui_views, the_past_can_be_shown)
@@ -446,7 +456,10 @@ Test(tui_views, the_past_can_be_shown)
     node_expect(replica, "OK", "CLUSTER FAILOVER");
     terminal_wait(terminal, SHOW_MS, is);
     terminal_press(terminal, ":");
-    enter(terminal, "changes 00:00", "now a primary (was a replica)");
+    enter(terminal, "call CONFIG SET slowlog-max-len 77", "Run CONFIG at");
+    press(terminal, "Down Enter", "done");
+    wait_until(SHOW_MS, shows_change(terminal, "is 77 now, and was 128; it has changed at 5 more"));
+    terminal_wait(terminal, SHOW_MS, "now a primary (was a replica)");
     press(terminal, "Escape", is);
     press(terminal, "[ [ [ [ [ [", "paused at");
     terminal_wait(terminal, SHOW_MS, was);
@@ -468,7 +481,7 @@ Test(tui_views, the_past_can_be_shown)
     kill(recorder, SIGINT);
     waitpid(recorder, &status, 0);
     cr_expect_eq(status, 0);
-    cr_expect_eq(slotctl("replay %s --since 00:00", file), 0, "%s", slotctl_output);
+    cr_expect_eq(slotctl("replay %s --since '2020-01-01 00:00'", file), 0, "%s", slotctl_output);
     cr_expect(slotctl_printed(scratch_printf("%d is now a primary", node_port(replica))), "%s",
         slotctl_output);
     cr_expect_eq(slotctl("replay %s --since yesterday", file), 2, "%s", slotctl_output);
