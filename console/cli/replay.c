@@ -30,10 +30,7 @@ static int replay_compare(
     int64_t end = recording_end(recording), since = recording_begin(recording), until = end;
     struct error error;
     struct format from, to;
-    if ((values[REPLAY_SINCE] != NULL &&
-            !comparison_read_time(values[REPLAY_SINCE], end, &since, &error)) ||
-        (values[REPLAY_UNTIL] != NULL &&
-            !comparison_read_time(values[REPLAY_UNTIL], end, &until, &error)))
+    if (!comparison_read_span(values[REPLAY_SINCE], values[REPLAY_UNTIL], &since, &until, &error))
         return cli_fail(cli, CLI_USAGE, "%s", error.text);
     struct replay_comparison comparison = { cli, until, 0 };
     comparison_of_recording(cli->client, recording, cli_model_unasked(cli), &since, &until,

@@ -341,3 +341,19 @@ bool comparison_read_time(const char *text, int64_t latest, int64_t *wall, struc
     return error_set(
         error, "\"%.40s\" is not a valid time; use 02:00, or 2026-12-23 02:00 with a date", text);
 }
+
+bool comparison_read_span(
+    const char *from, const char *to, int64_t *since, int64_t *until, struct error *error)
+{
+    enum { DAY_MS = 24 * 3600 * 1000 };
+    int64_t begin = *since, end = *until;
+    if (to != NULL && !comparison_read_time(to, end, until, error))
+        return false;
+    if (to != NULL && *until < begin) /* without a date, it is the next such time, behind the end */
+        comparison_read_time(to, end + DAY_MS, until, error);
+    if (*until < begin)
+        return error_set(error, "the recording begins after %.40s", to);
+    if (from != NULL && !comparison_read_time(from, *until < end ? *until : end, since, error))
+        return false;
+    return *since <= *until || error_set(error, "%.40s is after the end of what is compared", from);
+}

@@ -84,3 +84,18 @@ Test(console_comparison, reads_times)
     cr_expect_not(comparison_read_time("02:00 or so", noon, &wall, &error));
     cr_expect_not(comparison_read_time("", noon, &wall, &error));
 }
+
+/* The recording is from 11:00 to 12:00. */
+Test(console_comparison, reads_spans)
+{
+    enum { HALF_MS = 30 * 60000 };
+    setenv("TZ", "UTC", 1);
+    int64_t noon = (int64_t)1700049600 * 1000, since = noon - 2 * HALF_MS, until = noon;
+    struct error error;
+    cr_assert(comparison_read_span("11:30", "12:30", &since, &until, &error));
+    cr_expect_eq(since, noon - HALF_MS);
+    cr_expect_eq(until, noon + HALF_MS, "that isn't yesterday");
+    since = noon - 2 * HALF_MS;
+    until = noon;
+    cr_expect_not(comparison_read_span("2023-11-15 11:40", "11:20", &since, &until, &error));
+}
