@@ -2,7 +2,8 @@
  * same other elements with their own expiries. The names and values are random bytes.
  *
  * The test prints its seed: RANDOM_SEED=N makes the same keys and changes again. */
-#include "common/bytes.h"
+#include "common/buffer.h"
+#include "common/words.h"
 #include "tests/support/cluster.h"
 #include "tests/support/dashboard.h"
 #include "tests/support/file.h"
@@ -28,7 +29,7 @@ struct item {
 struct value {
     const char *type, *expires; /* of the key, as PEXPIRETIME says it */
     struct bytes key;
-    struct item items[ITEMS_MAX];
+    struct item items[ITEMS_MAX + 1]; /* one may be added */
     int count;
 };
 
@@ -43,6 +44,8 @@ static const struct kind {
     { "list", "list of", "RPUSH %b %b", "LINDEX %b %d", "LLEN %b", false, true },
     { "set", "set of", "SADD %b %b", "SISMEMBER %b %b", "SCARD %b", true, false },
     { "zset", "zset of", "ZADD %b %b %b", "ZSCORE %b %b", "ZCARD %b", true, true },
+    { "stream", "stream of", "XADD %b * field %b", "XRANGE %b %b + COUNT 1", "XLEN %b", true,
+        true },
 };
 
 static struct node *node;
@@ -93,6 +96,8 @@ static void add_item(struct value *value, const struct kind *kind)
     if (strcmp(kind->type, "zset") == 0) {
         item->text = bytes_of(scratch_printf("%d", (int)edits_random(1000)));
         node_text(node, kind->write, BINARY(value->key), BINARY(item->text), BINARY(item->name));
+    } else if (strcmp(kind->type, "stream") == 0) {
+        item->name = bytes_of(node_text(node, kind->write, BINARY(value->key), BINARY(item->text)));
     } else if (kind->named) {
         node_text(node, kind->write, BINARY(value->key), BINARY(item->name), BINARY(item->text));
     } else {
@@ -133,9 +138,14 @@ static bool has_text(const struct value *value, const struct kind *kind, int i, 
         : kind->shown != NULL ? client_command(client, kind->read, BINARY(value->key), i)
                               : client_command(client, kind->read, BINARY(value->key));
     cr_assert_not_null(reply);
-    bool same = kind->has_text ? reply->type == REDIS_REPLY_STRING &&
-                                     bytes_equal(text, (struct bytes){ reply->str, reply->len })
+    const redisReply *read = reply;
+    if (reply->elements == 1) /* the first entry of a stream from this ID on */
+        read = reply->element[0]->element[1]->element[1];
+    bool same = kind->has_text ? read->type == REDIS_REPLY_STRING &&
+                                     bytes_equal(text, (struct bytes){ read->str, read->len })
                                : reply->integer == 1;
+    if (reply->elements == 1)
+        same = same && bytes_is(item->name, reply->element[0]->element[0]->str);
     freeReplyObject(reply);
     return same;
 }
@@ -207,6 +217,93 @@ static void change_one(const struct kind *kind, int number)
     node_expect(node, "1", "DEL %b", BINARY(value.key));
 }
 
+/* --- other changes: each leaves in *value what the node must have afterwards --- */
+
+static void confirm(struct bytes text, const char *result)
+{
+    terminal_press(terminal, "C-u");
+    terminal_paste(terminal, text.data, text.len);
+    press(terminal, "Enter", "Leave it as it is");
+    press(terminal, "Down Enter", result);
+}
+
+static void rename_key(struct value *value, const struct kind *kind, int number)
+{
+    struct bytes rest = random_bytes(true);
+    press(terminal, "R", "new name:");
+    value->key = bytes_of(scratch_printf("{a}%d+%.*s", number, (int)rest.len, rest.data));
+    confirm(value->key, "changed");
+}
+
+static void expire_key(struct value *value, const struct kind *kind, int number)
+{
+    press(terminal, "t", "expires in (");
+    confirm(BYTES("2d"), "changed");
+    cr_expect_gt(node_integer(node, "TTL %b", BINARY(value->key)), 24 * 3600);
+    value->expires = node_text(node, "PEXPIRETIME %b", BINARY(value->key));
+}
+
+static void add_element(struct value *value, const struct kind *kind, int number)
+{
+    bool stream = strcmp(kind->type, "stream") == 0, zset = strcmp(kind->type, "zset") == 0;
+    struct item item = { .text = zset ? BYTES("7") : random_bytes(false) };
+    struct buffer line = { 0 };
+    do
+        item.name = random_bytes(false);
+    while (kind->named && has_item(value, item.name));
+    words_quote(&line, stream ? BYTES("field") : zset || !kind->named ? item.text : item.name);
+    if (kind->named && kind->has_text) {
+        buffer_append_char(&line, ' ');
+        words_quote(&line, zset ? item.name : item.text);
+    }
+    press(terminal, "a", " add:");
+    confirm(buffer_bytes(&line), "added to");
+    buffer_free(&line);
+    if (stream) {
+        redisReply *last =
+            client_command(node_client(node), "XREVRANGE %b + - COUNT 1", BINARY(value->key));
+        item.name = bytes_of(scratch_printf("%s", last->element[0]->element[0]->str));
+        freeReplyObject(last);
+    }
+    value->items[value->count++] = item;
+}
+
+/* The first row is the first item of a list, and any element of other types. */
+static void delete_element(struct value *value, const struct kind *kind, int number)
+{
+    int gone = 0;
+    press(terminal, "d", "Leave it as it is");
+    terminal_press(terminal, "Down Enter");
+    value->count--;
+    wait_until(SHOW_MS, node_integer(node, kind->count, BINARY(value->key)) == value->count);
+    terminal_wait(terminal, SHOW_MS, scratch_printf("%s %d ", kind->shown, value->count));
+    while (
+        kind->named && gone < value->count && has_text(value, kind, gone, value->items[gone].text))
+        gone++;
+    memmove(&value->items[gone], &value->items[gone + 1],
+        (size_t)(value->count - gone) * sizeof *value->items);
+}
+
+static void change_otherwise(const struct kind *kind, int number, size_t turn)
+{
+    static void (*const changes[])(struct value *, const struct kind *, int) = { rename_key,
+        expire_key, add_element, delete_element };
+    struct value value = make_value(kind, number);
+    size_t change = turn % (kind->shown != NULL ? 4 : 2);
+    while (change == 3 && value.count < 2)
+        add_item(&value, kind);
+    press(terminal, "r", scratch_printf("{a}%d|", number));
+    if (change >= 2)
+        press(terminal, "Enter", kind->shown);
+    changes[change](&value, kind, number);
+    cr_assert_eq(count_changed(&value, kind, BYTES("")), 0, "%s %d:\n%s", kind->type, number,
+        terminal_screen(terminal));
+    if (change >= 2)
+        press_away(terminal, "Escape", kind->shown);
+    node_expect(node, "1", "DEL %b", BINARY(value.key));
+    node_expect(node, "0", "DBSIZE");
+}
+
 static void edits_change_nothing_else(void)
 {
     const char *seed = getenv("RANDOM_SEED"),
@@ -221,10 +318,15 @@ static void edits_change_nothing_else(void)
         console_path(), node_port(node));
     terminal_wait(terminal, SHOW_MS, " OK ");
     press(terminal, "4", "0 found");
-    int rounds = test_amount(8, 1), number = 0;
-    for (int round = 0; round < rounds; round++)
-        for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++)
-            change_one(&kinds[i], ++number);
+    int rounds = test_amount(4, 1), number = 0;
+    size_t first = edits_random(4);
+    for (int round = 0; round < rounds; round++) {
+        for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++) {
+            if (strcmp(kinds[i].type, "stream") != 0) /* its entries can't be edited */
+                change_one(&kinds[i], ++number);
+            change_otherwise(&kinds[i], ++number, first + (size_t)round + i);
+        }
+    }
     quit(terminal);
 }
 
