@@ -6,6 +6,7 @@
 #include "console/cli/cli_plan.h"
 #include "console/cli/cli_reply.h"
 #include "console/client/client.h"
+#include "console/client/read_only.h"
 #include "console/client/reply.h"
 #include "console/model/settings.h"
 #include "console/operation/config_change.h"
@@ -426,6 +427,10 @@ static int config_run(struct cli *cli, const struct cli_arguments *arguments)
     if (verb == VERBS || arguments->count < verbs[verb].least ||
         arguments->count > verbs[verb].most)
         return cli_fail(cli, CLI_USAGE, "usage: slotctl config %s", cli->command->usage);
+    struct error error;
+    if ((verb == SET || verb == UNDO) && !cli->options.dry_run &&
+        !read_only_permits(&cli->options.client, &error))
+        return cli_fail(cli, CLI_NOT_CONFIRMED, "%s; --dry-run shows what would be", error.text);
     const char *name = arguments->count > 1 ? config_lower(arguments->words[1]) : NULL;
     bool rewrite = arguments->values[CONFIG_REWRITE] != NULL;
     int code = cli_nodes_choose(cli, "--at", arguments->values[CONFIG_AT], &nodes);

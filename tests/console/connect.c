@@ -483,6 +483,8 @@ Test(console_connect, read_only_changes_nothing)
     cr_expect_eq(slotctl("@prod exec SET a 1"), 4, "%s", slotctl_output);
     cr_expect(slotctl_printed("read-only"), "%s", slotctl_output);
     cr_expect_eq(slotctl("@prod exec CONFIG SET maxmemory 1"), 4, "%s", slotctl_output);
+    cr_expect_eq(slotctl("@prod config set maxmemory 1"), 4, "%s", slotctl_output);
+    cr_expect_not(slotctl_printed("new: "), "it plans nothing: %s", slotctl_output);
     cr_expect_eq(slotctl("@prod --yes call DEL a"), 4, "%s", slotctl_output);
     cr_expect_eq(slotctl("@prod exec get a"), 0, "%s", slotctl_output);
     cr_expect_str_eq(slotctl_output, "\n");
