@@ -44,7 +44,7 @@ bool uri_parse(
         return error_set(error,
             "\"%.100s\" is not a URI of the form redis://[user:password@]host[:port] or "
             "rediss://...",
-            text);
+            strchr(text, '@') != NULL ? "*" : text); /* it may have a password */
     }
     options->tls.on |= has_tls;
     struct bytes rest = bytes_of(text + (has_tls ? sizeof tls : sizeof plain) - 1);

@@ -100,6 +100,11 @@ Test(console_client, wrong_uris_are_refused)
         "redis://a:%4@h", "redis://a:%@h", "redis://a:%00@h", "redis://h/3", "redis://u:p@h:1:" };
     for (size_t i = 0; i < sizeof wrong / sizeof *wrong; i++)
         cr_expect_not(parse(wrong[i]), "%s", wrong[i]);
+    struct client_options unused = { 0 };
+    struct bytes nodes;
+    struct error why;
+    cr_expect_not(uri_parse("redis:/ann:secret@h", &nodes, &unused, &why));
+    cr_expect_null(strstr(why.text, "secret"), "%s", why.text);
 }
 
 static redisReply *read_reply(const char *text)
