@@ -148,6 +148,22 @@ static int replace_plan_return(struct replacement *replacement, struct plan *pla
                : cli_fail(cli, CLI_PROBLEM, "%s", error.text);
 }
 
+/* Whether the replicas of the old ID have heard of the node. */
+static bool replace_is_known(void *context)
+{
+    const struct replacement *replacement = context;
+    const struct model *model = replacement->cli->model;
+    int node = model_find_address(model, &replacement->address);
+    for (int i = 0; i < (int)model->node_count && node != MODEL_NOBODY; i++) {
+        const struct model_node *replica = model->nodes[i];
+        int64_t age;
+        if (replica->replica && node_id_equal(&replica->primary, &replacement->old) &&
+            !model_node_is_lost(replica) && model_opinion(model, i, node, &age) != MODEL_THINKS_OK)
+            return false;
+    }
+    return true;
+}
+
 static int replace_all_steps_of_return(void *context)
 {
     struct replacement *replacement = context;
@@ -156,9 +172,12 @@ static int replace_all_steps_of_return(void *context)
     bool again = true;
     for (int i = 0; i < 2 && again && code == CLI_DONE; i++) {
         code = replace_plan_return(replacement, &plan);
-        again = plan.kind == PLAN_FAILOVER;
+        bool as_primary = plan.kind == PLAN_ADD && plan.step_count > 0 && plan.nodes[0].primary;
+        again = as_primary || plan.kind == PLAN_FAILOVER;
         if (code == CLI_DONE && plan.step_count > 0)
             code = cli_plan_run(replacement->cli, &plan);
+        if (code == CLI_DONE && as_primary)
+            client_run_until(replacement->cli->client, replace_is_known, replacement, FOLLOW_MS);
     }
     return code == CLI_DONE ? replace_remove(replacement) : code;
 }
@@ -174,8 +193,11 @@ static int replace_announce_return(
     if (plan.kind == PLAN_FAILOVER)
         cli_announce(replacement->cli, "%s takes over from %s", plan.nodes[plan.steps[0].node].name,
             old_name);
+    bool joins =
+        plan.kind == PLAN_FAILOVER ||
+        (plan.step_count > 0 && address_equal(&plan.nodes[0].address, &replacement->address));
     cli_announce(replacement->cli, "%s %s, and the other nodes forget %s", new_name,
-        plan.step_count == 0                             ? "is a member already"
+        !joins                                           ? "is a member already"
         : plan.kind == PLAN_ADD && plan.nodes[0].primary ? "joins as a primary"
                                                          : "joins as a replica",
         old_name);

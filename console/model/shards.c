@@ -96,6 +96,16 @@ static struct known_shard *shards_find_member(
     return NULL;
 }
 
+static bool shards_has_slots(const struct model *model, const struct known_shard *shard)
+{
+    for (size_t m = 0; m < shard->member_count; m++) {
+        int member = model_find_id(model, &shard->members[m]);
+        if (member != MODEL_NOBODY && model->nodes[member]->slot_count > 0)
+            return true;
+    }
+    return false;
+}
+
 /* The shard in which a primary is. A new node begins with a shard of its own. If it has taken over
  * from another node before it was seen as a replica, it is in the shard of that one. */
 static struct known_shard *shards_find_own(
@@ -109,6 +119,9 @@ static struct known_shard *shards_find_own(
         if (old != MODEL_NOBODY && model->nodes[old]->replica &&
             node_id_equal(&model->nodes[old]->primary, &node->id))
             return &known->items[i];
+        if (old != MODEL_NOBODY && model->nodes[old]->address.port == 0 &&
+            !shards_has_slots(model, &known->items[i]))
+            return &known->items[i]; /* it is that primary, without its nodes.conf */
     }
     return own;
 }

@@ -122,8 +122,9 @@ bool plan_add(const struct model *model, const struct address *nodes, size_t cou
 
 /* Puts back the node at this address, a seed of the model, which was `old` until it came back without
  * its nodes.conf. It becomes a replica in its shard, or serves its slots again if it has their newest
- * keys. If a replica has to take over first, the plan is that failover, and has to be made again
- * afterwards. It has no steps where the node is a member already. `old` is left to plan_remove. */
+ * keys. That may take two plans, one after the other: a failover
+ * comes before the first of these, and the replicas of `old` follow after the second. The plan has no
+ * steps where nothing is left to do but plan_remove of `old`. */
 bool plan_rejoin(const struct model *model, int old, const struct address *address,
     struct plan *plan, struct error *error);
 

@@ -98,14 +98,18 @@ static int plan_rejoin_begin(const struct rejoin *rejoin)
     return node;
 }
 
-/* Other nodes that were given to slotctl are no members. */
+/* Other nodes that were given to slotctl are no members. Replicas of a primary without an address are
+ * left out as well: the node never hears of that primary, so it can't agree with them. */
 static void plan_rejoin_add_members(const struct rejoin *rejoin)
 {
     const struct model *model = rejoin->model;
-    for (int i = 0; i < (int)model->node_count; i++)
-        if (!model_node_is_lost(model->nodes[i]) &&
+    for (int i = 0; i < (int)model->node_count; i++) {
+        int primary = plan_primary_of(model, i);
+        if (!model_node_is_lost(model->nodes[i]) && primary != MODEL_NOBODY &&
+            model->nodes[primary]->address.port != 0 &&
             model_view_find(rejoin->view, &model->nodes[i]->id, 0) != NULL)
             plan_add_node(rejoin->plan, model, i);
+    }
 }
 
 static void plan_rejoin_note_deletion(const struct rejoin *rejoin, int holder)
@@ -209,6 +213,33 @@ static bool plan_rejoin_with_slots(const struct rejoin *rejoin)
     return plan_rejoin_as_primary(rejoin);
 }
 
+/* The node has the slots of its old ID again. Not all servers let the replicas follow it then. */
+static bool plan_rejoin_replicas(const struct rejoin *rejoin)
+{
+    const struct model *model = rejoin->model;
+    const struct model_node *node = model->nodes[rejoin->node], *old = model->nodes[rejoin->old];
+    struct plan *plan = rejoin->plan;
+    for (int i = 0; i < (int)model->node_count && old->slot_count == 0; i++) {
+        const struct model_node *replica = model->nodes[i];
+        if (replica->replica && node_id_equal(&replica->primary, &old->id) &&
+            !model_node_is_lost(replica) && replica->figures.keys <= 2 * node->figures.keys)
+            plan_add_node(plan, model, i);
+    }
+    int count = (int)plan->node_count;
+    if (count == 0)
+        return true;
+    int peer = plan_add_node(plan, model, rejoin->node);
+    plan_rejoin_add_members(rejoin);
+    for (int i = 0; i < count; i++) {
+        plan_add_step(plan, PLAN_MEET, i, peer);
+        plan_add_step(plan, PLAN_REPLICATE, i, peer);
+    }
+    plan_add_step(plan, PLAN_AGREE, PLAN_NO_NODE, PLAN_NO_NODE);
+    for (int i = 0; i < count; i++)
+        plan_add_step(plan, PLAN_SYNC, i, peer);
+    return true;
+}
+
 static bool plan_rejoin_check_node(const struct rejoin *rejoin)
 {
     const struct model *model = rejoin->model;
@@ -239,7 +270,7 @@ bool plan_rejoin(const struct model *model, int old, const struct address *addre
         return false;
     rejoin.taken = plan_rejoin_slots(&node->view, &node->id);
     if (node->view.line_count > 1 && (node->replica || !slot_set_is_empty(&rejoin.taken)))
-        return true; /* it is back already */
+        return node->replica || plan_rejoin_replicas(&rejoin); /* it is back already */
     int primary = plan_rejoin_find_primary(&rejoin);
     if (primary == MODEL_NOBODY)
         return error_set(error,

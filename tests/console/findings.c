@@ -180,22 +180,38 @@ static void nodes_without_nodes_conf_are_added_again(void)
 
 TEST_BOTH(console_findings, nodes_without_nodes_conf_are_added_again)
 
-/* No other node has its keys. */
-static void a_primary_without_nodes_conf_keeps_its_keys(void)
+static void expect_primary_to_keep_its_keys(struct cluster *cluster)
 {
     enum { KEYS = 200 };
-    struct cluster *cluster = cluster_start(3, 0, "");
     struct node *primary = cluster->nodes[0];
     int port = node_port(cluster->nodes[1]);
     cluster_fill(cluster, "key:", KEYS);
     node_expect(primary, "OK", "SAVE");
+    expect_clean(port);
     const char *id = restart_without_nodes_conf(primary);
     cr_assert_eq(
         put_back(port, "slots-not-served", "problem", id, primary), 0, "%s", slotctl_output);
     expect_clean(port);
+    slotctl("-p %d status", port);
+    cr_expect(slotctl_printed(scratch_printf("A      primary  %s", node_address(primary))), "%s",
+        slotctl_output);
     cr_expect_eq(cluster_count_wrong(cluster, "key:", KEYS), 0);
 }
 
+/* No other node has its keys. */
+static void a_primary_without_nodes_conf_keeps_its_keys(void)
+{
+    expect_primary_to_keep_its_keys(cluster_start(3, 0, ""));
+}
+
+/* Its replica may lack the last writes. */
+static void a_primary_with_an_aof_stays_the_primary(void)
+{
+    expect_primary_to_keep_its_keys(cluster_start(
+        3, 1, "appendonly yes\nappendfsync always\ncluster-replica-no-failover yes\n"));
+}
+
+TEST_BOTH(console_findings, a_primary_with_an_aof_stays_the_primary)
 TEST_BOTH(console_findings, a_primary_without_nodes_conf_keeps_its_keys)
 
 static void finds_silent_nodes(void)
