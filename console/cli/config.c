@@ -393,6 +393,8 @@ static int config_undo(struct cli *cli, struct cli_nodes *nodes, const char *nam
     size_t count;
     struct config_node *targets = config_targets(cli, nodes, &count);
     json_t *kept = config_change_last_of(targets, nodes->count, name, &error);
+    for (size_t i = nodes->count; i < count && kept != NULL; i++) /* --at leaves them out */
+        json_object_del(json_object_get(kept, "values"), targets[i].id.text);
     free(targets);
     if (kept == NULL)
         return cli_fail(cli, CLI_PROBLEM, "%s", error.text);

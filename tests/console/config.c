@@ -80,6 +80,10 @@ static void changes_of_passwords_are_not_skipped(void)
     cr_expect_eq(slotctl("-p %d --yes config undo", port), 1, "%s", slotctl_output);
     cr_expect(slotctl_printed("slotctl doesn't store passwords"), "%s", slotctl_output);
     node_expect(a, "[maxmemory, 104857600]", shown);
+    cr_expect_eq(
+        slotctl("-p %d --yes config undo maxmemory --at %d", port, node_port(cluster->nodes[1])), 0,
+        "%s", slotctl_output);
+    node_expect(a, "[maxmemory, 104857600]", shown);
     cr_expect_eq(slotctl("-p %d --yes config undo maxmemory", port), 0, "%s", slotctl_output);
     node_expect(a, "[maxmemory, 0]", shown);
 
