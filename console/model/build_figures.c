@@ -56,7 +56,6 @@ static const struct {
 
 /* What else this file reads. */
 static const char *const info_texts[] = {
-    "db0",
     "slave_repl_offset",
     "role",
     "master_link_status",
@@ -75,12 +74,30 @@ static const char *const info_texts[] = {
     "maxmemory_policy",
 };
 
+/* Whether the name is this word and a number, as in "db0". */
+static bool build_is_numbered(struct bytes name, const char *word)
+{
+    size_t len = strlen(word);
+    return name.len > len && memcmp(name.data, word, len) == 0 &&
+           isdigit((unsigned char)name.data[len]);
+}
+
+/* Removes the first line from the text, and returns it with its end. */
+static struct bytes build_take_line(struct bytes *text)
+{
+    const char *newline = memchr(text->data, '\n', text->len);
+    struct bytes line = { text->data,
+        newline != NULL ? (size_t)(newline - text->data) + 1 : text->len };
+    *text = (struct bytes){ text->data + line.len, text->len - line.len };
+    return line;
+}
+
 /* Whether the line has something that this file reads. */
 static bool build_reads_line(struct bytes line)
 {
     const char *colon = line.len > 0 ? memchr(line.data, ':', line.len) : NULL;
     struct bytes name = { line.data, colon != NULL ? (size_t)(colon - line.data) : 0 };
-    if (name.len > 5 && memcmp(name.data, "slave", 5) == 0 && isdigit((unsigned char)name.data[5]))
+    if (build_is_numbered(name, "slave") || build_is_numbered(name, "db"))
         return true;
     for (size_t i = 0; i < sizeof info_numbers / sizeof *info_numbers; i++)
         if (bytes_is(name, info_numbers[i].name))
@@ -97,27 +114,32 @@ static bool build_reads_line(struct bytes line)
 void model_build_cut_info(struct bytes info, struct buffer *out)
 {
     while (info.len > 0) {
-        const char *newline = memchr(info.data, '\n', info.len);
-        size_t len = newline != NULL ? (size_t)(newline - info.data) + 1 : info.len;
-        if (build_reads_line((struct bytes){ info.data, len }))
-            buffer_append(out, info.data, len);
-        info = (struct bytes){ info.data + len, info.len - len };
+        struct bytes line = build_take_line(&info);
+        if (build_reads_line(line))
+            buffer_append(out, line.data, line.len);
     }
 }
 
-/* Reads "db0:keys=10,expires=0,avg_ttl=0". A node without keys has no such line. */
+/* Reads lines like "db0:keys=10,expires=0,avg_ttl=0". A database without keys has none. */
 static void build_read_keyspace(struct bytes info, struct model_figures *figures)
 {
-    struct bytes value;
     figures->keys = figures->expires = 0;
-    if (!reply_field(info, "db0", &value))
-        return;
-    char text[128];
-    snprintf(text, sizeof text, "%.*s", BYTES_SHOWN(value, 127));
-    long long keys, expires;
-    if (sscanf(text, "keys=%lld,expires=%lld", &keys, &expires) == 2) {
-        figures->keys = keys;
-        figures->expires = expires;
+    figures->database_count = 0;
+    while (info.len > 0) {
+        struct bytes line = build_take_line(&info);
+        char text[128];
+        unsigned database;
+        long long keys, expires;
+        if (!build_is_numbered(line, "db"))
+            continue;
+        snprintf(text, sizeof text, "%.*s", BYTES_SHOWN(line, 127));
+        if (sscanf(text, "db%9u:keys=%12lld,expires=%12lld", &database, &keys, &expires) != 3)
+            continue;
+        figures->keys += keys;
+        figures->expires += expires;
+        if (figures->database_count < MODEL_DATABASES_MAX)
+            figures->databases[figures->database_count] = database;
+        figures->database_count++;
     }
 }
 

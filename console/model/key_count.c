@@ -2,12 +2,16 @@
  * command, and else with a CLUSTER COUNTKEYSINSLOT for each slot. Bytes that SLOT-STATS doesn't
  * tell are estimated: MEMORY USAGE of some keys of the slot, times their number.
  *
+ * SLOT-STATS counts the keys of all databases, COUNTKEYSINSLOT only those of the selected one. So
+ * it is sent once for each database that has keys.
+ *
  * At most WINDOW requests wait for an answer at the same time, so that counting 16384 slots delays
  * neither the nodes' other clients nor the polls on the same connections. */
 #include "console/model/key_count.h"
 
 #include "common/memory.h"
 #include "console/client/client.h"
+#include "console/client/connections.h"
 #include "console/client/node.h"
 #include "console/client/reply.h"
 #include "console/model/open_slots.h"
@@ -32,6 +36,12 @@ struct key_sample {
     int64_t bytes;
 };
 
+/* The keys of one slot at one node, whose databases are being asked for them. */
+struct key_sum {
+    unsigned waiting;
+    int64_t keys; /* -1: one of the databases wasn't counted */
+};
+
 /* A request that waits for its answer. */
 struct counting {
     struct model_key_count *count;
@@ -43,6 +53,7 @@ struct counting {
     unsigned slot;
     struct slot_set *span;     /* of SLOT-STATS: the slots that it is about; owned */
     struct key_sample *sample; /* of MEMORY USAGE; freed with the last of its requests */
+    struct key_sum *sum;       /* of COUNTKEYSINSLOT; the same */
 };
 
 /* A node that is asked for slots that it doesn't own. */
@@ -64,8 +75,9 @@ struct model_key_count {
     struct asked_node *nodes;  /* owned; NULL: only the owner of each slot is asked */
     size_t node_count, asked;  /* asked: nodes whose turn has come; `slots` are those of the last */
     unsigned waiting, sampling, wanted, answered, failed;
-    struct counting *first; /* of the requests that wait */
-    struct event *next;     /* sends more requests, or ends the count, outside of any callback */
+    struct connections databases; /* to others than 0 */
+    struct counting *first;       /* of the requests that wait */
+    struct event *next; /* sends more requests, or ends the count, outside of any callback */
     void (*done)(void *context, unsigned failed);
     void *context;
 };
@@ -77,6 +89,8 @@ static void key_count_free_request(struct counting *counting)
     struct key_sample *sample = counting->sample;
     if (sample != NULL && --sample->waiting == 0)
         free(sample);
+    if (counting->sum != NULL && --counting->sum->waiting == 0)
+        free(counting->sum);
     free(counting->span);
     free(counting);
 }
@@ -110,8 +124,9 @@ static void key_count_answered(void *context, struct client_answer *answer)
 }
 
 /* Sends a request about a slot to a node of the model that can be asked. */
-static struct counting *key_count_send(struct model_key_count *count, int node, unsigned slot,
-    void (*take)(struct counting *, const redisReply *), const struct bytes *argv, size_t argc)
+static struct counting *key_count_send(struct model_key_count *count, int node, unsigned database,
+    unsigned slot, void (*take)(struct counting *, const redisReply *), const struct bytes *argv,
+    size_t argc)
 {
     struct counting *counting = memory_alloc_zeroed(1, sizeof *counting);
     counting->count = count;
@@ -123,8 +138,11 @@ static struct counting *key_count_send(struct model_key_count *count, int node, 
         count->first->previous = counting;
     count->first = counting;
     count->waiting++;
-    counting->request = client_node_send(
-        model_poll_connection(count->model, node), argv, argc, 0, key_count_answered, counting);
+    struct client_node *connection =
+        database == 0 ? model_poll_connection(count->model, node)
+                      : connections_get_database(&count->databases, model_poll_client(count->model),
+                            &count->model->nodes[node]->address, database);
+    counting->request = client_node_send(connection, argv, argc, 0, key_count_answered, counting);
     return counting;
 }
 
@@ -175,7 +193,8 @@ static void key_count_take_names(struct counting *counting, const redisReply *re
         if (!reply_text(reply->element[i], &argv[2]) || !key_count_can_ask(count, node))
             continue;
         sample->waiting++;
-        key_count_send(count, node, counting->slot, key_count_take_usage, argv, 3)->sample = sample;
+        key_count_send(count, node, 0, counting->slot, key_count_take_usage, argv, 3)->sample =
+            sample;
     }
     if (sample->waiting == 0) {
         count->sampling--;
@@ -192,7 +211,7 @@ static void key_count_ask_names(struct model_key_count *count, unsigned slot)
     if (!key_count_can_ask(count, owner))
         return;
     count->sampling++;
-    key_count_send(count, owner, slot, key_count_take_names, argv, 4);
+    key_count_send(count, owner, 0, slot, key_count_take_names, argv, 4);
 }
 
 /* --- keys --- */
@@ -239,52 +258,76 @@ static void key_count_keep(
     }
 }
 
+/* Sends COUNTKEYSINSLOT for each database of the node. */
+static void key_count_ask_databases(struct model_key_count *count, int node, unsigned slot,
+    void (*take)(struct counting *, const redisReply *))
+{
+    char number[16];
+    struct bytes argv[] = { BYTES("CLUSTER"), BYTES("COUNTKEYSINSLOT"),
+        key_count_number(number, slot) };
+    const struct model_figures *figures = &count->model->nodes[node]->figures;
+    struct key_sum *sum = memory_alloc(sizeof *sum);
+    *sum = (struct key_sum){ 1, figures->database_count > MODEL_DATABASES_MAX ? -1 : 0 };
+    key_count_send(count, node, 0, slot, take, argv, 3)->sum = sum;
+    for (unsigned i = 0; sum->keys == 0 && i < figures->database_count; i++) {
+        if (figures->databases[i] == 0)
+            continue;
+        sum->waiting++;
+        key_count_send(count, node, figures->databases[i], slot, take, argv, 3)->sum = sum;
+    }
+}
+
+/* Adds the keys of one database to the sum. Returns whether that was the last one. */
+static bool key_count_add_database(struct counting *counting, const redisReply *reply)
+{
+    struct key_sum *sum = counting->sum;
+    bool counted = sum->keys >= 0 && reply != NULL && reply->type == REDIS_REPLY_INTEGER &&
+                   reply->integer >= 0 && reply->integer <= INT32_MAX - sum->keys;
+    sum->keys = counted ? sum->keys + reply->integer : -1;
+    return sum->waiting == 1;
+}
+
 static void key_count_take_keys(struct counting *counting, const redisReply *reply)
 {
+    if (!key_count_add_database(counting, reply))
+        return;
+    int64_t keys = counting->sum->keys;
     struct model_key_count *count = counting->count;
     const struct model *model = count->model;
     int node = model_find_id(model, &counting->node);
     bool unowned = slot_set_has(&count->unowned, counting->slot);
     count->answered++;
-    if (node == MODEL_NOBODY || reply == NULL || reply->type != REDIS_REPLY_INTEGER ||
-        reply->integer < 0 || reply->integer > INT32_MAX) {
+    if (node == MODEL_NOBODY || keys < 0) {
         count->failed++;
         return;
     }
     if (unowned)
         slot_set_add(&model->nodes[node]->counted, counting->slot);
     if (model->slots[counting->slot].owner == node && !unowned)
-        key_count_keep(count, counting->slot, reply->integer, -1);
+        key_count_keep(count, counting->slot, keys, -1);
     else if (count->nodes != NULL)
-        key_count_keep_stray(model->nodes[node], counting->slot, (int32_t)reply->integer);
+        key_count_keep_stray(model->nodes[node], counting->slot, (int32_t)keys);
 }
 
 /* How many keys of an open slot its other end has. */
 static void key_count_take_open(struct counting *counting, const redisReply *reply)
 {
-    if (reply != NULL && reply->type == REDIS_REPLY_INTEGER && reply->integer >= 0 &&
-        reply->integer <= INT32_MAX)
-        counting->count->model->open_keys[counting->slot] = (int32_t)reply->integer;
+    if (key_count_add_database(counting, reply) && counting->sum->keys >= 0)
+        counting->count->model->open_keys[counting->slot] = (int32_t)counting->sum->keys;
 }
 
 static void key_count_ask_open(struct model_key_count *count, unsigned slot)
 {
-    char number[16];
-    struct bytes argv[] = { BYTES("CLUSTER"), BYTES("COUNTKEYSINSLOT"),
-        key_count_number(number, slot) };
     int node = open_slots_other_end(count->model, slot);
     count->model->open_keys[slot] = 0;
     if (key_count_can_ask(count, node))
-        key_count_send(count, node, slot, key_count_take_open, argv, 3);
+        key_count_ask_databases(count, node, slot, key_count_take_open);
 }
 
 static void key_count_ask_keys(struct model_key_count *count, int node, unsigned slot)
 {
-    char number[16];
-    struct bytes argv[] = { BYTES("CLUSTER"), BYTES("COUNTKEYSINSLOT"),
-        key_count_number(number, slot) };
     if (key_count_can_ask(count, node)) {
-        key_count_send(count, node, slot, key_count_take_keys, argv, 3);
+        key_count_ask_databases(count, node, slot, key_count_take_keys);
     } else {
         count->answered++;
         count->failed++;
@@ -367,7 +410,7 @@ static void key_count_ask_stats(struct model_key_count *count, unsigned first)
     struct bytes argv[] = { BYTES("CLUSTER"), BYTES("SLOT-STATS"), BYTES("SLOTSRANGE"),
         key_count_number(from, first), key_count_number(to, last) };
     if (key_count_can_ask(count, owner)) {
-        key_count_send(count, owner, first, key_count_take_stats, argv, 5)->span =
+        key_count_send(count, owner, 0, first, key_count_take_stats, argv, 5)->span =
             memory_copy(&span, sizeof span);
     } else {
         key_count_give_up(count, &span);
@@ -543,6 +586,7 @@ void model_key_count_cancel(struct model_key_count *count)
         client_request_forget(counting->request);
         key_count_free_request(counting);
     }
+    connections_close(&count->databases);
     event_free(count->next);
     free(count->nodes);
     free(count);

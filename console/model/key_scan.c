@@ -134,7 +134,7 @@ static void key_scan_ask(struct key_scan_node *node, const char *cursor)
         scan->pattern, "COUNT", "1000", typed ? "TYPE" : NULL, scan->type, NULL);
 }
 
-struct key_scan *key_scan_start(struct model *model, struct key_names *names,
+struct key_scan *key_scan_start(struct model *model, struct key_names *names, unsigned database,
     const struct slot_set *slots, const char *pattern, const char *type,
     const struct key_scan_expiry *expiry, void (*changed)(void *context), void *context)
 {
@@ -157,6 +157,7 @@ struct key_scan *key_scan_start(struct model *model, struct key_names *names,
         primary->scan = scan;
         primary->keys = node->figures.keys;
         primary->connection = client_node_new(model_poll_client(model), &node->address);
+        client_node_select(primary->connection, database);
         client_node_name(primary->connection);
         scan->running++;
         key_scan_ask(primary, "0");

@@ -15,10 +15,10 @@ struct key_scan_expiry {
     int64_t least, most;
 };
 
-/* Starts, and adds what it finds to `names`: keys of these slots. pattern: as for KEYS. type:
+/* Starts, and adds what it finds to `names`: keys of these slots in one database. pattern: as for KEYS. type:
  * "hash" and so on; "": all. expiry NULL: all; else each key that fits the rest is asked for its
  * own. All of it is copied. `changed` is called after each answer to SCAN. */
-struct key_scan *key_scan_start(struct model *model, struct key_names *names,
+struct key_scan *key_scan_start(struct model *model, struct key_names *names, unsigned database,
     const struct slot_set *slots, const char *pattern, const char *type,
     const struct key_scan_expiry *expiry, void (*changed)(void *context), void *context);
 void key_scan_free(struct key_scan *scan); /* stops it; NULL is fine */

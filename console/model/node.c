@@ -76,6 +76,12 @@ bool model_node_reads(const struct model_node *node, const struct model_node *ot
     return major > other_major || (major == other_major && minor >= other_minor);
 }
 
+bool model_node_has_databases(const struct model_node *node)
+{
+    return node->figures.database_count > 1 ||
+           (node->figures.database_count == 1 && node->figures.databases[0] != 0);
+}
+
 const char *model_health_text(enum model_health health)
 {
     static const char *const texts[] = {

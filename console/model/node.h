@@ -9,6 +9,7 @@
 enum {
     MODEL_HISTORY = 120,
     MODEL_VERSION_MAX = 48,
+    MODEL_DATABASES_MAX = 64,                  /* with keys, at one node */
     MODEL_CERTIFICATE_NEAR_S = 14 * 24 * 3600, /* one that ends earlier has to be renewed */
 };
 
@@ -50,7 +51,7 @@ void model_history_add(struct model_history *history, double sample);
 
 /* Figures from INFO; -1 where the node doesn't report one. */
 struct model_figures {
-    int64_t keys, expires;
+    int64_t keys, expires;                               /* of all databases */
     int64_t memory, memory_peak, memory_max, memory_rss; /* bytes; max 0: no limit */
     int64_t host_memory;                                 /* bytes that its host has */
     int64_t dataset;                                     /* bytes of keys and values alone */
@@ -80,6 +81,9 @@ struct model_figures {
     char link_failure[160]; /* why a replica isn't connected, as it says; empty: it doesn't */
     char version[MODEL_VERSION_MAX]; /* "slotd 0.1.0", "redis 7.0.15" */
     char replid[41]; /* of the replication history to which the offset belongs; empty: none */
+    /* The databases that have keys; Valkey 9 can have several in a cluster. The count is higher than
+     * MODEL_DATABASES_MAX if not all of them are listed. */
+    unsigned databases[MODEL_DATABASES_MAX], database_count;
 };
 
 /* Keys of a slot that the node doesn't own. */
@@ -211,6 +215,8 @@ bool model_node_is_serving(const struct model_node *node);
 /* Whether the node can read the data that the other one sends. It may be unable to if it is older,
  * or if one is Redis and the other Valkey. */
 bool model_node_reads(const struct model_node *node, const struct model_node *other);
+/* Whether the node has keys in other databases than 0. */
+bool model_node_has_databases(const struct model_node *node);
 /* "up", "loading", "refusing", "suspected", "hidden", "silent", "failed", "not asked" */
 const char *model_health_text(enum model_health health);
 

@@ -60,6 +60,7 @@ struct tui {
     struct past *past;
     struct client *client;
     struct slot_set marked_slots; /* see marked_slots.h */
+    unsigned database;            /* whose keys the Keys view shows and changes */
     struct key_counter *key_counter;
     struct jobs *jobs;
     struct event_file *event_file; /* NULL: there is only a recording */

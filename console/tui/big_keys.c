@@ -137,9 +137,9 @@ static void big_keys_ask_next(struct big_keys *keys)
         keys->questions->previous = &question->next;
     keys->questions = question;
     model->nodes[owner]->own_requests++;
-    client_node_send(
-        connections_get(&keys->connections, keys->tui->client, &model->nodes[owner]->address), argv,
-        3, 0, big_keys_on_answer, question);
+    client_node_send(connections_get_database(&keys->connections, keys->tui->client,
+                         &model->nodes[owner]->address, keys->tui->database),
+        argv, 3, 0, big_keys_on_answer, question);
 }
 
 static void big_keys_ask(struct big_keys *keys)

@@ -604,6 +604,7 @@ static struct key_change *key_change_new(struct tui *tui, enum key_change_kind k
     change->context = context;
     key_change_write_name(key, change->name, sizeof change->name);
     change->node = client_node_new(tui->client, &tui->model->nodes[owner]->address);
+    client_node_select(change->node, tui->database);
     client_node_connect_once(change->node);
     change->last = tui->key_change;
     if (change->last != NULL) {

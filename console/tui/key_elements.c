@@ -430,6 +430,7 @@ void key_elements_open(struct tui *tui, struct bytes key, const struct key_type 
     elements->page = facts->page;
     snprintf(elements->facts, sizeof elements->facts, "%s", facts->text);
     elements->node = client_node_new(tui->client, &tui->model->nodes[owner]->address);
+    client_node_select(elements->node, tui->database);
     client_node_name(elements->node);
     list_init(&elements->list, key_elements_find_kind(type));
     elements->again = true;

@@ -306,6 +306,7 @@ struct key_page *key_page_open(struct tui *tui, struct bytes name, const struct 
     page->name = memory_copy_as_text(name.data, name.len);
     page->len = name.len;
     page->node = client_node_new(tui->client, &tui->model->nodes[owner]->address);
+    client_node_select(page->node, tui->database);
     client_node_name(page->node);
     page->waiting = FACTS;
     for (int i = 0; i < FACTS; i++) {

@@ -171,9 +171,9 @@ static void key_tree_ask_one(
     tree->questions = question;
     tree->waiting++;
     tree->rows[row].waiting++;
-    client_node_send(
-        connections_get(&tree->connections, tui->client, &tui->model->nodes[owner]->address), argv,
-        argc, 0, key_tree_on_answer, question);
+    client_node_send(connections_get_database(&tree->connections, tui->client,
+                         &tui->model->nodes[owner]->address, tui->database),
+        argv, argc, 0, key_tree_on_answer, question);
 }
 
 static void key_tree_ask_row(struct key_tree *tree, struct tui *tui, int item)

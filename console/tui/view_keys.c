@@ -167,9 +167,9 @@ static void view_keys_scan(struct view_keys *view)
     key_scan_free(view->scan);
     key_names_clear(view->names);
     view->scan = NULL;
-    view->scan =
-        key_scan_start(view->tui->model, view->names, &view->slots, view->pattern, view->type,
-            view->expiry->words[0] != '\0' ? &view->expiry->range : NULL, view_keys_found, view);
+    view->scan = key_scan_start(view->tui->model, view->names, view->tui->database, &view->slots,
+        view->pattern, view->type, view->expiry->words[0] != '\0' ? &view->expiry->range : NULL,
+        view_keys_found, view);
     view_keys_read(view);
 }
 
@@ -187,6 +187,15 @@ static struct list *view_keys_list(struct tui *tui, void *state)
 static bool view_keys_has_slots(struct tui *tui, void *state)
 {
     return slot_set_count(&((const struct view_keys *)state)->slots) < SLOT_COUNT;
+}
+
+/* Whether there is another database than 0 to choose or to leave. */
+static bool view_keys_has_databases(struct tui *tui, void *state)
+{
+    bool has = tui->database != 0;
+    for (size_t i = 0; i < tui->model->node_count; i++)
+        has |= model_node_has_databases(tui->model->nodes[i]);
+    return has;
 }
 
 /* How many keys the biggest are chosen from, or how many rows were sorted by what their keys are;
@@ -221,6 +230,8 @@ static void view_keys_write_kind(const struct view_keys *view, struct buffer *ou
     text_print(prefix, sizeof prefix, "%.*s", BYTES_SHOWN(view->tree.prefix, sizeof prefix - 1));
     bool some_slots = view_keys_has_slots(NULL, (void *)view);
     buffer_append_text(out, prefix[0] != '\0' ? prefix : some_slots ? "keys" : "all keys");
+    if (view_keys_has_databases(view->tui, NULL))
+        buffer_printf(out, "  in database %u", view->tui->database);
     if (strcmp(view->pattern, "*") != 0)
         buffer_printf(out, "  matching %s", view->pattern);
     if (view->type[0] != '\0')
@@ -422,6 +433,37 @@ static void view_keys_ask_expiry(struct tui *tui, void *state)
     choice_dialog_open(tui, dialog, view_keys_take_expiry, NULL);
 }
 
+static void view_keys_take_database(struct tui *tui, void *context, int answer)
+{
+    struct view_keys *view = tui->views[VIEW_KEYS].state;
+    tui->database = (unsigned)answer;
+    view->tree.prefix.len = 0;
+    view_keys_scan(view);
+}
+
+/* The lowest database above `last` in which a node has keys; -1: there is none. */
+static int view_keys_next_database(const struct model *model, int last)
+{
+    int next = -1;
+    for (size_t i = 0; i < model->node_count; i++) {
+        const struct model_figures *figures = &model->nodes[i]->figures;
+        for (unsigned d = 0; d < figures->database_count && d < MODEL_DATABASES_MAX; d++) {
+            int database = (int)figures->databases[d];
+            if (database > last && (next < 0 || database < next))
+                next = database;
+        }
+    }
+    return next;
+}
+
+static void view_keys_ask_database(struct tui *tui, void *state)
+{
+    struct choice_dialog *dialog = choice_dialog_new("Keys of which database?");
+    for (int database = 0; database >= 0; database = view_keys_next_database(tui->model, database))
+        choice_dialog_add_row(dialog, database, -1, "database %d", database);
+    choice_dialog_open(tui, dialog, view_keys_take_database, NULL);
+}
+
 static void view_keys_repeat(struct tui *tui, void *state)
 {
     view_keys_scan(state);
@@ -545,6 +587,8 @@ static const struct binding view_keys_bindings[] = {
         .help = "switches between the biggest keys of the group and the tree" },
     { 'm', .word = "match", .run = view_keys_ask_pattern,
         .help = "finds keys by pattern, on all nodes" },
+    { 'D', .word = "database", .run = view_keys_ask_database,
+        .is_available = view_keys_has_databases, .help = "shows the keys of another database" },
     { 'T', .word = "type", .run = view_keys_ask_type, .help = "finds only keys of one type" },
     { 'E', .run = view_keys_ask_expiry, .help = "finds keys by when they expire" },
     { 'r', .run = view_keys_repeat, .help = "scans the keys again" },

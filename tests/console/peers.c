@@ -2,6 +2,7 @@
  * the newest Valkey. `make deps` fetches these into build/peers if it can; without them the tests
  * are skipped. */
 #include "common/slot.h"
+#include "tests/support/dashboard.h"
 #include "tests/support/file.h"
 #include "tests/support/scratch.h"
 #include "tests/support/slotctl.h"
@@ -246,6 +247,38 @@ Test(console_peers, reshard_moves_all_databases_of_valkey)
             node_expect(target, scratch_printf("%d", database), "GET {06S}%d", key);
     }
     expect_done("-p %d check", node_port(source));
+}
+
+/* All keys are in database 3, and those of slot 0 at a node that doesn't own it. */
+Test(console_peers, all_databases_of_valkey_are_counted_repaired_and_shown)
+{
+    choose_server("valkey");
+    cluster = cluster_start(2, 0, "cluster-databases 4\n");
+    struct node *owner = cluster->nodes[0], *other = cluster->nodes[1];
+    port = node_port(owner);
+    node_expect(owner, "OK", "SELECT 3");
+    node_expect(other, "OK", "SELECT 3");
+    node_expect(other, "OK", "CLUSTER SETSLOT 0 IMPORTING %s", node_id(owner));
+    node_expect(other, "OK", "ASKING");
+    node_expect(other, "OK", "SET {06S}left value");
+    node_expect(other, "OK", "CLUSTER SETSLOT 0 STABLE");
+    expect_done("-p %d fix keys-elsewhere --yes", port);
+    node_expect(owner, "value", "GET {06S}left");
+
+    node_expect(owner, "OK", "SELECT 0");
+    node_expect(owner, "OK", "SET {06S}left zero");
+    struct terminal *terminal = terminal_start(100, 24, "", "%s -p %d", console_path(), port);
+    terminal_wait(terminal, SHOW_MS, "2 keys");
+    press(terminal, "4", "in database 0");
+    press(terminal, "D", "database 3");
+    press(terminal, "Down Enter", "in database 3");
+    terminal_wait(terminal, SHOW_MS, "{06S}left");
+    press(terminal, "Enter", "value");
+    press(terminal, "d", "left is deleted");
+    press(terminal, "Down Enter", "deleted {06S}left");
+    cr_expect_null(strstr(node_text(owner, "INFO keyspace"), "db3"));
+    node_expect(owner, "zero", "GET {06S}left");
+    terminal_end(terminal);
 }
 
 /* Sets the same keys in databases 0 and 3, with different values. */
