@@ -4,7 +4,8 @@
  * lost, and the operation doesn't succeed. That happens if the target lost a slot for a moment, as
  * two moves that cross can cause it in Redis (step_move_crossing.c).
  *
- * Only database 0 is counted. */
+ * A command deletes keys of one slot only, except FLUSHALL and FLUSHDB. So a few commands don't
+ * explain that many slots lack keys. */
 #include "common/memory.h"
 #include "common/text.h"
 #include "console/client/reply.h"
@@ -29,8 +30,6 @@ void step_count_free(struct move_count *count)
 void step_count_sent(struct moving_slot *slot, size_t keys)
 {
     struct move_count *count = &slot->operation->move->count;
-    if (slot->database != 0)
-        return;
     if (count->sent == NULL)
         count->sent = memory_alloc_zeroed(SLOT_COUNT, sizeof *count->sent);
     count->sent[slot->number] += (uint32_t)keys;
@@ -44,7 +43,7 @@ static int64_t step_count_field(const char *info, const char *name)
     return at != NULL ? strtoll(at + strlen(name), NULL, 10) : 0;
 }
 
-/* Calls of commands that can delete keys: lines like cmdstat_del:calls=3,... */
+/* In how many slots commands can have deleted keys, from lines like cmdstat_del:calls=3,... */
 static int64_t step_count_calls(const char *info)
 {
     int64_t calls = 0;
@@ -56,7 +55,8 @@ static int64_t step_count_calls(const char *info)
         for (size_t i = 0; i < sizeof step_count_deleting / sizeof *step_count_deleting; i++)
             deletes |= memmem(name, (size_t)(end - name), step_count_deleting[i],
                            strlen(step_count_deleting[i])) != NULL;
-        calls += deletes ? strtoll(end + strlen("calls="), NULL, 10) : 0;
+        int64_t slots = strncmp(name, "flush", 5) == 0 ? SLOT_COUNT : 1;
+        calls += deletes ? slots * strtoll(end + strlen("calls="), NULL, 10) : 0;
         at = end;
     }
     return calls;
@@ -69,7 +69,9 @@ static void step_count_end(struct operation *operation)
     struct format keys;
     const char *source = step_node_name(operation, move->source),
                *target = step_node_name(operation, move->target);
-    bool explained = count->calls > 0 || count->vanished >= count->missing;
+    bool explained =
+        count->vanished >= count->missing ||
+        (count->calls > 0 && count->calls + count->vanished >= slot_set_count(&count->fewer));
     count->done = true;
     if (count->missing > 0 && explained) {
         step_log(operation,
@@ -77,7 +79,8 @@ static void step_count_end(struct operation *operation)
             format_count(&keys, count->missing), count->missing == 1 ? "" : "s", source);
     } else if (count->missing > 0) {
         text_print(move->failure, sizeof move->failure,
-            "%s key%s of %s %s lost: %s sent more than %s has, and no keys were deleted there",
+            "%s key%s of %s %s lost: %s sent more than %s has, and clients have not deleted that "
+            "many",
             format_count(&keys, count->missing), count->missing == 1 ? "" : "s",
             format_slots(&count->fewer).text, count->missing == 1 ? "is" : "are", source, target);
         move->failing = true;
@@ -124,21 +127,34 @@ void step_count_begin(struct operation *operation)
 
 static void step_count_ask(struct operation *operation);
 
+/* The answer to COUNTKEYSINSLOT, or to SLOT-STATS: [[slot, ["key-count", keys, ...]]]. Returns -1
+ * if it has no number. */
+static int64_t step_count_read_keys(const redisReply *reply)
+{
+    static const size_t path[] = { 0, 1, 1 };
+    for (size_t i = 0; i < 3 && reply != NULL && reply->type == REDIS_REPLY_ARRAY; i++)
+        reply = path[i] < reply->elements ? reply->element[path[i]] : NULL;
+    return reply != NULL && reply->type == REDIS_REPLY_INTEGER ? reply->integer : -1;
+}
+
 static void step_count_on_keys(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context)
 {
     struct move_count *count = &operation->move->count;
     unsigned slot = (unsigned)(uintptr_t)context;
-    if (reply != NULL && reply->type == REDIS_REPLY_INTEGER &&
-        reply->integer < (long long)count->sent[slot]) {
-        count->missing += count->sent[slot] - reply->integer;
+    int64_t keys = step_count_read_keys(reply);
+    if (reply != NULL && reply->type == REDIS_REPLY_ARRAY && reply->elements == 0 &&
+        !operation->move->failing)
+        keys = 0; /* the slot has moved, but the target doesn't own it any more */
+    if (keys >= 0 && keys < count->sent[slot]) {
+        count->missing += count->sent[slot] - keys;
         slot_set_add(&count->fewer, slot);
     }
     count->waiting--;
     step_count_ask(operation);
 }
 
-/* Asks for the next slots. */
+/* Asks for the next slots. Only SLOT-STATS counts all databases; servers that have several know it. */
 static void step_count_ask(struct operation *operation)
 {
     struct step_move *move = operation->move;
@@ -149,9 +165,12 @@ static void step_count_ask(struct operation *operation)
             continue;
         snprintf(number, sizeof number, "%u", count->next);
         struct bytes argv[] = { BYTES("CLUSTER"), BYTES("COUNTKEYSINSLOT"), bytes_of(number) };
+        struct bytes stats[] = { BYTES("CLUSTER"), BYTES("SLOT-STATS"), BYTES("SLOTSRANGE"),
+            argv[2], argv[2] };
         count->waiting++;
         step_ask_on(operation, move->target, STEP_NAMED_CONNECTION, STEP_TRIES, LIMIT_MS,
-            step_count_on_keys, (void *)(uintptr_t)count->next, argv, 3);
+            step_count_on_keys, (void *)(uintptr_t)count->next, move->selects ? stats : argv,
+            move->selects ? 5 : 3);
     }
     if (count->waiting > 0)
         return;

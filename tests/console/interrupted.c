@@ -1,5 +1,6 @@
 /* Operations of slotctl that end in the middle: killed, cancelled, or because a node fails. What
  * was there before is there afterwards, each key once. */
+#include "common/slot.h"
 #include "tests/support/file.h"
 #include "tests/support/scratch.h"
 #include "tests/support/slotctl.h"
@@ -196,25 +197,49 @@ Test(console_interrupted, damaged_files_are_set_aside_and_others_are_still_locke
 
 /* As when another tool moves slots to the source at the same time: the source claims a slot that
  * has gone, with a newer epoch. */
+static void lose_keys_in_a_reshard(const char *config, int database)
+{
+    struct cluster *cluster = cluster_start(3, 0, "%s", config);
+    struct node *source = cluster->nodes[0], *target = cluster->nodes[2];
+    unsigned slot = 0, first = 0;
+    cluster_fill(cluster, "key:", KEYS);
+    for (int i = 0; database != 0 && i < KEYS; i++) {
+        const char *key = scratch_printf("key:%d", i);
+        if (slot_of_key(bytes_of(key)) < 50)
+            node_expect(source, "1", "MOVE %s %d", key, database);
+    }
+    node_expect(target, "OK", "SELECT %d", database);
+    start_reshard(cluster);
+    kill(pid, SIGSTOP);
+    for (int lost = 0; lost < 2; lost++) {
+        while (node_integer(target, "CLUSTER COUNTKEYSINSLOT %u", slot) == 0)
+            slot++;
+        first = lost == 0 ? slot : first;
+        node_expect(source, "OK", "CLUSTER SETSLOT %u NODE %s", slot, node_id(source));
+        node_text(source, "CLUSTER BUMPEPOCH");
+        wait_until(10000, node_integer(target, "CLUSTER COUNTKEYSINSLOT %u", slot) == 0);
+    }
+    node_expect(target, "0", "DEL {a}"); /* one command explains no loss in two slots */
+    kill(pid, SIGCONT);
+    cr_expect_eq(finish(), 1, "%s", slotctl_output);
+    /* The target may have lost more slots than these. */
+    cr_expect(slotctl_printed(" lost: ") && slotctl_printed(scratch_printf("%u", first)), "%s",
+        slotctl_output);
+}
+
 Test(console_interrupted, a_reshard_that_has_lost_keys_does_not_succeed)
 {
     setenv("SERVER", "redis-server", 1);
-    struct cluster *cluster = cluster_start(3, 0, "");
-    struct node *source = cluster->nodes[0], *target = cluster->nodes[2];
-    unsigned slot = 0;
-    cluster_fill(cluster, "key:", KEYS);
-    start_reshard(cluster);
-    kill(pid, SIGSTOP);
-    while (node_integer(target, "CLUSTER COUNTKEYSINSLOT %u", slot) == 0)
-        slot++;
-    node_expect(source, "OK", "CLUSTER SETSLOT %u NODE %s", slot, node_id(source));
-    node_text(source, "CLUSTER BUMPEPOCH");
-    wait_until(10000, node_integer(target, "CLUSTER COUNTKEYSINSLOT %u", slot) == 0);
-    kill(pid, SIGCONT);
-    cr_expect_eq(finish(), 1, "%s", slotctl_output);
-    /* The target may have lost more slots than this one. */
-    cr_expect(slotctl_printed(" lost: ") && slotctl_printed(scratch_printf("%u", slot)), "%s",
-        slotctl_output);
+    lose_keys_in_a_reshard("", 0);
+}
+
+Test(console_interrupted, keys_that_a_reshard_has_lost_in_another_database_count, LONG_TEST)
+{
+    static const char valkey[] = "build/peers/valkey/server";
+    if (!file_exists(valkey))
+        cr_skip_test("there is no %s: `make deps` could not fetch it", valkey);
+    setenv("SERVER", valkey, 1);
+    lose_keys_in_a_reshard("cluster-databases 4\n", 3);
 }
 
 /* Runs slotctl as if on another machine, where no file tells of the first one. */
