@@ -53,23 +53,41 @@ static bool recovery_may_have_data(const struct model *model, const struct model
                strncmp(replica->figures.version, "slotd", 5) != 0);
 }
 
+/* For how many milliseconds the primary has been lost. If this console has never had an answer from
+ * it, the newest pong that another node has got tells that. */
+static int64_t recovery_lost_for(const struct model *model, const struct model_node *primary)
+{
+    int64_t noticed = primary->lost_at != 0 ? model->merged_at - primary->lost_at : 0,
+            newest = INT64_MAX;
+    int index = model_find_id(model, &primary->id);
+    for (int i = 0; primary->heard_at == 0 && i < (int)model->node_count; i++) {
+        int64_t age;
+        model_opinion(model, i, index, &age);
+        if (model->nodes[i]->contact == MODEL_ANSWERED && age >= 0) {
+            age += model->nodes[i]->clock_ahead;
+            newest = age < newest ? age : newest;
+        }
+    }
+    return newest != INT64_MAX && newest > noticed ? newest : noticed;
+}
+
+/* A replica deletes its keys before it loads those of its primary, which may fail. So one that has
+ * none has a copy only if it was connected to the end: then the shard is empty. */
 static enum recovery_copy recovery_copy_of(
     const struct model *model, const struct model_node *primary, const struct model_node *replica)
 {
     const struct model_figures *figures = &replica->figures;
     bool was_connected = figures->link_up || figures->link_down_for >= 0;
-    int64_t lost_for = primary->lost_at != 0 ? model->merged_at - primary->lost_at : 0;
+    bool to_the_end =
+        figures->link_up || (was_connected && figures->link_down_for * 1000 <=
+                                                  recovery_lost_for(model, primary) + SLACK_MS);
     if (replica->figures_at == 0) /* the user may not see them */
         return RECOVERY_OLD_COPY;
     if (model_has_other_data(model, replica) ||
-        (figures->keys <= 0 && (!was_connected || primary->figures.keys > 0)))
+        (figures->keys <= 0 && (!to_the_end || primary->figures.keys > 0)))
         return RECOVERY_NO_COPY;
-    if (!was_connected ||
-        (primary->figures_at != 0 && model_missing_between(&primary->figures, figures) > 0))
-        return RECOVERY_OLD_COPY;
-    return figures->link_up || figures->link_down_for * 1000 <= lost_for + SLACK_MS
-               ? RECOVERY_FULL_COPY
-               : RECOVERY_OLD_COPY;
+    bool lacks = primary->figures_at != 0 && model_missing_between(&primary->figures, figures) > 0;
+    return to_the_end && !lacks ? RECOVERY_FULL_COPY : RECOVERY_OLD_COPY;
 }
 
 /* Whether the process has ended: its host refuses connections. One that can't be reached may go on
@@ -141,6 +159,11 @@ struct finding_text recovery_describe_copy(
     else
         text_print(text.text, sizeof text.text, "%s has %s", name.text,
             format_keys(&all, replica->figures.keys));
+    size_t len = strlen(text.text);
+    if (recovery->copy != RECOVERY_FULL_COPY && !model_node_reads(replica, node))
+        text_print(text.text + len, sizeof text.text - len,
+            ", and its %s may be unable to read data of %s", replica->figures.version,
+            node->figures.version);
     return text;
 }
 
@@ -223,12 +246,23 @@ static void recovery_advise_start(const struct model *model, int primary,
 }
 
 /* Why the replica should take over before the primary is started again. */
-static const char *recovery_reason(const struct recovery *recovery)
+static struct finding_text recovery_reason(
+    const struct model_node *primary, const struct recovery *recovery)
 {
+    const struct model_figures *figures = &primary->figures;
+    struct finding_text text;
+    struct format age, changes;
     if (recovery->disk == RECOVERY_DISK_EMPTY)
-        return "saves nothing to disk, so it would come back empty";
-    return recovery->disk == RECOVERY_DISK_OLD ? "has only its last RDB file"
-                                               : "may come back without its data";
+        return (struct finding_text){ "saves nothing to disk, so it would come back empty" };
+    if (recovery->disk == RECOVERY_DISK_UNKNOWN)
+        return (struct finding_text){ "may come back without its data" };
+    if (figures->saved_at <= 0 || figures->clock_us <= 0 || figures->unsaved_changes < 0)
+        return (struct finding_text){ "has only its last RDB file" };
+    text_print(text.text, sizeof text.text,
+        "has only its last RDB file, which lacks the last %s (changes: %s)",
+        format_duration(&age, figures->clock_us / 1000 - figures->saved_at * 1000),
+        format_count(&changes, figures->unsaved_changes));
+    return text;
 }
 
 /* The replica has data. An old RDB file may have keys that an old copy lacks. */
@@ -253,7 +287,7 @@ static void recovery_advise_takeover(const struct model *model, int primary,
             replica.text);
     text_print(text, size, "%s%s%slet %s take over before you start %s again: %s, and %s %s: %s",
         unreachable.text, aof.text, file.text, replica.text, name.text, copy.text, name.text,
-        recovery_reason(recovery), command);
+        recovery_reason(model->nodes[primary], recovery).text, command);
 }
 
 void recovery_advise(const struct model *model, int primary, const struct recovery *recovery,

@@ -2,7 +2,7 @@
  * Afterwards no key is missing that any node still had.
  *
  * The three shards of each cluster differ in what their primary saves, and in how much of its data
- * their replica has. */
+ * their replica has. With EVERY_CASE=1, the first three tests play all combinations. */
 #include "tests/support/file.h"
 #include "tests/support/scratch.h"
 #include "tests/support/slotctl.h"
@@ -11,12 +11,12 @@
 #include <string.h>
 #include <sys/wait.h>
 
-TestSuite(console_recovery, .init = nodes_begin, .fini = nodes_end, .timeout = 240);
+TestSuite(console_recovery, .init = nodes_begin, .fini = nodes_end, .timeout = 3600);
 
-enum { SHARDS = 3, KEYS = 900, MORE_KEYS = 600, ROUNDS = 30 };
+enum { SHARDS = 3, KEYS = 900, MORE_KEYS = 600 };
 
-enum saving { SAVES_NOTHING, SAVES_RDB, SAVES_AOF };
-enum copy { COPY_FULL, COPY_OLD, COPY_NONE, COPIES };
+enum saving { SAVES_NOTHING, SAVES_RDB, SAVES_AOF, SAVINGS };
+enum copy { COPY_FULL, COPY_OLD, COPY_NONE, COPY_UNREADABLE, COPIES };
 
 struct shard {
     struct node *primary, *replica;
@@ -57,8 +57,25 @@ static void cut_replica_off(struct shard *shard)
     wait_until(20000, node_info_is(shard->replica, "master_link_status", "down"));
 }
 
-/* shift: which shard has which kind of replica. */
-static void prepare(int shift)
+/* The new replica is Redis 7.0, which can't load a hash whose fields expire. */
+static void replace_replica_by_old_server(struct shard *shard)
+{
+    const char *key = cluster_find_key(cluster, shard->primary), *id = node_id(shard->replica);
+    node_expect(shard->primary, "1", "HSET %s field value", key);
+    node_expect(shard->primary, "[1]", "HEXPIRE %s 10000 FIELDS 1 field", key);
+    node_kill(shard->replica);
+    for (int i = 0; i < cluster->count; i++)
+        if (node_runs(cluster->nodes[i]))
+            node_try(cluster->nodes[i], "CLUSTER FORGET %s", id);
+    shard->replica = cluster_add_node(cluster, "redis-server");
+    cluster_meet_node(cluster, shard->replica);
+    wait_until(20000,
+        strcmp(node_text(shard->replica, "CLUSTER REPLICATE %s", node_id(shard->primary)), "OK") ==
+            0);
+}
+
+/* The shards get the combinations from `first` on. Twelve in a row are all of them. */
+static void prepare(int first)
 {
     cluster = cluster_start(SHARDS, 1,
         "cluster-node-timeout 1000\ncluster-replica-no-failover yes\n"
@@ -68,13 +85,15 @@ static void prepare(int shift)
         struct shard *shard = &shards[i];
         *shard = (struct shard){ .primary = cluster->nodes[i],
             .replica = cluster->nodes[SHARDS + i],
-            .saving = (enum saving)i,
-            .copy = (enum copy)((i + shift) % COPIES) };
+            .saving = (enum saving)((first + i) % SAVINGS),
+            .copy = (enum copy)((first + i) % COPIES) };
         wait_until(20000, node_in_sync(shard->replica, shard->primary));
+        if (shard->copy == COPY_UNREADABLE)
+            replace_replica_by_old_server(shard);
         save_data(shard);
         if (shard->saving == SAVES_RDB || shard->copy == COPY_OLD)
             shard->keys = node_integer(shard->primary, "DBSIZE");
-        if (shard->copy != COPY_FULL)
+        if (shard->copy == COPY_OLD || shard->copy == COPY_NONE)
             cut_replica_off(shard);
     }
 }
@@ -156,9 +175,20 @@ static bool follow_all(void)
     return done;
 }
 
-static void recover(int shift, int primaries)
+/* Whether one of the two nodes follows the other, and has all its data if it can read that. */
+static bool has_settled(const struct shard *shard)
 {
-    prepare(shift);
+    if (shard->copy == COPY_UNREADABLE)
+        return strstr(node_text(shard->primary, "CLUSTER INFO"), "cluster_state:ok") != NULL;
+    return node_has_role(shard->primary, "master")
+               ? node_has_role(shard->replica, "slave") &&
+                     node_in_sync(shard->replica, shard->primary)
+               : node_in_sync(shard->primary, shard->replica);
+}
+
+static void recover(int first, int primaries)
+{
+    prepare(first);
     fail(primaries);
     wait_until(60000, follow_all());
     for (int i = 0; i < SHARDS; i++) {
@@ -166,40 +196,53 @@ static void recover(int shift, int primaries)
         if (shards[i].is_down)
             start_again(&shards[i], "");
     }
-    cluster_wait_ok(cluster, 60000);
     for (int i = 0; i < SHARDS; i++) {
+        wait_until(60000, has_settled(&shards[i]));
         struct node *owner =
             node_has_role(shards[i].primary, "master") ? shards[i].primary : shards[i].replica;
-        cr_expect_geq(node_integer(owner, "DBSIZE"), shards[i].keys, "shard %d", i);
+        cr_expect_geq(node_integer(owner, "DBSIZE"), shards[i].keys, "combination %d", first + i);
+    }
+}
+
+static void recover_some_or_all(int first, int primaries)
+{
+    if (getenv("EVERY_CASE") == NULL) {
+        recover(first, primaries);
+        return;
+    }
+    for (first = 0; first < SAVINGS * COPIES; first += primaries) {
+        recover(first, primaries);
+        nodes_end();
+        nodes_begin();
     }
 }
 
 /* With fewer primaries lost, the others elect a replica, or would. */
 Test(console_recovery, most_primaries_are_lost)
 {
-    recover(0, 2);
+    recover_some_or_all(0, 2);
 }
 
 Test(console_recovery, all_primaries_are_lost, LONG_TEST)
 {
-    recover(1, 3);
+    recover_some_or_all(9, 3);
 }
 
 Test(console_recovery, one_primary_is_lost, LONG_TEST)
 {
-    recover(2, 1);
+    recover_some_or_all(6, 1);
 }
 
 Test(console_recovery, all_primaries_of_redis_are_lost, LONG_TEST)
 {
     setenv("SERVER", "redis-server", 1);
-    recover(2, 3);
+    recover(4, 3);
 }
 
 Test(console_recovery, most_primaries_of_valkey_are_lost, LONG_TEST)
 {
     setenv("SERVER", "build/peers/valkey/server", 1);
-    recover(1, 2);
+    recover(8, 2);
 }
 
 /* Replicas of Redis copy a primary that has come back without its data. */

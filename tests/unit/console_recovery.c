@@ -49,48 +49,125 @@ static void set_saving(int port, const char *save, const char *appendonly)
     setting_keep(settings, BYTES("appendonly"), bytes_of(appendonly));
 }
 
-/* Does what the console says, and returns how many keys there are afterwards: with takes_over, the
- * replica's, and those of the RDB file that is copied before; else what the primary has. */
-static int keys_after(const struct recovery *recovery, int replica, int disk)
+static const char *const servers[] = { "slotd_version:0.1.0", "redis_version:8.0.2",
+    "valkey_version:9.1.0" };
+
+static const struct disk {
+    const char *save, *appendonly;
+    int keys;
+} disks[] = { { "", "no", 0 }, { "3600 1", "no", FILE_KEYS }, { "", "yes", ALL } };
+
+static const struct copy {
+    int keys, down_for; /* seconds; -1: it was never connected */
+    const char *server; /* NULL: that of its primary */
+    enum recovery_copy kind;
+} copies[] = {
+    { ALL, 20, NULL, RECOVERY_FULL_COPY },
+    { OLD, 900, NULL, RECOVERY_OLD_COPY },
+    { 0, -1, NULL, RECOVERY_NO_COPY },
+    /* Its primary was upgraded. It has deleted its keys, and can't load the new ones. */
+    { 0, 900, "redis_version:6.2.0", RECOVERY_NO_COPY },
+};
+
+/* 7001 is lost, with `down` primaries in all. watched: the console has seen it before that. */
+static void lose(
+    const char *server, const struct disk *disk, const struct copy *copy, int down, bool watched)
 {
-    char advice[1000];
-    int primary = fake_cluster_find(model, 7001);
-    recovery_advise(model, primary, recovery, "COMMAND", advice, sizeof advice);
-    bool copies = strstr(advice, "copy its RDB file") != NULL;
-    if (recovery->takes_over)
-        return copies && disk > replica ? disk : replica;
-    return disk;
+    teardown();
+    setup();
+    struct model_node *primary = model->nodes[fake_cluster_find(model, 7001)];
+    say(7001,
+        scratch_printf("%s\r\nmaster_repl_offset:100\r\ndb0:keys=%d,expires=0\r\n", server, ALL));
+    say(7004, "slotd_version:0.1.0\r\nrole:slave\r\n");
+    set_saving(7004, "", "no");
+    if (watched)
+        set_saving(7001, disk->save, disk->appendonly);
+    else
+        primary->figures = (struct model_figures){ 0 };
+    primary->figures_at = watched ? primary->figures_at : 0;
+    fake_cluster_silence(model, 7004);
+    for (int i = down - 1; i >= 0; i--)
+        fake_cluster_silence(model, 7001 + i);
+    set_replica(copy->keys, scratch_printf("master_link_down_since_seconds:%d\r\n%s",
+                                copy->down_for, copy->server != NULL ? copy->server : server));
+    model->nodes[fake_cluster_find(model, 7005)]->no_failover = true;
+    findings_update(model, model->merged_at, model->merged_wall);
+}
+
+/* Returns how many keys an operator has who does what the advice says. */
+static int follow(const char *advice, const struct disk *disk, const struct copy *copy)
+{
+    bool has_aof = strcmp(disk->appendonly, "yes") == 0;
+    if (strncmp(advice, "start 7001 again", 16) == 0 ||
+        (has_aof && strstr(advice, "if 7001 has an append-only file, start it again") != NULL))
+        return disk->keys;
+    cr_assert_not_null(strstr(advice, "let 7005 take over"), "%s", advice);
+    return strstr(advice, "copy its RDB file") != NULL && disk->keys > copy->keys ? disk->keys
+                                                                                  : copy->keys;
+}
+
+static void expect_no_loss(const struct disk *disk, const struct copy *copy)
+{
+    const struct finding *finding = fake_cluster_finding(model, "slots-not-served");
+    int most = copy->keys > disk->keys ? copy->keys : disk->keys;
+    int primary = fake_cluster_find(model, 7001), replica = fake_cluster_find(model, 7005);
+    struct plan plan;
+    struct error error;
+    cr_expect_eq(
+        recovery_find(model, primary, MODEL_NOBODY).copy, copy->kind, "%s", finding->advice);
+    cr_expect_eq(follow(finding->advice, disk, copy), most, "%s", finding->advice);
+    if (plan_repair(model, finding, NULL, &plan, &error)) {
+        cr_expect_eq(copy->keys, most, "fix doesn't ask: %s", finding->advice);
+        plan_free(&plan);
+    }
+    bool takes_over = plan_failover(model, replica, PLAN_FAILOVER_TAKEOVER, &plan, &error);
+    cr_expect_eq(takes_over, copy->keys > 0, "%s", finding->advice);
+    if (takes_over)
+        plan_free(&plan);
 }
 
 Test(console_recovery, no_way_loses_what_a_node_still_has)
 {
-    static const struct {
-        int keys;
-        const char *link;
-    } replicas[] = { { 0, "master_link_down_since_seconds:-1" },
-        { OLD, "master_link_down_since_seconds:900" },
-        { ALL, "master_link_down_since_seconds:20" } };
-    static const struct {
-        const char *save, *appendonly;
-        int keys;
-    } disks[] = { { "", "no", 0 }, { "3600 1", "no", FILE_KEYS }, { "", "yes", ALL } };
-    say(7004, "slotd_version:0.1.0\r\nrole:slave\r\n");
-    fake_cluster_silence(model, 7004);
-    fake_cluster_silence(model, 7001);
-    set_saving(7004, "", "no");
-    for (unsigned r = 0; r < 3; r++) {
-        for (unsigned d = 0; d < 3; d++) {
-            set_replica(replicas[r].keys, replicas[r].link);
-            set_saving(7001, disks[d].save, disks[d].appendonly);
-            struct recovery recovery =
-                recovery_find(model, fake_cluster_find(model, 7001), MODEL_NOBODY);
-            int most = replicas[r].keys > disks[d].keys ? replicas[r].keys : disks[d].keys;
-            cr_expect_eq(recovery.copy, r);
-            cr_expect_eq(keys_after(&recovery, replicas[r].keys, disks[d].keys), most,
-                "replica %u, disk %u", r, d);
-            cr_expect(!recovery.is_harmless || replicas[r].keys == most);
-        }
+    enum { SERVERS = 3, DISKS = 3, COPIES = 4, DOWNS = 3 };
+    for (int i = 0; i < SERVERS * DISKS * COPIES * DOWNS * 2; i++) {
+        const struct disk *disk = &disks[i % DISKS];
+        const struct copy *copy = &copies[i / DISKS % COPIES];
+        int rest = i / DISKS / COPIES;
+        lose(servers[rest % SERVERS], disk, copy, 1 + rest / SERVERS % DOWNS,
+            rest >= SERVERS * DOWNS);
+        expect_no_loss(disk, copy);
     }
+}
+
+Test(console_recovery, the_advice_has_versions_and_the_age_of_the_rdb_file)
+{
+    lose(servers[2], &disks[2], &copies[3], 1, true);
+    const char *advice = fake_cluster_finding(model, "slots-not-served")->advice;
+    cr_expect_not_null(strstr(advice, "7005 has 0 of 5,461 keys, and its redis 6.2.0 may be unable "
+                                      "to read data of valkey 9.1.0"),
+        "%s", advice);
+
+    lose(servers[1], &disks[1], &copies[0], 1, true);
+    struct model_figures *figures = &model->nodes[fake_cluster_find(model, 7001)]->figures;
+    figures->clock_us = 1700000200000000;
+    figures->saved_at = 1700000000;
+    figures->unsaved_changes = 1461;
+    findings_update(model, model->merged_at, model->merged_wall);
+    advice = fake_cluster_finding(model, "slots-not-served")->advice;
+    cr_expect_not_null(strstr(advice, "lacks the last 3 min 20 s (changes: 1,461)"), "%s", advice);
+}
+
+/* `check` is run ten minutes after the primary has failed. */
+Test(console_recovery, the_other_nodes_tell_since_when_a_primary_is_lost)
+{
+    int primary = fake_cluster_find(model, 7001);
+    lose(servers[1], &disks[0], &(struct copy){ .keys = ALL, .down_for = 600 }, 2, false);
+    model->nodes[primary]->heard_at = 0;
+    for (size_t i = 0; i < model->node_count; i++)
+        model->nodes[i]->view_wall = 1700000000000 + 600000;
+    cr_expect_eq(recovery_find(model, primary, MODEL_NOBODY).copy, RECOVERY_FULL_COPY);
+    model->nodes[fake_cluster_find(model, 7003)]->view_wall -= 500000;
+    cr_expect_eq(recovery_find(model, primary, MODEL_NOBODY).copy, RECOVERY_OLD_COPY);
 }
 
 /* Nothing else has the keys, so `fix` needs no permission to lose any. */
