@@ -11,7 +11,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-TestSuite(console_at_once, .init = nodes_begin, .fini = nodes_end, .timeout = 240);
+TestSuite(console_at_once, .init = nodes_begin, .fini = nodes_end, .timeout = 3600);
 
 enum { KEYS = 6000, COMMANDS = 3, LIMIT_MS = 200000 };
 
@@ -53,12 +53,29 @@ static const struct at_once others[] = {
         { "slotctl reshard --to $B --range 0-199 --yes", "slotctl fix --yes" }, true },
 };
 
+/* Of each kind of operation, one that runs first and one that crosses it. */
+static const char *const kinds[][2] = {
+    { "slotctl reshard --to $B --range 0-199 --yes",
+        "slotctl reshard --to $C --range 5461-5660 --yes" },
+    { "slotctl rebalance --weight $B=1.1 --yes", "slotctl rebalance --weight $A=1.1 --yes" },
+    { "slotctl failover $R --yes", "slotctl failover $A --yes" },
+    { "slotctl add 127.0.0.1:$NEW --yes", "slotctl add 127.0.0.1:$NEW --to $A --yes" },
+    { "slotctl remove $R --yes", "slotctl remove $R --yes" },
+    { "slotctl fix --yes", "slotctl fix --yes" },
+    /* Two of these that cross lose keys of Redis and Valkey, without slotctl. */
+    { "redis-cli --cluster reshard 127.0.0.1:$A --cluster-from $B_ID --cluster-to $C_ID "
+      "--cluster-slots 200 --cluster-yes | grep -v Moving",
+        "redis-cli --cluster reshard 127.0.0.1:$A --cluster-from $C_ID --cluster-to $A_ID "
+        "--cluster-slots 200 --cluster-yes | grep -v Moving" },
+};
+
 static void set_port(const char *name, const struct node *node)
 {
     setenv(name, scratch_printf("%d", node_port(node)), 1);
 }
 
-static void run_at_once(struct cluster *cluster, const struct at_once *test)
+/* hosts: as on how many machines the commands run. Those of one machine see each other's files. */
+static void run_at_once(struct cluster *cluster, const struct at_once *test, int hosts)
 {
     char line[4000];
     int len = snprintf(
@@ -66,10 +83,11 @@ static void run_at_once(struct cluster *cluster, const struct at_once *test)
     for (int i = 0; i < COMMANDS && test->commands[i] != NULL; i++)
         len += snprintf(line + len, sizeof line - (size_t)len,
             "(export XDG_STATE_HOME=%s/host%d; %s; echo exit $?) > at_once.%d 2>&1 & ",
-            scratch_folder(), i, test->commands[i], i);
+            scratch_folder(), i % hosts, test->commands[i], i);
     set_port("A", cluster->nodes[0]);
     set_port("B", cluster->nodes[1]);
     set_port("C", cluster->nodes[2]);
+    setenv("A_ID", node_id(cluster->nodes[0]), 1);
     setenv("B_ID", node_id(cluster->nodes[1]), 1);
     setenv("C_ID", node_id(cluster->nodes[2]), 1);
     cr_expect_eq(shell_run(LIMIT_MS, &slotctl_output, "%s wait; cat at_once.*", line), 0);
@@ -88,22 +106,43 @@ static void moves_in_a_ring_lose_nothing(void)
 {
     struct cluster *cluster = cluster_start(3, 0, "");
     cluster_fill(cluster, "key:", KEYS);
-    run_at_once(cluster, &crossing);
+    run_at_once(cluster, &crossing, COMMANDS);
 }
 
 TEST_BOTH(console_at_once, moves_in_a_ring_lose_nothing)
 
+static void run_pair(const struct at_once *pair, int hosts)
+{
+    struct cluster *cluster = cluster_start(3, 1, "repl-diskless-sync-delay 0\n");
+    set_port("R", cluster_replica_of(cluster, cluster->nodes[0]));
+    set_port("NEW", cluster_add_node(cluster, NULL));
+    cluster_fill(cluster, "key:", KEYS);
+    run_at_once(cluster, pair, hosts);
+    nodes_end();
+    nodes_begin();
+}
+
+static void run_every_pair(int hosts)
+{
+    enum { KINDS = sizeof kinds / sizeof *kinds };
+    for (int first = 0; first < KINDS; first++) {
+        for (int second = first; second < KINDS; second++) {
+            char name[400];
+            snprintf(name, sizeof name, "%s, and %s, from %d hosts", kinds[first][0],
+                kinds[second][1], hosts);
+            if (first < KINDS - 1 || server_is_slotd())
+                run_pair(
+                    &(struct at_once){ name, { kinds[first][0], kinds[second][1] }, true }, hosts);
+        }
+    }
+}
+
 static void no_pair_of_operations_loses_a_key(void)
 {
-    for (size_t i = 0; i < sizeof others / sizeof *others; i++) {
-        struct cluster *cluster = cluster_start(3, 1, "");
-        set_port("R", cluster_replica_of(cluster, cluster->nodes[0]));
-        set_port("NEW", cluster_add_node(cluster, NULL));
-        cluster_fill(cluster, "key:", KEYS);
-        run_at_once(cluster, &others[i]);
-        nodes_end();
-        nodes_begin();
-    }
+    for (int hosts = 2; getenv("EVERY_CASE") != NULL && hosts > 0; hosts--)
+        run_every_pair(hosts);
+    for (size_t i = 0; i < sizeof others / sizeof *others; i++)
+        run_pair(&others[i], 2);
 }
 
 TEST_BOTH(console_at_once, no_pair_of_operations_loses_a_key, LONG_TEST)
