@@ -8,6 +8,7 @@
 #include "console/client/resolve.h"
 #include "console/client/seeds.h"
 #include "console/model/poll.h"
+#include "console/operation/members.h"
 #include "console/operation/shard_letters.h"
 #include "console/operation/started.h"
 #include <stdarg.h>
@@ -192,6 +193,7 @@ struct model *cli_model(struct cli *cli)
     }
     started_recall(cli->model);
     shard_letters_remember(cli->model);
+    members_remember(cli->model);
     return cli->model;
 }
 

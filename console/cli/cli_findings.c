@@ -7,6 +7,7 @@
 #include "console/client/client.h"
 #include "console/model/load_sample.h"
 #include "console/model/poll.h"
+#include "console/operation/members.h"
 
 enum {
     SETTLE_MS = 5500,
@@ -68,6 +69,8 @@ struct model *cli_find_all(struct cli *cli, bool monitor)
 {
     model_poll_ask_settings(cli_model_unasked(cli)); /* `fix` may have changed some */
     struct model *model = cli_model(cli);
+    if (model != NULL && members_find_forgotten(model))
+        model = cli_model(cli);
     if (model == NULL)
         return NULL;
     model_poll_sample_load(model);

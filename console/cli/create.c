@@ -5,6 +5,7 @@
 #include "console/cli/wait.h"
 #include "console/client/client.h"
 #include "console/model/poll.h"
+#include "console/operation/members.h"
 #include <stdlib.h>
 
 enum { SETTLE_MS = 3000, LOOK_AGAIN_MS = 100 };
@@ -39,6 +40,7 @@ int create_cluster(
     if (!wait_until_nodes_have_started(cli, addresses, count, &error))
         return cli_fail(cli, CLI_NO_CONNECTION, "%s", error.text);
     create_let_settle(cli, addresses, count, replicas);
+    members_remember(cli->model);
     return plan_create(cli->model, addresses, count, replicas, &plan, &error)
                ? cli_plan_run(cli, &plan)
                : cli_fail(cli, CLI_PROBLEM, "%s", error.text);

@@ -15,8 +15,9 @@ struct fix {
     struct cli *cli;
     const struct cli_arguments *arguments;
     struct slot_set lossy;
-    bool lost;       /* a repair has lost keys, as the user had accepted */
-    json_t *repairs; /* for the document */
+    bool lost;        /* a repair has lost keys, as the user had accepted */
+    unsigned emptied; /* slots that have got an owner without any keys */
+    json_t *repairs;  /* for the document */
     unsigned done, failed;
 };
 
@@ -155,6 +156,15 @@ static bool fix_must_be_named(const struct fix *fix, const struct plan *plan)
            fix->arguments->count == 0;
 }
 
+static unsigned fix_count_empty_slots(const struct plan *plan)
+{
+    unsigned slots = 0;
+    for (size_t i = 0; i < plan->step_count; i++)
+        if (plan->steps[i].kind == PLAN_CLAIM && plan->steps[i].keys == 0)
+            slots += slot_set_count(plan->steps[i].slots);
+    return slots;
+}
+
 /* Plans and runs one repair. Returns false where fix has to end: the user said no, or it failed. */
 static bool fix_repair(struct fix *fix, const struct finding *finding, int *code)
 {
@@ -174,6 +184,7 @@ static bool fix_repair(struct fix *fix, const struct finding *finding, int *code
     cli_print(cli, "%s\n", finding->text);
     fix_report(fix, finding, cli->options.dry_run ? "planned" : "repaired", "");
     bool loses = plan.loses_keys;
+    fix->emptied += fix_count_empty_slots(&plan);
     *code = cli_plan_run(cli, &plan);
     fix->done += *code == CLI_DONE;
     fix->lost |= loses;
@@ -252,7 +263,12 @@ static void fix_print_end(const struct fix *fix)
     bool notes = false;
     for (size_t i = 0; i < findings->count; i++)
         notes |= findings->items[i]->severity == FINDING_NOTE;
-    if (fix->done > 0)
+    if (fix->emptied > 0 && !fix->lost && !fix->cli->options.dry_run)
+        cli_print(fix->cli,
+            "the repairs are done, but no keys were found for %u of the slots that had no owner: "
+            "any that they had are lost\n",
+            fix->emptied);
+    else if (fix->done > 0)
         cli_print(fix->cli, "%s\n",
             fix->cli->options.dry_run ? "nothing was changed: this is what fix would do"
             : fix->lost               ? "everything is repaired, but keys were lost: see above"

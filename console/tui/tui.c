@@ -5,6 +5,7 @@
 
 #include "console/model/poll.h"
 #include "console/model/recording.h"
+#include "console/operation/members.h"
 #include "console/operation/shard_letters.h"
 #include "console/tui/action.h"
 #include "console/tui/app.h"
@@ -70,6 +71,7 @@ static void tui_remember_letters(struct tui *tui)
         return;
     tui->letters_kept = tui->live->log.total;
     shard_letters_remember(tui->live);
+    members_remember(tui->live);
 }
 
 static void tui_keep_events(struct tui *tui)

@@ -52,6 +52,11 @@ static void slots_go_to_the_node_with_their_keys(void)
     cr_expect_eq(cluster_owner_of_slot(cluster, shared), owner, "it has most of the keys");
     node_expect(owner, "value", "GET {d}:0");
     node_expect(owner, "value", "GET {d}:left");
+
+    for (int i = 0; i < 3; i++)
+        node_expect(cluster->nodes[i], "OK", "CLUSTER DELSLOTS %u", empty);
+    cr_expect_eq(slotctl("-p %d fix --yes", node_port(owner)), 0, "%s", slotctl_output);
+    cr_expect(slotctl_printed("no keys were found for 1 of the slots"), "%s", slotctl_output);
 }
 
 TEST_BOTH(console_fix, slots_go_to_the_node_with_their_keys)
@@ -336,6 +341,45 @@ static void forgotten_primary_keeps_its_slots(void)
 }
 
 TEST_BOTH(console_fix, forgotten_primary_keeps_its_slots)
+
+/* The node has the only key, so the others give no hint of it. But slotctl has seen it before. */
+static void forget_the_only_key(struct cluster *cluster, struct node *forgotten)
+{
+    int port = node_port(cluster->nodes[2]);
+    slotctl("-p %d status", port);
+    for (int i = 0; i < 3; i++)
+        if (cluster->nodes[i] != forgotten)
+            node_expect(cluster->nodes[i], "OK", "CLUSTER FORGET %s", node_id(forgotten));
+    wait_until(60000, slotctl("-p %d fix --yes", port) == 0);
+    cluster_wait_ok(cluster, 20000);
+    node_expect(cluster_owner_of_key(cluster, "{a}"), "value", "GET {a}");
+}
+
+static void forgotten_primary_is_met_again(void)
+{
+    struct cluster *cluster = start_cluster("");
+    node_expect(cluster->nodes[0], "OK", "SET {a} value");
+    forget_the_only_key(cluster, cluster->nodes[0]);
+}
+
+TEST_BOTH(console_fix, forgotten_primary_is_met_again, LONG_TEST)
+
+/* It has no slots yet, so the cluster of the others looks complete. */
+static void forgotten_target_of_a_move_is_met_again(void)
+{
+    struct cluster *cluster = start_cluster("");
+    struct node *source = cluster->nodes[0], *target = cluster_add_node(cluster, NULL);
+    unsigned slot = slot_of_key(BYTES("{a}"));
+    cluster_meet_node(cluster, target);
+    cluster_wait_ok(cluster, 20000);
+    node_expect(source, "OK", "SET {a} value");
+    node_expect(target, "OK", "CLUSTER SETSLOT %u IMPORTING %s", slot, node_id(source));
+    node_expect(source, "OK", "CLUSTER SETSLOT %u MIGRATING %s", slot, node_id(target));
+    node_expect(source, "OK", "MIGRATE 127.0.0.1 %d {a} 0 5000", node_port(target));
+    forget_the_only_key(cluster, target);
+}
+
+TEST_BOTH(console_fix, forgotten_target_of_a_move_is_met_again)
 
 /* All connections are taken when the user confirms: only slotctl's own is left. */
 Test(console_fix, a_full_node_takes_more_clients)

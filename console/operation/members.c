@@ -1,0 +1,143 @@
+/* A list with an object {ID: "IP:PORT", ...} for each cluster, the newest last. Where it can't be
+ * kept, forgotten nodes are found only if the user names them. */
+#include "console/operation/members.h"
+
+#include "console/client/client.h"
+#include "console/client/node.h"
+#include "console/client/reply.h"
+#include "console/model/model.h"
+#include "console/model/poll.h"
+#include "console/operation/state_file.h"
+
+enum { CLUSTERS_KEPT = 50, ASK_MS = 2000, ASK_ALL_MS = 5000 };
+
+static const char members_file[] = "members";
+
+/* The entry that has most of the model's nodes; NULL: there is none. A single node in common may
+ * have moved from one cluster to another. */
+static json_t *members_find_entry(const json_t *all, const struct model *model)
+{
+    for (size_t e = json_array_size(all); e-- > 0;) {
+        json_t *entry = json_array_get(all, e);
+        size_t common = 0;
+        for (size_t i = 0; i < model->node_count; i++)
+            common += json_object_get(entry, model->nodes[i]->id.text) != NULL;
+        if (2 * common > model->node_count)
+            return entry;
+    }
+    return NULL;
+}
+
+/* Returns whether the entry has changed. */
+static bool members_add(json_t *entry, const struct model_node *node)
+{
+    char address[ADDRESS_TEXT_MAX];
+    const char *before = json_string_value(json_object_get(entry, node->id.text));
+    address_format(address, &node->address);
+    return node_id_is_set(&node->id) && node->address.port != 0 &&
+           (before != NULL ? strcmp(before, address) != 0
+                           : json_object_size(entry) < 2 * (size_t)MODEL_NODES_MAX) &&
+           json_object_set_new(entry, node->id.text, json_string(address)) == 0;
+}
+
+void members_remember(const struct model *model)
+{
+    struct error error;
+    bool changed = false;
+    json_t *all = state_file_read(members_file, &error);
+    if (!json_is_array(all)) {
+        json_decref(all);
+        all = json_array();
+    }
+    json_t *entry = members_find_entry(all, model);
+    if (entry == NULL)
+        json_array_append_new(all, entry = json_object());
+    for (size_t i = 0; i < model->node_count; i++)
+        changed |= members_add(entry, model->nodes[i]);
+    while (json_array_size(all) > CLUSTERS_KEPT)
+        json_array_remove(all, 0);
+    if (changed)
+        state_file_write(members_file, all, &error);
+    json_decref(all);
+}
+
+/* Whether the node with this view knows most primaries of the model: then it is in no other
+ * cluster. */
+static bool members_is_of_cluster(const struct model *model, const struct model_view *view)
+{
+    unsigned primaries = 0, known = 0;
+    for (size_t i = 0; i < model->node_count; i++) {
+        const struct model_node *node = model->nodes[i];
+        primaries += node->slot_count > 0;
+        known += node->slot_count > 0 && model_view_find(view, &node->id, 0) != NULL;
+    }
+    return 2 * known > primaries;
+}
+
+/* Whether the node with this view may have keys that no node of the model has. One whose slots all
+ * have other owners was forgotten on purpose. */
+static bool members_is_missed(const struct model *model, const struct model_view *view)
+{
+    const struct model_view_node *own = model_view_own(view);
+    bool missed = false;
+    for (size_t m = 0; m < view->move_count; m++)
+        missed |= view->moves[m].importing;
+    for (size_t r = 0; r < own->range_count; r++)
+        for (unsigned s = own->ranges[r].first; s <= own->ranges[r].last; s++)
+            missed |= model->slots[s].owner == MODEL_NOBODY;
+    return missed && members_is_of_cluster(model, view);
+}
+
+enum members_answer { MEMBERS_SILENT, MEMBERS_GONE, MEMBERS_MISSED };
+
+static enum members_answer members_ask(
+    const struct model *model, const struct node_id *id, const struct address *address)
+{
+    struct bytes argv[] = { BYTES("CLUSTER"), BYTES("NODES") }, text;
+    struct client_node *node = client_node_new(model_poll_client(model), address);
+    struct model_view view;
+    struct error error;
+    enum members_answer answer = MEMBERS_SILENT;
+    redisReply *reply = client_node_ask(node, argv, 2, ASK_MS, &error);
+    if (reply != NULL && !reply_is_error(reply) && reply_text(reply, &text) &&
+        model_view_parse(text, &view, &error)) {
+        answer = node_id_equal(&model_view_own(&view)->id, id) && members_is_missed(model, &view)
+                     ? MEMBERS_MISSED
+                     : MEMBERS_GONE;
+        model_view_free(&view);
+    }
+    freeReplyObject(reply);
+    client_node_free(node);
+    return answer;
+}
+
+bool members_find_forgotten(struct model *model)
+{
+    struct error error;
+    json_t *all = state_file_read(members_file, &error), *entry = members_find_entry(all, model),
+           *value;
+    size_t before = json_object_size(entry);
+    int64_t until = client_now() + ASK_ALL_MS;
+    bool found = false;
+    const char *name;
+    void *next;
+    json_object_foreach_safe(entry, next, name, value)
+    {
+        struct node_id id;
+        struct address address;
+        if (!node_id_parse(bytes_of(name), &id) || model_find_id(model, &id) != MODEL_NOBODY ||
+            !json_is_string(value) ||
+            !address_parse(bytes_of(json_string_value(value)), &address, &error) ||
+            client_now() > until)
+            continue;
+        enum members_answer answer = members_ask(model, &id, &address);
+        if (answer == MEMBERS_MISSED)
+            found |= model_add_seed(model, &address);
+        else if (answer == MEMBERS_GONE || model->covered == SLOT_COUNT)
+            json_object_del(entry, name);
+    }
+    if (json_object_size(entry) < before)
+        state_file_write(members_file, all, &error);
+    json_decref(all);
+    return found;
+}

@@ -1,0 +1,17 @@
+/* Remembers the addresses of a cluster's nodes, to find one that the others have forgotten (CLUSTER
+ * FORGET). No node tells of it any more, but it may have the only copy of some keys. */
+#ifndef CONSOLE_OPERATION_MEMBERS_H
+#define CONSOLE_OPERATION_MEMBERS_H
+
+#include <stdbool.h>
+
+struct model;
+
+/* Adds the model's nodes to those that are remembered. Writes the file only if that changes it. */
+void members_remember(const struct model *model);
+/* Asks the remembered nodes that the model lacks, which runs the loop for up to some seconds. Those
+ * that have slots without another owner, or are importing slots, become seeds of the model. Returns
+ * whether there are any. */
+bool members_find_forgotten(struct model *model);
+
+#endif
