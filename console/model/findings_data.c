@@ -1,10 +1,13 @@
 /* Keys that are lost, or would be. */
 #include "console/model/findings.h"
 
+#include "common/text.h"
 #include "console/model/format.h"
 #include "console/model/model.h"
 #include "console/model/recovery.h"
 #include <string.h>
+
+enum { LAST_COPY_MS = 2000 }; /* a replica of slotd takes over by itself */
 
 static void findings_find_lost_keys(
     const struct finding_row *row, const struct model *model, struct findings *findings)
@@ -20,6 +23,33 @@ static void findings_find_lost_keys(
             "look for other copies before they are overwritten: RDB and append-only files "
             "on the shard's nodes, and backups. slotctl restore FILE --missing restores "
             "keys from an RDB file. In the dashboard, :dismiss removes this message");
+    }
+}
+
+/* The primary has come back without its data, and something keeps the replica from copying that.
+ * Whoever repairs the connection deletes the keys. */
+static void findings_find_last_copy(
+    const struct finding_row *row, const struct model *model, struct findings *findings)
+{
+    for (int i = 0; i < (int)model->node_count; i++) {
+        if (!recovery_is_last_copy(model, i))
+            continue;
+        const struct model_node *primary =
+            model->nodes[model_find_id(model, &model->nodes[i]->primary)];
+        struct finding *finding = finding_add(findings, row, model, i,
+            "%s: the replica deletes its keys as soon as it synchronizes",
+            recovery_describe_last_copy(model, i).text);
+        struct finding_text save = { "" };
+        if (primary->figures.keys > 0)
+            text_print(save.text, sizeof save.text,
+                "save the keys of the primary, for slotctl restore FILE --missing: redis-cli -h %s "
+                "-p %u --rdb FILE. Then ",
+                primary->address.ip, primary->address.port);
+        finding->explains = true;
+        finding_advise(finding,
+            "unless clients have deleted these keys, %slet %s take over before you repair its "
+            "connection: %s failover %s --takeover",
+            save.text, finding->name, finding_command(model, model->nodes[i]).text, finding->name);
     }
 }
 
@@ -69,6 +99,8 @@ static void findings_find_unsaved(
 
 const struct finding_row findings_of_data[] = {
     { "keys-lost", FINDING_PROBLEM, 0, findings_find_lost_keys, "missing keys", FINDING_IN_KEYS },
+    { "last-copy", FINDING_PROBLEM, LAST_COPY_MS, findings_find_last_copy, "missing keys",
+        FINDING_AT_NODE },
     { "nothing-saved", FINDING_WARNING, 0, findings_find_unsaved,
         "nothing, until this primary is restarted", FINDING_AT_NODE },
     { NULL },

@@ -3,6 +3,7 @@
 
 #include "console/model/format.h"
 #include "console/model/model.h"
+#include "console/model/recovery.h"
 #include "console/model/spare.h"
 #include <string.h>
 
@@ -175,6 +176,8 @@ static void findings_find_no_link(
             finding_node_name(model, i).text, finding_node_name(model, primary).text, meaning,
             failure[0] != '\0' ? " (" : "", failure, failure[0] != '\0' ? ")" : "");
         finding->cause = finding_explaining(findings, &node->primary);
+        if (finding->cause == NULL && recovery_is_last_copy(model, i))
+            finding->cause = finding_explaining(findings, &node->id);
         if (finding->cause == NULL && !node->syncs)
             finding_advise(finding, "%s", advice);
         if (finding->cause == NULL && login)

@@ -98,6 +98,43 @@ static bool recovery_has_ended(const struct model_node *node)
            strstr(node->trouble, strerror(ECONNREFUSED)) != NULL;
 }
 
+/* A primary with the same replication ID has deleted its keys because clients told it to. Keys with
+ * an expiry may have expired there. */
+bool recovery_is_last_copy(const struct model *model, int replica)
+{
+    const struct model_node *node = model->nodes[replica];
+    int index = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
+    if (index == MODEL_NOBODY || !finding_has_figures(node) ||
+        !finding_has_figures(model->nodes[index]))
+        return false;
+    const struct model_figures *own = &node->figures, *its = &model->nodes[index]->figures;
+    return !own->link_up && !node->syncs && !own->loading && !its->loading && !its->replica &&
+           model->nodes[index]->slot_count > 0 && own->keys - own->expires > 2 * its->keys &&
+           strcmp(own->replid, its->replid) != 0 && !model_has_other_data(model, node);
+}
+
+int recovery_find_last_copy(const struct model *model, int primary)
+{
+    for (int i = 0; i < (int)model->node_count; i++)
+        if (node_id_equal(&model->nodes[i]->primary, &model->nodes[primary]->id) &&
+            recovery_is_last_copy(model, i))
+            return i;
+    return MODEL_NOBODY;
+}
+
+struct finding_text recovery_describe_last_copy(const struct model *model, int replica)
+{
+    int primary = model_find_id(model, &model->nodes[replica]->primary);
+    struct finding_text text;
+    struct format own, its;
+    text_print(text.text, sizeof text.text, "replica %s has %s, but its primary %s has only %s",
+        finding_node_name(model, replica).text,
+        format_keys(&own, model->nodes[replica]->figures.keys),
+        finding_node_name(model, primary).text,
+        format_count(&its, model->nodes[primary]->figures.keys));
+    return text;
+}
+
 /* --- what to do --- */
 
 struct recovery recovery_find(const struct model *model, int primary, int replica)

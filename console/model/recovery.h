@@ -51,6 +51,13 @@ struct finding_text recovery_describe_alternative(
 /* What to do, the safe way first, and what each way loses. `command` lets the replica take over. */
 void recovery_advise(const struct model *model, int primary, const struct recovery *recovery,
     const char *command, char *text, size_t size);
+/* Whether the replica isn't connected to its primary, which answers but lacks most of the replica's
+ * keys: a synchronization would delete them, as would a reset. */
+bool recovery_is_last_copy(const struct model *model, int replica);
+/* Such a replica of this primary; MODEL_NOBODY: it has none. */
+int recovery_find_last_copy(const struct model *model, int primary);
+/* What such a replica has, and what its primary has, in a sentence. */
+struct finding_text recovery_describe_last_copy(const struct model *model, int replica);
 /* Whether this node saves neither an RDB file nor an append-only file. False where that isn't
  * known. */
 bool recovery_saves_nothing(const struct model_node *node);

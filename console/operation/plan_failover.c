@@ -45,6 +45,11 @@ static bool plan_failover_can_hand_over(
             finding_node_state(model->nodes[primary]).text,
             plan_failover_advice(model, replica).text);
     }
+    int keeper = recovery_find_last_copy(model, primary);
+    if (keeper != MODEL_NOBODY)
+        return error_set(error,
+            "%s, and they aren't connected: slotctl check says how to keep the keys",
+            recovery_describe_last_copy(model, keeper).text);
     if (node->figures_at != 0 && !node->figures.link_up) {
         return error_set(error,
             "%s is not connected to its primary %s, so the primary can't hand over: wait until it "
@@ -138,10 +143,16 @@ bool plan_failover_lossy(const struct model *model, int node, enum plan_failover
             mode == PLAN_FAILOVER_TAKEOVER
                 ? "; the other primaries don't vote, so two nodes may claim the slots for a while"
                 : "");
-        if (!model_node_is_lost(model->nodes[primary]))
+        if (!model_node_is_lost(model->nodes[primary]) && !recovery_is_last_copy(model, replica))
             plan_note(plan, "%s is reachable: without --%s nothing would be lost",
                 plan->nodes[from].name, mode == PLAN_FAILOVER_TAKEOVER ? "takeover" : "force");
     }
+    if (!model_node_reads(model->nodes[primary], model->nodes[replica]))
+        plan_note(plan,
+            "%s is %s, and may be unable to read data of %s: then it is no working replica until "
+            "it is upgraded",
+            plan->nodes[from].name, model->nodes[primary]->figures.version,
+            model->nodes[replica]->figures.version);
     return true;
 }
 

@@ -2,6 +2,7 @@
 #include "common/slot.h"
 #include "console/model/model.h"
 #include "console/model/open_slots.h"
+#include "console/model/recovery.h"
 #include "console/operation/plan_build.h"
 #include "console/operation/plan_text.h"
 
@@ -44,12 +45,17 @@ static bool plan_remove_check_moves(const struct model *model, int index, struct
     return true;
 }
 
-/* While its primary is lost, a replica may have the only copy of the keys. */
+/* While its primary is lost or empty, a replica may have the only copy of the keys. */
 static bool plan_remove_check_copies(const struct model *model, int index, struct error *error)
 {
     char name[64], primary_name[64];
     const struct model_node *node = model->nodes[index];
     int primary = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
+    if (recovery_is_last_copy(model, index))
+        return error_set(error,
+            "%s: they would be deleted. slotctl check says how to keep them; if nobody needs them, "
+            "stop the replica first",
+            recovery_describe_last_copy(model, index).text);
     if (primary == MODEL_NOBODY || !model_node_is_lost(model->nodes[primary]))
         return true;
     return error_set(error,

@@ -245,6 +245,28 @@ Test(console_recovery, most_primaries_of_valkey_are_lost, LONG_TEST)
     recover(8, 2);
 }
 
+/* The password of the primary was changed with CONFIG SET, so it is back with the old one, and
+ * without its keys. The repair of the replica's login would let it copy that. */
+Test(console_recovery, a_replica_with_the_last_copy_is_not_repaired)
+{
+    setenv("SERVER", "redis-server", 1);
+    cluster = cluster_start(3, 1, "cluster-node-timeout 60000\nrepl-diskless-sync-delay 0\n");
+    struct node *primary = cluster->nodes[0], *replica = cluster_replica_of(cluster, primary);
+    int port = node_port(replica);
+    cluster_fill(cluster, "k", KEYS);
+    wait_until(20000, node_in_sync(replica, primary));
+    node_expect(replica, "OK", "CONFIG SET masterauth new");
+    node_kill(primary);
+    node_restart(primary);
+    cr_expect_eq(slotctl("-p %d --yes remove %d", port, port), 1, "%s", slotctl_output);
+    cr_expect_eq(slotctl("-p %d --yes fix", port), 1, "%s", slotctl_output);
+    const char *advised = scratch_printf("-p %d failover %d --takeover", port, port);
+    cr_assert(slotctl_printed(advised), "%s", slotctl_output);
+    cr_expect_eq(slotctl("--yes %s", advised), 0, "%s", slotctl_output);
+    cluster_wait_ok(cluster, 60000);
+    cr_expect_eq(cluster_count_wrong(cluster, "k", KEYS), 0);
+}
+
 /* Replicas of Redis copy a primary that has come back without its data. */
 Test(console_recovery, lost_keys_are_reported)
 {
