@@ -75,16 +75,23 @@ static json_t *resume_entry_to_json(const struct operation_entry *entry)
 static int resume_list(struct cli *cli, const struct operation_entries *entries)
 {
     json_t *list = json_array();
+    bool any_back = false;
     for (size_t i = 0; i < entries->count; i++) {
         resume_print_entry(cli, &entries->items[i]);
         if (json_array_size(json_object_get(entries->items[i].about, "back")) == 0)
             cli_print(cli, "     it can't be undone\n");
+        else
+            any_back = true;
         json_array_append_new(list, resume_entry_to_json(&entries->items[i]));
     }
     cli_set(cli, "operations", list);
-    cli_print(cli, entries->count > 0 ? "\"resume NUMBER\" finishes an operation; --back undoes "
-                                        "it, and --forget only removes it from this list\n"
-                                      : "no operation was interrupted\n");
+    if (entries->count > 0)
+        cli_print(cli,
+            "\"resume NUMBER\" finishes an operation, %swith --forget only removes it from this "
+            "list\n",
+            any_back ? "with --back takes it back, " : "");
+    else
+        cli_print(cli, "no operation was interrupted\n");
     return CLI_DONE;
 }
 

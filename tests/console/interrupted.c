@@ -170,6 +170,9 @@ static void failed_create_continues(void)
     cr_expect(slotctl_printed(" resume 1\n"), "%s", slotctl_output);
     cr_expect_not(slotctl_printed("RESET"), "%s", slotctl_output);
     node_expect(node, "OK", "ACL SETUSER default +@all");
+    cr_expect_eq(slotctl("-p %d resume", node_port(node)), 0, "%s", slotctl_output);
+    cr_expect(
+        slotctl_printed("can't be taken back") && !slotctl_printed("--back"), "%s", slotctl_output);
     cr_expect_eq(slotctl("-p %d resume 1 --yes", node_port(node)), 0, "%s", slotctl_output);
     cluster_wait_ok(cluster, 20000);
 }
