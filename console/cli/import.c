@@ -165,9 +165,19 @@ static void import_free_functions(struct import *import)
 void import_read_functions(struct import *import)
 {
     struct bytes argv[] = { BYTES("FUNCTION"), BYTES("LIST"), BYTES("WITHCODE") }, text;
-    redisReply *reply =
-        import->match == NULL && !import->old ? import_ask_optional(import, argv, 3) : NULL;
+    struct error error;
     import_free_functions(import);
+    if (import->match != NULL || import->old)
+        return;
+    redisReply *reply = client_node_ask(import->source, argv, 3, 0, &error);
+    if (reply_is_error(reply)) { /* a user who may not read them can still copy keys */
+        if (!import->functions_refused)
+            cli_announce(import->cli, "functions of the source are not copied: %.200s", reply->str);
+        import->functions_refused = true;
+        freeReplyObject(reply);
+        return;
+    }
+    reply = import_check_reply(import, reply, &error);
     if (reply == NULL)
         return;
     import->codes = memory_alloc_zeroed(reply->elements + 1, sizeof *import->codes);

@@ -48,8 +48,9 @@ struct import {
     int64_t clock;        /* of such a source, before it was asked for a group; ms since 1970 */
     struct buffer *codes; /* owned: of its libraries of functions */
     size_t code_count;
-    bool own;      /* the source is the cluster into which the keys are copied */
-    int64_t total; /* keys to be copied, when it began */
+    bool functions_refused; /* the source has refused to list them, and that was reported */
+    bool own;               /* the source is the cluster into which the keys are copied */
+    int64_t total;          /* keys to be copied, when it began */
     struct cli_progress progress;
     char failure[400]; /* the first; empty: none */
 };

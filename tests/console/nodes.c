@@ -465,6 +465,9 @@ static void import_copies_all_keys(void)
     cr_assert_eq(slotctl("-p %d exec PEXPIRETIME soon", port), 0);
     cr_expect_eq(strtoll(slotctl_output, NULL, 10), node_integer(old, "PEXPIRETIME soon"));
     node_expect(cluster->nodes[0], "7", "FCALL f 0");
+    node_expect(old, "OK", "ACL SETUSER default -function");
+    cr_expect_eq(slotctl("-n %s --from-database 0", from_old), 0, "%s", slotctl_output);
+    cr_expect(slotctl_printed("functions of the source are not copied"), "%s", slotctl_output);
 
     struct cluster *other = cluster_start(3, 0, "");
     /* Roles change in the source meanwhile. */
