@@ -3,6 +3,7 @@
 #include "console/model/findings.h"
 
 #include "console/model/build.h"
+#include "console/model/spare.h"
 #include "console/operation/plan.h"
 #include "tests/support/expect_plan.h"
 #include "tests/support/fake_cluster.h"
@@ -47,6 +48,28 @@ Test(console_repairs, who_cannot_save_can_be_replaced)
     failed = fake_cluster_finding(model, "save-failed");
     cr_assert_not_null(failed);
     cr_expect_not_null(strstr(failed->advice, "; until then, 7005 can"), "%s", failed->advice);
+}
+
+/* 7001 has two replicas, 7002 none. */
+Test(console_repairs, a_replica_is_moved_only_to_a_primary_whose_data_it_reads)
+{
+    fake_cluster_create(model, "0-5460", "10923-16383");
+    struct model_node *primary = model->nodes[fake_cluster_find(model, 7002)];
+    for (size_t i = 0; i < model->node_count; i++)
+        strcpy(model->nodes[i]->figures.version, "redis 7.0.15");
+    cr_expect_neq(spare_find_replica(model, primary->shard), MODEL_NOBODY);
+    strcpy(primary->figures.version, "valkey 9.1.0");
+    cr_expect_eq(spare_find_replica(model, primary->shard), MODEL_NOBODY);
+
+    /* 7001 and 7004 are on one host, 7002 and its replica 7005 on another. */
+    struct model_node *other = model->nodes[fake_cluster_find(model, 7005)];
+    int shard = other->shard, own, swapped;
+    other->shard = primary->shard;
+    strcpy(other->address.ip, "10.0.0.2");
+    strcpy(primary->address.ip, "10.0.0.2");
+    cr_expect_not(spare_find_swap(model, shard, &own, &swapped), "7004 can't follow 7002");
+    strcpy(primary->figures.version, "redis 7.0.15");
+    cr_expect(spare_find_swap(model, shard, &own, &swapped));
 }
 
 /* Somebody may just be removing it. */
