@@ -261,7 +261,7 @@ const struct command pubsub_commands[] = {
         .keys = KEYS(KEYS_AT(1, KEY_NOT_KEY, -1)),
         .args = ARGS(ARG_MANY("shardchannel", ARG_STRING))),
     ROW("sunsubscribe", pubsub_command_sunsubscribe, -1, LISTENS, "7.0.0", "O(N), N channels",
-        "Unsubscribes this client from some sharded channels, or from all",
+        "Unsubscribes this client from some sharded channels, or from all", .is_local = true,
         .keys = KEYS(KEYS_AT(1, KEY_NOT_KEY, -1)),
         .args =
             ARGS({ "shardchannel", ARG_STRING, ARG_OPTIONAL | ARG_MULTIPLE, NULL, 0, NULL, NULL })),

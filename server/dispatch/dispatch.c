@@ -239,10 +239,12 @@ static bool dispatch_is_served(struct call *call, size_t key_count)
         return true;
     if (__builtin_expect(call->slot->serving == SLOT_MINE && !(condition_all() & SLOW), 1))
         return true;
+    const struct command *command = call->entry->command;
+    if (command->is_local)
+        return true;
     call->retry = redirect_is_outdated(call->session, call->slot);
     if (call->retry)
         return false;
-    const struct command *command = call->entry->command;
     struct redirect redirect = { .slot = call->slot,
         .flags = command->flags,
         .key_count = key_count,

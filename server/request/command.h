@@ -170,6 +170,7 @@ struct command {
     bool runs_script;     /* uses one of the worker's Lua states */
     bool changes_scripts; /* replaces or deletes scripts or functions that others call */
     bool is_internal;     /* for other servers and for developers: "syscmd" in COMMAND DOCS */
+    bool is_local;        /* is never redirected, whoever serves its slot: SUNSUBSCRIBE */
     bool from_replica;    /* has no reply after PSYNC, so a replica may send it then */
     const struct secret_args *secrets; /* NULL: none */
     /* Where keys stand behind an option: the first place of an option, and the others that have

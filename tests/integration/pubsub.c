@@ -5,6 +5,7 @@
 #include "tests/support/cluster.h"
 #include "tests/support/raw.h"
 #include "tests/support/scratch.h"
+#include "tests/support/shell.h"
 #include "tests/support/wait.h"
 #include <criterion/criterion.h>
 #include <pthread.h>
@@ -321,6 +322,11 @@ Test(pubsub, messages_reach_all_nodes_of_a_cluster)
     const char *ended = "*3\r\n$12\r\nsunsubscribe\r\n$5\r\nshard\r\n:0\r\n";
     raw_expect_next(at_owner, ended);
     raw_expect_next(at_replica, ended);
+    if (server_is_slotd()) { /* redis-server answers MOVED */
+        raw_send_text(at_owner, "SUNSUBSCRIBE shard\r\nPING\r\n");
+        raw_expect_next(at_owner, ended);
+        raw_expect_next(at_owner, "+PONG\r\n");
+    }
     for (int i = 0; i < cluster->count; i++)
         raw_close(raws[i]);
     raw_close(at_owner);
