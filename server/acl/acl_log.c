@@ -21,8 +21,8 @@ struct denial {
     enum acl_reason reason;
     enum acl_context context;
     uint64_t count;
-    int64_t at_ms;                     /* the latest denial; Unix time */
-    uint64_t object_hash;              /* of all of it: `object` may have been cut off */
+    int64_t at_ms; /* the latest denial; Unix time */
+    uint64_t hash; /* of all of the object and the user, which may have been cut off here */
     struct bytes object, user, client; /* owned */
 };
 
@@ -60,8 +60,7 @@ static void acl_log_free_entry(struct denial *entry)
 static bool acl_log_are_similar(const struct denial *a, const struct denial *b)
 {
     return a->reason == b->reason && a->context == b->context && b->at_ms - a->at_ms <= MERGE_MS &&
-           a->object_hash == b->object_hash && bytes_equal(a->object, b->object) &&
-           bytes_equal(a->user, b->user);
+           a->hash == b->hash && bytes_equal(a->object, b->object) && bytes_equal(a->user, b->user);
 }
 
 /* Removes and returns a recent entry that describes the same denial; NULL: there is none. */
@@ -101,7 +100,7 @@ void acl_log_add(enum acl_reason reason, enum acl_context context, struct bytes 
         .context = context,
         .count = 1,
         .at_ms = clock_unix_ms(),
-        .object_hash = XXH3_64bits(object.data, object.len),
+        .hash = XXH3_64bits_withSeed(object.data, object.len, XXH3_64bits(user.data, user.len)),
         .object = acl_log_copy_text(object),
         .user = acl_log_copy_text(user),
         .client = acl_log_copy_text(client) };

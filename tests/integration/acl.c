@@ -215,6 +215,9 @@ Test(acl, acl_log_groups_equal_refusals)
     client_expect(client, "-NOPERM *", "SET %sa 1", key);
     client_expect(client, "-NOPERM *", "SET %sb 1", key);
     cr_expect_eq(client_command_kept(node_client(node), "ACL LOG")->elements, 2);
+    client_expect(client, "-WRONGPASS *", "AUTH %sa x", key);
+    client_expect(client, "-WRONGPASS *", "AUTH %sb x", key);
+    cr_expect_eq(client_command_kept(node_client(node), "ACL LOG")->elements, 4);
     node_expect(node, "OK", "ACL LOG RESET");
     node_expect(node, "[]", "ACL LOG");
 }
