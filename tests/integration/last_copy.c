@@ -1,10 +1,12 @@
 /* A node without data must not replace one that has it: a replica that was never in sync, or a
  * primary that has come back empty. */
+#include "tests/support/choice.h"
 #include "tests/support/cluster.h"
 #include "tests/support/file.h"
 #include "tests/support/scratch.h"
 #include "tests/support/shell.h"
 #include "tests/support/wait.h"
+#include <stdlib.h>
 #include <unistd.h>
 
 TestSuite(last_copy, .init = nodes_begin, .fini = nodes_end, .timeout = 100);
@@ -132,6 +134,23 @@ Test(last_copy, primary_without_its_data_is_replaced)
 Test(last_copy, primary_without_its_data_is_replaced_with_the_votes_of_redis)
 {
     restart_empty_primary(cluster_start_mixed(6, 3, 1, "%s", long_timeout));
+}
+
+/* Valkey is started under the name of redis-server. */
+Test(last_copy, primary_without_its_data_is_replaced_with_the_votes_of_valkey, LONG_TEST)
+{
+    static const char valkey[] = "build/peers/valkey/server";
+    if (!file_exists(valkey))
+        cr_skip_test("there is no %s: `make deps` could not fetch it", valkey);
+    const char *script = scratch_printf("%s/redis-server", scratch_folder());
+    cr_assert_eq(
+        shell_run(10000, NULL, "printf '#!/bin/sh\\nexec \"%%s\" \"$@\"' '%s' >%s && chmod +x %s",
+            program_path(valkey), script, script),
+        0);
+    setenv("PATH", scratch_printf("%s:%s", scratch_folder(), getenv("PATH")), 1);
+    struct cluster *cluster = cluster_start_mixed(6, 3, 1, "%s", long_timeout);
+    cr_assert(node_info_is(cluster->nodes[1], "server_name", "valkey"));
+    restart_empty_primary(cluster);
 }
 
 Test(last_copy, redis_primary_without_its_data_is_replaced_by_slotd)
