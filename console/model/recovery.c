@@ -226,8 +226,11 @@ struct finding_text recovery_describe_loss(
 static struct finding_text recovery_describe_start(const struct model *model, int node)
 {
     struct finding_text text;
+    enum recovery_disk disk = recovery_disk_of(model->nodes[node]);
     text_print(text.text, sizeof text.text, "start %s again%s", finding_node_name(model, node).text,
-        recovery_disk_of(model->nodes[node]) == RECOVERY_DISK_FULL ? " with appendonly yes" : "");
+        disk == RECOVERY_DISK_FULL      ? " with appendonly yes"
+        : disk == RECOVERY_DISK_UNKNOWN ? " (with appendonly yes if it has an append-only file)"
+                                        : "");
     return text;
 }
 

@@ -63,12 +63,13 @@ static void replace_replica_by_old_server(struct shard *shard)
     const char *key = cluster_find_key(cluster, shard->primary), *id = node_id(shard->replica);
     node_expect(shard->primary, "1", "HSET %s field value", key);
     node_expect(shard->primary, "[1]", "HEXPIRE %s 10000 FIELDS 1 field", key);
+    struct node *old_server = cluster_add_node(cluster, "redis-server");
+    cluster_meet_node(cluster, old_server);
     node_kill(shard->replica);
     for (int i = 0; i < cluster->count; i++)
         if (node_runs(cluster->nodes[i]))
             node_try(cluster->nodes[i], "CLUSTER FORGET %s", id);
-    shard->replica = cluster_add_node(cluster, "redis-server");
-    cluster_meet_node(cluster, shard->replica);
+    shard->replica = old_server;
     wait_until(20000,
         strcmp(node_text(shard->replica, "CLUSTER REPLICATE %s", node_id(shard->primary)), "OK") ==
             0);
@@ -122,7 +123,8 @@ static void fail(int primaries)
 
 static void start_again(struct shard *shard, const char *advice)
 {
-    if (strstr(advice, "again with appendonly yes") != NULL)
+    if (strstr(advice, "again with appendonly yes") != NULL ||
+        (shard->saving == SAVES_AOF && strstr(advice, "with appendonly yes if it has") != NULL))
         node_add_config(shard->primary, "appendonly yes\n");
     node_restart(shard->primary);
     shard->is_down = false;
