@@ -3,6 +3,8 @@
  *
  * The three shards of each cluster differ in what their primary saves, and in how much of its data
  * their replica has. With EVERY_CASE=1, the first three tests play all combinations. */
+#include "tests/support/dashboard.h"
+#include "tests/support/expect_finding.h"
 #include "tests/support/file.h"
 #include "tests/support/scratch.h"
 #include "tests/support/slotctl.h"
@@ -261,7 +263,8 @@ Test(console_recovery, a_replica_with_the_last_copy_is_not_repaired)
     node_kill(primary);
     node_restart(primary);
     cr_expect_eq(slotctl("-p %d --yes remove %d", port, port), 1, "%s", slotctl_output);
-    cr_expect_eq(slotctl("-p %d --yes fix", port), 1, "%s", slotctl_output);
+    slotctl("-p %d --yes fix", port);
+    expect_found(port, "last-copy", "problem", "deletes its keys as soon as it synchronizes");
     const char *advised = scratch_printf("-p %d failover %d --takeover", port, port);
     cr_assert(slotctl_printed(advised), "%s", slotctl_output);
     cr_expect_eq(slotctl("--yes %s", advised), 0, "%s", slotctl_output);
@@ -283,10 +286,19 @@ Test(console_recovery, lost_keys_are_reported)
     const char *seen = scratch_printf("%s/watch", scratch_folder());
     pid_t watch = slotctl_start(seen, scratch_printf("%s --json watch", options));
     wait_until(20000, file_size(seen) > 0);
+    struct terminal *terminal = terminal_start(160, 24, "", "%s %s", console_path(), options);
+    terminal_wait(terminal, SHOW_MS, "900 keys");
     node_kill(primary);
     node_restart(primary);
     cr_expect(wait_for(40000, strstr(file_read(seen, NULL), "keys-lost") != NULL), "%s",
         file_read(seen, NULL));
     kill(watch, SIGTERM);
     waitpid(watch, NULL, 0);
+    terminal_wait(terminal, SHOW_MS, "was restarted without them");
+    quit(terminal);
+    terminal = terminal_start(160, 24, "", "%s %s", console_path(), options);
+    terminal_wait(terminal, SHOW_MS, " FAIL ");
+    press(terminal, ":", ":");
+    enter(terminal, "dismiss", " WARN ");
+    quit(terminal);
 }
