@@ -59,12 +59,12 @@ static void cut_replica_off(struct shard *shard)
     wait_until(20000, node_info_is(shard->replica, "master_link_status", "down"));
 }
 
-/* The new replica is Redis 7.0, which can't load a hash whose fields expire. */
+/* The new replica is Redis 7.0, which can't read the RDB files of later servers. */
 static void replace_replica_by_old_server(struct shard *shard)
 {
-    const char *key = cluster_find_key(cluster, shard->primary), *id = node_id(shard->replica);
-    node_expect(shard->primary, "1", "HSET %s field value", key);
-    node_expect(shard->primary, "[1]", "HEXPIRE %s 10000 FIELDS 1 field", key);
+    const char *id = node_id(shard->replica);
+    if (server_is_slotd())
+        node_expect(shard->primary, "OK", "CONFIG SET rdb-format valkey");
     struct node *old_server = cluster_add_node(cluster, "redis-server");
     cluster_meet_node(cluster, old_server);
     node_kill(shard->replica);
@@ -234,7 +234,7 @@ Test(console_recovery, all_primaries_are_lost, LONG_TEST)
 
 Test(console_recovery, one_primary_is_lost, LONG_TEST)
 {
-    recover_some_or_all(6, 1);
+    recover_some_or_all(8, 1);
 }
 
 Test(console_recovery, all_primaries_of_redis_are_lost, LONG_TEST)
