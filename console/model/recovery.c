@@ -190,7 +190,7 @@ struct finding_text recovery_describe_copy(
     else if (replica->figures_at == 0)
         text_print(
             text.text, sizeof text.text, "%s doesn't report how many keys it has", name.text);
-    else if (node->figures_at != 0 && node->figures.keys >= 0)
+    else if (node->figures_at != 0 && node->figures.keys >= replica->figures.keys)
         text_print(text.text, sizeof text.text, "%s has %s of %s", name.text,
             format_count(&own, replica->figures.keys), format_keys(&all, node->figures.keys));
     else
