@@ -179,15 +179,13 @@ static bool follow_all(void)
     return done;
 }
 
-/* Whether one of the two nodes follows the other, and has all its data if it can read that. */
+/* Whether one of the two nodes follows the other, as far as it can. Offsets don't tell: after a full synchronization, those of Redis 8.0 may differ. */
 static bool has_settled(const struct shard *shard)
 {
     if (shard->copy == COPY_UNREADABLE)
         return strstr(node_text(shard->primary, "CLUSTER INFO"), "cluster_state:ok") != NULL;
-    return node_has_role(shard->primary, "master")
-               ? node_has_role(shard->replica, "slave") &&
-                     node_in_sync(shard->replica, shard->primary)
-               : node_in_sync(shard->primary, shard->replica);
+    return node_info_is(shard->replica, "master_link_status", "up") ||
+           node_info_is(shard->primary, "master_link_status", "up");
 }
 
 static void recover(int first, int primaries)
