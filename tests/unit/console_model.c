@@ -441,9 +441,9 @@ Test(console_model, slots_without_a_living_node_are_reported)
     reply_at(index_of(0), 0, alone, 3);
     reply_at(index_of(2), 2, alone, 3);
     merge();
-    cr_assert_str_eq(model->verdict.text,
-        "slots 5461-10922 are not served: 7002 can't be reached from here (no "
-        "answer), and none of its replicas is reachable");
+    cr_assert_str_eq(
+        model->verdict.text, "slots 5461-10922 are not served: 7002 can't be reached from here (no "
+                             "answer), and none of its replicas is reachable");
     cr_assert_str_eq(
         model->findings.items[0]->advice, "start 7002 again (with appendonly yes if it has an "
                                           "append-only file): no other node has its keys");
