@@ -199,7 +199,7 @@ static bool main_inherit(struct cli_options *options, int *argc, char ***argv, s
     size_t len = (size_t)file.st_size;
     all = memory_alloc_zeroed(1, len + 1);
     if (pread(TUI_COMMAND_FD, all, len, 0) != (ssize_t)len)
-        return error_set(error, "can't read the command of the dashboard");
+        return error_set(error, "can't read the command from the dashboard");
     close(TUI_COMMAND_FD);
     memcpy(options, all, sizeof *options);
     memcpy(&node, all + sizeof *options, sizeof node);

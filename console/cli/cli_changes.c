@@ -43,7 +43,7 @@ int cli_changes_check(struct cli *cli, const struct cli_arguments *arguments)
                 changes_sessions[i]);
     if (cli->in_file && changes_is_setting(arguments))
         return cli_fail(cli, CLI_USAGE,
-            "%s changes one connection, and the lines that follow may go to other nodes: give "
+            "%s changes one connection, and the lines that follow may go to other nodes: specify "
             "options such as --user before batch, or use redis-cli",
             arguments->words[0]);
     return CLI_DONE;

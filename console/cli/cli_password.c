@@ -15,7 +15,7 @@ static const char *cli_password_take_line(FILE *from, char *password, size_t siz
     size_t len = 0;
     for (int byte; (byte = getc(from)) != EOF && byte != '\n' && byte != '\r';) {
         if (byte == '\0' || len + 1 == size)
-            return byte == '\0' ? "has a NUL byte" : "is longer than 511 bytes";
+            return byte == '\0' ? "contains a NUL byte" : "is longer than 511 bytes";
         password[len++] = (char)byte;
     }
     password[len] = '\0';

@@ -432,7 +432,7 @@ static int config_run(struct cli *cli, const struct cli_arguments *arguments)
     struct error error;
     if ((verb == SET || verb == UNDO) && !cli->options.dry_run &&
         !read_only_permits(&cli->options.client, &error))
-        return cli_fail(cli, CLI_NOT_CONFIRMED, "%s; --dry-run shows what would be", error.text);
+        return cli_fail(cli, CLI_NOT_CONFIRMED, "%s; --dry-run shows the plan", error.text);
     const char *name = arguments->count > 1 ? config_lower(arguments->words[1]) : NULL;
     bool rewrite = arguments->values[CONFIG_REWRITE] != NULL;
     int code = cli_nodes_choose(cli, "--at", arguments->values[CONFIG_AT], &nodes);

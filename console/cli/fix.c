@@ -266,7 +266,7 @@ static void fix_print_end(const struct fix *fix)
     if (fix->emptied > 0 && !fix->lost && !fix->cli->options.dry_run)
         cli_print(fix->cli,
             "the repairs are done, but no keys were found for %u of the slots that had no owner: "
-            "any that they had are lost\n",
+            "any keys that they contained are lost\n",
             fix->emptied);
     else if (fix->done > 0)
         cli_print(fix->cli, "%s\n",

@@ -197,7 +197,7 @@ static int replace_announce_return(
         plan.kind == PLAN_FAILOVER ||
         (plan.step_count > 0 && address_equal(&plan.nodes[0].address, &replacement->address));
     cli_announce(replacement->cli, "%s %s, and the other nodes forget %s", new_name,
-        !joins                                           ? "is a member already"
+        !joins                                           ? "is already a member"
         : plan.kind == PLAN_ADD && plan.nodes[0].primary ? "joins as a primary"
                                                          : "joins as a replica",
         old_name);
@@ -271,8 +271,9 @@ const struct cli_command replace_command = {
         "The new node becomes a replica, receives all data, and takes over if NODE is a primary. "
         "Then NODE leaves the cluster. Nothing is lost, and clients can read and write all keys "
         "throughout. To continue after an interruption, run the same command again.\n"
-        "It also puts back a node that was restarted without its nodes.conf: NODE is its old ID, "
-        "and HOST:PORT its address. The node serves its slots again if it has their newest keys. "
+        "This command also lets a node rejoin after it was restarted without its nodes.conf: NODE "
+        "is its old ID, and HOST:PORT is its address. The node serves its slots again if it has "
+        "their newest keys. "
         "Otherwise it becomes a replica in its shard, and its keys are replaced.",
     .examples = { { "slotctl -p 7001 replace 7003 10.0.0.9:7001",
         "Replaces the node on port 7003 with one on another host." } },

@@ -87,9 +87,9 @@ static int resume_list(struct cli *cli, const struct operation_entries *entries)
     cli_set(cli, "operations", list);
     if (entries->count > 0)
         cli_print(cli,
-            "\"resume NUMBER\" finishes an operation, %swith --forget only removes it from this "
+            "\"resume NUMBER\" finishes an operation; %s--forget only removes it from this "
             "list\n",
-            any_back ? "with --back takes it back, " : "");
+            any_back ? "--back undoes it, and " : "");
     else
         cli_print(cli, "no operation was interrupted\n");
     return CLI_DONE;

@@ -365,7 +365,7 @@ static int status_run(struct cli *cli, const struct cli_arguments *arguments)
     bool quiet = arguments->values[STATUS_QUIET] != NULL;
     cli->lines = arguments->values[STATUS_WATCH] != NULL;
     if (cli->lines && quiet)
-        return cli_fail(cli, CLI_USAGE, "give --watch or --quiet, not both");
+        return cli_fail(cli, CLI_USAGE, "--watch and --quiet can't be used together");
     if (cli->lines)
         cli->poll_ms = WATCH_MS;
     struct model *model = status_find_rates(cli);
@@ -387,7 +387,7 @@ static int status_run(struct cli *cli, const struct cli_arguments *arguments)
 static const struct cli_field status_fields[] = {
     { "verdict", "waiting, OK, warning or FAIL" },
     { "text", "a summary of the most serious problem" },
-    { "unseen", "what the user may not see, in a sentence; or null" },
+    { "unseen", "what can't be checked because permissions are missing, or null" },
     { "shards", "number of shards" },
     { "slots_covered", "slots that have an owner" },
     { "slots_served", "slots that are being served" },

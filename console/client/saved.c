@@ -91,7 +91,7 @@ static bool saved_read_file(const char *path, const char *cluster,
             continue;
         if (!whole) {
             good = error_set(
-                error, "%.300s:%u: the line is too long, or has a NUL byte", path, number);
+                error, "%.300s:%u: the line is too long, or contains a NUL byte", path, number);
         } else if ((name = saved_cluster(text)) != NULL && strlen(name) >= SAVED_NAME_MAX) {
             good = error_set(error, "%.300s:%u: the name is longer than %d bytes", path, number,
                 SAVED_NAME_MAX - 1);

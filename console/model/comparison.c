@@ -233,7 +233,7 @@ static void comparison_find_other_settings(
             continue;
         char key[100], text[400];
         text_print(key, sizeof key, "%.*s", BYTES_SHOWN(name, 99));
-        text_print(text, sizeof text, "%s of %s is %.*s now, and was %.*s", key,
+        text_print(text, sizeof text, "%s of %s is now %.*s (was %.*s)", key,
             finding_node_name(comparison->after, node).text, BYTES_SHOWN(value, 120),
             BYTES_SHOWN(old_value, 120));
         if (json_object_get(changes, key) == NULL)
@@ -252,7 +252,7 @@ static void comparison_of_other_settings(const struct comparison *comparison)
     {
         const char *first = json_string_value(json_array_get(texts, 0));
         if (json_array_size(texts) > 1)
-            comparison_add(comparison, "settings", "%s; it has changed at %zu more", first,
+            comparison_add(comparison, "settings", "%s; it also changed on %zu more", first,
                 json_array_size(texts) - 1);
         else if (first != NULL)
             comparison_add(comparison, "settings", "%s", first);
@@ -355,5 +355,6 @@ bool comparison_read_span(
         return error_set(error, "the recording begins after %.40s", to);
     if (from != NULL && !comparison_read_time(from, *until < end ? *until : end, since, error))
         return false;
-    return *since <= *until || error_set(error, "%.40s is after the end of what is compared", from);
+    return *since <= *until ||
+           error_set(error, "%.40s is after the end of the compared period", from);
 }

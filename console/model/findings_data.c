@@ -37,12 +37,13 @@ static void findings_find_last_copy(
         const struct model_node *primary =
             model->nodes[model_find_id(model, &model->nodes[i]->primary)];
         struct finding *finding = finding_add(findings, row, model, i,
-            "%s: the replica deletes its keys as soon as it synchronizes",
+            "%s; the replica will delete its keys as soon as it synchronizes",
             recovery_describe_last_copy(model, i).text);
         struct finding_text save = { "" };
         if (primary->figures.keys > 0)
             text_print(save.text, sizeof save.text,
-                "save the keys of the primary, for slotctl restore FILE --missing: redis-cli -h %s "
+                "save the primary's keys, so that slotctl restore FILE --missing can add them "
+                "later: redis-cli -h %s "
                 "-p %u --rdb FILE. Then ",
                 primary->address.ip, primary->address.port);
         finding->explains = true;

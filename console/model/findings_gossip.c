@@ -48,16 +48,15 @@ static void findings_find_wrong_addresses(
         if (!findings_is_unreachable(model, i))
             continue;
         struct finding *finding = finding_add(findings, row, model, i,
-            "no other node can connect to %s at the address that it announces, %s:%u with the bus "
-            "port %u",
+            "no other node can connect to %s at the address that it announces, %s:%u (bus port %u)",
             finding_node_name(model, i).text, node->announced.ip, node->announced.port,
             node->announced.bus_port);
         finding->explains = true;
         if (node->slot_count > 0 && !address_equal(&node->announced, &node->address))
             finding->severity = FINDING_PROBLEM;
-        finding_advise(finding, "set cluster-announce-ip and cluster-announce-bus-port there to an "
-                                "address at which the "
-                                "others reach it, or open its bus port in the firewall");
+        finding_advise(finding,
+            "set cluster-announce-ip and cluster-announce-bus-port on this node to an address that "
+            "the other nodes can reach, or open its bus port in the firewall");
     }
 }
 
@@ -212,8 +211,7 @@ static void findings_find_equal_epochs(
 
 const struct finding_row findings_of_gossip[] = {
     { "wrong-address", FINDING_WARNING, GOSSIP_MS, findings_find_wrong_addresses,
-        "they can't follow redirects to this node, unless only its bus port is wrong",
-        FINDING_IN_GOSSIP },
+        "redirects to this node fail, unless only its bus port is wrong", FINDING_IN_GOSSIP },
     { "node-suspected", FINDING_WARNING, SUSPECTED_MS, findings_find_suspected,
         "nothing yet; if most primaries can't reach it, a replica takes over", FINDING_IN_GOSSIP },
     { "cluster-state-fail", FINDING_PROBLEM, GOSSIP_MS, findings_find_refusing_state,

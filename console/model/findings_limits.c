@@ -181,7 +181,7 @@ static void findings_find_slow_pings(
             finding_add(findings, row, model, i, "%s has taken %s or more for each PING so far",
                 finding_node_name(model, i).text, format_duration(&time, (int64_t)least));
         finding->once = true;
-        finding_advise(finding, "to see whether that lasts for a minute: %s watch",
+        finding_advise(finding, "to see whether this persists: %s watch",
             finding_command(model, model->nodes[i]).text);
     }
 }
@@ -327,7 +327,7 @@ const struct finding_row findings_of_limits[] = {
         FINDING_IN_SLOW_LOG },
     { "slow-node", FINDING_WARNING, SLOW_MS, findings_find_slow_nodes, "high latency",
         FINDING_IN_SLOW_LOG },
-    { "slow-ping", FINDING_NOTE, 0, findings_find_slow_pings, "slow answers", FINDING_IN_SLOW_LOG },
+    { "slow-ping", FINDING_NOTE, 0, findings_find_slow_pings, "high latency", FINDING_IN_SLOW_LOG },
     { "old-save", FINDING_WARNING, 0, findings_find_old_saves,
         "nothing, but a crash now would lose these changes", FINDING_AT_NODE },
     { "evicting", FINDING_NOTE, 0, findings_find_evictions, "keys disappear before they expire",

@@ -112,7 +112,7 @@ static void findings_advise_nameless(struct finding *finding, const struct model
     memcpy(otherwise, finding->advice, sizeof otherwise);
     if (entry != NULL)
         finding_advise(finding,
-            "if it has come back without its nodes.conf, put it back: %s replace %s HOST:PORT; "
+            "if it was restarted without its nodes.conf, add it again: %s replace %s HOST:PORT; "
             "otherwise %s",
             finding_command(model, entry).text, finding->name, otherwise);
 }

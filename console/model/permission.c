@@ -9,7 +9,7 @@ const struct permission_row permissions[PERMISSION_COUNT] = {
     [PERMISSION_ACL_LOG] = { "ACL LOG", "why a primary rejects replicas" },
     [PERMISSION_MONITOR] = { "MONITOR", "hot keys" },
     [PERMISSION_STATE] = { "CLUSTER INFO", "the state of the cluster" },
-    [PERMISSION_SHARDS] = { "CLUSTER SHARDS", "the shards of lost nodes" },
+    [PERMISSION_SHARDS] = { "CLUSTER SHARDS", "the shards of unreachable nodes" },
     [PERMISSION_SLOT_STATS] = { "CLUSTER SLOT-STATS", "the load of slots" },
 };
 

@@ -299,7 +299,7 @@ static struct finding_text recovery_reason(
     if (figures->saved_at <= 0 || figures->clock_us <= 0 || figures->unsaved_changes < 0)
         return (struct finding_text){ "has only its last RDB file" };
     text_print(text.text, sizeof text.text,
-        "has only its last RDB file, which lacks the last %s (changes: %s)",
+        "has only its last RDB file, which is missing the last %s (changes: %s)",
         format_duration(&age, figures->clock_us / 1000 - figures->saved_at * 1000),
         format_count(&changes, figures->unsaved_changes));
     return text;

@@ -292,14 +292,14 @@ static uint64_t config_change_new_port(
 static bool config_change_check_values(const struct config_request *request, struct error *error)
 {
     if (json_object_size(request->to) == 0)
-        return error_set(
-            error, "the value must be text in UTF-8; CONFIG SET takes any bytes, in slotctl call");
+        return error_set(error,
+            "the value is not valid UTF-8; to set arbitrary bytes, use slotctl call CONFIG SET");
     for (size_t i = 0; i < request->count; i++) {
         const char *id = request->nodes[i].id.text;
         if (json_object_get(request->to, id) != NULL && json_object_get(request->from, id) == NULL)
             return error_set(error,
-                "%s doesn't answer, has no %.60s, or has a value that isn't UTF-8: set it at the "
-                "other nodes only",
+                "%s doesn't answer, has no %.60s, or has a value that is not valid UTF-8: set it "
+                "on the other nodes only",
                 request->nodes[i].name, request->directive);
     }
     return true;

@@ -103,8 +103,8 @@ bool local_find_server(const char *dir, const char *name, char *path, struct err
     char noted[LOCAL_PATH_MAX];
     if (strlen(dir) + sizeof "/server" > LOCAL_PATH_MAX ||
         (name != NULL && strlen(name) >= LOCAL_PATH_MAX))
-        return error_set(error, "a path is too long: --dir and --server can have about %d bytes",
-            LOCAL_PATH_MAX);
+        return error_set(error,
+            "a path is too long: --dir and --server are limited to about %d bytes", LOCAL_PATH_MAX);
     if (name == NULL && !local_recall_server(dir, noted, error))
         return false;
     if (name == NULL && noted[0] != '\0')

@@ -120,7 +120,7 @@ bool plan_create_is_partly_made(
 bool plan_add(const struct model *model, const struct address *nodes, size_t count, int to,
     struct plan *plan, struct error *error);
 
-/* Puts back the node at this address, a seed of the model, which was `old` until it came back without
+/* Adds the node at this address again. It is a seed of the model, and was `old` until it lost
  * its nodes.conf. It becomes a replica in its shard, or serves its slots again if it has their newest
  * keys. That may take two plans, one after the other: a failover
  * comes before the first of these, and the replicas of `old` follow after the second. The plan has no

@@ -48,7 +48,7 @@ static bool plan_failover_can_hand_over(
     int keeper = recovery_find_last_copy(model, primary);
     if (keeper != MODEL_NOBODY)
         return error_set(error,
-            "%s, and they aren't connected: slotctl check says how to keep the keys",
+            "%s, and they aren't connected: slotctl check shows how to keep the keys",
             recovery_describe_last_copy(model, keeper).text);
     if (node->figures_at != 0 && !node->figures.link_up) {
         return error_set(error,
@@ -149,8 +149,8 @@ bool plan_failover_lossy(const struct model *model, int node, enum plan_failover
     }
     if (!model_node_reads(model->nodes[primary], model->nodes[replica]))
         plan_note(plan,
-            "%s is %s, and may be unable to read data of %s: then it is no working replica until "
-            "it is upgraded",
+            "%s is %s, and may be unable to read data of %s: in that case it can't work as a "
+            "replica until it is upgraded",
             plan->nodes[from].name, model->nodes[primary]->figures.version,
             model->nodes[replica]->figures.version);
     return true;

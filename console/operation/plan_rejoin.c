@@ -81,11 +81,12 @@ static bool plan_rejoin_check_copy(const struct rejoin *rejoin, int holder)
     struct format own, others;
     if (model_node_is_lost(other) || other->figures_at == 0 || other->figures.loading)
         return error_set(rejoin->error,
-            "%s, which has the keys of the shard, isn't ready: slotctl check says why",
+            "%s, which has the keys of the shard, isn't ready: slotctl check shows why",
             finding_node_name(model, holder).text);
     return keys <= 2 * other->figures.keys ||
            error_set(rejoin->error,
-               "%s has %s, and %s only %s, so it may have the only copy of them. Copy them with "
+               "%s has %s, but %s has only %s, so these keys may exist nowhere else. Copy them "
+               "with "
                "slotctl import before you empty it",
                finding_node_name(model, rejoin->node).text, format_keys(&own, keys),
                finding_node_name(model, holder).text, format_count(&others, other->figures.keys));
@@ -204,9 +205,8 @@ static bool plan_rejoin_with_slots(const struct rejoin *rejoin)
         return plan_rejoin_fail_over(rejoin, &recovery);
     if (!has_keys || (!has_all && recovery.lost_replica != MODEL_NOBODY))
         return error_set(rejoin->error,
-            "%s has %s, and no replica of %s that answers has a copy: slotctl check says how to "
-            "get "
-            "the keys back",
+            "%s has %s, and no reachable replica of %s has a copy: slotctl check shows how to "
+            "recover the keys",
             finding_node_name(model, rejoin->node).text,
             has_keys ? "no append-only file" : "no keys",
             finding_node_name(model, rejoin->old).text);
@@ -252,7 +252,7 @@ static bool plan_rejoin_check_node(const struct rejoin *rejoin)
     if (rejoin->view == NULL)
         return error_set(rejoin->error, "no node of the cluster answers");
     if (node->view.line_count > 1 && model_view_find(rejoin->view, &node->id, 0) == NULL)
-        return error_set(rejoin->error, "%s is in another cluster already", name.text);
+        return error_set(rejoin->error, "%s is already in another cluster", name.text);
     return true;
 }
 

@@ -53,7 +53,8 @@ static bool plan_remove_check_copies(const struct model *model, int index, struc
     int primary = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
     if (recovery_is_last_copy(model, index))
         return error_set(error,
-            "%s: they would be deleted. slotctl check says how to keep them; if nobody needs them, "
+            "%s, so removing the replica would delete keys. slotctl check shows how to keep them; "
+            "if nobody needs them, "
             "stop the replica first",
             recovery_describe_last_copy(model, index).text);
     if (primary == MODEL_NOBODY || !model_node_is_lost(model->nodes[primary]))

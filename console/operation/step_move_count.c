@@ -79,8 +79,8 @@ static void step_count_end(struct operation *operation)
             format_count(&keys, count->missing), count->missing == 1 ? "" : "s", source);
     } else if (count->missing > 0) {
         text_print(move->failure, sizeof move->failure,
-            "%s key%s of %s %s lost: %s sent more than %s has, and clients have not deleted that "
-            "many",
+            "%s key%s of %s %s lost: %s sent more than %s has, and deletions by clients don't "
+            "explain the difference",
             format_count(&keys, count->missing), count->missing == 1 ? "" : "s",
             format_slots(&count->fewer).text, count->missing == 1 ? "is" : "are", source, target);
         move->failing = true;

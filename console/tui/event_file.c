@@ -298,12 +298,12 @@ static bool event_file_append(
     event_file_make_head(file->model, head);
     if (memcmp(head, file->head, HEAD) != 0 &&
         !event_file_write_at(file, (struct bytes){ head, HEAD }, 0))
-        return error_set(error, "can't write their file: %s", strerror(errno));
+        return error_set(error, "can't write the event file: %s", strerror(errno));
     memcpy(file->head, head, HEAD);
     off_t end = lseek(file->fd, 0, SEEK_END);
     end = end > HEAD ? end : HEAD;
     if (!event_file_write_at(file, buffer_bytes(lines), end)) {
-        error_set(error, "can't write their file: %s", strerror(errno));
+        error_set(error, "can't write the event file: %s", strerror(errno));
         (void)!ftruncate(file->fd, end);
         return false;
     }

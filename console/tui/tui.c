@@ -80,9 +80,9 @@ static void tui_keep_events(struct tui *tui)
     enum event_file_news news =
         tui->event_file != NULL ? event_file_update(tui->event_file, &error) : EVENT_FILE_AS_BEFORE;
     if (news == EVENT_FILE_FAILS)
-        tui_show_message(tui, MODEL_NEUTRAL, "events aren't kept for later: %s", error.text);
+        tui_show_message(tui, MODEL_NEUTRAL, "events can't be saved: %s", error.text);
     else if (news == EVENT_FILE_WORKS_AGAIN)
-        tui_show_message(tui, MODEL_GOOD, "events are kept again");
+        tui_show_message(tui, MODEL_GOOD, "events are being saved again");
 }
 
 /* Ages and the time of day grow even if nothing happens. Mostly new figures have just been drawn, and

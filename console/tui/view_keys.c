@@ -458,7 +458,7 @@ static int view_keys_next_database(const struct model *model, int last)
 
 static void view_keys_ask_database(struct tui *tui, void *state)
 {
-    struct choice_dialog *dialog = choice_dialog_new("Keys of which database?");
+    struct choice_dialog *dialog = choice_dialog_new("Select a database");
     for (int database = 0; database >= 0; database = view_keys_next_database(tui->model, database))
         choice_dialog_add_row(dialog, database, -1, "database %d", database);
     choice_dialog_open(tui, dialog, view_keys_take_database, NULL);

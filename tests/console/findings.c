@@ -142,10 +142,10 @@ static const char *restart_without_nodes_conf(struct node *node)
 }
 
 /* Does what check advises. */
-static int put_back(
+static int add_again(
     int port, const char *kind, const char *severity, const char *id, struct node *node)
 {
-    expect_found(port, kind, severity, scratch_printf("%s has no address any more", id));
+    expect_found(port, kind, severity, scratch_printf("%s has lost its address", id));
     cr_expect(slotctl_printed(scratch_printf("replace %s HOST:PORT", id)), "%s", slotctl_output);
     return slotctl("-p %d --yes replace %s %s", port, id, node_address(node));
 }
@@ -166,14 +166,14 @@ static void nodes_without_nodes_conf_are_added_again(void)
 
     const char *id = restart_without_nodes_conf(other),
                *first = restart_without_nodes_conf(primary);
-    cr_expect_eq(put_back(port, "node-down", "warning", id, primary), 1, "%s", slotctl_output);
+    cr_expect_eq(add_again(port, "node-down", "warning", id, primary), 1, "%s", slotctl_output);
     cr_expect(slotctl_printed("don't belong to the shard of"), "%s", slotctl_output);
     cr_expect_gt(node_integer(primary, "DBSIZE"), 0);
     cr_assert_eq(
-        put_back(port, "slots-not-served", "problem", first, primary), 0, "%s", slotctl_output);
+        add_again(port, "slots-not-served", "problem", first, primary), 0, "%s", slotctl_output);
     cr_expect(slotctl_printed("deletes its data"), "it met nobody before: %s", slotctl_output);
     cr_expect(node_has_role(replica, "master"), "an RDB file may be old: %s", slotctl_output);
-    cr_assert_eq(put_back(port, "node-down", "warning", id, other), 0, "%s", slotctl_output);
+    cr_assert_eq(add_again(port, "node-down", "warning", id, other), 0, "%s", slotctl_output);
     expect_clean(port);
     cr_expect_eq(cluster_count_wrong(cluster, "key:", KEYS), 0);
 }
@@ -190,7 +190,7 @@ static void expect_primary_to_keep_its_keys(struct cluster *cluster)
     expect_clean(port);
     const char *id = restart_without_nodes_conf(primary);
     cr_assert_eq(
-        put_back(port, "slots-not-served", "problem", id, primary), 0, "%s", slotctl_output);
+        add_again(port, "slots-not-served", "problem", id, primary), 0, "%s", slotctl_output);
     expect_clean(port);
     slotctl("-p %d status", port);
     cr_expect(slotctl_printed(scratch_printf("A      primary  %s", node_address(primary))), "%s",

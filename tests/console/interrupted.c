@@ -172,7 +172,7 @@ static void failed_create_continues(void)
     node_expect(node, "OK", "ACL SETUSER default +@all");
     cr_expect_eq(slotctl("-p %d resume", node_port(node)), 0, "%s", slotctl_output);
     cr_expect(
-        slotctl_printed("can't be taken back") && !slotctl_printed("--back"), "%s", slotctl_output);
+        slotctl_printed("can't be undone") && !slotctl_printed("--back"), "%s", slotctl_output);
     cr_expect_eq(slotctl("-p %d resume 1 --yes", node_port(node)), 0, "%s", slotctl_output);
     cluster_wait_ok(cluster, 20000);
 }

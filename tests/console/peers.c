@@ -274,7 +274,7 @@ Test(console_peers, all_databases_of_valkey_are_counted_repaired_and_shown)
     press(terminal, "Down Enter", "in database 3");
     terminal_wait(terminal, SHOW_MS, "{06S}left");
     press(terminal, "Enter", "value");
-    press(terminal, "d", "left is deleted");
+    press(terminal, "d", "left will be deleted");
     press(terminal, "Down Enter", "deleted {06S}left");
     cr_expect_null(strstr(node_text(owner, "INFO keyspace"), "db3"));
     node_expect(owner, "zero", "GET {06S}left");

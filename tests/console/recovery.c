@@ -262,7 +262,7 @@ Test(console_recovery, a_replica_with_the_last_copy_is_not_repaired)
     node_restart(primary);
     cr_expect_eq(slotctl("-p %d --yes remove %d", port, port), 1, "%s", slotctl_output);
     slotctl("-p %d --yes fix", port);
-    expect_found(port, "last-copy", "problem", "deletes its keys as soon as it synchronizes");
+    expect_found(port, "last-copy", "problem", "will delete its keys as soon as it synchronizes");
     const char *advised = scratch_printf("-p %d failover %d --takeover", port, port);
     cr_assert(slotctl_printed(advised), "%s", slotctl_output);
     cr_expect_eq(slotctl("--yes %s", advised), 0, "%s", slotctl_output);

@@ -147,8 +147,8 @@ Test(tui_keys, nothing_changes_with_read_only)
     press(terminal, ":", ":");
     enter(terminal, "acl setuser ann >word", "acl setuser ann *"); /* no password is shown */
     press_away(terminal, "Escape", "slotctl is in read-only mode");
-    press(terminal, "1 g f", "read-only here"); /* at once, without a plan */
-    press_away(terminal, "2", "read-only here");
+    press(terminal, "1 g f", "read-only mode"); /* at once, without a plan */
+    press_away(terminal, "2", "read-only mode");
     press(terminal, "r", "read-only mode");
     press(terminal, "7", "acl-pubsub-default");
     press(terminal, "e", "read-only mode");

@@ -195,8 +195,8 @@ Test(tui_texts, a_text_that_cannot_be_taken_is_refused)
     press_away(terminal, "C-u", "new value: old");
     text[1 << 20] = '\n'; /* the first byte too many, which looks like the end of the text */
     terminal_paste(terminal, text, TOO_LONG);
-    press(terminal, "Enter", "this is too long for here");
-    press_away(terminal, "Escape", "this is too long for here");
+    press(terminal, "Enter", "the input is too long");
+    press_away(terminal, "Escape", "the input is too long");
     press(terminal, "/", "shows only rows that contain this");
     terminal_paste(terminal, text, 1000);
     press(terminal, "Enter", "the input is too long");

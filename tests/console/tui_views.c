@@ -423,7 +423,7 @@ Test(tui_views, events_are_kept_when_the_disk_has_room_again)
     terminal_wait(terminal, SHOW_MS, "No space left on device");
     terminal_wait(terminal, SHOW_MS, "slot 77 has no owner");
     cr_assert_eq(unlink(scratch_printf("%s/filler", disk)), 0);
-    terminal_wait(terminal, SHOW_MS, "events are kept again");
+    terminal_wait(terminal, SHOW_MS, "events are being saved again");
     wait_until(SHOW_MS, count_text(kept_events(), "slot 77 has no owner") > 0);
     quit(terminal);
 }
@@ -456,9 +456,9 @@ Test(tui_views, the_past_can_be_shown)
     node_expect(replica, "OK", "CLUSTER FAILOVER");
     terminal_wait(terminal, SHOW_MS, is);
     terminal_press(terminal, ":");
-    enter(terminal, "call CONFIG SET slowlog-max-len 77", "Run CONFIG at");
+    enter(terminal, "call CONFIG SET slowlog-max-len 77", "Run CONFIG on");
     press(terminal, "Down Enter", "done");
-    wait_until(SHOW_MS, shows_change(terminal, "is 77 now, and was 128; it has changed at 5 more"));
+    wait_until(SHOW_MS, shows_change(terminal, "is now 77 (was 128); it also changed on 5 more"));
     terminal_wait(terminal, SHOW_MS, "now a primary (was a replica)");
     press(terminal, "Escape", is);
     press(terminal, "[ [ [ [ [ [", "paused at");

@@ -154,7 +154,8 @@ Test(console_recovery, the_advice_has_versions_and_the_age_of_the_rdb_file)
     figures->unsaved_changes = 1461;
     findings_update(model, model->merged_at, model->merged_wall);
     advice = fake_cluster_finding(model, "slots-not-served")->advice;
-    cr_expect_not_null(strstr(advice, "lacks the last 3 min 20 s (changes: 1,461)"), "%s", advice);
+    cr_expect_not_null(
+        strstr(advice, "is missing the last 3 min 20 s (changes: 1,461)"), "%s", advice);
 }
 
 /* `check` is run ten minutes after the primary has failed. */
