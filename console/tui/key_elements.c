@@ -348,6 +348,7 @@ static void key_elements_changed(
 {
     struct key_elements *elements = context;
     elements->again = true;
+    elements->length += (kind == KEY_ADD) - (kind == KEY_DELETE);
     elements->to_start = kind == KEY_ADD && elements->type->newest_first;
     key_elements_ask(elements);
 }
