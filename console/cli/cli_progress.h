@@ -1,5 +1,5 @@
 /* The progress of a command that copies a lot of data: one terminal line that is updated in place,
- * and that the dashboard shows in its Jobs view. Nothing is printed if the output isn't a
+ * and that the dashboard shows in its Tasks view. Nothing is printed if the output isn't a
  * terminal. */
 #ifndef CONSOLE_CLI_CLI_PROGRESS_H
 #define CONSOLE_CLI_CLI_PROGRESS_H

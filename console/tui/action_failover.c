@@ -7,8 +7,8 @@
 #include "console/model/takeover.h"
 #include "console/tui/app.h"
 #include "console/tui/choice_dialog.h"
-#include "console/tui/jobs.h"
 #include "console/tui/node_text.h"
+#include "console/tui/tasks.h"
 #include <stdio.h>
 
 /* A replica that can be chosen, or was. By its ID, because indexes may change while a dialog is
@@ -31,7 +31,7 @@ static void action_failover_start(struct tui *tui, void *context, int mode)
         tui_show_message(tui, MODEL_BAD, "%s", error.text);
         return;
     }
-    jobs_start(tui->jobs, &plan);
+    tasks_start(tui->tasks, &plan);
     plan_free(&plan);
 }
 
@@ -124,7 +124,7 @@ void action_failover(struct tui *tui, int shard)
     const struct model *model = tui->model;
     int replicas[MODEL_REPLICAS_MAX];
     unsigned count = model_shard_replicas(model, shard, replicas);
-    if (!jobs_may_start(tui->jobs))
+    if (!tasks_may_start(tui->tasks))
         return;
     if (shard < 0) {
         tui_show_message(tui, MODEL_NEUTRAL, "there is no shard under the cursor");
@@ -143,7 +143,7 @@ void action_failover(struct tui *tui, int shard)
 
 void action_failover_node(struct tui *tui, int node, enum plan_failover_mode mode)
 {
-    if (!jobs_may_start(tui->jobs))
+    if (!tasks_may_start(tui->tasks))
         return;
     if (!tui->model->nodes[node]->replica && mode == PLAN_FAILOVER_PLAIN) {
         action_failover(tui, tui->model->nodes[node]->shard);

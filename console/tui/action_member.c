@@ -4,8 +4,8 @@
 #include "common/memory.h"
 #include "console/client/resolve.h"
 #include "console/tui/app.h"
-#include "console/tui/jobs.h"
 #include "console/tui/plan_dialog.h"
+#include "console/tui/tasks.h"
 
 struct request {
     struct address address; /* of the node to add */
@@ -27,7 +27,7 @@ void action_add(struct tui *tui, const struct address *address, int to)
 {
     struct error error;
     struct address resolved = *address;
-    if (!jobs_may_start(tui->jobs))
+    if (!tasks_may_start(tui->tasks))
         return;
     if (!client_resolve(&resolved, &error)) {
         tui_show_message(tui, MODEL_BAD, "%s", error.text);
@@ -52,7 +52,7 @@ static bool action_plan_remove(
 
 void action_remove(struct tui *tui, int node)
 {
-    if (!jobs_may_start(tui->jobs))
+    if (!tasks_may_start(tui->tasks))
         return;
     struct request *request = memory_alloc_zeroed(1, sizeof *request);
     request->node = tui->model->nodes[node]->id;

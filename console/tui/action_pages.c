@@ -4,10 +4,10 @@
 
 #include "console/tui/app.h"
 #include "console/tui/choice_dialog.h"
-#include "console/tui/jobs.h"
 #include "console/tui/page.h"
 #include "console/tui/program.h"
 #include "console/tui/prompt_line.h"
+#include "console/tui/tasks.h"
 #include <stdio.h>
 
 static void action_add_bindings(
@@ -46,7 +46,7 @@ void action_help(struct tui *tui)
         "in lists: sort by the next column; in Clients: mark the row");
     page_add(page, ROLE_STRONG, "n N", "next or previous match of the filter");
     action_add_bindings(page, NULL, tui_view_bindings);
-    action_add_bindings(page, NULL, tui_job_bindings);
+    action_add_bindings(page, NULL, tui_task_bindings);
     action_add_bindings(page, NULL, tui_past_bindings);
     action_add_bindings(page, NULL, tui_bindings);
     page_add(page, ROLE_STRONG, "Ctrl-Z", "suspends the dashboard; fg resumes it");
@@ -104,7 +104,7 @@ enum { ANSWER_STOP = 1, ANSWER_STOP_AND_LEAVE };
 
 static void action_stop(struct tui *tui, void *context, int value)
 {
-    jobs_cancel(tui->jobs);
+    tasks_cancel(tui->tasks);
     if (value == ANSWER_STOP_AND_LEAVE)
         tui_quit(tui);
 }
@@ -112,7 +112,7 @@ static void action_stop(struct tui *tui, void *context, int value)
 void action_cancel(struct tui *tui)
 {
     struct choice_dialog *dialog = choice_dialog_new("Cancel the operation?");
-    choice_dialog_add_text(dialog, "%s", jobs_at(tui->jobs, 0)->title);
+    choice_dialog_add_text(dialog, "%s", tasks_at(tui->tasks, 0)->title);
     choice_dialog_add_text(dialog, "Slots that have already moved stay on their new node. Moves in "
                                    "progress are finished or rolled back.");
     choice_dialog_add_row(dialog, CHOICE_NOTHING, -1, "Let it continue");
@@ -124,14 +124,14 @@ void action_cancel(struct tui *tui)
 static void action_end(struct tui *tui)
 {
     const char *command = program_running(tui->programs);
-    bool operates = jobs_running(tui->jobs) != NULL;
+    bool operates = tasks_running(tui->tasks) != NULL;
     if (!operates && command == NULL) {
         tui_quit(tui);
         return;
     }
     struct choice_dialog *dialog =
         choice_dialog_new(operates ? "An operation is running" : "A command is running");
-    choice_dialog_add_text(dialog, "%s", operates ? jobs_at(tui->jobs, 0)->title : command);
+    choice_dialog_add_text(dialog, "%s", operates ? tasks_at(tui->tasks, 0)->title : command);
     choice_dialog_add_text(
         dialog, "It runs in this dashboard, so it can't continue after you quit.");
     choice_dialog_add_row(dialog, CHOICE_NOTHING, -1, "Stay");

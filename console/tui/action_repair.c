@@ -7,9 +7,9 @@
 #include "console/model/findings.h"
 #include "console/tui/app.h"
 #include "console/tui/choice_dialog.h"
-#include "console/tui/jobs.h"
 #include "console/tui/list.h"
 #include "console/tui/plan_dialog.h"
+#include "console/tui/tasks.h"
 #include "console/tui/view_keys.h"
 #include <ctype.h>
 #include <stdio.h>
@@ -107,7 +107,7 @@ static void action_take_repair(struct tui *tui, void *context, int answer)
         action_remove(tui, node);
     } else if (answer == REPAIR_SHOW_VIEW) {
         action_show_place(tui, request);
-    } else if (jobs_may_start(tui->jobs)) {
+    } else if (tasks_may_start(tui->tasks)) {
         struct request *copy = memory_copy(request, sizeof *request);
         copy->lossy = answer == REPAIR_WITH_LOSS;
         if (finding != NULL && plan_repair_needs_keys(finding))

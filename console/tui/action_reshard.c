@@ -5,9 +5,9 @@
 #include "console/model/format.h"
 #include "console/tui/app.h"
 #include "console/tui/choice_dialog.h"
-#include "console/tui/jobs.h"
 #include "console/tui/node_text.h"
 #include "console/tui/plan_dialog.h"
+#include "console/tui/tasks.h"
 
 /* A copy of the marked slots, because the user may mark others while the dialog is open. */
 struct request {
@@ -110,7 +110,7 @@ static void action_ask_target(struct tui *tui)
 void action_rebalance(struct tui *tui, struct plan_rebalance_request *request)
 {
     static const char title[] = "Rebalance: the plan";
-    if (!jobs_may_start(tui->jobs))
+    if (!tasks_may_start(tui->tasks))
         free(request);
     else if (request->by == PLAN_BY_SLOTS)
         plan_dialog_open(tui, title, action_plan_rebalance, request);
@@ -120,7 +120,7 @@ void action_rebalance(struct tui *tui, struct plan_rebalance_request *request)
 
 void action_reshard(struct tui *tui, int shard)
 {
-    if (!jobs_may_start(tui->jobs))
+    if (!tasks_may_start(tui->tasks))
         return;
     if (slot_set_is_empty(&tui->marked_slots)) {
         tui_show_message(tui, MODEL_NEUTRAL,

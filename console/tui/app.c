@@ -1,8 +1,8 @@
 /* What views, dialogs and actions can ask the dashboard to do. */
 #include "console/tui/app.h"
 
-#include "console/tui/jobs.h"
 #include "console/tui/past.h"
+#include "console/tui/tasks.h"
 #include "console/tui/terminal.h"
 #include "console/tui/views.h"
 #include <event2/event.h>
@@ -17,7 +17,7 @@ const struct view *const tui_views[VIEW_COUNT] = {
     [VIEW_SLOW_LOG] = &view_slow_log,
     [VIEW_CLIENTS] = &view_clients,
     [VIEW_CONFIG] = &view_config,
-    [VIEW_JOBS] = &view_jobs,
+    [VIEW_TASKS] = &view_tasks,
 };
 
 void tui_redraw(struct tui *tui)
@@ -119,7 +119,7 @@ void tui_end(struct tui *tui, int exit_code)
 
 void tui_quit(struct tui *tui)
 {
-    if (jobs_running(tui->jobs) != NULL)
+    if (tasks_running(tui->tasks) != NULL)
         tui->quits = true;
     else
         tui_end(tui, 0);

@@ -14,7 +14,7 @@ struct click_areas;
 struct editor;
 struct event;
 struct event_file;
-struct jobs;
+struct tasks;
 struct key_change;
 struct key_counter;
 struct past;
@@ -33,7 +33,7 @@ enum tui_view {
     VIEW_SLOW_LOG,
     VIEW_CLIENTS,
     VIEW_CONFIG,
-    VIEW_JOBS,
+    VIEW_TASKS,
     VIEW_COUNT
 };
 
@@ -62,7 +62,7 @@ struct tui {
     struct slot_set marked_slots; /* see marked_slots.h */
     unsigned database;            /* whose keys the Keys view shows and changes */
     struct key_counter *key_counter;
-    struct jobs *jobs;
+    struct tasks *tasks;
     struct event_file *event_file; /* NULL: there is only a recording */
     uint64_t letters_kept; /* model->log.total when the letters of shards were last remembered */
     struct prompt *prompt;
@@ -144,7 +144,7 @@ void tui_go_to(struct tui *tui, int slot, int node);
 extern const struct view *const tui_views[VIEW_COUNT]; /* NULL: there is no such view yet */
 /* The keys that work everywhere; those that work where no dialog in a box is open; and among these,
  * those of the running operation. In app_bindings.c. */
-extern const struct binding tui_bindings[], tui_view_bindings[], tui_job_bindings[];
+extern const struct binding tui_bindings[], tui_view_bindings[], tui_task_bindings[];
 /* The bindings for the recording. They take precedence unless a boxed dialog is open. */
 extern const struct binding tui_past_bindings[];
 

@@ -2,11 +2,11 @@
 #include "console/tui/action.h"
 #include "console/tui/app.h"
 #include "console/tui/find.h"
-#include "console/tui/jobs.h"
 #include "console/tui/list.h"
 #include "console/tui/past.h"
 #include "console/tui/prompt.h"
 #include "console/tui/prompt_line.h"
+#include "console/tui/tasks.h"
 #include "console/tui/terminal.h"
 #include <ncurses.h>
 #include <stdio.h>
@@ -15,24 +15,24 @@ enum { CTRL_L = 12 };
 
 static bool app_is_operation_running(struct tui *tui, void *state)
 {
-    return jobs_running(tui->jobs) != NULL;
+    return tasks_running(tui->tasks) != NULL;
 }
 
 static bool app_can_pause(struct tui *tui, void *state)
 {
-    const struct operation *operation = jobs_running(tui->jobs);
+    const struct operation *operation = tasks_running(tui->tasks);
     return operation != NULL && operation_can_pause(operation);
 }
 
 static const char *app_pause_word(struct tui *tui, void *state)
 {
-    bool running = jobs_running(tui->jobs) != NULL;
-    return running && jobs_at(tui->jobs, 0)->progress.paused ? "continue" : "pause";
+    bool running = tasks_running(tui->tasks) != NULL;
+    return running && tasks_at(tui->tasks, 0)->progress.paused ? "continue" : "pause";
 }
 
 static void app_pause(struct tui *tui, void *state)
 {
-    jobs_pause(tui->jobs);
+    tasks_pause(tui->tasks);
 }
 
 static void app_cancel(struct tui *tui, void *state)
@@ -189,7 +189,7 @@ const struct binding tui_past_bindings[] = {
     { 0 },
 };
 
-const struct binding tui_job_bindings[] = {
+const struct binding tui_task_bindings[] = {
     { 'p', .word = "pause", .current_word = app_pause_word, .run = app_pause,
         .is_available = app_can_pause, .help = "pauses or continues the running operation" },
     { 'x', .word = "cancel", .run = app_cancel, .is_available = app_is_operation_running,

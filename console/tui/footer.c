@@ -3,9 +3,9 @@
 
 #include "console/model/format.h"
 #include "console/tui/app.h"
-#include "console/tui/jobs.h"
 #include "console/tui/past.h"
 #include "console/tui/prompt.h"
+#include "console/tui/tasks.h"
 
 enum { BAR_COLUMNS = 10, MESSAGE_ROWS = 3, WIDE = 100 };
 
@@ -17,9 +17,9 @@ static enum role footer_severity_role(enum model_severity severity)
 }
 
 /* Returns the column behind it. */
-static int footer_draw_progress(const struct job *job, struct area line)
+static int footer_draw_progress(const struct task *task, struct area line)
 {
-    const struct operation_progress *p = &job->progress;
+    const struct operation_progress *p = &task->progress;
     struct format left;
     int col = 1;
     if (p->slots_total > 0) {
@@ -46,9 +46,9 @@ static void footer_draw_keys(struct tui *tui, struct area line)
     int last = line.cols - (in_box ? 0 : binding_line_width(tui, NULL, tui_bindings));
     struct area own = { line.y, line.x, 1, last };
     int col = 1;
-    if (jobs_running(tui->jobs) != NULL && !in_box) {
-        col = footer_draw_progress(jobs_at(tui->jobs, 0), own);
-        col = binding_draw_line(tui, NULL, tui_job_bindings, own, 0, col);
+    if (tasks_running(tui->tasks) != NULL && !in_box) {
+        col = footer_draw_progress(tasks_at(tui->tasks, 0), own);
+        col = binding_draw_line(tui, NULL, tui_task_bindings, own, 0, col);
     }
     col = binding_draw_line(tui, top->state, top->view->bindings, own, 0, col);
     if (!in_box)

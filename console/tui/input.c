@@ -87,7 +87,7 @@ static void input_press(struct tui *tui, int pressed)
     if (input_press_in_layer(tui, top, key) ||
         input_run_binding(tui, tui_bindings, key, top->state))
         return;
-    if (!input_is_in_box(tui) && (input_run_binding(tui, tui_job_bindings, key, top->state) ||
+    if (!input_is_in_box(tui) && (input_run_binding(tui, tui_task_bindings, key, top->state) ||
                                      input_run_binding(tui, tui_view_bindings, key, top->state) ||
                                      input_show_view(tui, key)))
         return;

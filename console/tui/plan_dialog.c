@@ -7,10 +7,10 @@
 #include "console/model/poll.h"
 #include "console/operation/operation_file.h"
 #include "console/tui/app.h"
-#include "console/tui/jobs.h"
 #include "console/tui/key_counter.h"
 #include "console/tui/node_text.h"
 #include "console/tui/scroll.h"
+#include "console/tui/tasks.h"
 #include <ncurses.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -281,7 +281,7 @@ static bool plan_dialog_is_cut(struct tui *tui, void *state)
 static void plan_dialog_run(struct tui *tui, void *state)
 {
     struct plan_dialog *dialog = state;
-    jobs_start(tui->jobs, &dialog->plan);
+    tasks_start(tui->tasks, &dialog->plan);
     tui_close_dialog(tui);
 }
 

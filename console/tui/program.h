@@ -19,7 +19,7 @@ bool program_run(struct tui *tui, const struct bytes *words, size_t count);
 /* Opens the page of the newest command again. */
 void program_show_last(struct tui *tui);
 
-/* A command as the Jobs view shows it. */
+/* A command as the Tasks view shows it. */
 struct program_facts {
     const char *title;      /* as it was typed */
     int64_t started, ended; /* milliseconds since 1970; ended 0: it runs */

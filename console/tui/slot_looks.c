@@ -4,7 +4,7 @@
 
 #include "console/model/open_slots.h"
 #include "console/tui/app.h"
-#include "console/tui/jobs.h"
+#include "console/tui/tasks.h"
 
 static int16_t slot_looks_shard(const struct model *model, int node)
 {
@@ -18,7 +18,7 @@ void slot_looks_fill(struct tui *tui, struct slotmap_slot looks[SLOT_COUNT])
     unsigned moving = 0;
     int to = MODEL_NOBODY;
     bool quiet =
-        jobs_running(tui->jobs) != NULL; /* nodes learn of a moved slot one after the other */
+        tasks_running(tui->tasks) != NULL; /* nodes learn of a moved slot one after the other */
     for (unsigned s = 0; s < SLOT_COUNT; s++) {
         const struct model_slot *slot = &model->slots[s];
         int target = open_slots_named_target(slot);
@@ -30,7 +30,7 @@ void slot_looks_fill(struct tui *tui, struct slotmap_slot looks[SLOT_COUNT])
                      (slot->served ? 0 : SLOTMAP_UNSERVED) |
                      (slot->disputed && !quiet ? SLOTMAP_DISPUTED : 0) };
     }
-    if (jobs_moving_slot(tui->jobs, &moving, &to)) {
+    if (tasks_moving_slot(tui->tasks, &moving, &to)) {
         looks[moving].flags |= SLOTMAP_MOVING;
         looks[moving].target = slot_looks_shard(model, to);
     }

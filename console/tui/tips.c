@@ -1,8 +1,8 @@
 #include "console/tui/tips.h"
 
 #include "console/tui/app.h"
-#include "console/tui/jobs.h"
 #include "console/tui/past.h"
+#include "console/tui/tasks.h"
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -45,8 +45,8 @@ static bool tips_has_happened(const struct tui *tui, enum model_event_kind kind)
 {
     const struct model_log *log = &tui->model->log;
     const struct model_event *event;
-    for (unsigned i = 0; kind == MODEL_EVENT_SLOTS && i < jobs_count(tui->jobs); i++)
-        if (jobs_at(tui->jobs, i)->kind == PLAN_RESHARD) /* its slots aren't logged one by one */
+    for (unsigned i = 0; kind == MODEL_EVENT_SLOTS && i < tasks_count(tui->tasks); i++)
+        if (tasks_at(tui->tasks, i)->kind == PLAN_RESHARD) /* its slots aren't logged one by one */
             return true;
     for (size_t ago = 0; (event = model_log_at(log, ago)) != NULL; ago++)
         if (event->kind == kind)

@@ -13,7 +13,6 @@
 #include "console/tui/editor.h"
 #include "console/tui/event_file.h"
 #include "console/tui/input.h"
-#include "console/tui/jobs.h"
 #include "console/tui/key_change.h"
 #include "console/tui/key_counter.h"
 #include "console/tui/past.h"
@@ -21,6 +20,7 @@
 #include "console/tui/prompt.h"
 #include "console/tui/redis_commands.h"
 #include "console/tui/screen.h"
+#include "console/tui/tasks.h"
 #include "console/tui/terminal.h"
 #include "console/tui/views.h"
 #include "console/tui/watched_node.h"
@@ -53,7 +53,7 @@ static void tui_frame_fired(evutil_socket_t fd, short what, void *context)
 static void tui_model_changed(void *context)
 {
     struct tui *tui = context;
-    jobs_tell_interrupted(tui->jobs);
+    tasks_tell_interrupted(tui->tasks);
     tui_redraw(tui);
 }
 
@@ -94,7 +94,7 @@ static void tui_tick_fired(evutil_socket_t fd, short what, void *context)
     tui_give_memory_back();
     tui_remember_letters(tui);
     tui_keep_events(tui);
-    if (tui->quits && jobs_running(tui->jobs) == NULL)
+    if (tui->quits && tasks_running(tui->tasks) == NULL)
         tui_end(tui, tui->exit_code);
     if (client_now() - tui->drawn_at >= TICK_MS * 9 / 10)
         tui_redraw(tui);
@@ -104,10 +104,10 @@ static void tui_tick_fired(evutil_socket_t fd, short what, void *context)
  * ends at once; but when its terminal is closed, that is told twice. */
 static void tui_end_in_order(struct tui *tui, int exit_code)
 {
-    if (jobs_running(tui->jobs) == NULL || (tui->quits && exit_code != 128 + SIGHUP)) {
+    if (tasks_running(tui->tasks) == NULL || (tui->quits && exit_code != 128 + SIGHUP)) {
         tui_end(tui, exit_code);
     } else if (!tui->quits) {
-        jobs_cancel(tui->jobs);
+        tasks_cancel(tui->tasks);
         tui->exit_code = exit_code;
         tui->quits = true;
     }
@@ -186,7 +186,7 @@ static void tui_open(struct tui *tui, struct recording *recording)
 {
     tui->past = past_new(tui, recording);
     tui->key_counter = key_counter_new(tui);
-    tui->jobs = jobs_new(tui);
+    tui->tasks = tasks_new(tui);
     tui->event_file = tui->live != NULL ? event_file_new(tui->live) : NULL;
     tui->prompt = prompt_new();
     tui->programs = programs_new(tui);
@@ -215,7 +215,7 @@ static void tui_close(struct tui *tui)
     programs_free(tui->programs);
     redis_commands_free(tui->redis_commands);
     watched_node_free(tui->watched_node);
-    jobs_free(tui->jobs);
+    tasks_free(tui->tasks);
     event_file_free(tui->event_file);
     key_counter_free(tui->key_counter);
     past_free(tui->past);

@@ -7,7 +7,6 @@
 #include "console/model/open_slots.h"
 #include "console/tui/action.h"
 #include "console/tui/app.h"
-#include "console/tui/jobs.h"
 #include "console/tui/key_counter.h"
 #include "console/tui/marked_slots.h"
 #include "console/tui/node_text.h"
@@ -15,6 +14,7 @@
 #include "console/tui/shard_legend.h"
 #include "console/tui/slot_heat.h"
 #include "console/tui/slot_looks.h"
+#include "console/tui/tasks.h"
 #include "console/tui/terminal.h"
 #include "console/tui/view_keys.h"
 #include "console/tui/views.h"
@@ -123,7 +123,7 @@ static void view_slots_draw_scale(struct tui *tui, struct slots *slots, struct a
     if (model->open > 0)
         col = draw_format(
             line, 0, col, dim, "   %s %u moving", draw_glyph_text(GLYPH_HATCH), model->open);
-    if (model->disputed > 0 && jobs_running(tui->jobs) == NULL)
+    if (model->disputed > 0 && tasks_running(tui->tasks) == NULL)
         col = draw_format(
             line, 0, col + 3, theme_style(ROLE_WARN_TEXT), "? %u disputed", model->disputed);
     if (missing > 0 && model->verdict.level != MODEL_WAITING)

@@ -6,6 +6,6 @@
 #include "console/tui/view.h"
 
 extern const struct view view_overview, view_slots, view_gossip, view_keys, view_slow_log,
-    view_clients, view_config, view_jobs, view_not_kept;
+    view_clients, view_config, view_tasks, view_not_kept;
 
 #endif

@@ -153,9 +153,9 @@ Test(tui, has_all_views)
     press(terminal, "2", "slots per dot");
     press(terminal, "3 l", ": ok, last pong");
     terminal_wait(terminal, SHOW_MS, "All nodes agree about slots, roles and epochs.");
-    click(terminal, "8 Jobs", "No job has been started here yet");
+    click(terminal, "8 Tasks", "No task has been started here yet");
     press(terminal, "F1", "Everywhere");
-    press(terminal, "Escape", "No job has been started here yet");
+    press(terminal, "Escape", "No task has been started here yet");
     press(terminal, "Escape", "trend");
     press(terminal, "e", "kind");
     press(terminal, "Escape", "trend");
@@ -303,7 +303,7 @@ Test(tui, reshards_by_mouse)
     click(terminal, "r reshard", "Which shard should get the 656 marked slots?");
     click(terminal, " 5462 slots ->  6118", "Reshard: the plan");
     terminal_click_text(terminal, "Enter run it");
-    terminal_click_text(terminal, "8 Jobs");
+    terminal_click_text(terminal, "8 Tasks");
     terminal_wait(terminal, OPERATION_MS, "done ");
     terminal_click_text(terminal, "2 Slots");
     struct node *target = owner(cluster, 0);
@@ -492,7 +492,7 @@ Test(tui, fails_over_by_mouse)
     terminal_click_text(terminal, port_text(primary));
     click(terminal, "f failover", "Confirm the failover");
     terminal_click_text(terminal, "Fail over: ");
-    terminal_click_text(terminal, "8 Jobs");
+    terminal_click_text(terminal, "8 Tasks");
     terminal_wait(terminal, OPERATION_MS, "done");
     cr_expect_eq(owner(cluster, 6000), replica);
     quit(terminal);

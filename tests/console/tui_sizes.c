@@ -22,7 +22,7 @@ static const struct {
     const char *name, *shows;
 } views[] = { { "1 Overview", "5/5" }, { "2 Slots", " per dot" }, { "3 Gossip", "itself" },
     { "4 Keys", " found" }, { "5 Slow log", "took" }, { "6 Clients", "last command" },
-    { "7 Config", "directive" }, { "8 Jobs", "job" } };
+    { "7 Config", "directive" }, { "8 Tasks", "task" } };
 
 enum { VIEWS = sizeof views / sizeof *views };
 
