@@ -357,13 +357,12 @@ void import_copy_group(struct import *import, size_t count)
         import->keys[i] = (struct import_key){ .import = import, .name = import->keys[i].name };
     import_read_values(import, count);
     for (size_t i = 0; i < count; i++) {
-        if (import->keys[i].value != NULL) {
+        import->keys[i].gone = import->keys[i].value == NULL;
+        if (!import->keys[i].gone) {
             if (import->failure[0] == '\0')
                 import_write_value(import, &import->keys[i]);
             bytes += import->keys[i].value->len;
             freeReplyObject(import->keys[i].value);
-        } else if (import->changed && import->failure[0] == '\0') {
-            cli_keys_delete(import->written, import->from.target, import->keys[i].name);
         }
     }
     if (!cli_keys_finish(import->written)) /* while we read from the source, nothing is sent */

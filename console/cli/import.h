@@ -21,6 +21,7 @@ struct import_key {
     redisReply *value; /* owned: the answer to DUMP; NULL: the key is gone */
     int64_t expiry;    /* milliseconds since 1970; 0: none */
     bool elsewhere;    /* another node has it */
+    bool gone;         /* set by import_copy_group: the source doesn't have it */
 };
 
 struct import {
@@ -38,7 +39,7 @@ struct import {
     struct client_node *source; /* that is being read; belongs to `reader` */
     const char *name, *match;   /* as given; match NULL: all keys */
     bool replace, follow;       /* the options */
-    bool changed;               /* the keys being read have changed: delete those that are gone */
+    bool changed;               /* the keys being read were named by a stream, not by SCAN */
     struct cli_keys *written;
     int64_t done; /* keys copied before */
     struct import_key keys[IMPORT_GROUP_MAX];

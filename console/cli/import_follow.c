@@ -114,6 +114,28 @@ static void follow_check_primaries(struct import_follow *follow)
     }
 }
 
+/* Deletes the keys of the group that the source no longer has. A flush may have removed them after
+ * the stream had named them, so the streams of the nodes that were asked are read to their end
+ * first. */
+static void follow_delete_gone(struct follow_source *source, size_t count)
+{
+    struct import_follow *follow = source->follow;
+    struct import *import = follow->import;
+    bool any = false, elsewhere = false;
+    for (size_t i = 0; i < count; i++) {
+        any |= import->keys[i].gone;
+        elsewhere |= import->keys[i].gone && import->keys[i].elsewhere;
+    }
+    for (size_t i = 0; any && i < follow->source_count && !follow_has_failed(follow); i++)
+        if (elsewhere || &follow->sources[i] == source)
+            changed_keys_catch_up(follow->sources[i].feed);
+    for (size_t i = 0; i < count && !follow_has_failed(follow); i++)
+        if (import->keys[i].gone)
+            cli_keys_delete(import->written, import->from.target, import->keys[i].name);
+    if (!cli_keys_finish(import->written))
+        import_keep_failure(import, import->written->failure);
+}
+
 static void follow_copy_database(struct follow_source *source, uint64_t number, json_t *names)
 {
     struct import *import = source->follow->import;
@@ -131,6 +153,7 @@ static void follow_copy_database(struct follow_source *source, uint64_t number, 
             import->keys[count++].name =
                 (struct bytes){ json_object_iter_key(at), json_object_iter_key_len(at) };
         import_copy_group(import, count);
+        follow_delete_gone(source, count);
     }
 }
 

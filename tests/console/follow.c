@@ -25,6 +25,13 @@ static bool has_printed(const char *text)
     return all != NULL && strstr(all, text) != NULL;
 }
 
+static void start_single_target(void)
+{
+    static struct cluster single = { .count = 1, .primaries = 1 };
+    single.nodes[0] = node_start_owner("maxmemory-policy allkeys-lru\n");
+    target = &single;
+}
+
 static void start_import(struct node *source, const char *options)
 {
     static int count;
@@ -175,4 +182,25 @@ Test(console_follow, keys_stay_when_the_source_loses_them)
     expect_end(1, "database 2");
     cr_expect_eq(cluster_count_keys(target), 2);
     node_expect(cluster_owner_of_key(target, "a"), "1", "GET a");
+}
+
+/* slotctl has the names of the keys and is held up by the cluster. When it goes on, the keys are
+ * gone, and FLUSHALL is far back in the stream. */
+Test(console_follow, changed_keys_stay_when_a_flush_overtakes_their_copy)
+{
+    enum { KEYS = 1500 };
+    static const char set_all[] = "for i = 1, ARGV[1] do redis.call('SET', i, ARGV[2]) end";
+    struct node *source = node_start_program("redis-server", "%s", quick_sync);
+    start_single_target();
+    node_text(source, "EVAL %s 0 %d old", set_all, KEYS);
+    start_import(source, "");
+    wait_until_following();
+    node_expect(target->nodes[0], "OK", "CLIENT PAUSE 600000 WRITE");
+    node_text(source, "EVAL %s 0 %d new", set_all, KEYS);
+    node_wait_blocked(target->nodes[0], 1);
+    node_text(source, "EVAL %s 0", "redis.call('SET', 1, string.rep('x', 5000000))");
+    node_expect(source, "OK", "FLUSHALL");
+    node_expect(target->nodes[0], "OK", "CLIENT UNPAUSE");
+    expect_end(1, "a client has run FLUSHALL");
+    cr_expect_eq(cluster_count_keys(target), KEYS);
 }
