@@ -26,9 +26,10 @@
 enum {
     PAUSE_MIN_MS = 100, /* between two rounds */
     PAUSE_MAX_MS = 2000,
-    QUIET_MS = 1000,      /* without writes, before the import finishes */
-    LOG_EVERY_MS = 10000, /* where the output isn't a terminal */
-    NAMES_MAX = 1 << 30,  /* bytes of memory for the names of changed keys */
+    QUIET_MS = 1000,        /* without writes, before the import finishes */
+    LOG_EVERY_MS = 10000,   /* where the output isn't a terminal */
+    CHECK_EVERY_MS = 10000, /* whether the cluster has lost keys */
+    NAMES_MAX = 1 << 30,    /* bytes of memory for the names of changed keys */
     NAME_OVERHEAD = 100,
 };
 
@@ -40,11 +41,22 @@ struct follow_source {
     size_t changed_bytes;
 };
 
+/* A node of the cluster, as it was when it was first seen as a primary. */
+struct follow_target {
+    struct node_id id;
+    char run_id[sizeof((struct model_node *)0)->run_id];
+    int64_t evicted; /* keys */
+};
+
 struct import_follow {
     struct import *import;
     struct follow_source *sources; /* owned */
     size_t source_count;
-    size_t changed_bytes; /* of all sources */
+    struct follow_target *targets; /* owned */
+    size_t target_count, target_capacity;
+    int64_t checked;         /* client_now() when they were last asked */
+    struct slot_set deleted; /* slots in which keys were deleted */
+    size_t changed_bytes;    /* of all sources */
     bool functions_changed;
     struct cli_key_list written; /* by clients of the source, since this was last cleared */
     int64_t refused_before;      /* keys, by the first copy */
@@ -129,9 +141,12 @@ static void follow_delete_gone(struct follow_source *source, size_t count)
     for (size_t i = 0; any && i < follow->source_count && !follow_has_failed(follow); i++)
         if (elsewhere || &follow->sources[i] == source)
             changed_keys_catch_up(follow->sources[i].feed);
-    for (size_t i = 0; i < count && !follow_has_failed(follow); i++)
-        if (import->keys[i].gone)
+    for (size_t i = 0; i < count && !follow_has_failed(follow); i++) {
+        if (import->keys[i].gone) {
+            slot_set_add(&follow->deleted, slot_of_key(import->keys[i].name));
             cli_keys_delete(import->written, import->from.target, import->keys[i].name);
+        }
+    }
     if (!cli_keys_finish(import->written))
         import_keep_failure(import, import->written->failure);
 }
@@ -192,6 +207,67 @@ static void follow_copy_changes(struct import_follow *follow)
         import_keep_failure(import, import->written->failure);
 }
 
+/* --- whether the cluster still has what was copied --- */
+
+/* Returns how the node may have lost keys, or NULL. */
+static const char *follow_find_loss(struct import_follow *follow, const struct model_node *node)
+{
+    for (size_t i = 0; i < follow->target_count; i++) {
+        const struct follow_target *target = &follow->targets[i];
+        if (!node_id_equal(&target->id, &node->id))
+            continue;
+        if (strcmp(target->run_id, node->run_id) != 0)
+            return "was restarted, and may have lost keys";
+        return node->figures.evicted > target->evicted
+                   ? "has evicted keys, because its maxmemory is too low"
+                   : NULL;
+    }
+    if (!node->replica && node->run_id[0] != '\0') {
+        MEMORY_RESERVE(follow->targets, follow->target_capacity, follow->target_count + 1);
+        struct follow_target *target = &follow->targets[follow->target_count++];
+        *target = (struct follow_target){ .id = node->id, .evicted = node->figures.evicted };
+        memcpy(target->run_id, node->run_id, sizeof target->run_id);
+    }
+    return NULL;
+}
+
+/* last: nothing is written afterwards, so no failed write would reveal a node that is down. */
+static void follow_check_cluster(struct import_follow *follow, bool last)
+{
+    struct import *import = follow->import;
+    const struct model *model = cli_model(import->cli);
+    follow->checked = client_now();
+    if (model == NULL)
+        import_keep_failure(import, import->cli->error);
+    for (size_t i = 0; model != NULL && i < model->node_count; i++) {
+        const struct model_node *node = model->nodes[i];
+        const char *loss = node->slot_count > 0 && last && model_node_is_lost(node)
+                               ? "doesn't answer, and may have lost keys"
+                               : follow_find_loss(follow, node);
+        char where[ADDRESS_TEXT_MAX];
+        struct error error;
+        if (loss == NULL)
+            continue;
+        address_format(where, &node->address);
+        error_set(&error, "%.100s in this cluster %s", where, loss);
+        import_keep_failure(import, error.text);
+    }
+}
+
+/* A replica has taken over in this cluster, and may lack writes. Keys can be copied again, but the
+ * names of the deleted ones are no longer known. */
+static void follow_repeat_slots(struct import_follow *follow, struct cli_keys *keys)
+{
+    struct import *import = follow->import;
+    for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
+        if (slot_set_has(keys->only, slot) && slot_set_has(&follow->deleted, slot))
+            import_keep_failure(import, "a replica has taken over in this cluster, and may still "
+                                        "have keys that were deleted");
+    import_copy_sources(import, keys);
+    if (import->outdated)
+        import_keep_failure(import, "slots of the source are moving: some keys may be missing");
+}
+
 /* --- the user --- */
 
 static void follow_on_signal(evutil_socket_t number, short what, void *context)
@@ -245,6 +321,8 @@ static void follow_copy_until_finished(struct import_follow *follow)
             follow->shown = 0;
         }
         follow_copy_changes(follow);
+        if (!follow_has_failed(follow) && begun - follow->checked >= CHECK_EVERY_MS)
+            follow_check_cluster(follow, false);
         if (follow_has_failed(follow) ||
             (quiet != 0 && follow->written.count == 0 && begun - quiet >= QUIET_MS))
             return;
@@ -266,8 +344,8 @@ static void follow_write(void *context, struct cli_keys *keys)
 {
     struct import_follow *follow = context;
     struct import *import = follow->import;
-    if (keys->only != NULL) { /* a replica has taken over in this cluster, and may lack writes */
-        import_copy_sources(import, keys);
+    if (keys->only != NULL) {
+        follow_repeat_slots(follow, keys);
         return;
     }
     import->written = keys;
@@ -289,6 +367,8 @@ void import_follow_run(struct import_follow *follow, struct cli_keys *total)
     cli_keys_init(&keys, cli, true);
     if (!cli_keys_write_all(&keys, follow_write, follow))
         import_keep_failure(follow->import, keys.failure);
+    if (!follow_has_failed(follow))
+        follow_check_cluster(follow, true);
     if (total->refused.count == 0) {
         total->refused = keys.refused;
         memcpy(total->refusal, keys.refusal, sizeof total->refusal);
@@ -308,6 +388,7 @@ struct import_follow *import_follow_start(struct import *import)
     follow->signal =
         evsignal_new(client_base(import->cli->client), SIGUSR1, follow_on_signal, follow);
     event_add(follow->signal, NULL);
+    follow_check_cluster(follow, false);
     follow->sources = memory_alloc_zeroed(import->source_count, sizeof *follow->sources);
     while (follow->source_count < import->source_count && !follow_has_failed(follow)) {
         struct follow_source *source = &follow->sources[follow->source_count];
@@ -333,5 +414,6 @@ void import_follow_free(struct import_follow *follow)
     }
     event_free(follow->signal);
     free(follow->sources);
+    free(follow->targets);
     free(follow);
 }

@@ -204,3 +204,45 @@ Test(console_follow, changed_keys_stay_when_a_flush_overtakes_their_copy)
     expect_end(1, "a client has run FLUSHALL");
     cr_expect_eq(cluster_count_keys(target), KEYS);
 }
+
+Test(console_follow, fails_when_the_cluster_has_lost_copied_keys)
+{
+    struct node *source = node_start("%s", quick_sync);
+    start_single_target();
+    node_expect(source, "OK", "SET a 1");
+    start_import(source, "");
+    wait_until_following();
+    node_expect(target->nodes[0], "OK", "CONFIG SET maxmemory 1");
+    wait_until(30000, cluster_count_keys(target) == 0);
+    kill(import, SIGUSR1);
+    expect_end(1, "has evicted keys");
+
+    node_expect(target->nodes[0], "OK", "CONFIG SET maxmemory 0");
+    start_import(source, "");
+    wait_until_following();
+    kill(import, SIGSTOP);
+    node_kill(target->nodes[0]);
+    node_launch(target->nodes[0]);
+    kill(import, SIGUSR1);
+    kill(import, SIGCONT);
+    expect_end(1, "Don't switch over");
+}
+
+Test(console_follow, fails_when_a_replica_that_has_missed_a_deletion_takes_over)
+{
+    struct node *source = node_start("%s", quick_sync);
+    target = cluster_start(1, 1, "%s", quick_sync);
+    struct node *primary = target->nodes[0], *replica = target->nodes[1];
+    node_expect(source, "OK", "MSET a 1 b 2");
+    start_import(source, "");
+    wait_until_following();
+    wait_until(30000, node_in_sync(replica, primary));
+    node_expect(replica, "OK", "CONFIG SET masteruser nobody masterauth wrong");
+    node_expect(primary, "1", "CLIENT KILL TYPE replica");
+    node_expect(source, "1", "DEL a");
+    wait_until(30000, node_integer(primary, "DBSIZE") == 1);
+    node_expect(replica, "OK", "CLUSTER FAILOVER TAKEOVER");
+    wait_until(30000, node_has_role(primary, "slave"));
+    kill(import, SIGUSR1);
+    expect_end(1, "may still have keys that were deleted");
+}
