@@ -4,9 +4,10 @@
 #include <stdio.h>
 #include <string.h>
 
+/* "Function ... already exists" is a failure: another library has a function of that name. */
 static bool cli_functions_are_known(const char *error)
 {
-    return strstr(error, "already exists") != NULL;
+    return strstr(error, "Library '") != NULL && strstr(error, "already exists") != NULL;
 }
 
 bool cli_functions_load(
@@ -35,5 +36,23 @@ bool cli_functions_load(
     if (count > 0)
         cli_print(
             cli, "function libraries: %zu restored, %zu already existed\n", count - known, known);
+    return keys->failure[0] == '\0';
+}
+
+bool cli_functions_delete(struct cli *cli, struct bytes name, struct cli_keys *keys)
+{
+    struct bytes argv[] = { BYTES("FUNCTION"), BYTES("DELETE"), name };
+    struct cli_nodes nodes = { 0 };
+    if (cli_nodes_choose_primaries(cli, &nodes) == CLI_DONE)
+        cli_nodes_ask(cli, &nodes, argv, 3);
+    else
+        snprintf(keys->failure, sizeof keys->failure, "%.399s", cli->error);
+    for (size_t i = 0; i < nodes.count && keys->failure[0] == '\0'; i++) {
+        const char *error = nodes.items[i].error;
+        if (error[0] != '\0' && strstr(error, "Library not found") == NULL)
+            snprintf(keys->failure, sizeof keys->failure,
+                "%s: a function library can't be deleted: %.250s", nodes.items[i].name, error);
+    }
+    cli_nodes_free(&nodes);
     return keys->failure[0] == '\0';
 }

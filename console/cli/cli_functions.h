@@ -8,5 +8,7 @@
  * libraries are kept unless `replace` is set. On failure, returns false and sets keys->failure. */
 bool cli_functions_load(
     struct cli *cli, const struct buffer *codes, size_t count, bool replace, struct cli_keys *keys);
+/* Deletes a library on all primaries that have it. Fails in the same way. */
+bool cli_functions_delete(struct cli *cli, struct bytes name, struct cli_keys *keys);
 
 #endif

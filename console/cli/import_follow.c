@@ -57,7 +57,7 @@ struct import_follow {
     int64_t checked;         /* client_now() when they were last asked */
     struct slot_set deleted; /* slots in which keys were deleted */
     size_t changed_bytes;    /* of all sources */
-    bool functions_changed;
+    json_t *libraries;       /* owned; {"NAME": null} of the deleted ones; NULL: none has changed */
     struct cli_key_list written; /* by clients of the source, since this was last cleared */
     int64_t refused_before;      /* keys, by the first copy */
     struct event *signal;        /* owned */
@@ -92,9 +92,15 @@ static void follow_on_key(void *context, uint64_t database, struct bytes name, b
         import_keep_failure(import, "keys change at the source faster than they can be copied");
 }
 
-static void follow_on_functions(void *context)
+static void follow_on_functions(void *context, struct bytes deleted)
 {
-    ((struct follow_source *)context)->follow->functions_changed = true;
+    struct import_follow *follow = ((struct follow_source *)context)->follow;
+    if (follow->import->match != NULL)
+        return;
+    if (follow->libraries == NULL)
+        follow->libraries = json_object();
+    if (deleted.len > 0)
+        json_object_setn_new_nocheck(follow->libraries, deleted.data, deleted.len, json_null());
 }
 
 static void follow_on_failure(void *context, const char *error)
@@ -190,17 +196,30 @@ static void follow_copy_source(struct follow_source *source)
         changed_keys_acknowledge(source->feed, offset);
 }
 
+/* A library that was deleted and loaded again is deleted and loaded here, too. */
+static void follow_copy_functions(struct import_follow *follow)
+{
+    struct import *import = follow->import;
+    json_t *deleted = follow->libraries;
+    follow->libraries = NULL;
+    import_read_functions(import);
+    bool ok = !follow_has_failed(follow);
+    for (void *at = json_object_iter(deleted); ok && at != NULL;
+         at = json_object_iter_next(deleted, at))
+        ok = cli_functions_delete(import->cli, bytes_of(json_object_iter_key(at)), import->written);
+    json_decref(deleted);
+    cli_progress_end(import->cli);
+    if (ok)
+        cli_functions_load(import->cli, import->codes, import->code_count, true, import->written);
+}
+
 static void follow_copy_changes(struct import_follow *follow)
 {
     struct import *import = follow->import;
     for (size_t i = 0; i < follow->source_count && !follow_has_failed(follow); i++)
         follow_copy_source(&follow->sources[i]);
-    if (follow->functions_changed && !follow_has_failed(follow)) {
-        follow->functions_changed = false;
-        import_read_functions(import);
-        cli_progress_end(import->cli);
-        cli_functions_load(import->cli, import->codes, import->code_count, true, import->written);
-    }
+    if (follow->libraries != NULL && !follow_has_failed(follow))
+        follow_copy_functions(follow);
     if (!follow_has_failed(follow))
         follow_check_primaries(follow);
     if (!cli_keys_look(import->written))
@@ -413,6 +432,7 @@ void import_follow_free(struct import_follow *follow)
         json_decref(follow->sources[i].changed);
     }
     event_free(follow->signal);
+    json_decref(follow->libraries);
     free(follow->sources);
     free(follow->targets);
     free(follow);

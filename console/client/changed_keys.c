@@ -207,17 +207,23 @@ static void changed_keys_take_copy(struct changed_keys *feed, const struct bytes
         feed->receiver.key(feed->receiver.context, database, argv[2], false);
 }
 
-static void changed_keys_take_function(
-    struct changed_keys *feed, const struct bytes *argv, size_t argc)
-{
-    feed->receiver.functions(feed->receiver.context);
-}
-
 static void changed_keys_take_flush(
     struct changed_keys *feed, const struct bytes *argv, size_t argc)
 {
     changed_keys_fail_here(feed, "a client has run %.*s there, which slotctl doesn't repeat here",
         BYTES_SHOWN(argv[0], 20));
+}
+
+static void changed_keys_take_function(
+    struct changed_keys *feed, const struct bytes *argv, size_t argc)
+{
+    bool flushes = (argc > 1 && bytes_is(argv[1], "flush")) ||
+                   (argc == 4 && bytes_is(argv[1], "restore") && bytes_is(argv[3], "flush"));
+    bool deletes = argc == 3 && bytes_is(argv[1], "delete");
+    if (flushes)
+        changed_keys_take_flush(feed, &BYTES("FUNCTION FLUSH"), 1);
+    else
+        feed->receiver.functions(feed->receiver.context, deletes ? argv[2] : BYTES(""));
 }
 
 /* The other subcommands mark the phases of a slot migration. */

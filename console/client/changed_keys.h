@@ -16,7 +16,8 @@ struct changed_keys_receiver {
      * fields. The keys that a write only reads, such as the sources of SUNIONSTORE, are reported,
      * too. */
     void (*key)(void *context, uint64_t database, struct bytes name, bool deletes);
-    void (*functions)(void *context); /* libraries of functions have changed */
+    /* Libraries of functions have changed. deleted: the name of one that was deleted, or empty. */
+    void (*functions)(void *context, struct bytes deleted);
     /* Called at most once, and nothing is reported afterwards: the stream has ended, or has a
      * change that can't be expressed by the names of keys, such as FLUSHALL. */
     void (*fail)(void *context, const char *error);

@@ -246,3 +246,24 @@ Test(console_follow, fails_when_a_replica_that_has_missed_a_deletion_takes_over)
     kill(import, SIGUSR1);
     expect_end(1, "may still have keys that were deleted");
 }
+
+Test(console_follow, deleted_libraries_are_deleted_but_flushed_ones_stay)
+{
+    static const char library[] =
+        "#!lua name=%s\nredis.register_function('f', function() return %d end)";
+    struct node *source = node_start("%s", quick_sync);
+    start_single_target();
+    node_expect(source, "old", "FUNCTION LOAD %s", scratch_printf(library, "old", 1));
+    start_import(source, "");
+    wait_until_following();
+    node_expect(source, "OK", "FUNCTION DELETE old");
+    node_expect(source, "new", "FUNCTION LOAD %s", scratch_printf(library, "new", 2));
+    wait_until(30000, strcmp(node_text(target->nodes[0], "FCALL f 0"), "2") == 0);
+    node_expect(source, "OK", "FUNCTION FLUSH");
+    expect_end(1, "a client has run FUNCTION FLUSH");
+    node_expect(target->nodes[0], "2", "FCALL f 0");
+
+    node_expect(source, "old", "FUNCTION LOAD %s", scratch_printf(library, "old", 1));
+    start_import(source, "--replace");
+    expect_end(1, "Function f already exists");
+}
