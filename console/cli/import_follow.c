@@ -21,6 +21,7 @@
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <termios.h>
 #include <unistd.h>
 
 enum {
@@ -378,6 +379,9 @@ void import_follow_run(struct import_follow *follow, struct cli_keys *total)
     struct cli *cli = follow->import->cli;
     struct cli_keys keys;
     struct format count;
+    /* An Enter from the time of the first copy doesn't mean that the clients have been stopped. */
+    if (follow->reads_input && tcgetpgrp(STDIN_FILENO) == getpgrp())
+        tcflush(STDIN_FILENO, TCIFLUSH);
     cli_print(cli,
         "To switch over, stop the clients of the source, and then %s.\n"
         "Start them with this cluster only after the import has finished.\n",

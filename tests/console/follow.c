@@ -5,6 +5,7 @@
 #include "tests/support/raw.h"
 #include "tests/support/scratch.h"
 #include "tests/support/slotctl.h"
+#include "tests/support/terminal.h"
 #include "tests/support/value.h"
 #include "tests/support/wait.h"
 #include <signal.h>
@@ -266,4 +267,25 @@ Test(console_follow, deleted_libraries_are_deleted_but_flushed_ones_stay)
     node_expect(source, "old", "FUNCTION LOAD %s", scratch_printf(library, "old", 1));
     start_import(source, "--replace");
     expect_end(1, "Function f already exists");
+}
+
+/* Deletions don't keep an import from finishing, and each needs a round of at least 100 ms. */
+Test(console_follow, only_an_enter_after_the_first_copy_finishes)
+{
+    enum { ROUNDS = 13 };
+    struct node *source = node_start("%s", quick_sync);
+    start_single_target();
+    for (int i = 0; i < ROUNDS; i++)
+        node_expect(source, "OK", "SET %d value", i);
+    struct terminal *terminal = terminal_start(100, 24, "", "%s -p %d import %s --follow",
+        console_path(), cluster_first_port(target), node_address(source));
+    terminal_wait(terminal, 30000, "[y/N]");
+    terminal_paste(terminal, "y\n\n", 3);
+    terminal_wait(terminal, 30000, "press Enter");
+    for (int i = ROUNDS; i-- > 0;) {
+        node_expect(source, "1", "DEL %d", i);
+        wait_until(30000, cluster_count_keys(target) == i);
+    }
+    terminal_press(terminal, "Enter");
+    terminal_wait(terminal, 30000, "ended: 0");
 }
