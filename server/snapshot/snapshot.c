@@ -245,6 +245,7 @@ static bool snapshot_wait_for_work(struct snapshotter *snapshotter,
     snapshotter->busy = *targets != NULL;
     snapshotter->only = *targets && !(*targets)->next ? *targets : NULL;
     atomic_store(&snapshotter->cancelled, false);
+    atomic_store(&snapshotter->walk.cancelled, false);
     pthread_mutex_unlock(&snapshotter->mutex);
     return !stopping;
 }

@@ -104,7 +104,6 @@ void walk_begin(struct walk *walk)
     atomic_store(&walk->copied, 0);
     atomic_store(&walk->wanted, true);
     walk->written_database = -1;
-    atomic_store(&walk->cancelled, false);
     walk->swaps = store_swap_count(walk->store);
     store_snapshot_begin(walk->store, &walk->hooks);
     walk->generation = store_generation(walk->store);

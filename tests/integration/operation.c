@@ -570,14 +570,19 @@ Test(operation, the_log_tells_how_saves_end)
 Test(operation, bgsave_cancel_keeps_the_old_file_and_is_no_failure)
 {
     const char *none = "-ERR Background saving is currently not in progress or scheduled";
-    struct node *node = node_start("save 3600 1000000\n");
+    struct node *node = node_start("save 3600 1000000\nenable-debug-command yes\n");
     node_expect(node, none, "BGSAVE CANCEL");
     node_expect(node, "OK", "SAVE");
     node_expect(node, "(nil)", "EVAL %s 0", "for i = 1, 10000 do redis.call('set', i, i) end");
     node_expect(node, "OK", "CONFIG SET rdb-key-save-delay 20000");
-    node_expect(node, "Background saving started", "BGSAVE");
-    node_expect(node, "Background saving started", "BGSAVE SCHEDULE");
-    node_expect(node, "Background saving cancelled", "BGSAVE CANCEL");
+    struct client *client = node_client(node);
+    /* In one turn, so that the save is cancelled while its snapshot waits to begin. */
+    cr_assert(client_queue(client, "BGSAVE") && client_queue(client, "BGSAVE SCHEDULE") &&
+              client_queue(client, "DEBUG SLEEP 0.02") && client_queue(client, "BGSAVE CANCEL"));
+    client_expect_next(client, "Background saving started");
+    client_expect_next(client, "Background saving started");
+    client_expect_next(client, "OK");
+    client_expect_next(client, "Background saving cancelled");
     wait_until(10000, node_info_is(node, "rdb_bgsave_in_progress", "0"));
     cr_expect(node_info_is(node, "rdb_last_bgsave_status", "ok"));
     cr_expect_eq(node_info_number(node, "rdb_saves"), 1);
