@@ -101,6 +101,18 @@ void import_find_primaries(struct import *import)
         freeReplyObject(reply);
 }
 
+/* A node of a cluster that doesn't name the others must not be taken for a single server. */
+static void import_check_single(struct import *import)
+{
+    struct bytes argv[] = { BYTES("INFO"), BYTES("cluster") }, info;
+    redisReply *reply = import_ask(import, argv, 2);
+    if (reply_text(reply, &info) && reply_field_number(info, "cluster_enabled", 0) == 1)
+        import_keep_failure(
+            import, "it is a node of a cluster, but CLUSTER NODES fails or shows no slots");
+    if (reply != NULL)
+        freeReplyObject(reply);
+}
+
 /* Asks again which node has which slots. */
 static void import_look_at_owners(struct import *import)
 {
@@ -221,6 +233,8 @@ static int import_connect(struct import *import)
     import_find_primaries(import);
     if (import->own)
         return cli_fail(import->cli, CLI_USAGE, "the source is a node of the target cluster");
+    if (import->owners.len == 0)
+        import_check_single(import);
     import_check_version(import);
     import_read_functions(import);
     return import->failure[0] == '\0' && import_count_keys(import)

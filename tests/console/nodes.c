@@ -470,6 +470,10 @@ static void import_copies_all_keys(void)
     cr_expect(slotctl_printed("functions of the source are not copied"), "%s", slotctl_output);
 
     struct cluster *other = cluster_start(3, 0, "");
+    node_expect(other->nodes[0], "OK", "ACL SETUSER reader on nopass ~* +@all -cluster");
+    cr_expect_eq(
+        slotctl("-p %d --yes import redis://reader:x@%s", port, node_address(other->nodes[0])), 3);
+    cr_expect(slotctl_printed("CLUSTER NODES fails"), "%s", slotctl_output);
     /* Roles change in the source meanwhile. */
     const char *output = scratch_printf("%s/import.out", scratch_folder());
     int status;
