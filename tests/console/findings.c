@@ -131,6 +131,12 @@ static void finds_a_wrong_address_of_the_first_node(void)
 
 TEST_BOTH(console_findings, finds_a_wrong_address_of_the_first_node)
 
+/* Redis refuses while the child process of a full sync hasn't ended. */
+static void save(struct node *node)
+{
+    wait_until(FINDING_LIMIT_MS, strcmp(node_text(node, "SAVE"), "OK") == 0);
+}
+
 /* Restarts the node without its nodes.conf. Returns its old ID. */
 static const char *restart_without_nodes_conf(struct node *node)
 {
@@ -161,8 +167,8 @@ static void nodes_without_nodes_conf_are_added_again(void)
     int port = node_port(cluster->nodes[1]);
     cluster_fill(cluster, "key:", KEYS);
     cr_assert_eq(slotctl("-p %d wait synced", port), 0, "%s", slotctl_output);
-    node_expect(primary, "OK", "SAVE");
-    node_expect(other, "OK", "SAVE");
+    save(primary);
+    save(other);
 
     const char *id = restart_without_nodes_conf(other),
                *first = restart_without_nodes_conf(primary);
@@ -186,7 +192,7 @@ static void expect_primary_to_keep_its_keys(struct cluster *cluster)
     struct node *primary = cluster->nodes[0];
     int port = node_port(cluster->nodes[1]);
     cluster_fill(cluster, "key:", KEYS);
-    node_expect(primary, "OK", "SAVE");
+    save(primary);
     expect_clean(port);
     const char *id = restart_without_nodes_conf(primary);
     cr_assert_eq(
@@ -213,6 +219,25 @@ static void a_primary_with_an_aof_stays_the_primary(void)
 
 TEST_BOTH(console_findings, a_primary_with_an_aof_stays_the_primary)
 TEST_BOTH(console_findings, a_primary_without_nodes_conf_keeps_its_keys)
+
+/* Unlike the other servers, Valkey reports the old ID as failed at once, and elects its replica. */
+Test(console_findings, a_primary_of_valkey_comes_back_as_a_replica, LONG_TEST)
+{
+    enum { KEYS = 200 };
+    setenv("SERVER", node_find_peer("valkey"), 1);
+    struct cluster *cluster = cluster_start(3, 1, "");
+    struct node *primary = cluster->nodes[0], *replica = cluster_replica_of(cluster, primary);
+    int port = node_port(cluster->nodes[1]);
+    cluster_fill(cluster, "key:", KEYS);
+    cr_assert_eq(slotctl("-p %d wait synced", port), 0, "%s", slotctl_output);
+    save(primary);
+    const char *id = restart_without_nodes_conf(primary);
+    wait_until(FINDING_LIMIT_MS, node_has_role(replica, "master"));
+    cr_assert_eq(add_again(port, "node-down", "warning", id, primary), 0, "%s", slotctl_output);
+    expect_clean(port);
+    cr_expect(node_has_role(primary, "slave"));
+    cr_expect_eq(cluster_count_wrong(cluster, "key:", KEYS), 0);
+}
 
 static void finds_silent_nodes(void)
 {
