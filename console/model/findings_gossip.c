@@ -38,6 +38,35 @@ static bool findings_is_unreachable(const struct model *model, int index)
     return others > 0;
 }
 
+/* Whether we reach other nodes at the addresses that they announce, but not this one. Through a
+ * tunnel we reach none of them. */
+static bool findings_has_wrong_port(const struct model *model, const struct model_node *node)
+{
+    if (!node->announced_refuses || node->contact != MODEL_ANSWERED ||
+        node->announced.port == node->address.port)
+        return false;
+    for (size_t i = 0; i < model->node_count; i++)
+        if (model->nodes[i]->contact == MODEL_ANSWERED &&
+            address_equal(&model->nodes[i]->announced, &model->nodes[i]->address))
+            return true;
+    return false;
+}
+
+static void findings_add_wrong_port(
+    const struct finding_row *row, const struct model *model, struct findings *findings, int index)
+{
+    const struct model_node *node = model->nodes[index];
+    struct finding *finding = finding_add(findings, row, model, index,
+        "%s answers, but the address that it announces, %s:%u, refuses connections",
+        finding_node_name(model, index).text, node->announced.ip, node->announced.port);
+    finding->explains = true;
+    if (node->slot_count > 0)
+        finding->severity = FINDING_PROBLEM;
+    finding_advise(finding, "set cluster-announce-port (with Valkey, also "
+                            "cluster-announce-client-port) on this node to a port that clients and "
+                            "replicas can reach, or open that port in the firewall");
+}
+
 /* Clients are redirected to that address, too. It isn't the one at which we have reached the node,
  * unless only the bus port is wrong. */
 static void findings_find_wrong_addresses(
@@ -45,8 +74,11 @@ static void findings_find_wrong_addresses(
 {
     for (int i = 0; i < (int)model->node_count; i++) {
         const struct model_node *node = model->nodes[i];
-        if (!findings_is_unreachable(model, i))
+        if (!findings_is_unreachable(model, i)) {
+            if (findings_has_wrong_port(model, node))
+                findings_add_wrong_port(row, model, findings, i);
             continue;
+        }
         struct finding *finding = finding_add(findings, row, model, i,
             "no other node can connect to %s at the address that it announces, %s:%u (bus port %u)",
             finding_node_name(model, i).text, node->announced.ip, node->announced.port,

@@ -136,9 +136,11 @@ struct model_node {
     /* It doesn't answer us, and no other node reports it as pfail or fail: they may still reach it,
      * or may not have noticed yet. */
     bool unnoticed;
-    /* It is hidden, and its replicas or all other nodes can't connect to it either: the address that it announces is
-     * wrong. */
+    /* It is hidden, and its replicas or all other nodes can't connect to it either: the address
+     * that it announces is wrong. */
     bool misplaced;
+    /* It answers at `address`, but the other port that it announces refuses our connections. */
+    bool announced_refuses;
     char trouble[400];   /* why it doesn't answer; empty: it does */
     int64_t lost_at;     /* client_now() when it became silent or failed; 0: it is neither */
     int64_t heard_at;    /* client_now() of the last answer; 0: never */

@@ -17,13 +17,16 @@
 #include "console/model/recording.h"
 #include "console/model/refusals.h"
 #include "console/model/shards.h"
+#include <errno.h>
 #include <event2/event.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 enum {
     INTERVAL_NODE_MS = 5, /* for each node: at most 200 nodes a second are polled */
     OUTDATED_MS = 250, /* at least, between two polls of a node of which others say something new */
+    REFUSAL_MS = 250,  /* see probe_try_announced */
     SETTINGS_MS = 30000,       /* between two questions for a node's directives */
     SETTINGS_KEPT_MS = 120000, /* between two answers to these that are recorded, see replay.c */
 };
@@ -38,6 +41,8 @@ struct model_probe {
     struct probing *probing;
     struct model_node *node;
     struct client_node *connection;
+    struct client_node *announced; /* see probe_try_announced; NULL: it isn't being tried */
+    uint16_t tried_port;           /* the last one that was */
     struct probe_certificate certificate;
     struct probe_commands commands;                      /* of a replica */
     struct probe_migration migrations[MODEL_MIGRATIONS]; /* of the present poll */
@@ -282,6 +287,41 @@ static void probe_poll_outdated(const struct model *model)
     }
 }
 
+static void probe_take_announced(void *context, struct client_answer *answer)
+{
+    struct model_probe *probe = context;
+    if (answer->result != CLIENT_TIMEOUT) /* that says nothing, as the limit is short */
+        probe->node->announced_refuses = answer->result != CLIENT_ANSWERED &&
+                                         answer->error != NULL &&
+                                         strstr(answer->error, strerror(ECONNREFUSED)) != NULL;
+    probe_record_number(probe, RECORDING_ANNOUNCED, probe->node->announced_refuses, "");
+    client_node_free(probe->announced);
+    probe->announced = NULL;
+    probe_count_answer(probe);
+}
+
+/* A node that the user has named is polled at that address, while clients are redirected to the one
+ * that it announces. The bus doesn't use that port, so no other node notices if it is wrong. A
+ * refusal takes about as long as a PING; a firewall that drops packets must not delay the poll. */
+static void probe_try_announced(struct model_probe *probe)
+{
+    struct model_node *node = probe->node;
+    if (!node->has_view || node->view.line_count == 1)
+        return;
+    const struct address *announced = &model_view_own(&node->view)->address;
+    if (announced->ip[0] == '\0' || announced->port == 0 || announced->port == node->address.port)
+        return;
+    if (announced->port == probe->tried_port && !node->announced_refuses &&
+        probe->settings_at != probe->started)
+        return; /* a port that works is tried only as often as the directives are read */
+    probe->tried_port = announced->port;
+    probe->waiting++;
+    probe->announced = client_node_new(probe->probing->client, announced);
+    client_node_connect_once(probe->announced);
+    client_node_send_words(probe->announced, REFUSAL_MS + 2 * node->latency_us / 1000,
+        probe_take_announced, probe, "PING", NULL);
+}
+
 static void probe_take_cluster_nodes(void *context, struct client_answer *answer)
 {
     struct model_probe *probe = context;
@@ -292,6 +332,7 @@ static void probe_take_cluster_nodes(void *context, struct client_answer *answer
         model_build_view(
             model, probe_node_index(model, probe->node), text, client_now(), client_wall_clock());
         probe_record_view(probe, text);
+        probe_try_announced(probe);
         if (model->cluster_changed)
             probe_poll_outdated(model);
     }
@@ -577,6 +618,7 @@ void probe_free(struct model_node *node)
     node->probe = NULL;
     event_free(probe->timer);
     client_node_free(probe->connection);
+    client_node_free(probe->announced);
     client_node_free(probe->certificate.connection);
     probe_commands_free(&probe->commands);
     free(probe);

@@ -96,6 +96,9 @@ static void replay_take_from_node(
     case RECORDING_CLIENT_COMMANDS:
         model->nodes[node]->client_commands = replay_number(entry->text, &rest);
         break;
+    case RECORDING_ANNOUNCED:
+        model->nodes[node]->announced_refuses = replay_number(entry->text, &rest) != 0;
+        break;
     case RECORDING_SHARDS:
         model_shards_add_lost(model, entry->text);
         break;

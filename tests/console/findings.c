@@ -131,6 +131,23 @@ static void finds_a_wrong_address_of_the_first_node(void)
 
 TEST_BOTH(console_findings, finds_a_wrong_address_of_the_first_node)
 
+/* Without a replica, no node notices that: the bus has a port of its own. */
+static void finds_a_wrong_port_of_the_first_node(void)
+{
+    struct cluster *cluster = cluster_start(3, 0, "");
+    int port = cluster_first_port(cluster), wrong = port_reserve();
+    expect_clean(port);
+    node_expect(cluster->nodes[0], "OK", "CONFIG SET cluster-announce-port %d", wrong);
+    expect_found(port, "wrong-address", "problem", scratch_printf("127.0.0.1:%d, refuses", wrong));
+    cr_expect(slotctl_printed("\"problems\": 1"), "%s", slotctl_output);
+    cr_expect(slotctl_printed("\"warnings\": 0"), "%s", slotctl_output);
+    cr_expect(wait_for(FINDING_LIMIT_MS,
+                  slotctl("-p %d --map 127.0.0.1:%d=127.0.0.1:%d check", port, wrong, port) == 0),
+        "%s", slotctl_output);
+}
+
+TEST_BOTH(console_findings, finds_a_wrong_port_of_the_first_node)
+
 /* Redis refuses while the child process of a full sync hasn't ended. */
 static void save(struct node *node)
 {
