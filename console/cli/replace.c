@@ -18,6 +18,7 @@ struct replacement {
     struct cli *cli;
     struct node_id old;
     struct address address; /* of the new node */
+    bool keeps_keys;        /* the user has confirmed that a returning node serves its slots */
 };
 
 /* Whether the new node is a member of the old one's shard already. */
@@ -148,6 +149,11 @@ static int replace_plan_return(struct replacement *replacement, struct plan *pla
                : cli_fail(cli, CLI_PROBLEM, "%s", error.text);
 }
 
+static bool replace_joins_as_primary(const struct plan *plan)
+{
+    return plan->kind == PLAN_ADD && plan->step_count > 0 && plan->nodes[0].primary;
+}
+
 /* Whether the replicas of the old ID have heard of the node. */
 static bool replace_is_known(void *context)
 {
@@ -172,7 +178,13 @@ static int replace_all_steps_of_return(void *context)
     bool again = true;
     for (int i = 0; i < 2 && again && code == CLI_DONE; i++) {
         code = replace_plan_return(replacement, &plan);
-        bool as_primary = plan.kind == PLAN_ADD && plan.step_count > 0 && plan.nodes[0].primary;
+        bool as_primary = replace_joins_as_primary(&plan);
+        if (code == CLI_DONE && i == 0 && replacement->keeps_keys && !as_primary) {
+            plan_free(&plan);
+            return cli_fail(replacement->cli, CLI_PROBLEM,
+                "nothing was changed: the shard has changed since the plan was shown, and the node "
+                "might lose its keys. Run the command again to see the new plan");
+        }
         again = as_primary || plan.kind == PLAN_FAILOVER;
         if (code == CLI_DONE && plan.step_count > 0)
             code = cli_plan_run(replacement->cli, &plan);
@@ -189,6 +201,7 @@ static int replace_announce_return(
     int code = replace_plan_return(replacement, &plan);
     if (code != CLI_DONE)
         return code;
+    replacement->keeps_keys = replace_joins_as_primary(&plan);
     cli_print(replacement->cli, "%s", plan.notes);
     if (plan.kind == PLAN_FAILOVER)
         cli_announce(replacement->cli, "%s takes over from %s", plan.nodes[plan.steps[0].node].name,
@@ -197,9 +210,9 @@ static int replace_announce_return(
         plan.kind == PLAN_FAILOVER ||
         (plan.step_count > 0 && address_equal(&plan.nodes[0].address, &replacement->address));
     cli_announce(replacement->cli, "%s %s, and the other nodes forget %s", new_name,
-        !joins                                           ? "is already a member"
-        : plan.kind == PLAN_ADD && plan.nodes[0].primary ? "joins as a primary"
-                                                         : "joins as a replica",
+        !joins                    ? "is already a member"
+        : replacement->keeps_keys ? "joins as a primary"
+                                  : "joins as a replica",
         old_name);
     plan_free(&plan);
     return CLI_DONE;
@@ -273,8 +286,9 @@ const struct cli_command replace_command = {
         "throughout. To continue after an interruption, run the same command again.\n"
         "This command also lets a node rejoin after it was restarted without its nodes.conf: NODE "
         "is its old ID, and HOST:PORT is its address. The node serves its slots again if it has "
-        "their newest keys. "
-        "Otherwise it becomes a replica in its shard, and its keys are replaced.",
+        "an append-only file with at least as many keys as its replica, or if no replica has a "
+        "copy. Otherwise it becomes a replica in its shard, and its keys are replaced. That is "
+        "refused if the shard has fewer than half as many keys, or only an outdated replica.",
     .examples = { { "slotctl -p 7001 replace 7003 10.0.0.9:7001",
         "Replaces the node on port 7003 with one on another host." } },
     .words_min = 2,

@@ -171,6 +171,25 @@ static bool plan_rejoin_as_primary(const struct rejoin *rejoin)
     return true;
 }
 
+/* A replica that lost its connection before the node stopped, or that was restarted since, may lack
+ * any number of the writes that the node has saved. */
+static bool plan_rejoin_check_age(const struct rejoin *rejoin, const struct recovery *recovery)
+{
+    const struct model *model = rejoin->model;
+    int64_t keys = model->nodes[rejoin->node]->figures.keys;
+    struct finding_text name = finding_node_name(model, rejoin->node),
+                        replica = finding_node_name(model, recovery->replica);
+    struct format own, others;
+    return keys == 0 || recovery->copy == RECOVERY_FULL_COPY ||
+           error_set(rejoin->error,
+               "%s has %s, which may be newer than the %s of its replica %s. Run SAVE on %s and "
+               "copy its RDB file. Then run slotctl failover %s --force, this command again, and "
+               "slotctl restore FILE with --missing or --replace",
+               name.text, format_keys(&own, keys),
+               format_count(&others, model->nodes[recovery->replica]->figures.keys), replica.text,
+               name.text, replica.text);
+}
+
 /* The node is no member yet, so it must not be among those that have to agree: they would be
  * introduced to it. */
 static bool plan_rejoin_fail_over(const struct rejoin *rejoin, const struct recovery *recovery)
@@ -179,6 +198,7 @@ static bool plan_rejoin_fail_over(const struct rejoin *rejoin, const struct reco
     struct plan *plan = rejoin->plan;
     size_t kept = 0;
     if (!plan_rejoin_check_copy(rejoin, recovery->replica) ||
+        !plan_rejoin_check_age(rejoin, recovery) ||
         !plan_failover(model, recovery->replica, PLAN_FAILOVER_FORCE, plan, rejoin->error))
         return false;
     for (size_t i = 0; i < plan->node_count; i++) /* the steps name the first two only */

@@ -4,6 +4,7 @@
 #include "tests/support/expect_finding.h"
 #include "tests/support/file.h"
 #include "tests/support/scratch.h"
+#include "tests/support/terminal.h"
 #include "tests/support/wait.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -255,6 +256,45 @@ Test(console_findings, a_primary_of_valkey_comes_back_as_a_replica, LONG_TEST)
     cr_expect(node_has_role(primary, "slave"));
     cr_expect_eq(cluster_count_wrong(cluster, "key:", KEYS), 0);
 }
+
+/* The replica is restarted with a copy from before the last writes, and can't synchronize. */
+static void an_old_replica_replaces_no_newer_keys(void)
+{
+    struct cluster *cluster = cluster_start(3, 1, "cluster-replica-no-failover yes\n");
+    struct node *primary = cluster->nodes[0], *replica = cluster_replica_of(cluster, primary);
+    const char *key = cluster_find_key(cluster, primary);
+    int port = node_port(cluster->nodes[1]);
+    node_expect(primary, "OK", "SET %s old", key);
+    wait_until(FINDING_LIMIT_MS, node_in_sync(replica, primary));
+    save(replica);
+    node_kill(replica);
+    node_expect(primary, "OK", "SET %s new", key);
+    save(primary);
+    const char *id = restart_without_nodes_conf(primary);
+    node_add_config(replica, "masteruser nobody\nmasterauth wrong\n");
+    node_launch(replica);
+    expect_found(port, "replica-not-connected", "warning", node_port_text(replica));
+    cr_assert_eq(
+        add_again(port, "slots-not-served", "problem", id, primary), 1, "%s", slotctl_output);
+    cr_expect(slotctl_printed("which may be newer than"), "%s", slotctl_output);
+
+    /* Now the plan is to keep the keys, but the replica takes over before that is confirmed. */
+    node_expect(primary, "OK", "CONFIG SET appendonly yes");
+    struct terminal *terminal = terminal_start(
+        200, 24, "", "%s -p %d replace %s %s", console_path(), port, id, node_address(primary));
+    terminal_wait(terminal, FINDING_LIMIT_MS, "Replace it?");
+    cr_assert(terminal_shows(terminal, "joins as a primary"), "%s", terminal_screen(terminal));
+    cr_assert_eq(slotctl("-p %d --yes failover %d --force", port, node_port(replica)), 0, "%s",
+        slotctl_output);
+    terminal_press(terminal, "y Enter");
+    terminal_wait(terminal, FINDING_LIMIT_MS, "ended: ");
+    cr_expect(terminal_shows(terminal, "nothing was changed"), "%s", terminal_screen(terminal));
+    cr_expect(node_has_role(primary, "master"));
+    cr_expect_eq(node_integer(primary, "DBSIZE"), 1);
+    terminal_end(terminal);
+}
+
+TEST_BOTH(console_findings, an_old_replica_replaces_no_newer_keys)
 
 static void finds_silent_nodes(void)
 {
