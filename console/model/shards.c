@@ -10,11 +10,12 @@
 #include "console/model/format.h"
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 struct known_shard {
     unsigned number;         /* never used again for another shard */
     struct node_id primary;  /* at the last merge; empty: none yet */
-    struct node_id *members; /* owned; all nodes at the last merge, with the primary */
+    struct node_id *members; /* owned; all nodes at the last merge, the primary first */
     size_t member_count, member_capacity;
     bool had_slots;
     int primary_index; /* at this merge; or MODEL_NOBODY */
@@ -26,6 +27,14 @@ struct lost_member {
     struct node_id lost, other;
 };
 
+enum { DISSOLVED_KEPT = 64 };
+
+/* A shard that has no nodes any more, and its last primary. */
+struct dissolved_shard {
+    unsigned number;
+    struct node_id primary; /* empty: the entry isn't used */
+};
+
 struct model_known_shards {
     struct known_shard *items; /* owned; sorted by number */
     size_t count, capacity;
@@ -33,6 +42,9 @@ struct model_known_shards {
     size_t lost_count, lost_capacity;
     unsigned next_number;
     bool restored; /* the items are those of model_shards_restore, of any cluster */
+    bool copied;   /* from the model of another moment */
+    struct dissolved_shard dissolved[DISSOLVED_KEPT]; /* the last ones, as a ring */
+    size_t dissolved_total;
 };
 
 void model_shards_free(struct model_known_shards *known)
@@ -134,6 +146,40 @@ static struct known_shard *shards_add(struct model_known_shards *known)
     return shard;
 }
 
+static int shards_compare_numbers(const void *a, const void *b)
+{
+    const struct known_shard *one = a, *other = b;
+    return (one->number > other->number) - (one->number < other->number);
+}
+
+/* Whether the node with this ID is the primary, or a replica of it. */
+static bool shards_leads(const struct model *model, int primary, const struct node_id *id)
+{
+    int node = model_find_id(model, id);
+    return node == primary ||
+           (node != MODEL_NOBODY && model->nodes[node]->replica &&
+               node_id_equal(&model->nodes[node]->primary, &model->nodes[primary]->id));
+}
+
+/* Gives a primary of the past the letter that its shard had before it was dissolved. Returns false
+ * if that isn't known. */
+static bool shards_add_dissolved(
+    const struct model *model, struct model_known_shards *known, int primary)
+{
+    for (size_t i = 0; i < DISSOLVED_KEPT; i++) {
+        struct dissolved_shard *old = &known->dissolved[i];
+        if (!node_id_is_set(&old->primary) || !shards_leads(model, primary, &old->primary))
+            continue;
+        MEMORY_RESERVE(known->items, known->capacity, known->count + 1);
+        known->items[known->count++] =
+            (struct known_shard){ .number = old->number, .primary_index = primary };
+        qsort(known->items, known->count, sizeof *known->items, shards_compare_numbers);
+        *old = (struct dissolved_shard){ 0 };
+        return true;
+    }
+    return false;
+}
+
 /* Whether a, of two nodes that are primaries and members of the shard, is the shard's primary
  * rather than b. */
 static bool shards_is_better_primary(
@@ -144,7 +190,10 @@ static bool shards_is_better_primary(
         return one->slot_count > 0;
     if ((one->health == MODEL_FAILED) != (other->health == MODEL_FAILED))
         return other->health == MODEL_FAILED;
-    return node_id_equal(&one->id, &shard->primary);
+    if (node_id_is_set(&shard->primary) || shard->member_count == 0)
+        return node_id_equal(&one->id, &shard->primary);
+    /* The members are those of another moment. The letter goes with their primary. */
+    return shards_leads(model, a, &shard->members[0]);
 }
 
 static int shards_lowest_slot(const struct model_node *node)
@@ -197,7 +246,8 @@ static void shards_add_new(
 {
     qsort_r(unplaced, count, sizeof *unplaced, shards_compare, model);
     for (size_t i = 0; i < count; i++)
-        shards_add(known)->primary_index = unplaced[i];
+        if (!known->copied || !shards_add_dissolved(model, known, unplaced[i]))
+            shards_add(known)->primary_index = unplaced[i];
 }
 
 static void shards_find_primaries(struct model *model, struct model_known_shards *known)
@@ -255,6 +305,10 @@ static void shards_add_member(struct known_shard *shard, const struct node_id *i
 {
     MEMORY_RESERVE(shard->members, shard->member_capacity, shard->member_count + 1);
     shard->members[shard->member_count++] = *id;
+    if (node_id_equal(id, &shard->primary)) {
+        memmove(shard->members + 1, shard->members, (shard->member_count - 1) * sizeof *id);
+        shard->members[0] = *id;
+    }
 }
 
 void model_shards_copy_letters(struct model *model, const struct model *from)
@@ -270,6 +324,11 @@ void model_shards_copy_letters(struct model *model, const struct model *from)
     }
     known->next_number = old != NULL ? old->next_number : 0;
     known->restored = old != NULL && old->restored;
+    known->copied = old != NULL;
+    if (old != NULL) {
+        memcpy(known->dissolved, old->dissolved, sizeof known->dissolved);
+        known->dissolved_total = old->dissolved_total;
+    }
 }
 
 void model_shards_restore(
@@ -323,18 +382,18 @@ static void shards_assign_members(struct model *model, struct model_known_shards
 static void shards_drop_empty(struct model_known_shards *known)
 {
     size_t kept = 0;
-    for (size_t i = 0; i < known->count; i++)
-        if (known->items[i].member_count == 0)
-            free(known->items[i].members);
-        else
-            known->items[kept++] = known->items[i];
+    for (size_t i = 0; i < known->count; i++) {
+        const struct known_shard *shard = &known->items[i];
+        if (shard->member_count > 0) {
+            known->items[kept++] = *shard;
+            continue;
+        }
+        if (node_id_is_set(&shard->primary))
+            known->dissolved[known->dissolved_total++ % DISSOLVED_KEPT] =
+                (struct dissolved_shard){ shard->number, shard->primary };
+        free(shard->members);
+    }
     known->count = kept;
-}
-
-static int shards_compare_numbers(const void *a, const void *b)
-{
-    const struct known_shard *one = a, *other = b;
-    return (one->number > other->number) - (one->number < other->number);
 }
 
 /* Keeps those of this cluster. Where two clusters have become one, a letter may be there twice. */
@@ -398,7 +457,8 @@ void model_shards_group(struct model *model, int64_t now, int64_t wall)
     bool has_ids = false;
     for (size_t i = 0; i < model->node_count; i++)
         has_ids |= node_id_is_set(&model->nodes[i]->id);
-    if (known->restored && !has_ids) { /* no node has said yet which cluster this is */
+    if ((known->restored || known->copied) &&
+        !has_ids) { /* no node has said yet which cluster this is */
         for (size_t i = 0; i < model->node_count; i++)
             model->nodes[i]->shard = -1;
         return;

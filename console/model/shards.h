@@ -18,7 +18,8 @@ void model_shards_add_lost(struct model *model, struct bytes lines);
 /* Gives a model that knows no shards yet the letters of one of the same cluster. */
 void model_shards_copy_letters(struct model *model, const struct model *from);
 /* Gives a model that knows no shards yet one that an earlier console has seen, with its number. It
- * may be of any cluster: those without a node of this one are forgotten. */
+ * may be of any cluster: those without a node of this one are forgotten. The first member was its
+ * primary. */
 void model_shards_restore(
     struct model *model, unsigned number, const struct node_id *members, size_t count);
 void model_shards_free(struct model_known_shards *known); /* NULL is fine */

@@ -1,4 +1,4 @@
-/* A list of {"number": 0, "nodes": [ID, ...]}, of all clusters, the newest last. When two consoles
+/* A list of {"number": 0, "nodes": [PRIMARY, ...]}, of all clusters, the newest last. When two consoles
  * write at the same moment, one of them may write again later. */
 #include "console/operation/shard_letters.h"
 
@@ -48,7 +48,9 @@ static json_t *shard_letters_of(const struct model *model)
         json_t *nodes = json_array();
         for (size_t i = 0; i < model->node_count; i++)
             if (model->nodes[i]->shard == s)
-                json_array_append_new(nodes, json_string(model->nodes[i]->id.text));
+                json_array_insert_new(nodes,
+                    (int)i == model->shards[s].primary ? 0 : json_array_size(nodes),
+                    json_string(model->nodes[i]->id.text));
         json_array_append_new(
             shards, json_pack("{s:i,s:o}", "number", (int)model->shards[s].number, "nodes", nodes));
     }

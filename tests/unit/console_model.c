@@ -217,6 +217,29 @@ Test(console_model, a_lost_primary_stays_in_its_shard)
     model_build_free(past);
 }
 
+/* Shard A has given its slots away, and its nodes have become replicas in shard C. */
+Test(console_model, the_past_has_the_letter_of_a_dissolved_shard)
+{
+    static const struct node_line later[NODES] = { { "slave", 2, 4, "" },
+        { "master", -1, 2, "5461-10922" }, { "master", -1, 4, "0-5460 10923-16383" },
+        { "slave", 2, 4, "" } };
+    make_healthy();
+    for (int i = 0; i < NODES; i++)
+        reply(i, later);
+    merge();
+    cr_assert_eq(model->shard_count, 2);
+    struct model *present = model;
+    model = model_build_new();
+    model_shards_copy_letters(model, present);
+    model_build_free(present);
+    make_healthy();
+    cr_assert_eq(model->shard_count, 3);
+    for (int i = 0; i < 3; i++) {
+        cr_expect_eq(model->shards[i].primary, index_of(i));
+        cr_expect_str_eq(model->shards[i].letter, scratch_printf("%c", 'A' + i));
+    }
+}
+
 Test(console_model, healthy_cluster_is_ok)
 {
     make_healthy();
@@ -441,12 +464,12 @@ Test(console_model, slots_without_a_living_node_are_reported)
     reply_at(index_of(0), 0, alone, 3);
     reply_at(index_of(2), 2, alone, 3);
     merge();
-    cr_assert_str_eq(
-        model->verdict.text, "slots 5461-10922 are not served: 7002 can't be reached from here (no "
-                             "answer), and none of its replicas is reachable");
-    cr_assert_str_eq(
-        model->findings.items[0]->advice, "start 7002 again (with appendonly yes if it has an "
-                                          "append-only file): no other node has its keys");
+    cr_assert_str_eq(model->verdict.text,
+        "slots 5461-10922 are not served: 7002 can't be reached from here (no "
+        "answer), and none of its replicas is reachable");
+    cr_assert_str_eq(model->findings.items[0]->advice,
+        "start 7002 again (with appendonly yes if it has an "
+        "append-only file): no other node has its keys");
 }
 
 Test(console_model, a_moving_slot_is_a_warning)
