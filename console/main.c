@@ -190,7 +190,7 @@ static char **main_take_arguments(int argc, char **argv)
  * stay until the end. */
 static bool main_inherit(struct cli_options *options, int *argc, char ***argv, struct error *error)
 {
-    static char *all, **words;
+    static char *all, **volatile words; /* volatile: the leak sanitizer must find the pointer */
     struct address node;
     struct stat file;
     size_t start = sizeof *options + sizeof node, count = 1;
