@@ -160,9 +160,11 @@ static void replace(struct node *old, int host, struct node *new, const struct d
     const char *line =
         scratch_printf("replace %s %s:%d", node_id(old), hosts_ip(host), node_port(new));
     survive(damage, line, " meets ");
-    /* If the damage came before anything was done, there was nothing to resume. */
+    /* If the damage came before anything was done, there was nothing to resume. And a MEET that TCP
+     * retransmits after the partition may bring the old node back, without slots or keys. */
+    bool replaced = is_member(host, new) && node_has_role(new, "master");
     if (is_member(!host, old))
-        operate(line);
+        operate(replaced ? scratch_printf("remove %s", node_id(old)) : line);
     cr_expect(is_member(host, new));
     hosts_enter(1);
     expect_all_keys();
