@@ -16,6 +16,7 @@
 #include <stdlib.h>
 
 enum { PAUSE_MS = 15000 }; /* it goes on, but the source is told again what moves */
+enum { GOSSIP_MS = 500 };
 
 void step_move_free(struct step_move *move)
 {
@@ -255,6 +256,15 @@ static void step_move_on_selected(
     operation->move->databases = reply_is_ok(reply) || reply_error_is(reply, "NOPERM");
 }
 
+/* Whether an earlier step has moved some of the same slots. */
+static bool step_move_is_repeated(const struct operation *operation, const struct plan_step *step)
+{
+    for (const struct plan_step *earlier = operation->plan.steps; earlier < step; earlier++)
+        if (earlier->kind == PLAN_MOVE && slot_set_overlaps(earlier->slots, step->slots))
+            return true;
+    return false;
+}
+
 void step_move(struct operation *operation)
 {
     static const struct bytes select[] = { { "SELECT", 6 }, { "1", 1 } };
@@ -270,5 +280,10 @@ void step_move(struct operation *operation)
     step_close(operation); /* connections of earlier steps look like those of somebody else */
     step_ask_on(operation, move->source, STEP_NAMED_CONNECTION, STEP_TRIES, 0,
         step_move_on_selected, NULL, select, 2);
-    step_move_look_for_others(operation);
+    /* If Redis 7.0 gets a slot back while the bus messages about its departure are still on their
+     * way, it believes them, and deletes the keys. TCP may hold these back for up to 200 ms. */
+    if (step_move_is_repeated(operation, step))
+        step_later(operation, GOSSIP_MS, step_move_look_for_others);
+    else
+        step_move_look_for_others(operation);
 }
