@@ -1,9 +1,11 @@
 /* check: finds what is wrong with the cluster, and names the commands that repair it. */
 #include "console/cli/cli_findings.h"
 #include "console/cli/resume.h"
+#include "console/client/client.h"
+#include "console/model/lost_keys.h"
 #include "console/model/verdict.h"
 
-enum { CHECK_HOT_KEYS, CHECK_QUIET };
+enum { CHECK_HOT_KEYS, CHECK_QUIET, CHECK_DISMISS };
 
 static void check_print_finding(const struct cli *cli, const struct finding *finding)
 {
@@ -22,6 +24,8 @@ static void check_print_finding(const struct cli *cli, const struct finding *fin
 
 static int check_run(struct cli *cli, const struct cli_arguments *arguments)
 {
+    if (arguments->values[CHECK_DISMISS] != NULL)
+        lost_keys_dismiss(cli_model_unasked(cli), client_wall_clock());
     struct model *model = cli_find_all(cli, arguments->values[CHECK_HOT_KEYS] != NULL);
     if (model == NULL)
         return CLI_NO_CONNECTION;
@@ -59,21 +63,25 @@ static const struct cli_field check_fields[] = {
 
 const struct cli_command check_command = {
     .name = "check",
-    .usage = "[--hot-keys] [--quiet]",
+    .usage = "[--hot-keys] [--quiet] [--dismiss]",
     .summary = "find problems, and show how to repair them",
     .description =
         "Looks for slots that no node serves, that are open (their move was interrupted) or that "
         "two nodes claim; for nodes that don't answer, refuse writes or disagree about the "
         "cluster; for replicas that are disconnected or lagging; and for conditions that will soon "
-        "become problems. It changes nothing. The exit code is 1 if there is a problem, and 5 if "
+        "become problems. It changes nothing in the cluster. The exit code is 1 if there is a "
+        "problem, and 5 if "
         "there are only warnings; notes don't count.",
     .options = { [CHECK_HOT_KEYS] = { "--hot-keys", NULL,
                      "also find the busiest keys and slots: runs HOTKEYS or MONITOR for a second "
                      "on each busy primary" },
-        [CHECK_QUIET] = { "--quiet", NULL, "print nothing when all is well, for cron" } },
+        [CHECK_QUIET] = { "--quiet", NULL, "print nothing when all is well, for cron" },
+        [CHECK_DISMISS] = { "--dismiss", NULL,
+            "stop reporting the losses of keys that were found so far" } },
     .examples = { { "slotctl -p 7001 check",
         "Discovers the cluster through the node on port 7001, and checks every node." } },
     .fields = check_fields,
     .reads = true,
+    .reports_losses = true,
     .run = check_run,
 };

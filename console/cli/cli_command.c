@@ -8,6 +8,7 @@
 #include "console/client/resolve.h"
 #include "console/client/seeds.h"
 #include "console/model/poll.h"
+#include "console/operation/last_seen.h"
 #include "console/operation/members.h"
 #include "console/operation/shard_letters.h"
 #include "console/operation/started.h"
@@ -194,6 +195,7 @@ struct model *cli_model(struct cli *cli)
     started_recall(cli->model);
     shard_letters_remember(cli->model);
     members_remember(cli->model);
+    last_seen_update(cli->model, cli->command->reports_losses);
     return cli->model;
 }
 

@@ -51,6 +51,7 @@ struct cli_command {
     bool opens_dashboard; /* in a terminal, see main.c */
     bool reads;           /* --read-only allows it: it changes nothing, or looks at that itself */
     bool own_nodes;       /* it names the nodes itself, and doesn't need those of -h */
+    bool reports_losses;  /* its findings include keys that were lost before it was started */
     bool whole_timeout;   /* --timeout limits the whole command, and not each answer of a node */
     bool verbatim;        /* everything behind its first argument is an argument, also "--json" */
     /* Validates the arguments without contacting a node; may be NULL. Returns the exit code, as

@@ -420,5 +420,6 @@ const struct cli_command status_command = {
         "Discovers the cluster through the node on port 7001, and shows every node." } },
     .fields = status_fields,
     .reads = true,
+    .reports_losses = true,
     .run = status_run,
 };

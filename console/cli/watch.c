@@ -4,6 +4,7 @@
 #include "console/model/format.h"
 #include "console/model/key_count.h"
 #include "console/model/poll.h"
+#include "console/operation/last_seen.h"
 #include <stdio.h>
 
 enum {
@@ -16,6 +17,7 @@ struct watching {
     struct model *model;
     struct model_key_count *count; /* under way; NULL: none */
     uint64_t printed;              /* number of the newest event that was printed */
+    int64_t remembered_at;         /* client_now() of the last last_seen_update */
     bool failed;                   /* standard output is closed */
 };
 
@@ -61,6 +63,11 @@ void watch_print_events(struct cli *cli, const struct model *model, uint64_t *pr
 static void watch_on_change(void *context)
 {
     struct watching *watching = context;
+    if (watching->model->log.total != watching->printed ||
+        client_now() - watching->remembered_at >= LAST_SEEN_UPDATE_MS) {
+        watching->remembered_at = client_now();
+        last_seen_update(watching->model, true);
+    }
     watch_print_events(watching->cli, watching->model, &watching->printed);
     watching->failed = fflush(stdout) != 0;
 }
@@ -139,5 +146,6 @@ const struct cli_command watch_command = {
     .lines = true,
     .whole_timeout = true,
     .reads = true,
+    .reports_losses = true,
     .run = watch_run,
 };

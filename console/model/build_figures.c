@@ -40,6 +40,7 @@ static const struct {
     { "min_slaves_good_slaves", offsetof(struct model_figures, good_replicas) },
     { "rdb_last_save_time", offsetof(struct model_figures, saved_at) },
     { "rdb_changes_since_last_save", offsetof(struct model_figures, unsaved_changes) },
+    { "rdb_last_load_keys_loaded", offsetof(struct model_figures, loaded_keys) },
     { "aof_delayed_fsync", offsetof(struct model_figures, slow_fsyncs) },
     { "mem_clients_normal", offsetof(struct model_figures, client_memory) },
     { "mem_clients_slaves", offsetof(struct model_figures, replica_memory) },

@@ -20,10 +20,12 @@ static void event_sort_newest(struct model_log *log)
 
 static void event_keep_loss(struct model_log *log, const struct model_event *event)
 {
-    if (event->severity == MODEL_GOOD)
+    if (event->severity == MODEL_GOOD) {
         log->loss_count = 0;
-    else if (log->loss_count < MODEL_LOSSES_MAX)
+        log->dismissed = event->wall;
+    } else if (log->loss_count < MODEL_LOSSES_MAX) {
         log->losses[log->loss_count++] = *event;
+    }
 }
 
 void model_log_copy(struct model_log *log, const struct model_event *event)

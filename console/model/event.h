@@ -21,7 +21,7 @@ enum model_event_kind {
     MODEL_EVENT_STATE,     /* all is well again */
     MODEL_EVENT_FINDING,   /* something is wrong, or isn't any more; see findings.h */
     MODEL_EVENT_OPERATION, /* an operation of this console has started or ended */
-    MODEL_EVENT_KEYS_LOST, /* MODEL_GOOD: a user knows of all losses before */
+    MODEL_EVENT_KEYS_LOST, /* MODEL_NEUTRAL: perhaps; MODEL_GOOD: all before are dismissed */
 };
 
 enum model_severity { MODEL_GOOD, MODEL_NEUTRAL, MODEL_BAD };
@@ -43,6 +43,7 @@ struct model_log {
     /* Key losses that no user has dismissed. If there are too many, the newest are dropped. */
     struct model_event losses[MODEL_LOSSES_MAX];
     unsigned loss_count;
+    int64_t dismissed; /* when a user last did that, in milliseconds since 1970; 0: never */
 };
 
 /* Adds an event that happened at `wall`, milliseconds since 1970. */

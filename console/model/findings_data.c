@@ -18,11 +18,14 @@ static void findings_find_lost_keys(
         struct finding *finding = finding_add(findings, row, model, MODEL_NOBODY, "%s (%s)",
             loss->text, format_day_clock(&at, loss->wall, model->merged_wall));
         finding->since = model->merged_at - (model->merged_wall - loss->wall);
+        if (loss->severity != MODEL_BAD)
+            finding->severity = FINDING_WARNING;
         finding->is_logged = finding->once = true;
         finding_advise(finding,
             "look for other copies before they are overwritten: RDB and append-only files "
             "on the shard's nodes, and backups. slotctl restore FILE --missing restores "
-            "keys from an RDB file. In the dashboard, :dismiss removes this message");
+            "keys from an RDB file. To remove this message, use :dismiss in the dashboard, or "
+            "slotctl check --dismiss");
     }
 }
 
@@ -51,6 +54,34 @@ static void findings_find_last_copy(
             "unless clients have deleted these keys, %slet %s take over before you repair its "
             "connection: %s failover %s --takeover",
             save.text, finding->name, finding_command(model, model->nodes[i]).text, finding->name);
+    }
+}
+
+/* For the nodes of a shard without a working primary that this console has never reached. */
+static void findings_find_last_seen(
+    const struct finding_row *row, const struct model *model, struct findings *findings)
+{
+    static const char *const savings[] = {
+        [MODEL_SAVES_UNKNOWN] = "",
+        [MODEL_SAVES_NOTHING] = ", and saved nothing to disk",
+        [MODEL_SAVES_RDB] = ", and saved RDB files, but no append-only file",
+        [MODEL_SAVES_AOF] = ", and wrote an append-only file",
+    };
+    for (int i = 0; i < (int)model->node_count; i++) {
+        const struct model_node *node = model->nodes[i];
+        const struct model_last_seen *seen = &node->last_seen;
+        int primary = node->replica ? model_find_id(model, &node->primary) : i;
+        if (seen->wall == 0 || node->figures_at != 0 || !model_node_is_lost(node) ||
+            primary == MODEL_NOBODY || model->nodes[primary]->slot_count == 0 ||
+            !model_node_is_lost(model->nodes[primary]))
+            continue;
+        struct format age, keys;
+        struct finding *finding = finding_add(findings, row, model, i,
+            "%s was last seen %s ago: it ran %s, had %s%s; that may have changed since",
+            finding_node_name(model, i).text,
+            format_duration(&age, model_last_seen_age(model, node)), seen->version,
+            format_keys(&keys, seen->keys), savings[seen->saving]);
+        finding->is_logged = finding->once = true;
     }
 }
 
@@ -104,5 +135,6 @@ const struct finding_row findings_of_data[] = {
         FINDING_AT_NODE },
     { "nothing-saved", FINDING_WARNING, 0, findings_find_unsaved,
         "nothing, until this primary is restarted", FINDING_AT_NODE },
+    { "last-seen", FINDING_NOTE, 0, findings_find_last_seen, "nothing", FINDING_AT_NODE },
     { NULL },
 };

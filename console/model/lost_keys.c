@@ -44,14 +44,20 @@ static bool lost_keys_lacks(const struct model_shard_keys *had, const struct mod
     return had->keys - had->expires - primary->figures.keys > few;
 }
 
+struct model_event lost_keys_event(int64_t wall, bool certain)
+{
+    return (struct model_event){ .wall = wall,
+        .kind = MODEL_EVENT_KEYS_LOST,
+        .severity = certain ? MODEL_BAD : MODEL_NEUTRAL,
+        .finding = "keys-lost" };
+}
+
 static void lost_keys_log(struct model *model, const struct model_shard *shard,
     const struct model_shard_keys *had, int64_t wall)
 {
     const struct model_node *primary = model->nodes[shard->primary];
     struct format lost, all;
-    struct model_event event = {
-        .wall = wall, .kind = MODEL_EVENT_KEYS_LOST, .severity = MODEL_BAD, .finding = "keys-lost"
-    };
+    struct model_event event = lost_keys_event(wall, true);
     text_print(event.text, sizeof event.text, "shard %s has lost %s of %s: %s %s", shard->letter,
         format_count(&lost, had->keys - primary->figures.keys), format_keys(&all, had->keys),
         finding_node_name(model, shard->primary).text,
@@ -85,6 +91,81 @@ void lost_keys_find(struct model *model, int64_t now, int64_t wall)
             .slots = shard->slot_count };
         memcpy(had->run_id, primary->run_id, sizeof had->run_id);
     }
+}
+
+/* --- Between two runs of slotctl ---
+ *
+ * Clients may have done anything meanwhile, so fewer keys alone mean nothing. Only one case is
+ * reported: a primary that saves nothing has been restarted, has loaded nothing, and has been the
+ * owner of its slots all the time. That has deleted whatever it had. */
+
+static bool lost_keys_has_answered(const struct model_node *node)
+{
+    return finding_has_figures(node) && !node->figures.loading && node->figures.keys >= 0 &&
+           node->run_id[0] != '\0' && node_id_is_set(&node->id);
+}
+
+/* Whether a primary lacks most of the keys without an expiry that it had. A failover, or slots that
+ * have left and come back, would have changed its epoch. */
+static bool lost_keys_has_shrunk(const struct model_node *node)
+{
+    const struct model_last_seen *seen = &node->last_seen;
+    int64_t lasting = seen->keys - seen->expires;
+    return lost_keys_has_answered(node) && seen->slots > 0 && seen->slots == node->slot_count &&
+           seen->config_epoch == node->config_epoch && lasting > FEW &&
+           node->figures.keys < lasting / 2;
+}
+
+/* Whether a primary has shrunk without a restart: then clients have emptied the cluster. */
+static bool lost_keys_was_flushed(const struct model *model)
+{
+    for (size_t i = 0; i < model->node_count; i++)
+        if (lost_keys_has_shrunk(model->nodes[i]) &&
+            strcmp(model->nodes[i]->last_seen.run_id, model->nodes[i]->run_id) == 0)
+            return true;
+    return false;
+}
+
+/* Whether a replica still has the keys, or this console is about to log their loss itself. */
+static bool lost_keys_is_pending(const struct model *model, const struct model_node *primary)
+{
+    const struct model_shard *shard = &model->shards[primary->shard];
+    for (unsigned m = 0; m < shard->member_count; m++) {
+        const struct model_node *member = model->nodes[shard->members[m]];
+        if (finding_has_figures(member) && member->figures.keys >= primary->last_seen.keys / 2)
+            return true;
+    }
+    return shard->number < model->shard_keys_count &&
+           model->shard_keys[shard->number].missing_since != 0;
+}
+
+enum lost_keys_result lost_keys_compare(const struct model *model, int index,
+    const struct model_event *known, unsigned known_count, struct model_event *loss)
+{
+    const struct model_node *node = model->nodes[index];
+    const struct model_last_seen *seen = &node->last_seen;
+    if (!lost_keys_has_answered(node))
+        return LOST_KEYS_UNDECIDED;
+    if (strcmp(seen->run_id, node->run_id) == 0 || !lost_keys_has_shrunk(node) || node->shard < 0 ||
+        node->figures.loaded_keys != 0 || setting_saving(&node->settings) != MODEL_SAVES_NOTHING ||
+        model->open > 0 || lost_keys_was_flushed(model))
+        return LOST_KEYS_NONE;
+    if (lost_keys_is_pending(model, node))
+        return LOST_KEYS_UNDECIDED;
+    char shard[16];
+    text_print(shard, sizeof shard, "shard %s ", model->shards[node->shard].letter);
+    for (unsigned i = 0; i < known_count; i++)
+        if (known[i].wall > seen->wall && strncmp(known[i].text, shard, strlen(shard)) == 0)
+            return LOST_KEYS_NONE;
+    struct format keys, age;
+    int64_t unseen = model_last_seen_age(model, node) - node->figures.uptime * 1000;
+    *loss = lost_keys_event(model->merged_wall, false);
+    text_print(loss->text, sizeof loss->text,
+        "%shas lost %s, unless clients had deleted them: %s was restarted without any data within "
+        "%s after they were last seen",
+        shard, format_keys(&keys, seen->keys), finding_node_name(model, index).text,
+        format_duration(&age, unseen > 1000 ? unseen : 1000));
+    return LOST_KEYS_LOST;
 }
 
 void lost_keys_dismiss(struct model *model, int64_t wall)

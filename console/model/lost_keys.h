@@ -10,6 +10,18 @@ struct model_shard_keys;
 /* Compares the keys of all shards with those that they had under their last process. Needs the sums
  * of the shards. Logs an event for each loss. */
 void lost_keys_find(struct model *model, int64_t now, int64_t wall);
+
+enum lost_keys_result {
+    LOST_KEYS_NONE,      /* or none that can be told from keys that clients have deleted */
+    LOST_KEYS_UNDECIDED, /* it has to be compared with the same again later */
+    LOST_KEYS_LOST,
+};
+/* Compares what a node has with node->last_seen, which may be of any age. For LOST_KEYS_LOST, sets
+ * *loss. known: the losses that have been found already, which aren't found a second time. */
+enum lost_keys_result lost_keys_compare(const struct model *model, int index,
+    const struct model_event *known, unsigned known_count, struct model_event *loss);
+/* The event of a loss, without its text. certain: clients can't have deleted the keys. */
+struct model_event lost_keys_event(int64_t wall, bool certain);
 /* Dismisses all losses so far. */
 void lost_keys_dismiss(struct model *model, int64_t wall);
 

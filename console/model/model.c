@@ -198,3 +198,9 @@ unsigned model_shard_replicas(
     }
     return count;
 }
+
+int64_t model_last_seen_age(const struct model *model, const struct model_node *node)
+{
+    int64_t age = model->merged_wall - node->last_seen.wall;
+    return age > 0 ? age : 0;
+}

@@ -72,7 +72,8 @@ struct model_figures {
     bool writes_paused;                    /* by CLIENT PAUSE, or for a failover */
     bool save_failed, append_failed;       /* the last RDB file; the last write to the AOF */
     int64_t saved_at, unsaved_changes;     /* seconds since 1970; since the last RDB file */
-    int64_t slow_fsyncs;                   /* times that writes have waited for an fsync */
+    int64_t loaded_keys; /* from the last RDB file or full sync that it has read */
+    int64_t slow_fsyncs; /* times that writes have waited for an fsync */
     bool replica;
     bool link_up;           /* a replica is connected to its primary */
     int64_t link_down_for;  /* seconds; -1: it is up */
@@ -110,6 +111,18 @@ struct model_load {
     bool is_of_traffic; /* the percentages are of the bytes of requests and replies instead */
     unsigned key_slot, slot;
     char key[64]; /* with escapes for unusual bytes; its begin */
+};
+
+/* What a node had when a console on this machine last got an answer from it. It may have changed
+ * since, so it is shown with its age, and no advice or plan depends on it. */
+struct model_last_seen {
+    int64_t wall; /* milliseconds since 1970; 0: it has never been seen */
+    char run_id[41];
+    char version[MODEL_VERSION_MAX];
+    int64_t keys, expires;
+    uint64_t config_epoch;
+    unsigned slots;
+    enum model_saving saving;
 };
 
 struct model_node {
@@ -167,6 +180,7 @@ struct model_node {
     int64_t earlier_at[2];   /* client_now(); 0: none */
     int64_t certificate_end; /* seconds since 1970; 0: it has shown no certificate */
     char run_id[41];
+    struct model_last_seen last_seen; /* set by console/operation/last_seen.h */
     struct model_settings settings;
     struct model_migration migrations[MODEL_MIGRATIONS]; /* some of those under way */
     struct model_stray *strays; /* owned; by slot; as last counted, see key_count.h */

@@ -12,16 +12,9 @@ enum { SLACK_MS = 3000 };
 
 /* --- what a node has --- */
 
-static bool recovery_knows_saving(const struct model_node *node)
-{
-    return node->settings.known[SETTING_SAVE] && node->settings.known[SETTING_APPENDONLY];
-}
-
 bool recovery_saves_nothing(const struct model_node *node)
 {
-    const struct model_settings *settings = &node->settings;
-    return recovery_knows_saving(node) && settings->values[SETTING_SAVE][0] == '\0' &&
-           strcmp(settings->values[SETTING_APPENDONLY], "no") == 0;
+    return setting_saving(&node->settings) == MODEL_SAVES_NOTHING;
 }
 
 /* Whether it has written an RDB file since its start, for BGSAVE or a replica. Before the first one,
@@ -34,14 +27,13 @@ static bool recovery_has_rdb(const struct model_node *node)
 
 static enum recovery_disk recovery_disk_of(const struct model_node *node)
 {
-    if (!recovery_knows_saving(node))
+    enum model_saving saving = setting_saving(&node->settings);
+    if (saving == MODEL_SAVES_UNKNOWN)
         return RECOVERY_DISK_UNKNOWN;
-    if (recovery_saves_nothing(node))
+    if (saving == MODEL_SAVES_NOTHING)
         return recovery_has_rdb(node) ? RECOVERY_DISK_OLD : RECOVERY_DISK_EMPTY;
-    return strcmp(node->settings.values[SETTING_APPENDONLY], "yes") == 0 &&
-                   !node->figures.append_failed
-               ? RECOVERY_DISK_FULL
-               : RECOVERY_DISK_OLD;
+    return saving == MODEL_SAVES_AOF && !node->figures.append_failed ? RECOVERY_DISK_FULL
+                                                                     : RECOVERY_DISK_OLD;
 }
 
 /* Whether a replica that doesn't answer may have data on its disk. Redis and Valkey keep the RDB file
@@ -182,7 +174,7 @@ struct finding_text recovery_describe_copy(
     const struct model_node *node = model->nodes[primary],
                             *replica = model->nodes[recovery->replica];
     struct finding_text text, name = finding_node_name(model, recovery->replica);
-    struct format own, all;
+    struct format own, all, age;
     if (model_has_other_data(model, replica))
         text_print(text.text, sizeof text.text,
             "%s has only the keys of another shard, because it has not synchronized yet",
@@ -193,6 +185,11 @@ struct finding_text recovery_describe_copy(
     else if (node->figures_at != 0 && node->figures.keys >= replica->figures.keys)
         text_print(text.text, sizeof text.text, "%s has %s of %s", name.text,
             format_count(&own, replica->figures.keys), format_keys(&all, node->figures.keys));
+    else if (node->figures_at == 0 && node->last_seen.slots > 0 &&
+             node->last_seen.keys >= replica->figures.keys)
+        text_print(text.text, sizeof text.text, "%s has %s of the %s seen %s ago", name.text,
+            format_count(&own, replica->figures.keys), format_keys(&all, node->last_seen.keys),
+            format_duration(&age, model_last_seen_age(model, node)));
     else
         text_print(text.text, sizeof text.text, "%s has %s", name.text,
             format_keys(&all, replica->figures.keys));

@@ -54,4 +54,8 @@ void setting_write_others(const struct redisReply *reply, struct buffer *out);
 int64_t setting_number(
     const struct model_settings *settings, enum setting setting, int64_t otherwise);
 
+/* What a node writes to disk by itself. State files have these numbers. */
+enum model_saving { MODEL_SAVES_UNKNOWN, MODEL_SAVES_NOTHING, MODEL_SAVES_RDB, MODEL_SAVES_AOF };
+enum model_saving setting_saving(const struct model_settings *settings);
+
 #endif

@@ -2,12 +2,14 @@
  * kept, forgotten nodes are found only if the user names them. */
 #include "console/operation/members.h"
 
+#include "common/memory.h"
 #include "console/client/client.h"
 #include "console/client/node.h"
 #include "console/client/reply.h"
 #include "console/model/model.h"
 #include "console/model/poll.h"
 #include "console/operation/state_file.h"
+#include <stdlib.h>
 
 enum { CLUSTERS_KEPT = 50, ASK_MS = 2000, ASK_ALL_MS = 5000 };
 
@@ -88,56 +90,107 @@ static bool members_is_missed(const struct model *model, const struct model_view
     return missed && members_is_of_cluster(model, view);
 }
 
+/* --- Asking the nodes that the model lacks --- */
+
 enum members_answer { MEMBERS_SILENT, MEMBERS_GONE, MEMBERS_MISSED };
 
-static enum members_answer members_ask(
-    const struct model *model, const struct node_id *id, const struct address *address)
+struct members_question {
+    struct members_search *search;
+    struct node_id id;
+    struct client_node *node; /* owned */
+    enum members_answer answer;
+};
+
+struct members_search {
+    struct model *model;
+    size_t count, answered;
+    struct members_question questions[];
+};
+
+static void members_on_answer(void *context, struct client_answer *answer)
 {
-    struct bytes argv[] = { BYTES("CLUSTER"), BYTES("NODES") }, text;
-    struct client_node *node = client_node_new(model_poll_client(model), address);
+    struct members_question *question = context;
     struct model_view view;
     struct error error;
-    enum members_answer answer = MEMBERS_SILENT;
-    redisReply *reply = client_node_ask(node, argv, 2, ASK_MS, &error);
-    if (reply != NULL && !reply_is_error(reply) && reply_text(reply, &text) &&
-        model_view_parse(text, &view, &error)) {
-        answer = node_id_equal(&model_view_own(&view)->id, id) && members_is_missed(model, &view)
-                     ? MEMBERS_MISSED
-                     : MEMBERS_GONE;
-        model_view_free(&view);
-    }
-    freeReplyObject(reply);
-    client_node_free(node);
-    return answer;
+    struct bytes text;
+    question->search->answered++;
+    if (answer->reply == NULL || reply_is_error(answer->reply) ||
+        !reply_text(answer->reply, &text) || !model_view_parse(text, &view, &error))
+        return;
+    question->answer = node_id_equal(&model_view_own(&view)->id, &question->id) &&
+                               members_is_missed(question->search->model, &view)
+                           ? MEMBERS_MISSED
+                           : MEMBERS_GONE;
+    model_view_free(&view);
 }
 
-bool members_find_forgotten(struct model *model)
+struct members_search *members_search_start(struct model *model)
 {
     struct error error;
     json_t *all = state_file_read(members_file, &error), *entry = members_find_entry(all, model),
            *value;
-    size_t before = json_object_size(entry);
-    int64_t until = client_now() + ASK_ALL_MS;
-    bool found = false;
+    struct members_search *search = memory_alloc_zeroed(
+        1, sizeof *search + json_object_size(entry) * sizeof *search->questions);
     const char *name;
-    void *next;
-    json_object_foreach_safe(entry, next, name, value)
+    search->model = model;
+    json_object_foreach(entry, name, value)
     {
         struct node_id id;
         struct address address;
         if (!node_id_parse(bytes_of(name), &id) || model_find_id(model, &id) != MODEL_NOBODY ||
             !json_is_string(value) ||
-            !address_parse(bytes_of(json_string_value(value)), &address, &error) ||
-            client_now() > until)
+            !address_parse(bytes_of(json_string_value(value)), &address, &error))
             continue;
-        enum members_answer answer = members_ask(model, &id, &address);
-        if (answer == MEMBERS_MISSED)
-            found |= model_add_seed(model, &address);
-        else if (answer == MEMBERS_GONE || model->covered == SLOT_COUNT)
-            json_object_del(entry, name);
+        struct members_question *question = &search->questions[search->count++];
+        *question = (struct members_question){
+            .search = search, .id = id, .node = client_node_new(model_poll_client(model), &address)
+        };
+        client_node_send_words(
+            question->node, ASK_MS, members_on_answer, question, "CLUSTER", "NODES", NULL);
+    }
+    json_decref(all);
+    return search;
+}
+
+bool members_search_is_done(const struct members_search *search)
+{
+    return search->answered == search->count;
+}
+
+bool members_search_end(struct members_search *search)
+{
+    if (search == NULL)
+        return false;
+    struct model *model = search->model;
+    struct error error;
+    json_t *all = state_file_read(members_file, &error), *entry = members_find_entry(all, model);
+    size_t before = json_object_size(entry);
+    bool found = false;
+    for (size_t i = 0; i < search->count; i++) {
+        struct members_question *question = &search->questions[i];
+        if (question->answer == MEMBERS_MISSED)
+            found |= model_add_seed(model, client_node_address(question->node));
+        else if (question->answer == MEMBERS_GONE ||
+                 (model->covered == SLOT_COUNT && members_search_is_done(search)))
+            json_object_del(entry, question->id.text);
+        client_node_free(question->node);
     }
     if (json_object_size(entry) < before)
         state_file_write(members_file, all, &error);
     json_decref(all);
+    free(search);
     return found;
+}
+
+static bool members_have_answered(void *context)
+{
+    return members_search_is_done(context);
+}
+
+bool members_find_forgotten(struct model *model)
+{
+    struct members_search *search = members_search_start(model);
+    if (!members_search_is_done(search))
+        client_run_until(model_poll_client(model), members_have_answered, search, ASK_ALL_MS);
+    return members_search_end(search);
 }

@@ -5,6 +5,7 @@
 
 #include <stdbool.h>
 
+struct members_search;
 struct model;
 
 /* Adds the model's nodes to those that are remembered. Writes the file only if that changes it. */
@@ -13,5 +14,12 @@ void members_remember(const struct model *model);
  * that have slots without another owner, or are importing slots, become seeds of the model. Returns
  * whether there are any. */
 bool members_find_forgotten(struct model *model);
+
+/* The same for code that runs inside the loop. The model must outlive the search. */
+struct members_search *members_search_start(struct model *model);
+bool members_search_is_done(const struct members_search *search);
+/* Adds the seeds that were found so far, and frees the search. Returns whether there are any. NULL is
+ * fine. */
+bool members_search_end(struct members_search *search);
 
 #endif

@@ -65,6 +65,9 @@ struct tui {
     struct tasks *tasks;
     struct event_file *event_file; /* NULL: there is only a recording */
     uint64_t letters_kept; /* model->log.total when the letters of shards were last remembered */
+    int64_t remembered_at; /* client_now() of the last last_seen_update */
+    struct members_search *search; /* owned; for forgotten nodes; NULL: none is under way */
+    int64_t searched_at;           /* client_now() when the last one began; 0: never */
     struct prompt *prompt;
     const struct tui_commands *commands; /* NULL: there is only a recording */
     struct bytes inherited;              /* see struct tui_options */

@@ -5,6 +5,7 @@
 
 #include "console/model/poll.h"
 #include "console/model/recording.h"
+#include "console/operation/last_seen.h"
 #include "console/operation/members.h"
 #include "console/operation/shard_letters.h"
 #include "console/tui/action.h"
@@ -33,6 +34,7 @@
 
 enum {
     TICK_MS = 1000,
+    SEARCH_MS = 10000,        /* between two searches for forgotten nodes */
     PAST_BYTES = 3600 * 1024, /* has room for an hour, see recording_spacing */
     EXIT_USAGE = 2,
 };
@@ -65,13 +67,35 @@ static void tui_give_memory_back(void)
         malloc_trim(0);
 }
 
-static void tui_remember_letters(struct tui *tui)
+static void tui_remember(struct tui *tui)
 {
-    if (tui->live == NULL || tui->live->rounds == 0 || tui->live->log.total == tui->letters_kept)
+    if (tui->live == NULL || tui->live->rounds == 0)
         return;
-    tui->letters_kept = tui->live->log.total;
-    shard_letters_remember(tui->live);
-    members_remember(tui->live);
+    bool has_news = tui->live->log.total != tui->letters_kept;
+    if (has_news) {
+        tui->letters_kept = tui->live->log.total;
+        shard_letters_remember(tui->live);
+        members_remember(tui->live);
+    }
+    if (has_news || client_now() - tui->remembered_at >= LAST_SEEN_UPDATE_MS) {
+        tui->remembered_at = client_now();
+        last_seen_update(tui->live, true);
+    }
+}
+
+/* A node that the others have forgotten leaves slots without an owner, or open ones. */
+static void tui_find_forgotten(struct tui *tui)
+{
+    struct model *model = tui->live;
+    if (tui->search != NULL && members_search_is_done(tui->search)) {
+        members_search_end(tui->search);
+        tui->search = NULL;
+    } else if (tui->search == NULL && model != NULL && model->rounds > 0 &&
+               (model->covered < SLOT_COUNT || model->open > 0) &&
+               (tui->searched_at == 0 || client_now() - tui->searched_at >= SEARCH_MS)) {
+        tui->searched_at = client_now();
+        tui->search = members_search_start(model);
+    }
 }
 
 static void tui_keep_events(struct tui *tui)
@@ -92,8 +116,9 @@ static void tui_tick_fired(evutil_socket_t fd, short what, void *context)
     struct tui *tui = context;
     past_tick(tui->past);
     tui_give_memory_back();
-    tui_remember_letters(tui);
     tui_keep_events(tui);
+    tui_remember(tui);
+    tui_find_forgotten(tui);
     if (tui->quits && tasks_running(tui->tasks) == NULL)
         tui_end(tui, tui->exit_code);
     if (client_now() - tui->drawn_at >= TICK_MS * 9 / 10)
@@ -216,6 +241,8 @@ static void tui_close(struct tui *tui)
     redis_commands_free(tui->redis_commands);
     watched_node_free(tui->watched_node);
     tasks_free(tui->tasks);
+    members_search_end(tui->search);
+    tui_remember(tui);
     event_file_free(tui->event_file);
     key_counter_free(tui->key_counter);
     past_free(tui->past);

@@ -294,9 +294,45 @@ Test(console_recovery, lost_keys_are_reported)
     waitpid(watch, NULL, 0);
     terminal_wait(terminal, SHOW_MS, "was restarted without them");
     quit(terminal);
+    cr_expect(slotctl_finds(options, "keys-lost", "problem", "restarted"), "%s", slotctl_output);
     terminal = terminal_start(160, 24, "", "%s %s", console_path(), options);
     terminal_wait(terminal, SHOW_MS, " FAIL ");
     press(terminal, ":", ":");
     enter(terminal, "dismiss", " WARN ");
+    quit(terminal);
+    cr_expect_not(slotctl_finds(options, "keys-lost", "problem", ""), "%s", slotctl_output);
+}
+
+/* As from cron: no slotctl is running when the primary fails, or when it comes back empty. */
+Test(console_recovery, a_later_check_knows_what_an_earlier_one_saw)
+{
+    cluster = cluster_start(3, 0, "cluster-node-timeout 1000\n");
+    struct node *primary = cluster->nodes[0];
+    const char *options = scratch_printf("-p %d", node_port(cluster->nodes[1]));
+    cluster_fill(cluster, "k", KEYS);
+    const char *keys = scratch_printf("%lld keys", (long long)node_integer(primary, "DBSIZE"));
+    slotctl("%s check", options);
+    node_kill(primary);
+    cr_expect(wait_for(20000, slotctl_finds(options, "last-seen", "note",
+                                  scratch_printf("had %s, and saved nothing", keys))),
+        "%s", slotctl_output);
+    node_restart(primary);
+    cluster_wait_ok(cluster, 60000);
+    for (int run = 0; run < 2; run++)
+        cr_expect(slotctl_finds(options, "keys-lost", "warning", keys), "%s", slotctl_output);
+    slotctl("%s check --dismiss", options);
+    slotctl("%s check", options);
+    cr_expect_not(slotctl_printed("has lost"), "%s", slotctl_output);
+}
+
+Test(console_recovery, a_new_dashboard_finds_a_forgotten_primary)
+{
+    cluster = cluster_start(3, 0, "");
+    int port = node_port(cluster->nodes[1]);
+    slotctl("-p %d status", port);
+    for (int i = 1; i < 3; i++)
+        node_expect(cluster->nodes[i], "OK", "CLUSTER FORGET %s", node_id(cluster->nodes[0]));
+    struct terminal *terminal = terminal_start(160, 24, "", "%s -p %d", console_path(), port);
+    terminal_wait(terminal, SHOW_MS, scratch_printf("%d", node_port(cluster->nodes[0])));
     quit(terminal);
 }

@@ -296,6 +296,88 @@ Test(console_recovery, keys_deleted_just_before_a_failover_are_not_lost)
     cr_expect_not_null(fake_cluster_finding(model, "keys-lost"), "it was never synchronized");
 }
 
+/* An earlier slotctl has seen all nodes. Since then, 7001 and its replicas have become empty. */
+static struct model_node *come_back(const char *info)
+{
+    teardown();
+    setup();
+    for (size_t i = 0; i < model->node_count; i++) {
+        struct model_node *node = model->nodes[i];
+        node->last_seen = (struct model_last_seen){ .wall = model->merged_wall - 300000,
+            .run_id = "a",
+            .keys = ALL,
+            .config_epoch = node->config_epoch,
+            .slots = node->slot_count };
+    }
+    say(7001, scratch_printf("%s\r\nuptime_in_seconds:60\r\n", info));
+    say(7004, "role:slave\r\n");
+    say(7005, "role:slave\r\n");
+    set_saving(7001, "", "no");
+    return model->nodes[fake_cluster_find(model, 7001)];
+}
+
+static enum lost_keys_result compare(struct model_event *loss)
+{
+    return lost_keys_compare(
+        model, fake_cluster_find(model, 7001), model->log.losses, model->log.loss_count, loss);
+}
+
+Test(console_recovery, between_two_runs_only_a_restart_without_data_is_a_loss)
+{
+    const char *restarted = "run_id:b\r\nrdb_last_load_keys_loaded:0";
+    struct model_event loss;
+    come_back(restarted);
+    cr_assert_eq(compare(&loss), LOST_KEYS_LOST);
+    cr_expect_not_null(strstr(loss.text, "shard A has lost 5,461 keys, unless"), "%s", loss.text);
+    model_log_copy(&model->log, &loss);
+    cr_expect_eq(compare(&loss), LOST_KEYS_NONE, "it is known");
+    come_back("run_id:a\r\nrdb_last_load_keys_loaded:0");
+    cr_expect_eq(compare(&loss), LOST_KEYS_NONE, "FLUSHALL");
+    come_back("run_id:b\r\nrdb_last_load_keys_loaded:5461");
+    cr_expect_eq(compare(&loss), LOST_KEYS_NONE, "FLUSHALL after a restart");
+    come_back(restarted);
+    say(7002, "run_id:a\r\n");
+    cr_expect_eq(compare(&loss), LOST_KEYS_NONE, "FLUSHALL on all primaries before a restart");
+    come_back(restarted);
+    set_saving(7001, "3600 1", "no");
+    cr_expect_eq(compare(&loss), LOST_KEYS_NONE, "it may have saved the result of FLUSHALL");
+    come_back(restarted)->last_seen.expires = ALL;
+    cr_expect_eq(compare(&loss), LOST_KEYS_NONE, "expiry");
+    come_back(restarted)->last_seen.slots++;
+    cr_expect_eq(compare(&loss), LOST_KEYS_NONE, "a reshard");
+    come_back(restarted)->config_epoch++;
+    cr_expect_eq(compare(&loss), LOST_KEYS_NONE, "a failover and back");
+    come_back(restarted);
+    set_replica(ALL, "master_link_down_since_seconds:1");
+    cr_expect_eq(compare(&loss), LOST_KEYS_UNDECIDED, "a replica may still take over");
+}
+
+/* Its settings may have been changed since. */
+Test(console_recovery, what_was_last_seen_is_shown_but_decides_nothing)
+{
+    for (int saving = MODEL_SAVES_NOTHING; saving <= MODEL_SAVES_AOF; saving++) {
+        for (const struct disk *disk = disks; disk < disks + 3; disk++) {
+            lose(servers[1], disk, &copies[0], 2, false);
+            model->nodes[fake_cluster_find(model, 7001)]->last_seen =
+                (struct model_last_seen){ .wall = model->merged_wall - 200000,
+                    .version = "redis 8.0.2",
+                    .keys = 6000,
+                    .slots = 1,
+                    .saving = (enum model_saving)saving };
+            findings_update(model, model->merged_at, model->merged_wall);
+            expect_no_loss(disk, &copies[0]);
+            cr_expect_not(
+                recovery_find(model, fake_cluster_find(model, 7001), MODEL_NOBODY).is_harmless);
+        }
+    }
+    const char *advice = fake_cluster_finding(model, "slots-not-served")->advice;
+    cr_expect_not_null(
+        strstr(advice, "7005 has 5,461 of the 6,000 keys seen 3 min 20 s ago"), "%s", advice);
+    cr_expect_str_eq(fake_cluster_finding(model, "last-seen")->text,
+        "7001 was last seen 3 min 20 s ago: it ran redis 8.0.2, had 6,000 keys, and wrote an "
+        "append-only file; that may have changed since");
+}
+
 Test(console_recovery, keys_that_nobody_saves_are_a_warning)
 {
     fake_cluster_silence(model, 7004);

@@ -1,0 +1,197 @@
+/* An object {ID: {"seen": {...}, "losses": [...], "dismissed": TIME}, ...} for the nodes of all
+ * clusters, the newest last. Since it goes by IDs, another cluster on the same ports has nothing in
+ * common with it. Every node has all losses of its cluster, which thus outlast any single node. When
+ * two consoles write at the same moment, the later one wins. */
+#include "console/operation/last_seen.h"
+
+#include "common/text.h"
+#include "console/client/client.h"
+#include "console/model/lost_keys.h"
+#include "console/operation/state_file.h"
+#include <stdlib.h>
+#include <string.h>
+
+enum {
+    NODES_KEPT = 2 * MODEL_NODES_MAX,
+    REFRESH_MS = 60000, /* a node that hasn't changed much is saved again after this time */
+    KEYS_PART = 20,     /* or when one of so many keys has come or gone */
+    SAME_MS = 60000,    /* two consoles may notice a loss so much apart */
+};
+
+static const char last_seen_file[] = "last_seen";
+
+/* --- Nodes --- */
+
+/* All zeroes where the entry makes no sense, or is of a time that has not come yet. */
+static struct model_last_seen last_seen_parse(json_t *json, int64_t wall)
+{
+    const char *run_id, *version;
+    json_int_t at, keys, expires, epoch;
+    int slots, saving;
+    if (json_unpack(json, "{s:I,s:s,s:s,s:I,s:I,s:I,s:i,s:i}", "at", &at, "run_id", &run_id,
+            "version", &version, "keys", &keys, "expires", &expires, "epoch", &epoch, "slots",
+            &slots, "saving", &saving) != 0 ||
+        at <= 0 || at > wall || keys < 0 || expires < 0 || slots < 0 || saving < 0 ||
+        saving > MODEL_SAVES_AOF)
+        return (struct model_last_seen){ 0 };
+    struct model_last_seen seen = { .wall = at,
+        .keys = keys,
+        .expires = expires,
+        .config_epoch = (uint64_t)epoch,
+        .slots = (unsigned)slots,
+        .saving = (enum model_saving)saving };
+    text_print(seen.run_id, sizeof seen.run_id, "%s", run_id);
+    text_print(seen.version, sizeof seen.version, "%s", version);
+    return seen;
+}
+
+/* Saves what the node has now. Returns whether that was worth it. */
+static bool last_seen_keep_node(
+    json_t *entry, const struct model *model, const struct model_node *node)
+{
+    const struct model_last_seen *seen = &node->last_seen;
+    const struct model_figures *figures = &node->figures;
+    enum model_saving saving = setting_saving(&node->settings);
+    if (strcmp(seen->run_id, node->run_id) == 0 && seen->saving == saving &&
+        seen->config_epoch == node->config_epoch && seen->slots == node->slot_count &&
+        llabs(seen->keys - figures->keys) <= seen->keys / KEYS_PART &&
+        llabs(seen->expires - figures->expires) <= seen->keys / KEYS_PART &&
+        model->merged_wall - seen->wall < REFRESH_MS)
+        return false;
+    return json_object_set_new(entry, "seen",
+               json_pack("{s:I,s:s,s:s,s:I,s:I,s:I,s:i,s:i}", "at", (json_int_t)model->merged_wall,
+                   "run_id", node->run_id, "version", figures->version, "keys",
+                   (json_int_t)figures->keys, "expires", (json_int_t)figures->expires, "epoch",
+                   (json_int_t)node->config_epoch, "slots", (int)node->slot_count, "saving",
+                   (int)saving)) == 0;
+}
+
+/* --- Losses --- */
+
+struct last_seen_losses {
+    struct model_event events[MODEL_LOSSES_MAX];
+    unsigned count;
+    int64_t dismissed; /* milliseconds since 1970; 0: never */
+};
+
+static bool last_seen_has_loss(
+    const struct model_event *events, unsigned count, const struct model_event *loss)
+{
+    for (unsigned i = 0; i < count; i++)
+        if (llabs(events[i].wall - loss->wall) < SAME_MS && strcmp(events[i].text, loss->text) == 0)
+            return true;
+    return false;
+}
+
+static void last_seen_add_loss(struct last_seen_losses *losses, const struct model_event *loss)
+{
+    if (loss->wall > losses->dismissed && losses->count < MODEL_LOSSES_MAX &&
+        !last_seen_has_loss(losses->events, losses->count, loss))
+        losses->events[losses->count++] = *loss;
+}
+
+/* Those of the file and those of the model. */
+static void last_seen_gather_losses(
+    const json_t *all, const struct model *model, struct last_seen_losses *losses)
+{
+    *losses = (struct last_seen_losses){ .dismissed = model->log.dismissed };
+    for (size_t i = 0; i < model->node_count; i++) {
+        json_t *entry = json_object_get(all, model->nodes[i]->id.text);
+        int64_t dismissed = json_integer_value(json_object_get(entry, "dismissed"));
+        losses->dismissed = dismissed > losses->dismissed ? dismissed : losses->dismissed;
+    }
+    for (size_t i = 0, l; i < model->node_count; i++) {
+        json_t *entry = json_object_get(all, model->nodes[i]->id.text), *json;
+        json_array_foreach(json_object_get(entry, "losses"), l, json)
+        {
+            const char *text;
+            json_int_t at;
+            int certain;
+            if (json_unpack(json, "{s:I,s:b,s:s}", "at", &at, "certain", &certain, "text", &text))
+                continue;
+            struct model_event loss = lost_keys_event(at, certain);
+            text_print(loss.text, sizeof loss.text, "%s", text);
+            last_seen_add_loss(losses, &loss);
+        }
+    }
+    for (unsigned i = 0; i < model->log.loss_count; i++)
+        last_seen_add_loss(losses, &model->log.losses[i]);
+}
+
+/* Returns whether the entry has changed. */
+static bool last_seen_keep_losses(json_t *entry, const struct last_seen_losses *losses)
+{
+    if (losses->count == 0 && losses->dismissed == 0)
+        return false;
+    json_t *list = json_array();
+    for (unsigned i = 0; i < losses->count; i++) {
+        const struct model_event *loss = &losses->events[i];
+        json_array_append_new(
+            list, json_pack("{s:I,s:b,s:s}", "at", (json_int_t)loss->wall, "certain",
+                      loss->severity == MODEL_BAD, "text", loss->text));
+    }
+    bool changed = !json_equal(list, json_object_get(entry, "losses")) ||
+                   json_integer_value(json_object_get(entry, "dismissed")) != losses->dismissed;
+    json_object_set_new(entry, "losses", list);
+    json_object_set_new(entry, "dismissed", json_integer(losses->dismissed));
+    return changed;
+}
+
+/* Another console may have found or dismissed some. */
+static void last_seen_report(struct model_log *log, const struct last_seen_losses *losses)
+{
+    for (unsigned i = 0; i < losses->count; i++)
+        if (!last_seen_has_loss(log->losses, log->loss_count, &losses->events[i]))
+            model_log_copy(log, &losses->events[i]);
+    memcpy(log->losses, losses->events, sizeof log->losses);
+    log->loss_count = losses->count;
+}
+
+/* --- The whole --- */
+
+/* The node's entry, which becomes the newest. */
+static json_t *last_seen_entry(json_t *all, const struct model_node *node)
+{
+    json_t *entry = json_object_get(all, node->id.text);
+    entry = json_is_object(entry) ? json_incref(entry) : json_object();
+    json_object_del(all, node->id.text);
+    return json_object_set_new(all, node->id.text, entry) == 0 ? entry : NULL;
+}
+
+void last_seen_update(struct model *model, bool reports)
+{
+    struct last_seen_losses losses;
+    struct model_event loss;
+    struct error error;
+    bool changed = false;
+    json_t *all = state_file_read(last_seen_file, &error);
+    if (!json_is_object(all)) {
+        json_decref(all);
+        all = json_object();
+    }
+    for (size_t i = 0; i < model->node_count; i++) {
+        json_t *entry = json_object_get(all, model->nodes[i]->id.text);
+        model->nodes[i]->last_seen =
+            last_seen_parse(json_object_get(entry, "seen"), client_wall_clock());
+    }
+    last_seen_gather_losses(all, model, &losses);
+    for (int i = 0; i < (int)model->node_count; i++) {
+        enum lost_keys_result result =
+            lost_keys_compare(model, i, losses.events, losses.count, &loss);
+        if (result == LOST_KEYS_LOST)
+            last_seen_add_loss(&losses, &loss);
+        if (result != LOST_KEYS_UNDECIDED)
+            changed |=
+                last_seen_keep_node(last_seen_entry(all, model->nodes[i]), model, model->nodes[i]);
+    }
+    for (size_t i = 0; i < model->node_count; i++)
+        if (node_id_is_set(&model->nodes[i]->id))
+            changed |= last_seen_keep_losses(last_seen_entry(all, model->nodes[i]), &losses);
+    while (json_object_size(all) > NODES_KEPT)
+        json_object_del(all, json_object_iter_key(json_object_iter(all)));
+    if (changed)
+        state_file_write(last_seen_file, all, &error);
+    json_decref(all);
+    if (reports)
+        last_seen_report(&model->log, &losses);
+}

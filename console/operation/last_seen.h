@@ -1,0 +1,18 @@
+/* Remembers from one run of slotctl to the next what each node had when it last answered, and which
+ * losses of keys nobody has dismissed yet. */
+#ifndef CONSOLE_OPERATION_LAST_SEEN_H
+#define CONSOLE_OPERATION_LAST_SEEN_H
+
+#include <stdbool.h>
+
+struct model;
+
+enum { LAST_SEEN_UPDATE_MS = 10000 }; /* between two updates by a console that keeps running */
+
+/* Sets node->last_seen of the model's nodes, looks for keys that were lost since then, and saves
+ * what the nodes have now, the model's losses and their dismissal. reports: the saved losses also
+ * become findings at the next merge. Writes the file only if it is out of date; where it can't be
+ * written, nothing is remembered. */
+void last_seen_update(struct model *model, bool reports);
+
+#endif
