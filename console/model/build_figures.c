@@ -31,6 +31,7 @@ static const struct {
     { "connected_slaves", offsetof(struct model_figures, replicas) },
     { "evicted_keys", offsetof(struct model_figures, evicted) },
     { "master_repl_offset", offsetof(struct model_figures, offset) },
+    { "second_repl_offset", offsetof(struct model_figures, second_offset) },
     { "uptime_in_seconds", offsetof(struct model_figures, uptime) },
     { "master_link_down_since_seconds", offsetof(struct model_figures, link_down_for) },
     { "master_last_io_seconds_ago", offsetof(struct model_figures, link_idle) },
@@ -72,6 +73,7 @@ static const char *const info_texts[] = {
     "instantaneous_ops_per_sec",
     "run_id",
     "master_replid",
+    "master_replid2",
     "maxmemory_policy",
 };
 
@@ -161,6 +163,10 @@ static void build_read_figures(struct bytes info, struct model_figures *figures)
     if (reply_field(info, "master_replid", &value))
         snprintf(figures->replid, sizeof figures->replid, "%.*s",
             BYTES_SHOWN(value, sizeof figures->replid - 1));
+    figures->replid2[0] = '\0';
+    if (reply_field(info, "master_replid2", &value))
+        snprintf(figures->replid2, sizeof figures->replid2, "%.*s",
+            BYTES_SHOWN(value, sizeof figures->replid2 - 1));
     if (reply_field(info, "busy_script", &value) && !bytes_is(value, "none"))
         text_print(
             figures->busy_script, sizeof figures->busy_script, "%.*s", (int)value.len, value.data);

@@ -81,7 +81,9 @@ struct model_figures {
     char busy_script[12];   /* "script" or "function": it keeps some slots busy; empty: none does */
     char link_failure[160]; /* why a replica isn't connected, as it says; empty: it doesn't */
     char version[MODEL_VERSION_MAX]; /* "slotd 0.1.0", "redis 7.0.15" */
-    char replid[41]; /* of the replication history to which the offset belongs; empty: none */
+    char replid[41];  /* of the replication history to which the offset belongs; empty: none */
+    char replid2[41]; /* of the history that it had before, which it has left at second_offset */
+    int64_t second_offset; /* of the first byte of that history that it lacks */
     /* The databases that have keys; Valkey 9 can have several in a cluster. The count is higher than
      * MODEL_DATABASES_MAX if not all of them are listed. */
     unsigned databases[MODEL_DATABASES_MAX], database_count;

@@ -90,6 +90,18 @@ static bool recovery_has_ended(const struct model_node *node)
            strstr(node->trouble, strerror(ECONNREFUSED)) != NULL;
 }
 
+/* Whether the primary has been restarted without writes that it had sent to the replica. A replica
+ * of slotd says so. Otherwise, an RDB file has told the primary where in the stream it ends. */
+static bool recovery_has_gone_back(
+    const struct model_figures *primary, const struct model_figures *replica)
+{
+    return strstr(replica->link_failure, "the primary has restarted without writes") != NULL ||
+           (strcmp(primary->replid2, replica->replid) == 0 && primary->second_offset > 0 &&
+               primary->second_offset <= replica->offset &&
+               primary->uptime * 1000 <= replica->link_down_for * 1000 + SLACK_MS &&
+               replica->link_down_for >= 0);
+}
+
 /* A primary with the same replication ID has deleted its keys because clients told it to. Keys with
  * an expiry may have expired there. */
 bool recovery_is_last_copy(const struct model *model, int replica)
@@ -100,9 +112,13 @@ bool recovery_is_last_copy(const struct model *model, int replica)
         !finding_has_figures(model->nodes[index]))
         return false;
     const struct model_figures *own = &node->figures, *its = &model->nodes[index]->figures;
+    int64_t lasting = own->keys - own->expires;
+    bool lacks =
+        lasting > 2 * its->keys || (lasting > its->keys - its->expires && own->keys > its->keys &&
+                                       recovery_has_gone_back(its, own));
     return !own->link_up && !node->syncs && !own->loading && !its->loading && !its->replica &&
-           model->nodes[index]->slot_count > 0 && own->keys - own->expires > 2 * its->keys &&
-           strcmp(own->replid, its->replid) != 0 && !model_has_other_data(model, node);
+           model->nodes[index]->slot_count > 0 && lacks && strcmp(own->replid, its->replid) != 0 &&
+           !model_has_other_data(model, node);
 }
 
 int recovery_find_last_copy(const struct model *model, int primary)

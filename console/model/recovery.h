@@ -52,7 +52,7 @@ struct finding_text recovery_describe_alternative(
 void recovery_advise(const struct model *model, int primary, const struct recovery *recovery,
     const char *command, char *text, size_t size);
 /* Whether the replica isn't connected to its primary, which answers but lacks most of the replica's
- * keys: a synchronization would delete them, as would a reset. */
+ * keys, or has fewer and was restarted with older data: a synchronization would delete them, as would a reset. */
 bool recovery_is_last_copy(const struct model *model, int replica);
 /* Such a replica of this primary; MODEL_NOBODY: it has none. */
 int recovery_find_last_copy(const struct model *model, int primary);

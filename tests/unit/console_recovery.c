@@ -237,6 +237,25 @@ Test(console_recovery, a_replica_with_the_keys_of_another_shard_has_no_copy)
                                 "synchronized yet; the keys of 7001 are lost");
 }
 
+/* The primary is back with most of its keys, and something keeps its replica from connecting. */
+Test(console_recovery, a_replica_with_writes_that_its_restarted_primary_lacks_is_the_last_copy)
+{
+    static const char *const back = "master_replid:new\r\nmaster_replid2:old\r\n"
+                                    "second_repl_offset:%d\r\nuptime_in_seconds:%d\r\n"
+                                    "db0:keys=4000,expires=0\r\n";
+    int replica = fake_cluster_find(model, 7005);
+    set_replica(ALL, "master_replid:old\r\nmaster_link_down_since_seconds:20");
+    say(7001, scratch_printf(back, 50, 15));
+    cr_expect(recovery_is_last_copy(model, replica), "an old RDB file");
+    say(7001, scratch_printf(back, 100, 15));
+    cr_expect_not(recovery_is_last_copy(model, replica), "clients have deleted the other keys");
+    say(7001, scratch_printf(back, 50, 900));
+    cr_expect_not(recovery_is_last_copy(model, replica), "it was elected, not restarted");
+    set_replica(ALL, "master_link_failure:the primary has restarted without writes that this "
+                     "replica has (keys: 4000 there, 5461 here)");
+    cr_expect(recovery_is_last_copy(model, replica), "a truncated append-only file");
+}
+
 /* --- lost keys --- */
 
 static void merge_at(int64_t ms)
