@@ -70,8 +70,7 @@ const struct cli_command check_command = {
         "two nodes claim; for nodes that don't answer, refuse writes or disagree about the "
         "cluster; for replicas that are disconnected or lagging; and for conditions that will soon "
         "become problems. It changes nothing in the cluster. The exit code is 1 if there is a "
-        "problem, and 5 if "
-        "there are only warnings; notes don't count.",
+        "problem, and 5 if there are only warnings; notes don't count.",
     .options = { [CHECK_HOT_KEYS] = { "--hot-keys", NULL,
                      "also find the busiest keys and slots: runs HOTKEYS or MONITOR for a second "
                      "on each busy primary" },

@@ -72,24 +72,27 @@ static bool plan_rejoin_check_slots(const struct rejoin *rejoin, int primary)
 }
 
 /* The keys of the node are replaced by those of `holder`, as they would be if it still had its
- * nodes.conf. That is refused where most of them would be gone. */
-static bool plan_rejoin_check_copy(const struct rejoin *rejoin, int holder)
+ * nodes.conf. That is refused where most of them would be gone, or if the holder is behind: then it may
+ * lack any number of the writes that the node has saved. */
+static bool plan_rejoin_check_copy(const struct rejoin *rejoin, int holder, bool is_behind)
 {
     const struct model *model = rejoin->model;
     const struct model_node *other = model->nodes[holder];
     int64_t keys = model->nodes[rejoin->node]->figures.keys;
+    const struct address *address = &model->nodes[rejoin->node]->address;
     struct format own, others;
     if (model_node_is_lost(other) || other->figures_at == 0 || other->figures.loading)
         return error_set(rejoin->error,
             "%s, which has the keys of the shard, isn't ready: slotctl check shows why",
             finding_node_name(model, holder).text);
-    return keys <= 2 * other->figures.keys ||
+    return keys <= (is_behind ? 0 : 2 * other->figures.keys) ||
            error_set(rejoin->error,
-               "%s has %s, but %s has only %s, so these keys may exist nowhere else. Copy them "
-               "with "
-               "slotctl import before you empty it",
+               "%s has %s, which may be newer than the %s of %s. Save them with redis-cli -h %s "
+               "-p %u --rdb FILE, run FLUSHALL on that node, and repeat this command. Then slotctl "
+               "restore FILE --missing adds the missing keys; --replace also the newer values",
                finding_node_name(model, rejoin->node).text, format_keys(&own, keys),
-               finding_node_name(model, holder).text, format_count(&others, other->figures.keys));
+               format_count(&others, other->figures.keys), finding_node_name(model, holder).text,
+               address->ip, address->port);
 }
 
 static int plan_rejoin_begin(const struct rejoin *rejoin)
@@ -129,7 +132,7 @@ static bool plan_rejoin_as_replica(const struct rejoin *rejoin, int primary)
 {
     struct plan *plan = rejoin->plan;
     const struct model_node *own = rejoin->model->nodes[rejoin->node];
-    if (!plan_rejoin_check_copy(rejoin, primary))
+    if (!plan_rejoin_check_copy(rejoin, primary, false))
         return false;
     int node = plan_rejoin_begin(rejoin), peer = plan_add_node(plan, rejoin->model, primary);
     plan_rejoin_add_members(rejoin);
@@ -171,25 +174,6 @@ static bool plan_rejoin_as_primary(const struct rejoin *rejoin)
     return true;
 }
 
-/* A replica that lost its connection before the node stopped, or that was restarted since, may lack
- * any number of the writes that the node has saved. */
-static bool plan_rejoin_check_age(const struct rejoin *rejoin, const struct recovery *recovery)
-{
-    const struct model *model = rejoin->model;
-    int64_t keys = model->nodes[rejoin->node]->figures.keys;
-    struct finding_text name = finding_node_name(model, rejoin->node),
-                        replica = finding_node_name(model, recovery->replica);
-    struct format own, others;
-    return keys == 0 || recovery->copy == RECOVERY_FULL_COPY ||
-           error_set(rejoin->error,
-               "%s has %s, which may be newer than the %s of its replica %s. Run SAVE on %s and "
-               "copy its RDB file. Then run slotctl failover %s --force, this command again, and "
-               "slotctl restore FILE with --missing or --replace",
-               name.text, format_keys(&own, keys),
-               format_count(&others, model->nodes[recovery->replica]->figures.keys), replica.text,
-               name.text, replica.text);
-}
-
 /* The node is no member yet, so it must not be among those that have to agree: they would be
  * introduced to it. */
 static bool plan_rejoin_fail_over(const struct rejoin *rejoin, const struct recovery *recovery)
@@ -197,8 +181,7 @@ static bool plan_rejoin_fail_over(const struct rejoin *rejoin, const struct reco
     const struct model *model = rejoin->model;
     struct plan *plan = rejoin->plan;
     size_t kept = 0;
-    if (!plan_rejoin_check_copy(rejoin, recovery->replica) ||
-        !plan_rejoin_check_age(rejoin, recovery) ||
+    if (!plan_rejoin_check_copy(rejoin, recovery->replica, recovery->copy != RECOVERY_FULL_COPY) ||
         !plan_failover(model, recovery->replica, PLAN_FAILOVER_FORCE, plan, rejoin->error))
         return false;
     for (size_t i = 0; i < plan->node_count; i++) /* the steps name the first two only */

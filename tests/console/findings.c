@@ -204,6 +204,38 @@ static void nodes_without_nodes_conf_are_added_again(void)
 
 TEST_BOTH(console_findings, nodes_without_nodes_conf_are_added_again)
 
+/* The replica has not been able to log in since its own restart. */
+Test(console_findings, a_primary_without_nodes_conf_is_not_replaced_by_an_older_copy)
+{
+    enum { KEYS = 300, MORE_KEYS = 90 };
+    setenv("SERVER", "redis-server", 1);
+    struct cluster *cluster =
+        cluster_start(3, 1, "repl-diskless-sync-delay 0\ncluster-replica-no-failover yes\n");
+    struct node *primary = cluster->nodes[0], *replica = cluster_replica_of(cluster, primary);
+    int port = node_port(cluster->nodes[1]);
+    const char *file = scratch_printf("%s/saved.rdb", scratch_folder());
+    cluster_fill(cluster, "key:", KEYS);
+    wait_until(20000, node_in_sync(replica, primary));
+    node_expect(replica, "OK", "SAVE");
+    node_kill(replica);
+    node_add_config(replica, "masterauth wrong\n");
+    node_restart(replica);
+    cluster_fill(cluster, "more:", MORE_KEYS);
+    node_expect(primary, "OK", "SAVE");
+    const char *id = restart_without_nodes_conf(primary);
+    cr_assert_eq(
+        add_again(port, "slots-not-served", "problem", id, primary), 1, "%s", slotctl_output);
+    cr_expect(slotctl_printed("slotctl restore FILE --missing"), "%s", slotctl_output);
+
+    cr_assert_eq(rename(node_path(primary, "dump.rdb"), file), 0);
+    node_expect(primary, "OK", "FLUSHALL");
+    cr_assert_eq(
+        add_again(port, "slots-not-served", "problem", id, primary), 0, "%s", slotctl_output);
+    cluster_wait_ok(cluster, 60000);
+    cr_expect_eq(slotctl("-p %d --yes restore %s --missing", port, file), 0, "%s", slotctl_output);
+    cr_expect_eq(cluster_count_wrong(cluster, "more:", MORE_KEYS), 0);
+}
+
 static void expect_primary_to_keep_its_keys(struct cluster *cluster)
 {
     enum { KEYS = 200 };
