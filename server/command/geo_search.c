@@ -38,9 +38,9 @@ struct geo_search {
     enum geo_search_kind kind;
     bool may_store; /* STORE and STOREDIST are allowed */
     struct key key;
-    bool exists; /* the key */
+    bool exists;            /* the key */
     struct geo_shape shape; /* its vertices are owned */
-    unsigned options; /* enum geo_search_option */
+    unsigned options;       /* enum geo_search_option */
     enum geo_search_order order;
     int64_t count; /* 0: all */
     int store;     /* the argument that names the key for the result; 0: none */

@@ -13,11 +13,11 @@
 struct stream_add_args {
     struct stream_trim trim;
     enum stream_references references;
-    int value_at;   /* the argument with the length or ID to trim to; 0: none */
-    int id_at;      /* XADD: the argument with the ID of the new entry */
-    bool limited;   /* LIMIT was given */
-    bool no_stream; /* NOMKSTREAM: do not create the stream */
-    struct bytes producer, iid;          /* of IDMP and IDMPAUTO; empty: none */
+    int value_at;               /* the argument with the length or ID to trim to; 0: none */
+    int id_at;                  /* XADD: the argument with the ID of the new entry */
+    bool limited;               /* LIMIT was given */
+    bool no_stream;             /* NOMKSTREAM: do not create the stream */
+    struct bytes producer, iid; /* of IDMP and IDMPAUTO; empty: none */
     char auto_iid[STREAM_IDMP_AUTO_LEN]; /* `iid` points here with IDMPAUTO */
 };
 

@@ -25,8 +25,8 @@ enum block_nothing { BLOCK_NULL_ARRAY, BLOCK_NULL };
 struct block_wish {
     const int *positions; /* of the keys in argv */
     int count;
-    enum type_id type;  /* the command is tried again for a key that has this type */
-    bool also_gone;     /* and for one that was removed or has another type (XREADGROUP) */
+    enum type_id type; /* the command is tried again for a key that has this type */
+    bool also_gone;    /* and for one that was removed or has another type (XREADGROUP) */
     bool polls; /* and about ten times per second, because time alone can end the wait (CLAIM) */
     int64_t timeout_ms; /* 0: none */
     enum block_nothing nothing;

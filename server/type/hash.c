@@ -201,8 +201,8 @@ static void hash_note_expiry(struct hash *hash, uint64_t number, int64_t before,
 }
 
 /* Gives an item, found for a change, another value or expiry. The value may be its own one. */
-static void hash_change_item(struct hash *hash, uint64_t number, struct dict_item *item,
-    struct bytes value, int64_t expiry)
+static void hash_change_item(
+    struct hash *hash, uint64_t number, struct dict_item *item, struct bytes value, int64_t expiry)
 {
     struct dict *dict = hash_dict(hash);
     struct hash_item old = hash_item_read(item);

@@ -39,7 +39,7 @@ struct hash hash_from_listpack(struct listpack *pack);
 /* The dictionary of ENCODING_HASHTABLE. */
 struct dict *hash_dict(const struct hash *hash);
 
-size_t hash_count(const struct hash *hash); /* of fields, hidden ones included */
+size_t hash_count(const struct hash *hash);         /* of fields, hidden ones included */
 size_t hash_visible_count(const struct hash *hash); /* looks at all if one may be hidden */
 /* False: there is no such field. The value is valid until the next change, or is in scratch
  * (NUMBER_TEXT_MAX bytes). */

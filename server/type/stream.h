@@ -38,7 +38,7 @@ struct stream {
     struct stream_id last_id; /* the highest ID that was ever added */
     struct stream_id first_id;
     struct stream_id max_deleted_id;
-    size_t pack_memory; /* bytes of all listpacks */
+    size_t pack_memory;       /* bytes of all listpacks */
     struct stream_idmp *idmp; /* owned; NULL until it is first needed: see stream_idmp.h */
 };
 

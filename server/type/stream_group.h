@@ -27,10 +27,10 @@ struct stream_consumer {
 struct stream_group {
     char *name; /* owned */
     size_t name_len;
-    struct stream_id last_id;           /* of the last delivered entry */
-    int64_t entries_read;               /* or STREAM_ENTRIES_READ_UNKNOWN */
-    struct idmap pending;               /* struct stream_pending */
-    int64_t oldest_ms; /* nothing that can be claimed was delivered before this Unix time */
+    struct stream_id last_id; /* of the last delivered entry */
+    int64_t entries_read;     /* or STREAM_ENTRIES_READ_UNKNOWN */
+    struct idmap pending;     /* struct stream_pending */
+    int64_t oldest_ms;        /* nothing that can be claimed was delivered before this Unix time */
     struct stream_consumer **consumers; /* owned; sorted by name */
     size_t consumer_count;
     struct stream_consumer **by_number; /* NULL for a number that is not used */

@@ -29,7 +29,7 @@ bool expect_finding_look(int port, const char *kind, const char *severity,
 /* Waits until there is no finding of this kind, for notes. */
 #define expect_over(port, kind)                                                                    \
     cr_expect(wait_for(FINDING_LIMIT_MS,                                                           \
-                  slotctl("-p %d check --json", port) != 3 && !slotctl_printed("\"" kind "\"")),    \
+                  slotctl("-p %d check --json", port) != 3 && !slotctl_printed("\"" kind "\"")),   \
         "%s", slotctl_output)
 
 /* Waits until no finding is left but notes. */
