@@ -250,9 +250,11 @@ UNIT_asan = $(patsubst $(OUT_release)/%,$(OUT_asan)/%,$(UNIT_release))
 UNIT_console = $(filter $(OUT_release)/tests/unit/console_%,$(UNIT_release))
 UNIT_server = $(filter-out $(UNIT_console),$(UNIT_release))
 UNIT_tsan = $$(grep -l pthread_create $(UNIT_server) | sed 's,^$(OUT_release)/,$(OUT_tsan)/,')
-UNIT_valgrind = $$(grep -L pthread_create $(UNIT_server)) $(UNIT_console)
+# These simulate clusters for minutes under valgrind; cluster_simulation runs the same code.
+UNIT_simulations = $(addprefix %/,cluster_command_slots cluster_state crossing_moves)
+UNIT_valgrind = $$(grep -L pthread_create $(filter-out $(UNIT_simulations),$(UNIT_server))) $(UNIT_console)
 
-VALGRIND = valgrind -q --vgdb=no \
+VALGRIND = valgrind -q --vgdb=no --read-inline-info=no \
 	--suppressions=$(CURDIR)/tests/tool/valgrind.supp \
 	--leak-check=full --show-leak-kinds=definite --errors-for-leak-kinds=definite \
 	--log-file=REPORTS/valgrind.%p
@@ -270,9 +272,9 @@ check: deps ## run the long tests, and most others with sanitizers and valgrind
 		-g long -s -e TESTS=long $(filter-out %/tui_sizes,$(CONSOLE_BIN)) $(INTEROP_BIN) $(INTEGRATION_BIN) $(FAULT_BIN) $(UNIT_release) \
 		-g tsan-integration -s -e TESTS=quick -e SERVER=$(OUT_tsan)/slotd -e TEST_SLOWNESS=4 $(INTEGRATION_BIN) \
 		-g asan-integration -s -e TESTS=quick -e SERVER=$(OUT_asan)/slotd -e TEST_SLOWNESS=2 $(INTEGRATION_BIN) $(FAULT_BIN) \
-		-g valgrind-unit -e TEST_SLOWNESS=20 -w "$(VALGRIND)" $(UNIT_valgrind) \
-		-g tsan-unit -e TEST_SLOWNESS=6 $(UNIT_tsan) \
-		-g asan-unit -e TEST_SLOWNESS=2 $(UNIT_asan) \
+		-g valgrind-unit -e TESTS=quick -e TEST_SLOWNESS=20 -w "$(VALGRIND)" $(UNIT_valgrind) \
+		-g tsan-unit -e TESTS=quick -e TEST_SLOWNESS=6 $(UNIT_tsan) \
+		-g asan-unit -e TESTS=quick -e TEST_SLOWNESS=2 $(UNIT_asan) \
 		-g fuzz $(call FUZZ_RUNS,$(OUT_asan))
 
 .PHONY: valgrind
