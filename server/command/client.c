@@ -228,8 +228,7 @@ static const struct command client_subcommands[] = {
         .args = ARGS(CHOICE("mode", 0, yes_no))),
     ROW("capa", client_command_capa, -3, ANYONE | CMD_ALLOW_BUSY, "8.0.0", "O(1)",
         "Announces capabilities of this client. With `redirect`, a replica outside a cluster "
-        "answers "
-        "reads and writes with -REDIRECT and the address of its primary",
+        "answers reads and writes with -REDIRECT and the address of its primary",
         .args = ARGS(ARG_MANY("capability", ARG_STRING))),
     ROW("getredir", client_command_getredir, 2, ANYONE, "6.0.0", "O(1)",
         "Returns the ID of the client that gets the invalidations of this connection"),
