@@ -187,6 +187,8 @@ static bool plan_repair_finds_keys(const struct repair *repair)
         const struct model_node *node = model->nodes[i];
         if (node->replica || model_node_is_lost(node))
             continue;
+        if (repair->uncounted && !plan_repair_has_all(repair, &node->counted))
+            return true; /* decided after the count */
         int64_t keys = plan_repair_count_keys(node, slots);
         found += keys;
         if (node->slot_count > 0 && node->figures.keys > keys) {

@@ -428,6 +428,23 @@ Test(tui_views, events_are_kept_when_the_disk_has_room_again)
     quit(terminal);
 }
 
+/* Keys of slots without an owner are only counted once the user asks for the plan. Until then, they
+ * must not be reported as missing. */
+Test(tui_views, slots_without_an_owner_get_a_safe_repair_if_their_keys_are_there)
+{
+    struct cluster *cluster = cluster_start(3, 0, "%s", "");
+    struct node *owner = cluster_owner_of_slot(cluster, 0);
+    cluster_fill(cluster, "key:", 300);
+    struct terminal *terminal = open_view(cluster, "1", "300 keys");
+    node_expect(owner, "OK", "CLUSTER DELSLOTSRANGE 0 4999");
+    for (int i = 0; i < 3; i++)
+        if (cluster->nodes[i] != owner)
+            node_expect(cluster->nodes[i], "*", "CLUSTER DELSLOTSRANGE 0 4999");
+    terminal_wait(terminal, SHOW_MS, "slots 0-4999 have no owner");
+    press(terminal, "Enter", "Repair it: show the plan");
+    press(terminal, "Enter", "becomes the owner of slots 0-4999");
+}
+
 /* Closes the page that is open, and opens that of changes since before the dashboard began. */
 static bool shows_change(struct terminal *terminal, const char *text)
 {
