@@ -21,9 +21,9 @@ enum {
     FILES = 16,     /* it changes only files of this machine */
 };
 
-/* In the arguments, {primary}, {replica}, {empty} and {other} are addresses of nodes, {single} that
- * of a server outside of clusters, {free} is the first of six free ports, {rdb} an RDB file, and
- * {folder} has a file "script" and a node's folder. */
+/* In the arguments, {primary}, {replica}, {empty}, {other} and {third} are addresses of nodes,
+ * {single} is that of a standalone server, {free} is the first of six free ports, {rdb} is an RDB
+ * file, and {folder} has a file "script" and a node's folder. */
 static const struct row {
     const char *command, *arguments;
     unsigned flags;
@@ -31,7 +31,7 @@ static const struct row {
     { "status", "", READER },
     { "check", "", READER },
     { "fix", "", 0 },
-    { "create", "{empty} {other} {single}", 0 },
+    { "create", "{empty} {other} {third}", 0 },
     { "add", "{empty}", 0 },
     { "remove", "{replica}", 0 },
     { "replace", "{replica} {empty}", 0 },
@@ -104,7 +104,7 @@ Test(every_command, wrong_usage)
 }
 
 static const char *const places[] = { "{primary}", "{replica}", "{empty}", "{other}", "{single}",
-    "{folder}", "{free}", "{rdb}" };
+    "{folder}", "{free}", "{rdb}", "{third}" };
 enum { PLACES = sizeof places / sizeof *places };
 
 /* The row's arguments with the places filled in. */
@@ -122,7 +122,7 @@ static const char *fill_in(const struct row *row, const char *const values[PLACE
 static void check_no_connection(const struct row *row, void *context)
 {
     const char *const closed[PLACES] = { "127.0.0.1:1", "127.0.0.1:2", "127.0.0.1:3", "127.0.0.1:4",
-        "127.0.0.1:5", scratch_folder(), "6", "" };
+        "127.0.0.1:5", scratch_folder(), "6", "", "127.0.0.1:7" };
     if (row->flags & LOCAL)
         return;
     json_t *document = slotctl_json(
@@ -221,13 +221,13 @@ static struct run start_run(void)
     static const char config[] = "cluster-enabled yes\n";
     struct cluster *cluster = cluster_start(3, 1, "%s", "");
     const char *folder = scratch_printf("%s/every", scratch_folder());
-    struct node *single = node_start(config);
+    struct node *single = node_start("%s", "");
     node_expect(single, "OK", "SAVE");
     struct run run = { .cluster = cluster,
         .values = { node_address(cluster->nodes[0]), node_address(cluster->nodes[3]),
             node_address(node_start(config)), node_address(node_start(config)),
             node_address(single), folder, scratch_printf("%d", port_reserve_row(6)),
-            node_path(single, "dump.rdb") } };
+            node_path(single, "dump.rdb"), node_address(node_start(config)) } };
     cr_assert_eq(shell_run(SLOTCTL_LIMIT_MS, NULL,
                      "mkdir -p %s/7001 && touch %s/7001/node.conf && echo exec SET dry run "
                      ">%s/script",
