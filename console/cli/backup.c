@@ -452,8 +452,8 @@ const struct cli_command backup_command = {
         "file is a point-in-time snapshot, but the snapshots of two shards may be seconds apart. "
         "The user must be allowed to run PSYNC and REPLCONF.\n"
         "If slots move during the backup, it starts over, up to three times. An existing backup is "
-        "never overwritten. A directory without backup.json holds an incomplete backup; running "
-        "the same command again starts over. slotctl restore DIR restores the keys into a cluster "
+        "never overwritten. A directory without backup.json holds an incomplete backup; run the "
+        "same command again to replace it. Use slotctl restore DIR to load the keys into a cluster "
         "of any size.",
     .examples = { { "slotctl -p 7001 backup /backup/$(date +%F)",
         "Saves each day's backup in a separate directory." } },

@@ -50,7 +50,7 @@ static bool plan_rebalance_read_loads(
         loads[s] = 1;
     if (sum == 0 && plan->by != PLAN_BY_SLOTS) {
         plan->by = PLAN_BY_SLOTS;
-        plan_note(plan, "there are no keys yet, so the number of slots is balanced instead");
+        plan_note(plan, "there are no keys yet, so the plan balances by slot count instead");
     }
     return true;
 }
@@ -215,7 +215,7 @@ static void plan_rebalance_write_summary(const struct plan *plan, struct buffer 
         return;
     }
     if (count == 0) {
-        buffer_printf(out, "nothing to do: no move would balance the %s better", what);
+        buffer_printf(out, "nothing to do: no move would spread the %s more evenly", what);
         return;
     }
     for (size_t i = 0; i < plan->node_count; i++)

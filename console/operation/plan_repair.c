@@ -173,9 +173,9 @@ static int64_t plan_repair_count_keys(const struct model_node *node, const struc
     return keys;
 }
 
-/* Whether all nodes together have about as many keys of the slots as of others. If not, a node that
- * was forgotten has them (CLUSTER FORGET), and may be running: nobody tells of it, and it deletes
- * its keys when it hears of another owner. */
+/* Whether the known nodes hold a plausible number of keys in these slots, compared with the other
+ * slots. If not, the keys may be on a running node that was removed with CLUSTER FORGET. No other
+ * node lists it, and it would delete the keys once the slots had another owner. */
 static bool plan_repair_finds_keys(const struct repair *repair)
 {
     enum { FEW = 20, SHARE = 4 };
@@ -188,7 +188,7 @@ static bool plan_repair_finds_keys(const struct repair *repair)
         if (node->replica || model_node_is_lost(node))
             continue;
         if (repair->uncounted && !plan_repair_has_all(repair, &node->counted))
-            return true; /* decided after the count */
+            return true; /* checked again once the keys have been counted */
         int64_t keys = plan_repair_count_keys(node, slots);
         found += keys;
         if (node->slot_count > 0 && node->figures.keys > keys) {
@@ -203,8 +203,8 @@ static bool plan_repair_finds_keys(const struct repair *repair)
     char why[480];
     snprintf(why, sizeof why,
         "these slots should have about %s keys, but all known nodes together have %s. If the keys "
-        "are on a forgotten node, it would delete them: make it rejoin first, with slotctl -h "
-        "THAT_NODE fix",
+        "are on a forgotten node, assigning the slots would delete them. Rejoin that node first "
+        "with slotctl -h THAT_NODE fix",
         format_count(&most, expected), format_count(&few, found));
     if (plan_repair_accepts_all(repair))
         plan_note(repair->plan, "about %s keys of these slots are lost",
