@@ -24,12 +24,18 @@ static int redis_api_raise(lua_State *L, const char *text)
 
 /* ---- Commands ---- */
 
+/* Room for the arguments of most commands. */
+struct argument_room {
+    struct bytes words[16];
+};
+
 /* Returns the arguments on the stack as an array. Strings are not copied. The array and the text of
- * numbers are in a userdata, which is left on the stack. NULL: the arguments are wrong, and *error
- * has the reason. */
-static struct bytes *redis_api_read_arguments(lua_State *L, int argc, const char **error)
+ * numbers are in `room` or, if they don't fit, in a userdata that is left on the stack. NULL: the
+ * arguments are wrong, and *error has the reason. */
+static struct bytes *redis_api_read_arguments(
+    lua_State *L, int argc, struct argument_room *room, const char **error)
 {
-    enum { NUMBER = 32, FEW = 8 };
+    enum { NUMBER = 32 };
     if (argc == 0) {
         *error = "Please specify at least one argument for this redis lib call";
         return NULL;
@@ -43,7 +49,8 @@ static struct bytes *redis_api_read_arguments(lua_State *L, int argc, const char
         }
         numbers += type == LUA_TNUMBER;
     }
-    struct bytes *words = lua_newuserdata(L, (size_t)argc * sizeof(*words) + numbers * NUMBER);
+    size_t size = (size_t)argc * sizeof(struct bytes) + numbers * NUMBER;
+    struct bytes *words = size <= sizeof(*room) ? room->words : lua_newuserdata(L, size);
     char *digits = (char *)(words + argc);
     for (int i = 1; i <= argc; i++) {
         if (lua_type(L, i) == LUA_TSTRING) {
@@ -71,7 +78,8 @@ static int redis_api_call_command(lua_State *L, bool raises)
     int argc = lua_gettop(L);
     const char *error = NULL;
     bool counted = false;
-    struct bytes *words = redis_api_read_arguments(L, argc, &error);
+    struct argument_room room;
+    struct bytes *words = redis_api_read_arguments(L, argc, &room, &error);
     if (words && (!run || vm->loading))
         error = "redis.call() can only be called inside a script invocation";
     if (!error) {
@@ -105,7 +113,8 @@ static int redis_api_acl_check_cmd(lua_State *L)
     const char *error = NULL;
     struct script_run *run = vm_of(L)->run;
     int argc = lua_gettop(L);
-    struct bytes *words = redis_api_read_arguments(L, argc, &error);
+    struct argument_room room;
+    struct bytes *words = redis_api_read_arguments(L, argc, &room, &error);
     int allowed = error || !run ? -1 : run->host->may_run(run, words, argc);
     if (!error && allowed < 0)
         error = "Invalid command passed to redis.acl_check_cmd()";

@@ -11,7 +11,8 @@
 enum {
     HOOK_COUNT = 1024, /* VM instructions between two calls of the hook, at most */
     TICK_US = 1000,
-    LARGE = 256 * 1024, /* bytes; instructions that allocate more are slow */
+    UNCOUNTED_MAX = 4096, /* bytes */
+    LARGE = 256 * 1024,   /* bytes; instructions that allocate more are slow */
     /* An instruction that compares two strings reads as much as all scripts use, at most. For each
      * so many bytes the hook comes more often. */
     HOOK_MEMORY = 16 * 1024 * 1024,
@@ -26,12 +27,19 @@ size_t vm_memory(enum vm_kind kind)
 
 static void vm_hook(lua_State *L, lua_Debug *event);
 
+/* All workers share the counter, so updating it for each allocation would be slow. */
+static void vm_count_memory(struct vm *vm)
+{
+    atomic_fetch_add_explicit(&memory[vm->kind], (size_t)vm->uncounted, memory_order_relaxed);
+    vm->uncounted = 0;
+}
+
 static void *vm_allocate(void *arg, void *old, size_t old_size, size_t size)
 {
     struct vm *vm = arg;
     void *now = NULL;
     if (size > 0) {
-        now = realloc(old, size);
+        now = old ? realloc(old, size) : malloc(size); /* jemalloc's malloc is much faster */
         if (!now)
             return NULL; /* Lua then raises "not enough memory" */
         if (size > LARGE && vm->run && !vm->ending)
@@ -39,7 +47,9 @@ static void *vm_allocate(void *arg, void *old, size_t old_size, size_t size)
     } else {
         free(old);
     }
-    atomic_fetch_add_explicit(&memory[vm->kind], size - old_size, memory_order_relaxed);
+    vm->uncounted += (ptrdiff_t)(size - old_size);
+    if (vm->uncounted > UNCOUNTED_MAX || vm->uncounted < -UNCOUNTED_MAX)
+        vm_count_memory(vm);
     return now;
 }
 
@@ -380,5 +390,6 @@ void vm_destroy(struct vm *vm)
 {
     lua_gc(vm->L, LUA_GCCOLLECT, 0); /* ends a collection that has begun: lua_close can't */
     lua_close(vm->L);
+    vm_count_memory(vm);
     free(vm);
 }

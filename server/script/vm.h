@@ -26,6 +26,7 @@ struct vm {
     int64_t load_deadline_us; /* when a library must be loaded, monotonic; 0: no limit */
     int64_t watched_us;       /* monotonic time when vm_hook or vm_work last looked at the clock */
     size_t work;              /* steps since then; see vm_work */
+    ptrdiff_t uncounted;      /* bytes allocated, or freed, that vm_memory doesn't include yet */
     bool reloads; /* a library is loaded for its function, and the script must not be killed */
     bool ending;  /* the script has been killed, or loading has timed out */
     bool collector_is_changed; /* by the running script */
@@ -35,7 +36,7 @@ struct vm {
 
 struct vm *vm_create(enum vm_kind kind);
 void vm_destroy(struct vm *vm);
-/* Memory of all states of the kind, in bytes. Any thread. */
+/* Memory of all states of the kind, in bytes, to within 4 KB per state. Any thread. */
 size_t vm_memory(enum vm_kind kind);
 
 static inline struct vm *vm_of(lua_State *L)
