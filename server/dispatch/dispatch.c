@@ -30,12 +30,12 @@
 
 /* Set once by dispatch_init. */
 static bool is_cluster;
-static uint64_t long_ticks; /* 1 ms: after a command that took longer the clock is read again */
+static uint64_t slow_ticks; /* SLOW_REQUEST_US; set by dispatch_init */
 
 void dispatch_init(bool cluster_enabled)
 {
     is_cluster = cluster_enabled;
-    long_ticks = clock_us_to_ticks(1000);
+    slow_ticks = clock_us_to_ticks(SLOW_REQUEST_US);
 }
 
 bool dispatch_is_cluster(void)
@@ -95,6 +95,13 @@ void dispatch_prepare(
 
 /* ---- Running ---- */
 
+static void dispatch_note_slow(const struct call *call, uint64_t us)
+{
+    call->executor->now_is_past |= us > 1000;
+    if (!call->in_exec) /* otherwise it is part of a script or transaction, which is counted */
+        executor_note_slow(call->executor, us);
+}
+
 static uint64_t dispatch_run_call(struct call *call)
 {
     struct executor *executor = call->executor;
@@ -106,7 +113,8 @@ static uint64_t dispatch_run_call(struct call *call)
     if (__builtin_expect(call->wants != DECLARED_SLOTS, 0))
         return 0;
     uint64_t ticks = clock_ticks() - start;
-    executor->now_is_past |= ticks > long_ticks;
+    if (__builtin_expect(ticks > slow_ticks, 0))
+        dispatch_note_slow(call, clock_ticks_to_us(ticks));
     call_journal(call);
     counter_add(&counter->calls, 1);
     counter_add(&counter->ticks, ticks);

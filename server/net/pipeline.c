@@ -46,12 +46,6 @@ struct pipeline {
 };
 
 static _Thread_local struct pipeline own_pipeline; /* of this worker */
-static uint64_t turn_long_ticks;                   /* 1 ms; set by pipeline_init */
-
-void pipeline_init(void)
-{
-    turn_long_ticks = clock_us_to_ticks(1000);
-}
 
 /* ---- Running requests ---- */
 
@@ -126,32 +120,33 @@ static bool pipeline_end_request(struct connection *connection, enum dispatch_re
     return true;
 }
 
-/* A request that runs on a stack of its own, where this struct is: see request/suspension.h. */
+/* What pipeline_run_long exchanges with a request that runs on a stack of its own (see
+ * request/suspension.h). It is valid until the request ends or is first suspended. */
 struct long_request {
-    struct request request;
-    bool is_late; /* this turn has taken long enough: it begins in a later one */
-    struct bytes args[PIPELINE_ARGS];
-    struct request_memory memory; /* of its arguments, once it has been suspended */
-    struct long_request **self;   /* tells pipeline_run_long where this is */
-    enum dispatch_result result;
+    const struct request *request;
+    bool is_late;                  /* the request must begin in a later turn */
+    struct request_memory *memory; /* on that stack: takes over the arguments on suspension */
+    enum dispatch_result result;   /* if it has ended without being suspended */
 };
 
 /* Runs the request. If it has been suspended, nobody waits here for its result any more. */
 static void pipeline_run_suspendable(void *arg)
 {
-    struct long_request *start = arg, own = *start;
-    struct request *request = &own.request;
+    struct long_request *start = arg;
+    struct request own = *start->request, *request = &own;
+    struct request_memory memory = { 0 };
+    struct bytes args[PIPELINE_ARGS];
     struct connection *connection = connection_of(request->session);
     struct executor *executor = request->session->executor;
     if (request->argc <= PIPELINE_ARGS)
-        request->argv = own.args;
-    *own.self = &own;
-    if (own.is_late && suspension_is_possible(executor))
+        request->argv = memcpy(args, request->argv, (size_t)request->argc * sizeof(*args));
+    start->memory = &memory;
+    if (start->is_late && suspension_is_possible(executor))
         suspension_give_way(executor);
     unsigned lease_losses = write_lease_losses();
     int64_t offset = journal_offset(executor->journal);
     enum dispatch_result result = dispatch_run(executor, request);
-    if (!own.memory.input) {
+    if (!memory.input) {
         start->result = result;
         return;
     }
@@ -161,8 +156,8 @@ static void pipeline_run_suspendable(void *arg)
         if (!connection->closing)
             result = dispatch_run(executor, request);
     }
-    free(own.memory.input);
-    free(own.memory.argv);
+    free(memory.input);
+    free(memory.argv);
     if (write_lease_is_broken(lease_losses))
         output_close_writer(connection, offset);
     connection_want_run(connection); /* the requests behind it */
@@ -172,19 +167,16 @@ static void pipeline_run_suspendable(void *arg)
 static bool pipeline_run_long(
     const struct request *request, size_t end, enum dispatch_result *result)
 {
-    struct worker *worker = connection_of(request->session)->worker;
-    struct long_request start = { .request = *request }, *own;
-    start.is_late = clock_ticks() - worker->turn_ticks > turn_long_ticks &&
-                    worker->executor->suspended < LATE_MAX;
     struct connection *connection = connection_of(request->session);
-    start.self = &own;
-    if (request->argc <= PIPELINE_ARGS)
-        memcpy(start.args, request->argv, (size_t)request->argc * sizeof(*start.args));
+    struct executor *executor = request->session->executor;
+    struct long_request start = { request,
+        .is_late = executor->slow_us >= SLOW_TURN_US && executor->suspended < LATE_MAX };
     if (suspension_run(request->session, pipeline_run_suspendable, &start)) {
         *result = start.result;
         return true;
     }
-    input_leave_to_request(connection, end, &own->memory);
+    executor_note_slow(executor, SLOW_TURN_US);
+    input_leave_to_request(connection, end, start.memory);
     return false;
 }
 
@@ -373,7 +365,7 @@ void pipeline_run_ready(struct worker *worker)
     write_lease_check(worker->executor->now);
     worker->turn_offset = journal_offset(worker->executor->journal);
     worker->lease_losses = write_lease_losses();
-    worker->turn_ticks = clock_ticks();
+    worker->executor->slow_us = 0;
     turn_begin(worker->executor->turn);
     for (size_t i = 0; i < ready->count; i++)
         pipeline_parse(worker, &own_pipeline, ready->items[i]);

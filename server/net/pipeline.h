@@ -5,8 +5,6 @@
 
 struct worker;
 
-void pipeline_init(void); /* before any thread */
-
 /* Runs the requests of the connections on the worker's list `ready`, in one turn, and empties the
  * list. Those that are suspended go on by themselves. */
 void pipeline_run_ready(struct worker *worker);

@@ -530,7 +530,6 @@ static void worker_info_cpu(struct buffer *out)
 bool workers_open(const struct workers_config *config, struct error *error)
 {
     shared = *config;
-    pipeline_init();
     info_register("clients", worker_info_clients);
     info_register("stats", worker_info_stats);
     info_register("threads", worker_info_threads);

@@ -130,6 +130,7 @@ struct executor {
     unsigned suspended;            /* requests */
 
     bool now_is_past; /* a command took long: `now` is read again before the next one */
+    uint64_t slow_us; /* what slow requests have taken in this turn: see executor_note_slow */
 
     unsigned index;              /* of executor_at */
     atomic_size_t client_memory; /* bytes of its clients: see client_memory.h; read by any thread */
@@ -187,6 +188,16 @@ struct executor {
     unsigned free_script_count;
     void *worker; /* of net/ */
 };
+
+enum { SLOW_REQUEST_US = 20, SLOW_TURN_US = 1000 };
+
+/* Counts a request that took longer than SLOW_REQUEST_US. Once such requests add up to
+ * SLOW_TURN_US, scripts begin in a later turn. That costs more than running a short script, so one
+ * request counts for half of it at most: the thread may only have been preempted. */
+static inline void executor_note_slow(struct executor *executor, uint64_t us)
+{
+    executor->slow_us += us < SLOW_TURN_US / 2 ? us : SLOW_TURN_US / 2;
+}
 
 /* Reads `now` again, within a turn, after a command that took long. It never goes back. */
 void executor_read_clock(struct executor *executor);
