@@ -8,7 +8,7 @@ enum {
     FIX_ACCEPT_LOSS,
     REPAIRS_MAX = 1000,
     LONG_MS = 5500, /* as long as cli_find_all waits */
-    OVER_MS = 3000, /* some figures are measured once a second */
+    OVER_MS = 3000, /* some figures are measured once per second */
 };
 
 struct fix {

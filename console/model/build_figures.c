@@ -206,7 +206,7 @@ static void build_start_rates(struct model_node *node, int64_t now)
 }
 
 /* How many requests can have come from replicas and from the primary. Each replica says what it has
- * once a second, and a primary sends its replicas PING, at most as often. */
+ * once per second, and a primary sends its replicas PING, at most as often. */
 static int64_t build_replication_requests(const struct model_figures *figures, int64_t ms)
 {
     int64_t nodes = figures->replica ? 1 : figures->replicas;

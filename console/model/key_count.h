@@ -8,7 +8,7 @@
 
 struct model_key_count;
 
-/* For model_key_count_start_elsewhere once a minute: costs less than 1 % of a CPU. */
+/* For model_key_count_start_elsewhere once per minute: costs less than 1 % of a CPU. */
 enum { MODEL_KEY_COUNT_NODES = 8 };
 
 /* Starts counting the keys in all slots of the set, and with `bytes` also their memory usage, which

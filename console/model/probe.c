@@ -24,7 +24,7 @@
 #include <string.h>
 
 enum {
-    INTERVAL_NODE_MS = 5, /* for each node: at most 200 nodes a second are polled */
+    INTERVAL_NODE_MS = 5, /* for each node: at most 200 nodes per second are polled */
     OUTDATED_MS = 250, /* at least, between two polls of a node of which others say something new */
     REFUSAL_MS = 250,  /* see probe_try_announced */
     SETTINGS_MS = 30000,       /* between two questions for a node's directives */

@@ -36,7 +36,7 @@ enum operation_file_result operation_file_take(
     unsigned number, struct operation_file **file, struct error *error);
 /* The number by which the user names the operation. */
 unsigned operation_file_number(const struct operation_file *file);
-/* Writes how far the operation is, at most once a second. NULL is fine. */
+/* Writes how far the operation is, at most once per second. NULL is fine. */
 void operation_file_progress(
     struct operation_file *file, const struct operation_progress *progress);
 /* Keeps something small that the operation needs if it is continued, at once. Takes the note over,

@@ -7,7 +7,7 @@
  * and ends when one has everything.
  *
  * The target tells the offset of its last write, and a replica that has reached it has all before.
- * The replicas are asked themselves, because they tell their primary only once a second. WAIT isn't
+ * The replicas are asked themselves, because they tell their primary only once per second. WAIT isn't
  * used: it would hold up the other commands on the connection to the target. */
 #include "common/text.h"
 #include "console/client/client.h"

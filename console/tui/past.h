@@ -24,7 +24,7 @@ void past_play(struct past *past); /* or stops */
 bool past_leave(struct past *past);
 /* Opens a page with what is different since that time (see comparison_read_time). */
 void past_compare(struct past *past, const char *time);
-/* Called once a second. */
+/* Called once per second. */
 void past_tick(struct past *past);
 /* Draws the time that is shown, and the keys, into the last line. Draws nothing in the present. */
 void past_draw(const struct past *past, struct area line);

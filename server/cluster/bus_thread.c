@@ -47,7 +47,7 @@ static struct {
     int64_t unix_start, boot_start;
     struct event *tick;
     int tick_interval;   /* ms */
-    int64_t chores_time; /* when a tick did last what is due once a second */
+    int64_t chores_time; /* when a tick did last what is due once per second */
     pthread_t thread;
     bool reported_ok;          /* the state of the cluster that the hooks were told last */
     bool slots_outdated;       /* a slot's field could not be set: the next view tries again */

@@ -20,7 +20,7 @@ bool nodes_conf_load(
  * on the disk when this returns, and survives a power cut. Without that it survives the end of the
  * process, and nodes_conf_sync() has to follow. On failure the old file is as it was. */
 bool nodes_conf_save(struct nodes_conf *conf, struct bytes text, bool sync, struct error *error);
-/* Syncs the file if it was saved without that; to be called about once a second. May take
+/* Syncs the file if it was saved without that; to be called about once per second. May take
  * milliseconds. */
 bool nodes_conf_sync(struct nodes_conf *conf, struct error *error);
 /* Closes and unlocks the file and frees `conf`; NULL is fine. */

@@ -42,7 +42,7 @@ static int64_t info_time_us(struct timeval time)
     return (int64_t)time.tv_sec * 1000000 + time.tv_usec;
 }
 
-/* Runs ten times a second in worker 0. */
+/* Runs ten times per second in worker 0. */
 static void info_take_samples(struct executor *executor, unsigned worker, unsigned workers)
 {
     struct rusage own;

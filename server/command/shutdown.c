@@ -1,5 +1,5 @@
 /* SHUTDOWN, and how the server shuts down, whoever asks for it. Worker 0 goes through the steps,
- * ten times a second, and never waits in one of them:
+ * ten times per second, and never waits in one of them:
  *
  *   1. With FAILOVER, a replica takes over by a manual failover, or the time for that runs out.
  *      With SAFE, the shutdown fails if this node still has slots.

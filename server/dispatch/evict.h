@@ -2,7 +2,7 @@
  *
  * Before each command a worker checks whether the node is within its limit, which costs a few
  * loads. If it is not, the worker evicts keys itself, under one slot lock at a time, for as long as
- * maxmemory-eviction-tenacity allows. The next commands, and a task that runs ten times a second,
+ * maxmemory-eviction-tenacity allows. The next commands, and a task that runs ten times per second,
  * continue. */
 #ifndef SERVER_DISPATCH_EVICT_H
 #define SERVER_DISPATCH_EVICT_H

@@ -1,4 +1,4 @@
-/* Ten times a second every worker continues through its share of the slots. It looks at the keys of
+/* Ten times per second every worker continues through its share of the slots. It looks at the keys of
  * those slots in which one may have expired, or a field of a hash, and removes what has. As long as
  * it finds much it goes on, up to a share of its time. So many expired keys are removed quickly, and
  * a store whose keys expire much later costs little. */

@@ -10,7 +10,7 @@
  *
  * If a write fails in the middle of a command, the file is truncated to the end of the last
  * complete one. While the disk fails nothing is lost: the journal keeps the bytes, the gate stays
- * closed, and the writer tries again once a second.
+ * closed, and the writer tries again once per second.
  *
  * Except under appendfsync always, the workers write most batches themselves (aof_turn.c), and a
  * second thread runs the fsyncs. This one writes what others append, such as the stream of a
@@ -377,7 +377,7 @@ static size_t aof_writer_write_batch(struct aof *aof)
     return (size_t)(end - start);
 }
 
-/* Once a second. */
+/* Once per second. */
 static void aof_writer_tick(struct aof *aof)
 {
     struct aof_writer *writer = &aof->writer;

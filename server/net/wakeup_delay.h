@@ -26,7 +26,7 @@ struct wakeup_delay {
     uint64_t reads; /* total at the last tick */
 };
 
-/* Decides about the delay, ten times a second in the worker's thread. reads: total number of reads
+/* Decides about the delay, ten times per second in the worker's thread. reads: total number of reads
  * from clients' sockets. */
 void wakeup_delay_tick(struct wakeup_delay *delay, size_t connections, uint64_t reads);
 /* The same with the given times instead of the thread's own. */

@@ -39,7 +39,7 @@ struct worker {
     struct event *alarm;            /* for the time-outs of blocked clients */
     struct mailbox *mailbox;
     struct wakeup_delay delay;
-    struct event *tick;     /* timer: ten times a second, or once or never while it rests */
+    struct event *tick;     /* timer: ten times per second, or once or never while it rests */
     bool rests;             /* see worker_may_rest */
     atomic_bool has_events; /* a client or another thread has sent something since the last turn */
     int64_t tick_time, last_second; /* Unix time of the last tick, in ms and in s */

@@ -109,7 +109,7 @@ bool persistence_rewrite_aof(bool *scheduled, struct error *error)
     return (aof_is_on(aof) || aof_switch_on(error)) && persistence_begin_rewrite(error);
 }
 
-/* ---- Ten times a second ---- */
+/* ---- Ten times per second ---- */
 
 static void persistence_tick(struct executor *executor, unsigned worker, unsigned workers)
 {

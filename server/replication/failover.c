@@ -1,4 +1,4 @@
-/* The steps of a failover, done by worker 0, ten times a second:
+/* The steps of a failover, done by worker 0, ten times per second:
  *
  *   1. Writes of clients are paused.
  *   2. The target, or the first of all replicas, acknowledges the last offset.

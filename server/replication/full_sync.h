@@ -25,7 +25,7 @@ enum full_sync_result full_sync_run(struct primary_socket *socket, struct journa
     const struct stream_position *position, uint64_t generation, bool must_save, int timeout_ms,
     int *database, struct error *error);
 
-/* Ten times a second, always in the same thread, which may be any: a primary that waits while its
+/* Ten times per second, always in the same thread, which may be any: a primary that waits while its
  * snapshot is loaded gets an empty line as a sign of life. */
 void full_sync_tick(void);
 

@@ -1,4 +1,4 @@
-/* Ten times a second, each worker checks its own replicas: one that is silent or lags too far is
+/* Ten times per second, each worker checks its own replicas: one that is silent or lags too far is
  * closed, one that waits long enough gets its snapshot. Worker 0 also does what concerns all
  * replicas: PINGs in the stream, repl-backlog-ttl, min-replicas-to-write. */
 #include "server/replication/replicas.h"
@@ -360,7 +360,7 @@ void replicas_log_lagging(void)
         log_write(LOG_NOTICE, "%zu of %zu replicas are in sync", in_sync, attached);
 }
 
-/* ---- Ten times a second, in each worker ---- */
+/* ---- Ten times per second, in each worker ---- */
 
 /* A connection that has sent only REPLCONF has the limits of a client. */
 static void replicas_check_introduced(struct session *session, int64_t now_unix)
@@ -454,7 +454,7 @@ static void replicas_tick_worker(struct executor *executor, unsigned worker, uns
     pthread_mutex_unlock(&mutex);
 }
 
-/* ---- Ten times a second, in worker 0 ---- */
+/* ---- Ten times per second, in worker 0 ---- */
 
 /* A PING in the stream shows replicas that the connection is alive. While writes are paused for a
  * failover the offset should stand still, so there are only as few PINGs as the replicas' timeout

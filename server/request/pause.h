@@ -23,7 +23,7 @@ bool pause_is_for(enum pause_purpose purpose);
 bool pause_stops_begun_writes(void);
 /* Appends the fields of INFO about pauses, which are Valkey's. now_ms: Unix time. */
 void pause_append_info(struct buffer *out, int64_t now_ms);
-/* Ends the pauses whose time is over. Called about ten times a second. */
+/* Ends the pauses whose time is over. Called about ten times per second. */
 void pause_tick(int64_t now_ms);
 /* Whether requests wait for any purpose. Then nothing may expire or be evicted, either. */
 static inline bool pause_is_on(void)

@@ -9,7 +9,7 @@ struct client_buffers {
     size_t input, output; /* the largest buffer, in bytes */
 };
 
-/* Once a second each worker adds up its own sessions, and ends the round with the result. INFO
+/* Once per second each worker adds up its own sessions, and ends the round with the result. INFO
  * shows the results of all workers. */
 void client_memory_measure(struct session *session, struct client_buffers *sum);
 void client_memory_end_round(const struct executor *executor, const struct client_buffers *sum);

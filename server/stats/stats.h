@@ -24,7 +24,7 @@ static inline unsigned stats_meters_on(void)
 }
 void stats_set_meter(enum stats_meter meter, bool on);
 
-/* Rates over the last 1.6 seconds. stats_tick is called ten times a second, by one thread, and
+/* Rates over the last 1.6 seconds. stats_tick is called ten times per second, by one thread, and
  * returns whether commands have run since the last call. */
 struct stats_rates {
     double commands;            /* per second */

@@ -31,7 +31,7 @@ enum {
     ROWS = 50,
     COLUMNS = 160,
     START_MS = 6000,
-    IDLE_MS = 60000, /* once a minute, the dashboard looks for keys in wrong places */
+    IDLE_MS = 60000, /* once per minute, the dashboard looks for keys in wrong places */
     FAILOVERS = 5,
     FAILOVER_MS = 30000,
     HISTORY_MS = 180000, /* at most, until the history is full */
@@ -153,14 +153,14 @@ static void stand_in_write_nodes(const struct stand_in *all, int self, struct bu
     }
 }
 
-/* Each node has between 80 and 120 commands a second. Some keys come and go: how many there are depends
+/* Each node has between 80 and 120 commands per second. Some keys come and go: how many there are depends
  * on the offset alone, as in a real shard, so that no replica seems to lack some. */
 static void stand_in_write_info(struct stand_in *all, int self, struct buffer *out)
 {
     int64_t now = bench_now_us(), passed = now - all->counted_at[self];
     int shard = self % (all->nodes / 2),
         slots = stand_in_first_slot(all, shard + 1) - stand_in_first_slot(all, shard);
-    int64_t offset = now / 10000; /* grows by 100 a second */
+    int64_t offset = now / 10000; /* grows by 100 per second */
     int more_keys = abs((int)(offset / 20 % 100) - 50);
     all->commands[self] += passed * (80 + rand() % 41) / 1000000;
     all->counted_at[self] = now;
@@ -450,11 +450,11 @@ static void bench_idle(struct program *dashboard, int nodes)
     double percent = (double)cpu * 100 / (double)took;
     long long a_second = (long long)(bytes * 1000000 / took);
     printf(
-        "  while nobody presses a key, for %2d s         %.2f %% of a CPU, %lld bytes a second\n",
+        "  while nobody presses a key, for %2d s         %.2f %% of a CPU, %lld bytes per second\n",
         IDLE_MS / 1000, percent, a_second);
     bench_expect(
         nodes, "% of a CPU while nobody presses a key", percent, nodes == NODES_MAX ? 5 : 0.5);
-    bench_expect(nodes, "bytes a second to the terminal then", (double)a_second, 300);
+    bench_expect(nodes, "bytes per second to the terminal then", (double)a_second, 300);
 }
 
 /* Looks at the list of events, and has it painted from its top again and again (g, Ctrl-L) until it

@@ -437,7 +437,7 @@ Test(clients, idle_clients_have_no_memory_for_replies)
     client_close(client);
 }
 
-/* Asks once a second: more questions keep all workers awake. */
+/* Asks once per second: more questions keep all workers awake. */
 static int64_t number_of_quiet_node(struct client *client, const char *field)
 {
     usleep(1000000); /* the pace of the questions: it waits for nothing */

@@ -518,7 +518,7 @@ Test(long_scripts, a_script_finds_the_same_slots_from_start_to_end)
     node_expect(node, "(nil)", "GET key");
 }
 
-/* It has not read all replies, and its transaction has others in their place. Once a second the
+/* It has not read all replies, and its transaction has others in their place. Once per second the
  * node looks at clients that are slow. */
 Test(long_scripts, a_slow_client_may_run_a_script_in_a_transaction)
 {

@@ -217,7 +217,7 @@ Test(psync_replica, snapshot_may_end_with_a_mark)
 }
 
 /* A redis-server may ignore the first acknowledgements after a full sync, and begins the stream
- * with a later one. So they come often until then, and after that once a second. */
+ * with a later one. So they come often until then, and after that once per second. */
 Test(psync_replica, replica_acknowledges_often_until_the_stream_begins)
 {
     enum { ACKS = 40 };

@@ -11,7 +11,7 @@
 
 enum {
     START = 1700000000, /* seconds since 1970 */
-    NODE_MS = 5,        /* slotctl asks at most 200 nodes a second */
+    NODE_MS = 5,        /* slotctl asks at most 200 nodes per second */
     FAIL_SECONDS = 2,   /* until the others call a node failed */
 };
 

@@ -173,7 +173,7 @@ Test(console_findings, a_replica_that_is_refused_gets_no_full_sync)
     cr_expect_eq(model->nodes[replica]->health, MODEL_LOADING);
 }
 
-/* It tells its primary only once a second how far it is, and a busy host delays it. */
+/* It tells its primary only once per second how far it is, and a busy host delays it. */
 Test(console_findings, a_replica_is_not_behind_by_the_writes_of_some_seconds)
 {
     enum { SECOND = 4 << 20 };

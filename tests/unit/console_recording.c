@@ -16,7 +16,7 @@ static int64_t at(int second)
     return (int64_t)START * SECOND + second * SECOND;
 }
 
-/* Two nodes answer once a second; most of their text stays the same. */
+/* Two nodes answer once per second; most of their text stays the same. */
 static void fill(struct recording *recording, int from, int to)
 {
     char text[4000];
