@@ -326,6 +326,10 @@ fuzz-corpus: ## run the parsers and scripts with the saved inputs of the fuzzers
 bench: all ## compare speed and memory of slotd and redis-server (BENCH_QUICK=1: shorter)
 	tests/bench/run
 
+.PHONY: bench-commands
+bench-commands: all $(OUT_release)/tests/bench/commands ## compare the CPU time of single commands with Valkey's; ONLY=text: the requests that contain it
+	$(OUT_release)/tests/bench/commands
+
 .PHONY: bench-console
 bench-console: all $(BENCH_BIN) ## measure the dashboard: from a key to its paint, and its cost with 6 and 200 nodes
 	$(OUT_release)/tests/bench/console
