@@ -132,6 +132,25 @@ Test(number, floating_point_numbers_are_those_of_redis)
     }
 }
 
+Test(number, decimals_are_rounded_as_strtod_rounds_them)
+{
+    static const char *const ties[] = { "9007199254740993.0", "9007199254740995.00",
+        "9007199254740993.001", "4503599627370496.5", "4503599627370497.5", "9999999999999999999",
+        ".9999999999999999999", "-0.0", "5.", ".5" };
+    unsigned seed = 1;
+    for (size_t i = 0; i < 20000; i++) {
+        char text[32] = "";
+        int len = 2 + rand_r(&seed) % 20;
+        for (int at = 0; at < len; at++)
+            text[at] = (char)('0' + rand_r(&seed) % 10);
+        text[rand_r(&seed) % len] = '.';
+        const char *decimal = i < ROWS(ties) ? ties[i] : text;
+        double value, expected = strtod(decimal, NULL);
+        if (!number_parse_double(bytes_of(decimal), &value) || memcmp(&value, &expected, 8) != 0)
+            cr_assert_fail("%s", decimal);
+    }
+}
+
 Test(number, very_long_floating_point_numbers)
 {
     enum { LONGEST = 6000 };
