@@ -48,6 +48,7 @@ static void hash_set_pairs(struct call *call, bool replies_ok)
     if (wrong)
         return;
     struct hash hash = hash_begin_change(call, &key);
+    hash_expect_fields(&hash, (size_t)call->argc / 2 - 1);
     for (int i = 2; i < call->argc; i += 2)
         added += hash_put_field(&hash, call->argv[i], call->argv[i + 1], EXPIRY_NEVER);
     hash_end_change(call, &key, &hash);
@@ -99,6 +100,7 @@ static void hash_hdel(struct call *call)
         return;
     }
     struct hash hash = hash_begin_change(call, &key);
+    hash_expect_fields(&hash, (size_t)call->argc / 2 - 1);
     for (int i = 2; i < call->argc && hash_count(&hash) > 0; i++)
         removed += hash_remove(&hash, call->argv[i]);
     if (removed > 0) {

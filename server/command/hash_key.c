@@ -20,6 +20,12 @@ void hash_end_change(struct call *call, struct key *key, const struct hash *hash
         store_expect_members(call->store, key->slot, hash_next_expiry(hash));
 }
 
+void hash_expect_fields(struct hash *hash, size_t count)
+{
+    if (count > LISTPACK_FEW && count > (size_t)config_number(CONFIG_HASH_MAX_LISTPACK_ENTRIES))
+        hash_make_table(hash);
+}
+
 bool hash_put_field(struct hash *hash, struct bytes field, struct bytes value, int64_t expiry)
 {
     struct hash_limits limits = { (size_t)config_number(CONFIG_HASH_MAX_LISTPACK_ENTRIES),

@@ -19,6 +19,9 @@ struct hash hash_begin_change(struct call *call, struct key *key);
 void hash_end_change(struct call *call, struct key *key, const struct hash *hash);
 /* Sets a field of a hash that is ready for a change. Returns whether the field is new. */
 bool hash_put_field(struct hash *hash, struct bytes field, struct bytes value, int64_t expiry);
+/* Call before putting `count` fields: converts a listpack that they won't fit into now, instead of
+ * searching it for each of them first. */
+void hash_expect_fields(struct hash *hash, size_t count);
 
 /* To be called before a write command whose effect depends on whether the field is there: if it has
  * expired and is only hidden, it is deleted now, here and on the replicas. So is the key if that was

@@ -62,6 +62,9 @@ static bool zset_key_add_members(
     struct call *call, struct zset_addition *addition, struct zset *zset)
 {
     struct zset_limits limits = zset_key_limits();
+    if (addition->count > LISTPACK_FEW && (size_t)addition->count > limits.entries &&
+        !(addition->conditions & ZSET_PRESENT))
+        zset_enlarge(zset);
     for (int i = 0; i < addition->count; i++) {
         enum zset_outcome outcome = zset_add(zset, addition->members[i * addition->stride],
             addition->scores[i], addition->conditions, &limits, &addition->last_score);

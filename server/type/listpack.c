@@ -176,6 +176,8 @@ static size_t listpack_element_len(const unsigned char *at)
 
 size_t listpack_element_total(const unsigned char *at)
 {
+    if ((at[0] & 0xc0) == STRING_6) /* the most common one */
+        return (size_t)(at[0] & 0x3f) + 2;
     size_t len = listpack_element_len(at);
     return len + listpack_backlen_size(len);
 }
@@ -385,34 +387,46 @@ struct bytes listpack_get(const unsigned char *at, char *scratch)
     return listpack_text(at);
 }
 
-/* Equal strings have equal encodings, unless the listpack was made by someone else, who may have
- * stored "5" as a string. */
-static bool listpack_is_element(
-    const unsigned char *at, const struct listpack_element *wanted, struct bytes value)
+/* What is searched for. */
+struct listpack_wanted {
+    struct bytes text;
+    bool is_integer;
+    int64_t integer;
+};
+
+static struct listpack_wanted listpack_want(struct bytes value)
 {
-    if (listpack_is_integer(at) && wanted->text.len > 0)
-        return false;
-    if (at[0] == wanted->head[0] && memcmp(at, wanted->head, wanted->head_len) == 0)
-        return wanted->text.len == 0 ||
-               memcmp(at + wanted->head_len, wanted->text.data, wanted->text.len) == 0;
-    char scratch[NUMBER_TEXT_MAX];
-    return bytes_equal(listpack_get(at, scratch), value);
+    struct listpack_wanted wanted = { .text = value };
+    wanted.is_integer = value.len > 0 && value.len <= 20 && number_parse(value, &wanted.integer);
+    return wanted;
+}
+
+/* A listpack that another server has made may have "5" as a string. Similar names tend to differ at
+ * the end, so the last byte is compared first. */
+static inline bool listpack_is_wanted(const unsigned char *at, const struct listpack_wanted *wanted)
+{
+    int64_t integer;
+    if (listpack_is_integer(at))
+        return wanted->is_integer && listpack_get_integer(at, &integer) &&
+               integer == wanted->integer;
+    struct bytes text = listpack_text(at);
+    size_t len = wanted->text.len;
+    return text.len == len && (len == 0 || (text.data[len - 1] == wanted->text.data[len - 1] &&
+                                               memcmp(text.data, wanted->text.data, len) == 0));
 }
 
 bool listpack_is(const unsigned char *at, struct bytes value)
 {
-    struct listpack_element wanted;
-    listpack_encode(&wanted, value);
-    return listpack_is_element(at, &wanted, value);
+    struct listpack_wanted wanted = listpack_want(value);
+    return listpack_is_wanted(at, &wanted);
 }
 
 const unsigned char *listpack_find(
     const struct listpack *pack, const unsigned char *at, struct bytes value, unsigned skip)
 {
-    struct listpack_element wanted;
-    listpack_encode(&wanted, value);
+    struct listpack_wanted wanted = listpack_want(value);
     while (at) {
-        if (listpack_is_element(at, &wanted, value))
+        if (listpack_is_wanted(at, &wanted))
             return at;
         at = listpack_next(pack, at);
         for (unsigned i = 0; at && i < skip; i++)

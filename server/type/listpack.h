@@ -18,6 +18,11 @@
 
 #define LISTPACK_BYTES_MAX (UINT32_C(1) << 30)
 
+/* A command that adds more elements than this, and than a listpack may have, converts it first: it
+ * would search the listpack for each of them. With fewer, that costs little, and the listpack stays
+ * if most of them are duplicates. */
+enum { LISTPACK_FEW = 32 };
+
 struct listpack {
     unsigned char bytes[1];
 };
