@@ -41,26 +41,65 @@ const unsigned char *zset_pack_find(const struct listpack *pack, struct bytes me
     return listpack_find(pack, listpack_first(pack), member, 1);
 }
 
-/* ---- Insert ---- */
+/* ---- Searching by score ---- */
 
 static const unsigned char *zset_pack_next(const struct listpack *pack, const unsigned char *at)
 {
     return listpack_next(pack, listpack_next(pack, at));
 }
 
-/* The first member that belongs after this one, or NULL. */
-static const unsigned char *zset_pack_find_first_behind(
-    const struct listpack *pack, struct bytes member, double score)
+static const unsigned char *zset_pack_previous(const struct listpack *pack, const unsigned char *at)
 {
-    char scratch[NUMBER_TEXT_MAX];
-    const unsigned char *at = listpack_first(pack);
-    for (; at; at = zset_pack_next(pack, at)) {
-        double there = zset_pack_score(pack, at);
-        if (there > score ||
-            (there == score && bytes_compare(listpack_get(at, scratch), member) > 0))
-            return at;
+    at = listpack_previous(pack, at);
+    return at ? listpack_previous(pack, at) : NULL;
+}
+
+/* A member (NULL: the end), and its rank. */
+struct zset_pack_place {
+    const unsigned char *at;
+    size_t rank;
+};
+
+typedef bool zset_pack_before_fn(const void *arg, const unsigned char *member, double score);
+
+/* The first member from `place` on for which `before` is false. Skipping a member is much cheaper
+ * than parsing its score, so this is a binary search. */
+static inline struct zset_pack_place zset_pack_search(const struct listpack *pack,
+    struct zset_pack_place place, zset_pack_before_fn *before, const void *arg)
+{
+    for (size_t end = listpack_count(pack) / 2; place.rank < end;) {
+        size_t middle = place.rank + (end - place.rank) / 2;
+        const unsigned char *at = place.at;
+        for (size_t rank = place.rank; rank < middle; rank++)
+            at = zset_pack_next(pack, at);
+        if (before(arg, at, zset_pack_score(pack, at)))
+            place = (struct zset_pack_place){ zset_pack_next(pack, at), middle + 1 };
+        else
+            end = middle;
     }
-    return NULL;
+    return place;
+}
+
+/* ---- Insert ---- */
+
+static bool zset_pack_is_before(const void *arg, const unsigned char *member, double score)
+{
+    const struct zset_element *added = arg;
+    char scratch[NUMBER_TEXT_MAX];
+    if (score != added->score)
+        return score < added->score;
+    return bytes_compare(listpack_get(member, scratch), added->member) < 0;
+}
+
+/* The first member that belongs after the added one, or NULL. Members often arrive in order. */
+static const unsigned char *zset_pack_find_first_behind(
+    const struct listpack *pack, const struct zset_element *added)
+{
+    const unsigned char *last = listpack_seek(pack, -2);
+    if (!last || zset_pack_is_before(added, last, zset_pack_score(pack, last)))
+        return NULL;
+    struct zset_pack_place first = { listpack_first(pack), 0 };
+    return zset_pack_search(pack, first, zset_pack_is_before, added).at;
 }
 
 struct listpack *zset_pack_insert(struct listpack *pack, struct bytes member, double score)
@@ -69,23 +108,31 @@ struct listpack *zset_pack_insert(struct listpack *pack, struct bytes member, do
     int64_t whole;
     size_t len = zset_pack_is_whole_number(score, &whole) ? number_format(text, whole)
                                                           : number_format_double(text, score);
-    const unsigned char *at = zset_pack_find_first_behind(pack, member, score), *added;
+    const struct zset_element element = { .member = member, .score = score };
+    const unsigned char *at = zset_pack_find_first_behind(pack, &element), *added;
     pack = listpack_insert(pack, at, member, &added);
     return listpack_insert(pack, listpack_next(pack, added), (struct bytes){ text, len }, NULL);
 }
 
 /* ---- Ranges ---- */
 
+static bool zset_pack_score_is_below(const void *range, const unsigned char *member, double score)
+{
+    return zset_score_is_below(range, score);
+}
+
+static bool zset_pack_score_is_not_above(
+    const void *range, const unsigned char *member, double score)
+{
+    return !zset_score_is_above(range, score);
+}
+
 struct zset_span zset_pack_scores(const struct listpack *pack, const struct zset_score_range *range)
 {
-    struct zset_span span = { 0, 0 };
-    const unsigned char *at = listpack_first(pack);
-    for (; at && zset_score_is_below(range, zset_pack_score(pack, at)); span.first++)
-        at = zset_pack_next(pack, at);
-    span.end = span.first;
-    for (; at && !zset_score_is_above(range, zset_pack_score(pack, at)); span.end++)
-        at = zset_pack_next(pack, at);
-    return span;
+    struct zset_pack_place first = { listpack_first(pack), 0 };
+    first = zset_pack_search(pack, first, zset_pack_score_is_below, range);
+    return (struct zset_span){ first.rank,
+        zset_pack_search(pack, first, zset_pack_score_is_not_above, range).rank };
 }
 
 bool zset_member_is_below(const struct zset_lex_range *range, struct bytes member)
@@ -136,13 +183,11 @@ struct zset_span zset_pack_members(
             at = zset_pack_next(pack, at);
         return span;
     }
-    span.end = count;
-    while (span.end > 0 && zset_pack_is_above(range, listpack_seek(pack, (long)(span.end - 1) * 2)))
-        span.end--;
-    span.first = span.end;
-    while (span.first > 0 &&
-           !zset_pack_is_below(range, listpack_seek(pack, (long)(span.first - 1) * 2)))
-        span.first--;
+    const unsigned char *at = last;
+    for (span.end = count; at && zset_pack_is_above(range, at); span.end--)
+        at = zset_pack_previous(pack, at);
+    for (span.first = span.end; at && !zset_pack_is_below(range, at); span.first--)
+        at = zset_pack_previous(pack, at);
     return span;
 }
 
