@@ -172,30 +172,6 @@ static void list_linsert(struct call *call)
     reply_integer(call->reply, (int64_t)list_from_entry(key.entry)->count);
 }
 
-/* Removes up to `most` elements that equal the value, from the head on or from the tail on. Returns
- * how many were removed. */
-static size_t list_remove_equal(
-    struct list *list, struct bytes value, uint64_t most, bool from_head)
-{
-    struct list_cursor cursor;
-    size_t removed = 0;
-    bool valid = list_seek(&cursor, list, from_head ? 0 : -1);
-    while (valid && removed < most) {
-        if (!list_is(&cursor, value)) {
-            valid = from_head ? list_next(&cursor) : list_previous(&cursor);
-            continue;
-        }
-        size_t index = cursor.index;
-        list_cursor_end(&cursor);
-        list_remove(list, index, 1);
-        removed++;
-        bool more = from_head ? index < list->count : index > 0;
-        valid = more && list_seek(&cursor, list, (int64_t)(from_head ? index : index - 1));
-    }
-    list_cursor_end(&cursor);
-    return removed;
-}
-
 static void list_lrem(struct call *call)
 {
     struct key key;
@@ -212,7 +188,7 @@ static void list_lrem(struct call *call)
     uint64_t most = count == 0 ? UINT64_MAX : count < 0 ? 0 - (uint64_t)count : (uint64_t)count;
     if (list_find_value(list_from_entry(key.entry), call->argv[3], &index)) {
         struct list *list = list_key_begin_change(call, &key);
-        removed = list_remove_equal(list, call->argv[3], most, count >= 0);
+        removed = list_remove_equal(list, call->argv[3], most, count >= 0 ? LIST_HEAD : LIST_TAIL);
         list_key_end_removal(call, &key, "lrem");
     }
     reply_integer(call->reply, (int64_t)removed);

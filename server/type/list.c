@@ -616,3 +616,63 @@ void list_remove(struct list *list, size_t index, size_t count)
     list_remove_elements(list, index, count);
     list->was_large = was_large && !list_is_half_a_pack(list);
 }
+
+static bool list_step(struct list_cursor *cursor, enum list_end from)
+{
+    return from == LIST_HEAD ? list_next(cursor) : list_previous(cursor);
+}
+
+/* Moves the elements that stay to a new list, a batch at a time, so that they are never in memory
+ * twice. That list then takes the place of the emptied one. */
+static size_t list_filter(struct list *list, struct bytes value, uint64_t most, enum list_end from)
+{
+    enum { BATCH = 1024 };
+    struct list *kept = list_create(list->fill, list->compress);
+    size_t removed = 0;
+    while (list->count > 0) {
+        size_t count = list->count < BATCH ? list->count : BATCH;
+        struct list_cursor cursor;
+        char scratch[NUMBER_TEXT_MAX];
+        list_seek(&cursor, list, from == LIST_HEAD ? 0 : -1);
+        for (size_t i = 0; i < count; i++, list_step(&cursor, from)) {
+            struct bytes element = list_get(&cursor, scratch);
+            if (removed < most && bytes_equal(element, value))
+                removed++;
+            else
+                list_push(kept, from == LIST_HEAD ? LIST_TAIL : LIST_HEAD, element);
+        }
+        list_cursor_end(&cursor);
+        list_remove_elements(list, from == LIST_HEAD ? 0 : list->count - count, count);
+    }
+    kept->was_large = list->was_large && !list_is_half_a_pack(kept);
+    list_release_root(list);
+    *list = *kept;
+    free(kept);
+    return removed;
+}
+
+/* Removing one element costs about as much as walking its chunk. So once there have been several
+ * for each chunk, it is cheaper to filter the whole list. */
+size_t list_remove_equal(struct list *list, struct bytes value, uint64_t most, enum list_end from)
+{
+    enum { PER_CHUNK = 8 };
+    struct list_cursor cursor;
+    size_t removed = 0;
+    bool valid = list_seek(&cursor, list, from == LIST_HEAD ? 0 : -1);
+    while (valid && removed < most) {
+        if (!list_is(&cursor, value)) {
+            valid = list_step(&cursor, from);
+            continue;
+        }
+        size_t index = cursor.index;
+        list_cursor_end(&cursor);
+        if (removed >= PER_CHUNK * (size_t)list->chunks)
+            return removed + list_filter(list, value, most - removed, from);
+        list_remove(list, index, 1);
+        removed++;
+        bool more = from == LIST_HEAD ? index < list->count : index > 0;
+        valid = more && list_seek(&cursor, list, (int64_t)(from == LIST_HEAD ? index : index - 1));
+    }
+    list_cursor_end(&cursor);
+    return removed;
+}

@@ -204,6 +204,42 @@ Test(list, large_elements_outside_chunks_are_kept)
     change_randomly(2, 1, 50, 8000);
 }
 
+static void expect_removal(int64_t fill, int64_t compress, size_t most, enum list_end from)
+{
+    static struct list_and_expected both, clone;
+    both = (struct list_and_expected){ .list = list_create(fill, compress) };
+    for (size_t i = 0; i < 2500; i++) {
+        char *text = i % 20 == 7 ? "b" : i % 20 == 13 ? "12" : "a";
+        list_push(both.list, LIST_TAIL, bytes_of(text));
+        expected_insert(&both.expected, i, text);
+    }
+    clone =
+        (struct list_and_expected){ list_type.share(both.list, ENCODING_QUICKLIST), both.expected };
+    both.list = list_type.own(both.list, ENCODING_QUICKLIST);
+    size_t removed = 0;
+    for (size_t i = 0; i < 2500 && removed < most; i++) {
+        size_t index = from == LIST_HEAD ? i - removed : 2499 - i;
+        if (both.expected.texts[index][0] == 'a') {
+            expected_remove(&both.expected, index, 1);
+            removed++;
+        }
+    }
+    cr_assert_eq(list_remove_equal(both.list, BYTES("a"), most, from), removed);
+    expect_equal(&both);
+    expect_equal(&clone);
+    list_release(both.list);
+    list_release(clone.list);
+}
+
+Test(list, few_and_many_equal_elements_are_removed_from_either_end)
+{
+    for (enum list_end from = LIST_HEAD; from <= LIST_TAIL; from++) {
+        expect_removal(-2, 0, 3, from);
+        expect_removal(-2, 0, SIZE_MAX, from);
+        expect_removal(64, 1, 2000, from);
+    }
+}
+
 Test(list, any_element_of_a_large_list_is_found)
 {
     const int count = test_amount(1000000, 100000);
