@@ -182,11 +182,8 @@ static void hyperloglog_pfmerge(struct call *call)
     struct key key;
     key_write(call, 1, &key);
     struct hyperloglog_change change = hyperloglog_begin_change(call, &key);
-    bool corrupt = any_dense && hll_make_dense(&change.hll) == HLL_CORRUPT;
-    for (unsigned i = 0; i < HLL_REGISTERS && !corrupt; i++)
-        if (registers[i] > 0)
-            corrupt =
-                hll_raise(&change.hll, i, registers[i], hyperloglog_sparse_max()) == HLL_CORRUPT;
+    bool corrupt = (any_dense && hll_make_dense(&change.hll) == HLL_CORRUPT) ||
+                   !hll_raise_all(&change.hll, registers, hyperloglog_sparse_max());
     hll_forget_cached(change.hll.data);
     hyperloglog_end_change(call, &key, &change, !corrupt);
     if (!corrupt)

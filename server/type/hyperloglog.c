@@ -4,6 +4,7 @@
 #include "server/type/hyperloglog.h"
 
 #include "common/memory.h"
+#include <endian.h>
 #include <math.h>
 #include <stdlib.h>
 #include <string.h>
@@ -36,10 +37,7 @@ static inline uint64_t hll_read_64(const char *from)
 {
     uint64_t value;
     memcpy(&value, from, sizeof(value));
-#if __BYTE_ORDER__ == __ORDER_BIG_ENDIAN__
-    value = __builtin_bswap64(value);
-#endif
-    return value;
+    return le64toh(value);
 }
 
 static uint64_t hll_hash(struct bytes element)
@@ -115,14 +113,32 @@ static void hll_dense_set(unsigned char *registers, unsigned index, unsigned val
                                             value >> (8 - shift));
 }
 
-/* Eight registers at once. */
-static inline uint64_t hll_dense_read_eight(const unsigned char *registers, unsigned index)
+/* Unpacks all registers to a byte each. The 48 bits of eight registers are spread over a word by
+ * moving its upper half, then the upper half of each half, and so on. */
+static void hll_dense_unpack(const unsigned char *dense, uint8_t registers[HLL_REGISTERS])
 {
-    const unsigned char *from = registers + index / BLOCK * BLOCK_BYTES;
-    uint64_t block = 0;
-    for (int i = 0; i < BLOCK_BYTES; i++)
-        block |= (uint64_t)from[i] << (8 * i);
-    return block;
+    for (unsigned i = 0; i < HLL_REGISTERS; i += BLOCK, dense += BLOCK_BYTES) {
+        /* Begins two bytes early, in the header at first, so that nothing is read past the end. */
+        uint64_t x = hll_read_64((const char *)dense - 2) >> 16;
+        x = (x & 0x0000000000ffffff) | (x << 8 & 0x00ffffff00000000);
+        x = (x & 0x00000fff00000fff) | (x << 4 & 0x0fff00000fff0000);
+        x = (x & 0x003f003f003f003f) | (x << 2 & 0x3f003f003f003f00);
+        x = htole64(x);
+        memcpy(registers + i, &x, BLOCK);
+    }
+}
+
+/* The inverse of hll_dense_unpack. */
+static void hll_dense_pack(unsigned char *dense, const uint8_t registers[HLL_REGISTERS])
+{
+    for (unsigned i = 0; i < HLL_REGISTERS; i += BLOCK, dense += BLOCK_BYTES) {
+        uint64_t x = hll_read_64((const char *)registers + i);
+        x = (x & 0x003f003f003f003f) | (x >> 2 & 0x0fc00fc00fc00fc0);
+        x = (x & 0x00000fff00000fff) | (x >> 4 & 0x00fff00000fff000);
+        x = (x & 0x0000000000ffffff) | (x >> 8 & 0x0000ffffff000000);
+        x = htole64(x);
+        memcpy(dense, &x, BLOCK_BYTES);
+    }
 }
 
 static enum hll_outcome hll_dense_raise(unsigned char *registers, unsigned index, unsigned value)
@@ -298,19 +314,15 @@ void hll_create(struct buffer *hll)
     buffer_append(hll, empty, sizeof(empty));
 }
 
-enum hll_outcome hll_raise(struct buffer *hll, unsigned index, unsigned value, size_t sparse_max)
-{
-    if (hll_is_dense(buffer_bytes(hll)))
-        return hll_dense_raise(hll_octets(hll) + HLL_HEADER, index, value);
-    return hll_sparse_raise(hll, index, value, sparse_max);
-}
-
 enum hll_outcome hll_add(struct buffer *hll, struct bytes element, size_t sparse_max)
 {
     uint64_t hash = hll_hash(element);
     unsigned index = hash % HLL_REGISTERS;
     uint64_t rest = hash >> INDEX_BITS | UINT64_C(1) << RANK_BITS;
-    return hll_raise(hll, index, (unsigned)__builtin_ctzll(rest) + 1, sparse_max);
+    unsigned value = (unsigned)__builtin_ctzll(rest) + 1;
+    if (hll_is_dense(buffer_bytes(hll)))
+        return hll_dense_raise(hll_octets(hll) + HLL_HEADER, index, value);
+    return hll_sparse_raise(hll, index, value, sparse_max);
 }
 
 /* ---- Merging ---- */
@@ -327,15 +339,20 @@ bool hll_merge(uint8_t registers[HLL_REGISTERS], struct bytes hll)
 {
     if (!hll_is_dense(hll))
         return hll_for_each_run(hll, hll_raise_run, registers);
-    const unsigned char *dense = (const unsigned char *)hll.data + HLL_HEADER;
-    for (unsigned i = 0; i < HLL_REGISTERS; i += BLOCK) {
-        uint64_t block = hll_dense_read_eight(dense, i);
-        for (unsigned k = 0; k < BLOCK; k++) {
-            uint8_t value = block >> (k * REGISTER_BITS) & REGISTER_MAX;
-            if (registers[i + k] < value)
-                registers[i + k] = value;
-        }
-    }
+    uint8_t own[HLL_REGISTERS];
+    hll_dense_unpack((const unsigned char *)hll.data + HLL_HEADER, own);
+    for (unsigned i = 0; i < HLL_REGISTERS; i++)
+        registers[i] = own[i] > registers[i] ? own[i] : registers[i];
+    return true;
+}
+
+bool hll_raise_all(struct buffer *hll, const uint8_t registers[HLL_REGISTERS], size_t sparse_max)
+{
+    for (unsigned i = 0; i < HLL_REGISTERS && !hll_is_dense(buffer_bytes(hll)); i++)
+        if (registers[i] > 0 && hll_sparse_raise(hll, i, registers[i], sparse_max) == HLL_CORRUPT)
+            return false;
+    if (hll_is_dense(buffer_bytes(hll)))
+        hll_dense_pack(hll_octets(hll) + HLL_HEADER, registers);
     return true;
 }
 
@@ -393,29 +410,31 @@ static void hll_count_run(void *arg, unsigned first, struct hll_run run)
 
 bool hll_count(struct bytes hll, uint64_t *count)
 {
-    struct hll_histogram histogram = { 0 };
-    bool valid = true;
     if (hll_is_dense(hll)) {
-        const unsigned char *dense = (const unsigned char *)hll.data + HLL_HEADER;
-        for (unsigned i = 0; i < HLL_REGISTERS; i += BLOCK) {
-            uint64_t block = hll_dense_read_eight(dense, i);
-            for (unsigned k = 0; k < BLOCK; k++)
-                histogram.of[block >> (k * REGISTER_BITS) & REGISTER_MAX]++;
-        }
-    } else {
-        valid = hll_for_each_run(hll, hll_count_run, &histogram);
+        uint8_t registers[HLL_REGISTERS];
+        hll_dense_unpack((const unsigned char *)hll.data + HLL_HEADER, registers);
+        *count = hll_count_registers(registers);
+        return true;
     }
-    if (valid)
-        *count = hll_estimate(&histogram);
-    return valid;
+    struct hll_histogram histogram = { 0 };
+    if (!hll_for_each_run(hll, hll_count_run, &histogram))
+        return false;
+    *count = hll_estimate(&histogram);
+    return true;
 }
 
+/* Neighbouring registers are often equal. With a single histogram, each increment would wait for
+ * the one before it. */
 uint64_t hll_count_registers(const uint8_t registers[HLL_REGISTERS])
 {
-    struct hll_histogram histogram = { 0 };
-    for (unsigned i = 0; i < HLL_REGISTERS; i++)
-        histogram.of[registers[i] & REGISTER_MAX]++;
-    return hll_estimate(&histogram);
+    struct hll_histogram parts[BLOCK] = { 0 };
+    for (unsigned i = 0; i < HLL_REGISTERS; i += BLOCK)
+        for (unsigned k = 0; k < BLOCK; k++)
+            parts[k].of[registers[i + k] & REGISTER_MAX]++;
+    for (unsigned k = 1; k < BLOCK; k++)
+        for (unsigned value = 0; value <= REGISTER_MAX; value++)
+            parts[0].of[value] += parts[k].of[value];
+    return hll_estimate(&parts[0]);
 }
 
 /* ---- For debugging ---- */

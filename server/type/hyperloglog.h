@@ -39,8 +39,9 @@ bool hll_is_dense(struct bytes bytes);
 void hll_create(struct buffer *hll);
 /* Adds an element. A sparse HyperLogLog that would exceed sparse_max bytes becomes dense. */
 enum hll_outcome hll_add(struct buffer *hll, struct bytes element, size_t sparse_max);
-/* Raises a single register, as hll_add does. For merging. */
-enum hll_outcome hll_raise(struct buffer *hll, unsigned index, unsigned value, size_t sparse_max);
+/* Sets the registers to these values, none of which is lower than the present one: see hll_merge.
+ * False: the HyperLogLog is corrupt. */
+bool hll_raise_all(struct buffer *hll, const uint8_t registers[HLL_REGISTERS], size_t sparse_max);
 /* Converts to dense; HLL_UNCHANGED if it is already. */
 enum hll_outcome hll_make_dense(struct buffer *hll);
 
