@@ -361,6 +361,7 @@ static int64_t stream_cursor_read_entry(struct stream_cursor *cursor, struct str
             at = listpack_previous(pack, at);
         cursor->at = at == cursor->entries ? NULL : listpack_previous(pack, at);
     }
+    entry->flags = at;
     int64_t flags = stream_read_integer(pack, &at);
     int64_t ms = stream_read_integer(pack, &at);
     entry->id = stream_node_entry_id(node->id, ms, stream_read_integer(pack, &at));
@@ -463,22 +464,14 @@ bool stream_delete(struct stream *stream, struct stream_id id)
     struct stream_entry entry;
     if (!stream_next(&cursor, &entry))
         return false;
-    size_t index = cursor.node;
-    struct stream_node *node = stream_own_node(stream, index);
+    size_t index = cursor.node, place = (size_t)(entry.flags - entry.pack->bytes);
+    struct stream_node *node = stream_own_node(stream, index); /* may copy the listpack */
     if (stream_integer_at(listpack_first(node->pack)) == 1) {
         stream_remove_node(stream, index);
         stream->length--;
         return true;
     }
-    /* The node may have been copied; the entry has the same place in it. */
-    cursor = stream_walk(stream, id, id, false);
-    const unsigned char *flags;
-    bool gone;
-    do {
-        flags = cursor.at;
-        gone = stream_cursor_read_entry(&cursor, &entry) & STREAM_ENTRY_DELETED;
-    } while (gone || stream_id_compare(entry.id, id) != 0);
-    stream_mark_deleted(node, flags);
+    stream_mark_deleted(node, node->pack->bytes + place);
     stream_count_deleted(stream, node, 1);
     return true;
 }

@@ -70,7 +70,8 @@ struct stream_entry {
     /* Private: the next name and value. */
     const struct listpack *pack;
     const unsigned char *name, *value;
-    bool own_names; /* the entry has its own names, not those of the master entry */
+    const unsigned char *flags; /* its first element */
+    bool own_names;             /* the entry has its own names, not those of the master entry */
 };
 
 /* Iterates over the entries with IDs from `from` to `to`, both included; backwards it begins at
