@@ -24,19 +24,22 @@ struct selection {
     size_t count;
 };
 
-static void config_command_reply_match(void *arg, const char *name, bool hidden, struct bytes value)
+static bool config_command_matches(void *arg, const char *name, bool hidden)
+{
+    const struct call *call = ((struct selection *)arg)->call;
+    for (int i = 2; i < call->argc; i++)
+        if (hidden ? bytes_is(call->argv[i], name)
+                   : glob_matches(call->argv[i], bytes_of(name), true))
+            return true;
+    return false;
+}
+
+static void config_command_reply_match(void *arg, const char *name, struct bytes value)
 {
     struct selection *selection = arg;
-    struct call *call = selection->call;
-    for (int i = 2; i < call->argc; i++) {
-        if (hidden ? !bytes_is(call->argv[i], name)
-                   : !glob_matches(call->argv[i], bytes_of(name), true))
-            continue;
-        reply_bulk_text(call->reply, name);
-        reply_bulk(call->reply, value);
-        selection->count++;
-        return;
-    }
+    reply_bulk_text(selection->call->reply, name);
+    reply_bulk(selection->call->reply, value);
+    selection->count++;
 }
 
 /* CONFIG GET pattern [pattern ...] */
@@ -44,7 +47,7 @@ static void config_command_get(struct call *call)
 {
     struct selection selection = { .call = call };
     struct reply_mark mark = reply_deferred(call->reply);
-    config_each(config_command_reply_match, &selection);
+    config_each(config_command_matches, config_command_reply_match, &selection);
     reply_deferred_map(call->reply, mark, selection.count);
 }
 

@@ -98,14 +98,15 @@ static bool config_is_hidden(const struct named *named)
     return named->row->flags & (is_alias ? DIRECTIVE_ALIAS_HIDDEN : DIRECTIVE_HIDDEN);
 }
 
-void config_each(config_visit_fn *visit, void *arg)
+void config_each(config_wants_fn *wants, config_visit_fn *visit, void *arg)
 {
     struct named all[2 * DIRECTIVES_MAX];
     size_t count = 0;
     for (const struct directive *row = config_directives; row->name; row++) {
-        all[count++] = (struct named){ row->name, row };
-        if (row->alias)
-            all[count++] = (struct named){ row->alias, row };
+        const struct named names[] = { { row->name, row }, { row->alias, row } };
+        for (size_t i = 0; i < 2 && names[i].name; i++)
+            if (!wants || wants(arg, names[i].name, config_is_hidden(&names[i])))
+                all[count++] = names[i];
     }
     qsort(all, count, sizeof(all[0]), config_compare_names);
     struct buffer text = { 0 };
@@ -116,7 +117,7 @@ void config_each(config_visit_fn *visit, void *arg)
         all[i].row->type->format(all[i].row, &value, &text);
         config_value_free(&value);
         struct bytes shown = text.len ? buffer_bytes(&text) : BYTES("");
-        visit(arg, all[i].name, config_is_hidden(&all[i]), shown);
+        visit(arg, all[i].name, shown);
     }
     buffer_free(&text);
 }

@@ -348,11 +348,13 @@ enum config_outcome {
 enum config_outcome config_change(const struct config_pair *pairs, size_t count,
     bool may_set_protected, size_t *culprit, struct error *error);
 
-/* Calls visit for each name of each directive (slave-priority and replica-priority are two), in
- * alphabetical order. value is what CONFIG GET shows; it is valid during the call only. A hidden
- * directive is shown only to those who ask for exactly this name. */
-typedef void config_visit_fn(void *arg, const char *name, bool hidden, struct bytes value);
-void config_each(config_visit_fn *visit, void *arg);
+/* Calls visit for each name of each directive (slave-priority and replica-priority are two) that
+ * `wants` accepts, in alphabetical order; wants NULL: for all. value is what CONFIG GET shows; it is
+ * valid during the call only. A hidden directive is shown only to those who ask for exactly this
+ * name. */
+typedef bool config_wants_fn(void *arg, const char *name, bool hidden);
+typedef void config_visit_fn(void *arg, const char *name, struct bytes value);
+void config_each(config_wants_fn *wants, config_visit_fn *visit, void *arg);
 /* Whether the directive holds a password, which the slow log and MONITOR must not show. */
 bool config_is_secret(struct bytes name);
 /* Whether CONFIG SET may change the directive while the data is being loaded. */

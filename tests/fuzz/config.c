@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
-static void collect(void *arg, const char *name, bool hidden, struct bytes value)
+static void collect(void *arg, const char *name, struct bytes value)
 {
     buffer_append_text(arg, name);
     buffer_append_char(arg, '=');
@@ -22,7 +22,7 @@ static bool load(const char *path, struct buffer *values)
         fuzz_require(error.text[0] != '\0');
         return false;
     }
-    config_each(collect, values);
+    config_each(NULL, collect, values);
     return true;
 }
 

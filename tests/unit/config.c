@@ -38,7 +38,7 @@ struct search {
     char *value;
 };
 
-static void note_value(void *arg, const char *name, bool hidden, struct bytes value)
+static void note_value(void *arg, const char *name, struct bytes value)
 {
     struct search *search = arg;
     if (strcmp(search->name, name) == 0)
@@ -48,7 +48,7 @@ static void note_value(void *arg, const char *name, bool hidden, struct bytes va
 static const char *value_of(const char *name)
 {
     struct search search = { name, NULL };
-    config_each(note_value, &search);
+    config_each(NULL, note_value, &search);
     return search.value;
 }
 
