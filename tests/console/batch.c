@@ -473,6 +473,24 @@ static void only_confirmed_commands_change_everything(void)
 
 TEST_BOTH(console_batch, only_confirmed_commands_change_everything)
 
+/* The rule comes from the flags that a server gives its commands, so it covers newer ones. */
+static void newer_commands_follow_the_same_rule(void)
+{
+    int port = node_port(node_start_owner(""));
+    expect_confirmation(port, "HGETEX a FIELDS 1 f", false);
+    expect_confirmation(port, "EVAL_RO 'return 1' 0", false);
+    expect_confirmation(port, "EVAL 'return 1' 1 a", true);
+    expect_confirmation(port, "SCRIPT FLUSH", true);
+    expect_confirmation(port, "FLUSHALL", true);
+    if (strstr(server_path(), "valkey") == NULL)
+        return;
+    expect_confirmation(port, "MSETEX 1 b value", false);
+    expect_confirmation(port, "CLUSTER FLUSHSLOT 1", true);
+    expect_confirmation(port, "CLUSTER CANCELSLOTMIGRATIONS", true);
+}
+
+TEST_PEERS(console_batch, newer_commands_follow_the_same_rule)
+
 /* --- usage --- */
 
 Test(console_batch, usage_is_2)

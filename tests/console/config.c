@@ -100,3 +100,17 @@ static void changes_of_passwords_are_not_skipped(void)
 }
 
 TEST_BOTH(console_config, changes_of_passwords_are_not_skipped)
+
+/* Valkey has a second name for masterauth. */
+Test(console_config, primaryauth_of_valkey_is_a_password, LONG_TEST)
+{
+    setenv("SERVER", node_find_peer("valkey"), 1);
+    struct node *node = node_start_owner("");
+    int port = node_port(node);
+    cr_assert_eq(slotctl("-p %d --yes config set maxmemory 100mb", port), 0, "%s", slotctl_output);
+    cr_assert_eq(
+        slotctl("-p %d --yes config set primaryauth sesame", port), 0, "%s", slotctl_output);
+    cr_expect_not(slotctl_printed("sesame"), "%s", slotctl_output);
+    cr_expect_eq(slotctl("-p %d --yes config undo", port), 1, "%s", slotctl_output);
+    node_expect(node, "[maxmemory, 104857600]", "CONFIG GET maxmemory");
+}

@@ -257,13 +257,9 @@ static bool shows_busy_first(
     return strstr(screen, "ops/s") != NULL && first != NULL && other != NULL && first < other;
 }
 
-/* Of the servers of the tests, only Valkey tells what each client does. Later the other one works. */
-Test(tui_views, busy_clients_come_first)
+/* First one client works, and later the other one. */
+static void expect_busy_clients_first(void)
 {
-    const char *server = "build/peers/valkey/server";
-    if (access(server, X_OK) != 0)
-        cr_skip_test("there is no %s: `make deps` could not fetch it", server);
-    setenv("SERVER", server, 1);
     struct cluster *cluster = cluster_start(3, 0, "%s", "");
     struct client *calm = client_open(node_port(cluster->nodes[0]));
     struct client *busy = client_open(node_port(cluster->nodes[1]));
@@ -277,6 +273,30 @@ Test(tui_views, busy_clients_come_first)
     client_close(busy);
 }
 
+Test(tui_views, busy_clients_come_first)
+{
+    expect_busy_clients_first();
+}
+
+Test(tui_views, busy_clients_of_valkey_come_first, LONG_TEST)
+{
+    setenv("SERVER", node_find_peer("valkey"), 1);
+    expect_busy_clients_first();
+}
+
+/* Redis 7.0 doesn't count the commands of a client. The second name shows that there were two polls. */
+Test(tui_views, clients_of_redis_have_no_rates, LONG_TEST)
+{
+    setenv("SERVER", "redis-server", 1);
+    struct cluster *cluster = cluster_start(3, 0, "%s", "");
+    node_expect(cluster->nodes[0], "OK", "CLIENT SETNAME worker-early");
+    struct terminal *terminal = open_view(cluster, "6", "worker-early");
+    node_expect(cluster->nodes[0], "OK", "CLIENT SETNAME worker-late");
+    terminal_wait(terminal, SHOW_MS, "worker-late");
+    cr_expect_null(strstr(terminal_screen(terminal), "ops/s"), "%s", terminal_screen(terminal));
+    quit(terminal);
+}
+
 Test(tui_views, clients_can_be_closed)
 {
     struct cluster *cluster = cluster_start(3, 0, "%s", "");
@@ -287,7 +307,6 @@ Test(tui_views, clients_can_be_closed)
     cr_expect_null(strstr(terminal_screen(terminal), "client|list"), "it is a slotctl itself");
     cr_expect_lt(strstr(terminal_screen(terminal), "worker-7"),
         strstr(terminal_screen(terminal), "(slotctl)"), "others come first");
-    cr_expect_null(strstr(terminal_screen(terminal), "ops/s"), "the nodes don't tell it");
     press(terminal, "Tab", "127.0.0.1");
     press(terminal, "Enter", "worker-7");
     terminal_press(terminal, "Escape /");

@@ -23,6 +23,20 @@ enum { SLOTCTL_LIMIT_MS = 60000 };
         name();                                                                                    \
     }
 
+/* Defines name_redis8 and name_valkey, for subjects in which these servers differ from slotd and
+ * from redis-server 7.0. */
+#define TEST_PEERS(suite, name)                                                                    \
+    Test(suite, name##_redis8, LONG_TEST)                                                          \
+    {                                                                                              \
+        setenv("SERVER", node_find_peer("redis"), 1);                                              \
+        name();                                                                                    \
+    }                                                                                              \
+    Test(suite, name##_valkey, LONG_TEST)                                                          \
+    {                                                                                              \
+        setenv("SERVER", node_find_peer("valkey"), 1);                                             \
+        name();                                                                                    \
+    }
+
 /* What the last run wrote to standard output and standard error. */
 extern const char *slotctl_output;
 bool slotctl_printed(const char *part);
