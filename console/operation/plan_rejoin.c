@@ -71,6 +71,48 @@ static bool plan_rejoin_check_slots(const struct rejoin *rejoin, int primary)
                        finding_node_name(model, rejoin->old).text);
 }
 
+/* An RDB file has the replication ID and offset at which it was written. A primary that has loaded it
+ * reports them as its second ID and offset. Which writes a replica has is known only if it is in that
+ * same history. */
+static bool plan_rejoin_has_same_history(
+    const struct model_node *node, const struct model_node *replica)
+{
+    return node->figures.second_offset > 0 && replica->figures_at != 0 && !replica->syncs &&
+           !replica->figures.loading && strcmp(node->figures.replid2, replica->figures.replid) == 0;
+}
+
+/* Whether the file that the node has loaded has all writes of the replica, and later ones, and
+ * the node still has most of its keys. */
+static bool plan_rejoin_is_ahead(const struct model_node *node, const struct model_node *replica)
+{
+    return plan_rejoin_has_same_history(node, replica) &&
+           node->figures.second_offset - 1 > replica->figures.offset &&
+           2 * node->figures.keys >= node->figures.loaded_keys;
+}
+
+/* Whether the replica has all writes of that file, and the node has taken none since. */
+static bool plan_rejoin_is_contained(
+    const struct model_node *node, const struct model_node *replica)
+{
+    return plan_rejoin_has_same_history(node, replica) &&
+           node->figures.offset < node->figures.second_offset &&
+           node->figures.second_offset - 1 <= replica->figures.offset;
+}
+
+/* Whether no replica of the old ID that answers has a write that the node lacks. */
+static bool plan_rejoin_is_newest(const struct rejoin *rejoin)
+{
+    const struct model *model = rejoin->model;
+    for (size_t i = 0; i < model->node_count; i++) {
+        const struct model_node *replica = model->nodes[i];
+        if (replica->replica && node_id_equal(&replica->primary, &model->nodes[rejoin->old]->id) &&
+            !model_node_is_lost(replica) &&
+            !plan_rejoin_is_ahead(model->nodes[rejoin->node], replica))
+            return false;
+    }
+    return true;
+}
+
 /* The keys of the node are replaced by those of `holder`, as they would be if it still had its
  * nodes.conf. That is refused where most of them would be gone, or if the holder is behind: then it may
  * lack any number of the writes that the node has saved. */
@@ -151,7 +193,7 @@ static bool plan_rejoin_as_replica(const struct rejoin *rejoin, int primary)
 
 /* The node gets the highest epoch before it meets anybody: if it lost a slot, it would delete its
  * keys. */
-static bool plan_rejoin_as_primary(const struct rejoin *rejoin)
+static void plan_rejoin_as_primary(const struct rejoin *rejoin)
 {
     const struct model *model = rejoin->model;
     struct plan *plan = rejoin->plan;
@@ -171,7 +213,6 @@ static bool plan_rejoin_as_primary(const struct rejoin *rejoin)
     plan_note(plan, "%s serves the slots of %s again, with the %s that it has loaded",
         plan->nodes[node].name, finding_node_name(model, rejoin->old).text,
         format_keys(&keys, model->nodes[rejoin->node]->figures.keys));
-    return true;
 }
 
 /* The node is no member yet, so it must not be among those that have to agree: they would be
@@ -181,7 +222,10 @@ static bool plan_rejoin_fail_over(const struct rejoin *rejoin, const struct reco
     const struct model *model = rejoin->model;
     struct plan *plan = rejoin->plan;
     size_t kept = 0;
-    if (!plan_rejoin_check_copy(rejoin, recovery->replica, recovery->copy != RECOVERY_FULL_COPY) ||
+    bool is_behind =
+        recovery->copy != RECOVERY_FULL_COPY &&
+        !plan_rejoin_is_contained(model->nodes[rejoin->node], model->nodes[recovery->replica]);
+    if (!plan_rejoin_check_copy(rejoin, recovery->replica, is_behind) ||
         !plan_failover(model, recovery->replica, PLAN_FAILOVER_FORCE, plan, rejoin->error))
         return false;
     for (size_t i = 0; i < plan->node_count; i++) /* the steps name the first two only */
@@ -203,9 +247,16 @@ static bool plan_rejoin_with_slots(const struct rejoin *rejoin)
     bool has_keys = node->figures.keys > 0;
     bool has_all = strcmp(node->settings.values[SETTING_APPENDONLY], "yes") == 0;
     bool has_copy = recovery.replica != MODEL_NOBODY && recovery.copy != RECOVERY_NO_COPY;
-    if (has_copy && !(has_keys && has_all &&
-                        node->figures.keys >= model->nodes[recovery.replica]->figures.keys))
+    bool is_newest = has_copy && has_keys && plan_rejoin_is_newest(rejoin);
+    if (has_copy && !is_newest &&
+        !(has_keys && has_all &&
+            node->figures.keys >= model->nodes[recovery.replica]->figures.keys))
         return plan_rejoin_fail_over(rejoin, &recovery);
+    if (is_newest && !has_all && recovery.lost_replica != MODEL_NOBODY)
+        return error_set(rejoin->error,
+            "replica %s doesn't answer, and may have newer keys than %s: start it first",
+            finding_node_name(model, recovery.lost_replica).text,
+            finding_node_name(model, rejoin->node).text);
     if (!has_keys || (!has_all && recovery.lost_replica != MODEL_NOBODY))
         return error_set(rejoin->error,
             "%s has %s, and no reachable replica of %s has a copy: slotctl check shows how to "
@@ -213,7 +264,11 @@ static bool plan_rejoin_with_slots(const struct rejoin *rejoin)
             finding_node_name(model, rejoin->node).text,
             has_keys ? "no append-only file" : "no keys",
             finding_node_name(model, rejoin->old).text);
-    return plan_rejoin_as_primary(rejoin);
+    plan_rejoin_as_primary(rejoin);
+    if (is_newest)
+        plan_note(
+            rejoin->plan, "its RDB file is newer than the data of its replicas, which it replaces");
+    return true;
 }
 
 /* The node has the slots of its old ID again. Not all servers let the replicas follow it then. */
@@ -225,7 +280,9 @@ static bool plan_rejoin_replicas(const struct rejoin *rejoin)
     for (int i = 0; i < (int)model->node_count && old->slot_count == 0; i++) {
         const struct model_node *replica = model->nodes[i];
         if (replica->replica && node_id_equal(&replica->primary, &old->id) &&
-            !model_node_is_lost(replica) && replica->figures.keys <= 2 * node->figures.keys)
+            !model_node_is_lost(replica) &&
+            (replica->figures.keys <= 2 * node->figures.keys ||
+                plan_rejoin_is_ahead(node, replica)))
             plan_add_node(plan, model, i);
     }
     int count = (int)plan->node_count;

@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 TestSuite(console_findings, .init = nodes_begin, .fini = nodes_end, .timeout = 240);
@@ -209,8 +210,8 @@ Test(console_findings, a_primary_without_nodes_conf_is_not_replaced_by_an_older_
 {
     enum { KEYS = 300, MORE_KEYS = 90 };
     setenv("SERVER", "redis-server", 1);
-    struct cluster *cluster =
-        cluster_start(3, 1, "repl-diskless-sync-delay 0\ncluster-replica-no-failover yes\n");
+    struct cluster *cluster = cluster_start(3, 1,
+        "repl-diskless-sync-delay 0\ncluster-replica-no-failover yes\nenable-debug-command yes\n");
     struct node *primary = cluster->nodes[0], *replica = cluster_replica_of(cluster, primary);
     int port = node_port(cluster->nodes[1]);
     const char *file = scratch_printf("%s/saved.rdb", scratch_folder());
@@ -221,6 +222,7 @@ Test(console_findings, a_primary_without_nodes_conf_is_not_replaced_by_an_older_
     node_add_config(replica, "masterauth wrong\n");
     node_restart(replica);
     cluster_fill(cluster, "more:", MORE_KEYS);
+    node_expect(primary, "OK", "DEBUG CHANGE-REPL-ID"); /* so it isn't known which copy is newer */
     node_expect(primary, "OK", "SAVE");
     const char *id = restart_without_nodes_conf(primary);
     cr_assert_eq(
@@ -292,7 +294,8 @@ Test(console_findings, a_primary_of_valkey_comes_back_as_a_replica, LONG_TEST)
 /* The replica is restarted with a copy from before the last writes, and can't synchronize. */
 static void an_old_replica_replaces_no_newer_keys(void)
 {
-    struct cluster *cluster = cluster_start(3, 1, "cluster-replica-no-failover yes\n");
+    struct cluster *cluster =
+        cluster_start(3, 1, "cluster-replica-no-failover yes\nenable-debug-command yes\n");
     struct node *primary = cluster->nodes[0], *replica = cluster_replica_of(cluster, primary);
     const char *key = cluster_find_key(cluster, primary);
     int port = node_port(cluster->nodes[1]);
@@ -301,6 +304,7 @@ static void an_old_replica_replaces_no_newer_keys(void)
     save(replica);
     node_kill(replica);
     node_expect(primary, "OK", "SET %s new", key);
+    node_expect(primary, "OK", "DEBUG CHANGE-REPL-ID"); /* so it isn't known which copy is newer */
     save(primary);
     const char *id = restart_without_nodes_conf(primary);
     node_add_config(replica, "masteruser nobody\nmasterauth wrong\n");
@@ -327,6 +331,50 @@ static void an_old_replica_replaces_no_newer_keys(void)
 }
 
 TEST_BOTH(console_findings, an_old_replica_replaces_no_newer_keys)
+
+/* The replica of a shard is restarted and can't synchronize, and then its primary loses nodes.conf.
+ * Each has a file with the same key. The newer value must remain. */
+static void expect_newer_copy_to_remain(struct cluster *cluster, int shard, bool primary_is_newer)
+{
+    struct node *primary = cluster->nodes[shard], *replica = cluster_replica_of(cluster, primary);
+    struct node *newer = primary_is_newer ? primary : replica;
+    const char *key = cluster_find_key(cluster, primary);
+    const char *output = scratch_printf("%s/replace-%d.out", scratch_folder(), shard);
+    int port = node_port(cluster->nodes[2]), status;
+    node_expect(primary, "OK", "SET %s old", key);
+    wait_until(FINDING_LIMIT_MS, node_in_sync(replica, primary));
+    save(primary_is_newer ? replica : primary);
+    node_expect(primary, "OK", "SET %s new", key);
+    wait_until(FINDING_LIMIT_MS, node_in_sync(replica, primary));
+    save(newer);
+    node_kill(replica);
+    const char *id = restart_without_nodes_conf(primary);
+    node_add_config(replica, "masteruser nobody\nmasterauth wrong\n");
+    node_launch(replica);
+    expect_found(port, "replica-not-connected", "warning", node_port_text(replica));
+    pid_t pid = slotctl_start(
+        output, scratch_printf("-p %d --yes replace %s %s", port, id, node_address(primary)));
+    wait_until(FINDING_LIMIT_MS,
+        slotctl_has_ended(pid) ||
+            strstr(cluster_nodes_line(cluster->nodes[2], primary), " connected") != NULL);
+    node_expect(replica, "OK", "CONFIG SET masteruser %s masterauth %s", "", "");
+    waitpid(pid, &status, 0);
+    cr_assert_eq(status, 0, "%s", file_read(output, NULL));
+    expect_clean(port);
+    node_expect(newer, "new", "GET %s", key);
+    cr_expect(node_has_role(primary_is_newer ? replica : primary, "slave"));
+}
+
+static void the_newer_of_two_files_remains(void)
+{
+    struct cluster *cluster =
+        cluster_start(3, 1, "repl-diskless-sync-delay 0\ncluster-replica-no-failover yes\n");
+    expect_newer_copy_to_remain(cluster, 0, true);
+    expect_newer_copy_to_remain(cluster, 1, false);
+}
+
+TEST_BOTH(console_findings, the_newer_of_two_files_remains)
+TEST_PEERS(console_findings, the_newer_of_two_files_remains)
 
 static void finds_silent_nodes(void)
 {
