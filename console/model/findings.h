@@ -36,4 +36,7 @@ const char *findings_severity_text(enum finding_severity severity); /* "problem"
 /* An array without the findings that haven't lasted long enough. The caller owns it. */
 json_t *findings_to_json(const struct findings *findings);
 
+/* What to do about a node that announces a wrong address to clients. */
+extern const char findings_announce_advice[];
+
 #endif

@@ -10,6 +10,11 @@ enum {
     GOSSIP_MS = 5000,    /* new nodes need some time until all know each other */
 };
 
+const char findings_announce_advice[] =
+    "set its cluster-announce-ip and cluster-announce-port (or cluster-announce-client-*, if it "
+    "has "
+    "these) to an address that clients and replicas can reach, or open that port in the firewall";
+
 /* The cause of what goes wrong at a node whose cluster_state is fail: slots that nobody serves. */
 static const struct finding *findings_slot_problem(const struct findings *findings)
 {
@@ -43,7 +48,7 @@ static bool findings_is_unreachable(const struct model *model, int index)
 static bool findings_has_wrong_port(const struct model *model, const struct model_node *node)
 {
     if (!node->announced_refuses || node->contact != MODEL_ANSWERED ||
-        node->announced.port == node->address.port)
+        address_equal(&node->announced, &node->address))
         return false;
     for (size_t i = 0; i < model->node_count; i++)
         if (model->nodes[i]->contact == MODEL_ANSWERED &&
@@ -62,9 +67,7 @@ static void findings_add_wrong_port(
     finding->explains = true;
     if (node->slot_count > 0)
         finding->severity = FINDING_PROBLEM;
-    finding_advise(finding, "set cluster-announce-port (with Valkey, also "
-                            "cluster-announce-client-port) on this node to a port that clients and "
-                            "replicas can reach, or open that port in the firewall");
+    finding_advise(finding, "%s", findings_announce_advice);
 }
 
 /* Clients are redirected to that address, too. It isn't the one at which we have reached the node,

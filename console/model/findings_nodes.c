@@ -90,8 +90,10 @@ static void findings_find_hidden(
             continue; /* the latter is among the slots that aren't served */
         struct finding *finding = finding_add(findings, row, model, i, "%s %s",
             finding_node_name(model, i).text, finding_node_state(node).text);
-        finding_advise(finding, "clients on this network can't use it either: check the firewall "
-                                "and the address that it announces (cluster-announce-ip)");
+        finding_advise(finding, "%s",
+            node->misplaced ? findings_announce_advice
+                            : "clients on this network can't use it either: check the firewall "
+                              "and the address that it announces (cluster-announce-ip)");
     }
 }
 

@@ -160,9 +160,7 @@ static void findings_find_not_served(
         finding_set_slots(finding, &node->slots);
         finding->explains = true;
         if (node->misplaced)
-            finding_advise(finding,
-                "set its cluster-announce-ip and cluster-announce-port to an address that "
-                "clients and replicas can reach, or open its port in the firewall");
+            finding_advise(finding, "%s", findings_announce_advice);
         else if (node->health == MODEL_HIDDEN)
             finding_advise(finding,
                 "either its clients are paused (CLIENT PAUSE), which will time out, or a "

@@ -19,6 +19,7 @@
 #include "console/model/shards.h"
 #include "console/model/slots.h"
 #include "console/model/verdict.h"
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -229,6 +230,25 @@ static bool merge_has_lost_replicas(const struct model *model, int index, int64_
     return lost;
 }
 
+/* Whether the client port that a running node announces is not its own. Its host refuses connections
+ * there, or another node answers, while other nodes are reached as they announce. A firewall may
+ * refuse them only for us, so that counts only if the port isn't the usual one for its bus port. */
+static bool merge_has_wrong_port(const struct model *model, const struct model_node *node)
+{
+    enum { BUS_PORT_OFFSET = 10000 };
+    bool refused = strstr(node->trouble, strerror(ECONNREFUSED)) != NULL &&
+                   node->announced.port + BUS_PORT_OFFSET != node->announced.bus_port;
+    if ((!refused && strstr(node->trouble, "answers at its address") == NULL) ||
+        strstr(node->trouble, "(mapped to") != NULL ||
+        !address_equal(&node->announced, &node->address))
+        return false;
+    for (size_t i = 0; i < model->node_count; i++)
+        if (model->nodes[i]->contact == MODEL_ANSWERED &&
+            address_equal(&model->nodes[i]->announced, &model->nodes[i]->address))
+            return true;
+    return false;
+}
+
 /* Whether other nodes go on getting pongs from a node that has stopped answering us, or that has
  * lost its replicas. */
 static bool merge_is_hidden(const struct model *model, int index, int64_t wall)
@@ -241,7 +261,8 @@ static bool merge_is_hidden(const struct model *model, int index, int64_t wall)
     bool hidden =
         node->address.port != 0 && /* else the pongs were from the process that has it now */
         (newest - node->last_pong > HIDDEN_MS || (ms > 0 && newest - (wall - ms) > HIDDEN_MS));
-    node->misplaced = hidden && lost_replicas && node->contact == MODEL_NO_CONNECTION;
+    node->misplaced = hidden && node->contact == MODEL_NO_CONNECTION &&
+                      (lost_replicas || merge_has_wrong_port(model, node));
     return hidden;
 }
 

@@ -42,7 +42,7 @@ struct model_probe {
     struct model_node *node;
     struct client_node *connection;
     struct client_node *announced; /* see probe_try_announced; NULL: it isn't being tried */
-    uint16_t tried_port;           /* the last one that was */
+    struct address tried;          /* the last one that was */
     struct probe_certificate certificate;
     struct probe_commands commands;                      /* of a replica */
     struct probe_migration migrations[MODEL_MIGRATIONS]; /* of the present poll */
@@ -301,7 +301,7 @@ static void probe_take_announced(void *context, struct client_answer *answer)
 }
 
 /* A node that the user has named is polled at that address, while clients are redirected to the one
- * that it announces. The bus doesn't use that port, so no other node notices if it is wrong. A
+ * that it announces. The bus may not use that address, so no other node notices if it is wrong. A
  * refusal takes about as long as a PING; a firewall that drops packets must not delay the poll. */
 static void probe_try_announced(struct model_probe *probe)
 {
@@ -309,12 +309,13 @@ static void probe_try_announced(struct model_probe *probe)
     if (!node->has_view || node->view.line_count == 1)
         return;
     const struct address *announced = &model_view_own(&node->view)->address;
-    if (announced->ip[0] == '\0' || announced->port == 0 || announced->port == node->address.port)
+    if (announced->ip[0] == '\0' || announced->port == 0 ||
+        address_equal(announced, &node->address))
         return;
-    if (announced->port == probe->tried_port && !node->announced_refuses &&
+    if (address_equal(announced, &probe->tried) && !node->announced_refuses &&
         probe->settings_at != probe->started)
-        return; /* a port that works is tried only as often as the directives are read */
-    probe->tried_port = announced->port;
+        return; /* an address that works is tried only as often as the directives are read */
+    probe->tried = *announced;
     probe->waiting++;
     probe->announced = client_node_new(probe->probing->client, announced);
     client_node_connect_once(probe->announced);

@@ -133,6 +133,21 @@ static void finds_a_wrong_address_of_the_first_node(void)
 
 TEST_BOTH(console_findings, finds_a_wrong_address_of_the_first_node)
 
+/* Whether a console that has never seen the node at its real port finds that one problem. */
+static bool finds_only_the_wrong_port(struct node *other)
+{
+    static int consoles;
+    setenv("XDG_STATE_HOME", scratch_printf("%s/machine-%d", scratch_folder(), consoles++), 1);
+    return slotctl_finds(scratch_printf("-p %d", node_port(other)), "slots-not-served", "problem",
+               "is running, but the address that it announces is unreachable") &&
+           slotctl_printed("\"problems\": 1") && slotctl_printed("\"warnings\": 0");
+}
+
+static void expect_wrong_port_through(struct node *other)
+{
+    cr_expect(wait_for(FINDING_LIMIT_MS, finds_only_the_wrong_port(other)), "%s", slotctl_output);
+}
+
 /* Without a replica, no node notices that: the bus has a port of its own. */
 static void finds_a_wrong_port_of_the_first_node(void)
 {
@@ -146,9 +161,23 @@ static void finds_a_wrong_port_of_the_first_node(void)
     cr_expect(wait_for(FINDING_LIMIT_MS,
                   slotctl("-p %d --map 127.0.0.1:%d=127.0.0.1:%d check", port, wrong, port) == 0),
         "%s", slotctl_output);
+    expect_wrong_port_through(cluster->nodes[1]);
 }
 
 TEST_BOTH(console_findings, finds_a_wrong_port_of_the_first_node)
+
+/* Valkey can announce other addresses to clients than to nodes, so replicas stay connected. */
+Test(console_findings, finds_a_wrong_client_address_of_valkey, LONG_TEST)
+{
+    setenv("SERVER", node_find_peer("valkey"), 1);
+    struct cluster *cluster = cluster_start(2, 1, "");
+    struct node *primary = cluster->nodes[0];
+    node_expect(primary, "OK", "CONFIG SET cluster-announce-client-ipv4 127.0.0.77");
+    expect_found(node_port(primary), "wrong-address", "problem", "it announces, 127.0.0.77");
+    node_expect(primary, "OK", "CONFIG SET cluster-announce-client-ipv4 %s", "");
+    node_expect(primary, "OK", "CONFIG SET cluster-announce-client-port %d", port_reserve());
+    expect_wrong_port_through(cluster->nodes[1]);
+}
 
 /* Redis refuses while the child process of a full sync hasn't ended. */
 static void save(struct node *node)

@@ -340,6 +340,33 @@ Test(console_findings, a_node_that_only_we_cannot_reach_is_not_down)
     cr_assert_not_null(fake_cluster_finding(model, "node-hidden"));
 }
 
+/* With its usual bus port, the same refusal may come from a firewall that applies only to us. */
+Test(console_findings, a_refused_port_that_does_not_fit_the_bus_port_is_a_problem)
+{
+    static const struct {
+        const char *trouble;
+        unsigned problems;
+    } cases[] = { { "127.0.0.1:7002: Connection refused", 1 },
+        { "another node (aaaaaaaa) answers at its address", 1 },
+        { "127.0.0.1:7002 (mapped to 127.0.0.1:1): Connection refused", 0 },
+        { "127.0.0.1:7002: No route to host", 0 } };
+    fake_cluster_create(model, "0-5460", "10923-16383");
+    fake_cluster_silence(model, 7002);
+    struct model_node *node = model->nodes[fake_cluster_find(model, 7002)];
+    for (size_t i = 0; i < model->node_count; i++)
+        for (size_t l = 0; l < model->nodes[i]->view.line_count; l++) {
+            struct model_view_line *line = &model->nodes[i]->view.lines[l];
+            line->pong_received += 5000;
+            if (line->node->address.port == 7002)
+                ((struct model_view_node *)line->node)->address.bus_port = 17999;
+        }
+    for (size_t c = 0; c < sizeof cases / sizeof *cases; c++) {
+        snprintf(node->trouble, sizeof node->trouble, "%s", cases[c].trouble);
+        fake_cluster_update(model);
+        cr_expect_eq(model->findings.problems, cases[c].problems, "%s", cases[c].trouble);
+    }
+}
+
 Test(console_findings, others_have_time_to_notice_that_a_node_is_back)
 {
     fake_cluster_create(model, "0-5460", "10923-16383");
