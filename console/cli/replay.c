@@ -77,7 +77,8 @@ const struct cli_command replay_command = {
         "In a terminal, opens the recording in the dashboard: [ and ] move back and forward in "
         "time, and Space plays or pauses. In a script or with --json, prints the events, as watch "
         "does. --since and --until print the differences between two points in time: nodes, roles, "
-        "slots, keys, settings and findings. TIME is 02:00, or \"2026-12-23 02:00\" with a date.",
+        "slots, keys, settings, ACL users and findings. TIME is 02:00, or \"2026-12-23 02:00\" "
+        "with a date.",
     .options = { [REPLAY_SINCE] = { "--since", "TIME",
                      "start of the comparison (default: the start of the recording)" },
         [REPLAY_UNTIL] = { "--until", "TIME",

@@ -2,6 +2,7 @@
 #include "console/model/comparison.h"
 
 #include "common/text.h"
+#include "console/model/acl_users.h"
 #include "console/model/finding.h"
 #include "console/model/format.h"
 #include "console/model/model.h"
@@ -156,7 +157,7 @@ static void comparison_of_keys(const struct comparison *comparison)
     }
 }
 
-/* --- settings and findings --- */
+/* --- settings, users and findings --- */
 
 static bool comparison_has_changed(
     const struct comparison *comparison, enum setting setting, int node, const char **from)
@@ -260,6 +261,50 @@ static void comparison_of_other_settings(const struct comparison *comparison)
     json_decref(changes);
 }
 
+/* The differences of ACL users, as {"WHAT\nDETAILS": [the nodes that have it]}. */
+struct comparison_users {
+    json_t *changes;
+    int node; /* that is being compared */
+};
+
+static void comparison_take_user(void *context, const char *what, const char *details)
+{
+    struct comparison_users *users = context;
+    struct buffer key = { 0 };
+    buffer_printf(&key, "%s\n%s", what, details);
+    buffer_terminate(&key);
+    if (json_object_get(users->changes, key.data) == NULL)
+        json_object_set_new_nocheck(users->changes, key.data, json_array());
+    json_array_append_new(json_object_get(users->changes, key.data), json_integer(users->node));
+    buffer_free(&key);
+}
+
+static void comparison_of_users(const struct comparison *comparison)
+{
+    const struct model *after = comparison->after;
+    struct comparison_users users = { json_object(), 0 };
+    const char *key;
+    json_t *nodes;
+    for (; users.node < (int)after->node_count; users.node++) {
+        const struct model_node *node = after->nodes[users.node];
+        int old = model_find_id(comparison->before, &node->id);
+        if (old != MODEL_NOBODY)
+            acl_users_compare(buffer_bytes(&comparison->before->nodes[old]->users),
+                buffer_bytes(&node->users), comparison_take_user, &users);
+    }
+    json_object_foreach(users.changes, key, nodes)
+    {
+        const char *details = strchr(key, '\n') + 1;
+        int first = (int)json_integer_value(json_array_get(nodes, 0));
+        char more[40] = "";
+        if (json_array_size(nodes) > 1)
+            snprintf(more, sizeof more, " and %zu more", json_array_size(nodes) - 1);
+        comparison_add(comparison, "users", "%.*s on %s%s%s%s", (int)(details - 1 - key), key,
+            finding_node_name(after, first).text, more, details[0] != '\0' ? ": " : "", details);
+    }
+    json_decref(users.changes);
+}
+
 static bool comparison_has_finding(const struct model *model, const struct finding *finding)
 {
     for (size_t i = 0; i < model->findings.count; i++) {
@@ -298,6 +343,7 @@ void comparison_run(
     comparison_of_keys(&comparison);
     comparison_of_settings(&comparison);
     comparison_of_other_settings(&comparison);
+    comparison_of_users(&comparison);
     comparison_of_findings(&comparison);
 }
 

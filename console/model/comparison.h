@@ -9,8 +9,8 @@ struct client;
 struct model;
 struct recording;
 
-/* Called for each difference. subject: "nodes", "roles", "slots", "keys", "settings" or "findings",
- * in this order. */
+/* Called for each difference. subject: "nodes", "roles", "slots", "keys", "settings", "users" or
+ * "findings", in this order. */
 typedef void comparison_take(void *context, const char *subject, const char *text);
 
 /* Compares two models of the same cluster. */

@@ -9,6 +9,7 @@ void model_node_free(struct model_node *node)
 {
     model_view_free(&node->view);
     buffer_free(&node->other_settings);
+    buffer_free(&node->users);
     free(node->strays);
     free(node);
 }

@@ -151,10 +151,10 @@ struct model_node {
     /* It doesn't answer us, and no other node reports it as pfail or fail: they may still reach it,
      * or may not have noticed yet. */
     bool unnoticed;
-    /* It is hidden, and its replicas or all other nodes can't connect to it either: the address
-     * that it announces is wrong. */
+    /* It is hidden, and its replicas or all other nodes can't connect to it either, or it doesn't
+     * listen on the client port that it announces: that address is wrong. */
     bool misplaced;
-    /* It answers at `address`, but the other port that it announces refuses our connections. */
+    /* It answers at `address`, but the other one that it announces refuses our connections. */
     bool announced_refuses;
     char trouble[400];   /* why it doesn't answer; empty: it does */
     int64_t lost_at;     /* client_now() when it became silent or failed; 0: it is neither */
@@ -210,6 +210,7 @@ struct model_node {
     struct model_history ops_history, latency_history; /* latency in ms */
     /* Owned; see setting_write_others. Empty unless there is a recording. */
     struct buffer other_settings;
+    struct buffer users;       /* owned; see acl_users_write. Empty unless there is a recording */
     struct model_probe *probe; /* its connection and timer; NULL: not polled */
 };
 

@@ -8,6 +8,7 @@
 #include "console/client/client.h"
 #include "console/client/node.h"
 #include "console/client/reply.h"
+#include "console/model/acl_users.h"
 #include "console/model/build.h"
 #include "console/model/changes.h"
 #include "console/model/permission.h"
@@ -173,6 +174,8 @@ static void probe_record_settings(const struct model_probe *probe)
     probe_record(probe, RECORDING_SETTINGS, buffer_bytes(&text));
     if (probe->node->other_settings.len > 0)
         probe_record(probe, RECORDING_OTHER_SETTINGS, buffer_bytes(&probe->node->other_settings));
+    if (probe->node->users.len > 0)
+        probe_record(probe, RECORDING_USERS, buffer_bytes(&probe->node->users));
     buffer_free(&text);
 }
 
@@ -481,12 +484,9 @@ static void probe_take_setting(void *context, struct client_answer *answer)
     probe_count_answer(probe);
 }
 
-static void probe_take_other_settings(void *context, struct client_answer *answer)
+/* Takes over `text`, which replaces `kept` unless it is empty. */
+static void probe_keep_text(struct model_probe *probe, struct buffer *kept, struct buffer text)
 {
-    struct model_probe *probe = context;
-    struct buffer *kept = &probe->node->other_settings, text = { 0 };
-    if (answer->error == NULL)
-        setting_write_others(answer->reply, &text);
     if (text.len > 0 && !bytes_equal(buffer_bytes(&text), buffer_bytes(kept))) {
         buffer_free(kept);
         *kept = text;
@@ -494,6 +494,24 @@ static void probe_take_other_settings(void *context, struct client_answer *answe
     } else {
         buffer_free(&text);
     }
+}
+
+static void probe_take_other_settings(void *context, struct client_answer *answer)
+{
+    struct model_probe *probe = context;
+    struct buffer text = { 0 };
+    if (answer->error == NULL)
+        setting_write_others(answer->reply, &text);
+    probe_keep_text(probe, &probe->node->other_settings, text);
+    probe_count_answer(probe);
+}
+
+static void probe_take_users(void *context, struct client_answer *answer)
+{
+    struct model_probe *probe = context;
+    struct buffer text = { 0 };
+    acl_users_write(answer->reply, &text);
+    probe_keep_text(probe, &probe->node->users, text);
     probe_count_answer(probe);
 }
 
@@ -508,10 +526,11 @@ static void probe_ask_directives(struct model_probe *probe, int64_t limit)
     }
     if (probe->probing->recording == NULL)
         return;
-    probe->waiting++;
-    probe->node->own_requests++;
+    probe->waiting += 2;
+    probe->node->own_requests += 2;
     client_node_send_words(
         probe->connection, limit, probe_take_other_settings, probe, "CONFIG", "GET", "*", NULL);
+    client_node_send_words(probe->connection, limit, probe_take_users, probe, "ACL", "LIST", NULL);
 }
 
 static void probe_take_shards(void *context, struct client_answer *answer)

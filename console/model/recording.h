@@ -32,6 +32,7 @@ enum recording_kind {
     RECORDING_SHARDS,          /* of lost nodes, see probe_shards.h */
     RECORDING_OTHER_SETTINGS,  /* see setting_write_others */
     RECORDING_ANNOUNCED,       /* 1 or 0: model_node.announced_refuses */
+    RECORDING_USERS,           /* see acl_users_write */
     RECORDING_KINDS
 };
 

@@ -109,6 +109,10 @@ static void replay_take_from_node(
         model->nodes[node]->other_settings.len = 0;
         buffer_append(&model->nodes[node]->other_settings, entry->text.data, entry->text.len);
         break;
+    case RECORDING_USERS:
+        model->nodes[node]->users.len = 0;
+        buffer_append(&model->nodes[node]->users, entry->text.data, entry->text.len);
+        break;
     case RECORDING_CONTACT:
         model_build_contact(model, node, entry->wall);
         break;

@@ -491,10 +491,12 @@ Test(tui_views, the_past_can_be_shown)
     press(terminal, "]", "this is the present");
     node_expect(replica, "OK", "CLUSTER FAILOVER");
     terminal_wait(terminal, SHOW_MS, is);
+    node_expect(replica, "OK", "ACL SETUSER ann");
     terminal_press(terminal, ":");
     enter(terminal, "call CONFIG SET slowlog-max-len 77", "Run CONFIG on");
     press(terminal, "Down Enter", "done");
     wait_until(SHOW_MS, shows_change(terminal, "is now 77 (was 128); it also changed on 5 more"));
+    wait_until(SHOW_MS, shows_change(terminal, "ann is new on"));
     terminal_wait(terminal, SHOW_MS, "now a primary (was a replica)");
     press(terminal, "Escape", is);
     press(terminal, "[ [ [ [ [ [", "paused at");

@@ -2,6 +2,8 @@
 #include "console/model/comparison.h"
 
 #include "common/buffer.h"
+#include "console/client/reply.h"
+#include "console/model/acl_users.h"
 #include "console/model/build.h"
 #include "tests/support/fake_cluster.h"
 #include <criterion/criterion.h>
@@ -67,6 +69,41 @@ Test(console_comparison, names_each_difference_once)
                 "5,461)\nsettings: maxmemory of 7001 is now \"200\" (was \"100\"); it also changed "
                 "on 2 more\nsettings: masterauth of 7002 has changed\nfindings: new warning: "
                 "replica 7005 can't be reached from here (Connection refused)\n");
+}
+
+/* The node replies to ACL LIST with these three lines. */
+static void give_users(struct model *model, int port, char *one, char *two, char *three)
+{
+    char *texts[] = { one, two, three };
+    redisReply lines[3], *elements[3],
+        reply = { .type = REDIS_REPLY_ARRAY, .elements = 3, .element = elements };
+    for (int i = 0; i < 3; i++) {
+        lines[i] =
+            (redisReply){ .type = REDIS_REPLY_STRING, .str = texts[i], .len = strlen(texts[i]) };
+        elements[i] = &lines[i];
+    }
+    acl_users_write(&reply, &node_at(model, port)->users);
+}
+
+Test(console_comparison, names_changed_users_without_their_passwords)
+{
+    char denial[] = "NOPERM no permissions";
+    redisReply denied = { .type = REDIS_REPLY_ERROR, .str = denial, .len = strlen(denial) };
+    fake_cluster_create(before, "0-5460", "10923-16383");
+    fake_cluster_create(after, "0-5460", "10923-16383");
+    for (int port = 7001; port <= 7003; port++)
+        give_users(before, port, "user ann on #30c952fa ~* -@all +get", "user bob off -@all",
+            "user default on nopass +@all");
+    for (int port = 7001; port <= 7002; port++)
+        give_users(after, port, "user ann on #7a1b2c3d ~* -@all +getdel", "user cy on ~\xff +@all",
+            "user default on nopass +@all");
+    acl_users_write(&denied, &node_at(after, 7003)->users);
+    const struct buffer *kept = &node_at(before, 7001)->users;
+    cr_expect_null(memmem(kept->data, kept->len, "#30c", 4));
+    expect_said("users: ann has changed on 7001 and 1 more: added (a password) +getdel; removed "
+                "(a password) +get\nusers: cy is new on 7001 and 1 more: with on ~? +@all\n"
+                "users: bob was deleted on 7001 and 1 more\n"
+                "users: not compared on 7003: this user may not run ACL LIST\n");
 }
 
 Test(console_comparison, reads_times)

@@ -1,0 +1,137 @@
+/* Every word of a line is followed by a space, so " WORD " finds a rule. Neither names nor rules can
+ * contain spaces; a selector in parentheses counts as several words. */
+#include "console/model/acl_users.h"
+
+#include "common/text.h"
+#include "console/client/reply.h"
+#include <string.h>
+
+enum { USERS_BYTES_MAX = 64 * 1024, HASH_DIGITS = 2, DETAILS_MAX = 300 };
+
+/* Takes the text before the next separator off `rest`. Returns false at the end. */
+static bool acl_users_next(struct bytes *rest, char separator, struct bytes *part)
+{
+    if (rest->len == 0)
+        return false;
+    const char *end = memchr(rest->data, separator, rest->len);
+    *part = (struct bytes){ rest->data, end != NULL ? (size_t)(end - rest->data) : rest->len };
+    size_t taken = part->len + (end != NULL);
+    *rest = (struct bytes){ rest->data + taken, rest->len - taken };
+    return true;
+}
+
+static void acl_users_write_line(struct bytes line, struct buffer *out)
+{
+    struct bytes word;
+    acl_users_next(&line, ' ', &word); /* "user" */
+    for (bool is_name = true; acl_users_next(&line, ' ', &word); is_name = false) {
+        if (!is_name && bytes_start_with(word, BYTES("#")) && word.len > 1 + HASH_DIGITS)
+            word.len = 1 + HASH_DIGITS;
+        for (size_t i = 0; i < word.len; i++)
+            buffer_append_char(out, (unsigned char)word.data[i] < ' ' ? '?' : word.data[i]);
+        buffer_append_char(out, ' ');
+    }
+    buffer_append_char(out, '\n');
+}
+
+void acl_users_write(const struct redisReply *reply, struct buffer *out)
+{
+    struct bytes line;
+    if (reply_error_is(reply, "NOPERM"))
+        buffer_append_text(out, " this user may not run ACL LIST");
+    for (size_t i = 0; reply != NULL && i < reply->elements; i++) {
+        if (!reply_text(reply->element[i], &line))
+            continue;
+        if (out->len + line.len > USERS_BYTES_MAX) {
+            out->len = 0;
+            buffer_append_text(out, " their rules are longer than 64 KB");
+            return;
+        }
+        acl_users_write_line(line, out);
+    }
+}
+
+/* Takes the next line off `lines`. The rules begin and end with a space. */
+static bool acl_users_next_user(struct bytes *lines, struct bytes *name, struct bytes *rules)
+{
+    struct bytes line;
+    if (!acl_users_next(lines, '\n', &line))
+        return false;
+    const char *space = memchr(line.data, ' ', line.len);
+    *name = (struct bytes){ line.data, space != NULL ? (size_t)(space - line.data) : line.len };
+    *rules = (struct bytes){ line.data + name->len, line.len - name->len };
+    return true;
+}
+
+static bool acl_users_find(struct bytes lines, struct bytes name, struct bytes *rules)
+{
+    struct bytes other;
+    while (acl_users_next_user(&lines, &other, rules))
+        if (bytes_equal(other, name))
+            return true;
+    return false;
+}
+
+/* Appends the title and those of the rules that `others` lacks, if there are any. */
+static void acl_users_list_missing(
+    struct bytes rules, struct bytes others, const char *title, struct buffer *out)
+{
+    struct buffer spaced = { 0 };
+    struct bytes rule;
+    size_t start = out->len;
+    while (acl_users_next(&rules, ' ', &rule) && out->len <= DETAILS_MAX) {
+        spaced.len = 0;
+        buffer_printf(&spaced, " %.*s ", (int)rule.len, rule.data);
+        if (rule.len == 0 || memmem(others.data, others.len, spaced.data, spaced.len) != NULL)
+            continue;
+        if (out->len == start)
+            buffer_printf(out, "%s%s", start > 0 ? "; " : "", title);
+        if (rule.data[0] == '#')
+            buffer_append_text(out, " (a password)");
+        else
+            buffer_append(out, spaced.data, spaced.len - 1);
+    }
+    buffer_free(&spaced);
+}
+
+static void acl_users_report(struct bytes name, const char *verb, struct bytes before,
+    struct bytes after, acl_users_take *take, void *context)
+{
+    struct buffer rules = { 0 };
+    char what[130], details[DETAILS_MAX + 4];
+    acl_users_list_missing(after, before, before.len > 0 ? "added" : "with", &rules);
+    if (after.len > 0)
+        acl_users_list_missing(before, after, "removed", &rules);
+    if (after.len > 0 && rules.len == 0)
+        buffer_append_text(&rules, "its rules were rearranged");
+    buffer_terminate(&rules);
+    text_print(what, sizeof what, "%.*s %s", BYTES_SHOWN(name, 100), verb);
+    text_print(details, sizeof details, "%.*s%s", DETAILS_MAX, rules.data,
+        strlen(rules.data) > DETAILS_MAX ? "..." : "");
+    take(context, what, details);
+    buffer_free(&rules);
+}
+
+void acl_users_compare(struct bytes before, struct bytes after, acl_users_take *take, void *context)
+{
+    struct bytes name, rules, old;
+    if (before.len == 0 || after.len == 0)
+        return;
+    if (before.data[0] == ' ' || after.data[0] == ' ') {
+        struct bytes why = after.data[0] == ' ' ? after : before;
+        char reason[100];
+        text_print(reason, sizeof reason, "%.*s", BYTES_SHOWN(why, sizeof reason - 1));
+        take(context, "not compared", reason + 1);
+        return;
+    }
+    if (bytes_equal(before, after))
+        return;
+    for (struct bytes rest = after; acl_users_next_user(&rest, &name, &rules);)
+        if (!acl_users_find(before, name, &old))
+            acl_users_report(name, "is new", BYTES(""), rules, take, context);
+        else if (!bytes_equal(old, rules))
+            acl_users_report(name, "has changed", old, rules, take, context);
+    for (struct bytes rest = before; acl_users_next_user(&rest, &name, &old);)
+        if (!acl_users_find(after, name, &rules))
+            acl_users_report(name, "was deleted", old, BYTES(""), take, context);
+}

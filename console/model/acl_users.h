@@ -1,0 +1,21 @@
+/* The ACL users of a node as a recording keeps them, and how they differ between two moments. */
+#ifndef CONSOLE_MODEL_ACL_USERS_H
+#define CONSOLE_MODEL_ACL_USERS_H
+
+#include "common/buffer.h"
+
+struct redisReply;
+
+/* Writes lines "NAME RULES" for a reply to ACL LIST. Only 8 bits of each password hash are written,
+ * as for directives. If the node denies the command, or the lines exceed 64 KB, writes a space and
+ * that reason instead. Writes nothing for NULL and for other errors. */
+void acl_users_write(const struct redisReply *reply, struct buffer *out);
+
+/* Called for each difference, with the two halves of a sentence: "ann has changed" and "added +set".
+ * The second half may be empty. */
+typedef void acl_users_take(void *context, const char *what, const char *details);
+/* Compares two such texts. There is no difference if one of them is empty. */
+void acl_users_compare(
+    struct bytes before, struct bytes after, acl_users_take *take, void *context);
+
+#endif
