@@ -14,6 +14,7 @@
 #include "console/model/permission.h"
 #include "console/model/probe_certificate.h"
 #include "console/model/probe_commands.h"
+#include "console/model/probe_letters.h"
 #include "console/model/probe_shards.h"
 #include "console/model/recording.h"
 #include "console/model/refusals.h"
@@ -28,8 +29,9 @@ enum {
     INTERVAL_NODE_MS = 5, /* for each node: at most 200 nodes per second are polled */
     OUTDATED_MS = 250, /* at least, between two polls of a node of which others say something new */
     REFUSAL_MS = 250,  /* see probe_try_announced */
-    SETTINGS_MS = 30000,       /* between two questions for a node's directives */
-    SETTINGS_KEPT_MS = 120000, /* between two answers to these that are recorded, see replay.c */
+    LETTERS_CLIENTS_MAX = 1000, /* see probe_ask_letters */
+    SETTINGS_MS = 30000,        /* between two questions for a node's directives */
+    SETTINGS_KEPT_MS = 120000,  /* between two answers to these that are recorded, see replay.c */
 };
 
 /* A question about a slot that the node is migrating. The answer doesn't name the slot. */
@@ -54,6 +56,7 @@ struct model_probe {
     int64_t settings_at; /* client_now() when the node was last asked for its directives */
     unsigned waiting;    /* answers that the present poll still waits for */
     bool named;          /* the connection has the usual name, see client_node_name */
+    unsigned letters;    /* model_shards_used if the name has the letters; otherwise 0 */
     bool again;          /* the next poll begins as soon as this one is finished */
     bool kept;           /* the present poll is recorded */
     int64_t kept_at, settings_kept_at; /* client_now() of the last such, and with the directives */
@@ -358,6 +361,32 @@ static void probe_take_cluster_info(void *context, struct client_answer *answer)
     probe_count_answer(probe);
 }
 
+static void probe_take_letters(void *context, struct client_answer *answer)
+{
+    struct model_probe *probe = context;
+    struct bytes list;
+    if (answer->error == NULL && reply_text(answer->reply, &list))
+        probe_letters_take(probe->probing->model, list);
+    permission_keep(probe->node, PERMISSION_CLIENTS, reply_error_is(answer->reply, "NOPERM"));
+    probe_count_answer(probe);
+}
+
+/* Once, at the start. A command that a script may run every few seconds doesn't ask a node with many
+ * clients; a console that records, such as the dashboard, runs for long and does. */
+static void probe_ask_letters(struct model_probe *probe)
+{
+    const struct probing *probing = probe->probing;
+    struct model_node *node = probe->node;
+    if (probe->finished != 0 || !node->seed || node->view.line_count < 2 ||
+        !client_gives_names(probing->client) ||
+        (probing->recording == NULL && node->figures.clients > LETTERS_CLIENTS_MAX))
+        return;
+    probe->waiting++;
+    node->own_requests++;
+    client_node_send_words(
+        probe->connection, probing->limit_ms, probe_take_letters, probe, "CLIENT", "LIST", NULL);
+}
+
 static void probe_take_info(void *context, struct client_answer *answer)
 {
     struct model_probe *probe = context;
@@ -366,6 +395,7 @@ static void probe_take_info(void *context, struct client_answer *answer)
     if (answer->error == NULL && reply_text(answer->reply, &text)) {
         model_build_info(model, probe_node_index(model, probe->node), text, client_now());
         probe_record_info(probe, text);
+        probe_ask_letters(probe);
     }
     permission_keep(probe->node, PERMISSION_INFO, reply_error_is(answer->reply, "NOPERM"));
     probe_count_answer(probe);
@@ -444,10 +474,24 @@ static void probe_exchange_changes(struct model_probe *probe, int64_t limit)
 /* The connection may be a new one each time that the directives are asked for. */
 static void probe_name_connection(struct model_probe *probe, bool settings)
 {
-    if ((!probe->named || settings) && probe->probing->model->changing[0] == '\0') {
-        probe->named = true;
+    const struct probing *probing = probe->probing;
+    const struct model *model = probing->model;
+    unsigned letters = probe_letters_are_announced(model) ? model_shards_used(model) : 0;
+    if ((probe->named && !settings && letters == probe->letters) || model->changing[0] != '\0')
+        return;
+    probe->named = true;
+    probe->letters = letters;
+    if (letters == 0 || !client_gives_names(probing->client)) {
         probe->node->own_requests += client_node_name(probe->connection);
+        return;
     }
+    struct buffer name = { 0 };
+    probe_letters_write(model, &name);
+    probe->waiting++;
+    probe->node->own_requests++;
+    client_node_send_words(probe->connection, probing->limit_ms, probe_take_nothing, probe,
+        "CLIENT", "SETNAME", name.data, NULL);
+    buffer_free(&name);
 }
 
 static void probe_take_acl_log(void *context, struct client_answer *answer)

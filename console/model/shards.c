@@ -13,7 +13,8 @@
 #include <string.h>
 
 struct known_shard {
-    unsigned number;         /* never used again for another shard */
+    unsigned number;         /* never used again for another shard once this one has had slots */
+    unsigned used;           /* see model_shards_restore */
     struct node_id primary;  /* at the last merge; empty: none yet */
     struct node_id *members; /* owned; all nodes at the last merge, the primary first */
     size_t member_count, member_capacity;
@@ -40,7 +41,10 @@ struct model_known_shards {
     size_t count, capacity;
     struct lost_member *lost; /* owned */
     size_t lost_count, lost_capacity;
-    unsigned next_number;
+    unsigned used;                      /* see model_shards_used */
+    struct model_shard_number *offered; /* owned; see model_shards_offer; NULL: none */
+    size_t offered_count;
+    unsigned offered_used;
     bool restored; /* the items are those of model_shards_restore, of any cluster */
     bool copied;   /* from the model of another moment */
     struct dissolved_shard dissolved[DISSOLVED_KEPT]; /* the last ones, as a ring */
@@ -55,6 +59,7 @@ void model_shards_free(struct model_known_shards *known)
         free(known->items[i].members);
     free(known->items);
     free(known->lost);
+    free(known->offered);
     free(known);
 }
 
@@ -138,11 +143,15 @@ static struct known_shard *shards_find_own(
     return own;
 }
 
+/* A new node is a primary without slots until it becomes a replica. Only some consoles see that, so
+ * the number that it had meanwhile is used again. */
 static struct known_shard *shards_add(struct model_known_shards *known)
 {
+    unsigned next = known->count > 0 ? known->items[known->count - 1].number + 1 : 0;
     MEMORY_RESERVE(known->items, known->capacity, known->count + 1);
     struct known_shard *shard = &known->items[known->count++];
-    *shard = (struct known_shard){ .number = known->next_number++, .primary_index = MODEL_NOBODY };
+    *shard = (struct known_shard){ .number = next > known->used ? next : known->used,
+        .primary_index = MODEL_NOBODY };
     return shard;
 }
 
@@ -318,11 +327,12 @@ void model_shards_copy_letters(struct model *model, const struct model *from)
     for (size_t i = 0; old != NULL && i < old->count; i++) {
         struct known_shard *shard = shards_add(known);
         shard->number = old->items[i].number;
+        shard->used = old->items[i].used;
         shard->had_slots = old->items[i].had_slots;
         for (size_t m = 0; m < old->items[i].member_count; m++)
             shards_add_member(shard, &old->items[i].members[m]);
     }
-    known->next_number = old != NULL ? old->next_number : 0;
+    known->used = old != NULL ? old->used : 0;
     known->restored = old != NULL && old->restored;
     known->copied = old != NULL;
     if (old != NULL) {
@@ -331,12 +341,13 @@ void model_shards_copy_letters(struct model *model, const struct model *from)
     }
 }
 
-void model_shards_restore(
-    struct model *model, unsigned number, const struct node_id *members, size_t count)
+void model_shards_restore(struct model *model, unsigned number, unsigned used,
+    const struct node_id *members, size_t count)
 {
     struct model_known_shards *known = shards_of(model);
     struct known_shard *shard = shards_add(known);
     shard->number = number;
+    shard->used = used;
     shard->had_slots = true;
     for (size_t i = 0; i < count; i++)
         shards_add_member(shard, &members[i]);
@@ -388,7 +399,7 @@ static void shards_drop_empty(struct model_known_shards *known)
             known->items[kept++] = *shard;
             continue;
         }
-        if (node_id_is_set(&shard->primary))
+        if (node_id_is_set(&shard->primary) && shard->number < known->used)
             known->dissolved[known->dissolved_total++ % DISSOLVED_KEPT] =
                 (struct dissolved_shard){ shard->number, shard->primary };
         free(shard->members);
@@ -415,7 +426,58 @@ static void shards_choose_restored(const struct model *model, struct model_known
         if (known->items[i].number == known->items[i - 1].number)
             known->items[i].member_count = 0;
     shards_drop_empty(known);
-    known->next_number = known->count > 0 ? known->items[known->count - 1].number + 1 : 0;
+    for (size_t i = 0; i < known->count; i++)
+        if (known->items[i].used > known->used)
+            known->used = known->items[i].used;
+}
+
+unsigned model_shards_used(const struct model *model)
+{
+    return model->known_shards != NULL ? model->known_shards->used : 0;
+}
+
+void model_shards_offer(
+    struct model *model, unsigned used, const struct model_shard_number *numbers, size_t count)
+{
+    struct model_known_shards *known = shards_of(model);
+    if (count == 0 || (known->offered != NULL && used <= known->offered_used))
+        return;
+    free(known->offered);
+    known->offered = memory_copy(numbers, count * sizeof *numbers);
+    known->offered_count = count;
+    known->offered_used = used;
+}
+
+/* The index of the first offered number that names one of the shard's nodes; -1: there is none. */
+static int shards_find_offered(
+    const struct model_known_shards *known, const struct known_shard *shard)
+{
+    for (size_t i = 0; i < known->offered_count; i++)
+        for (size_t m = 0; m < shard->member_count; m++)
+            if (strncmp(shard->members[m].text, known->offered[i].node, 8) == 0)
+                return (int)i;
+    return -1;
+}
+
+/* An offer that names none of our shards is that of another cluster. */
+static void shards_take_offer(struct model_known_shards *known)
+{
+    unsigned next = known->offered[known->offered_count - 1].number + 1;
+    bool is_ours = false;
+    for (size_t i = 0; i < known->count; i++)
+        is_ours |= shards_find_offered(known, &known->items[i]) >= 0;
+    if (is_ours && known->offered_used > known->used) {
+        known->used = known->offered_used;
+        next = next > known->used ? next : known->used;
+        for (size_t i = 0; i < known->count; i++) {
+            int found = shards_find_offered(known, &known->items[i]);
+            known->items[i].number = found >= 0 ? known->offered[found].number : next++;
+        }
+        qsort(known->items, known->count, sizeof *known->items, shards_compare_numbers);
+        memset(known->dissolved, 0, sizeof known->dissolved);
+    }
+    free(known->offered);
+    known->offered = NULL;
 }
 
 static void shards_write_letter(unsigned number, char letter[4])
@@ -474,10 +536,15 @@ void model_shards_group(struct model *model, int64_t now, int64_t wall)
         if (node_id_is_set(&shard->primary) && !node_id_equal(&shard->primary, id))
             shards_log_failover(model, shard, now, wall);
         shard->primary = *id;
-        shard->had_slots = shard->had_slots || model->nodes[shard->primary_index]->slot_count > 0;
+        if (model->nodes[shard->primary_index]->slot_count == 0)
+            continue;
+        shard->had_slots = true;
+        known->used = shard->number < known->used ? known->used : shard->number + 1;
     }
     shards_assign_members(model, known);
     shards_drop_empty(known);
+    if (known->offered != NULL)
+        shards_take_offer(known);
     shards_write_to_model(model, known);
     model_shards_sum(model);
 }

@@ -19,9 +19,20 @@ void model_shards_add_lost(struct model *model, struct bytes lines);
 void model_shards_copy_letters(struct model *model, const struct model *from);
 /* Gives a model that knows no shards yet one that an earlier console has seen, with its number. It
  * may be of any cluster: those without a node of this one are forgotten. The first member was its
- * primary. */
-void model_shards_restore(
-    struct model *model, unsigned number, const struct node_id *members, size_t count);
+ * primary. `used` is what model_shards_used returned then. */
+void model_shards_restore(struct model *model, unsigned number, unsigned used,
+    const struct node_id *members, size_t count);
+/* One more than the highest number of any shard that has had slots, even if it is dissolved. */
+unsigned model_shards_used(const struct model *model);
+/* Takes the numbers that another console gives the shards, and its model_shards_used. A shard is
+ * named by the first digits of the ID of any of its nodes. They replace our numbers at the next
+ * merge if that console knows of more shards than this one. `numbers` is copied. */
+struct model_shard_number {
+    unsigned number;
+    char node[9];
+};
+void model_shards_offer(
+    struct model *model, unsigned used, const struct model_shard_number *numbers, size_t count);
 void model_shards_free(struct model_known_shards *known); /* NULL is fine */
 
 #endif

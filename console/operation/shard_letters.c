@@ -1,4 +1,4 @@
-/* A list of {"number": 0, "nodes": [PRIMARY, ...]}, of all clusters, the newest last. When two consoles
+/* A list of {"number": 0, "used": 3, "nodes": [PRIMARY, ...]}, of all clusters, the newest last. When two consoles
  * write at the same moment, one of them may write again later. */
 #include "console/operation/shard_letters.h"
 
@@ -34,9 +34,11 @@ void shard_letters_recall(struct model *model)
     json_array_foreach(all, i, entry)
     {
         json_int_t number = json_integer_value(json_object_get(entry, "number"));
+        json_int_t used = json_integer_value(json_object_get(entry, "used"));
         size_t count = shard_letters_read(entry, nodes);
-        if (count > 0 && number >= 0 && number < MODEL_NODES_MAX)
-            model_shards_restore(model, (unsigned)number, nodes, count);
+        if (count > 0 && number >= 0 && number < MODEL_NODES_MAX && used >= 0 &&
+            used <= MODEL_NODES_MAX)
+            model_shards_restore(model, (unsigned)number, (unsigned)used, nodes, count);
     }
     json_decref(all);
 }
@@ -52,7 +54,8 @@ static json_t *shard_letters_of(const struct model *model)
                     (int)i == model->shards[s].primary ? 0 : json_array_size(nodes),
                     json_string(model->nodes[i]->id.text));
         json_array_append_new(
-            shards, json_pack("{s:i,s:o}", "number", (int)model->shards[s].number, "nodes", nodes));
+            shards, json_pack("{s:i,s:i,s:o}", "number", (int)model->shards[s].number, "used",
+                        (int)model_shards_used(model), "nodes", nodes));
     }
     return shards;
 }

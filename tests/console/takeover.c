@@ -3,6 +3,7 @@
 #include "tests/support/file.h"
 #include "tests/support/scratch.h"
 #include "tests/support/slotctl.h"
+#include "tests/support/terminal.h"
 #include "tests/support/wait.h"
 #include <signal.h>
 #include <stdlib.h>
@@ -208,6 +209,28 @@ static void letters_survive_nodes_that_leave(void)
 }
 
 TEST_BOTH(console_takeover, letters_survive_nodes_that_leave)
+
+/* The first of three shards is dissolved while a dashboard runs. Other machines never saw it. */
+Test(console_takeover, other_machines_get_the_letters_from_a_dashboard)
+{
+    struct cluster *cluster = cluster_start(3, 0, "");
+    struct node *second = cluster->nodes[1], *third = cluster->nodes[2];
+    int port = node_port(second), first = cluster_first_port(cluster);
+    struct terminal *terminal = terminal_start(100, 24, "", "%s -p %d", console_path(), port);
+    terminal_wait(terminal, 20000, " OK ");
+    setenv("XDG_STATE_HOME", scratch_printf("%s/second-machine", scratch_folder()), 1);
+    for (int i = 0; i < cluster->count; i++)
+        node_expect(cluster->nodes[i], "OK", "CLUSTER DELSLOTSRANGE 0 5460");
+    node_expect(second, "OK", "CLUSTER ADDSLOTSRANGE 0 5460");
+    wait_until(20000, cluster_agrees_on_owners(cluster));
+    wait_until(20000, slotctl("-p %d --yes remove %d", port, first) == 0);
+    wait_until(20000, strstr(node_text(third, "CLIENT LIST"), "name=slotctl-letters:3:") != NULL);
+
+    setenv("XDG_STATE_HOME", scratch_printf("%s/third-machine", scratch_folder()), 1);
+    cr_expect_str_eq(letter_of(cluster, 2, third), "C", "%s", slotctl_output);
+    terminal_end(terminal);
+    cr_expect_str_eq(letter_of(cluster, 1, second), "B", "it remembers: %s", slotctl_output);
+}
 
 /* A slotctl that starts while a primary is down gives the shards the letters that they had. */
 Test(console_takeover, shards_keep_their_letters)

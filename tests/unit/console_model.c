@@ -4,6 +4,7 @@
 #include "console/model/disagreement.h"
 #include "console/model/format.h"
 #include "console/model/merge.h"
+#include "console/model/probe_letters.h"
 #include "console/model/refusals.h"
 #include "console/model/shards.h"
 #include "tests/support/scratch.h"
@@ -258,7 +259,7 @@ static void restore_shard(unsigned number, const char *id)
 {
     struct node_id member;
     cr_assert(node_id_parse(bytes_of(id), &member));
-    model_shards_restore(model, number, &member, 1);
+    model_shards_restore(model, number, number + 1, &member, 1);
 }
 
 /* Among them one of another cluster, and a letter that two clusters had. */
@@ -275,6 +276,73 @@ Test(console_model, shards_get_the_letters_of_earlier_consoles)
     cr_expect_eq(model->shards[0].primary, index_of(0), );
     cr_expect_str_eq(model->shards[1].letter, "F");
     cr_expect_str_eq(model->shards[2].letter, "G");
+}
+
+static void all_reply(const struct node_line *lines)
+{
+    for (int i = 0; i < NODES; i++)
+        reply(i, lines);
+    merge();
+}
+
+static const char *letter_of(int node)
+{
+    return model->shards[model->nodes[index_of(node)]->shard].letter;
+}
+
+/* A new node is a primary for a moment. A console that starts later has not seen that. */
+Test(console_model, a_shard_that_never_had_slots_uses_up_no_letter)
+{
+    struct node_line lines[NODES] = { { "master", -1, 1, "0-5460" },
+        { "master", -1, 2, "5461-16383" }, { "master", -1, 0, "" } };
+    add_given_address(2);
+    reply_at(0, 2, lines, 3);
+    merge();
+    cr_assert_str_eq(letter_of(2), "C");
+    lines[2] = (struct node_line){ "slave", 0, 1, "" };
+    reply_at(index_of(2), 2, lines, 3);
+    merge();
+    lines[3] = (struct node_line){ "master", -1, 0, "" };
+    reply(2, lines);
+    merge();
+    all_reply(lines);
+    cr_expect_str_eq(letter_of(3), "C");
+}
+
+/* An earlier console has seen shards C and D, which have been dissolved since. */
+Test(console_model, the_letter_of_a_dissolved_shard_is_not_used_again)
+{
+    struct node_id members[2];
+    for (unsigned i = 0; i < 2; i++) {
+        cr_assert(node_id_parse(bytes_of(ids[i]), &members[i]));
+        model_shards_restore(model, i, 4, &members[i], 1);
+    }
+    make_healthy();
+    cr_expect_str_eq(letter_of(2), "E");
+}
+
+Test(console_model, letters_are_taken_from_a_console_that_knows_more)
+{
+    static const char *const ignored[] = { "3:0=cccccccc,1=bbbbbbbb", "9:5=aaaaaaaa,5=bbbbbbbb",
+        "9:5=ffffffff", "9:99999=aaaaaaaa", "99999:5=aaaaaaaa", "9:-1=aaaaaaaa", "9:5=a", "9", "" };
+    struct buffer name = { 0 };
+    make_healthy();
+    cr_expect_not(probe_letters_are_announced(model));
+    for (size_t i = 0; i < sizeof ignored / sizeof *ignored; i++) {
+        probe_letters_take(
+            model, bytes_of(scratch_printf("id=1 name=slotctl-letters:%s\n", ignored[i])));
+        merge();
+        cr_expect_str_eq(letter_of(0), "A", "%s", ignored[i]);
+    }
+    probe_letters_take(model, BYTES("id=1 name=slotctl-letters:5:1=cccccccc,3=dddddddd age=1\n"
+                                    "id=2 name=slotctl-letters:4:0=cccccccc age=1\n"));
+    merge();
+    cr_expect_str_eq(letter_of(0), "D");
+    merge();
+    cr_expect(probe_letters_are_announced(model));
+    probe_letters_write(model, &name);
+    cr_expect_str_eq(name.data, "slotctl-letters:6:1=cccccccc,3=aaaaaaaa,5=bbbbbbbb");
+    buffer_free(&name);
 }
 
 /* 7003 announces a wrong IP address. The others get its pings, so they never elect a replica. */
