@@ -536,7 +536,10 @@ void model_shards_group(struct model *model, int64_t now, int64_t wall)
         if (node_id_is_set(&shard->primary) && !node_id_equal(&shard->primary, id))
             shards_log_failover(model, shard, now, wall);
         shard->primary = *id;
-        if (model->nodes[shard->primary_index]->slot_count == 0)
+        /* A node that knows no others may be one without its nodes.conf, which has taken only some
+         * of its slots so far. When it has all, it belongs in its old shard. */
+        const struct model_node *primary = model->nodes[shard->primary_index];
+        if (primary->slot_count == 0 || (primary->view.line_count == 1 && model->node_count > 1))
             continue;
         shard->had_slots = true;
         known->used = shard->number < known->used ? known->used : shard->number + 1;

@@ -309,6 +309,30 @@ Test(console_model, a_shard_that_never_had_slots_uses_up_no_letter)
     cr_expect_str_eq(letter_of(3), "C");
 }
 
+/* 7001 has come back with a new ID. It gets its slots in two steps, with a merge between them. */
+Test(console_model, a_node_without_its_nodes_conf_returns_to_its_letter)
+{
+    static const char *const slots[] = { "5 100", "0-5460" };
+    struct node_line lines[NODES];
+    memcpy(lines, healthy, sizeof lines);
+    lines[0].flags = "master,noaddr";
+    add_given_address(1);
+    reply_at(0, 1, lines, 3);
+    merge();
+    add_given_address(3);
+    struct address address = { .ip = "127.0.0.1", .port = 7004 };
+    for (int i = 0; i < 2; i++) {
+        const char *view = scratch_printf(
+            "%s 127.0.0.1:7004@17004 myself,master - 0 0 9 connected %s\n", ids[3], slots[i]);
+        cr_assert(model_build_view(
+            model, model_find_address(model, &address), bytes_of(view), now, unix_now));
+        merge();
+        cr_assert_gt(model->nodes[index_of(3)]->slot_count, 0);
+    }
+    cr_expect_str_eq(letter_of(3), "A");
+    cr_expect_eq(model_shards_used(model), 3);
+}
+
 /* An earlier console has seen shards C and D, which have been dissolved since. */
 Test(console_model, the_letter_of_a_dissolved_shard_is_not_used_again)
 {
