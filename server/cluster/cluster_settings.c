@@ -1,8 +1,10 @@
 #include "server/cluster/cluster_settings.h"
 
+#include "server/sys/log.h"
 #include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 /* All directives that the state machine reads, and the fields that get them. Any of them may change
  * while it runs. */
@@ -62,6 +64,12 @@ static void cluster_settings_read_one(const struct cluster_setting *setting, cha
     default:
         text = config_text(setting->id);
         snprintf(field, setting->size, "%s", text);
+        if (setting->id == CONFIG_CLUSTER_ANNOUNCE_IP && strlen(text) >= setting->size)
+            log_write(LOG_WARNING,
+                "cluster-announce-ip is longer than the %zu characters that the cluster bus can "
+                "carry, so this node announces \"%s\". Use cluster-announce-hostname for a long "
+                "host name",
+                setting->size - 1, field);
         free(text);
     }
 }

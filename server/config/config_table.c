@@ -69,17 +69,6 @@ static bool config_check_address(const char *text, struct error *error)
     return true;
 }
 
-/* The header of bus messages has no more room. */
-static bool config_check_announced_ip(const char *text, struct error *error)
-{
-    if (strlen(text) > 45)
-        return error_set(error,
-            "the address of a cluster node can have at most 45 characters. Use "
-            "cluster-announce-hostname for a host name of up to %d characters",
-            HOSTNAME_MAX);
-    return config_check_address(text, error);
-}
-
 /* It becomes a line of INFO. */
 static bool config_check_info_text(const char *text, struct error *error)
 {
@@ -382,7 +371,7 @@ const struct directive config_directives[] = {
         "cluster-announce-hostname", NULL, CLUSTER_ANNOUNCE_HOSTNAME, 0, "", config_check_hostname),
     TEXT("cluster-announce-human-nodename", NULL, CLUSTER_ANNOUNCE_HUMAN_NODENAME, IGNORED, "",
         NULL),
-    TEXT("cluster-announce-ip", NULL, CLUSTER_ANNOUNCE_IP, 0, "", config_check_announced_ip),
+    TEXT("cluster-announce-ip", NULL, CLUSTER_ANNOUNCE_IP, 0, "", config_check_address),
     NUMBER("cluster-announce-port", NULL, CLUSTER_ANNOUNCE_PORT, 0, 0, 65535, "0"),
     NUMBER("cluster-announce-tls-port", NULL, CLUSTER_ANNOUNCE_TLS_PORT, IGNORED, 0, 65535, "0"),
     NUMBER("cluster-blacklist-ttl", NULL, CLUSTER_BLACKLIST_TTL, IGNORED, 0, ANY, "60"),

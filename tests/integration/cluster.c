@@ -567,6 +567,16 @@ Test(cluster, nodes_with_new_ip_addresses_come_together_after_meet)
     fprintf(stderr, "together after %lld ms\n", (long long)(now_ms() - start));
 }
 
+Test(cluster, long_announced_address_is_cut_as_in_redis)
+{
+    const char *name = "node-0.nodes.a-rather-long-namespace.svc.cluster.local";
+    struct node *node = node_start_owner("cluster-announce-ip %s\n", name);
+    node_expect(
+        node, scratch_printf("[cluster-announce-ip, %s]", name), "CONFIG GET cluster-announce-ip");
+    const char *nodes = node_text(node, "CLUSTER NODES");
+    cr_expect_not_null(strstr(nodes, scratch_printf(" %.45s:", name)), "%s", nodes);
+}
+
 Test(cluster, announced_address_can_be_set_and_taken_back)
 {
     struct cluster *cluster = cluster_start(3, 0, "bind 0.0.0.0\n");
