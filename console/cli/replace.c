@@ -288,11 +288,9 @@ const struct cli_command replace_command = {
         "is its old ID, and HOST:PORT is its address. The node serves its slots again if it has "
         "an append-only file with at least as many keys as its replica, if its RDB file is newer "
         "than the data of its replicas, or if no replica has a copy. Otherwise it becomes a "
-        "replica "
-        "in its shard, and its keys are replaced. That is refused if the shard has fewer than half "
-        "as "
-        "many keys, or only an outdated replica of which it isn't known that it has all writes of "
-        "the file. Replication IDs and offsets show which of two copies is newer.",
+        "replica in its shard, and its keys are replaced. If the shard has fewer keys than the "
+        "node, or only an outdated replica, that is refused unless the replication IDs and "
+        "offsets show that the shard has all writes of the node.",
     .examples = { { "slotctl -p 7001 replace 7003 10.0.0.9:7001",
         "Replaces the node on port 7003 with one on another host." } },
     .words_min = 2,

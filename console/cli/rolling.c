@@ -9,6 +9,7 @@
 #include "console/cli/wait.h"
 #include "console/client/client.h"
 #include "console/model/changes.h"
+#include "console/model/guard.h"
 #include "console/operation/operation_about.h"
 #include "console/operation/started.h"
 #include <errno.h>
@@ -110,6 +111,23 @@ static int rolling_hand_over(struct cli *cli, const struct cli_node *node)
                : cli_fail(cli, CLI_PROBLEM, "%s", error.text);
 }
 
+/* The command may restart the node without its data. Since the last wait for the replicas, the node
+ * may have become a primary, or its primary may have failed. */
+static int rolling_guard(struct cli *cli, const struct cli_node *node)
+{
+    struct error error;
+    const struct model *model = cli_model(cli);
+    if (model == NULL)
+        return CLI_NO_CONNECTION;
+    struct guard_request request = { GUARD_DISCARD, model_find_id(model, &node->id) };
+    if (request.node == MODEL_NOBODY)
+        return cli_fail(cli, CLI_PROBLEM, "%s has left the cluster", node->name);
+    return guard_permits(model, &request, &error)
+               ? CLI_DONE
+               : cli_fail(cli, CLI_PROBLEM, "the command was not run for %s: %s", node->name,
+                     error.text);
+}
+
 /* A command that restarts the old program succeeds, too. */
 static int rolling_check_program(struct cli *cli, const struct cli_node *node, const char *program)
 {
@@ -130,6 +148,8 @@ static int rolling_do_node(struct cli *cli, const struct cli_node *node, const c
     char **words = rolling_words(arguments, node);
     changes_announce(cli->model, &node->address, 1);
     int code = rolling_hand_over(cli, node);
+    if (code == CLI_DONE)
+        code = rolling_guard(cli, node);
     if (code == CLI_DONE) {
         cli_print(cli, "%s  %s: %s\n", turn, node->name, words[0]);
         fflush(stdout);

@@ -12,8 +12,8 @@ enum {
 
 const char findings_announce_advice[] =
     "set its cluster-announce-ip and cluster-announce-port (or cluster-announce-client-*, if it "
-    "has "
-    "these) to an address that clients and replicas can reach, or open that port in the firewall";
+    "has these) to an address that clients and replicas can reach, or open that port in the "
+    "firewall";
 
 /* The cause of what goes wrong at a node whose cluster_state is fail: slots that nobody serves. */
 static const struct finding *findings_slot_problem(const struct findings *findings)

@@ -1,5 +1,5 @@
 /* What to do about a lost primary, so that no key is missing afterwards that any node still has.
- * `check`, `fix`, `failover`, `rolling` and the dashboard all go by this. */
+ * The advice of `check` and the dashboard goes by this, and so does guard.h for all operations. */
 #ifndef CONSOLE_MODEL_RECOVERY_H
 #define CONSOLE_MODEL_RECOVERY_H
 

@@ -52,8 +52,7 @@ struct operation *operation_start(struct client *client, const struct plan *plan
     struct operation *operation = memory_alloc_zeroed(1, sizeof *operation);
     operation->client = client;
     plan_copy(&operation->plan, plan);
-    if (options != NULL)
-        operation->options = *options;
+    operation->options = *options;
     if (operation->options.wait_ms <= 0)
         operation->options.wait_ms = AGREE_MS;
     if (operation->options.migrate_keys == 0)

@@ -60,9 +60,9 @@ struct operation_options {
     /* Of a larger operation that this one is a part of, see operation_file.h; NULL: it gets a file
      * of its own. */
     struct operation_file *file;
-    /* The cluster, which must outlive the operation: for the command that continues it. NULL: that
-     * names nodes of the plan only. */
-    const struct model *model;
+    /* The cluster, which must outlive the operation. It is polled before each step that can delete
+     * keys, and names the nodes for the command that continues the operation. Required. */
+    struct model *model;
 };
 
 /* Starts running the plan, which is copied. It fails at once where another slotctl on this machine

@@ -50,14 +50,14 @@ enum plan_step_kind {
     PLAN_MOVE,          /* slots move from peer to node */
     PLAN_FAILOVER_STEP, /* node takes over from peer */
     PLAN_RESET,         /* node forgets all others, and a replica its data */
-    PLAN_EMPTY,         /* node, which knows no others, deletes its keys and gives up its slots */
-    PLAN_FORGET,        /* all others forget node */
-    PLAN_CLAIM,         /* node becomes the owner of slots, with a new config epoch */
-    PLAN_GIVE_UP,       /* node no longer owns slots, but peer does; it keeps their keys */
-    PLAN_BUMP_EPOCH,    /* node gets a new config epoch, the highest */
-    PLAN_WAIT_OK,       /* wait until all nodes say cluster_state:ok */
-    PLAN_UNPAUSE,       /* node ends the pause of its clients */
-    PLAN_KILL_SCRIPT,   /* node ends the script that it runs */
+    PLAN_EMPTY,       /* node, which knows no others, gives up its slots and keys; peer has them */
+    PLAN_FORGET,      /* all others forget node */
+    PLAN_CLAIM,       /* node becomes the owner of slots, with a new config epoch */
+    PLAN_GIVE_UP,     /* node no longer owns slots, but peer does; it keeps their keys */
+    PLAN_BUMP_EPOCH,  /* node gets a new config epoch, the highest */
+    PLAN_WAIT_OK,     /* wait until all nodes say cluster_state:ok */
+    PLAN_UNPAUSE,     /* node ends the pause of its clients */
+    PLAN_KILL_SCRIPT, /* node ends the script that it runs */
     PLAN_KILL_FUNCTION, /* the same for a function */
     PLAN_SAVE,          /* node writes an RDB file */
     PLAN_SET,           /* all nodes of the plan get this value of this directive */
@@ -76,6 +76,10 @@ struct plan_step {
     bool resumed;                  /* the move began in an earlier run */
     bool left_behind;              /* only keys move: node owns the slots already */
     char directive[32], value[64]; /* of PLAN_SET */
+    /* Of a forced failover, what the user was shown: the enum recovery_copy of node, and whether
+     * peer was lost. */
+    int copy;
+    bool peer_lost;
 };
 
 struct plan {

@@ -3,8 +3,7 @@
 
 #include "common/text.h"
 #include "console/model/format.h"
-#include "console/model/model.h"
-#include "console/model/recovery.h"
+#include "console/model/guard.h"
 #include "console/model/takeover.h"
 #include "console/operation/plan_build.h"
 #include "console/operation/plan_text.h"
@@ -35,81 +34,24 @@ struct finding_text plan_failover_advice(const struct model *model, int replica)
 }
 
 /* A primary that is only hidden from here can hand over: the order goes to its replica. */
-static bool plan_failover_can_hand_over(
-    const struct model *model, int replica, int primary, struct error *error)
+static bool plan_failover_check(
+    const struct model *model, const struct guard_request *request, struct error *error)
 {
-    const struct model_node *node = model->nodes[replica];
-    struct finding_text name = finding_node_name(model, primary);
-    if (model->nodes[primary]->health > MODEL_HIDDEN) {
-        return error_set(error, "its primary %s %s, so it can't hand over: %s", name.text,
-            finding_node_state(model->nodes[primary]).text,
-            plan_failover_advice(model, replica).text);
-    }
-    int keeper = recovery_find_last_copy(model, primary);
-    if (keeper != MODEL_NOBODY)
-        return error_set(error,
-            "%s, and they aren't connected: slotctl check shows how to keep the keys",
-            recovery_describe_last_copy(model, keeper).text);
-    if (node->figures_at != 0 && !node->figures.link_up) {
-        return error_set(error,
-            "%s is not connected to its primary %s, so the primary can't hand over: wait until it "
-            "reconnects; slotctl check may show the cause",
-            finding_node_name(model, replica).text, name.text);
-    }
-    int64_t missing = model_missing_keys(model, node);
-    if (missing > 0) {
-        struct format keys;
-        return error_set(error,
-            "%s would be lost: %s is missing them, although it has received all writes. Run "
-            "slotctl fix replica-incomplete first to copy them",
-            format_keys(&keys, missing), finding_node_name(model, replica).text);
-    }
-    return true;
-}
-
-/* Without its primary, a replica takes over with what it has. */
-static bool plan_failover_has_data(
-    const struct model *model, int replica, int primary, struct error *error)
-{
-    struct recovery recovery = recovery_find(model, primary, replica),
-                    best = recovery_find(model, primary, MODEL_NOBODY);
-    struct finding_text loss = recovery_describe_loss(model, primary, &recovery);
-    if (best.copy > recovery.copy)
-        return error_set(error, "%s: choose %s. %s", loss.text,
-            finding_node_name(model, best.replica).text,
-            recovery_describe_copy(model, primary, &best).text);
-    return recovery.copy != RECOVERY_NO_COPY ||
-           error_set(error,
-               "%s. To accept the loss: slotctl fix slots-not-served --accept-loss all", loss.text);
-}
-
-static bool plan_failover_check(const struct model *model, int replica, int primary,
-    enum plan_failover_mode mode, struct error *error)
-{
-    struct finding_text name = finding_node_name(model, replica);
-    if (model_node_is_lost(model->nodes[replica]))
-        return error_set(error, "%s %s", name.text, finding_node_state(model->nodes[replica]).text);
+    int replica = request->node, primary = request->peer;
     if (primary == MODEL_NOBODY)
-        return error_set(error, "%s is a replica of an unknown primary", name.text);
-    return mode != PLAN_FAILOVER_PLAIN ||
-           plan_failover_can_hand_over(model, replica, primary, error);
+        return error_set(
+            error, "%s is a replica of an unknown primary", finding_node_name(model, replica).text);
+    if (request->action == GUARD_HAND_OVER && !model_node_is_lost(model->nodes[replica]) &&
+        model->nodes[primary]->health > MODEL_HIDDEN)
+        return error_set(error, "its primary %s %s, so it can't hand over: %s",
+            finding_node_name(model, primary).text, finding_node_state(model->nodes[primary]).text,
+            plan_failover_advice(model, replica).text);
+    return guard_permits(model, request, error);
 }
 
-bool plan_failover(const struct model *model, int node, enum plan_failover_mode mode,
-    struct plan *plan, struct error *error)
-{
-    if (!plan_failover_lossy(model, node, mode, plan, error))
-        return false;
-    int replica = model_find_id(model, &plan->nodes[plan->steps[0].node].id),
-        primary = model_find_id(model, &plan->nodes[plan->steps[0].peer].id);
-    if (mode == PLAN_FAILOVER_PLAIN || plan_failover_has_data(model, replica, primary, error))
-        return true;
-    plan_free(plan);
-    return false;
-}
-
-bool plan_failover_lossy(const struct model *model, int node, enum plan_failover_mode mode,
-    struct plan *plan, struct error *error)
+/* least: what the replica must have if it takes over without its primary. */
+static bool plan_failover_make(const struct model *model, int node, enum plan_failover_mode mode,
+    enum recovery_copy least, struct plan *plan, struct error *error)
 {
     char name[64];
     *plan = (struct plan){ .kind = PLAN_FAILOVER, .mode = mode, .seconds = -1 };
@@ -122,7 +64,10 @@ bool plan_failover_lossy(const struct model *model, int node, enum plan_failover
         }
     }
     primary = model_find_id(model, &model->nodes[replica]->primary);
-    if (!plan_failover_check(model, replica, primary, mode, error))
+    struct guard_request request = { mode == PLAN_FAILOVER_PLAIN ? GUARD_HAND_OVER
+                                                                 : GUARD_TAKE_OVER,
+        replica, primary, .copy = least };
+    if (!plan_failover_check(model, &request, error))
         return false;
     int to = plan_add_node(plan, model, replica), from = plan_add_node(plan, model, primary);
     plan->nodes[to].slots_after = plan->nodes[from].slots_before;
@@ -137,6 +82,8 @@ bool plan_failover_lossy(const struct model *model, int node, enum plan_failover
             plan->nodes[from].name);
     } else {
         struct recovery recovery = recovery_find(model, primary, replica);
+        plan->steps[0].copy = (int)recovery.copy;
+        plan->steps[0].peer_lost = model->nodes[primary]->contact >= MODEL_NO_ANSWER;
         if (!recovery.is_harmless && model_node_is_lost(model->nodes[primary]))
             plan_note(plan, "%s", recovery_describe_alternative(model, primary, &recovery).text);
         plan_note(plan, "%s%s", recovery_describe_loss(model, primary, &recovery).text,
@@ -154,6 +101,18 @@ bool plan_failover_lossy(const struct model *model, int node, enum plan_failover
             plan->nodes[from].name, model->nodes[primary]->figures.version,
             model->nodes[replica]->figures.version);
     return true;
+}
+
+bool plan_failover(const struct model *model, int node, enum plan_failover_mode mode,
+    struct plan *plan, struct error *error)
+{
+    return plan_failover_make(model, node, mode, RECOVERY_OLD_COPY, plan, error);
+}
+
+bool plan_failover_lossy(const struct model *model, int node, enum plan_failover_mode mode,
+    struct plan *plan, struct error *error)
+{
+    return plan_failover_make(model, node, mode, RECOVERY_NO_COPY, plan, error);
 }
 
 /* --- texts --- */

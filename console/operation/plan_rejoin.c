@@ -6,8 +6,7 @@
  * taken may count as its own. */
 #include "common/memory.h"
 #include "console/model/format.h"
-#include "console/model/model.h"
-#include "console/model/recovery.h"
+#include "console/model/guard.h"
 #include "console/operation/plan_build.h"
 
 struct rejoin {
@@ -71,34 +70,6 @@ static bool plan_rejoin_check_slots(const struct rejoin *rejoin, int primary)
                        finding_node_name(model, rejoin->old).text);
 }
 
-/* An RDB file has the replication ID and offset at which it was written. A primary that has loaded it
- * reports them as its second ID and offset. Which writes a replica has is known only if it is in that
- * same history. */
-static bool plan_rejoin_has_same_history(
-    const struct model_node *node, const struct model_node *replica)
-{
-    return node->figures.second_offset > 0 && replica->figures_at != 0 && !replica->syncs &&
-           !replica->figures.loading && strcmp(node->figures.replid2, replica->figures.replid) == 0;
-}
-
-/* Whether the file that the node has loaded has all writes of the replica, and later ones, and
- * the node still has most of its keys. */
-static bool plan_rejoin_is_ahead(const struct model_node *node, const struct model_node *replica)
-{
-    return plan_rejoin_has_same_history(node, replica) &&
-           node->figures.second_offset - 1 > replica->figures.offset &&
-           2 * node->figures.keys >= node->figures.loaded_keys;
-}
-
-/* Whether the replica has all writes of that file, and the node has taken none since. */
-static bool plan_rejoin_is_contained(
-    const struct model_node *node, const struct model_node *replica)
-{
-    return plan_rejoin_has_same_history(node, replica) &&
-           node->figures.offset < node->figures.second_offset &&
-           node->figures.second_offset - 1 <= replica->figures.offset;
-}
-
 /* Whether no replica of the old ID that answers has a write that the node lacks. */
 static bool plan_rejoin_is_newest(const struct rejoin *rejoin)
 {
@@ -106,35 +77,17 @@ static bool plan_rejoin_is_newest(const struct rejoin *rejoin)
     for (size_t i = 0; i < model->node_count; i++) {
         const struct model_node *replica = model->nodes[i];
         if (replica->replica && node_id_equal(&replica->primary, &model->nodes[rejoin->old]->id) &&
-            !model_node_is_lost(replica) &&
-            !plan_rejoin_is_ahead(model->nodes[rejoin->node], replica))
+            !model_node_is_lost(replica) && !guard_is_ahead(model->nodes[rejoin->node], replica))
             return false;
     }
     return true;
 }
 
-/* The keys of the node are replaced by those of `holder`, as they would be if it still had its
- * nodes.conf. That is refused where most of them would be gone, or if the holder is behind: then it may
- * lack any number of the writes that the node has saved. */
-static bool plan_rejoin_check_copy(const struct rejoin *rejoin, int holder, bool is_behind)
+/* Whether the keys of the node may be replaced by those of `holder`. */
+static bool plan_rejoin_may_overwrite(const struct rejoin *rejoin, int node, int holder)
 {
-    const struct model *model = rejoin->model;
-    const struct model_node *other = model->nodes[holder];
-    int64_t keys = model->nodes[rejoin->node]->figures.keys;
-    const struct address *address = &model->nodes[rejoin->node]->address;
-    struct format own, others;
-    if (model_node_is_lost(other) || other->figures_at == 0 || other->figures.loading)
-        return error_set(rejoin->error,
-            "%s, which has the keys of the shard, isn't ready: slotctl check shows why",
-            finding_node_name(model, holder).text);
-    return keys <= (is_behind ? 0 : 2 * other->figures.keys) ||
-           error_set(rejoin->error,
-               "%s has %s, which may be newer than the %s of %s. Save them with redis-cli -h %s "
-               "-p %u --rdb FILE, run FLUSHALL on that node, and repeat this command. Then slotctl "
-               "restore FILE --missing adds the missing keys; --replace also the newer values",
-               finding_node_name(model, rejoin->node).text, format_keys(&own, keys),
-               format_count(&others, other->figures.keys), finding_node_name(model, holder).text,
-               address->ip, address->port);
+    struct guard_request request = { GUARD_OVERWRITE, node, holder };
+    return guard_permits(rejoin->model, &request, rejoin->error);
 }
 
 static int plan_rejoin_begin(const struct rejoin *rejoin)
@@ -174,13 +127,13 @@ static bool plan_rejoin_as_replica(const struct rejoin *rejoin, int primary)
 {
     struct plan *plan = rejoin->plan;
     const struct model_node *own = rejoin->model->nodes[rejoin->node];
-    if (!plan_rejoin_check_copy(rejoin, primary, false))
+    if (!plan_rejoin_may_overwrite(rejoin, rejoin->node, primary))
         return false;
     int node = plan_rejoin_begin(rejoin), peer = plan_add_node(plan, rejoin->model, primary);
     plan_rejoin_add_members(rejoin);
     plan->nodes[node].primary = false;
     if (own->view.line_count == 1 && !slot_set_is_empty(&rejoin->taken)) {
-        plan_add_step(plan, PLAN_EMPTY, node, PLAN_NO_NODE)->keys = own->figures.keys;
+        plan_add_step(plan, PLAN_EMPTY, node, peer)->keys = own->figures.keys;
         plan_rejoin_note_deletion(rejoin, primary);
     }
     plan_add_step(plan, PLAN_MEET, node, peer);
@@ -222,10 +175,7 @@ static bool plan_rejoin_fail_over(const struct rejoin *rejoin, const struct reco
     const struct model *model = rejoin->model;
     struct plan *plan = rejoin->plan;
     size_t kept = 0;
-    bool is_behind =
-        recovery->copy != RECOVERY_FULL_COPY &&
-        !plan_rejoin_is_contained(model->nodes[rejoin->node], model->nodes[recovery->replica]);
-    if (!plan_rejoin_check_copy(rejoin, recovery->replica, is_behind) ||
+    if (!plan_rejoin_may_overwrite(rejoin, rejoin->node, recovery->replica) ||
         !plan_failover(model, recovery->replica, PLAN_FAILOVER_FORCE, plan, rejoin->error))
         return false;
     for (size_t i = 0; i < plan->node_count; i++) /* the steps name the first two only */
@@ -275,15 +225,18 @@ static bool plan_rejoin_with_slots(const struct rejoin *rejoin)
 static bool plan_rejoin_replicas(const struct rejoin *rejoin)
 {
     const struct model *model = rejoin->model;
-    const struct model_node *node = model->nodes[rejoin->node], *old = model->nodes[rejoin->old];
+    const struct model_node *old = model->nodes[rejoin->old];
     struct plan *plan = rejoin->plan;
     for (int i = 0; i < (int)model->node_count && old->slot_count == 0; i++) {
         const struct model_node *replica = model->nodes[i];
-        if (replica->replica && node_id_equal(&replica->primary, &old->id) &&
-            !model_node_is_lost(replica) &&
-            (replica->figures.keys <= 2 * node->figures.keys ||
-                plan_rejoin_is_ahead(node, replica)))
-            plan_add_node(plan, model, i);
+        if (!replica->replica || !node_id_equal(&replica->primary, &old->id) ||
+            model_node_is_lost(replica))
+            continue;
+        if (!plan_rejoin_may_overwrite(rejoin, i, rejoin->node)) {
+            plan_free(plan);
+            return false;
+        }
+        plan_add_node(plan, model, i);
     }
     int count = (int)plan->node_count;
     if (count == 0)

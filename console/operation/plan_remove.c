@@ -1,8 +1,7 @@
 /* Plans for removing a node, which must have no slots and no replicas. */
 #include "common/slot.h"
-#include "console/model/model.h"
+#include "console/model/guard.h"
 #include "console/model/open_slots.h"
-#include "console/model/recovery.h"
 #include "console/operation/plan_build.h"
 #include "console/operation/plan_text.h"
 
@@ -11,16 +10,6 @@ static bool plan_remove_check(const struct model *model, int index, struct error
     const struct model_node *node = model->nodes[index];
     char name[64], replica[64];
     model_node_name(model, index, name, sizeof name);
-    if (node->slot_count > 0) {
-        return model_node_is_lost(node)
-                   ? error_set(error,
-                         "%s has %u slots and is down; slotctl check shows how to repair this",
-                         name, node->slot_count)
-                   : error_set(error,
-                         "%s has %u slots; slotctl rebalance --weight %s=0 "
-                         "moves them to the other primaries",
-                         name, node->slot_count, name);
-    }
     for (size_t i = 0; i < model->node_count; i++) {
         if (model->nodes[i]->replica && node_id_equal(&model->nodes[i]->primary, &node->id)) {
             return error_set(error,
@@ -45,33 +34,13 @@ static bool plan_remove_check_moves(const struct model *model, int index, struct
     return true;
 }
 
-/* While its primary is lost or empty, a replica may have the only copy of the keys. */
-static bool plan_remove_check_copies(const struct model *model, int index, struct error *error)
-{
-    char name[64], primary_name[64];
-    const struct model_node *node = model->nodes[index];
-    int primary = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
-    if (recovery_is_last_copy(model, index))
-        return error_set(error,
-            "%s, so removing the replica would delete keys. slotctl check shows how to keep them; "
-            "if nobody needs them, "
-            "stop the replica first",
-            recovery_describe_last_copy(model, index).text);
-    if (primary == MODEL_NOBODY || !model_node_is_lost(model->nodes[primary]))
-        return true;
-    return error_set(error,
-        "%s may have the only copy of its shard's keys: its primary %s doesn't answer. Recover the "
-        "primary first",
-        model_node_name(model, index, name, sizeof name),
-        model_node_name(model, primary, primary_name, sizeof primary_name));
-}
-
 bool plan_remove(const struct model *model, int node, struct plan *plan, struct error *error)
 {
     char name[64];
     *plan = (struct plan){ .kind = PLAN_REMOVE, .seconds = -1 };
-    if (!plan_remove_check(model, node, error) || !plan_remove_check_moves(model, node, error) ||
-        !plan_remove_check_copies(model, node, error))
+    struct guard_request request = { .action = GUARD_DISCARD, .node = node };
+    if (!guard_permits(model, &request, error) || !plan_remove_check(model, node, error) ||
+        !plan_remove_check_moves(model, node, error))
         return false;
     int removed = plan_add_node(plan, model, node);
     if (!model_node_is_lost(model->nodes[node]))

@@ -129,7 +129,7 @@ static bool step_find_entry(const struct operation *operation, struct address *f
 {
     const struct model *model = operation->options.model;
     int best = 0;
-    for (size_t i = 0; model != NULL && i < model->node_count; i++) {
+    for (size_t i = 0; i < model->node_count; i++) {
         int rate = step_rate_entry(operation, model->nodes[i], found, count);
         if (rate > best) {
             best = rate;
@@ -248,9 +248,14 @@ void step_begin(struct operation *operation)
     struct buffer text = { 0 };
     plan_write_step(&operation->plan, operation->step, &text);
     buffer_terminate(&text);
-    operation->step_started = client_now();
     step_report(operation, OPERATION_STEP, text.data);
     buffer_free(&text);
+    step_guard(operation);
+}
+
+void step_run(struct operation *operation)
+{
+    operation->step_started = client_now();
     step_functions[step_current(operation)->kind](operation);
 }
 

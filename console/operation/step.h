@@ -62,6 +62,12 @@ struct operation {
     unsigned sample_count;
 
     /* State of the running step. */
+    struct {
+        unsigned polls;   /* so far */
+        int64_t asked_at; /* when the last one began */
+        uint64_t rounds;  /* of the model, when it is complete */
+    } guard;
+
     struct step_move *move;     /* owned; see step_move.h */
     struct step_config *config; /* owned; see step_config.c */
     unsigned next_slot;         /* of roll-back */
@@ -103,6 +109,10 @@ void step_progress(struct operation *operation);
 void step_later(struct operation *operation, int64_t ms, void (*next)(struct operation *operation));
 /* Begins the step operation->step, or ends the operation where there is none. */
 void step_begin(struct operation *operation);
+/* Calls step_run, unless the step would now lose keys: then it ends the operation. */
+void step_guard(struct operation *operation);
+/* Runs the step that has begun. For step_guard only. */
+void step_run(struct operation *operation);
 /* The running step is done: the next one begins. */
 void step_done(struct operation *operation);
 /* The start of a command line for the cluster. It names this node and two others, because this one

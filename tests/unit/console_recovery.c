@@ -3,6 +3,7 @@
 #include "console/model/recovery.h"
 
 #include "console/model/build.h"
+#include "console/model/guard.h"
 #include "console/model/lost_keys.h"
 #include "console/operation/plan.h"
 #include "tests/support/expect_plan.h"
@@ -254,6 +255,66 @@ Test(console_recovery, a_replica_with_writes_that_its_restarted_primary_lacks_is
     set_replica(ALL, "master_link_failure:the primary has restarted without writes that this "
                      "replica has (keys: 4000 there, 5461 here)");
     cr_expect(recovery_is_last_copy(model, replica), "a truncated append-only file");
+}
+
+/* --- the guard --- */
+
+/* refusal: a part of the error; NULL: the guard permits it. */
+static void expect_guard(struct guard_request request, const char *refusal)
+{
+    struct error error = { "" };
+    request.node = fake_cluster_find(model, request.node);
+    request.peer = fake_cluster_find(model, request.peer);
+    cr_expect_eq(guard_permits(model, &request, &error), refusal == NULL, "%s", error.text);
+    cr_expect(refusal == NULL || strstr(error.text, refusal) != NULL, "%s", error.text);
+}
+
+Test(console_recovery, a_replica_keeps_its_keys_unless_its_primary_has_them)
+{
+    for (enum guard_action action = GUARD_DISCARD; action <= GUARD_OVERWRITE; action++) {
+        struct guard_request request = { action, 7005, 7002 };
+        teardown();
+        setup();
+        expect_guard(request, NULL);
+        expect_guard((struct guard_request){ action, 7001, 7002 }, "has 5461 slots");
+        set_replica(ALL, "master_replid:old\r\nmaster_link_down_since_seconds:20");
+        say(7001, "master_replid:new\r\n");
+        expect_guard(request, "its primary 7001 has only 0");
+        say(7001, "master_replid:new\r\nloading:1\r\n");
+        expect_guard(request, "still loading");
+        fake_cluster_silence(model, 7001);
+        expect_guard(request, "may have the only copy");
+    }
+}
+
+/* 7006 has come back without its nodes.conf. */
+Test(console_recovery, a_returning_node_is_emptied_only_if_the_shard_has_as_many_keys)
+{
+    struct guard_request request = { GUARD_OVERWRITE, 7006, 7001 };
+    fake_cluster_add_empty(model, 5, "127.0.0.1", 7006);
+    fake_cluster_update(model);
+    say(7006, "db0:keys=5461,expires=0\r\n");
+    expect_guard(request, NULL);
+    say(7006, "db0:keys=5462,expires=0\r\n");
+    expect_guard(request, "7006 has 5,462 keys, which may be newer than the 5,461 of 7001");
+    say(7001, "db0:keys=6000,expires=1000\r\n");
+    expect_guard(request, "may be newer");
+    fake_cluster_silence(model, 7001);
+    expect_guard(request, "isn't ready");
+}
+
+Test(console_recovery, a_takeover_needs_what_its_plan_showed)
+{
+    struct guard_request request = { GUARD_TAKE_OVER, 7005, 7001, RECOVERY_FULL_COPY, true };
+    expect_guard(request, "7001 is back");
+    lose(servers[1], &disks[0], &copies[0], 1, true);
+    expect_guard(request, NULL);
+    lose(servers[1], &disks[0], &copies[1], 1, true);
+    expect_guard(request, "more than the plan showed");
+    lose(servers[1], &disks[0], &copies[2], 1, true);
+    expect_guard(request, "7005 has 0 of 5,461 keys");
+    request.peer = 7002;
+    expect_guard(request, "no longer a replica of 7002");
 }
 
 /* --- lost keys --- */

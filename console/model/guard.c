@@ -1,0 +1,208 @@
+#include "console/model/guard.h"
+
+#include "console/model/format.h"
+#include <string.h>
+
+/* --- deleting the keys of a node --- */
+
+static int guard_primary_of(const struct model *model, int node)
+{
+    return model->nodes[node]->replica ? model_find_id(model, &model->nodes[node]->primary)
+                                       : MODEL_NOBODY;
+}
+
+/* While its primary is lost, loading or empty, a replica may have the only copy of the keys. */
+static bool guard_check_replica(const struct model *model, int node, struct error *error)
+{
+    int primary = guard_primary_of(model, node);
+    if (recovery_is_last_copy(model, node))
+        return error_set(error,
+            "%s, so this would delete keys. slotctl check shows how to keep them; if nobody needs "
+            "them, stop the replica first",
+            recovery_describe_last_copy(model, node).text);
+    if (primary == MODEL_NOBODY)
+        return true;
+    bool lost = model_node_is_lost(model->nodes[primary]);
+    return (!lost && !model->nodes[primary]->figures.loading) ||
+           error_set(error, "%s may have the only copy of its shard's keys: its primary %s %s",
+               finding_node_name(model, node).text, finding_node_name(model, primary).text,
+               lost ? "doesn't answer. Recover the primary first"
+                    : "is still loading its data. Wait until it has finished");
+}
+
+static bool guard_check_discard(const struct model *model, int index, struct error *error)
+{
+    const struct model_node *node = model->nodes[index];
+    struct finding_text name = finding_node_name(model, index);
+    if (node->slot_count == 0)
+        return guard_check_replica(model, index, error);
+    return model_node_is_lost(node)
+               ? error_set(error,
+                     "%s has %u slots and is down; slotctl check shows how to repair this",
+                     name.text, node->slot_count)
+               : error_set(error,
+                     "%s has %u slots; slotctl rebalance --weight %s=0 moves them to the other "
+                     "primaries",
+                     name.text, node->slot_count, name.text);
+}
+
+/* An RDB file has the replication ID and offset at which it was written. A primary that has loaded
+ * it reports them as its second ID and offset. This returns how far another node has followed that
+ * same history, or -1 if it hasn't, or can't tell. */
+static int64_t guard_offset_in_history(
+    const struct model_node *node, const struct model_node *other)
+{
+    const struct model_figures *own = &node->figures, *its = &other->figures;
+    if (own->second_offset <= 0 || other->figures_at == 0 || other->syncs || its->loading)
+        return -1;
+    if (strcmp(own->replid2, its->replid) == 0)
+        return its->offset;
+    bool was_promoted = !other->replica && strcmp(own->replid2, its->replid2) == 0;
+    return was_promoted ? its->second_offset - 1 : -1;
+}
+
+bool guard_is_ahead(const struct model_node *node, const struct model_node *replica)
+{
+    int64_t offset = guard_offset_in_history(node, replica);
+    return offset >= 0 && offset < node->figures.second_offset - 1 &&
+           2 * node->figures.keys >= node->figures.loaded_keys;
+}
+
+/* Whether the holder has all writes of the node's file, and the node has taken none since. */
+static bool guard_is_contained(const struct model_node *node, const struct model_node *holder)
+{
+    int64_t offset = guard_offset_in_history(node, holder);
+    return offset >= 0 && offset >= node->figures.second_offset - 1 &&
+           node->figures.offset < node->figures.second_offset;
+}
+
+/* The node doesn't replicate the holder. Unless they have a history in common, only their key counts
+ * can be compared, and a holder that is an outdated replica may lack any number of the node's
+ * writes. */
+static bool guard_check_holder(
+    const struct model *model, int index, int holder, struct error *error)
+{
+    const struct model_node *node = model->nodes[index], *other = model->nodes[holder];
+    const struct model_figures *own = &node->figures, *its = &other->figures;
+    struct finding_text name = finding_node_name(model, index),
+                        holder_name = finding_node_name(model, holder);
+    struct format keys, others;
+    if (!finding_has_figures(other) || its->loading)
+        return error_set(error,
+            "%s, which has the keys of the shard, isn't ready: slotctl check shows why",
+            holder_name.text);
+    if (node->replica ? guard_is_ahead(other, node) : guard_is_contained(node, other))
+        return true;
+    int primary = guard_primary_of(model, holder);
+    bool behind =
+        primary != MODEL_NOBODY && recovery_find(model, primary, holder).copy != RECOVERY_FULL_COPY;
+    if (own->keys == 0 ||
+        (!behind && own->keys <= its->keys && own->keys - own->expires <= its->keys - its->expires))
+        return true;
+    format_keys(&keys, own->keys);
+    format_count(&others, its->keys);
+    if (node->replica)
+        return error_set(error,
+            "%s has %s, which may be newer than the %s of %s. Run SAVE on that node, copy its RDB "
+            "file, run CLUSTER REPLICATE %s on it, and repeat this command. Then slotctl restore "
+            "FILE --missing adds the missing keys",
+            name.text, keys.text, others.text, holder_name.text, other->id.text);
+    return error_set(error,
+        "%s has %s, which may be newer than the %s of %s. Save them with redis-cli -h %s -p %u "
+        "--rdb FILE, run FLUSHALL on that node, and repeat this command. Then slotctl restore FILE "
+        "--missing adds the missing keys; --replace also the newer values",
+        name.text, keys.text, others.text, holder_name.text, node->address.ip, node->address.port);
+}
+
+/* The keys of a replica stay with its primary. Those of a node outside the cluster, and those of a
+ * replica whose primary is gone and has no slots left, must be at the peer. */
+static bool guard_check_overwrite(
+    const struct model *model, int index, int peer, struct error *error)
+{
+    const struct model_node *node = model->nodes[index];
+    int primary = guard_primary_of(model, index);
+    if (node->contact != MODEL_ANSWERED)
+        return model_node_fail(node, error);
+    if (node->figures.loading && primary != peer)
+        return error_set(error, "%s hasn't loaded its data yet: try again",
+            finding_node_name(model, index).text);
+    if (node->slot_count > 0 && node->view.line_count > 1)
+        return guard_check_discard(model, index, error);
+    if (node->replica && model_has_other_data(model, node))
+        return true;
+    if (primary != MODEL_NOBODY &&
+        (model->nodes[primary]->slot_count > 0 || !model_node_is_lost(model->nodes[primary])))
+        return guard_check_replica(model, index, error);
+    return guard_check_holder(model, index, peer, error);
+}
+
+/* --- failovers --- */
+
+static bool guard_check_hand_over(
+    const struct model *model, int replica, int primary, struct error *error)
+{
+    const struct model_node *node = model->nodes[replica];
+    struct finding_text name = finding_node_name(model, replica);
+    struct format keys;
+    int keeper = recovery_find_last_copy(model, primary);
+    if (keeper != MODEL_NOBODY)
+        return error_set(error,
+            "%s, and they aren't connected: slotctl check shows how to keep the keys",
+            recovery_describe_last_copy(model, keeper).text);
+    if (node->figures_at != 0 && !node->figures.link_up)
+        return error_set(error,
+            "%s is not connected to its primary %s, so the primary can't hand over: wait until it "
+            "reconnects; slotctl check may show the cause",
+            name.text, finding_node_name(model, primary).text);
+    int64_t missing = model_missing_keys(model, node);
+    return missing == 0 ||
+           error_set(error,
+               "%s would be lost: %s is missing them, although it has received all writes. Run "
+               "slotctl fix replica-incomplete first to copy them",
+               format_keys(&keys, missing), name.text);
+}
+
+/* Without its primary, a replica takes over with what it has. */
+static bool guard_check_take_over(
+    const struct model *model, const struct guard_request *request, struct error *error)
+{
+    int primary = request->peer;
+    struct recovery recovery = recovery_find(model, primary, request->node),
+                    best = recovery_find(model, primary, MODEL_NOBODY);
+    struct finding_text loss = recovery_describe_loss(model, primary, &recovery);
+    if (request->peer_lost && model->nodes[primary]->contact == MODEL_ANSWERED &&
+        !recovery_is_last_copy(model, request->node))
+        return error_set(error,
+            "%s is back, and may have writes that %s lacks: slotctl check shows whether a failover "
+            "is still needed",
+            finding_node_name(model, primary).text, finding_node_name(model, request->node).text);
+    if (best.copy > recovery.copy)
+        return error_set(error, "%s: choose %s. %s", loss.text,
+            finding_node_name(model, best.replica).text,
+            recovery_describe_copy(model, primary, &best).text);
+    if (recovery.copy >= request->copy)
+        return true;
+    return recovery.copy == RECOVERY_NO_COPY
+               ? error_set(error,
+                     "%s. To accept the loss: slotctl fix slots-not-served --accept-loss all",
+                     loss.text)
+               : error_set(error, "%s, which is more than the plan showed", loss.text);
+}
+
+bool guard_permits(
+    const struct model *model, const struct guard_request *request, struct error *error)
+{
+    int node = request->node, peer = request->peer;
+    if (request->action == GUARD_DISCARD)
+        return guard_check_discard(model, node, error);
+    if (request->action == GUARD_OVERWRITE)
+        return guard_check_overwrite(model, node, peer, error);
+    if (model_node_is_lost(model->nodes[node]))
+        return error_set(error, "%s %s", finding_node_name(model, node).text,
+            finding_node_state(model->nodes[node]).text);
+    if (guard_primary_of(model, node) != peer)
+        return error_set(error, "%s is no longer a replica of %s",
+            finding_node_name(model, node).text, finding_node_name(model, peer).text);
+    return request->action == GUARD_HAND_OVER ? guard_check_hand_over(model, node, peer, error)
+                                              : guard_check_take_over(model, request, error);
+}

@@ -1,0 +1,34 @@
+/* The one check before a node is emptied, reset, restarted, demoted or promoted: could that lose
+ * keys that only one node has? It goes by recovery.h. Plans ask it when they are made, and
+ * operations ask it again immediately before each such step. */
+#ifndef CONSOLE_MODEL_GUARD_H
+#define CONSOLE_MODEL_GUARD_H
+
+#include "console/model/recovery.h"
+
+enum guard_action {
+    GUARD_DISCARD,   /* the node is reset, removed or restarted: its keys may be gone afterwards */
+    GUARD_OVERWRITE, /* the node's keys are replaced by those of the peer */
+    GUARD_HAND_OVER, /* the peer, a primary, hands its slots over to the node, its replica */
+    GUARD_TAKE_OVER, /* the node takes over from the peer without the peer's consent */
+};
+
+struct guard_request {
+    enum guard_action action;
+    int node, peer; /* indexes in model->nodes; GUARD_DISCARD has no peer */
+    /* Of GUARD_TAKE_OVER, what the user agrees to: the least that the node must have, and whether
+     * the peer has to be lost. */
+    enum recovery_copy copy;
+    bool peer_lost;
+};
+
+/* Decides from the model as it is, so the caller refreshes it first. If it returns false, the error
+ * says which keys are at risk, and what to do instead. */
+bool guard_permits(
+    const struct model *model, const struct guard_request *request, struct error *error);
+
+/* Whether the RDB file that a primary has loaded has all writes of the replica, and later ones, and
+ * the primary still has most of its keys. */
+bool guard_is_ahead(const struct model_node *node, const struct model_node *replica);
+
+#endif
