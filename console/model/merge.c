@@ -153,7 +153,7 @@ static void merge_roles(struct model *model, int64_t now, int64_t wall, int64_t 
         known[i] = line != NULL && !merge_is_alone(model, (int)i);
         if (line == NULL)
             continue;
-        node->member = node->member || known[i];
+        node->member |= known[i] || (model->node_count == 1 && line->node->range_count > 0);
         merge_take_line(node, line->node);
         memcpy(node->hostname, node->view.hostname, sizeof node->hostname);
         if (model->rounds > 0 && node->replica && node_id_is_set(&node->primary) &&

@@ -173,7 +173,7 @@ struct model_node {
     bool says_ok;        /* its cluster_state is ok */
     uint64_t says_epoch; /* its current epoch */
     bool seed;           /* a user named it: it stays even if no other node knows it */
-    bool member;         /* it has been in a cluster with other nodes */
+    bool member;         /* it has been in a cluster with other nodes, or was the only one, with slots */
 
     struct model_figures figures;
     int64_t figures_at; /* client_now() of its last INFO; 0: there are no figures yet */

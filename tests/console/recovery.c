@@ -363,6 +363,17 @@ Test(console_recovery, a_plan_is_checked_again_when_it_runs)
     cr_expect(node_has_role(replica, "slave"));
 }
 
+Test(console_recovery, the_only_node_gets_its_slots_back)
+{
+    struct node *node = node_start_owner("%s", "");
+    node_expect(node, "OK", "SET foo bar");
+    node_expect(node, "OK", "CLUSTER DELSLOTS 5 12182");
+    cr_expect_eq(
+        slotctl("-p %d --yes fix slots-without-owner", node_port(node)), 0, "%s", slotctl_output);
+    wait_until(20000, strstr(node_text(node, "CLUSTER INFO"), "cluster_state:ok") != NULL);
+    cr_expect_eq(node_integer(node, "EXISTS foo"), 1);
+}
+
 Test(console_recovery, a_new_dashboard_finds_a_forgotten_primary)
 {
     cluster = cluster_start(3, 0, "");
