@@ -15,11 +15,16 @@ struct fix {
     struct cli *cli;
     const struct cli_arguments *arguments;
     struct slot_set lossy;
-    bool lost;        /* a repair has lost keys, as the user had accepted */
+    bool lost;        /* keys were lost: earlier, or by a repair, as the user had accepted */
     unsigned emptied; /* slots that have got an owner without any keys */
     json_t *repairs;  /* for the document */
     unsigned done, failed;
 };
+
+static bool fix_is_loss(const struct finding *finding)
+{
+    return strcmp(finding->row->name, "keys-lost") == 0;
+}
 
 /* Whether the user wants this repaired: the findings named, or all but notes. What another finding
  * causes goes away with that, unless only this one can be repaired. */
@@ -27,6 +32,8 @@ static bool fix_is_wanted(const struct fix *fix, const struct finding *finding)
 {
     const struct cli_arguments *arguments = fix->arguments;
     bool named = false, effect = finding->cause != NULL;
+    if (fix_is_loss(finding))
+        return false;
     for (int i = 0; i < arguments->count; i++)
         named |= strcmp(arguments->words[i], finding->row->name) == 0;
     if (arguments->count == 0)
@@ -257,6 +264,20 @@ static void fix_wait_for_named(struct fix *fix)
     client_run_until(fix->cli->client, fix_has_work, fix, 2 * MODEL_WINDOW_MS + longest + LONG_MS);
 }
 
+/* Lost keys are shown until somebody dismisses them. No repair exists, so none has failed. */
+static void fix_print_losses(struct fix *fix)
+{
+    const struct findings *findings = &fix->cli->model->findings;
+    for (size_t i = 0; i < findings->count; i++) {
+        const struct finding *finding = findings->items[i];
+        if (!fix_is_loss(finding))
+            continue;
+        cli_print(fix->cli, "%s\n  not repaired: %s\n", finding->text, finding->advice);
+        fix_report(fix, finding, "not repaired", finding->advice);
+        fix->lost = true;
+    }
+}
+
 static void fix_print_end(const struct fix *fix)
 {
     const struct findings *findings = &fix->cli->model->findings;
@@ -275,7 +296,9 @@ static void fix_print_end(const struct fix *fix)
                                       : "everything is repaired");
     else
         cli_print(fix->cli, "there is nothing to repair%s\n",
-            notes ? "; notes are repaired only if you name them" : "");
+            fix->lost ? ", but keys were lost: see above"
+            : notes   ? "; notes are repaired only if you name them"
+                      : "");
 }
 
 static int fix_run(struct cli *cli, const struct cli_arguments *arguments)
@@ -289,6 +312,7 @@ static int fix_run(struct cli *cli, const struct cli_arguments *arguments)
     fix_wait_for_named(&fix);
     fix.repairs = json_array();
     int code = fix_all(&fix);
+    fix_print_losses(&fix);
     cli_set(cli, "repairs", fix.repairs);
     if (code != CLI_DONE)
         return code;
@@ -330,6 +354,7 @@ const struct cli_command fix_command = {
     .completion = "@findings",
     .fields = fix_fields,
     .plans = true,
+    .reports_losses = true,
     .words_max = -1,
     .run = fix_run,
 };

@@ -95,9 +95,20 @@ void lost_keys_find(struct model *model, int64_t now, int64_t wall)
 
 /* --- Between two runs of slotctl ---
  *
- * Clients may have done anything meanwhile, so fewer keys alone mean nothing. Only one case is
- * reported: a primary that saves nothing has been restarted, has loaded nothing, and has been the
- * owner of its slots all the time. That has deleted whatever it had. */
+ * Clients may have done anything meanwhile, so fewer keys alone mean nothing. A shard is reported if
+ * it lacks most of its keys, and its primary is another process, which doesn't show that it has
+ * received them: by a file that it has loaded, or by its replication history. */
+
+unsigned lost_keys_first_slot(const struct model_node *node)
+{
+    unsigned first = 0, last;
+    return node->slot_count > 0 && slot_set_next_range(&node->slots, &first, &last) ? first : 0;
+}
+
+bool lost_keys_has_same_slots(const struct model_last_seen *seen, const struct model_node *node)
+{
+    return seen->slots == node->slot_count && seen->first_slot == lost_keys_first_slot(node);
+}
 
 static bool lost_keys_has_answered(const struct model_node *node)
 {
@@ -105,65 +116,125 @@ static bool lost_keys_has_answered(const struct model_node *node)
            node->run_id[0] != '\0' && node_id_is_set(&node->id);
 }
 
-/* Whether a primary lacks most of the keys without an expiry that it had. A failover, or slots that
- * have left and come back, would have changed its epoch. */
-static bool lost_keys_has_shrunk(const struct model_node *node)
+/* The node that was last seen with the slots of this primary; NULL: there is none. */
+static const struct model_node *lost_keys_find_last_owner(
+    const struct model *model, const struct model_node *primary)
 {
-    const struct model_last_seen *seen = &node->last_seen;
-    int64_t lasting = seen->keys - seen->expires;
-    return lost_keys_has_answered(node) && seen->slots > 0 && seen->slots == node->slot_count &&
-           seen->config_epoch == node->config_epoch && lasting > FEW &&
-           node->figures.keys < lasting / 2;
+    const struct model_node *owner = NULL;
+    if (primary->last_seen.slots > 0)
+        return lost_keys_has_same_slots(&primary->last_seen, primary) ? primary : NULL;
+    for (size_t i = 0; primary->slot_count > 0 && i < model->node_count; i++) {
+        const struct model_node *node = model->nodes[i];
+        if (lost_keys_has_same_slots(&node->last_seen, primary) &&
+            (owner == NULL || node->last_seen.wall > owner->last_seen.wall))
+            owner = node;
+    }
+    return owner;
 }
 
-/* Whether a primary has shrunk without a restart: then clients have emptied the cluster. */
+/* Whether a primary lacks most of the keys without an expiry that were seen. */
+static bool lost_keys_has_shrunk(const struct model_last_seen *seen, const struct model_node *node)
+{
+    int64_t lasting = seen->keys - seen->expires;
+    return lost_keys_has_answered(node) && lasting > FEW && node->figures.keys < lasting / 2;
+}
+
+/* The offset up to which the node has the replication history that was seen; -1: not known. */
+static int64_t lost_keys_shared_offset(
+    const struct model_last_seen *seen, const struct model_node *node)
+{
+    const struct model_figures *figures = &node->figures;
+    return seen->offset > 0 && figures->second_offset > 0 &&
+                   strcmp(figures->replid2, seen->replid) == 0
+               ? figures->second_offset - 1
+               : -1;
+}
+
+/* Whether the primary has had the keys that were seen: then clients have deleted what it lacks. */
+static bool lost_keys_has_received(
+    const struct model_last_seen *seen, const struct model_node *node)
+{
+    return strcmp(seen->run_id, node->run_id) == 0 ||
+           lost_keys_shared_offset(seen, node) >= (seen->offset > 0 ? seen->offset : 0) ||
+           node->figures.loaded_keys >= (seen->keys - seen->expires) / 2;
+}
+
+/* Whether clients have deleted most keys of some shard: then they have emptied the cluster. */
 static bool lost_keys_was_flushed(const struct model *model)
 {
-    for (size_t i = 0; i < model->node_count; i++)
-        if (lost_keys_has_shrunk(model->nodes[i]) &&
-            strcmp(model->nodes[i]->last_seen.run_id, model->nodes[i]->run_id) == 0)
+    for (size_t i = 0; i < model->node_count; i++) {
+        const struct model_node *node = model->nodes[i],
+                                *owner = lost_keys_find_last_owner(model, node);
+        if (owner != NULL && lost_keys_has_shrunk(&owner->last_seen, node) &&
+            lost_keys_has_received(&owner->last_seen, node))
             return true;
+    }
     return false;
 }
 
 /* Whether a replica still has the keys, or this console is about to log their loss itself. */
-static bool lost_keys_is_pending(const struct model *model, const struct model_node *primary)
+static bool lost_keys_is_pending(
+    const struct model *model, const struct model_last_seen *seen, const struct model_node *primary)
 {
     const struct model_shard *shard = &model->shards[primary->shard];
     for (unsigned m = 0; m < shard->member_count; m++) {
         const struct model_node *member = model->nodes[shard->members[m]];
-        if (finding_has_figures(member) && member->figures.keys >= primary->last_seen.keys / 2)
+        if (finding_has_figures(member) && member->figures.keys >= seen->keys / 2)
             return true;
     }
     return shard->number < model->shard_keys_count &&
            model->shard_keys[shard->number].missing_since != 0;
 }
 
+static enum lost_keys_result lost_keys_decide(
+    const struct model *model, const struct model_node *node)
+{
+    if (!lost_keys_has_answered(node))
+        return LOST_KEYS_UNDECIDED;
+    const struct model_node *owner = lost_keys_find_last_owner(model, node);
+    if (owner == NULL || node->shard < 0 || !lost_keys_has_shrunk(&owner->last_seen, node) ||
+        lost_keys_was_flushed(model))
+        return LOST_KEYS_NONE;
+    return model->open > 0 || lost_keys_is_pending(model, &owner->last_seen, node)
+               ? LOST_KEYS_UNDECIDED
+               : LOST_KEYS_LOST;
+}
+
+/* Whether what a former primary had is still needed, to compare its successor with. */
+static bool lost_keys_is_awaited(const struct model *model, const struct model_node *former)
+{
+    for (size_t i = 0;
+         former->slot_count == 0 && former->last_seen.slots > 0 && i < model->node_count; i++)
+        if (lost_keys_find_last_owner(model, model->nodes[i]) == former)
+            return lost_keys_decide(model, model->nodes[i]) == LOST_KEYS_UNDECIDED;
+    return false;
+}
+
 enum lost_keys_result lost_keys_compare(const struct model *model, int index,
     const struct model_event *known, unsigned known_count, struct model_event *loss)
 {
     const struct model_node *node = model->nodes[index];
-    const struct model_last_seen *seen = &node->last_seen;
-    if (!lost_keys_has_answered(node))
-        return LOST_KEYS_UNDECIDED;
-    if (strcmp(seen->run_id, node->run_id) == 0 || !lost_keys_has_shrunk(node) || node->shard < 0 ||
-        node->figures.loaded_keys != 0 || setting_saving(&node->settings) != MODEL_SAVES_NOTHING ||
-        model->open > 0 || lost_keys_was_flushed(model))
-        return LOST_KEYS_NONE;
-    if (lost_keys_is_pending(model, node))
-        return LOST_KEYS_UNDECIDED;
+    enum lost_keys_result result =
+        lost_keys_is_awaited(model, node) ? LOST_KEYS_UNDECIDED : lost_keys_decide(model, node);
+    const struct model_node *owner = lost_keys_find_last_owner(model, node);
+    if (result != LOST_KEYS_LOST || owner == NULL)
+        return result;
+    const struct model_last_seen *seen = &owner->last_seen;
     char shard[16];
     text_print(shard, sizeof shard, "shard %s ", model->shards[node->shard].letter);
     for (unsigned i = 0; i < known_count; i++)
         if (known[i].wall > seen->wall && strncmp(known[i].text, shard, strlen(shard)) == 0)
             return LOST_KEYS_NONE;
-    struct format keys, age;
-    int64_t unseen = model_last_seen_age(model, node) - node->figures.uptime * 1000;
-    *loss = lost_keys_event(model->merged_wall, false);
+    struct format lost, keys, age;
+    int64_t unseen =
+        model_last_seen_age(model, owner) - (owner == node ? node->figures.uptime * 1000 : 0);
+    bool certain = lost_keys_shared_offset(seen, node) >= 0; /* it ends before they were seen */
+    *loss = lost_keys_event(model->merged_wall, certain);
     text_print(loss->text, sizeof loss->text,
-        "%shas lost %s, unless clients had deleted them: %s was restarted without any data within "
-        "%s after they were last seen",
-        shard, format_keys(&keys, seen->keys), finding_node_name(model, index).text,
+        "%shas lost %s of %s%s: %s %s without them within %s after they were last seen", shard,
+        format_count(&lost, seen->keys - node->figures.keys), format_keys(&keys, seen->keys),
+        certain ? "" : ", unless clients had deleted them", finding_node_name(model, index).text,
+        owner == node ? "was restarted" : "took over",
         format_duration(&age, unseen > 1000 ? unseen : 1000));
     return LOST_KEYS_LOST;
 }

@@ -16,8 +16,12 @@ enum lost_keys_result {
     LOST_KEYS_UNDECIDED, /* it has to be compared with the same again later */
     LOST_KEYS_LOST,
 };
-/* Compares what a node has with node->last_seen, which may be of any age. For LOST_KEYS_LOST, sets
- * *loss. known: the losses that have been found already, which aren't found a second time. */
+/* The lowest slot of the node; 0 if it has none. */
+unsigned lost_keys_first_slot(const struct model_node *node);
+/* Whether the node has the slots that were seen, as far as their number and the lowest one tell. */
+bool lost_keys_has_same_slots(const struct model_last_seen *seen, const struct model_node *node);
+/* Compares what a primary has with last_seen of the node that had its slots, which may be of any
+ * age. For LOST_KEYS_LOST, sets *loss. known: the losses that have been found already, which aren't found a second time. */
 enum lost_keys_result lost_keys_compare(const struct model *model, int index,
     const struct model_event *known, unsigned known_count, struct model_event *loss);
 /* The event of a loss, without its text. certain: clients can't have deleted the keys. */

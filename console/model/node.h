@@ -122,8 +122,9 @@ struct model_last_seen {
     char run_id[41];
     char version[MODEL_VERSION_MAX];
     int64_t keys, expires;
-    uint64_t config_epoch;
-    unsigned slots;
+    char replid[41];
+    int64_t offset;
+    unsigned slots, first_slot; /* how many it owned, and the lowest */
     enum model_saving saving;
 };
 
@@ -173,7 +174,7 @@ struct model_node {
     bool says_ok;        /* its cluster_state is ok */
     uint64_t says_epoch; /* its current epoch */
     bool seed;           /* a user named it: it stays even if no other node knows it */
-    bool member;         /* it has been in a cluster with other nodes, or was the only one, with slots */
+    bool member; /* it has been in a cluster with other nodes, or was the only one, with slots */
 
     struct model_figures figures;
     int64_t figures_at; /* client_now() of its last INFO; 0: there are no figures yet */

@@ -1,7 +1,7 @@
 /* An object {ID: {"seen": {...}, "losses": [...], "dismissed": TIME}, ...} for the nodes of all
  * clusters, the newest last. Since it goes by IDs, another cluster on the same ports has nothing in
- * common with it. Every node has all losses of its cluster, which thus outlast any single node. When
- * two consoles write at the same moment, the later one wins. */
+ * common with it. Every node has all losses of its cluster, which thus outlast any single node. The
+ * file is read, changed and written under a lock, so no console overwrites what another has found. */
 #include "console/operation/last_seen.h"
 
 #include "common/text.h"
@@ -25,23 +25,25 @@ static const char last_seen_file[] = "last_seen";
 /* All zeroes where the entry makes no sense, or is of a time that has not come yet. */
 static struct model_last_seen last_seen_parse(json_t *json, int64_t wall)
 {
-    const char *run_id, *version;
-    json_int_t at, keys, expires, epoch;
-    int slots, saving;
-    if (json_unpack(json, "{s:I,s:s,s:s,s:I,s:I,s:I,s:i,s:i}", "at", &at, "run_id", &run_id,
-            "version", &version, "keys", &keys, "expires", &expires, "epoch", &epoch, "slots",
-            &slots, "saving", &saving) != 0 ||
+    const char *run_id, *version, *replid;
+    json_int_t at, keys, expires, offset;
+    int slots, first_slot, saving;
+    if (json_unpack(json, "{s:I,s:s,s:s,s:I,s:I,s:s,s:I,s:i,s:i,s:i}", "at", &at, "run_id", &run_id,
+            "version", &version, "keys", &keys, "expires", &expires, "replid", &replid, "offset",
+            &offset, "slots", &slots, "first_slot", &first_slot, "saving", &saving) != 0 ||
         at <= 0 || at > wall || keys < 0 || expires < 0 || slots < 0 || saving < 0 ||
         saving > MODEL_SAVES_AOF)
         return (struct model_last_seen){ 0 };
     struct model_last_seen seen = { .wall = at,
         .keys = keys,
         .expires = expires,
-        .config_epoch = (uint64_t)epoch,
+        .offset = offset,
+        .first_slot = (unsigned)first_slot,
         .slots = (unsigned)slots,
         .saving = (enum model_saving)saving };
     text_print(seen.run_id, sizeof seen.run_id, "%s", run_id);
     text_print(seen.version, sizeof seen.version, "%s", version);
+    text_print(seen.replid, sizeof seen.replid, "%s", replid);
     return seen;
 }
 
@@ -53,17 +55,18 @@ static bool last_seen_keep_node(
     const struct model_figures *figures = &node->figures;
     enum model_saving saving = setting_saving(&node->settings);
     if (strcmp(seen->run_id, node->run_id) == 0 && seen->saving == saving &&
-        seen->config_epoch == node->config_epoch && seen->slots == node->slot_count &&
+        strcmp(seen->replid, figures->replid) == 0 && lost_keys_has_same_slots(seen, node) &&
         llabs(seen->keys - figures->keys) <= seen->keys / KEYS_PART &&
         llabs(seen->expires - figures->expires) <= seen->keys / KEYS_PART &&
         model->merged_wall - seen->wall < REFRESH_MS)
         return false;
     return json_object_set_new(entry, "seen",
-               json_pack("{s:I,s:s,s:s,s:I,s:I,s:I,s:i,s:i}", "at", (json_int_t)model->merged_wall,
-                   "run_id", node->run_id, "version", figures->version, "keys",
-                   (json_int_t)figures->keys, "expires", (json_int_t)figures->expires, "epoch",
-                   (json_int_t)node->config_epoch, "slots", (int)node->slot_count, "saving",
-                   (int)saving)) == 0;
+               json_pack("{s:I,s:s,s:s,s:I,s:I,s:s,s:I,s:i,s:i,s:i}", "at",
+                   (json_int_t)model->merged_wall, "run_id", node->run_id, "version",
+                   figures->version, "keys", (json_int_t)figures->keys, "expires",
+                   (json_int_t)figures->expires, "replid", figures->replid, "offset",
+                   (json_int_t)figures->offset, "slots", (int)node->slot_count, "first_slot",
+                   (int)lost_keys_first_slot(node), "saving", (int)saving)) == 0;
 }
 
 /* --- Losses --- */
@@ -164,6 +167,7 @@ void last_seen_update(struct model *model, bool reports)
     struct model_event loss;
     struct error error;
     bool changed = false;
+    int lock = state_file_lock();
     json_t *all = state_file_read(last_seen_file, &error);
     if (!json_is_object(all)) {
         json_decref(all);
@@ -189,8 +193,9 @@ void last_seen_update(struct model *model, bool reports)
             changed |= last_seen_keep_losses(last_seen_entry(all, model->nodes[i]), &losses);
     while (json_object_size(all) > NODES_KEPT)
         json_object_del(all, json_object_iter_key(json_object_iter(all)));
-    if (changed)
+    if (changed && lock >= 0)
         state_file_write(last_seen_file, all, &error);
+    state_file_unlock(lock);
     json_decref(all);
     if (reports)
         last_seen_report(&model->log, &losses);

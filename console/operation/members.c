@@ -46,6 +46,7 @@ void members_remember(const struct model *model)
 {
     struct error error;
     bool changed = false;
+    int lock = state_file_lock();
     json_t *all = state_file_read(members_file, &error);
     if (!json_is_array(all)) {
         json_decref(all);
@@ -58,8 +59,9 @@ void members_remember(const struct model *model)
         changed |= members_add(entry, model->nodes[i]);
     while (json_array_size(all) > CLUSTERS_KEPT)
         json_array_remove(all, 0);
-    if (changed)
+    if (changed && lock >= 0)
         state_file_write(members_file, all, &error);
+    state_file_unlock(lock);
     json_decref(all);
 }
 
@@ -163,6 +165,7 @@ bool members_search_end(struct members_search *search)
         return false;
     struct model *model = search->model;
     struct error error;
+    int lock = state_file_lock();
     json_t *all = state_file_read(members_file, &error), *entry = members_find_entry(all, model);
     size_t before = json_object_size(entry);
     bool found = false;
@@ -175,8 +178,9 @@ bool members_search_end(struct members_search *search)
             json_object_del(entry, question->id.text);
         client_node_free(question->node);
     }
-    if (json_object_size(entry) < before)
+    if (json_object_size(entry) < before && lock >= 0)
         state_file_write(members_file, all, &error);
+    state_file_unlock(lock);
     json_decref(all);
     free(search);
     return found;

@@ -1,11 +1,13 @@
-/* The folder is made when the first file is written. */
+/* The folder is made when it is first locked, or when the first file is written. */
 #include "console/operation/state_file.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -89,4 +91,30 @@ bool state_file_write(const char *name, const json_t *value, struct error *error
     if (fd >= 0)
         unlink(part);
     return false;
+}
+
+/* The lock is on the folder, because each write replaces its file. Where the file system can't lock
+ * it, consoles write without the lock. */
+int state_file_lock(void)
+{
+    enum { TRIES = 200, RETRY_US = 5000 };
+    char folder[PATH_MAX];
+    struct error error;
+    if (!state_file_find_home(folder, sizeof folder, &error) ||
+        !state_file_make_folder(folder, &error))
+        return -1;
+    int fd = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    for (int i = 0; fd >= 0 && i < TRIES; i++) {
+        if (flock(fd, LOCK_EX | LOCK_NB) == 0 || errno != EWOULDBLOCK)
+            return fd;
+        usleep(RETRY_US);
+    }
+    state_file_unlock(fd);
+    return -1;
+}
+
+void state_file_unlock(int lock)
+{
+    if (lock >= 0)
+        close(lock);
 }

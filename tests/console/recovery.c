@@ -9,8 +9,10 @@
 #include "tests/support/scratch.h"
 #include "tests/support/slotctl.h"
 #include "tests/support/wait.h"
+#include <fcntl.h>
 #include <signal.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/wait.h>
 
 TestSuite(console_recovery, .init = nodes_begin, .fini = nodes_end, .timeout = 3600);
@@ -320,6 +322,17 @@ Test(console_recovery, a_later_check_knows_what_an_earlier_one_saw)
     cluster_wait_ok(cluster, 60000);
     for (int run = 0; run < 2; run++)
         cr_expect(slotctl_finds(options, "keys-lost", "warning", keys), "%s", slotctl_output);
+    slotctl("%s --yes fix", options);
+    cr_expect(slotctl_printed("has lost"), "%s", slotctl_output);
+
+    /* Another slotctl is changing the file. */
+    cr_assert_not_null(getenv("XDG_STATE_HOME"));
+    int lock = open(scratch_printf("%s/slotctl", getenv("XDG_STATE_HOME")), O_RDONLY | O_CLOEXEC);
+    cr_assert_eq(flock(lock, LOCK_EX), 0);
+    slotctl("%s check --dismiss", options);
+    close(lock);
+    cr_expect(slotctl_finds(options, "keys-lost", "warning", keys), "%s", slotctl_output);
+
     slotctl("%s check --dismiss", options);
     slotctl("%s check", options);
     cr_expect_not(slotctl_printed("has lost"), "%s", slotctl_output);

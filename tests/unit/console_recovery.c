@@ -386,7 +386,9 @@ static struct model_node *come_back(const char *info)
         node->last_seen = (struct model_last_seen){ .wall = model->merged_wall - 300000,
             .run_id = "a",
             .keys = ALL,
-            .config_epoch = node->config_epoch,
+            .replid = "old",
+            .offset = 100,
+            .first_slot = lost_keys_first_slot(node),
             .slots = node->slot_count };
     }
     say(7001, scratch_printf("%s\r\nuptime_in_seconds:60\r\n", info));
@@ -402,13 +404,14 @@ static enum lost_keys_result compare(struct model_event *loss)
         model, fake_cluster_find(model, 7001), model->log.losses, model->log.loss_count, loss);
 }
 
-Test(console_recovery, between_two_runs_only_a_restart_without_data_is_a_loss)
+Test(console_recovery, between_two_runs_a_restart_without_data_is_a_loss)
 {
     const char *restarted = "run_id:b\r\nrdb_last_load_keys_loaded:0";
     struct model_event loss;
     come_back(restarted);
     cr_assert_eq(compare(&loss), LOST_KEYS_LOST);
-    cr_expect_not_null(strstr(loss.text, "shard A has lost 5,461 keys, unless"), "%s", loss.text);
+    cr_expect_not_null(
+        strstr(loss.text, "shard A has lost 5,461 of 5,461 keys, unless"), "%s", loss.text);
     model_log_copy(&model->log, &loss);
     cr_expect_eq(compare(&loss), LOST_KEYS_NONE, "it is known");
     come_back("run_id:a\r\nrdb_last_load_keys_loaded:0");
@@ -420,16 +423,41 @@ Test(console_recovery, between_two_runs_only_a_restart_without_data_is_a_loss)
     cr_expect_eq(compare(&loss), LOST_KEYS_NONE, "FLUSHALL on all primaries before a restart");
     come_back(restarted);
     set_saving(7001, "3600 1", "no");
-    cr_expect_eq(compare(&loss), LOST_KEYS_NONE, "it may have saved the result of FLUSHALL");
+    cr_expect_eq(compare(&loss), LOST_KEYS_LOST, "its RDB file is gone");
+    come_back("run_id:b\r\nmaster_replid2:old\r\nsecond_repl_offset:119");
+    cr_expect_eq(compare(&loss), LOST_KEYS_NONE, "it has saved the result of FLUSHALL");
+    come_back("run_id:b\r\nmaster_replid2:old\r\nsecond_repl_offset:50\r\ndb0:keys=9,expires=0");
+    cr_expect_eq(compare(&loss), LOST_KEYS_LOST, "an old RDB file");
+    cr_expect_eq(loss.severity, MODEL_BAD, "%s", loss.text);
     come_back(restarted)->last_seen.expires = ALL;
     cr_expect_eq(compare(&loss), LOST_KEYS_NONE, "expiry");
     come_back(restarted)->last_seen.slots++;
     cr_expect_eq(compare(&loss), LOST_KEYS_NONE, "a reshard");
-    come_back(restarted)->config_epoch++;
-    cr_expect_eq(compare(&loss), LOST_KEYS_NONE, "a failover and back");
     come_back(restarted);
     set_replica(ALL, "master_link_down_since_seconds:1");
     cr_expect_eq(compare(&loss), LOST_KEYS_UNDECIDED, "a replica may still take over");
+}
+
+/* 7004 was the primary when it was last seen, and 7001 has taken over. */
+static void take_over(const char *info)
+{
+    struct model_node *successor = come_back(info);
+    model->nodes[fake_cluster_find(model, 7004)]->last_seen = successor->last_seen;
+    successor->last_seen = (struct model_last_seen){ 0 };
+    say(7004, "run_id:c\r\nrole:slave\r\n");
+}
+
+Test(console_recovery, between_two_runs_a_takeover_without_data_is_a_loss)
+{
+    struct model_event loss;
+    take_over("run_id:b");
+    cr_assert_eq(compare(&loss), LOST_KEYS_LOST);
+    cr_expect_not_null(strstr(loss.text, "7001 took over without them"), "%s", loss.text);
+    take_over("run_id:b\r\nmaster_replid2:old\r\nsecond_repl_offset:101");
+    cr_expect_eq(compare(&loss), LOST_KEYS_NONE, "FLUSHALL before or after a failover");
+    take_over("run_id:b\r\nloading:1");
+    cr_expect_eq(lost_keys_compare(model, fake_cluster_find(model, 7004), NULL, 0, &loss),
+        LOST_KEYS_UNDECIDED, "what the old primary had is kept for the comparison");
 }
 
 /* Its settings may have been changed since. */
