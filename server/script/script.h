@@ -21,7 +21,9 @@ struct script {
     bool slow;           /* listed as busy, and its slots are marked */
     bool reported;       /* busy-reply-threshold is over: other clients get -BUSY */
     bool has_sent;       /* has sent a message, which cannot be undone */
-    unsigned slot;       /* the only slot that it may use; SCRIPT_NO_SLOT: not known yet */
+    /* The last push that stays if the script restarts: see push_mark. */
+    const struct queued_push *kept_push;
+    unsigned slot; /* the only slot that it may use; SCRIPT_NO_SLOT: not known yet */
 };
 
 /* What a script needs to run: it has one of these to itself until it ends, also while it is

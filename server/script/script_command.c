@@ -7,6 +7,7 @@
 #include "server/dispatch/dispatch.h"
 #include "server/dispatch/migrating_keys.h"
 #include "server/dispatch/redirect.h"
+#include "server/pubsub/push.h"
 #include "server/pubsub/tracking.h"
 #include "server/request/condition.h"
 #include "server/request/pause.h"
@@ -151,7 +152,12 @@ struct reply *script_command_run(
             script_command_count_refusal(outer->executor, nested.entry, *error);
         return NULL;
     }
+    _Atomic uint64_t *expired = &outer->executor->counters.expired;
+    uint64_t expired_before = atomic_load_explicit(expired, memory_order_relaxed);
     dispatch_call(&nested);
+    /* A restart does not bring an expired key back, so its events and invalidations must stay. */
+    if (atomic_load_explicit(expired, memory_order_relaxed) != expired_before)
+        script->kept_push = push_mark(outer->executor);
     outer->session->commands++;
     if (nested.entry->command->flags & CMD_MAY_REPLICATE)
         script->has_sent = outer->executor->run.must_finish = true;

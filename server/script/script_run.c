@@ -341,10 +341,10 @@ void script_run(const struct script_start *start)
     bool in_transaction = executor->run.in_transaction, counted = false;
     script_run_prepare_session(script->context, call);
     executor->run.in_transaction = true;
-    const struct queued_push *mark = push_mark(executor);
+    script->kept_push = push_mark(executor);
     vm_call(start->vm, &script->run, start->arguments, call->reply, &counted);
-    if (call->wants != DECLARED_SLOTS)
-        push_discard_after(executor, mark); /* the script will run again and send them again */
+    if (call->wants != DECLARED_SLOTS) /* the script will run again and send them again */
+        push_discard_after(executor, script->kept_push);
     executor->run.in_transaction = in_transaction;
     executor->run.hide_from = 0;
     if (counted)

@@ -1,0 +1,36 @@
+/* What happens around a script that restarts or is suspended: keys expire, permissions change, and
+ * other scripts hold slots that it needs. */
+#include "tests/support/cluster.h"
+#include "tests/support/scratch.h"
+#include "tests/support/wait.h"
+
+TestSuite(script_interference, .init = nodes_begin, .fini = nodes_end, .timeout = 90);
+
+static const char config[] = "io-threads 1\nenable-debug-command yes\nbusy-reply-threshold 0\n";
+
+/* Leaves an expired key `k` in the store. */
+static void leave_expired_key(struct node *node)
+{
+    node_expect(node, "OK", "DEBUG SET-ACTIVE-EXPIRE 0");
+    node_expect(node, "OK", "SET k 100 PX 20");
+    node_expect(node, "1", "EVAL %s 0",
+        "local function ms() local t = redis.call('time') return t[1] * 1000 + t[2] / 1000 end "
+        "local start = ms() repeat until ms() > start + 25 return 1");
+}
+
+/* KEYS makes the script restart with all slots, after it has removed the expired key. */
+Test(script_interference, a_restart_keeps_the_messages_about_expired_keys)
+{
+    struct node *node = node_start("%snotify-keyspace-events Ex\n", config);
+    struct client *listener = client_open(node_port(node)), *tracker = client_open(node_port(node));
+    leave_expired_key(node);
+    int64_t id = client_integer(listener, "CLIENT ID");
+    client_expect(listener, "[subscribe, *", "SUBSCRIBE __redis__:invalidate");
+    client_expect(listener, "[subscribe, *", "SUBSCRIBE __keyevent@0__:expired");
+    client_expect(tracker, "OK", "CLIENT TRACKING ON BCAST REDIRECT %lld", (long long)id);
+    node_expect(node, "[]", "EVAL %s 1 k", "redis.call('get', 'k') return redis.call('keys', '*')");
+    node_expect(node, "OK", "SET other v");
+    client_expect_next(listener, "[message, __redis__:invalidate, [k]]");
+    client_expect_next(listener, "[message, __keyevent@0__:expired, k]");
+    client_expect_next(listener, "[message, __redis__:invalidate, [other]]");
+}
