@@ -118,7 +118,7 @@ static void pubsub_command_forward(struct call *call, bool sharded)
     if (dispatch_is_cluster())
         bus_thread_publish(sharded, call->argv[1], call->argv[2]);
     else if (call_from_client(call) && journal_backlog(call->executor->journal).active)
-        call_side_effect(call, call->argv, call->argc);
+        call_effect(call, call->argv, call->argc);
 }
 
 static void pubsub_command_publish_to(struct call *call, enum channel_kind kind)

@@ -21,12 +21,15 @@ void call_changed(struct call *call)
     call->changed = true;
 }
 
-static bool call_is_journaled(const struct call *call)
+static bool call_has_journal(const struct call *call)
 {
     return !(call->session->flags & (SESSION_PRIMARY | SESSION_LOADER)) &&
-           !(condition_all() & CONDITION_REPLICA) &&
-           call->executor->run.hide_from != HIDE_FROM_ALL &&
-           journal_is_active(call->executor->journal);
+           !(condition_all() & CONDITION_REPLICA) && journal_is_active(call->executor->journal);
+}
+
+static bool call_is_journaled(const struct call *call)
+{
+    return call->executor->run.hide_from != HIDE_FROM_ALL && call_has_journal(call);
 }
 
 static void call_add_select(struct executor *executor, unsigned database)
@@ -38,7 +41,8 @@ static void call_add_select(struct executor *executor, unsigned database)
     executor->run.effect_database = database;
 }
 
-static void call_add_effect(struct call *call, const struct bytes *argv, int argc)
+static void call_add_effect(
+    struct call *call, const struct bytes *argv, int argc, unsigned hide_from)
 {
     struct executor *executor = call->executor;
     if (executor->run.effect_count == 0)
@@ -48,22 +52,24 @@ static void call_add_effect(struct call *call, const struct bytes *argv, int arg
     size_t start = executor->run.effects.len;
     resp_write_command(&executor->run.effects, argv, (size_t)argc);
     executor->run.effect_count++;
-    if (executor->run.hide_from) {
-        struct effect_part part = { start, executor->run.effects.len, executor->run.hide_from };
+    if (hide_from) {
+        struct effect_part part = { start, executor->run.effects.len, hide_from };
         buffer_append(&executor->run.hidden, &part, sizeof(part));
     }
 }
 
+/* redis.set_repl does not hide it: a replica would apply later writes to the expired value. */
 void call_side_effect(struct call *call, const struct bytes *argv, int argc)
 {
-    if (call_is_journaled(call))
-        call_add_effect(call, argv, argc);
+    if (call_has_journal(call))
+        call_add_effect(call, argv, argc, 0);
 }
 
 void call_effect(struct call *call, const struct bytes *argv, int argc)
 {
     call->effects_replaced = true;
-    call_side_effect(call, argv, argc);
+    if (call_is_journaled(call))
+        call_add_effect(call, argv, argc, call->executor->run.hide_from);
 }
 
 void call_no_effect(struct call *call)
@@ -85,7 +91,7 @@ void call_journal(struct call *call)
         return;
     }
     if (itself)
-        call_add_effect(call, call->argv, call->argc);
+        call_add_effect(call, call->argv, call->argc, executor->run.hide_from);
     if (!executor->run.in_transaction)
         call_flush_effects(executor, call->session);
 }

@@ -34,3 +34,15 @@ Test(script_interference, a_restart_keeps_the_messages_about_expired_keys)
     client_expect_next(listener, "[message, __keyevent@0__:expired, k]");
     client_expect_next(listener, "[message, __redis__:invalidate, [other]]");
 }
+
+Test(script_interference, set_repl_does_not_hide_that_a_key_has_expired)
+{
+    struct node *primary = node_start("%s", config), *replica = node_start_replica(primary, "");
+    wait_until(20000, node_in_sync(replica, primary));
+    leave_expired_key(primary);
+    node_expect(primary, "(nil)", "EVAL %s 1 k",
+        "redis.set_repl(redis.REPL_NONE) return redis.call('get', 'k')");
+    node_expect(primary, "1", "INCR k");
+    wait_until(20000, node_in_sync(replica, primary));
+    node_expect(replica, "1", "GET k");
+}
