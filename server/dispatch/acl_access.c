@@ -14,14 +14,21 @@ static void acl_log_denial(const struct session *session, enum acl_reason reason
     buffer_free(&client);
 }
 
-enum acl_verdict acl_ask_slowly(struct session *session, const struct command_entry *entry,
-    const struct bytes *argv, int argc, enum acl_context context)
+void acl_rights_keep(struct acl_rights *rights)
+{
+    if (rights->user && !rights->copy)
+        rights->user = rights->copy = acl_user_copy(rights->user);
+}
+
+/* Checks, and enters a denial in ACL LOG. user: NULL is unrestricted. */
+static enum acl_verdict acl_ask(struct session *session, const struct acl_user *user,
+    const struct command_entry *entry, const struct bytes *argv, int argc, enum acl_context context)
 {
     static const enum acl_reason reasons[] = { [ACL_DENIED_COMMAND] = ACL_REASON_COMMAND,
         [ACL_DENIED_KEY] = ACL_REASON_KEY,
         [ACL_DENIED_CHANNEL] = ACL_REASON_CHANNEL };
     int position;
-    enum acl_verdict verdict = acl_check(acl_session_user(session), entry, argv, argc, &position);
+    enum acl_verdict verdict = user ? acl_check(user, entry, argv, argc, &position) : ACL_ALLOWED;
     if (verdict == ACL_ALLOWED)
         return verdict;
     struct bytes object = verdict == ACL_DENIED_COMMAND
@@ -48,8 +55,8 @@ bool acl_allows_request(
         reply_error(&session->reply, "NOPERM the user of this connection has been deleted");
         return false;
     }
-    enum acl_verdict verdict =
-        acl_ask(session, entry, argv, argc, session->transaction ? ACL_IN_MULTI : ACL_TOPLEVEL);
+    enum acl_verdict verdict = acl_ask(session, acl_rights_of(session).user, entry, argv, argc,
+        session->transaction ? ACL_IN_MULTI : ACL_TOPLEVEL);
     if (verdict == ACL_ALLOWED)
         return true;
     if (verdict == ACL_DENIED_COMMAND)
@@ -63,8 +70,8 @@ bool acl_allows_request(
     return false;
 }
 
-bool acl_allows_queued(
-    struct session *session, const struct command_entry *entry, const struct bytes *argv, int argc)
+bool acl_allows_queued(struct session *session, const struct acl_rights *rights,
+    const struct command_entry *entry, const struct bytes *argv, int argc)
 {
     static const char *const whats[] = {
         [ACL_DENIED_COMMAND] = "no permission to execute the command or subcommand",
@@ -72,7 +79,7 @@ bool acl_allows_queued(
         [ACL_DENIED_CHANNEL] = "no permission to access one of the channels used as arguments to "
                                "the command",
     };
-    enum acl_verdict verdict = acl_ask(session, entry, argv, argc, ACL_IN_MULTI);
+    enum acl_verdict verdict = acl_ask(session, rights->user, entry, argv, argc, ACL_IN_MULTI);
     if (verdict == ACL_ALLOWED)
         return true;
     reply_error(&session->reply,
@@ -86,8 +93,8 @@ bool acl_allows_queued(
 
 /* ---- Scripts ---- */
 
-const char *acl_refuse_in_script(
-    struct session *session, const struct command_entry *entry, const struct bytes *argv, int argc)
+const char *acl_refuse_in_script(struct session *session, const struct acl_rights *rights,
+    const struct command_entry *entry, const struct bytes *argv, int argc)
 {
     static const char *const whats[] = {
         [ACL_DENIED_COMMAND] = "The user executing the script can't run this command or subcommand",
@@ -96,15 +103,14 @@ const char *acl_refuse_in_script(
         [ACL_DENIED_CHANNEL] =
             "The user executing the script can't publish to the channel mentioned in the command",
     };
-    return whats[acl_ask(session, entry, argv, argc, ACL_IN_SCRIPT)];
+    return whats[acl_ask(session, rights->user, entry, argv, argc, ACL_IN_SCRIPT)];
 }
 
-bool acl_may_call(const struct session *session, const struct command_entry *entry,
+bool acl_may_call(const struct acl_rights *rights, const struct command_entry *entry,
     const struct bytes *argv, int argc)
 {
     int position;
-    return acl_session_is_unrestricted(session) ||
-           acl_check(acl_session_user(session), entry, argv, argc, &position) == ACL_ALLOWED;
+    return !rights->user || acl_check(rights->user, entry, argv, argc, &position) == ACL_ALLOWED;
 }
 
 bool acl_may_read_all(const struct call *call)

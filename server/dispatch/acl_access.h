@@ -8,29 +8,39 @@
 #include "server/acl/acl_log.h"
 #include "server/acl/acl_users.h"
 
-/* Checks, and enters a denial in ACL LOG. */
-enum acl_verdict acl_ask_slowly(struct session *session, const struct command_entry *entry,
-    const struct bytes *argv, int argc, enum acl_context context);
-static inline enum acl_verdict acl_ask(struct session *session, const struct command_entry *entry,
-    const struct bytes *argv, int argc, enum acl_context context)
+/* The permissions that a session had when its script or transaction began. They hold until its end,
+ * so that an ACL SETUSER of another client cannot stop it halfway. */
+struct acl_rights {
+    const struct acl_user *user; /* NULL: unrestricted */
+    struct acl_user *copy;       /* owned; NULL: `user` is valid only until the end of the turn */
+};
+
+static inline struct acl_rights acl_rights_of(const struct session *session)
 {
-    if (__builtin_expect(acl_session_is_unrestricted(session), 1))
-        return ACL_ALLOWED;
-    return acl_ask_slowly(session, entry, argv, argc, context);
+    bool all = __builtin_expect(acl_session_is_unrestricted(session), 1);
+    return (struct acl_rights){ .user = all ? NULL : acl_session_user(session) };
+}
+/* Before a suspension: makes them valid beyond this turn, until acl_rights_free. */
+void acl_rights_keep(struct acl_rights *rights);
+static inline void acl_rights_free(struct acl_rights *rights)
+{
+    if (rights->copy)
+        acl_user_free(rights->copy);
+    *rights = (struct acl_rights){ 0 };
 }
 
 /* For dispatch. False: the error has been replied. */
 bool acl_allows_request(
     struct session *session, const struct command_entry *entry, const struct bytes *argv, int argc);
 /* For EXEC, of a command that was allowed when it was queued. False: the error has been replied. */
-bool acl_allows_queued(
-    struct session *session, const struct command_entry *entry, const struct bytes *argv, int argc);
+bool acl_allows_queued(struct session *session, const struct acl_rights *rights,
+    const struct command_entry *entry, const struct bytes *argv, int argc);
 /* For redis.call, with the session of the client that runs the script. Returns NULL, or the error
  * without a code. */
-const char *acl_refuse_in_script(
-    struct session *session, const struct command_entry *entry, const struct bytes *argv, int argc);
+const char *acl_refuse_in_script(struct session *session, const struct acl_rights *rights,
+    const struct command_entry *entry, const struct bytes *argv, int argc);
 /* For redis.acl_check_cmd: does not write to ACL LOG. */
-bool acl_may_call(const struct session *session, const struct command_entry *entry,
+bool acl_may_call(const struct acl_rights *rights, const struct command_entry *entry,
     const struct bytes *argv, int argc);
 /* For SORT with BY or GET: whether the user may read all keys. */
 bool acl_may_read_all(const struct call *call);

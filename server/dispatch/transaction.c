@@ -258,8 +258,8 @@ bool transaction_is_here(struct call *call)
 
 /* now_ms: the time that its keys expire by. Dispatch has asked for all of them whether they may run
  * (admission_flags), and then all do. */
-static void transaction_run_command(
-    struct session *session, size_t number, int64_t now_ms, bool may_park)
+static void transaction_run_command(struct session *session, const struct acl_rights *rights,
+    size_t number, int64_t now_ms, bool may_park)
 {
     const struct transaction *transaction = session->transaction;
     const struct queued *queued = &transaction->queue[number];
@@ -286,7 +286,7 @@ static void transaction_run_command(
         call.hash = store_hash(call.store, key);
         call.one_slot = dispatch_is_cluster();
     }
-    if (acl_allows_queued(session, queued->entry, queued->argv, queued->argc))
+    if (acl_allows_queued(session, rights, queued->entry, queued->argv, queued->argc))
         dispatch_call(&call);
 }
 
@@ -296,7 +296,8 @@ static void transaction_run_postponed(struct session *session, size_t number)
     struct executor *executor = session->executor;
     executor->run.client = session;
     executor->run.client_unsent = SIZE_MAX; /* the reply of EXEC has begun */
-    transaction_run_command(session, number, executor->now, true);
+    struct acl_rights rights = acl_rights_of(session);
+    transaction_run_command(session, &rights, number, executor->now, true);
     executor->run.client = NULL;
 }
 
@@ -305,11 +306,21 @@ static bool transaction_has_writing_script(const struct transaction *transaction
     return transaction->uses_scripts && transaction->flags & (CMD_WRITE | CMD_MAY_REPLICATE);
 }
 
+/* Takes the permissions that the session has now. Only a transaction with scripts is suspended. */
+static void transaction_take_rights(struct session *session, struct acl_rights *rights)
+{
+    acl_rights_free(rights);
+    *rights = acl_rights_of(session);
+    if (session->transaction->uses_scripts)
+        acl_rights_keep(rights);
+}
+
 static void transaction_run_all(struct call *exec)
 {
     struct executor *executor = exec->executor;
     struct session *session = exec->session;
-    const struct transaction *transaction = session->transaction;
+    struct transaction *transaction = session->transaction;
+    struct acl_rights rights = { 0 };
     bool may_park = transaction->flags & CMD_PARKS && executor->post;
     session->last_command = exec->entry->id + 1; /* for a CLIENT INFO in the transaction */
     if (may_park)
@@ -320,13 +331,19 @@ static void transaction_run_all(struct call *exec)
     executor->run.conditions = condition_all();
     executor->run.must_finish = transaction_has_writing_script(transaction);
     executor->run.scripts_since_us = 0;
+    transaction_take_rights(session, &rights);
+    transaction->rights = &rights;
     for (size_t i = 0; i < transaction->count; i++) {
         unsigned flags = transaction->queue[i].entry->command->flags;
         if (exec_reply_must_postpone(session, flags))
             exec_reply_postpone(session, i, transaction_run_postponed);
         else
-            transaction_run_command(session, i, exec->now, may_park);
+            transaction_run_command(session, &rights, i, exec->now, may_park);
+        if (flags & (CMD_ADMIN | CMD_NO_AUTH)) /* its own ACL SETUSER or AUTH counts at once */
+            transaction_take_rights(session, &rights);
     }
+    transaction->rights = NULL;
+    acl_rights_free(&rights);
     executor->run.in_transaction = false;
     if (may_park)
         exec_reply_end(session);

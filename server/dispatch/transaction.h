@@ -4,6 +4,8 @@
 
 #include "server/request/call.h"
 
+struct acl_rights;
+
 /* One queued request: owns a copy of its arguments. */
 struct queued {
     const struct command_entry *entry;
@@ -19,6 +21,7 @@ struct transaction {
     size_t memory;     /* bytes of all requests; limited like input that has not been handled yet */
     bool broken;       /* a command was refused: EXEC will reply EXECABORT */
     bool uses_scripts; /* one of the commands runs or changes scripts or functions */
+    const struct acl_rights *rights; /* while EXEC runs: what its commands and scripts may do */
 };
 
 /* Queues a copy of the request; does nothing if EXEC will not run anyway (a command was refused, or

@@ -2,6 +2,7 @@
 #ifndef SERVER_SCRIPT_SCRIPT_H
 #define SERVER_SCRIPT_SCRIPT_H
 
+#include "server/dispatch/acl_access.h"
 #include "server/request/call.h"
 #include "server/request/condition.h"
 #include "server/script/script_host.h"
@@ -15,6 +16,7 @@ struct script {
     struct script_run run; /* must be first: see script_of_run */
     struct script_context *context;
     struct call *call;
+    struct acl_rights rights; /* of its client; in EXEC, borrowed from the transaction */
     bool read_only;
     bool may_cross;      /* may use keys of several slots */
     bool may_use_memory; /* may run commands that need memory when maxmemory is reached */

@@ -93,7 +93,8 @@ static bool script_command_may_begin(struct script *script, struct call *nested,
     *error = script_command_refuse(script, entry, nested->argc);
     if (*error)
         return false;
-    *error = acl_refuse_in_script(script->call->session, entry, nested->argv, nested->argc);
+    *error = acl_refuse_in_script(
+        script->call->session, &script->rights, entry, nested->argv, nested->argc);
     if (*error)
         return false;
     bool writes = entry->command->flags & CMD_WRITE;
@@ -172,5 +173,5 @@ int script_command_is_permitted(struct script_run *run, const struct bytes *argv
     const struct command_entry *entry = command_lookup(argv, argc, &container);
     if (!entry)
         return -1;
-    return acl_may_call(script_of_run(run)->call->session, entry, argv, argc);
+    return acl_may_call(&script_of_run(run)->rights, entry, argv, argc);
 }

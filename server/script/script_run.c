@@ -26,6 +26,7 @@
 #include "server/dispatch/evict.h"
 #include "server/dispatch/redirect.h"
 #include "server/dispatch/slot_locks.h"
+#include "server/dispatch/transaction.h"
 #include "server/pubsub/monitor.h"
 #include "server/pubsub/push.h"
 #include "server/request/condition.h"
@@ -204,6 +205,7 @@ void script_become_slow(struct script *script)
     if (script->slow)
         return;
     script->slow = true;
+    acl_rights_keep(&script->rights);
     busy_script_enter(&script->run.script);
     script_run_mark_slots(script->call->executor);
 }
@@ -272,6 +274,14 @@ static void script_run_prepare_session(struct script_context *context, const str
     reply_cut(&session->reply, 0);
 }
 
+static struct acl_rights script_run_find_rights(const struct call *call)
+{
+    const struct transaction *transaction = call->session->transaction;
+    if (transaction && transaction->rights)
+        return (struct acl_rights){ .user = transaction->rights->user };
+    return acl_rights_of(call->session);
+}
+
 struct script_run *script_begin(struct call *call, bool is_function, const char *name)
 {
     struct executor *executor = call->executor;
@@ -291,7 +301,8 @@ struct script_run *script_begin(struct call *call, bool is_function, const char 
             .protocol = 2,
             .ticked_us = now },
         .context = context,
-        .call = call
+        .call = call,
+        .rights = script_run_find_rights(call)
     };
     session_begins_script(call->session);
     if (!call->in_exec || !executor->run.scripts_since_us)
@@ -310,6 +321,7 @@ void script_end(struct script_run *run)
             context->vms[kind]->run = NULL;
     if (script->slow)
         busy_script_leave(&script->run.script);
+    acl_rights_free(&script->rights);
     script_run_return_context(script->call->executor, context);
 }
 

@@ -46,3 +46,38 @@ Test(script_interference, set_repl_does_not_hide_that_a_key_has_expired)
     wait_until(20000, node_in_sync(replica, primary));
     node_expect(replica, "1", "GET k");
 }
+
+#define UNTIL_GO "repeat until redis.call('dbsize') > 1 "
+
+/* A script goes on when another client has added a key. The user has fewer permissions by then. */
+Test(script_interference, scripts_and_transactions_keep_their_permissions)
+{
+    struct node *node = node_start("%s", config);
+    struct client *client = client_open(node_port(node));
+    for (int round = 0; round < 2; round++) { /* an unrestricted user, then a restricted one */
+        const char *name = scratch_printf("round %d", round);
+        const char *first = scratch_printf("redis.call('decr', '{a}from') "
+                                           "redis.log(redis.LOG_WARNING, '%s') " UNTIL_GO
+                                           "return redis.call('incr', '{a}to')",
+            name);
+        node_expect(node, "OK", "FLUSHALL");
+        node_expect(node, "OK", "ACL SETUSER u on nopass ~* &* +@all %s", round ? "-keys" : "on");
+        client_expect(client, "OK", "AUTH u any");
+        if (round == 1)
+            client_expect(client, "OK", "MULTI");
+        cr_assert(client_queue(client, "EVAL %s 1 {a}from", first));
+        if (round == 1) {
+            client_expect_next(client, "QUEUED");
+            client_expect(client, "QUEUED", "INCR {a}to");
+            client_expect(
+                client, "QUEUED", "EVAL %s 1 {a}to", "return redis.call('incr', KEYS[1])");
+            cr_assert(client_queue(client, "EXEC"));
+        }
+        cr_assert(client_flush(client));
+        wait_until(20000, node_log_has(node, name));
+        node_expect(node, "OK", "ACL SETUSER u -@write");
+        node_expect(node, "OK", "SET go 1");
+        client_expect_next(client, round ? "[1, 2, 3]" : "1");
+        client_expect(client, "-NOPERM*", "INCR {a}to");
+    }
+}
