@@ -8,11 +8,13 @@
  * to lock it. If another command has the lock, and the script has not changed anything yet, it
  * starts again: first as the only one that may wait for a slot while it holds others
  * (slot_locks_begin_undeclared), and if that isn't enough, or it needs all slots, with all of them
- * locked. If it has changed something, it waits, while its worker serves other clients.
+ * locked. If it has changed something, it waits, while its worker serves other clients. No other
+ * script takes the slot before it.
  *
  * A script that has once used other slots is run in this way from its start. So only two scripts
  * that do it for the first time, after they have changed something, can wait for each other. After
- * a second, one of them gets an error.
+ * a second, one of them gets an error. A wait that is no such deadlock lasts until the slot is free:
+ * an error would leave the script half done.
  *
  * These slots are unlocked together with the others, when the changes are in the journal. */
 #include "server/script/script.h"
@@ -28,13 +30,16 @@
 #include "server/request/suspension.h"
 #include "server/store/turn.h"
 #include "server/sys/clock.h"
+#include <pthread.h>
+#include <stdlib.h>
 #include <unistd.h>
 
 enum {
     TRIES = 200,           /* a normal command needs a slot for about a microsecond */
-    WAIT_US = 1000 * 1000, /* how long a script waits that has already written */
+    WAIT_US = 1000 * 1000, /* until a script that waits looks for a deadlock */
     POLL_US = 50,
-    SLEEP_MS = 1, /* how often a script tries again that waits for no other command */
+    EAGER_US = 2000, /* how long a script that waits tries again in every turn */
+    SLEEP_MS = 1,    /* how often a script tries again after that */
 };
 
 /* What scripts have needed so far: a value of call->wants, by a hash of their names. Where two
@@ -119,6 +124,128 @@ static enum slot_answer script_slots_try(struct script *script, struct slot *slo
     return SLOT_TAKEN;
 }
 
+/* ---- Waiting for a slot ---- */
+
+/* A script that waits for a slot while it holds others. Other threads read it under wait_mutex. */
+struct script_wait {
+    const struct slot *slot;
+    struct slot *const *held, *const *extra; /* as in struct command_run; constant meanwhile */
+    size_t held_count, extra_count;
+    struct script_wait *next;
+};
+
+static pthread_mutex_t wait_mutex = PTHREAD_MUTEX_INITIALIZER; /* guards the following */
+static struct script_wait *waits;
+static size_t wait_count;
+
+static void script_slots_begin_wait(struct script_wait *wait)
+{
+    pthread_mutex_lock(&wait_mutex);
+    wait->next = waits;
+    waits = wait;
+    wait_count++;
+    pthread_mutex_unlock(&wait_mutex);
+}
+
+static void script_slots_end_wait(const struct script_wait *wait)
+{
+    pthread_mutex_lock(&wait_mutex);
+    struct script_wait **link = &waits;
+    while (*link != wait)
+        link = &(*link)->next;
+    *link = wait->next;
+    wait_count--;
+    pthread_mutex_unlock(&wait_mutex);
+}
+
+/* The waiting script that holds the slot, or NULL. wait_mutex is held. */
+static const struct script_wait *script_slots_find_holder(const struct slot *slot)
+{
+    for (const struct script_wait *wait = waits; wait && slot; wait = wait->next) {
+        if (slot_locks_include(wait->held, wait->held_count, slot))
+            return wait;
+        for (size_t i = 0; i < wait->extra_count; i++)
+            if (wait->extra[i] == slot)
+                return wait;
+    }
+    return NULL;
+}
+
+/* Whether the script waits for others that wait for it. Then it must give up, and the others no
+ * longer find a deadlock. */
+static bool script_slots_break_deadlock(struct script_wait *wait)
+{
+    pthread_mutex_lock(&wait_mutex);
+    const struct script_wait *holder = script_slots_find_holder(wait->slot);
+    for (size_t i = 0; i < wait_count && holder && holder != wait; i++)
+        holder = script_slots_find_holder(holder->slot);
+    if (holder == wait)
+        wait->slot = NULL;
+    pthread_mutex_unlock(&wait_mutex);
+    return holder == wait;
+}
+
+/* Tries the slot until the script has it. False: it has given up, or has been killed. A script that
+ * cannot be suspended always gives up after the limit: the holder may need its thread. */
+static bool script_slots_poll(struct script *script, struct slot *slot, struct script_wait *wait)
+{
+    struct executor *executor = script->call->executor;
+    bool suspends = suspension_is_possible(executor);
+    int64_t limit =
+        executor->run.uses_undeclared ? 2 * WAIT_US : WAIT_US; /* others give up first */
+    int64_t start = clock_monotonic_us(), end = start + limit;
+    enum slot_answer before = SLOT_BUSY;
+    while (!script_must_end(&script->run)) {
+        enum slot_answer answer = script_slots_try(script, slot);
+        if (answer == SLOT_TAKEN)
+            return true;
+        int64_t now = clock_monotonic_us();
+        if (suspends &&
+            (answer == SLOT_MIGRATES || (answer == SLOT_OUTDATED && before == SLOT_BUSY)))
+            end = now + limit; /* MIGRATE has a limit of its own; a new obstacle gets a new one */
+        before = answer;
+        if (now >= end) {
+            if (!suspends || answer != SLOT_BUSY || script_slots_break_deadlock(wait))
+                return false;
+            end = now + limit;
+        }
+        if (!suspends)
+            usleep(POLL_US);
+        else if (answer != SLOT_BUSY || now - start > EAGER_US)
+            suspension_sleep_for(executor, SLEEP_MS);
+        else
+            suspension_give_way(executor);
+    }
+    return false;
+}
+
+/* For a script that cannot restart: waits for the slot and locks it. */
+static bool script_slots_wait(struct script *script, struct slot *slot)
+{
+    const struct command_run *run = &script->call->executor->run;
+    struct script_wait wait = { .slot = slot,
+        .held = run->held,
+        .held_count = run->held_count,
+        .extra_count = run->extra_count };
+    /* A copy, because the list may move when the slot is added to it. */
+    struct slot **extra =
+        run->extra_count > 0 ? memory_copy(run->extra, run->extra_count * sizeof(*extra)) : NULL;
+    wait.extra = extra;
+    struct slot_waiter waiter = { .ticket = 1 }; /* before all scripts that have not begun */
+    script_become_slow(script); /* so that nobody waits for its own slots meanwhile */
+    if (!suspension_is_possible(script->call->executor))
+        turn_await_script();
+    script_slots_begin_wait(&wait);
+    slot_queue_join(&waiter, &slot->lock);
+    bool taken = script_slots_poll(script, slot, &wait);
+    slot_queue_leave(&waiter);
+    script_slots_end_wait(&wait);
+    free(extra);
+    return taken;
+}
+
+/* ---- Locking ---- */
+
 /* Locks a slot that is not locked yet. False: the script restarts, or *error has the reason. */
 static bool script_slots_lock(struct script *script, struct slot *slot, const char **error)
 {
@@ -139,24 +266,10 @@ static bool script_slots_lock(struct script *script, struct slot *slot, const ch
             call->wants = uses_undeclared ? ALL_SLOTS : UNDECLARED_SLOTS;
         return script_restart(script);
     }
-    script_become_slow(script); /* so that nobody waits for its own slots meanwhile */
-    if (!suspension_is_possible(call->executor))
-        turn_await_script();
-    int64_t limit = uses_undeclared ? 2 * WAIT_US : WAIT_US; /* the other one gives up first */
-    for (int64_t end = clock_monotonic_us() + limit; clock_monotonic_us() < end;) {
-        if (!suspension_is_possible(call->executor))
-            usleep(POLL_US);
-        else if (answer != SLOT_BUSY)
-            suspension_sleep_for(call->executor, SLEEP_MS);
-        else
-            suspension_give_way(call->executor);
-        answer = script_slots_try(script, slot);
-        if (answer == SLOT_TAKEN)
-            return true;
-        if (answer == SLOT_MIGRATES && suspension_is_possible(call->executor))
-            end = clock_monotonic_us() + limit; /* MIGRATE has a limit of its own */
-    }
-    *error = "Script attempted to access an undeclared key whose slot is busy";
+    if (script_slots_wait(script, slot))
+        return true;
+    if (!script_must_end(&script->run))
+        *error = "Script attempted to access an undeclared key whose slot is busy";
     return false;
 }
 

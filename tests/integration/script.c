@@ -92,8 +92,7 @@ Test(script, busy_script_blocks_only_its_slot_on_four_workers)
     check_other_slots_are_served(4);
 }
 
-/* A script that has written can't start again when it needs a slot that is busy: it waits for up to
- * a second. */
+/* A script that has written can't start again when it needs a slot that is busy: it waits. */
 Test(script, clients_are_served_while_a_script_waits_for_a_slot)
 {
     const char *text = "redis.call('set', KEYS[1], 'v') redis.log(redis.LOG_WARNING, 'it waits')"

@@ -8,6 +8,19 @@ TestSuite(script_interference, .init = nodes_begin, .fini = nodes_end, .timeout 
 
 static const char config[] = "io-threads 1\nenable-debug-command yes\nbusy-reply-threshold 0\n";
 
+/* Sends a script with one key, and waits until it has written its name to the log. */
+static struct client *start_script(
+    struct node *node, const char *name, const char *key, const char *before, const char *after)
+{
+    struct client *client = client_open(node_port(node));
+    client_set_timeout(client, 60000);
+    const char *text =
+        scratch_printf("%s redis.log(redis.LOG_WARNING, '%s') %s", before, name, after);
+    cr_assert(client_queue(client, "EVAL %s 1 %s", text, key) && client_flush(client));
+    wait_until(20000, node_log_has(node, name));
+    return client;
+}
+
 /* Leaves an expired key `k` in the store. */
 static void leave_expired_key(struct node *node)
 {
@@ -80,4 +93,32 @@ Test(script_interference, scripts_and_transactions_keep_their_permissions)
         client_expect_next(client, round ? "[1, 2, 3]" : "1");
         client_expect(client, "-NOPERM*", "INCR {a}to");
     }
+}
+
+/* The holder runs for longer than a script waits in a deadlock. */
+Test(script_interference, a_script_that_has_written_waits_until_its_slot_is_free)
+{
+    struct node *node = node_start("%s", config);
+    struct client *holder = start_script(node, "it holds", "to", "",
+        "local function ms() local t = redis.call('time') return t[1] * 1000 + t[2] / 1000 end "
+        "repeat until redis.call('dbsize') > 0 "
+        "local start = ms() repeat until ms() > start + 1200 return 1");
+    struct client *mover = start_script(
+        node, "it waits", "from", "redis.call('decr', 'from')", "return redis.call('incr', 'to')");
+    client_expect_next(mover, "1");
+    client_expect_next(holder, "1");
+}
+
+Test(script_interference, one_of_two_scripts_in_a_deadlock_gives_up)
+{
+    struct node *node = node_start("%s", config);
+    struct client *first = start_script(node, "the first", "a", "redis.call('incr', 'a')",
+        "repeat until redis.call('dbsize') > 1 return type(redis.pcall('incr', 'b'))");
+    struct client *second = start_script(node, "the second", "b", "redis.call('incr', 'b')",
+        "return type(redis.pcall('incr', 'a'))");
+    client_expect_success(first, 1);
+    client_expect_success(second, 1);
+    cr_expect_eq(client_integer(node_client(node), "INCRBY a 0") +
+                     client_integer(node_client(node), "INCRBY b 0"),
+        3);
 }
