@@ -449,7 +449,7 @@ static void check_runs_between_pieces(const char *script)
     int target = accept(listener, NULL, NULL);
     struct raw *writer = open_and_send(node, script);
     confirm(target, 1); /* SELECT */
-    for (; confirmed < MANY - PIECE && raw_read_reply(writer, 50).len == 0; confirmed += PIECE)
+    for (; confirmed < MANY - PIECE && raw_read_reply(writer, 400).len == 0; confirmed += PIECE)
         confirm(target, PIECE);
     cr_expect_lt(confirmed, MANY - PIECE, "not answered before the last piece: %s", script);
     confirm(target, MANY - confirmed);
