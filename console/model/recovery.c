@@ -235,15 +235,17 @@ struct finding_text recovery_describe_loss(
 }
 
 /* "start 7001 again". CONFIG SET may have enabled the append-only file after the start of the node:
- * then it is only loaded if the configuration file is changed as well. */
+ * then it is only loaded if the configuration file is changed as well. That such a file exists says
+ * nothing: one from before it was disabled stays on the disk, and would replace newer data. */
 static struct finding_text recovery_describe_start(const struct model *model, int node)
 {
     struct finding_text text;
     enum recovery_disk disk = recovery_disk_of(model->nodes[node]);
     text_print(text.text, sizeof text.text, "start %s again%s", finding_node_name(model, node).text,
-        disk == RECOVERY_DISK_FULL      ? " with appendonly yes"
-        : disk == RECOVERY_DISK_UNKNOWN ? " (with appendonly yes if it has an append-only file)"
-                                        : "");
+        disk == RECOVERY_DISK_FULL ? " with appendonly yes"
+        : disk == RECOVERY_DISK_UNKNOWN
+            ? " (with appendonly yes if it was writing an append-only file)"
+            : "");
     return text;
 }
 
@@ -256,7 +258,8 @@ struct finding_text recovery_describe_alternative(
         format = "it is safer to %s";
         name = recovery_describe_start(model, primary);
     } else if (recovery->disk == RECOVERY_DISK_UNKNOWN) {
-        format = "if %s has an append-only file, start it again with appendonly yes instead";
+        format = "if %s was writing an append-only file when it stopped, start it again with "
+                 "appendonly yes instead";
     } else if (recovery->copy == RECOVERY_OLD_COPY) {
         format = "first check which data %s and its other replicas have on their disks";
     }
@@ -331,7 +334,8 @@ static void recovery_advise_takeover(const struct model *model, int primary,
             "make sure that %s isn't running: it can't be reached from here. Then ", name.text);
     if (recovery->disk == RECOVERY_DISK_UNKNOWN)
         text_print(aof.text, sizeof aof.text,
-            "if %s has an append-only file, start it again with appendonly yes; otherwise ",
+            "if %s was writing an append-only file when it stopped, start it again with "
+            "appendonly yes; otherwise ",
             name.text);
     if (recovery->copy == RECOVERY_OLD_COPY && recovery->disk != RECOVERY_DISK_EMPTY)
         text_print(file.text, sizeof file.text,

@@ -128,7 +128,7 @@ static void fail(int primaries)
 static void start_again(struct shard *shard, const char *advice)
 {
     if (strstr(advice, "again with appendonly yes") != NULL ||
-        (shard->saving == SAVES_AOF && strstr(advice, "with appendonly yes if it has") != NULL))
+        (shard->saving == SAVES_AOF && strstr(advice, "with appendonly yes if it was") != NULL))
         node_add_config(shard->primary, "appendonly yes\n");
     node_restart(shard->primary);
     shard->is_down = false;
@@ -149,7 +149,7 @@ static void follow(struct shard *shard, const json_t *finding)
     const char *advice = slotctl_json_text(finding, "repair");
     const char *name = scratch_printf("%d", node_port(shard->primary));
     const char *start = scratch_printf("start %s again", name);
-    const char *if_aof = scratch_printf("if %s has an append-only file, start it again", name);
+    const char *if_aof = scratch_printf("if %s was writing an append-only file", name);
     fprintf(stderr, "%s\n", advice);
     if (strncmp(advice, "wait", 4) == 0)
         return;

@@ -100,7 +100,8 @@ static int follow(const char *advice, const struct disk *disk, const struct copy
 {
     bool has_aof = strcmp(disk->appendonly, "yes") == 0;
     if (strncmp(advice, "start 7001 again", 16) == 0 ||
-        (has_aof && strstr(advice, "if 7001 has an append-only file, start it again") != NULL))
+        (has_aof &&
+            strstr(advice, "if 7001 was writing an append-only file when it stopped") != NULL))
         return !has_aof || strstr(advice, "with appendonly yes") != NULL ? disk->keys : 0;
     cr_assert_not_null(strstr(advice, "let 7005 take over"), "%s", advice);
     return strstr(advice, "copy its RDB file") != NULL && disk->keys > copy->keys ? disk->keys
