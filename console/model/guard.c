@@ -176,7 +176,8 @@ static bool guard_check_take_over(
             "%s is back, and may have writes that %s lacks: slotctl check shows whether a failover "
             "is still needed",
             finding_node_name(model, primary).text, finding_node_name(model, request->node).text);
-    if (best.copy > recovery.copy)
+    if (best.replica != MODEL_NOBODY &&
+        recovery_has_more(model, primary, best.replica, request->node))
         return error_set(error, "%s: choose %s. %s", loss.text,
             finding_node_name(model, best.replica).text,
             recovery_describe_copy(model, primary, &best).text);

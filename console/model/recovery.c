@@ -145,18 +145,57 @@ struct finding_text recovery_describe_last_copy(const struct model *model, int r
 
 /* --- what to do --- */
 
+/* A node that has loaded its append-only file no longer knows its replication ID and offset. */
+static bool recovery_has_same_history(const struct model_node *a, const struct model_node *b)
+{
+    return strcmp(a->figures.replid, b->figures.replid) == 0;
+}
+
+bool recovery_has_more(const struct model *model, int primary, int a, int b)
+{
+    const struct model_node *first = model->nodes[a], *second = model->nodes[b];
+    enum recovery_copy copy = recovery_copy_of(model, model->nodes[primary], first),
+                       other = recovery_copy_of(model, model->nodes[primary], second);
+    if (copy != RECOVERY_OLD_COPY || other != RECOVERY_OLD_COPY)
+        return copy > other;
+    return recovery_has_same_history(first, second) ? first->figures.offset > second->figures.offset
+                                                    : first->figures.keys > second->figures.keys;
+}
+
+/* Unlike model_best_replica(), this may choose one that hasn't been connected since its restart. */
+static int recovery_best_replica(
+    const struct model *model, int primary, const int *replicas, unsigned count)
+{
+    int best = model_best_replica(model, model->nodes[primary]);
+    for (unsigned r = 0; r < count && best != MODEL_NOBODY; r++)
+        if (!model_node_is_lost(model->nodes[replicas[r]]) &&
+            recovery_has_more(model, primary, replicas[r], best))
+            best = replicas[r];
+    return best;
+}
+
+static bool recovery_is_rival(const struct model *model, int primary, int other, int replica)
+{
+    const struct model_node *node = model->nodes[other];
+    return !model_node_is_lost(node) && node->figures.keys > 0 &&
+           recovery_copy_of(model, model->nodes[primary], node) != RECOVERY_NO_COPY &&
+           (!recovery_has_same_history(node, model->nodes[replica]) ||
+               recovery_has_more(model, primary, other, replica));
+}
+
 struct recovery recovery_find(const struct model *model, int primary, int replica)
 {
     const struct model_node *node = model->nodes[primary];
     int replicas[MODEL_REPLICAS_MAX];
     unsigned count = node->shard >= 0 ? model_shard_replicas(model, node->shard, replicas) : 0;
-    struct recovery recovery = {
-        .replica = replica != MODEL_NOBODY ? replica : model_best_replica(model, node),
+    struct recovery recovery = { .replica = replica != MODEL_NOBODY ? replica
+                                                                    : recovery_best_replica(model,
+                                                                          primary, replicas, count),
         .lost_replica = MODEL_NOBODY,
+        .rival = MODEL_NOBODY,
         .disk = recovery_disk_of(node),
         .has_ended = recovery_has_ended(node),
-        .has_votes = takeover_can_be_elected(model, node)
-    };
+        .has_votes = takeover_can_be_elected(model, node) };
     int64_t most = -1;
     for (unsigned r = 0; r < count; r++) {
         const struct model_node *other = model->nodes[replicas[r]];
@@ -168,9 +207,12 @@ struct recovery recovery_find(const struct model *model, int primary, int replic
     }
     if (recovery.replica != MODEL_NOBODY)
         recovery.copy = recovery_copy_of(model, node, model->nodes[recovery.replica]);
+    for (unsigned r = 0; r < count && recovery.copy == RECOVERY_OLD_COPY; r++)
+        if (recovery_is_rival(model, primary, replicas[r], recovery.replica))
+            recovery.rival = replicas[r];
     recovery.takes_over = recovery.copy != RECOVERY_NO_COPY && recovery.disk != RECOVERY_DISK_FULL;
     recovery.is_harmless =
-        recovery.takes_over && recovery.has_ended &&
+        recovery.takes_over && recovery.has_ended && recovery.rival == MODEL_NOBODY &&
         (recovery.copy == RECOVERY_FULL_COPY
                 ? recovery.disk < RECOVERY_DISK_UNKNOWN
                 : recovery.disk == RECOVERY_DISK_EMPTY && recovery.lost_replica == MODEL_NOBODY);
@@ -181,6 +223,7 @@ bool recovery_is_automatic(const struct model *model, int primary, const struct 
 {
     return recovery->has_votes && recovery->replica != MODEL_NOBODY &&
            recovery->copy != RECOVERY_NO_COPY && !model->nodes[recovery->replica]->no_failover &&
+           recovery->replica == model_best_replica(model, model->nodes[primary]) &&
            !takeover_is_overdue(model, model->nodes[primary]);
 }
 
@@ -328,7 +371,7 @@ static void recovery_advise_takeover(const struct model *model, int primary,
     struct finding_text name = finding_node_name(model, primary),
                         replica = finding_node_name(model, recovery->replica),
                         copy = recovery_describe_copy(model, primary, recovery), aof = { "" },
-                        file = { "" }, unreachable = { "" };
+                        file = { "" }, rival = { "" }, unreachable = { "" };
     if (!recovery->has_ended)
         text_print(unreachable.text, sizeof unreachable.text,
             "make sure that %s isn't running: it can't be reached from here. Then ", name.text);
@@ -342,9 +385,13 @@ static void recovery_advise_takeover(const struct model *model, int primary,
             "copy its RDB file (slotctl restore FILE --missing can later restore keys that %s "
             "lacks), and ",
             replica.text);
-    text_print(text, size, "%s%s%slet %s take over before you start %s again: %s, and %s %s: %s",
-        unreachable.text, aof.text, file.text, replica.text, name.text, copy.text, name.text,
-        recovery_reason(model->nodes[primary], recovery).text, command);
+    if (recovery->rival != MODEL_NOBODY)
+        text_print(rival.text, sizeof rival.text,
+            "run SAVE on %s and copy its RDB file (it may have other keys), and ",
+            finding_node_name(model, recovery->rival).text);
+    text_print(text, size, "%s%s%s%slet %s take over before you start %s again: %s, and %s %s: %s",
+        unreachable.text, aof.text, file.text, rival.text, replica.text, name.text, copy.text,
+        name.text, recovery_reason(model->nodes[primary], recovery).text, command);
 }
 
 void recovery_advise(const struct model *model, int primary, const struct recovery *recovery,

@@ -24,6 +24,8 @@ struct recovery {
     int replica; /* that is to take over; MODEL_NOBODY: none answers */
     /* Of the replicas that don't answer, the one that may have most on its disk; MODEL_NOBODY. */
     int lost_replica;
+    /* Another replica that answers, and may have keys that `replica` lacks; MODEL_NOBODY. */
+    int rival;
     enum recovery_copy copy;
     enum recovery_disk disk;
     bool has_ended; /* the host of the primary says so; else it may go on taking writes */
@@ -37,6 +39,8 @@ struct recovery {
 
 /* replica: that is to take over, or MODEL_NOBODY for the best one. */
 struct recovery recovery_find(const struct model *model, int primary, int replica);
+/* Whether replica `a` has more of the primary's data than replica `b`. Two full copies are equal. */
+bool recovery_has_more(const struct model *model, int primary, int a, int b);
 /* Whether the other primaries will elect a replica soon, without anybody's help. */
 bool recovery_is_automatic(const struct model *model, int primary, const struct recovery *recovery);
 /* What the replica has: "7004 has 6,663 of 6,663 keys". */

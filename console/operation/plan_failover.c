@@ -57,7 +57,8 @@ static bool plan_failover_make(const struct model *model, int node, enum plan_fa
     *plan = (struct plan){ .kind = PLAN_FAILOVER, .mode = mode, .seconds = -1 };
     int replica = node, primary;
     if (!model->nodes[node]->replica) {
-        replica = model_best_replica(model, model->nodes[node]);
+        replica = mode == PLAN_FAILOVER_PLAIN ? model_best_replica(model, model->nodes[node])
+                                              : recovery_find(model, node, MODEL_NOBODY).replica;
         if (replica == MODEL_NOBODY) {
             return error_set(error, "primary %s has no reachable replica",
                 model_node_name(model, node, name, sizeof name));

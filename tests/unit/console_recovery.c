@@ -318,6 +318,28 @@ Test(console_recovery, a_takeover_needs_what_its_plan_showed)
     expect_guard(request, "no longer a replica of 7002");
 }
 
+/* 7005 lost its connection long ago. 7004 was in sync, and has been restarted with its files. */
+Test(console_recovery, a_restarted_replica_is_preferred_to_an_outdated_one)
+{
+    static const char *const restarted = "role:slave\r\nmaster_link_status:down\r\n"
+                                         "master_link_down_since_seconds:-1\r\nmaster_replid:%s\r\n"
+                                         "slave_repl_offset:%d\r\ndb0:keys=5461,expires=0\r\n";
+    int primary = fake_cluster_find(model, 7001);
+    set_saving(7001, "", "no");
+    fake_cluster_silence(model, 7001);
+    set_replica(OLD, "master_replid:old\r\nmaster_link_down_since_seconds:900");
+    for (int from_rdb = 0; from_rdb <= 1; from_rdb++) {
+        say(7004, scratch_printf(restarted, from_rdb ? "old" : "new", from_rdb ? 500 : 0));
+        findings_update(model, model->merged_at, model->merged_wall);
+        const char *advice = fake_cluster_finding(model, "slots-not-served")->advice;
+        cr_expect_not_null(strstr(advice, "let 7004 take over"), "%s", advice);
+        cr_expect_eq(strstr(advice, "run SAVE on 7005") == NULL, from_rdb, "%s", advice);
+        cr_expect_eq(recovery_find(model, primary, MODEL_NOBODY).is_harmless, from_rdb);
+        expect_guard((struct guard_request){ GUARD_TAKE_OVER, 7005, 7001 }, "choose 7004");
+        expect_guard((struct guard_request){ GUARD_TAKE_OVER, 7004, 7001 }, NULL);
+    }
+}
+
 /* --- lost keys --- */
 
 static void merge_at(int64_t ms)
