@@ -42,6 +42,15 @@ static void findings_find_last_copy(
         struct finding *finding = finding_add(findings, row, model, i,
             "%s; the replica will delete its keys as soon as it synchronizes",
             recovery_describe_last_copy(model, i).text);
+        finding->explains = true;
+        if (primary->figures.keys > 0 && recovery_came_back_empty(primary, model->nodes[i])) {
+            finding_advise(finding,
+                "the primary was restarted without data, and has taken writes since. Before you "
+                "repair the connection, run SAVE on %s, and add the keys of its RDB file: %s "
+                "restore FILE --missing",
+                finding->name, finding_command(model, primary).text);
+            continue;
+        }
         struct finding_text save = { "" };
         if (primary->figures.keys > 0)
             text_print(save.text, sizeof save.text,
@@ -49,7 +58,6 @@ static void findings_find_last_copy(
                 "later: redis-cli -h %s "
                 "-p %u --rdb FILE. Then ",
                 primary->address.ip, primary->address.port);
-        finding->explains = true;
         finding_advise(finding,
             "unless clients have deleted these keys, %slet %s take over before you repair its "
             "connection: %s failover %s --takeover",

@@ -90,6 +90,24 @@ static bool recovery_has_ended(const struct model_node *node)
            strstr(node->trouble, strerror(ECONNREFUSED)) != NULL;
 }
 
+static bool recovery_was_restarted(
+    const struct model_figures *primary, const struct model_figures *replica)
+{
+    return replica->link_down_for >= 0 &&
+           primary->uptime * 1000 <= replica->link_down_for * 1000 + SLACK_MS;
+}
+
+/* Keys that come from the commands in an append-only file aren't counted as loaded. */
+bool recovery_came_back_empty(const struct model_node *primary, const struct model_node *replica)
+{
+    const struct model_figures *its = &primary->figures;
+    enum model_saving saving = setting_saving(&primary->settings);
+    return recovery_was_restarted(its, &replica->figures) &&
+           strcmp(its->replid2, replica->figures.replid) != 0 &&
+           (its->keys == 0 || (its->loaded_keys == 0 &&
+                                  (saving == MODEL_SAVES_NOTHING || saving == MODEL_SAVES_RDB)));
+}
+
 /* Whether the primary has been restarted without writes that it had sent to the replica. A replica
  * of slotd says so. Otherwise, an RDB file has told the primary where in the stream it ends. */
 static bool recovery_has_gone_back(
@@ -98,12 +116,11 @@ static bool recovery_has_gone_back(
     return strstr(replica->link_failure, "the primary has restarted without writes") != NULL ||
            (strcmp(primary->replid2, replica->replid) == 0 && primary->second_offset > 0 &&
                primary->second_offset <= replica->offset &&
-               primary->uptime * 1000 <= replica->link_down_for * 1000 + SLACK_MS &&
-               replica->link_down_for >= 0);
+               recovery_was_restarted(primary, replica));
 }
 
 /* A primary with the same replication ID has deleted its keys because clients told it to. Keys with
- * an expiry may have expired there. */
+ * an expiry may have expired there, unless it has come back empty. */
 bool recovery_is_last_copy(const struct model *model, int replica)
 {
     const struct model_node *node = model->nodes[replica];
@@ -113,9 +130,10 @@ bool recovery_is_last_copy(const struct model *model, int replica)
         return false;
     const struct model_figures *own = &node->figures, *its = &model->nodes[index]->figures;
     int64_t lasting = own->keys - own->expires;
-    bool lacks =
-        lasting > 2 * its->keys || (lasting > its->keys - its->expires && own->keys > its->keys &&
-                                       recovery_has_gone_back(its, own));
+    bool lacks = lasting > 2 * its->keys ||
+                 (lasting > its->keys - its->expires && own->keys > its->keys &&
+                     recovery_has_gone_back(its, own)) ||
+                 (own->keys > its->keys && recovery_came_back_empty(model->nodes[index], node));
     return !own->link_up && !node->syncs && !own->loading && !its->loading && !its->replica &&
            model->nodes[index]->slot_count > 0 && lacks && strcmp(own->replid, its->replid) != 0 &&
            !model_has_other_data(model, node);

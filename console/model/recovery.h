@@ -58,7 +58,10 @@ void recovery_advise(const struct model *model, int primary, const struct recove
 /* Whether the replica isn't connected to its primary, which answers but lacks most of the replica's
  * keys, or has fewer and was restarted with older data: a synchronization would delete them, as would a reset. */
 bool recovery_is_last_copy(const struct model *model, int replica);
-/* Such a replica of this primary; MODEL_NOBODY: it has none. */
+/* Whether the primary has been restarted without any data since the replica lost its connection. All
+ * keys that it has are then newer than those of the replica. */
+bool recovery_came_back_empty(const struct model_node *primary, const struct model_node *replica);
+/* A replica of this primary that is the last copy; MODEL_NOBODY: it has none. */
 int recovery_find_last_copy(const struct model *model, int primary);
 /* What such a replica has, and what its primary has, in a sentence. */
 struct finding_text recovery_describe_last_copy(const struct model *model, int replica);

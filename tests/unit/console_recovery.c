@@ -340,6 +340,24 @@ Test(console_recovery, a_restarted_replica_is_preferred_to_an_outdated_one)
     }
 }
 
+Test(console_recovery, expiry_times_and_new_keys_dont_hide_that_a_primary_came_back_empty)
+{
+    static const char *const back = "master_replid:new\r\nuptime_in_seconds:%d\r\n"
+                                    "rdb_last_load_keys_loaded:0\r\ndb0:keys=%d,expires=0\r\n";
+    struct guard_request login = { GUARD_OVERWRITE, 7005, 7001 };
+    set_saving(7001, "", "no");
+    set_replica(ALL, "master_replid:old\r\nmaster_link_down_since_seconds:20");
+    model->nodes[fake_cluster_find(model, 7005)]->figures.expires = ALL;
+    say(7001, scratch_printf(back, 900, 0));
+    expect_guard(login, NULL); /* they have expired */
+    say(7001, scratch_printf(back, 15, 0));
+    expect_guard(login, "has only 0");
+    say(7001, scratch_printf(back, 15, FILE_KEYS));
+    expect_guard(login, "has only 4,000");
+    set_saving(7001, "", "yes");
+    expect_guard(login, NULL);
+}
+
 /* --- lost keys --- */
 
 static void merge_at(int64_t ms)
