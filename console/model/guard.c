@@ -77,8 +77,8 @@ static bool guard_is_contained(const struct model_node *node, const struct model
 }
 
 /* The node doesn't replicate the holder. Unless they have a history in common, only their key counts
- * can be compared, and a holder that is an outdated replica may lack any number of the node's
- * writes. */
+ * can be compared. A holder that is an outdated replica, or was one when it took over, may lack any
+ * number of the node's writes. */
 static bool guard_check_holder(
     const struct model *model, int index, int holder, struct error *error)
 {
@@ -94,8 +94,9 @@ static bool guard_check_holder(
     if (node->replica ? guard_is_ahead(other, node) : guard_is_contained(node, other))
         return true;
     int primary = guard_primary_of(model, holder);
-    bool behind =
-        primary != MODEL_NOBODY && recovery_find(model, primary, holder).copy != RECOVERY_FULL_COPY;
+    bool behind = (!node->replica && guard_is_ahead(node, other)) ||
+                  (primary != MODEL_NOBODY &&
+                      recovery_find(model, primary, holder).copy != RECOVERY_FULL_COPY);
     if (own->keys == 0 ||
         (!behind && own->keys <= its->keys && own->keys - own->expires <= its->keys - its->expires))
         return true;

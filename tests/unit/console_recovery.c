@@ -358,6 +358,21 @@ Test(console_recovery, expiry_times_and_new_keys_dont_hide_that_a_primary_came_b
     expect_guard(login, NULL);
 }
 
+/* 7001 took over when it lacked writes that are in the RDB file of 7006, and has got new keys. */
+Test(console_recovery, a_returning_node_keeps_writes_that_its_successor_never_got)
+{
+    static const char *const info = "master_replid2:old\r\nsecond_repl_offset:%d\r\n"
+                                    "master_repl_offset:%d\r\ndb0:keys=%d,expires=0\r\n";
+    struct guard_request request = { GUARD_OVERWRITE, 7006, 7001 };
+    fake_cluster_add_empty(model, 5, "127.0.0.1", 7006);
+    fake_cluster_update(model);
+    say(7006, scratch_printf(info, 501, 500, FILE_KEYS));
+    say(7001, scratch_printf(info, 101, 9000, ALL));
+    expect_guard(request, "7006 has 4,000 keys, which may be newer");
+    say(7001, scratch_printf(info, 501, 9000, ALL));
+    expect_guard(request, NULL);
+}
+
 /* --- lost keys --- */
 
 static void merge_at(int64_t ms)
