@@ -225,6 +225,10 @@ struct recovery recovery_find(const struct model *model, int primary, int replic
     }
     if (recovery.replica != MODEL_NOBODY)
         recovery.copy = recovery_copy_of(model, node, model->nodes[recovery.replica]);
+    /* A replica of Redis or Valkey copies whichever node has the address of its primary now. */
+    if (recovery.copy == RECOVERY_FULL_COPY && node->address.port == 0 &&
+        recovery.lost_replica != MODEL_NOBODY && model->nodes[recovery.replica]->figures.link_up)
+        recovery.copy = RECOVERY_OLD_COPY;
     for (unsigned r = 0; r < count && recovery.copy == RECOVERY_OLD_COPY; r++)
         if (recovery_is_rival(model, primary, replicas[r], recovery.replica))
             recovery.rival = replicas[r];
@@ -292,6 +296,11 @@ struct finding_text recovery_describe_loss(
     text_print(loss, sizeof loss, losses[recovery->copy], name.text);
     text_print(text.text, sizeof text.text, "%s; %s", copy.text,
         recovery->is_harmless ? "no other node has more" : loss);
+    size_t len = strlen(text.text);
+    if (recovery->copy != RECOVERY_FULL_COPY && recovery->lost_replica != MODEL_NOBODY)
+        text_print(text.text + len, sizeof text.text - len,
+            " (replica %s may have more: copy its files before you start it)",
+            finding_node_name(model, recovery->lost_replica).text);
     return text;
 }
 
@@ -420,7 +429,8 @@ void recovery_advise(const struct model *model, int primary, const struct recove
     else if (recovery->copy == RECOVERY_OLD_COPY && recovery->lost_replica != MODEL_NOBODY &&
              recovery->disk != RECOVERY_DISK_FULL)
         text_print(text, size,
-            "first %s: this replica may have more keys than %s. Then run slotctl check again",
+            "first %s%s: this replica may have more keys than %s. Then run slotctl check again",
+            model->nodes[primary]->address.port == 0 ? "copy the replica's files, and " : "",
             recovery_describe_start(model, recovery->lost_replica).text,
             finding_node_name(model, recovery->replica).text);
     else if (recovery->takes_over)

@@ -373,6 +373,24 @@ Test(console_recovery, a_returning_node_keeps_writes_that_its_successor_never_go
     expect_guard(request, NULL);
 }
 
+Test(console_recovery, a_takeover_names_the_replica_that_is_down_and_may_have_more)
+{
+    int primary = fake_cluster_find(model, 7001);
+    set_saving(7004, "", "yes");
+    fake_cluster_silence(model, 7004);
+    fake_cluster_silence(model, 7001);
+    set_replica(OLD, "master_link_down_since_seconds:900");
+    struct recovery recovery = recovery_find(model, primary, MODEL_NOBODY);
+    struct finding_text loss = recovery_describe_loss(model, primary, &recovery);
+    cr_expect_not_null(strstr(loss.text, "replica 7004 may have more"), "%s", loss.text);
+
+    /* 7005 has copied the empty node that has the address of 7001 now. */
+    model->nodes[primary]->address.port = 0;
+    say(7005, "role:slave\r\nmaster_link_status:up\r\n");
+    model->nodes[primary]->figures.keys = 0;
+    cr_expect_eq(recovery_find(model, primary, MODEL_NOBODY).copy, RECOVERY_OLD_COPY);
+}
+
 /* --- lost keys --- */
 
 static void merge_at(int64_t ms)
