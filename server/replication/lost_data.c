@@ -31,6 +31,7 @@
 #include "common/resp.h"
 #include "server/persistence/data_set.h"
 #include "server/sys/clock.h"
+#include <ctype.h>
 #include <stdio.h>
 
 enum {
@@ -74,6 +75,22 @@ static int64_t lost_data_find_number(struct bytes info, const char *name)
 {
     int64_t number;
     return number_parse(lost_data_find(info, name), &number) ? number : 0;
+}
+
+/* Adds up the lines "db0:keys=10,..." of all databases. */
+static uint64_t lost_data_find_keys(struct bytes info)
+{
+    uint64_t keys = 0;
+    for (const char *at; (at = memmem(info.data, info.len, "\ndb", 3));) {
+        info = (struct bytes){ at + 3, (size_t)(info.data + info.len - (at + 3)) };
+        size_t digits = 0;
+        while (digits < info.len && isdigit((unsigned char)info.data[digits]))
+            digits++;
+        struct bytes rest = { info.data + digits, info.len - digits };
+        if (bytes_start_with(rest, BYTES(":keys=")))
+            keys += (uint64_t)lost_data_find_number(rest, ":keys=");
+    }
+    return keys;
 }
 
 /* What the primary had when its process started. */
@@ -132,7 +149,7 @@ static bool lost_data_is_older(
     if (is_present || is_past)
         return lost_data_last_write(question) >= offset;
     return started - question->current_ms < RECENT_MS &&
-           lost_data_is_less((uint64_t)lost_data_find_number(info, "\ndb0:keys="), CLEARLY_LESS);
+           lost_data_is_less(lost_data_find_keys(info), CLEARLY_LESS);
 }
 
 /* When the primary's process has started, in Unix ms. Redis shows full seconds, which may be one more
@@ -180,7 +197,7 @@ static enum lost_data lost_data_judge(struct bytes info, const struct lost_data_
     struct bytes process = lost_data_find(info, "\nrun_id:");
     struct lost_data_answer answer = {
         .uptime = lost_data_find_number(info, "\nuptime_in_seconds:"),
-        .keys = (uint64_t)lost_data_find_number(info, "\ndb0:keys="),
+        .keys = lost_data_find_keys(info),
         .loaded = lost_data_find_loaded(info),
         .is_untouched = lost_data_find_number(info, "\nrdb_changes_since_last_save:") == 0 &&
                         lost_data_find_number(info, "\nrdb_saves:") == 0,
