@@ -315,6 +315,34 @@ static void transaction_take_rights(struct session *session, struct acl_rights *
         acl_rights_keep(rights);
 }
 
+/* If an ACL rule has denied a SELECT, the commands after it would use another database than the one
+ * whose slots are locked. A client's SELECT of a database that doesn't exist changes nothing, as in
+ * Redis; but a primary or a file has that database, and its writes don't belong into another. */
+static void transaction_run_commands(struct call *exec, struct acl_rights *rights, bool may_park)
+{
+    struct session *session = exec->session;
+    const struct transaction *transaction = session->transaction;
+    unsigned database = session->database;
+    bool select_failed = false;
+    for (size_t i = 0; i < transaction->count; i++) {
+        const struct queued *queued = &transaction->queue[i];
+        uint32_t errors = exec->reply->errors;
+        if (select_failed)
+            reply_error(exec->reply, "not executed, because a SELECT in this transaction failed");
+        else if (exec_reply_must_postpone(session, queued->entry->command->flags))
+            exec_reply_postpone(session, i, transaction_run_postponed);
+        else
+            transaction_run_command(session, rights, i, exec->now, may_park);
+        /* Its own ACL SETUSER or AUTH counts at once. */
+        if (queued->entry->command->flags & (CMD_ADMIN | CMD_NO_AUTH))
+            transaction_take_rights(session, rights);
+        if (queued->entry->command->database_use == DATABASE_SELECTED && !select_failed)
+            select_failed =
+                transaction_follow_select(exec, queued, &database) != session->database ||
+                (exec->reply->errors != errors && !call_from_client(exec));
+    }
+}
+
 static void transaction_run_all(struct call *exec)
 {
     struct executor *executor = exec->executor;
@@ -333,15 +361,7 @@ static void transaction_run_all(struct call *exec)
     executor->run.scripts_since_us = 0;
     transaction_take_rights(session, &rights);
     transaction->rights = &rights;
-    for (size_t i = 0; i < transaction->count; i++) {
-        unsigned flags = transaction->queue[i].entry->command->flags;
-        if (exec_reply_must_postpone(session, flags))
-            exec_reply_postpone(session, i, transaction_run_postponed);
-        else
-            transaction_run_command(session, &rights, i, exec->now, may_park);
-        if (flags & (CMD_ADMIN | CMD_NO_AUTH)) /* its own ACL SETUSER or AUTH counts at once */
-            transaction_take_rights(session, &rights);
-    }
+    transaction_run_commands(exec, &rights, may_park);
     transaction->rights = NULL;
     acl_rights_free(&rights);
     executor->run.in_transaction = false;

@@ -104,7 +104,9 @@ static enum applier_result applier_run_command(struct applier *applier, struct e
     }
     error_set(error, "the command '%.*s' of the primary failed on this replica: %s", shown,
         argv[0].data, reply_error_for_log(&session->reply));
-    if (config_is(CONFIG_REPLICA_READ_ONLY))
+    /* After a failed SELECT, the following writes would change the wrong database. */
+    if (config_is(CONFIG_REPLICA_READ_ONLY) ||
+        request.entry->command->database_use == DATABASE_SELECTED)
         return APPLY_FAILED;
     /* A client may have written something else there; a full sync would take all that away. */
     log_write(LOG_WARNING, "%s", error->text);
