@@ -1,5 +1,6 @@
 #include "server/cluster_hooks.h"
 
+#include "common/memory.h"
 #include "common/resp.h"
 #include "server/dispatch/watch.h"
 #include "server/persistence/data_set.h"
@@ -12,6 +13,7 @@
 #include "server/request/write_lease.h"
 #include "server/stats/slot_stats.h"
 #include "server/store/lazy.h"
+#include <stdlib.h>
 
 /* Set by cluster_hooks_create(); the executor is used by the bus thread only. */
 static struct store *store;
@@ -43,13 +45,19 @@ static void cluster_hooks_set_state(bool ok, bool is_primary)
 
 /* ---- Deleting the keys of slots that another node owns now ---- */
 
+struct hooks_deletion {
+    unsigned database;
+    struct buffer *request; /* reused for each key */
+};
+
 static void cluster_hooks_journal_del(void *arg, table_cell *cell)
 {
-    struct buffer *request = arg;
+    const struct hooks_deletion *deletion = arg;
+    struct buffer *request = deletion->request;
     struct bytes name = entry_key(table_cell_entry(cell));
     request->len = 0;
     resp_write_command(request, (struct bytes[]){ BYTES("DEL"), name }, 2);
-    journal_append_raw(journal, 0, buffer_bytes(request));
+    journal_append_raw(journal, (int)deletion->database, buffer_bytes(request));
 }
 
 static void cluster_hooks_invalidate_key(void *arg, table_cell *cell)
@@ -57,23 +65,31 @@ static void cluster_hooks_invalidate_key(void *arg, table_cell *cell)
     tracking_touch(executor, 0, entry_key(table_cell_entry(cell)));
 }
 
-/* Takes the slot's whole hash table out of the store, and frees it later. A primary writes a DEL
- * for each key to the journal, for its replicas and the AOF. False: a long script has the slot. */
+/* Takes the slot's hash tables of all databases out of the store, and frees them. A primary writes
+ * a DEL for each key to the journal, for its replicas and the AOF. False: a long script has the
+ * slot. */
 static bool cluster_hooks_empty_slot(unsigned number, struct buffer *request)
 {
-    struct slot *slot = store_slot(store, 0, number);
-    if (!slot_lock_acquire_unless_long(&slot->lock))
+    if (store_lock_number_unless_long(store, number))
         return false;
     bool journals = journal_is_active(journal) && !(condition_all() & CONDITION_REPLICA);
-    if (journals && slot->table.used > 0)
-        store_visit(slot, cluster_hooks_journal_del, request);
-    if (tracking_is_on() && slot->table.used > 0)
-        store_visit(slot, cluster_hooks_invalidate_key, NULL);
-    watch_touch_slot(slot);
-    struct table table = store_take_table(store, slot);
+    unsigned databases = store_databases(store);
+    struct table *tables = memory_alloc(databases * sizeof(*tables));
+    for (unsigned database = 0; database < databases; database++) {
+        struct slot *slot = store_slot(store, database, number);
+        struct hooks_deletion deletion = { database, request };
+        if (journals && slot->table.used > 0)
+            store_visit(slot, cluster_hooks_journal_del, &deletion);
+        if (tracking_is_on() && slot->table.used > 0)
+            store_visit(slot, cluster_hooks_invalidate_key, NULL);
+        watch_touch_slot(slot);
+        tables[database] = store_take_table(store, slot);
+    }
     slot_stats_reset(number);
-    slot_lock_release(&slot->lock);
-    lazy_free_table(table);
+    store_unlock_number(store, number);
+    for (unsigned database = 0; database < databases; database++)
+        lazy_free_table(tables[database]);
+    free(tables);
     return true;
 }
 

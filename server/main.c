@@ -146,8 +146,8 @@ static void main_end_pauses(struct executor *executor, unsigned worker, unsigned
 
 static bool main_start(struct error *error)
 {
-    store = store_create(
-        config_is(CONFIG_CLUSTER_ENABLED) ? 1 : (unsigned)config_number(CONFIG_DATABASES));
+    store = store_create((unsigned)config_number(
+        config_is(CONFIG_CLUSTER_ENABLED) ? CONFIG_CLUSTER_DATABASES : CONFIG_DATABASES));
     store_begin_checks();
     struct journal *journal = journal_create((size_t)config_number(CONFIG_REPL_BACKLOG_SIZE));
     if (!persistence_open(store, journal, replication_stream_database, error))

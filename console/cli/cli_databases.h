@@ -1,5 +1,5 @@
 /* The databases that keys are copied from, and where they go. Nearly all clusters have only
- * database 0, but a cluster of Valkey 9 can have several, and so can single servers. */
+ * database 0, but with cluster-databases it has several, as single servers do. */
 #ifndef CONSOLE_CLI_CLI_DATABASES_H
 #define CONSOLE_CLI_CLI_DATABASES_H
 

@@ -645,8 +645,9 @@ const struct cli_command import_command = {
         "switch over, stop the clients of the source and press Enter (in a script, send a line to "
         "standard input, or SIGUSR1). The import finishes when it has copied everything and the "
         "source has had no writes for one second. The source must allow PSYNC.\n"
-        "All databases are copied. A cluster has only database 0, except for Valkey 9 with "
-        "cluster-databases: if the source has keys in other databases, nothing is copied without "
+        "All databases are copied. A cluster has only database 0, unless its nodes have set "
+        "cluster-databases. If the source has keys in databases that the cluster doesn't have, "
+        "nothing is copied without "
         "--from-database.",
     .options = { [IMPORT_MATCH] = { "--match", "PATTERN",
                      "only keys that match the pattern, as in KEYS" },

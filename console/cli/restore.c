@@ -335,8 +335,9 @@ const struct cli_command restore_command = {
         "again; it never overwrites what clients have changed in the meantime. Expired keys are "
         "skipped. Values larger than the nodes' proto-max-bulk-len (512 MB) can't be restored, and "
         "are listed at the end.\n"
-        "Keys are restored to their original databases. A cluster has only database 0, except for "
-        "Valkey 9 with cluster-databases: if there are keys in other databases, nothing is written "
+        "Keys are restored to their original databases. A cluster has only database 0, unless its "
+        "nodes have set cluster-databases. If there are keys in databases that it doesn't have, "
+        "nothing is written "
         "without --from-database.",
     .options = { [RESTORE_MATCH] = { "--match", "PATTERN",
                      "only keys that match the pattern, as in KEYS" },

@@ -88,20 +88,6 @@ static int rolling_to_check_modules(struct cli *cli, struct cli_node *node, bool
     return vector_sets && primary ? rolling_to_check_vector_sets(cli, node) : CLI_DONE;
 }
 
-static int rolling_to_check_databases(struct cli *cli, struct cli_node *node)
-{
-    struct bytes info, name;
-    if (!ASK(cli, node, BYTES("INFO"), BYTES("keyspace")) || !reply_text(node->reply, &info))
-        return rolling_to_fail_asking(cli, node, "INFO");
-    while (rolling_to_next_name(&info, "\ndb", &name))
-        if (!bytes_is(name, "0"))
-            return cli_fail(cli, CLI_PROBLEM,
-                "%s has keys in database %.*s, and a slotd cluster has only database "
-                "0. " REWRITE_ADVICE,
-                node->name, BYTES_SHOWN(name, 10));
-    return CLI_DONE;
-}
-
 /* The command is missing in old versions, or has been renamed. */
 static bool rolling_to_lacks_command(const struct cli_node *node)
 {
@@ -154,8 +140,6 @@ static int rolling_to_check_node(struct cli *cli, struct cli_node *node, const c
     int code = rolling_to_check_tls(cli, node);
     if (code == CLI_DONE)
         code = rolling_to_check_rdb_version(cli, node);
-    if (code == CLI_DONE)
-        code = rolling_to_check_databases(cli, node);
     return code == CLI_DONE ? rolling_to_check_modules(cli, node, primary) : code;
 }
 

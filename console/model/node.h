@@ -84,7 +84,7 @@ struct model_figures {
     char replid[41];  /* of the replication history to which the offset belongs; empty: none */
     char replid2[41]; /* of the history that it had before, which it has left at second_offset */
     int64_t second_offset; /* of the first byte of that history that it lacks */
-    /* The databases that have keys; Valkey 9 can have several in a cluster. The count is higher than
+    /* The databases that have keys; a cluster can have several. The count is higher than
      * MODEL_DATABASES_MAX if not all of them are listed. */
     unsigned databases[MODEL_DATABASES_MAX], database_count;
 };

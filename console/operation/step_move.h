@@ -101,7 +101,7 @@ struct move_count {
 /* Nodes are indexes in the plan. */
 struct step_move {
     int source, target;
-    bool databases;       /* the source may have others than 0, as Valkey 9 */
+    bool databases;       /* the source may have others than 0 */
     bool selects;         /* there were others, so the connections remember one */
     struct slot_set left; /* not begun yet */
     struct moving_slot slots[MOVE_SLOTS];

@@ -1,4 +1,4 @@
-/* Valkey 9 can have several databases in a cluster. GETKEYSINSLOT and MIGRATE see only the one that
+/* A cluster can have several databases. GETKEYSINSLOT and MIGRATE see only the one that
  * their connection has selected, and a node that loses a slot deletes the keys of all. So the keys
  * of a slot move from one database after the other, before the slot gets its new owner. */
 #include "console/client/reply.h"

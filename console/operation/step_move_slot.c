@@ -3,7 +3,7 @@
  *   OPEN     SETSLOT IMPORTING at the target, then SETSLOT MIGRATING at the source. From now on the
  *            source redirects clients to the target for keys that it doesn't have.
  *   KEYS     GETKEYSINSLOT and MIGRATE at the source, until it has no keys of the slot, in any of
- *            its databases. (Valkey 9 can have several in a cluster.)
+ *            its databases. (With cluster-databases, a cluster has several.)
  *   CLOSE    SETSLOT NODE at the target, then at the other primaries, then at the source.
  *
  * At the end the target is first, because its new epoch makes the change known. If the source were

@@ -547,19 +547,25 @@ static struct cluster_replication bus_thread_replication(void *context)
 
 static size_t bus_thread_count_keys(void *context, unsigned number)
 {
-    struct slot *slot = store_slot(bus_thread.store, 0, number);
-    if (!slot_lock_acquire_unless_long(&slot->lock))
+    struct store *store = bus_thread.store;
+    if (store_lock_number_unless_long(store, number))
         return CLUSTER_KEYS_UNKNOWN;
     /* Clients may still write to the slot as if nothing had changed. */
-    bool outdated = bus_thread.slots_outdated && slot_serving_is_outdated(number, slot->serving);
-    size_t count = slot->table.used;
-    slot_lock_release(&slot->lock);
+    bool outdated = bus_thread.slots_outdated &&
+                    slot_serving_is_outdated(number, store_slot(store, 0, number)->serving);
+    size_t count = 0;
+    for (unsigned database = 0; database < store_databases(store); database++)
+        count += store_slot(store, database, number)->table.used;
+    store_unlock_number(store, number);
     return outdated ? CLUSTER_KEYS_UNKNOWN : count;
 }
 
 static size_t bus_thread_count_all_keys(void *context)
 {
-    return (size_t)store_key_count(bus_thread.store, 0);
+    size_t count = 0;
+    for (unsigned database = 0; database < store_databases(bus_thread.store); database++)
+        count += (size_t)store_key_count(bus_thread.store, database);
+    return count;
 }
 
 static const struct cluster_host host = { NULL, bus_thread_random, bus_thread_replication,

@@ -70,6 +70,17 @@ bool slot_serving_is_same(const struct cluster_view *one, const struct cluster_v
            (me->flags & NODE_PRIMARY) == (myself->flags & NODE_PRIMARY);
 }
 
+/* Sets the field in all databases at once. False: the slot is locked for long in one of them. */
+static bool slot_serving_set_field(unsigned number, enum slot_serving serving)
+{
+    if (store_lock_number_unless_long(store, number))
+        return false;
+    for (unsigned database = 0; database < store_databases(store); database++)
+        store_slot(store, database, number)->serving = (uint8_t)serving;
+    store_unlock_number(store, number);
+    return true;
+}
+
 /* Sets the fields of one page of slots. False: one was locked for long. */
 static bool slot_serving_set_page(const struct cluster_view *view, unsigned page, bool gained,
     bool follows_another, struct slot_set *left)
@@ -85,11 +96,8 @@ static bool slot_serving_set_page(const struct cluster_view *view, unsigned page
             slot_set_add(left, slot);
         if (now == before)
             continue;
-        struct slot *field = store_slot(store, 0, slot);
         bool is_due = store_slot_is_mine(now) == gained;
-        if (is_due && slot_lock_acquire_unless_long(&field->lock)) {
-            field->serving = (uint8_t)now;
-            slot_lock_release(&field->lock);
+        if (is_due && slot_serving_set_field(slot, now)) {
             slot_serving_known.serving[slot] = (uint8_t)now;
             continue;
         }

@@ -105,7 +105,7 @@ static void cluster_command_countkeysinslot(struct call *call)
         reply_error(call->reply, "Invalid slot");
         return;
     }
-    struct slot *slot = store_slot(call->store, 0, (unsigned)number);
+    struct slot *slot = store_slot(call->store, call->database, (unsigned)number);
     call_lock_slot(call, slot);
     reply_integer(call->reply, slot->table.used);
     call_unlock_slot(call, slot);
@@ -123,7 +123,7 @@ static void cluster_command_getkeysinslot(struct call *call)
         reply_error(call->reply, "Invalid slot or number of keys");
         return;
     }
-    struct slot *slot = store_slot(call->store, 0, (unsigned)number);
+    struct slot *slot = store_slot(call->store, call->database, (unsigned)number);
     struct reply_mark mark = reply_deferred(call->reply);
     struct slot_scan scan = { 0 };
     int64_t count = 0;

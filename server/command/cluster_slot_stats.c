@@ -51,21 +51,35 @@ static uint64_t cluster_slot_stats_memory(struct slot *slot)
     return sum.bytes + table_memory(&slot->table);
 }
 
+/* Adds up the slot's keys and memory in all databases. False: another shard serves it. */
+static bool cluster_slot_stats_measure(
+    struct call *call, bool with_memory, unsigned number, uint64_t *keys, uint64_t *memory)
+{
+    bool ours = true;
+    *keys = *memory = 0;
+    for (unsigned database = 0; ours && database < store_databases(call->store); database++) {
+        struct slot *slot = store_slot(call->store, database, number);
+        call_lock_slot(call, slot);
+        ours = slot->serving != SLOT_FOREIGN && slot->serving != SLOT_IMPORTING;
+        *keys += slot->table.used;
+        *memory += ours && with_memory ? cluster_slot_stats_memory(slot) : 0;
+        call_unlock_slot(call, slot);
+    }
+    return ours;
+}
+
 /* Reads one slot. False: another shard serves it. */
 static bool cluster_slot_stats_read_slot(
     struct call *call, unsigned number, bool with_memory, struct slot_metrics *metrics)
 {
-    struct slot *slot = store_slot(call->store, 0, number);
-    call_lock_slot(call, slot);
-    bool ours = slot->serving != SLOT_FOREIGN && slot->serving != SLOT_IMPORTING;
-    if (ours) {
-        struct slot_stats stats = slot_stats_get(number);
-        *metrics = (struct slot_metrics){ .slot = number,
-            .values = { slot->table.used, clock_ticks_to_us(stats.ticks), stats.bytes_in,
-                stats.bytes_out, with_memory ? cluster_slot_stats_memory(slot) : 0 } };
-    }
-    call_unlock_slot(call, slot);
-    return ours;
+    uint64_t keys, memory;
+    if (!cluster_slot_stats_measure(call, with_memory, number, &keys, &memory))
+        return false;
+    struct slot_stats stats = slot_stats_get(number);
+    *metrics = (struct slot_metrics){ .slot = number,
+        .values = {
+            keys, clock_ticks_to_us(stats.ticks), stats.bytes_in, stats.bytes_out, memory } };
+    return true;
 }
 
 static struct slot_metrics *cluster_slot_stats_read_slots(
@@ -188,10 +202,8 @@ static void cluster_slot_stats_reply_ordered(struct call *call)
     qsort(metrics, count, sizeof(*metrics), cluster_slot_stats_compare);
     count = count < (size_t)order.limit ? count : (size_t)order.limit;
     for (size_t i = 0; i < count && !by_memory; i++) {
-        struct slot *slot = store_slot(call->store, 0, metrics[i].slot);
-        call_lock_slot(call, slot);
-        metrics[i].values[MEMORY_BYTES] = cluster_slot_stats_memory(slot);
-        call_unlock_slot(call, slot);
+        uint64_t keys, *memory = &metrics[i].values[MEMORY_BYTES];
+        cluster_slot_stats_measure(call, true, metrics[i].slot, &keys, memory);
     }
     cluster_slot_stats_reply(call, metrics, count);
     free(metrics);

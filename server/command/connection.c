@@ -48,7 +48,7 @@ static void connection_command_select(struct call *call)
     int64_t number;
     if (!call_integer(call, 1, &number))
         return;
-    if (dispatch_is_cluster() && number != 0) {
+    if (dispatch_refuses_databases(call) && number != 0) {
         reply_error(call->reply, "SELECT is not allowed in cluster mode");
     } else if (number < 0 || number >= store_databases(call->store)) {
         reply_error(call->reply, "DB index is out of range");

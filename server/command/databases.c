@@ -51,7 +51,7 @@ static bool databases_move_locked(struct call *call, struct other_database *othe
 static void databases_move(struct call *call)
 {
     int64_t database;
-    if (dispatch_is_cluster()) {
+    if (dispatch_refuses_databases(call)) {
         reply_error(call->reply, "MOVE is not allowed in cluster mode");
         return;
     }

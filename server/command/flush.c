@@ -301,8 +301,21 @@ static void flush_announce_key(void *arg, table_cell *cell)
         flush_journal_deletion(deletion);
 }
 
-/* The slot need not be this node's: the command is meant for keys that are left over. A primary
- * may also send it to a replica outside its cluster. */
+/* Effects and events belong to the call's database, so that follows the slots. */
+static void flush_announce_keys(struct call *call, const struct flush *flush)
+{
+    unsigned selected = call->database;
+    struct flush_deletion deletion = { call, { BYTES("DEL") }, 1 };
+    for (size_t i = 0; i < flush->slot_count; i++) {
+        call->database = store_slot_database(call->store, flush->slots[i]);
+        store_visit(flush->slots[i], flush_announce_key, &deletion);
+        flush_journal_deletion(&deletion);
+    }
+    call->database = selected;
+}
+
+/* Empties the slot in all databases. It need not be this node's: the command is meant for keys that
+ * are left over. A primary may also send it to a replica outside its cluster. */
 void flush_flushslot(struct call *call)
 {
     unsigned number;
@@ -319,22 +332,21 @@ void flush_flushslot(struct call *call)
     }
     if (!flush_parse_mode(call, 3, &lazily))
         return;
-    struct slot *slot = store_slot(call->store, call->database, number);
     struct flush *flush = memory_alloc_zeroed(1, sizeof(*flush));
-    flush->slots = memory_copy(&slot, sizeof(slot));
-    flush->slot_count = 1;
+    flush->slot_count = store_databases(call->store);
+    flush->slots = memory_alloc(flush->slot_count * sizeof(*flush->slots));
+    for (unsigned database = 0; database < flush->slot_count; database++)
+        flush->slots[database] = store_slot(call->store, database, number);
     bool locks = !call->executor->run.holds_all_slots;
     if (locks && !call_lock_slots(call, flush->slots, &flush->slot_count)) {
         flush_free(flush);
         return;
     }
-    struct flush_deletion deletion = { call, { BYTES("DEL") }, 1 };
-    store_visit(slot, flush_announce_key, &deletion);
-    flush_journal_deletion(&deletion);
+    flush_announce_keys(call, flush);
     flush_take_tables(call, flush);
     if (locks) {
-        slot_locks_finish(call->executor, &slot, 1);
-        store_unlock_many(&slot, 1);
+        slot_locks_finish(call->executor, flush->slots, flush->slot_count);
+        store_unlock_many(flush->slots, flush->slot_count);
     }
     flush_finish(call, flush, lazily);
 }

@@ -125,6 +125,8 @@ struct copy_args {
 static bool generic_parse_copy(struct call *call, struct copy_args *args)
 {
     *args = (struct copy_args){ .database = call->database };
+    bool only_zero = dispatch_refuses_databases(call);
+    int64_t databases = only_zero ? config_number(CONFIG_DATABASES) : store_databases(call->store);
     for (int i = 3; i < call->argc; i++) {
         int64_t database;
         if (bytes_is(call->argv[i], "REPLACE")) {
@@ -132,7 +134,7 @@ static bool generic_parse_copy(struct call *call, struct copy_args *args)
         } else if (bytes_is(call->argv[i], "DB") && i + 1 < call->argc) {
             if (!call_integer(call, ++i, &database))
                 return false;
-            if (database < 0 || database >= config_number(CONFIG_DATABASES)) {
+            if (database < 0 || database >= databases) {
                 reply_error(call->reply, "ERR DB index is out of range");
                 return false;
             }
@@ -142,7 +144,7 @@ static bool generic_parse_copy(struct call *call, struct copy_args *args)
             return false;
         }
     }
-    if (dispatch_is_cluster() && (args->database != 0 || call->database != 0)) {
+    if (only_zero && args->database != 0) {
         reply_error(call->reply, "Copying to another database is not allowed in cluster mode");
         return false;
     }

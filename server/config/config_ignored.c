@@ -42,7 +42,6 @@ static const struct {
         "slotd does not check whether commands would work in a cluster" },
     { "cluster-config-save-behavior",
         "a node that cannot write its cluster-config-file always exits, as with sync" },
-    { "cluster-databases", "a cluster has one database" },
     { "cluster-manual-failover-timeout", "the timeout of a manual failover is always 5 seconds" },
     { "cluster-slot-migration-log-max-len", "CLUSTER MIGRATESLOTS is not supported yet" },
     { "crash-memcheck-enabled", "a crash leaves a core file if the system is configured for it" },

@@ -43,6 +43,11 @@ bool dispatch_is_cluster(void)
     return is_cluster;
 }
 
+bool dispatch_refuses_databases(const struct call *call)
+{
+    return is_cluster && store_databases(call->store) == 1;
+}
+
 /* ---- Preparing ---- */
 
 /* Journals and files have the commands' own names, clients those that rename-command gave them. */
@@ -257,8 +262,11 @@ static bool dispatch_is_served(struct call *call, size_t key_count)
         .flags = command->flags,
         .key_count = key_count,
         .moves_keys = command->flags & CMD_MOVES_KEYS };
-    if (redirect_counts_missing(call->slot))
-        redirect_add_keys(&redirect, call->store, call->now, command, call->argv, call->argc);
+    /* After a queued SELECT, the keys are in a slot that is not locked. EXEC looks for them. */
+    if (redirect_counts_missing(call->slot) &&
+        transaction_database(call->session) == call->database)
+        redirect_add_keys(
+            &redirect, call->store, call->database, call->now, command, call->argv, call->argc);
     return redirect_is_served(call->session, call->reply, &redirect);
 }
 

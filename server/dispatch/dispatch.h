@@ -35,6 +35,9 @@ struct request {
 /* cluster_enabled: whether keys are routed by slot. Before any thread. */
 void dispatch_init(bool cluster_enabled);
 bool dispatch_is_cluster(void);
+/* Whether this is a cluster node with only database 0. It refuses SELECT, MOVE and COPY ... DB with
+ * the errors of Redis. */
+bool dispatch_refuses_databases(const struct call *call);
 
 /* Finds the command and the slot of its first key, and prefetches the slot. Takes no lock. before:
  * the request that came before this one, prepared and with its arguments still in place, or NULL;

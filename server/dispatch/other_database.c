@@ -1,6 +1,7 @@
 #include "server/dispatch/other_database.h"
 
 #include "server/dispatch/migrating_keys.h"
+#include "server/dispatch/redirect.h"
 #include "server/dispatch/slot_locks.h"
 
 /* Lists the slots that dispatch has locked: those of the command's one or two keys. */
@@ -36,12 +37,19 @@ bool other_database_lock(
         return false;
     }
     size_t count = other_database_list_own(call, other->slots);
+    unsigned serving = call->slot->serving;
     store_unlock_many(other->slots, count);
     call->unlocked = true;
     other->slots[count++] = slot;
     if (!call_lock_slots(call, other->slots, &count))
         return false;
     other->slot_count = count;
+    /* In a cluster, the slot may have begun to move while it was unlocked. */
+    struct redirect redirect = { .slot = slot, .flags = CMD_WRITE, .between_databases = true };
+    if (slot->serving != serving && !redirect_is_served(call->session, call->reply, &redirect)) {
+        other_database_unlock(call, other);
+        return false;
+    }
     if (migrating_keys_any() &&
         (migrating_keys_block(call) || migrating_keys_block(&other->call))) {
         call->retry = true;

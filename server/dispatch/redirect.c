@@ -8,6 +8,7 @@
 #include "server/cluster/endpoint.h"
 #include "server/cluster/slot_serving.h"
 #include "server/config/config.h"
+#include "server/dispatch/other_database.h"
 #include "server/request/command_keys.h"
 #include "server/request/condition.h"
 #include <stdio.h>
@@ -47,18 +48,22 @@ static bool redirect_reply(struct session *session, struct reply *reply, const c
     return false;
 }
 
-void redirect_add_keys(struct redirect *redirect, const struct store *store, int64_t now,
-    const struct command *command, const struct bytes *argv, int argc)
+void redirect_add_keys(struct redirect *redirect, struct store *store, unsigned database,
+    int64_t now, const struct command *command, const struct bytes *argv, int argc)
 {
+    const struct slot *slot = store_slot(store, database, store_slot_number(store, redirect->slot));
+    const struct slot *other = other_database_slot(store, command, argv, argc);
+    redirect->between_databases |= other && store_slot_database(store, other) != database;
     struct command_keys keys;
     command_keys_find(&keys, command, argv, argc);
     for (int i = 0; i < keys.count; i++) {
         struct bytes key = argv[keys.positions[i]];
-        table_cell *cell = store_find(redirect->slot, store_hash(store, key), key);
+        table_cell *cell = store_find(slot, store_hash(store, key), key);
         redirect->missing += !cell || entry_is_expired(table_cell_entry(cell), now);
         if (!redirect->key.data)
             redirect->key = key;
-        redirect->several = redirect->several || !bytes_equal(key, redirect->key);
+        redirect->several =
+            redirect->several || slot != redirect->slot || !bytes_equal(key, redirect->key);
     }
     command_keys_free(&keys);
 }
@@ -95,6 +100,12 @@ bool redirect_is_served(
         return false;
     if (redirect->moves_keys && redirect_counts_missing(redirect->slot))
         return true;
+    /* The key's name in the other database may be at the other node. And the keys move database by
+     * database, so it could be left behind in one that is done. */
+    if (redirect->between_databases && (serving == SLOT_MIGRATING || imports)) {
+        reply_error(reply, "TRYAGAIN Multiple keys request during rehashing of slot");
+        return false;
+    }
     if (serving == SLOT_MIGRATING && redirect->missing > 0) {
         if (redirect->missing < redirect->key_count) {
             reply_error(reply, "TRYAGAIN Multiple keys request during rehashing of slot");

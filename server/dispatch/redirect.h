@@ -7,7 +7,7 @@
 
 /* The keys of one request or of a whole transaction. */
 struct redirect {
-    struct slot *slot; /* of all of them; locked */
+    struct slot *slot; /* of the first one; locked. The others may be in other databases */
     unsigned flags;    /* enum command_flag: of all commands together; CMD_PUBSUB only for sharded
                           channels */
     bool moves_keys;   /* a command alone has CMD_MOVES_KEYS */
@@ -17,6 +17,7 @@ struct redirect {
     size_t missing;   /* keys that do not exist here */
     bool several;     /* the keys are not all the same */
     struct bytes key; /* the first one */
+    bool between_databases; /* a command moves or copies a key to another database */
 };
 
 /* Whether this node serves the keys to the session; if not, the redirect or error has been
@@ -28,9 +29,10 @@ bool redirect_is_served(
  * has held it until now. The client has to wait until it can be served or redirected. */
 bool redirect_is_outdated(const struct session *session, const struct slot *slot);
 
-/* Looks for the keys of a request, which stay in place, and fills in what depends on them. */
-void redirect_add_keys(struct redirect *redirect, const struct store *store, int64_t now,
-    const struct command *command, const struct bytes *argv, int argc);
+/* Looks for the keys of a request, which stay in place, and fills in what depends on them. The slot
+ * must be locked in this database. */
+void redirect_add_keys(struct redirect *redirect, struct store *store, unsigned database,
+    int64_t now, const struct command *command, const struct bytes *argv, int argc);
 /* Whether redirect_add_keys must be called. */
 static inline bool redirect_counts_missing(const struct slot *slot)
 {

@@ -1,6 +1,6 @@
 /* MULTI, EXEC, DISCARD, WATCH, UNWATCH. A transaction queues copies of its requests. EXEC locks all
- * slots of its commands and watched keys (in a cluster that is one; with commands that go over the
- * whole key space, all), checks once whether it may run here, runs the commands one after the
+ * slots of its commands and watched keys (in a cluster, one per database; with commands that go
+ * over the whole key space, all), checks once whether it may run here, runs the commands one after the
  * other, and journals their effects as one unit. Replies that come from other threads are waited
  * for after the locks are released: see exec_reply.h. */
 #include "server/dispatch/transaction.h"
@@ -23,10 +23,24 @@
 #include "server/sys/clock.h"
 #include <stdlib.h>
 
+/* The database that a queued command works on. A SELECT changes it for those after it. */
+static unsigned transaction_follow_select(
+    const struct store *store, const struct queued *queued, unsigned *database)
+{
+    int64_t selected;
+    if (queued->entry->command->database_use == DATABASE_SELECTED &&
+        number_parse(queued->argv[1], &selected) && selected >= 0 &&
+        selected < store_databases(store))
+        *database = (unsigned)selected;
+    return *database;
+}
+
 void transaction_add(
     struct session *session, const struct command_entry *entry, const struct bytes *argv, int argc)
 {
     struct transaction *transaction = session->transaction;
+    const struct queued request = { entry, (struct bytes *)argv, argc };
+    transaction_follow_select(session->executor->store, &request, &transaction->database);
     if (transaction->broken || watch_is_broken(session))
         return;
     MEMORY_RESERVE(transaction->queue, transaction->capacity, transaction->count + 1);
@@ -81,6 +95,7 @@ static void transaction_multi(struct call *call)
     }
     call->session->transaction = memory_alloc_zeroed(1, sizeof(struct transaction));
     call->session->transaction->common_flags = ~0u;
+    call->session->transaction->database = call->database;
     reply_ok(call->reply);
 }
 
@@ -166,18 +181,6 @@ bool transaction_may_write_in_later_script(const struct call *call)
     return false;
 }
 
-/* The database that a queued command works on. A SELECT changes it for those after it. */
-static unsigned transaction_follow_select(
-    const struct call *call, const struct queued *queued, unsigned *database)
-{
-    int64_t selected;
-    if (queued->entry->command->database_use == DATABASE_SELECTED &&
-        number_parse(queued->argv[1], &selected) && selected >= 0 &&
-        selected < store_databases(call->store))
-        *database = (unsigned)selected;
-    return *database;
-}
-
 static void transaction_add_slots(
     struct call *call, const struct queued *queued, unsigned database, struct exec_slots *all)
 {
@@ -189,10 +192,8 @@ static void transaction_add_slots(
         transaction_add_slot(all, store_slot(call->store, database, number));
     }
     command_keys_free(&keys);
-    struct slot *other = dispatch_is_cluster() ? NULL
-                                               : other_database_slot(call->store, command,
-                                                     queued->argv, queued->argc);
-    if (other)
+    struct slot *other = other_database_slot(call->store, command, queued->argv, queued->argc);
+    if (other && store_slot_database(call->store, other) != database)
         transaction_add_slot(all, other);
 }
 
@@ -202,7 +203,7 @@ static void transaction_find_slots(struct call *call, struct exec_slots *all)
     unsigned database = call->session->database;
     for (size_t i = 0; i < transaction->count; i++) {
         const struct queued *queued = &transaction->queue[i];
-        transaction_follow_select(call, queued, &database);
+        transaction_follow_select(call->store, queued, &database);
         transaction_add_slots(call, queued, database, all);
     }
     all->key_count = all->count;
@@ -231,10 +232,12 @@ static bool transaction_is_served(struct call *call, struct slot *first, size_t 
     struct redirect redirect = {
         .slot = first, .flags = transaction->flags & ~(unsigned)CMD_PUBSUB, .key_count = key_count
     };
+    unsigned database = call->session->database;
     for (size_t i = 0; redirect_counts_missing(first) && i < transaction->count; i++) {
         const struct queued *queued = &transaction->queue[i];
-        redirect_add_keys(
-            &redirect, call->store, call->now, queued->entry->command, queued->argv, queued->argc);
+        transaction_follow_select(call->store, queued, &database);
+        redirect_add_keys(&redirect, call->store, database, call->now, queued->entry->command,
+            queued->argv, queued->argc);
     }
     return redirect_is_served(call->session, call->reply, &redirect);
 }
@@ -246,11 +249,15 @@ bool transaction_is_here(struct call *call)
         return true;
     transaction_find_slots(call, &all);
     bool here = true;
-    if (all.key_count > 0 && slot_lock_acquire_unless_long(&all.slots[0]->lock)) {
-        here = transaction_is_served(call, all.slots[0], all.key_count);
-        slot_lock_release(&all.slots[0]->lock);
-    } else if (all.key_count > 0) {
-        call_wait_for(call, &all.slots[0]->lock);
+    if (all.key_count > 0) {
+        unsigned number = store_slot_number(call->store, all.slots[0]);
+        struct slot *busy = store_lock_number_unless_long(call->store, number);
+        if (busy) {
+            call_wait_for(call, &busy->lock);
+        } else {
+            here = transaction_is_served(call, all.slots[0], all.key_count);
+            store_unlock_number(call->store, number);
+        }
     }
     free(all.slots);
     return here;
@@ -338,7 +345,7 @@ static void transaction_run_commands(struct call *exec, struct acl_rights *right
             transaction_take_rights(session, rights);
         if (queued->entry->command->database_use == DATABASE_SELECTED && !select_failed)
             select_failed =
-                transaction_follow_select(exec, queued, &database) != session->database ||
+                transaction_follow_select(exec->store, queued, &database) != session->database ||
                 (exec->reply->errors != errors && !call_from_client(exec));
     }
 }
@@ -387,7 +394,7 @@ static bool transaction_must_retry(const struct call *exec)
             .argv = queued->argv,
             .argc = queued->argc,
             .store = exec->store,
-            .database = transaction_follow_select(exec, queued, &database) };
+            .database = transaction_follow_select(exec->store, queued, &database) };
         if (migrating_keys_block(&call) ||
             (command->database_use == DATABASE_SWAPPED && call_from_client(exec) &&
                 migrating_keys_await_end_of_all()))
@@ -455,7 +462,9 @@ static void transaction_exec(struct call *call)
     transaction_find_slots(call, &all);
     bool crossing = false;
     for (size_t i = 1; dispatch_is_cluster() && i < all.key_count; i++)
-        crossing = crossing || all.slots[i] != all.slots[0];
+        crossing = crossing || (all.slots[i] != all.slots[0] &&
+                                   store_slot_number(call->store, all.slots[i]) !=
+                                       store_slot_number(call->store, all.slots[0]));
     struct slot *first = all.key_count > 0 ? all.slots[0] : NULL;
     if (crossing) {
         reply_error(call->reply, "CROSSSLOT Keys in request don't hash to the same slot");

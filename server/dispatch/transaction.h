@@ -19,10 +19,17 @@ struct transaction {
     unsigned flags;        /* of all commands together */
     unsigned common_flags; /* that all commands have */
     size_t memory;     /* bytes of all requests; limited like input that has not been handled yet */
+    unsigned database; /* that is selected after the last queued command */
     bool broken;       /* a command was refused: EXEC will reply EXECABORT */
     bool uses_scripts; /* one of the commands runs or changes scripts or functions */
     const struct acl_rights *rights; /* while EXEC runs: what its commands and scripts may do */
 };
+
+/* The database in which the session's next request runs, after the SELECTs that it has queued. */
+static inline unsigned transaction_database(const struct session *session)
+{
+    return session->transaction ? session->transaction->database : session->database;
+}
 
 /* Queues a copy of the request; does nothing if EXEC will not run anyway (a command was refused, or
  * a watched key has changed). */

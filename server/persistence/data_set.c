@@ -111,12 +111,14 @@ static bool data_set_has_own_keys(const struct cluster_view *view)
     bool found = false;
     for (unsigned number = 0; number < SLOT_COUNT && !found; number++) {
         uint16_t owner = view->owner[number];
-        struct slot *slot = store_slot(store, 0, number);
         if (owner != CLUSTER_NO_NODE && owner != view->myself && owner != primary)
             continue;
-        slot_lock_acquire(&slot->lock);
-        found = slot->table.used > 0;
-        slot_lock_release(&slot->lock);
+        for (unsigned database = 0; database < store_databases(store) && !found; database++) {
+            struct slot *slot = store_slot(store, database, number);
+            slot_lock_acquire(&slot->lock);
+            found = slot->table.used > 0;
+            slot_lock_release(&slot->lock);
+        }
     }
     return found;
 }

@@ -325,8 +325,8 @@ static bool script_slots_are_served(
                    !(script_conditions(script->call) & CONDITION_CLUSTER_DOWN),
         .key_count = key_count };
     if (redirect_counts_missing(nested->slot))
-        redirect_add_keys(
-            &redirect, nested->store, nested->now, command, nested->argv, nested->argc);
+        redirect_add_keys(&redirect, nested->store, nested->database, nested->now, command,
+            nested->argv, nested->argc);
     if (!redirect_is_served(nested->session, nested->reply, &redirect)) {
         *error = script_slots_redirect_error(script->context);
         return false;
@@ -372,8 +372,6 @@ static bool script_slots_lock_keys(
 static bool script_slots_lock_other_database(
     struct script *script, const struct call *nested, const char **error)
 {
-    if (dispatch_is_cluster())
-        return true;
     struct slot *slot =
         other_database_slot(nested->store, nested->entry->command, nested->argv, nested->argc);
     return !slot || slot_locks_is_held(nested->executor, slot) ||

@@ -112,8 +112,9 @@ static bool rdb_load_records(struct store *store, struct rdb_inserter *inserter,
         if (store && database >= store_databases(store))
             return error_set(error,
                 "the file has data in database %llu, but there are only %u databases. Raise the "
-                "directive databases",
-                (unsigned long long)database, store_databases(store));
+                "directive %s",
+                (unsigned long long)database, store_databases(store),
+                config_is(CONFIG_CLUSTER_ENABLED) ? "cluster-databases" : "databases");
         if (record.kind == RDB_RECORD_KEY && !rdb_load_key(inserter, reader, (unsigned)database,
                                                  &record.key, options, result, error))
             return false;

@@ -2,14 +2,14 @@
  * While cluster-slot-stats-enabled is off, this costs one branch for each command.
  *
  * The counters are in a table of their own, because a struct slot fills exactly one cache line.
- * They cover database 0, the only one in a cluster. */
+ * They cover all databases. */
 #ifndef SERVER_STATS_SLOT_STATS_H
 #define SERVER_STATS_SLOT_STATS_H
 
 #include "server/request/call.h"
 #include "server/stats/stats.h"
 
-/* The counters of one slot; guarded by the slot's lock. */
+/* The counters of one slot. */
 struct slot_stats {
     uint64_t ticks, bytes_in, bytes_out;
 };
@@ -21,11 +21,11 @@ static inline bool slot_stats_are_on(void)
 
 /* Applies the directive now and when it changes; before any thread runs. */
 void slot_stats_init(void);
-/* Counts a command that has run for so many ticks. The slot is locked. */
+/* Counts a command that has run for so many ticks. If there is only one database, the slot is
+ * locked. */
 void slot_stats_note(const struct call *call, uint64_t ticks, size_t reply_bytes);
-/* The slot is locked. */
-struct slot_stats slot_stats_get(unsigned number);
-void slot_stats_reset(unsigned number);
+struct slot_stats slot_stats_get(unsigned number); /* any thread */
+void slot_stats_reset(unsigned number);            /* the slot is locked in database 0 */
 void slot_stats_reset_all(struct call *call); /* locks one slot after the other */
 
 #endif

@@ -246,6 +246,25 @@ struct slot *store_lock_many_unless_long(struct slot **slots, size_t *slot_count
     return store_lock_sorted(slots, *slot_count);
 }
 
+struct slot *store_lock_number_unless_long(struct store *store, unsigned number)
+{
+    for (unsigned database = 0; database < store->databases; database++) {
+        struct slot *slot = store_slot(store, database, number);
+        if (slot_lock_acquire_unless_long(&slot->lock))
+            continue;
+        while (database-- > 0)
+            slot_lock_release(&store_slot(store, database, number)->lock);
+        return slot;
+    }
+    return NULL;
+}
+
+void store_unlock_number(struct store *store, unsigned number)
+{
+    for (unsigned database = 0; database < store->databases; database++)
+        slot_lock_release(&store_slot(store, database, number)->lock);
+}
+
 /* Unlocks the first `count` slots of all databases. */
 static void store_unlock_first(struct store *store, size_t count)
 {

@@ -61,7 +61,11 @@ void store_unlock_many(struct slot **slots, size_t count);
 /* Like store_lock_many, but if one of the slots is held for long (slot_lock.h), returns that slot
  * with nothing locked. NULL: all are locked. */
 struct slot *store_lock_many_unless_long(struct slot **slots, size_t *count);
-/* The same for every slot of every database. */
+/* The same for the slot with this number in every database. In a cluster, these change their owner
+ * together, and have the same value in `serving` whenever one of them is locked. */
+struct slot *store_lock_number_unless_long(struct store *store, unsigned number);
+void store_unlock_number(struct store *store, unsigned number);
+/* The same for every slot of every database. False: one is held for long. */
 bool store_lock_all_unless_long(struct store *store);
 void store_unlock_all(struct store *store);
 
