@@ -1,6 +1,7 @@
 #include "server/acl/acl_check.h"
 
 #include "common/glob.h"
+#include "server/acl/acl_databases.h"
 #include "server/request/command_keys.h"
 #include <stdlib.h>
 
@@ -105,10 +106,14 @@ bool acl_check_channel(const struct acl_user *user, struct bytes channel, bool i
 
 /* ---- Requests ---- */
 
-static enum acl_verdict acl_check_selector(const struct acl_selector *selector,
-    const struct command_entry *entry, const struct bytes *argv, int argc, int *position)
+static enum acl_verdict acl_check_selector(
+    const struct acl_selector *selector, const struct acl_request *request, int *position)
 {
-    *position = 0;
+    const struct command_entry *entry = request->entry;
+    const struct bytes *argv = request->argv;
+    int argc = request->argc;
+    if (!acl_databases_allow(selector, request, position))
+        return ACL_DENIED_DATABASE;
     if (!acl_check_command(selector, entry, argv, argc))
         return ACL_DENIED_COMMAND;
     if ((*position = acl_check_find_denied_key(selector, entry, argv, argc)) > 0)
@@ -118,14 +123,14 @@ static enum acl_verdict acl_check_selector(const struct acl_selector *selector,
     return ACL_ALLOWED;
 }
 
-enum acl_verdict acl_check(const struct acl_user *user, const struct command_entry *entry,
-    const struct bytes *argv, int argc, int *position)
+enum acl_verdict acl_check(
+    const struct acl_user *user, const struct acl_request *request, int *position)
 {
-    enum acl_verdict worst = ACL_DENIED_COMMAND;
+    enum acl_verdict worst = ACL_DENIED_DATABASE;
     *position = 0;
     for (size_t i = 0; i < user->selector_count; i++) {
         int at;
-        enum acl_verdict verdict = acl_check_selector(&user->selectors[i], entry, argv, argc, &at);
+        enum acl_verdict verdict = acl_check_selector(&user->selectors[i], request, &at);
         if (verdict == ACL_ALLOWED)
             return ACL_ALLOWED;
         if (verdict > worst || (verdict == worst && at > *position)) {
@@ -146,14 +151,13 @@ static bool acl_check_selector_reads_all(const struct acl_selector *selector)
     return found;
 }
 
-bool acl_check_reads_all(const struct acl_user *user, const struct command_entry *entry,
-    const struct bytes *argv, int argc)
+bool acl_check_reads_all(const struct acl_user *user, const struct acl_request *request)
 {
     for (size_t i = 0; i < user->selector_count; i++) {
         int at;
         const struct acl_selector *selector = &user->selectors[i];
         if (acl_check_selector_reads_all(selector) &&
-            acl_check_selector(selector, entry, argv, argc, &at) == ACL_ALLOWED)
+            acl_check_selector(selector, request, &at) == ACL_ALLOWED)
             return true;
     }
     return false;

@@ -35,6 +35,7 @@ static _Atomic uint64_t counters[ACL_REASON_AUTH + 1];
 static const char *const reasons[] = { [ACL_REASON_COMMAND] = "command",
     [ACL_REASON_KEY] = "key",
     [ACL_REASON_CHANNEL] = "channel",
+    [ACL_REASON_DATABASE] = "database",
     [ACL_REASON_AUTH] = "auth" };
 static const char *const contexts[] = {
     [ACL_TOPLEVEL] = "toplevel", [ACL_IN_MULTI] = "multi", [ACL_IN_SCRIPT] = "lua"
@@ -159,8 +160,8 @@ void acl_log_reset(void)
 static void acl_log_append_info(struct buffer *out)
 {
     static const enum acl_reason order[] = { ACL_REASON_AUTH, ACL_REASON_COMMAND, ACL_REASON_KEY,
-        ACL_REASON_CHANNEL };
-    static const char *const names[] = { "auth", "cmd", "key", "channel" };
+        ACL_REASON_CHANNEL, ACL_REASON_DATABASE };
+    static const char *const names[] = { "auth", "cmd", "key", "channel", "db" };
     for (size_t i = 0; i < sizeof(order) / sizeof(*order); i++)
         buffer_printf(out, "acl_access_denied_%s:%" PRIu64 "\r\n", names[i],
             atomic_load(&counters[order[i]]));

@@ -3,6 +3,7 @@
 #include "server/acl/acl_selector.h"
 
 #include "common/memory.h"
+#include "server/acl/acl_databases.h"
 #include "server/config/config.h"
 #include "server/request/category.h"
 #include "server/request/command.h"
@@ -99,10 +100,10 @@ static struct bytes acl_selector_skip(struct bytes text, size_t len)
 
 void acl_selector_init(struct acl_selector *selector)
 {
-    *selector = (struct acl_selector){ 0 };
+    *selector = (struct acl_selector){ .flags = ACL_ALL_DATABASES };
     selector->commands = memory_alloc_zeroed(acl_selector_bitmap_words(), sizeof(uint64_t));
     if (config_is(CONFIG_ACL_PUBSUB_DEFAULT))
-        selector->flags = ACL_ALL_CHANNELS;
+        selector->flags |= ACL_ALL_CHANNELS;
 }
 
 void acl_selector_copy(struct acl_selector *to, const struct acl_selector *from)
@@ -111,6 +112,8 @@ void acl_selector_copy(struct acl_selector *to, const struct acl_selector *from)
     to->commands = memory_copy(from->commands, acl_selector_bitmap_words() * sizeof(uint64_t));
     acl_patterns_copy(&to->keys, &from->keys);
     acl_patterns_copy(&to->channels, &from->channels);
+    if (from->databases)
+        to->databases = memory_copy(from->databases, from->database_count * sizeof(*to->databases));
     to->first_args = NULL;
     if (from->first_arg_count > 0)
         to->first_args = memory_alloc(from->first_arg_count * sizeof(*to->first_args));
@@ -141,6 +144,7 @@ void acl_selector_free(struct acl_selector *selector)
     acl_selector_remove_first_args(selector, command_count());
     free(selector->first_args);
     free(selector->commands);
+    free(selector->databases);
 }
 
 /* ---- Commands ---- */
@@ -367,6 +371,8 @@ static const struct {
     { "allchannels", acl_selector_allow_all_channels },
     { "&*", acl_selector_allow_all_channels },
     { "resetchannels", acl_selector_reset_channels },
+    { "alldbs", acl_databases_allow_all },
+    { "resetdbs", acl_databases_reset },
     { "allcommands", acl_selector_allow_all_commands },
     { "+@all", acl_selector_allow_all_commands },
     { "nocommands", acl_selector_deny_all_commands },
@@ -383,6 +389,8 @@ bool acl_selector_apply(struct acl_selector *selector, struct bytes rule, struct
             return true;
         }
     }
+    if (rule.len >= 3 && bytes_is((struct bytes){ rule.data, 3 }, "db="))
+        return acl_databases_set(selector, acl_selector_skip(rule, 3), error);
     switch (rule.data[0]) {
     case '+':
     case '-':

@@ -4,13 +4,13 @@
 
 #include "server/acl/acl_user.h"
 
-/* Starts a selector that allows nothing, except all channels if acl-pubsub-default is allchannels.
- */
+/* Starts a selector that allows no commands and no keys, all databases, and all channels if
+ * acl-pubsub-default is allchannels. */
 void acl_selector_init(struct acl_selector *selector);
 void acl_selector_copy(struct acl_selector *to, const struct acl_selector *from);
 void acl_selector_free(struct acl_selector *selector);
-/* Applies one rule about commands, keys or channels. False: the selector is unchanged and *error is
- * set. */
+/* Applies one rule about commands, keys, channels or databases. False: the selector is unchanged
+ * and *error is set. */
 bool acl_selector_apply(struct acl_selector *selector, struct bytes rule, struct error *error);
 
 /* Allows or denies a command and all its subcommands. */

@@ -286,7 +286,7 @@ bool acl_user_apply_all(struct acl_user *user, const struct bytes *words_in, siz
 
 bool acl_user_is_unrestricted(const struct acl_user *user)
 {
-    enum { ALL = ACL_ALL_COMMANDS | ACL_ALL_KEYS | ACL_ALL_CHANNELS };
+    enum { ALL = ACL_ALL_COMMANDS | ACL_ALL_KEYS | ACL_ALL_CHANNELS | ACL_ALL_DATABASES };
     for (size_t i = 0; i < user->selector_count; i++)
         if ((user->selectors[i].flags & ALL) == ALL)
             return true;

@@ -26,6 +26,7 @@ enum acl_selector_flag {
     ACL_ALL_KEYS = 2,
     ACL_ALL_CHANNELS = 4,
     ACL_FUTURE_COMMANDS = 8, /* new commands are allowed as well: the rules started with +@all */
+    ACL_ALL_DATABASES = 16,
 };
 
 enum acl_access { ACL_READ = 1, ACL_WRITE = 2 };
@@ -53,6 +54,8 @@ struct acl_selector {
     struct acl_first_arg *first_args;
     size_t first_arg_count;
     struct acl_patterns keys, channels;
+    unsigned *databases; /* owned; in ascending order, each once */
+    size_t database_count;
 };
 
 struct acl_user {
@@ -92,7 +95,8 @@ void acl_hash_password(struct bytes password, unsigned char *hash);
 /* Whether the user accepts the password with this hash. The time does not depend on where two
  * hashes differ. */
 bool acl_user_has_hash(const struct acl_user *user, const unsigned char *hash);
-/* Whether one selector allows all commands, keys and channels, so that requests need no checks. */
+/* Whether one selector allows all commands, keys, channels and databases, so that requests need no
+ * checks. */
 bool acl_user_is_unrestricted(const struct acl_user *user);
 static inline bool acl_selector_allows(const struct acl_selector *selector, unsigned id)
 {
@@ -110,6 +114,8 @@ void acl_describe_commands(const struct acl_selector *selector, struct buffer *o
 void acl_describe_keys(const struct acl_selector *selector, struct buffer *out);
 /* Appends the channel patterns, without "resetchannels". */
 void acl_describe_channels(const struct acl_selector *selector, struct buffer *out);
+/* Appends "alldbs", "db=0,1", or nothing if no database is allowed. */
+void acl_describe_databases(const struct acl_selector *selector, struct buffer *out);
 /* Appends the hash as 64 hexadecimal digits. */
 void acl_describe_password(const unsigned char *hash, struct buffer *out);
 

@@ -93,7 +93,7 @@ void acl_describe_commands(const struct acl_selector *selector, struct buffer *o
     acl_selector_free(&made);
 }
 
-/* ---- Keys and channels ---- */
+/* ---- Keys, channels and databases ---- */
 
 static void acl_describe_append_space(struct buffer *out, size_t begin)
 {
@@ -127,6 +127,14 @@ void acl_describe_channels(const struct acl_selector *selector, struct buffer *o
     }
 }
 
+void acl_describe_databases(const struct acl_selector *selector, struct buffer *out)
+{
+    if (selector->flags & ACL_ALL_DATABASES)
+        buffer_append_text(out, "alldbs");
+    for (size_t i = 0; i < selector->database_count; i++)
+        buffer_printf(out, "%s%u", i == 0 ? "db=" : ",", selector->databases[i]);
+}
+
 /* ---- Users ---- */
 
 static void acl_describe_selector(const struct acl_selector *selector, struct buffer *out)
@@ -137,6 +145,10 @@ static void acl_describe_selector(const struct acl_selector *selector, struct bu
     if (!(selector->flags & ACL_ALL_CHANNELS))
         buffer_append_text(out, selector->channels.count ? "resetchannels " : "resetchannels");
     acl_describe_channels(selector, out);
+    if (!(selector->flags & ACL_ALL_DATABASES)) { /* otherwise Redis can read the rules, too */
+        buffer_append_text(out, selector->database_count > 0 ? " " : " resetdbs");
+        acl_describe_databases(selector, out);
+    }
     buffer_append_char(out, ' ');
     acl_describe_commands(selector, out);
 }

@@ -71,11 +71,24 @@ static void acl_command_reply_rules(struct reply *reply, const char *name,
     buffer_free(&text);
 }
 
-static void acl_command_reply_selector(struct reply *reply, const struct acl_selector *selector)
+/* Only users that are limited to some databases have the field "databases", so the reply for all
+ * others is that of Redis. */
+static bool acl_command_limits_databases(const struct acl_user *user)
+{
+    for (size_t i = 0; i < user->selector_count; i++)
+        if (!(user->selectors[i].flags & ACL_ALL_DATABASES))
+            return true;
+    return false;
+}
+
+static void acl_command_reply_selector(
+    struct reply *reply, const struct acl_selector *selector, bool with_databases)
 {
     acl_command_reply_rules(reply, "commands", selector, acl_describe_commands);
     acl_command_reply_rules(reply, "keys", selector, acl_describe_keys);
     acl_command_reply_rules(reply, "channels", selector, acl_describe_channels);
+    if (with_databases)
+        acl_command_reply_rules(reply, "databases", selector, acl_describe_databases);
 }
 
 static void acl_command_reply_flags(struct reply *reply, const struct acl_user *user)
@@ -97,7 +110,8 @@ static void acl_command_getuser(struct call *call)
         reply_null(reply);
         return;
     }
-    reply_map(reply, 6);
+    bool with_databases = acl_command_limits_databases(user);
+    reply_map(reply, 6 + with_databases);
     acl_command_reply_flags(reply, user);
     reply_bulk_text(reply, "passwords");
     reply_array(reply, user->password_count);
@@ -107,12 +121,12 @@ static void acl_command_getuser(struct call *call)
         reply_bulk(reply, buffer_bytes(&digits));
         buffer_free(&digits);
     }
-    acl_command_reply_selector(reply, &user->selectors[0]);
+    acl_command_reply_selector(reply, &user->selectors[0], with_databases);
     reply_bulk_text(reply, "selectors");
     reply_array(reply, user->selector_count - 1);
     for (size_t i = 1; i < user->selector_count; i++) {
-        reply_map(reply, 3);
-        acl_command_reply_selector(reply, &user->selectors[i]);
+        reply_map(reply, 3 + with_databases);
+        acl_command_reply_selector(reply, &user->selectors[i], with_databases);
     }
     acl_user_free(user);
 }
@@ -290,8 +304,13 @@ static void acl_command_dryrun(struct call *call)
         reply_error(call->reply, "wrong number of arguments for '%s' command", entry->name);
     } else {
         struct buffer text = { 0 };
-        enum acl_verdict verdict = acl_check(user, entry, argv, argc, &position);
-        if (verdict == ACL_DENIED_COMMAND)
+        struct acl_request request = { entry, argv, argc, call->database,
+            store_databases(call->store) };
+        enum acl_verdict verdict = acl_check(user, &request, &position);
+        if (verdict == ACL_DENIED_DATABASE)
+            buffer_printf(&text, "User %.*s has no permissions to access database %.*s",
+                BYTES_SHOWN(call->argv[2], 128), BYTES_SHOWN(argv[position], 128));
+        else if (verdict == ACL_DENIED_COMMAND)
             buffer_printf(
                 &text, "This user has no permissions to run the '%s' command", entry->name);
         else if (verdict != ACL_ALLOWED)

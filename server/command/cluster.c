@@ -388,7 +388,7 @@ static const struct command cluster_subcommands[] = {
     ROW("flushslot", flush_flushslot, -3,
         CMD_WRITE | CMD_ADMIN | CMD_NO_ASYNC_LOADING | CMD_ALL_SLOTS, "9.0.0",
         "O(N), N keys in the slot", "Deletes all keys that this node has in a slot",
-        .categories = "@keyspace",
+        .categories = "@keyspace", .database_use = DATABASE_ALL,
         .args = ARGS(ARG("slot", ARG_INTEGER), CHOICE("flush-type", ARG_OPTIONAL, flush_args))),
     ROW("flushslots", cluster_admin_flushslots, 2, CHANGE, "3.0.0", "O(1)",
         "Makes all slots of this node unassigned; the node must be empty"),

@@ -149,10 +149,10 @@ static void databases_swapdb(struct call *call)
 
 /* ---- The table ---- */
 
-static bool databases_move_database(const struct bytes *argv, int argc, int64_t *database, int *key)
+static int databases_move_database(const struct bytes *argv, int argc, int *key)
 {
     *key = 1;
-    return argc == 3 && number_parse(argv[2], database);
+    return argc == 3 ? 2 : 0;
 }
 
 const struct command databases_commands[] = {

@@ -357,11 +357,11 @@ static const struct command_arg mode_args[] = { { "async", ARG_PURE_TOKEN, 0, "A
                                                     NULL },
     { "sync", ARG_PURE_TOKEN, 0, "SYNC", 0, "6.2.0", NULL }, { 0 } };
 
-#define FLUSH_ROW(name, run, complexity_text, summary_text)                                        \
+#define FLUSH_ROW(name, run, use, complexity_text, summary_text)                                   \
     {                                                                                              \
         name, run, -1, CMD_WRITE | CMD_ALL_SLOTS,                                                  \
             .categories = "@keyspace @dangerous", .group = "server", .since = "1.0.0",             \
-            .complexity = complexity_text, .summary = summary_text,                                \
+            .complexity = complexity_text, .summary = summary_text, .database_use = use,           \
             .tips = TIPS("request_policy:all_shards", "response_policy:all_succeeded"),            \
             .history =                                                                             \
                 HISTORY({ "4.0.0", "New option `ASYNC`" }, { "6.2.0", "New option `SYNC`" }),      \
@@ -369,10 +369,10 @@ static const struct command_arg mode_args[] = { { "async", ARG_PURE_TOKEN, 0, "A
     }
 
 const struct command flush_commands[] = {
-    FLUSH_ROW("flushall", flush_flushall,
+    FLUSH_ROW("flushall", flush_flushall, DATABASE_ALL,
         "O(N), N keys in all databases; other clients wait for O(slots) only",
         "Deletes the keys of all databases"),
-    FLUSH_ROW("flushdb", flush_flushdb,
+    FLUSH_ROW("flushdb", flush_flushdb, DATABASE_CURRENT,
         "O(N), N keys in the database; other clients wait for O(slots) only",
         "Deletes the keys of the current database"),
     { 0 }

@@ -209,13 +209,13 @@ static void generic_copy(struct call *call)
 
 /* ---- The table ---- */
 
-static bool generic_copy_database(const struct bytes *argv, int argc, int64_t *database, int *key)
+static int generic_copy_database(const struct bytes *argv, int argc, int *key)
 {
-    bool found = false;
+    int found = 0;
     *key = 2;
     for (int i = 3; i + 1 < argc; i++)
         if (bytes_is(argv[i], "DB"))
-            found = number_parse(argv[++i], database);
+            found = ++i;
     return found;
 }
 

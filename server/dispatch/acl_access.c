@@ -20,20 +20,31 @@ void acl_rights_keep(struct acl_rights *rights)
         rights->user = rights->copy = acl_user_copy(rights->user);
 }
 
+static struct acl_request acl_make_request(const struct session *session, unsigned database,
+    const struct command_entry *entry, const struct bytes *argv, int argc)
+{
+    return (struct acl_request){ entry, argv, argc, database,
+        store_databases(session->executor->store) };
+}
+
 /* Checks, and enters a denial in ACL LOG. user: NULL is unrestricted. */
 static enum acl_verdict acl_ask(struct session *session, const struct acl_user *user,
-    const struct command_entry *entry, const struct bytes *argv, int argc, enum acl_context context)
+    unsigned database, const struct command_entry *entry, const struct bytes *argv, int argc,
+    enum acl_context context)
 {
-    static const enum acl_reason reasons[] = { [ACL_DENIED_COMMAND] = ACL_REASON_COMMAND,
+    static const enum acl_reason reasons[] = { [ACL_DENIED_DATABASE] = ACL_REASON_DATABASE,
+        [ACL_DENIED_COMMAND] = ACL_REASON_COMMAND,
         [ACL_DENIED_KEY] = ACL_REASON_KEY,
         [ACL_DENIED_CHANNEL] = ACL_REASON_CHANNEL };
+    if (!user)
+        return ACL_ALLOWED;
     int position;
-    enum acl_verdict verdict = user ? acl_check(user, entry, argv, argc, &position) : ACL_ALLOWED;
+    struct acl_request request = acl_make_request(session, database, entry, argv, argc);
+    enum acl_verdict verdict = acl_check(user, &request, &position);
     if (verdict == ACL_ALLOWED)
         return verdict;
-    struct bytes object = verdict == ACL_DENIED_COMMAND
-                              ? (struct bytes){ entry->name, entry->name_len }
-                              : argv[position];
+    struct bytes object =
+        position == 0 ? (struct bytes){ entry->name, entry->name_len } : argv[position];
     session->last_command = entry->id + 1;
     acl_log_denial(
         session, reasons[verdict], context, object, bytes_of(acl_session_user_name(session)));
@@ -55,11 +66,14 @@ bool acl_allows_request(
         reply_error(&session->reply, "NOPERM the user of this connection has been deleted");
         return false;
     }
-    enum acl_verdict verdict = acl_ask(session, acl_rights_of(session).user, entry, argv, argc,
-        session->transaction ? ACL_IN_MULTI : ACL_TOPLEVEL);
+    enum acl_verdict verdict =
+        acl_ask(session, acl_rights_of(session).user, transaction_database(session), entry, argv,
+            argc, session->transaction ? ACL_IN_MULTI : ACL_TOPLEVEL);
     if (verdict == ACL_ALLOWED)
         return true;
-    if (verdict == ACL_DENIED_COMMAND)
+    if (verdict == ACL_DENIED_DATABASE)
+        reply_error(&session->reply, "%sNOPERM No permissions to access database", begin);
+    else if (verdict == ACL_DENIED_COMMAND)
         reply_error(&session->reply,
             "%sNOPERM this user has no permissions to run the '%s' command", begin, entry->name);
     else
@@ -74,12 +88,14 @@ bool acl_allows_queued(struct session *session, const struct acl_rights *rights,
     const struct command_entry *entry, const struct bytes *argv, int argc)
 {
     static const char *const whats[] = {
+        [ACL_DENIED_DATABASE] = "no permission to access the database",
         [ACL_DENIED_COMMAND] = "no permission to execute the command or subcommand",
         [ACL_DENIED_KEY] = "no permission to touch the specified keys",
         [ACL_DENIED_CHANNEL] = "no permission to access one of the channels used as arguments to "
                                "the command",
     };
-    enum acl_verdict verdict = acl_ask(session, rights->user, entry, argv, argc, ACL_IN_MULTI);
+    enum acl_verdict verdict =
+        acl_ask(session, rights->user, session->database, entry, argv, argc, ACL_IN_MULTI);
     if (verdict == ACL_ALLOWED)
         return true;
     reply_error(&session->reply,
@@ -93,31 +109,35 @@ bool acl_allows_queued(struct session *session, const struct acl_rights *rights,
 
 /* ---- Scripts ---- */
 
-const char *acl_refuse_in_script(struct session *session, const struct acl_rights *rights,
-    const struct command_entry *entry, const struct bytes *argv, int argc)
+const char *acl_refuse_in_script(
+    struct session *session, const struct acl_rights *rights, const struct call *nested)
 {
     static const char *const whats[] = {
+        [ACL_DENIED_DATABASE] = "ACL failure in script: No permissions to access database",
         [ACL_DENIED_COMMAND] = "The user executing the script can't run this command or subcommand",
         [ACL_DENIED_KEY] = "The user executing the script can't access at least one of the "
                            "keys mentioned in the command arguments",
         [ACL_DENIED_CHANNEL] =
             "The user executing the script can't publish to the channel mentioned in the command",
     };
-    return whats[acl_ask(session, rights->user, entry, argv, argc, ACL_IN_SCRIPT)];
+    return whats[acl_ask(session, rights->user, nested->database, nested->entry, nested->argv,
+        nested->argc, ACL_IN_SCRIPT)];
 }
 
-bool acl_may_call(const struct acl_rights *rights, const struct command_entry *entry,
-    const struct bytes *argv, int argc)
+bool acl_may_call(const struct session *session, const struct acl_rights *rights, unsigned database,
+    const struct command_entry *entry, const struct bytes *argv, int argc)
 {
     int position;
-    return !rights->user || acl_check(rights->user, entry, argv, argc, &position) == ACL_ALLOWED;
+    struct acl_request request = acl_make_request(session, database, entry, argv, argc);
+    return !rights->user || acl_check(rights->user, &request, &position) == ACL_ALLOWED;
 }
 
 bool acl_may_read_all(const struct call *call)
 {
+    struct acl_request request =
+        acl_make_request(call->session, call->database, call->entry, call->argv, call->argc);
     return acl_session_is_unrestricted(call->session) ||
-           acl_check_reads_all(
-               acl_session_user(call->session), call->entry, call->argv, call->argc);
+           acl_check_reads_all(acl_session_user(call->session), &request);
 }
 
 /* ---- Logging in ---- */

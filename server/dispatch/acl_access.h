@@ -37,11 +37,11 @@ bool acl_allows_queued(struct session *session, const struct acl_rights *rights,
     const struct command_entry *entry, const struct bytes *argv, int argc);
 /* For redis.call, with the session of the client that runs the script. Returns NULL, or the error
  * without a code. */
-const char *acl_refuse_in_script(struct session *session, const struct acl_rights *rights,
-    const struct command_entry *entry, const struct bytes *argv, int argc);
+const char *acl_refuse_in_script(
+    struct session *session, const struct acl_rights *rights, const struct call *nested);
 /* For redis.acl_check_cmd: does not write to ACL LOG. */
-bool acl_may_call(const struct acl_rights *rights, const struct command_entry *entry,
-    const struct bytes *argv, int argc);
+bool acl_may_call(const struct session *session, const struct acl_rights *rights, unsigned database,
+    const struct command_entry *entry, const struct bytes *argv, int argc);
 /* For SORT with BY or GET: whether the user may read all keys. */
 bool acl_may_read_all(const struct call *call);
 

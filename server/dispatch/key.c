@@ -60,12 +60,10 @@ static bool key_is_declared(const struct call *call, int index)
 static void key_check_declared(const struct call *call, int index)
 {
     const struct command *command = call->entry->command;
-    int64_t database;
     int other = 0;
     if (!command->keys ||
         (command->find_other_database &&
-            command->find_other_database(call->argv, call->argc, &database, &other) &&
-            other == index))
+            command->find_other_database(call->argv, call->argc, &other) > 0 && other == index))
         return;
     if (key_is_declared(call, index))
         return;

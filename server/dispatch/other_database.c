@@ -1,5 +1,6 @@
 #include "server/dispatch/other_database.h"
 
+#include "common/number.h"
 #include "server/dispatch/migrating_keys.h"
 #include "server/dispatch/redirect.h"
 #include "server/dispatch/slot_locks.h"
@@ -72,9 +73,8 @@ struct slot *other_database_slot(
     struct store *store, const struct command *command, const struct bytes *argv, int argc)
 {
     int64_t database;
-    int key;
-    if (!command->find_other_database ||
-        !command->find_other_database(argv, argc, &database, &key) || database < 0 ||
+    int key, at = command->find_other_database ? command->find_other_database(argv, argc, &key) : 0;
+    if (at == 0 || !number_parse(argv[at], &database) || database < 0 ||
         database >= store_databases(store))
         return NULL;
     return store_slot(store, (unsigned)database, slot_of_key(argv[key]));

@@ -132,3 +132,8 @@ uint32_t category_of(const struct command *command)
         found |= BIT(BLOCKING);
     return found | (flags & CMD_FAST ? BIT(FAST) : BIT(SLOW));
 }
+
+bool category_uses_data(uint32_t categories)
+{
+    return categories & (BIT(KEYSPACE) | BIT(READ) | BIT(WRITE));
+}

@@ -12,5 +12,7 @@ const char *category_name(unsigned index);
 int category_find(struct bytes name);
 /* The categories as a set of bits, 1 << index. */
 uint32_t category_of(const struct command *command);
+/* Whether such a set has @keyspace, @read or @write. */
+bool category_uses_data(uint32_t categories);
 
 #endif

@@ -135,6 +135,7 @@ enum database_use {
     DATABASE_CURRENT,  /* nothing */
     DATABASE_SELECTED, /* argument 1 is the database of the commands after it: SELECT */
     DATABASE_SWAPPED,  /* exchanges all keys of two databases: SWAPDB */
+    DATABASE_ALL,      /* changes all of them: FLUSHALL */
 };
 
 /* Which arguments are channels that the ACL user must be allowed to use. */
@@ -181,9 +182,10 @@ struct command {
     /* For a key whose specification has KEY_VARIABLE_FLAGS: the flags that hold for this
      * request. */
     unsigned (*key_flags)(const struct bytes *argv, int argc);
-    /* For a command that may also use a key of another database (MOVE, COPY): finds that database,
-     * which need not exist, and the position of the key's name. False: this request does not. */
-    bool (*find_other_database)(const struct bytes *argv, int argc, int64_t *database, int *key);
+    /* For a command that may also use a key of another database (MOVE, COPY): returns the
+     * position of the argument that names that database, or 0 if this request has none. Sets *key
+     * to the position of the key's name. */
+    int (*find_other_database)(const struct bytes *argv, int argc, int *key);
     /* For a command with CMD_MAY_REPLICATE: what this request says about itself. NULL: every
      * request may change something. */
     enum request_writes (*writes)(const struct bytes *argv, int argc);

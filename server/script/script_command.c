@@ -93,8 +93,7 @@ static bool script_command_may_begin(struct script *script, struct call *nested,
     *error = script_command_refuse(script, entry, nested->argc);
     if (*error)
         return false;
-    *error = acl_refuse_in_script(
-        script->call->session, &script->rights, entry, nested->argv, nested->argc);
+    *error = acl_refuse_in_script(script->call->session, &script->rights, nested);
     if (*error)
         return false;
     bool writes = entry->command->flags & CMD_WRITE;
@@ -173,5 +172,7 @@ int script_command_is_permitted(struct script_run *run, const struct bytes *argv
     const struct command_entry *entry = command_lookup(argv, argc, &container);
     if (!entry)
         return -1;
-    return acl_may_call(&script_of_run(run)->rights, entry, argv, argc);
+    const struct script *script = script_of_run(run);
+    return acl_may_call(script->call->session, &script->rights, script->context->session.database,
+        entry, argv, argc);
 }

@@ -156,7 +156,7 @@ static enum acl_verdict check_request(const struct acl_user *user, const char *r
     int argc = (int)split(request, argv), position;
     const struct command_entry *container, *entry = command_lookup(argv, argc, &container);
     cr_assert_not_null(entry, "%s", request);
-    return acl_check(user, entry, argv, argc, &position);
+    return acl_check(user, &(struct acl_request){ entry, argv, argc, 0, 16 }, &position);
 }
 
 Test(acl, requests_are_allowed_or_denied)
