@@ -22,6 +22,7 @@ struct hash_args {
     enum hash_condition condition;
     int64_t expiry; /* EXPIRY_NEVER: none was given */
     bool keep_ttl, persist;
+    bool if_new_key, if_old_key; /* NX and XX of HSETEX */
 };
 
 /* The options, and which commands have them. */
@@ -137,6 +138,8 @@ static bool hash_parse_args(struct call *call, int at, enum hash_args_of of, str
         if (option < HASH_OPTIONS) {
             if (!hash_parse_option(call, option, &at, args))
                 return false;
+        } else if (of == OF_HSETEX && (bytes_is(word, "NX") || bytes_is(word, "XX"))) {
+            *(bytes_is(word, "NX") ? &args->if_new_key : &args->if_old_key) = true;
         } else if (keeps || persists) {
             args->keep_ttl = keeps;
             args->persist = persists;
@@ -148,6 +151,10 @@ static bool hash_parse_args(struct call *call, int at, enum hash_args_of of, str
                 (int)(word.len < 128 ? word.len : 128), word.data);
             return false;
         }
+    }
+    if (args->if_new_key && args->if_old_key) {
+        call_error_syntax(call);
+        return false;
     }
     if (args->count == 0)
         reply_error(call->reply, "missing FIELDS argument");
@@ -520,7 +527,8 @@ static void hash_hsetex(struct call *call)
     key_write_type(call, 1, TYPE_HASH, &key, &wrong);
     if (wrong)
         return;
-    bool sets = hash_fields_fulfil(call, &key, &args);
+    bool sets =
+        !(key.entry ? args.if_new_key : args.if_old_key) && hash_fields_fulfil(call, &key, &args);
     bool past = args.expiry != EXPIRY_NEVER && expire_is_past(call, args.expiry);
     if (sets && !past)
         hash_set_fields(call, &key, &args);
@@ -541,6 +549,7 @@ static const struct command_arg pairs_args[] = { ARG("numfields", ARG_INTEGER),
     { "data", ARG_BLOCK, ARG_MULTIPLE, NULL, 0, NULL, pair_args }, { 0 } };
 static const struct command_arg condition_args[] = { TOKEN("nx", "NX"), TOKEN("xx", "XX"),
     TOKEN("gt", "GT"), TOKEN("lt", "LT"), { 0 } };
+static const struct command_arg hsetex_key_args[] = { TOKEN("nx", "NX"), TOKEN("xx", "XX"), { 0 } };
 static const struct command_arg hsetex_condition_args[] = { TOKEN("fnx", "FNX"),
     TOKEN("fxx", "FXX"), { 0 } };
 #define TIME_ARGS                                                                                  \
@@ -599,7 +608,8 @@ const struct command hash_expire_commands[] = {
         .tips = TIPS("nondeterministic_output")),
     FIELDS_ROW("hsetex", hash_hsetex, -6, FAST_WRITE | CMD_DENYOOM, KEY_RW | KEY_UPDATE, "8.0.0",
         "Sets fields of a hash, and when they expire",
-        .args = ARGS(KEY_ARG, CHOICE("condition", ARG_OPTIONAL, hsetex_condition_args),
+        .args = ARGS(KEY_ARG, CHOICE("key-condition", ARG_OPTIONAL, hsetex_key_args),
+            CHOICE("condition", ARG_OPTIONAL, hsetex_condition_args),
             CHOICE("expiration", ARG_OPTIONAL, hsetex_time_args),
             { "fields", ARG_BLOCK, 0, "FIELDS", 0, NULL, pairs_args })),
     TIME_ROW("httl", hash_httl, "Returns after how many seconds fields of a hash expire",

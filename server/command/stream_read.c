@@ -160,19 +160,34 @@ static bool stream_read_find_stream(
     return !wrong && (!args->is_xreadgroup || stream_read_has_group(call, key, args));
 }
 
-/* Reads an ID, or $ (XREAD) or > (XREADGROUP) in its place. */
+/* The ID after which only the stream's last entry follows. If there is none, that of $. */
+static struct stream_id stream_read_before_last(const struct stream *stream)
+{
+    if (stream->length == 0)
+        return stream->last_id;
+    struct stream_id id = stream_edge(stream, false);
+    stream_id_decrease(&id);
+    return id;
+}
+
+/* Reads an ID, or $ or + (XREAD) or > (XREADGROUP) in its place. */
 static bool stream_read_parse_id(struct call *call, int at, const struct key *key,
     const struct read_args *args, struct stream_id *id)
 {
     struct bytes text = call->argv[at];
-    if (bytes_is(text, "$")) {
-        *id = key->entry ? stream_from_entry(key->entry)->last_id : STREAM_ID_MIN;
+    if (bytes_is(text, "$") || bytes_is(text, "+")) {
+        char sign = text.data[0];
+        const struct stream *stream = key->entry ? stream_from_entry(key->entry) : NULL;
+        *id = !stream       ? STREAM_ID_MIN
+              : sign == '$' ? stream->last_id
+                            : stream_read_before_last(stream);
         if (!args->is_xreadgroup)
             return true;
         reply_error(call->reply,
-            "The $ ID is meaningless in the context of XREADGROUP: you want to read the history of "
-            "this consumer by specifying a proper ID, or use the > ID to get new messages. The $ "
-            "ID would just return an empty result set.");
+            "The %c ID is meaningless in the context of XREADGROUP: you want to read the history "
+            "of this consumer by specifying a proper ID, or use the > ID to get new messages. The "
+            "%c ID would just return an empty result set.",
+            sign, sign);
         return false;
     }
     if (bytes_is(text, ">")) {
@@ -377,7 +392,7 @@ static size_t stream_read_all(struct call *call, const struct read_args *args)
 
 /* ---- Waiting ---- */
 
-/* Waits for entries that are added after this request: so $ is replaced by the last ID as of
+/* Waits for entries that are added after this request: so $ and + are replaced by the last ID as of
  * now. */
 static void stream_read_block(struct call *call, const struct read_args *args)
 {
@@ -389,7 +404,7 @@ static void stream_read_block(struct call *call, const struct read_args *args)
     for (int i = 0; i < args->key_count; i++) {
         int at = args->first_key + args->key_count + i;
         positions[i] = args->first_key + i;
-        if (bytes_is(argv[at], "$"))
+        if (bytes_is(argv[at], "$") || bytes_is(argv[at], "+"))
             argv[at] = stream_id_format(args->after[i], texts[i]);
     }
     block_on_keys(call, &(struct block_wish){ .positions = positions,
