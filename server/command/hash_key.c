@@ -16,6 +16,7 @@ struct hash hash_begin_change(struct call *call, struct key *key)
 void hash_end_change(struct call *call, struct key *key, const struct hash *hash)
 {
     collection_end_change(call, key, TYPE_HASH, hash->encoding, hash->value);
+    store_recount_hash(call->store, key->slot, key->entry);
     if (hash_timed_count(hash) > 0)
         store_expect_members(call->store, key->slot, hash_next_expiry(hash));
 }
@@ -45,6 +46,7 @@ void hash_bury_field(struct call *call, struct key *key, struct bytes field)
     hash = hash_from_entry(call, key->entry);
     hash.now = 0;
     hash_remove(&hash, field);
+    store_recount_hash(call->store, key->slot, key->entry);
     call_side_effect(call, (struct bytes[]){ BYTES("HDEL"), key->name, field }, 3);
     key_notify(call, key, NOTIFY_HASH, "hexpired");
     watch_touch(key->slot, key->name);

@@ -381,8 +381,14 @@ static void info_write_keyspace(struct buffer *out)
                 expires = store_expires_count(store, database);
         if (keys <= 0)
             continue;
-        buffer_printf(out, "db%u:keys=%" PRId64 ",expires=%" PRId64 ",avg_ttl=%" PRId64 "\r\n",
-            database, keys, expires, expires > 0 ? info_average_ttl(store, database) : 0);
+        buffer_printf(out, "db%u:keys=%" PRId64 ",expires=%" PRId64 ",avg_ttl=%" PRId64, database,
+            keys, expires, expires > 0 ? info_average_ttl(store, database) : 0);
+        /* Redis and Valkey have different names for this number. */
+        int64_t timed = store_timed_hash_count(store, database);
+        if (timed > 0)
+            buffer_printf(
+                out, ",subexpiry=%" PRId64 ",keys_with_volatile_items=%" PRId64, timed, timed);
+        buffer_append_text(out, "\r\n");
     }
 }
 

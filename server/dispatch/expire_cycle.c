@@ -157,6 +157,7 @@ static bool expire_cycle_remove_fields(
     entry_own_value(entry);
     struct hash hash = { entry_value(entry), entry->encoding, 0 };
     size_t count = hash_take_expired(&hash, executor->now, items, FIELDS);
+    store_recount_hash(executor->store, slot, entry);
     if (hash_timed_count(&hash) > 0)
         store_expect_members(executor->store, slot, hash_next_expiry(&hash));
     if (count == 0)

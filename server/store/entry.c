@@ -216,6 +216,12 @@ int64_t entry_next_member_expiry(const struct entry *entry)
                : EXPIRY_NEVER;
 }
 
+bool entry_has_timed_members(const struct entry *entry)
+{
+    return entry->type == TYPE_HASH &&
+           hash_timed_count(&(struct hash){ entry_value(entry), entry->encoding, 0 }) > 0;
+}
+
 const char *entry_encoding_name(const struct entry *entry)
 {
     bool is_pack = entry->type == TYPE_LIST && list_is_listpack(entry_value(entry));

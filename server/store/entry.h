@@ -22,6 +22,8 @@ enum entry_flag {
     ENTRY_OUT_OF_LINE = 2,
     /* A client of this replica has set the expiry: the primary will not delete the key. */
     ENTRY_EXPIRES_HERE = 4,
+    /* The store counts it as a hash with fields that expire. Only store.c uses this. */
+    ENTRY_COUNTED_TIMED = 8,
 };
 
 enum {
@@ -124,6 +126,8 @@ static inline bool entry_is_expired(const struct entry *entry, int64_t now_ms)
 
 /* Of a hash: no field expires before this time. EXPIRY_NEVER (type/expiry_index.h) for all others. */
 int64_t entry_next_member_expiry(const struct entry *entry);
+/* Whether it is a hash with fields that expire. */
+bool entry_has_timed_members(const struct entry *entry);
 
 /* The out-of-line value; NULL if the value is inline. */
 static inline void *entry_value(const struct entry *entry)

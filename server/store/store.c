@@ -22,7 +22,7 @@ enum {
 /* Counts of keys. Each thread adds to one of several tallies, so that workers do not contend for
  * one cache line; a reader sums them. */
 struct store_tally {
-    _Atomic int64_t keys, expires;
+    _Atomic int64_t keys, expires, timed_hashes;
 } __attribute__((aligned(64)));
 
 struct store {
@@ -30,6 +30,7 @@ struct store {
     uint64_t seed;
     struct slot *slots;          /* databases * SLOT_COUNT */
     _Atomic int64_t *expiries;   /* for each slot, see store_next_expiry */
+    uint32_t *timed_hashes; /* for each slot, under its lock: entries with ENTRY_COUNTED_TIMED */
     struct store_tally *tallies; /* databases * TALLIES */
     /* A bit for each slot, which is set while the slot has keys. Written under the slot's lock. */
     _Atomic uint64_t *filled; /* databases * FILLED_WORDS */
@@ -62,6 +63,14 @@ static void store_count_change(
         atomic_fetch_add_explicit(&tally->keys, keys, memory_order_relaxed);
     if (expires)
         atomic_fetch_add_explicit(&tally->expires, expires, memory_order_relaxed);
+}
+
+static void store_count_timed(struct store *store, const struct slot *slot, int64_t change)
+{
+    unsigned database = store_slot_database(store, slot);
+    struct store_tally *tally = &store->tallies[database * TALLIES + store_thread_tally()];
+    store->timed_hashes[slot - store->slots] += (uint32_t)change;
+    atomic_fetch_add_explicit(&tally->timed_hashes, change, memory_order_relaxed);
 }
 
 static void store_set_filled(struct store *store, const struct slot *slot, bool filled)
@@ -108,6 +117,7 @@ struct store *store_create(unsigned databases)
     store->databases = databases;
     store->slots = store_map_slots(store, sizeof(*store->slots));
     store->expiries = store_map_slots(store, sizeof(*store->expiries));
+    store->timed_hashes = store_map_slots(store, sizeof(*store->timed_hashes));
     size_t size = (size_t)databases * TALLIES * sizeof(struct store_tally);
     store->tallies = aligned_alloc(64, size);
     if (!store->tallies)
@@ -131,6 +141,8 @@ void store_destroy(struct store *store)
     }
     munmap(store->slots, (size_t)store->databases * SLOT_COUNT * sizeof(*store->slots));
     munmap(store->expiries, (size_t)store->databases * SLOT_COUNT * sizeof(*store->expiries));
+    munmap(
+        store->timed_hashes, (size_t)store->databases * SLOT_COUNT * sizeof(*store->timed_hashes));
     free(store->tallies);
     free(store->filled);
     free(store->members_expire);
@@ -423,15 +435,34 @@ bool store_has_expiries(struct store *store, unsigned database)
     return false;
 }
 
-static inline void store_expect_entry(
-    struct store *store, struct slot *slot, const struct entry *entry)
+static inline void store_uncount_hash(struct store *store, struct slot *slot, struct entry *entry)
+{
+    if (__builtin_expect(entry->flags & ENTRY_COUNTED_TIMED, 0)) {
+        entry->flags &= ~ENTRY_COUNTED_TIMED & 0xff;
+        store_count_timed(store, slot, -1);
+    }
+}
+
+void store_recount_hash(struct store *store, struct slot *slot, struct entry *entry)
+{
+    if (!entry_has_timed_members(entry)) {
+        store_uncount_hash(store, slot, entry);
+    } else if (!(entry->flags & ENTRY_COUNTED_TIMED)) {
+        entry->flags |= ENTRY_COUNTED_TIMED;
+        store_count_timed(store, slot, 1);
+    }
+}
+
+static inline void store_expect_entry(struct store *store, struct slot *slot, struct entry *entry)
 {
     if (entry->flags & ENTRY_EXPIRES)
         store_expect_expiry(store, slot, entry_expiry(entry));
     int64_t of_members =
         entry->encoding == ENCODING_HASHTABLE ? entry_next_member_expiry(entry) : EXPIRY_NEVER;
-    if (__builtin_expect(of_members != EXPIRY_NEVER, 0))
+    if (__builtin_expect(of_members != EXPIRY_NEVER, 0)) {
         store_expect_members(store, slot, of_members);
+        store_recount_hash(store, slot, entry);
+    }
 }
 
 table_cell *store_insert(struct store *store, struct slot *slot, uint64_t hash, struct entry *entry)
@@ -452,6 +483,7 @@ void store_replace(struct store *store, struct slot *slot, table_cell *cell, str
     store_will_change(store, slot, old);
     entry->generation = store_generation(store);
     table_replace(cell, entry);
+    store_uncount_hash(store, slot, old);
     int change = store_entry_expires(entry) - store_entry_expires(old);
     slot->expires += (uint32_t)change;
     store_count_change(store, slot, 0, change);
@@ -464,6 +496,7 @@ void store_remove(struct store *store, struct slot *slot, uint64_t hash, table_c
     struct entry *old = table_cell_entry(cell);
     store_will_change(store, slot, old);
     table_remove(&slot->table, hash, cell, store_rehash_key, store);
+    store_uncount_hash(store, slot, old);
     slot->expires -= (uint32_t)store_entry_expires(old);
     store_count_change(store, slot, -1, -store_entry_expires(old));
     if (slot->table.used == 0)
@@ -476,6 +509,7 @@ void store_set_expiry(struct store *store, struct slot *slot, table_cell *cell, 
     struct entry *old = table_cell_entry(cell);
     store_will_change(store, slot, old);
     int before = store_entry_expires(old);
+    store_uncount_hash(store, slot, old);
     struct entry *entry = entry_with_expiry(old, expiry);
     int change = store_entry_expires(entry) - before;
     slot->expires += (uint32_t)change;
@@ -497,6 +531,8 @@ struct table store_take_table(struct store *store, struct slot *slot)
     memset(&slot->table, 0, sizeof(slot->table));
     slot->expires = 0;
     slot->members_expire = false;
+    if (table.used > 0 && store->timed_hashes[slot - store->slots] > 0)
+        store_count_timed(store, slot, -(int64_t)store->timed_hashes[slot - store->slots]);
     const struct store_snapshot *snapshot = atomic_load(&store->snapshot);
     if (snapshot && slot->walked != store_generation(store)) {
         snapshot->preserve_table(snapshot->arg, store->origins[store_slot_database(store, slot)],
@@ -535,6 +571,7 @@ void store_swap_databases(struct store *store, unsigned one, unsigned other)
         SWAP(left->table, right->table);
         SWAP(left->expires, right->expires);
         SWAP(left->members_expire, right->members_expire);
+        SWAP(store->timed_hashes[left - store->slots], store->timed_hashes[right - store->slots]);
         if (snapshot)
             SWAP(left->walked, right->walked);
         store_expect_expiry(store, left, 0);
@@ -551,6 +588,7 @@ void store_swap_databases(struct store *store, unsigned one, unsigned other)
         struct store_tally *right = &store->tallies[other * TALLIES + i];
         store_swap_counts(&left->keys, &right->keys);
         store_swap_counts(&left->expires, &right->expires);
+        store_swap_counts(&left->timed_hashes, &right->timed_hashes);
     }
     atomic_store(&store->members_expire[one], true);
     atomic_store(&store->members_expire[other], true);
@@ -587,6 +625,14 @@ int64_t store_key_count(const struct store *store, unsigned database)
 int64_t store_expires_count(const struct store *store, unsigned database)
 {
     return store_sum_tallies(store, database, true);
+}
+
+int64_t store_timed_hash_count(const struct store *store, unsigned database)
+{
+    int64_t total = 0;
+    for (unsigned i = 0; i < TALLIES; i++)
+        total += atomic_load(&store->tallies[database * TALLIES + i].timed_hashes);
+    return total;
 }
 
 void store_snapshot_begin(struct store *store, const struct store_snapshot *snapshot)

@@ -106,6 +106,8 @@ void store_forget_expiries(struct store *store, const struct slot *slot);
 void store_expect_expiry(struct store *store, const struct slot *slot, int64_t expiry);
 /* The same for the fields of a hash. store_insert and store_replace call it themselves. */
 void store_expect_members(struct store *store, struct slot *slot, int64_t expiry);
+/* To be called after a hash has been changed in place: see store_timed_hash_count. */
+void store_recount_hash(struct store *store, struct slot *slot, struct entry *entry);
 /* Whether the database may have keys or fields that expire. Needs no lock. */
 bool store_has_expiries(struct store *store, unsigned database);
 /* Takes the whole table out of the slot, which is empty afterwards. The caller frees the table
@@ -121,6 +123,8 @@ void store_swap_databases(struct store *store, unsigned one, unsigned other);
  * date. */
 int64_t store_key_count(const struct store *store, unsigned database);
 int64_t store_expires_count(const struct store *store, unsigned database);
+/* The same for its hashes with fields that expire. */
+int64_t store_timed_hash_count(const struct store *store, unsigned database);
 /* The first slot from this one on that has keys; SLOT_COUNT: none. Needs no lock; a slot that has
  * keys all the time is never left out. */
 unsigned store_next_filled(const struct store *store, unsigned database, unsigned slot);
