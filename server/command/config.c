@@ -8,6 +8,7 @@
 #include "server/request/condition.h"
 #include "server/request/help.h"
 #include "server/request/permission.h"
+#include "server/script/script_cache.h"
 #include "server/stats/errorstats.h"
 #include "server/stats/slot_stats.h"
 #include "server/stats/stats.h"
@@ -138,6 +139,7 @@ static void config_command_resetstat(struct call *call)
     errorstats_reset();
     acl_log_reset_counters();
     lazy_reset_freed();
+    script_cache_reset_evicted();
     if (slot_stats_are_on())
         slot_stats_reset_all(call);
     reply_ok(call->reply);

@@ -96,16 +96,13 @@ static void eval_script_load(struct call *call)
 {
     char sha[SHA1_HEX + 1];
     struct error error;
-    unsigned flags;
     sha1_hex(call->argv[2], sha);
     struct script_run *run = script_begin(call, false, sha);
     struct vm *vm = script_vm(run, VM_EVAL);
-    if (script_cache_push(vm, sha, call->argv[2], &flags, &error)) {
-        lua_pop(vm->L, 1);
+    if (script_cache_load(vm, sha, call->argv[2], &error))
         reply_bulk(call->reply, (struct bytes){ sha, SHA1_HEX });
-    } else {
+    else
         reply_error(call->reply, "%s", error.text);
-    }
     script_end(run);
 }
 

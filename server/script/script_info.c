@@ -46,8 +46,14 @@ static void script_info_append_busy(struct buffer *out)
     buffer_printf(out, "busy_script:%s\r\n", kinds[busy_script_kind()]);
 }
 
+static void script_info_append_stats(struct buffer *out)
+{
+    buffer_printf(out, "evicted_scripts:%llu\r\n", (unsigned long long)script_cache_evicted());
+}
+
 void script_info_init(void)
 {
+    info_register("stats", script_info_append_stats);
     info_register("clients", script_info_append_busy);
     info_register("memory", script_info_append_memory);
 }

@@ -161,7 +161,7 @@ static const struct field stats[] = {
     { "expire_cycle_cpu_milliseconds", NULL },
     { "evicted_keys", NULL },
     { "evicted_clients", "0" },
-    { "evicted_scripts", "0" },
+    { "evicted_scripts", NULL },
     { "total_eviction_exceeded_time", NULL },
     { "current_eviction_exceeded_time", NULL },
     { "keyspace_hits", NULL },
