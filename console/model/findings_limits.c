@@ -274,6 +274,32 @@ static const char *findings_load_measure(const struct model_load *load)
     return load->is_of_traffic ? "traffic" : "commands";
 }
 
+/* The end of a finding's text; empty if the client is not known. */
+static struct finding_text findings_name_busiest_client(const struct model_load *load)
+{
+    struct finding_text end = { "" };
+    if (load->client[0] != '\0')
+        text_print(end.text, sizeof end.text, "; %u%% of the traffic is with %s",
+            load->client_percent, load->client);
+    return end;
+}
+
+static void findings_find_unknown_hot_keys(
+    const struct finding_row *row, const struct model *model, struct findings *findings)
+{
+    for (int i = 0; i < (int)model->node_count; i++) {
+        const struct model_load *load = &model->nodes[i]->load;
+        if (load->at == 0 || load->obstacle[0] == '\0')
+            continue;
+        struct finding *finding = finding_add(findings, row, model, i,
+            "can't look for hot keys on %s: %s", finding_node_name(model, i).text, load->obstacle);
+        finding->once = true;
+        finding_advise(finding,
+            "slotctl must be allowed to run HOTKEYS START. If nobody needs the "
+            "node's present session or its results, run HOTKEYS STOP and HOTKEYS RESET there");
+    }
+}
+
 static void findings_find_hot_keys(
     const struct finding_row *row, const struct model *model, struct findings *findings)
 {
@@ -283,8 +309,9 @@ static void findings_find_hot_keys(
         if (load->at == 0 || node->ops < LOAD_SAMPLE_BUSY || load->key_percent < MUCH_PERCENT)
             continue;
         struct finding *finding = finding_add(findings, row, model, i,
-            "the key \"%s\" (slot %u) accounts for %u%% of the %s on %s", load->key, load->key_slot,
-            load->key_percent, findings_load_measure(load), finding_node_name(model, i).text);
+            "the key \"%s\" (slot %u) accounts for %u%% of the %s on %s%s", load->key,
+            load->key_slot, load->key_percent, findings_load_measure(load),
+            finding_node_name(model, i).text, findings_name_busiest_client(load).text);
         finding->once = true;
         finding_advise(finding, "moving slots doesn't help: split the data across several keys, "
                                 "cache it in the clients (CLIENT TRACKING), or read from replicas");
@@ -305,9 +332,9 @@ static void findings_find_hot_slots(
             continue; /* the latter is named with its key */
         bool measured = slot_load_of(model, slot).cpu > 0;
         struct finding *finding =
-            finding_add(findings, row, model, i, "slot %u accounts for %u%% of the %s on %s", slot,
-                percent, measured ? "CPU time" : findings_load_measure(&node->load),
-                finding_node_name(model, i).text);
+            finding_add(findings, row, model, i, "slot %u accounts for %u%% of the %s on %s%s",
+                slot, percent, measured ? "CPU time" : findings_load_measure(&node->load),
+                finding_node_name(model, i).text, findings_name_busiest_client(&node->load).text);
         finding->once = !measured;
         if (percent < ALONE_PERCENT)
             finding_set_repair(finding, model, REPAIR_HOT_SLOT, MODEL_NOBODY);
@@ -340,5 +367,7 @@ const struct finding_row findings_of_limits[] = {
         "higher latency once this node is saturated", FINDING_IN_KEYS, .needs_monitor = true },
     { "hot-slot", FINDING_NOTE, 0, findings_find_hot_slots,
         "higher latency once this node is saturated", FINDING_IN_SLOTS, .needs_monitor = true },
+    { "hot-keys-unknown", FINDING_NOTE, 0, findings_find_unknown_hot_keys, "nothing",
+        FINDING_AT_NODE, .needs_monitor = true },
     { NULL },
 };

@@ -12,8 +12,10 @@
 #include "console/client/client.h"
 #include "console/client/node.h"
 #include "console/client/reply.h"
+#include "console/model/busiest_client.h"
 #include <event2/event.h>
 #include <stdlib.h>
+#include <string.h>
 
 enum {
     MEASURE_MS = 500,
@@ -26,6 +28,8 @@ struct hot_keys {
     void (*done)(void *context, const struct hot_keys_result *result);
     void *context;
     redisReply *before; /* owned; the first of the two replies */
+    redisReply *clients; /* owned; CLIENT LIST before the first measurement, or NULL */
+    double bytes;        /* the node's traffic during the first measurement */
     bool is_own;        /* the session was started here */
     bool has_keys;      /* the first measurement is in `result` */
     bool wants_slot;    /* the second one is to follow */
@@ -111,6 +115,7 @@ static void hot_keys_evaluate_keys(struct hot_keys *search, const redisReply *af
         }
     }
     load->key_percent = hot_keys_percent(most);
+    search->bytes = total;
     search->has_keys = true;
     search->wants_slot = search->is_own && most > 0;
 }
@@ -125,13 +130,45 @@ static void hot_keys_evaluate_slot(struct hot_keys *search, const redisReply *af
 
 /* --- the steps, from the last to the first --- */
 
-static void hot_keys_finish(struct hot_keys *search)
+static void hot_keys_report(struct hot_keys *search)
 {
     struct model_load *load = &search->result.load;
     load->at = client_now();
     load->is_of_traffic = true;
     load->slot_percent = hot_keys_percent(search->result.shares[load->slot]);
-    search->done(search->context, search->has_keys ? &search->result : NULL);
+    search->done(search->context, &search->result);
+}
+
+/* The clients were observed for longer than the keys. Half of the keys' traffic leaves room for
+ * different ways of counting. */
+static void hot_keys_take_last_clients(void *context, struct client_answer *answer)
+{
+    struct hot_keys *search = context;
+    struct bytes before, after;
+    if (answer->error == NULL && reply_text(search->clients, &before) &&
+        reply_text(answer->reply, &after))
+        busiest_client_find(before, after, search->bytes / 2, &search->result.load);
+    hot_keys_report(search);
+}
+
+static void hot_keys_finish(struct hot_keys *search)
+{
+    if (search->clients != NULL && search->bytes >= BYTES_LEAST)
+        client_node_send_words(
+            search->connection, 0, hot_keys_take_last_clients, search, "CLIENT", "LIST", NULL);
+    else
+        hot_keys_report(search);
+}
+
+/* Ends early. error NULL: somebody else's session is the reason. */
+static void hot_keys_give_up(struct hot_keys *search, const char *error)
+{
+    struct model_load *load = &search->result.load;
+    if (!search->has_keys)
+        text_print(load->obstacle, sizeof load->obstacle, "%s",
+            error != NULL ? client_reason(error)
+                          : "it has another session of HOTKEYS, or its results");
+    hot_keys_finish(search);
 }
 
 static void hot_keys_begin_session(struct hot_keys *search);
@@ -163,8 +200,10 @@ static void hot_keys_take_after(void *context, struct client_answer *answer)
     if (is_same && search->is_own)
         client_node_send_words(
             search->connection, 0, hot_keys_take_stop, search, "HOTKEYS", "STOP", NULL);
-    else
+    else if (is_same)
         hot_keys_finish(search);
+    else
+        hot_keys_give_up(search, answer->error);
 }
 
 static void hot_keys_timer_fired(evutil_socket_t fd, short what, void *context)
@@ -182,7 +221,7 @@ static void hot_keys_take_before(void *context, struct client_answer *answer)
                      hot_keys_field(reply, "by-net-bytes") != NULL &&
                      hot_keys_field(reply, "net-bytes-all-commands-selected-slots") == NULL;
     if (answer->error != NULL || (!search->is_own && !is_useful)) {
-        hot_keys_finish(search);
+        hot_keys_give_up(search, answer->error);
         return;
     }
     freeReplyObject(search->before);
@@ -198,7 +237,7 @@ static void hot_keys_take_start(void *context, struct client_answer *answer)
         client_node_send_words(
             search->connection, 0, hot_keys_take_before, search, "HOTKEYS", "GET", NULL);
     else
-        hot_keys_finish(search);
+        hot_keys_give_up(search, answer->error);
 }
 
 /* DURATION ends the session if slotctl doesn't. */
@@ -220,6 +259,28 @@ static void hot_keys_take_first(void *context, struct client_answer *answer)
         hot_keys_take_before(context, answer);
 }
 
+/* The reply may be large, so it has to arrive before the traffic is measured. */
+static void hot_keys_take_first_clients(void *context, struct client_answer *answer)
+{
+    struct hot_keys *search = context;
+    if (answer->error == NULL)
+        search->clients = client_answer_take(answer);
+    client_node_send_words(
+        search->connection, 0, hot_keys_take_first, search, "HOTKEYS", "GET", NULL);
+}
+
+static void hot_keys_take_probe(void *context, struct client_answer *answer)
+{
+    struct hot_keys *search = context;
+    if (answer->error == NULL)
+        client_node_send_words(
+            search->connection, 0, hot_keys_take_first_clients, search, "CLIENT", "LIST", NULL);
+    else if (strstr(answer->error, "unknown command") != NULL)
+        search->done(search->context, NULL);
+    else
+        hot_keys_give_up(search, answer->error);
+}
+
 struct hot_keys *hot_keys_start(struct client *client, const struct address *address,
     void (*done)(void *context, const struct hot_keys_result *result), void *context)
 {
@@ -229,7 +290,7 @@ struct hot_keys *hot_keys_start(struct client *client, const struct address *add
     search->timer = evtimer_new(client_base(client), hot_keys_timer_fired, search);
     search->connection = client_node_new(client, address);
     client_node_send_words(
-        search->connection, 0, hot_keys_take_first, search, "HOTKEYS", "GET", NULL);
+        search->connection, 0, hot_keys_take_probe, search, "HOTKEYS", "GET", NULL);
     return search;
 }
 
@@ -240,5 +301,6 @@ void hot_keys_free(struct hot_keys *search)
     client_node_free(search->connection);
     event_free(search->timer);
     freeReplyObject(search->before);
+    freeReplyObject(search->clients);
     free(search);
 }

@@ -1,5 +1,5 @@
-/* Asks a node with HOTKEYS (slotd, Redis 8.6) which key and which slot have most of its traffic.
- * This takes about a second.
+/* Asks a node with HOTKEYS (slotd, Redis 8.6) which key and which slot have most of its traffic,
+ * and with CLIENT LIST which client has. This takes about a second.
  *
  * A node has only one tracking session. One that somebody else has started is only read, and its
  * results are never replaced. */
@@ -19,8 +19,8 @@ struct hot_keys_result {
 };
 
 /* done is called once, from the loop, and may free the search. The result is valid during that
- * call. NULL: the node doesn't have HOTKEYS, refuses it, or has somebody else's session that
- * doesn't show the present traffic of all slots. */
+ * call. NULL: the node doesn't have HOTKEYS. If it refuses the command, or has somebody else's
+ * session that doesn't show the present traffic of all slots, load.obstacle says so. */
 struct hot_keys *hot_keys_start(struct client *client, const struct address *address,
     void (*done)(void *context, const struct hot_keys_result *result), void *context);
 /* Before done was called, this leaves a session at the node, which ends after some seconds. NULL is

@@ -108,7 +108,8 @@ static void load_sample_take_hot_keys(void *context, const struct hot_keys_resul
     int node = model_find_id(model, &sample->id);
     if (result != NULL)
         sample->found = result->load;
-    for (unsigned s = 0; result != NULL && node != MODEL_NOBODY && s < SLOT_COUNT; s++)
+    bool is_measured = result != NULL && result->load.obstacle[0] == '\0';
+    for (unsigned s = 0; is_measured && node != MODEL_NOBODY && s < SLOT_COUNT; s++)
         if (model->slots[s].owner == node)
             slot_load_keep_commands(model, s, model->nodes[node]->ops * result->shares[s]);
     hot_keys_free(sample->search);

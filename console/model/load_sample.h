@@ -1,7 +1,7 @@
 /* Finds the key and the slot that cause most of a busy node's load. Slot statistics are read once
  * per minute from nodes that keep them. Keys are examined only on request, on one node at a time:
- * with HOTKEYS if possible (hot_keys.h), and otherwise with MONITOR. MONITOR slows the node down and
- * exposes user data, so it runs in four short bursts within about a second. */
+ * with HOTKEYS if the node has it (hot_keys.h), and otherwise with MONITOR. MONITOR slows the node
+ * down and exposes user data, so it runs in four short bursts within about a second. */
 #ifndef CONSOLE_MODEL_LOAD_SAMPLE_H
 #define CONSOLE_MODEL_LOAD_SAMPLE_H
 

@@ -113,6 +113,9 @@ struct model_load {
     bool is_of_traffic; /* the percentages are of the bytes of requests and replies instead */
     unsigned key_slot, slot;
     char key[64]; /* with escapes for unusual bytes; its begin */
+    char client[160];        /* that has most traffic, see busiest_client.h; empty: not known */
+    unsigned client_percent; /* of the traffic of all clients */
+    char obstacle[160];      /* why HOTKEYS could not be used, although the node has it; or empty */
 };
 
 /* What a node had when a console on this machine last got an answer from it. It may have changed

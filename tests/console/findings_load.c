@@ -318,9 +318,9 @@ Test(console_findings_load, finds_heavy_load, LONG_TEST)
         }
         if (tracks) {
             expect_foreign_session_is_only_read(primaries[n], hot);
-            cr_expect(wait_for(FINDING_LIMIT_MS, finds_with_monitor("hot-key", hot)), "%s",
-                slotctl_output);
-            node_expect(primaries[n], "[[tracking-active, 0, sample-ratio, 2, *", "HOTKEYS GET");
+            node_expect(primaries[n], "OK", "HOTKEYS RESET");
+            node_end_load(load);
+            continue;
         }
         cr_expect(has_run_monitor(primaries[n]));
         /* Without the permission for MONITOR, slotctl tries it only once. */
@@ -358,6 +358,18 @@ Test(console_findings_load, finds_the_hot_key_of_a_single_node)
     pid_t load = node_start_load(node, "hot key");
     cr_expect(wait_for(FINDING_LIMIT_MS, finds_with_monitor("hot-key", "the key \"hot key\"")),
         "%s", slotctl_output);
+    if (has_hotkeys(node)) {
+        cr_expect(slotctl_printed("of the traffic is with 127.0.0.1 (user default, "), "%s",
+            slotctl_output);
+        /* Somebody else's results stay. */
+        node_expect(node, "OK", "HOTKEYS START METRICS 1 NET SAMPLE 2");
+        node_expect(node, "OK", "HOTKEYS STOP");
+        cr_expect(
+            wait_for(FINDING_LIMIT_MS, finds_with_monitor("hot-keys-unknown", "another session")),
+            "%s", slotctl_output);
+        node_expect(node, "[[tracking-active, 0, sample-ratio, 2, *", "HOTKEYS GET");
+        cr_expect_not(has_run_monitor(node));
+    }
     node_end_load(load);
 }
 
