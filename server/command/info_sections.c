@@ -75,6 +75,23 @@ static uint64_t info_build_id(void)
     return hash;
 }
 
+/* The numbers are those of Redis: 0 for TCP, 1 for the Unix socket. */
+static void info_write_listeners(struct buffer *out)
+{
+    char *bind = config_text(CONFIG_BIND), *path = config_text(CONFIG_UNIXSOCKET), *rest;
+    int64_t port = config_number(CONFIG_PORT);
+    if (port > 0 && bind[0]) {
+        buffer_append_text(out, "listener0:name=tcp");
+        for (char *word = strtok_r(bind, " ", &rest); word; word = strtok_r(NULL, " ", &rest))
+            buffer_printf(out, ",bind=%s", word);
+        buffer_printf(out, ",port=%" PRId64 "\r\n", port);
+    }
+    if (path[0])
+        buffer_printf(out, "listener1:name=unix,bind=%s\r\n", path);
+    free(bind);
+    free(path);
+}
+
 static void info_write_server(struct buffer *out)
 {
     struct utsname system = { 0 };
@@ -108,6 +125,7 @@ static void info_write_server(struct buffer *out)
     if (zone[0])
         buffer_printf(out, "availability_zone:%s\r\n", zone);
     free(zone);
+    info_write_listeners(out);
 }
 
 static void info_write_time(struct buffer *out, const char *name, int64_t us)

@@ -2,6 +2,7 @@
 #include "tests/support/cluster.h"
 #include "tests/support/raw.h"
 #include "tests/support/scratch.h"
+#include "tests/support/shell.h"
 #include "tests/support/wait.h"
 #include <stdlib.h>
 #include <string.h>
@@ -131,4 +132,43 @@ Test(info, of_the_cluster_counts_bytes_and_failing_nodes)
     wait_until(10000, cluster_field(one, "cluster_voting_nodes_pfail") == 1);
     cr_expect_eq(cluster_field(one, "cluster_nodes_pfail"), 1);
     cr_expect_eq(cluster_field(one, "cluster_nodes_fail"), 0); /* one of two is no majority */
+}
+
+static void expect_timed_hashes(struct node *node, const char *database, int count)
+{
+    const char *line = node_info(node, database),
+               *field = line ? strstr(line, ",subexpiry=") : NULL;
+    cr_expect_eq(field ? atoi(field + strlen(",subexpiry=")) : 0, count, "%s: %s", database, line);
+}
+
+Test(info, keyspace_counts_hashes_with_fields_that_expire)
+{
+    static const struct {
+        const char *command;
+        int count;
+    } steps[] = { { "SET stays v", 0 }, { "HSETEX a EX 1000 FIELDS 2 f v g v", 1 },
+        { "HPERSIST a FIELDS 1 f", 1 }, { "EXPIRE a 1000", 1 }, { "COPY a b", 2 },
+        { "HSET a g v", 1 }, { "HEXPIRE a 1000 FIELDS 1 f", 2 }, { "RENAME b c", 2 },
+        { "DEBUG RELOAD", 2 }, { "HDEL a f", 1 }, { "COPY c a REPLACE", 2 }, { "SET a text", 1 },
+        { "COPY c d", 2 }, { "DEL d", 1 }, { "COPY c d", 2 }, { "MOVE d 1", 1 }, { "COPY c d", 2 },
+        { "SWAPDB 0 1", 1 }, { "FLUSHDB", 0 }, { "SET stays v", 0 }, { "SWAPDB 0 1", 2 } };
+    if (!server_is_slotd())
+        cr_skip_test("redis-server 7.0 has no fields that expire");
+    struct node *node = node_start("enable-debug-command yes\n");
+    for (size_t i = 0; i < sizeof(steps) / sizeof(*steps); i++) {
+        cr_assert_neq(node_text(node, steps[i].command)[0], '-', "%s", steps[i].command);
+        expect_timed_hashes(node, "db0", steps[i].count);
+    }
+    expect_timed_hashes(node, "db1", 0);
+    node_expect(node, "[1]", "HPEXPIRE c 1 FIELDS 1 g");
+    wait_until(10000, node_integer(node, "HLEN c") == 1);
+    expect_timed_hashes(node, "db0", 1);
+}
+
+Test(info, listeners_are_named)
+{
+    struct node *node = node_start("unixsocket node.sock\n");
+    cr_expect(node_info_is(
+        node, "listener0", scratch_printf("name=tcp,bind=127.0.0.1,port=%d", node_port(node))));
+    cr_expect(node_info_is(node, "listener1", "name=unix,bind=node.sock"));
 }
