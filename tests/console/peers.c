@@ -1,6 +1,6 @@
 /* The main commands of slotctl, one after the other on one cluster of the newest Redis and one of
  * the newest Valkey. `make deps` fetches these into build/peers if it can; without them the tests
- * are skipped. */
+ * are skipped. The tests with several databases also run with slotd. */
 #include "common/slot.h"
 #include "tests/support/dashboard.h"
 #include "tests/support/file.h"
@@ -228,11 +228,23 @@ Test(console_peers, reshard_waits_for_replicas_of_valkey)
     cr_expect_eq(cluster_count_wrong(cluster, "key:", KEYS), 0);
 }
 
+/* Defines a test with the server under test, and a long one with Valkey. */
+#define TEST_WITH_VALKEY(name)                                                                     \
+    Test(console_peers, name)                                                                      \
+    {                                                                                              \
+        setenv("XDG_STATE_HOME", scratch_printf("%s/state", scratch_folder()), 1);                 \
+        name();                                                                                    \
+    }                                                                                              \
+    Test(console_peers, name##_valkey, LONG_TEST)                                                  \
+    {                                                                                              \
+        choose_server("valkey");                                                                   \
+        name();                                                                                    \
+    }
+
 /* MIGRATE and GETKEYSINSLOT see one database only. */
-Test(console_peers, reshard_moves_all_databases_of_valkey)
+static void reshard_moves_all_databases(void)
 {
     enum { DATABASES = 4 };
-    choose_server("valkey");
     cluster = cluster_start(2, 0, "cluster-databases %d\n", DATABASES);
     struct node *source = cluster->nodes[0], *target = cluster->nodes[1];
     for (int database = 0; database < DATABASES; database += 3) {
@@ -249,10 +261,11 @@ Test(console_peers, reshard_moves_all_databases_of_valkey)
     expect_done("-p %d check", node_port(source));
 }
 
+TEST_WITH_VALKEY(reshard_moves_all_databases)
+
 /* All keys are in database 3, and those of slot 0 at a node that doesn't own it. */
-Test(console_peers, all_databases_of_valkey_are_counted_repaired_and_shown)
+static void all_databases_are_counted_repaired_and_shown(void)
 {
-    choose_server("valkey");
     cluster = cluster_start(2, 0, "cluster-databases 4\n");
     struct node *owner = cluster->nodes[0], *other = cluster->nodes[1];
     port = node_port(owner);
@@ -281,6 +294,8 @@ Test(console_peers, all_databases_of_valkey_are_counted_repaired_and_shown)
     terminal_end(terminal);
 }
 
+TEST_WITH_VALKEY(all_databases_are_counted_repaired_and_shown)
+
 /* Sets the same keys in databases 0 and 3, with different values. */
 static void fill_two_databases(struct node *node)
 {
@@ -306,10 +321,9 @@ static void expect_two_databases(struct cluster *copy)
     }
 }
 
-Test(console_peers, all_databases_of_valkey_are_copied)
+static void all_databases_are_copied(void)
 {
     const char *folder = scratch_printf("%s/backup", scratch_folder());
-    choose_server("valkey");
     static const char config[] = "cluster-databases 4\nrepl-diskless-sync-delay 0\n";
     struct node *old = node_start(""), *one = node_start_owner("");
     struct cluster *first = cluster_start(2, 0, "%s", config);
@@ -336,3 +350,5 @@ Test(console_peers, all_databases_of_valkey_are_copied)
     node_expect(one, "500", "DBSIZE");
     node_expect(one, "3", "GET key:7");
 }
+
+TEST_WITH_VALKEY(all_databases_are_copied)

@@ -129,8 +129,9 @@ Test(console_rolling_to, valkey_is_replaced_and_returns, LONG_TEST)
     struct node *owner = cluster_owner_of_key(cluster, "key");
     node_expect(owner, "OK", "SELECT 1");
     node_expect(owner, "OK", "SET key value");
-    expect_refusal("has keys in database 1");
-    node_expect(owner, "1", "DEL key");
     node_expect(owner, "OK", "SELECT 0");
     replace_and_return("valkey", "--rdb-format valkey");
+    owner = cluster_owner_of_key(cluster, "key");
+    node_expect(owner, "OK", "SELECT 1");
+    node_expect(owner, "value", "GET key");
 }

@@ -128,3 +128,19 @@ Test(recorded, encodings)
 {
     run("tests/interop/recorded/encodings.txt");
 }
+
+Test(recorded, stream_last)
+{
+    run("tests/interop/recorded/stream_last.txt");
+}
+
+Test(recorded, cluster_databases)
+{
+    run_at(
+        node_start_owner("cluster-databases 4\n"), "tests/interop/recorded/cluster_databases.txt");
+}
+
+Test(recorded, acl_databases)
+{
+    run("tests/interop/recorded/acl_databases.txt");
+}
