@@ -1,0 +1,186 @@
+/* The table "Other servers" of the README: each test checks one row, in both directions. */
+#include "tests/support/file.h"
+#include "tests/support/scratch.h"
+#include "tests/support/slotctl.h"
+#include "tests/support/wait.h"
+#include <signal.h>
+#include <string.h>
+#include <sys/wait.h>
+
+TestSuite(versions, .init = nodes_begin, .fini = nodes_end, .timeout = 200);
+
+struct version {
+    const char *peer;   /* a folder of build/peers; NULL: redis-server */
+    bool fields_expire; /* it has HEXPIRE */
+    const char *config; /* that slotd needs */
+};
+
+static const struct version *version;
+static const char *programs[2]; /* slotd (NULL), and the other server */
+
+#define expect_done(...) cr_assert_eq(slotctl(__VA_ARGS__), 0, "%s", slotctl_output)
+
+static const char in_cluster[] = "cluster-enabled yes\ncluster-node-timeout 20000\n";
+
+static struct node *prepare(int side, const char *config)
+{
+    return node_prepare_program(programs[side], "repl-diskless-sync-delay 0\n%s%s",
+        side == 0 ? version->config : "", config);
+}
+
+static struct node *start(int side, const char *config)
+{
+    struct node *node = prepare(side, config);
+    node_launch(node);
+    return node;
+}
+
+/* Writes a small and a large key of each type, whose names begin with the prefix. */
+static void fill(struct node *node, const char *prefix)
+{
+    node_expect(node, "(nil)", "EVAL %s 1 %s %d",
+        "for _, size in ipairs({ 3, 600 }) do "
+        "  local k = KEYS[1] .. size "
+        "  redis.call('set', k .. 'string', string.rep('x', size), 'pxat', 4102444800000) "
+        "  for i = 1, size do "
+        "    redis.call('rpush', k .. 'list', i) redis.call('sadd', k .. 'set', 'm' .. i) "
+        "    redis.call('sadd', k .. 'numbers', i) redis.call('zadd', k .. 'zset', i / 4, i) "
+        "    redis.call('hset', k .. 'hash', i, i) redis.call('xadd', k .. 'stream', i, 'f', i) "
+        "  end "
+        "  redis.call('xgroup', 'create', k .. 'stream', 'group', 0) "
+        "  redis.call('xreadgroup', 'group', 'group', 'me', 'count', 2, 'streams', k .. 'stream', "
+        "'>') "
+        "  if ARGV[1] == '1' then "
+        "    redis.call('hpexpireat', k .. 'hash', 4102444800000, 'fields', 1, 2) "
+        "  end "
+        "end",
+        prefix, version->fields_expire);
+}
+
+static void expect_filled(struct node *node, const char *prefix)
+{
+    for (int size = 3; size <= 600; size += 597) {
+        const char *k = scratch_printf("%s%d", prefix, size), *last = scratch_printf("%d", size);
+        node_expect(node, last, "STRLEN %sstring", k);
+        node_expect(node, "4102444*", "PEXPIRETIME %sstring", k); /* MIGRATE sends a duration */
+        node_expect(node, last, "LINDEX %slist -1", k);
+        node_expect(node, last, "SCARD %sset", k);
+        node_expect(node, last, "SCARD %snumbers", k);
+        node_expect(node, "0.75", "ZSCORE %szset 3", k);
+        node_expect(node, last, "HGET %shash %s", k, last);
+        node_expect(node, last, "XLEN %sstream", k);
+        node_expect(node, "[2, 1-0, 2-0, [[me, 2]]]", "XPENDING %sstream group", k);
+        if (version->fields_expire)
+            node_expect(node, "[-1, 4102444800000]", "HPEXPIRETIME %shash FIELDS 2 1 2", k);
+    }
+}
+
+/* Returns the node that has loaded the append-only file of the other side. */
+static struct node *check_files(int from)
+{
+    struct node *writer = start(from, "appendonly yes\n");
+    struct node *of_rdb = prepare(!from, ""), *of_aof = prepare(!from, "appendonly yes\n");
+    fill(writer, "base");
+    node_expect(writer, "OK", "SAVE");
+    node_text(writer, "BGREWRITEAOF");
+    node_wait_aof_rewrite(writer);
+    fill(writer, "increment");
+    node_stop(writer);
+    cr_assert_eq(shell_run(20000, NULL, "cp %s %s && cp -r %s %s", node_path(writer, "dump.rdb"),
+                     node_folder(of_rdb), node_path(writer, "appendonlydir"), node_folder(of_aof)),
+        0);
+    node_launch(of_rdb);
+    expect_filled(of_rdb, "base");
+    node_stop(of_rdb);
+    node_launch(of_aof);
+    expect_filled(of_aof, "base");
+    expect_filled(of_aof, "increment");
+    return of_aof;
+}
+
+static void check_import(struct node *source, int to)
+{
+    struct node *target = start(to, in_cluster);
+    const char *output = scratch_printf("%s/import-%d.out", scratch_folder(), to);
+    int status;
+    node_expect(target, "OK", "CLUSTER ADDSLOTSRANGE 0 16383");
+    wait_until(20000, strstr(node_text(target, "CLUSTER INFO"), "cluster_state:ok") != NULL);
+    pid_t pid = slotctl_start(output,
+        scratch_printf("-p %d --yes import %s --follow", node_port(target), node_address(source)));
+    wait_until(SLOTCTL_LIMIT_MS,
+        slotctl_has_ended(pid) ||
+            (file_exists(output) && strstr(file_read(output, NULL), "following: lag")));
+    fill(source, "later");
+    kill(pid, SIGUSR1);
+    waitpid(pid, &status, 0);
+    cr_assert(WIFEXITED(status) && WEXITSTATUS(status) == 0, "%s", file_read(output, NULL));
+    expect_filled(target, "base");
+    expect_filled(target, "later");
+    node_stop(target);
+    node_stop(source);
+}
+
+/* One primary of each side, with a replica of the other side. A failover needs both votes. */
+static void check_cluster(void)
+{
+    static const char *const tags[] = { "{06S}", "{a}" };
+    static const int slots[] = { 0, 15495 };
+    struct cluster cluster = { .count = 4, .primaries = 2, .replicas = 1 };
+    struct node **nodes = cluster.nodes;
+    for (int i = 0; i < 4; i++)
+        nodes[i] = start(i == 1 || i == 2, scratch_printf("%sappendonly yes\n", in_cluster));
+    cluster_form(&cluster, CLUSTER_BY_COMMANDS);
+    for (int i = 0; i < 2; i++) {
+        fill(nodes[i], tags[i]);
+        expect_done("-p %d reshard --to %s --range %d --yes", node_port(nodes[0]),
+            node_id(nodes[!i]), slots[i]);
+        expect_filled(nodes[!i], tags[i]);
+        cluster_wait_ok(&cluster, 60000);
+    }
+    for (int i = 0; i < 2; i++) {
+        const char *streamed = scratch_printf("%sstreamed", tags[!i]);
+        fill(nodes[i], streamed);
+        expect_done("-p %d failover %d --yes", node_port(nodes[0]), node_port(nodes[i]));
+        cluster_wait_ok(&cluster, 60000);
+        expect_filled(nodes[2 + i], tags[!i]);
+        expect_filled(nodes[2 + i], streamed);
+    }
+    node_stop(nodes[3]); /* its append-only file has the other server's stream */
+    node_restart(nodes[3]);
+}
+
+/* A full synchronization. The stream of commands is part of check_cluster. */
+static void check_replication(struct node *primary, int side)
+{
+    struct node *replica =
+        start(side, scratch_printf("replicaof 127.0.0.1 %d\n", node_port(primary)));
+    wait_until(60000, node_in_sync(replica, primary));
+    expect_filled(replica, "base");
+    node_stop(replica);
+}
+
+static void check_version(const struct version *row)
+{
+    if (!server_is_slotd())
+        cr_skip_test("the server under test is not slotd");
+    version = row;
+    programs[1] = row->peer != NULL ? node_find_peer(row->peer) : "redis-server";
+    for (int side = 0; side < 2; side++) {
+        struct node *other = check_files(side);
+        check_replication(other, side);
+        check_import(other, side);
+    }
+    check_cluster();
+}
+
+#define VERSION(name, ...)                                                                         \
+    Test(versions, name, LONG_TEST)                                                                \
+    {                                                                                              \
+        check_version(&(struct version){ __VA_ARGS__ });                                           \
+    }
+
+VERSION(redis_7_0, NULL, false, "")
+VERSION(redis_8_0, "redis", true, "")
+VERSION(redis_8_6, "redis-8.6", true, "")
+VERSION(valkey_8, "valkey-8", false, "")
+VERSION(valkey_9, "valkey", true, "rdb-format valkey\n")
