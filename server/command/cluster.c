@@ -429,7 +429,7 @@ static const struct command cluster_subcommands[] = {
     ROW("set-config-epoch", cluster_admin_set_config_epoch, 3, CHANGE, "3.0.0", "O(1)",
         "Sets the configuration epoch of a new node",
         .args = ARGS(ARG("config-epoch", ARG_INTEGER))),
-    ROW("setslot", cluster_admin_setslot, -4, CHANGE, "3.0.0", "O(1)",
+    ROW("setslot", cluster_admin_setslot, -4, CHANGE | CMD_REPLICATED, "3.0.0", "O(1)",
         "Marks a slot as migrating, importing or stable, or assigns it to a node",
         .args = ARGS(ARG("slot", ARG_INTEGER), CHOICE("subcommand", 0, setslot_args))),
     ROW("shards", cluster_command_shards, 2, VIEW, "7.0.0", "O(N), N nodes",

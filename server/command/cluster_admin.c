@@ -368,8 +368,14 @@ static int cluster_admin_parse_setslot(struct call *call)
     return -1;
 }
 
+/* Valkey also sends this command to its replicas, so it can be in an append-only file, too. It is
+ * ignored there: the cluster bus tells a replica who owns a slot. */
 void cluster_admin_setslot(struct call *call)
 {
+    if (!call_from_client(call)) {
+        reply_ok(call->reply);
+        return;
+    }
     if (!call_check_cluster(call))
         return;
     unsigned slot;
