@@ -108,7 +108,7 @@ $(OUT)/obj/%.o: %.c | $(OUT)/obj/libraries
 
 -include $(shell find $(OUT)/obj -name '*.d' 2>/dev/null)
 
-# Tests. Each tests/unit/NAME.c becomes a program with the runner tests/tool/forked.c, which is linked with all objects of the
+# Tests. Each file becomes a program with the runner tests/tool/forked.c. tests/unit/NAME.c is linked with all objects of the
 # server (console_NAME.c: of the console) except main.o, and is built in every variant. Tests of real processes are linked only
 # with common/ and tests/support/. They are built once, and run with the servers of all variants, which $SERVER names.
 
@@ -145,24 +145,21 @@ $(OUT)/tests/libconsole.a: $(CONSOLE_LIB_OBJ)
 # The gold linker, where it is installed, takes half of the time for the hundreds of test programs.
 GOLD := $(shell $(CC) -fuse-ld=gold -Wl,--version >/dev/null 2>&1 && echo -fuse-ld=gold)
 
-UNIT_RUNNER = $(OUT)/obj/tests/tool/forked.o
+RUNNER = $(OUT)/obj/tests/tool/forked.o
 
-$(OUT)/tests/unit/%: $(OUT)/obj/tests/unit/%.o $(UNIT_RUNNER) $(OUT)/tests/libsupport.a $(OUT)/tests/libserver.a
+$(OUT)/tests/unit/%: $(OUT)/obj/tests/unit/%.o $(RUNNER) $(OUT)/tests/libsupport.a $(OUT)/tests/libserver.a
 	@mkdir -p $(@D)
 	$(Q)$(CC) $(LDFLAGS) $(GOLD) -o $@ $^ -lcriterion -lhiredis $(SERVER_LIBS)
 
-$(OUT)/tests/unit/console_%: $(OUT)/obj/tests/unit/console_%.o $(UNIT_RUNNER) $(OUT)/tests/libsupport.a $(OUT)/tests/libconsole.a
+$(OUT)/tests/unit/console_%: $(OUT)/obj/tests/unit/console_%.o $(RUNNER) $(OUT)/tests/libsupport.a $(OUT)/tests/libconsole.a
 	@mkdir -p $(@D)
 	$(Q)$(CC) $(LDFLAGS) $(GOLD) -o $@ $^ -lcriterion $(CONSOLE_LIBS)
 
-# Takes in tests/support/choice.c, whose functions only Criterion calls.
-CHOICE = -Wl,-u,choice_is_linked
-
 define process_test
-$(OUT_release)/tests/$(1)/%: $(OUT_release)/obj/tests/$(1)/%.o $(OUT_release)/tests/libsupport.a
+$(OUT_release)/tests/$(1)/%: $(OUT_release)/obj/tests/$(1)/%.o $(OUT_release)/obj/tests/tool/forked.o \
+		$(OUT_release)/tests/libsupport.a
 	@mkdir -p $$(@D)
-	$$(Q)$$(CC) $$(LDFLAGS) $$(GOLD) $$(CHOICE) -o $$@ $$< $(OUT_release)/tests/libsupport.a -lcriterion -lhiredis $$(LIBS_$(1)) \
-		$$(COMMON_LIBS)
+	$$(Q)$$(CC) $$(LDFLAGS) $$(GOLD) -o $$@ $$^ -lcriterion -lhiredis $$(LIBS_$(1)) $$(COMMON_LIBS)
 endef
 LIBS_console = -ljansson
 LIBS_bench = -levent_core -lutil

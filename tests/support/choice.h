@@ -10,8 +10,6 @@
 #include <criterion/types.h>
 #include <stdbool.h>
 
-/* Numbers instead of pointers: Criterion gives a test's process the options as they are in its own
- * process, where other addresses hold. */
 #define LONG_TEST .data = (void *)1
 #define SHORTENED_TEST .data = (void *)2
 

@@ -18,8 +18,8 @@ struct node;
 
 /* Every suite that starts nodes is declared with these two:
  *     TestSuite(name, .init = nodes_begin, .fini = nodes_end, .timeout = 60);
- * nodes_end ends all nodes that still run. It fails the test, with a line that begins with [LATE],
- * where a sanitizer has written a report or a node ended although the test did not ask for it. */
+ * nodes_end ends all nodes that still run. It fails the test if a sanitizer has written a report,
+ * or a node has ended although the test did not ask for it. */
 void nodes_begin(void);
 void nodes_end(void);
 

@@ -1,4 +1,4 @@
-/* Criterion runs each test in a process of its own, a child of the runner. The name of a test's
+/* Each test runs in a process of its own, a child of the runner. The name of a test's
  * folder is made of the runner's process ID, the suite and the test. So the runner can find the
  * folder when the test has ended in any way, print the logs in it, and remove it. The kernel has
  * killed the servers of the test by then (see node.c); daemons are killed here. */
@@ -156,8 +156,9 @@ static void scratch_kill_daemons(const char *folder)
         closedir(processes);
 }
 
-static void scratch_end_test(const struct criterion_test_stats *stats, bool bad)
+ReportHook(POST_FINI)(struct criterion_test_stats *stats)
 {
+    bool bad = stats->test_status == CR_STATUS_FAILED;
     char path[PATH_SIZE];
     scratch_folder_name(path, getpid(), stats->test);
     if (!file_exists(path))
@@ -167,21 +168,4 @@ static void scratch_end_test(const struct criterion_test_stats *stats, bool bad)
         scratch_print_logs(path);
     if (!bad || getenv("KEEP_SCRATCH") == NULL)
         folder_remove(path);
-}
-
-ReportHook(POST_TEST)(struct criterion_test_stats *stats)
-{
-    if (stats->test_status == CR_STATUS_SKIPPED)
-        fprintf(stderr, "[SKIP] %s::%s: %s\n", stats->test->category, stats->test->name,
-            stats->message != NULL ? stats->message : "no reason given");
-}
-
-ReportHook(POST_FINI)(struct criterion_test_stats *stats)
-{
-    scratch_end_test(stats, stats->test_status == CR_STATUS_FAILED);
-}
-
-ReportHook(TEST_CRASH)(struct criterion_test_stats *stats)
-{
-    scratch_end_test(stats, true);
 }
