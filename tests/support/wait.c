@@ -5,9 +5,11 @@
 #include <time.h>
 #include <unistd.h>
 
-/* A condition usually asks a server, which takes the server's time. So a pause is several times as
- * long as the evaluation of the condition before it. */
+/* A condition usually asks a server or starts a program, which costs CPU time. So a pause is several
+ * times as long as the evaluation of the condition before it, and grows with the time that has been
+ * waited so far. */
 enum { SHORTEST_PAUSE_MS = 10, LONGEST_PAUSE_MS = 100, PAUSE_FACTOR = 4 };
+enum { LONGEST_BACKOFF_MS = 250, BACKOFF_DIVISOR = 16 };
 static _Thread_local int64_t evaluation_start;
 
 enum { DEFAULT_LIMIT_S = 60 };
@@ -80,12 +82,20 @@ int64_t wait_deadline(int limit_ms)
 
 bool wait_pause(int64_t deadline)
 {
+    return wait_backoff(deadline, now_ms());
+}
+
+bool wait_backoff(int64_t deadline, int64_t since)
+{
     int64_t now = now_ms(), left = deadline - now, pause = (now - evaluation_start) * PAUSE_FACTOR;
     if (left <= 0)
         return false;
     pause = pause < SHORTEST_PAUSE_MS  ? SHORTEST_PAUSE_MS
             : pause > LONGEST_PAUSE_MS ? LONGEST_PAUSE_MS
                                        : pause;
+    int64_t backoff = (now - since) / BACKOFF_DIVISOR;
+    backoff = backoff < LONGEST_BACKOFF_MS ? backoff : LONGEST_BACKOFF_MS;
+    pause = pause > backoff ? pause : backoff;
     pause = pause < left ? pause : left;
     nanosleep(&(struct timespec){ .tv_nsec = pause * 1000000 }, NULL);
     evaluation_start = now_ms();

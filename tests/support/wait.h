@@ -26,14 +26,16 @@ int test_amount(int full, int least);
 int64_t wait_deadline(int limit_ms);
 /* Sleeps for some ms; returns false at once where the deadline has passed. */
 bool wait_pause(int64_t deadline);
+/* The same, but for at least 1/16 of the time since `since` (as in now_ms), up to 250 ms. */
+bool wait_backoff(int64_t deadline, int64_t since);
 
 /* Evaluates the condition again and again until it holds. Is false where it still does not at
  * the deadline. */
 #define wait_before(deadline, condition)                                                           \
     ({                                                                                             \
-        int64_t deadline_ = (deadline);                                                            \
+        int64_t deadline_ = (deadline), since_ = now_ms();                                         \
         bool holds_;                                                                               \
-        while (!(holds_ = (condition)) && wait_pause(deadline_))                                   \
+        while (!(holds_ = (condition)) && wait_backoff(deadline_, since_))                         \
             ;                                                                                      \
         holds_;                                                                                    \
     })
