@@ -31,7 +31,7 @@ static const struct at_once crossing = { "a ring of moves",
 static const struct at_once others[] = {
     { "two rebalances",
         { "slotctl rebalance --weight $B=1.2 --yes",
-            "sleep 0.05; slotctl rebalance --weight $A=1.2 --yes" },
+            "wait_for_moves; slotctl rebalance --weight $A=1.2 --yes" },
         true },
     { "slotctl and redis-cli",
         { "slotctl reshard --to $B --range 0-199 --yes",
@@ -39,7 +39,8 @@ static const struct at_once others[] = {
             "--cluster-slots 200 --cluster-yes | grep -v Moving" },
         true },
     { "a reshard and a failover of its source",
-        { "slotctl reshard --to $B --range 0-199 --yes", "sleep 0.5; slotctl failover $R --yes" },
+        { "slotctl reshard --to $B --range 0-199 --yes",
+            "wait_for_moves; slotctl failover $R --yes" },
         true },
     { "a reshard and a new primary",
         { "slotctl reshard --to $B --range 0-199 --yes",
@@ -69,6 +70,13 @@ static const char *const kinds[][2] = {
         "--cluster-slots 200 --cluster-yes | grep -v Moving" },
 };
 
+/* wait_for_moves returns when slots begin to arrive at B, or the first command has ended. */
+static const char shell_functions[] =
+    "slots_of_b() { redis-cli -p $B cluster nodes | grep myself | cut -d' ' -f9-; }; "
+    "before=$(slots_of_b); rm -f at_once.*; "
+    "wait_for_moves() { until [ \"$(slots_of_b)\" != \"$before\" ] || grep -qs ^exit at_once.0; "
+    "do sleep 0.02; done; }; ";
+
 static void set_port(const char *name, const struct node *node)
 {
     setenv(name, scratch_printf("%d", node_port(node)), 1);
@@ -78,8 +86,8 @@ static void set_port(const char *name, const struct node *node)
 static void run_at_once(struct cluster *cluster, const struct at_once *test, int hosts)
 {
     char line[4000];
-    int len = snprintf(
-        line, sizeof line, "slotctl() { '%s' -h 127.0.0.1 -p $C \"$@\"; }; ", console_path());
+    int len = snprintf(line, sizeof line, "slotctl() { '%s' -h 127.0.0.1 -p $C \"$@\"; }; %s",
+        console_path(), shell_functions);
     for (int i = 0; i < COMMANDS && test->commands[i] != NULL; i++)
         len += snprintf(line + len, sizeof line - (size_t)len,
             "(export XDG_STATE_HOME=%s/host%d; %s; echo exit $?) > at_once.%d 2>&1 & ",
