@@ -107,9 +107,9 @@ unsigned slot_set_count(const struct slot_set *set)
 
 bool slot_set_overlaps(const struct slot_set *one, const struct slot_set *other)
 {
-    unsigned both = 0;
-    for (size_t i = 0; i < SLOT_BITMAP_SIZE; i++) /* without a way out, so that it is vectorized */
-        both |= one->bits[i] & other->bits[i];
+    uint64_t both = 0;
+    for (unsigned slot = 0; slot < SLOT_COUNT; slot += 64) /* no early exit: it is vectorized */
+        both |= slot_set_word(one, slot) & slot_set_word(other, slot);
     return both != 0;
 }
 

@@ -5,9 +5,11 @@
 
 #include "common/memory.h"
 #include <criterion/criterion.h>
+#include <endian.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 enum {
     TICK = 100,           /* ms */
@@ -584,18 +586,19 @@ static bool sim_slot_has_two_writers(struct sim *sim, unsigned slot)
 
 static bool sim_has_two_writers(struct sim *sim)
 {
-    struct slot_set taken = { 0 };
+    uint64_t taken[SLOT_COUNT / 64] = { 0 }; /* by words, because this runs for every event */
     for (unsigned i = 0; i < sim->options.nodes; i++) {
         if (!sim_takes_writes(sim, i))
             continue;
         const struct slot_set *slots = &sim->nodes[i].cluster->myself->slots;
-        bool overlap = slot_set_overlaps(&taken, slots);
-        for (unsigned slot = 0; overlap && slot < SLOT_COUNT; slot++)
-            if (slot_set_has(&taken, slot) && slot_set_has(slots, slot) &&
-                sim_slot_has_two_writers(sim, slot))
-                return true;
-        for (size_t at = 0; at < SLOT_BITMAP_SIZE; at++)
-            taken.bits[at] |= slots->bits[at];
+        for (unsigned word = 0; word < SLOT_COUNT / 64; word++) {
+            uint64_t bits;
+            memcpy(&bits, slots->bits + word * 8, sizeof(bits));
+            for (uint64_t both = le64toh(taken[word] & bits); both != 0; both &= both - 1)
+                if (sim_slot_has_two_writers(sim, word * 64 + (unsigned)__builtin_ctzll(both)))
+                    return true;
+            taken[word] |= bits;
+        }
     }
     return false;
 }

@@ -16,7 +16,9 @@ static bool sim_claims_overlap(struct sim *sim, unsigned one, unsigned other)
 {
     const struct slot_set *a = &sim_cluster(sim, one)->myself->slots,
                           *b = &sim_cluster(sim, other)->myself->slots;
-    for (unsigned slot = 0; slot_set_overlaps(a, b) && slot < SLOT_COUNT; slot++)
+    if (!slot_set_overlaps(a, b))
+        return false;
+    for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
         if (slot_set_has(a, slot) && slot_set_has(b, slot) && !sim_has_sent_slot(sim, one, slot) &&
             !sim_has_sent_slot(sim, other, slot))
             return true;
