@@ -244,9 +244,9 @@ static void findings_find_claimed_twice(
     struct slot_set listed = { { 0 } };
     for (unsigned s = 0; model->disputed > 0 && s < SLOT_COUNT; s++) {
         int second = model->slots[s].second_owner, owner = model->slots[s].owner;
-        struct slot_set set = { { 0 } };
         if (second == MODEL_NOBODY || slot_set_has(&listed, s))
             continue;
+        struct slot_set set = { { 0 } };
         for (unsigned t = s; t < SLOT_COUNT; t++) {
             if (model->slots[t].second_owner == second && model->slots[t].owner == owner) {
                 slot_set_add(&set, t);
