@@ -1,6 +1,7 @@
 #include "tests/support/whole_store.h"
 
 #include "common/number.h"
+#include <criterion/criterion.h>
 
 void whole_store_set(struct store *store, unsigned database, struct entry *entry)
 {
@@ -25,7 +26,7 @@ void whole_store_set_text(
 void whole_store_clear(struct store *store)
 {
     for (unsigned d = 0; d < store_databases(store); d++) {
-        for (unsigned s = 0; s < SLOT_COUNT && store_key_count(store, d) > 0; s++) {
+        for (unsigned s = 0; (s = store_next_filled(store, d, s)) < SLOT_COUNT; s++) {
             struct slot *slot = store_slot(store, d, s);
             slot_lock_acquire(&slot->lock);
             struct table table = store_take_table(store, slot);
@@ -40,12 +41,14 @@ struct entry_visit {
     struct store *other; /* the store to copy to, or to compare with */
     unsigned database;
     size_t differences;
+    int64_t visited; /* entries of this database */
 };
 
 static void whole_store_copy_entry(void *arg, table_cell *cell)
 {
     struct entry_visit *visit = arg;
     const struct entry *entry = table_cell_entry(cell);
+    visit->visited++;
     whole_store_set(
         visit->other, visit->database, entry_copy(entry, entry_key(entry), entry_expiry(entry)));
 }
@@ -54,6 +57,7 @@ static void whole_store_compare_entry(void *arg, table_cell *cell)
 {
     struct entry_visit *visit = arg;
     const struct entry *entry = table_cell_entry(cell);
+    visit->visited++;
     struct bytes key = entry_key(entry);
     char a[NUMBER_TEXT_MAX], b[NUMBER_TEXT_MAX];
     struct slot *slot = store_slot(visit->other, visit->database, slot_of_key(key));
@@ -66,9 +70,13 @@ static void whole_store_compare_entry(void *arg, table_cell *cell)
 static void whole_store_visit(
     struct store *store, table_visit_fn *function, struct entry_visit *visit)
 {
-    for (visit->database = 0; visit->database < store_databases(store); visit->database++)
-        for (unsigned s = 0; s < SLOT_COUNT && store_key_count(store, visit->database) > 0; s++)
-            table_scan(&store_slot(store, visit->database, s)->table, 0, SIZE_MAX, function, visit);
+    for (unsigned d = 0; d < store_databases(store); d++) {
+        visit->database = d;
+        visit->visited = 0;
+        for (unsigned s = 0; (s = store_next_filled(store, d, s)) < SLOT_COUNT; s++)
+            table_scan(&store_slot(store, d, s)->table, 0, SIZE_MAX, function, visit);
+        cr_assert_eq(visit->visited, store_key_count(store, d), "a slot with keys was skipped");
+    }
 }
 
 void whole_store_copy(struct store *from, struct store *to)
