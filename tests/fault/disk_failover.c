@@ -94,4 +94,5 @@ Test(disk_failover, replica_takes_over_when_saves_fail)
     wait_until(10000, strcmp(node_text(replica, "SET {06S} 1"), "OK") == 0);
     wait_until(10000, node_has_role(broken, "slave"));
     cluster_wait_ok(cluster, 20000);
+    node_kill(broken); /* it would refuse SIGTERM, because it can't save */
 }

@@ -315,7 +315,7 @@ Test(psync_replica, unknown_command_stops_replication)
         cr_expect(node_log_has(replica, "NOSUCHC"));
         cr_expect_eq(
             node_info_number(replica, "slave_repl_offset"), 100 + (int)strlen(SELECT_0 SET_K("1")));
-        cr_expect_not(fake_primary_accept(fake, 2500), "it should not try again by itself");
+        assert_for(2500, !fake_primary_accept(fake, 10)); /* it must not try again by itself */
         /* After REPLICAOF it continues where it stopped. */
         node_expect(replica, "OK", "REPLICAOF 127.0.0.1 %d", fake->port);
         cr_expect_str_eq(fake_primary_handshake(fake),
