@@ -523,15 +523,31 @@ bool node_in_sync(struct node *replica, struct node *primary)
            info_number(here, "slave_repl_offset") >= info_number(there, "master_repl_offset");
 }
 
+/* Sends batches of SET until the process is killed. */
+static void node_run_load(int port, const char *key)
+{
+    enum { BATCH = 400, PAUSE_US = 20000 };
+    const char *mark = strstr(key, "__rand_int__");
+    struct client *client = client_open(port);
+    for (;; usleep(PAUSE_US)) {
+        for (int i = 0; i < BATCH; i++) {
+            char name[256];
+            if (mark != NULL)
+                snprintf(name, sizeof(name), "%.*s%ld", (int)(mark - key), key, random() % 1000000);
+            client_queue(client, "SET %s 1", mark != NULL ? name : key);
+        }
+        for (int i = 0; i < BATCH; i++)
+            freeReplyObject(client_next_reply(client));
+    }
+}
+
 pid_t node_start_load(struct node *node, const char *key)
 {
     pid_t load = fork();
+    cr_assert(load >= 0, "fork: %s", strerror(errno));
     if (load == 0) {
-        dup2(open("/dev/null", O_WRONLY), STDOUT_FILENO); /* it prints its rate all the time */
-        execlp("redis-benchmark", "redis-benchmark", "-q", "-l", "-p",
-            scratch_printf("%d", node_port(node)), "-P", "16", "-r", "1000000", "SET", key, "1",
-            NULL);
-        _exit(127);
+        prctl(PR_SET_PDEATHSIG, SIGKILL);
+        node_run_load(node->port, key);
     }
     return load;
 }

@@ -124,7 +124,8 @@ bool node_in_sync(struct node *replica, struct node *primary);
  * error. */
 bool node_same_data(struct node *a, struct node *b);
 
-/* redis-benchmark sets this key at its node, as often as it can, until it is ended. */
+/* Starts a process that sets this key at its node up to 20,000 times per second, until it is ended.
+ * If the key ends with __rand_int__, that is replaced with a random number each time. */
 pid_t node_start_load(struct node *node, const char *key);
 void node_end_load(pid_t load);
 

@@ -141,7 +141,7 @@ static struct writer *writer_start_threads(
     struct writer_options *set = &writer->options;
     set->threads = set->threads > 0 ? set->threads : 2;
     set->keys = set->keys > 0 ? set->keys : 1000;
-    set->pause_us = set->pause_us > 0 ? set->pause_us : 200;
+    set->pause_us = set->pause_us > 0 ? set->pause_us : 1000;
     if (set->slot_max == 0)
         set->slot_max = SLOT_COUNT - 1;
     cr_assert_leq(set->threads, THREADS_MAX);

@@ -14,7 +14,7 @@ struct writer_options {
     const char *tag;   /* all keys have this {tag}, and so one slot; NULL: they have none */
     unsigned slot_min; /* only keys of the slots from slot_min to slot_max; both 0: all slots */
     unsigned slot_max;
-    int pause_us; /* of a thread between two writes; 0: 200 */
+    int pause_us; /* of a thread between two writes; 0: 1000 */
     /* Every fourth write is made by this script, which sets KEYS[1] to ARGV[1]; NULL: none. */
     const char *script;
     int reply_ms; /* without a reply for so long, a connection is broken; 0: 1000 */
