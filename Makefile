@@ -240,16 +240,16 @@ test: deps ## install what is missing, build, run all tests but the long ones; e
 		-g fuzz $(call FUZZ_RUNS,$(OUT)) \
 		-g sources tests/tool/check-layers tests/tool/check-names tests/tool/command-table
 
-# The thread sanitizer runs only unit tests that can start threads; slotctl has none. Valgrind runs the others, because under it
-# only one thread runs at a time.
+# The thread sanitizer runs only unit tests that can start threads; slotctl has none.
 UNIT_release = $(patsubst tests/unit/%.c,$(OUT_release)/tests/unit/%,$(UNIT_SRC))
 UNIT_asan = $(patsubst $(OUT_release)/%,$(OUT_asan)/%,$(UNIT_release))
 UNIT_console = $(filter $(OUT_release)/tests/unit/console_%,$(UNIT_release))
 UNIT_server = $(filter-out $(UNIT_console),$(UNIT_release))
 UNIT_tsan = $$(grep -l pthread_create $(UNIT_server) | sed 's,^$(OUT_release)/,$(OUT_tsan)/,')
-# These simulate clusters for minutes under valgrind; cluster_simulation runs the same code.
-UNIT_simulations = $(addprefix %/,cluster_command_slots cluster_state crossing_moves)
-UNIT_valgrind = $$(grep -L pthread_create $(filter-out $(UNIT_simulations),$(UNIT_server))) $(UNIT_console)
+# What valgrind adds to the address sanitizer is the use of uninitialized memory, at ten times the cost. `make check` uses it for
+# the code that parses or encodes bytes; `make valgrind` for all.
+UNIT_valgrind = $(addprefix $(OUT_release)/tests/unit/,address aof_manifest buffer console_client console_recording entry intset \
+	listpack message number rdb_file rdb_payload rdb_read rdb_value rdb_write reply resp saved_state stream topology words ziplist)
 
 VALGRIND = valgrind -q --vgdb=no --read-inline-info=no \
 	--suppressions=$(CURDIR)/tests/tool/valgrind.supp \
@@ -266,7 +266,7 @@ check: deps ## run the long tests, and most others with sanitizers and valgrind
 	$(BUILT) VARIANT=tsan $(OUT_tsan)/slotd $(UNIT_tsan)
 	$(RUN) \
 		-g asan-dashboard -s -e CONSOLE=$(OUT_asan)/slotctl -e TEST_SLOWNESS=2 $(DASHBOARD_BIN) \
-		-g long -s -e TESTS=long $(filter-out %/tui_sizes,$(CONSOLE_BIN)) $(INTEROP_BIN) $(INTEGRATION_BIN) $(FAULT_BIN) $(UNIT_release) \
+		-g long -s -e TESTS=long $(filter-out $(DASHBOARD_BIN),$(CONSOLE_BIN)) $(INTEROP_BIN) $(INTEGRATION_BIN) $(FAULT_BIN) $(UNIT_release) \
 		-g tsan-integration -s -e TESTS=quick -e SERVER=$(OUT_tsan)/slotd -e TEST_SLOWNESS=4 $(INTEGRATION_BIN) \
 		-g asan-integration -s -e TESTS=quick -e SERVER=$(OUT_asan)/slotd -e TEST_SLOWNESS=2 $(INTEGRATION_BIN) $(FAULT_BIN) \
 		-g valgrind-unit -e TESTS=quick -e TEST_SLOWNESS=20 -w "$(VALGRIND)" $(UNIT_valgrind) \
