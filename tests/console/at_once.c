@@ -44,7 +44,7 @@ static const struct at_once others[] = {
         true },
     { "a reshard and a new primary",
         { "slotctl reshard --to $B --range 0-199 --yes",
-            "slotctl add 127.0.0.1:$NEW --yes && slotctl rebalance --yes" },
+            "slotctl add 127.0.0.1:$NEW --yes && slotctl rebalance --weight $NEW=0.2 --yes" },
         true },
     { "a reshard to a node that is removed",
         { "slotctl reshard --to $B --range 0-199 --yes",

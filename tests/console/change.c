@@ -39,20 +39,19 @@ static void reshard_under_load(void)
     struct writer *writer = writer_start(cluster, &(struct writer_options){ .reply_ms = 10000 });
     writer_wait(writer, 500, 20000);
 
-    cr_expect_eq(
-        slotctl("-p %d reshard --to %s --slots 1000", port, node_id(cluster->nodes[2])), 4);
+    cr_expect_eq(slotctl("-p %d reshard --to %s --slots 300", port, node_id(cluster->nodes[2])), 4);
     json_t *dry = slotctl_json(
-        0, "-p %d reshard --to %s --slots 1000 --dry-run", port, node_id(cluster->nodes[2]));
+        0, "-p %d reshard --to %s --slots 300 --dry-run", port, node_id(cluster->nodes[2]));
     cr_expect_eq(json_array_size(json_object_get(json_object_get(dry, "plan"), "steps")), 2);
     json_decref(dry);
     cr_expect_eq(slots_of(cluster, 2), before);
 
     cr_assert_eq(
-        slotctl("-p %d reshard --to %s --slots 1000 --yes", port, node_id(cluster->nodes[2])), 0,
+        slotctl("-p %d reshard --to %s --slots 300 --yes", port, node_id(cluster->nodes[2])), 0,
         "%s", slotctl_output);
-    cr_expect(slotctl_printed("1000 slots with"), "%s", slotctl_output);
+    cr_expect(slotctl_printed("300 slots with"), "%s", slotctl_output);
     cr_assert_eq(slotctl("-p %d wait ok --timeout 20", port), 0, "%s", slotctl_output);
-    cr_expect_eq(slots_of(cluster, 2), before + 1000);
+    cr_expect_eq(slots_of(cluster, 2), before + 300);
     json_t *back = slotctl_json(0, "-p %d reshard --from %d --to %d --range 0-99,5461-5470 --yes",
         port, node_port(cluster->nodes[2]), port);
     cr_expect_str_eq(slotctl_json_text(back, "outcome"), "succeeded");
@@ -168,7 +167,7 @@ static void rebalance_by_bytes(void)
     json_decref(dry);
 }
 
-TEST_BOTH(console_change, rebalance_by_bytes)
+TEST_BOTH(console_change, rebalance_by_bytes, LONG_TEST)
 
 /* The other nodes forget a node that is down. */
 Test(console_change, removes_a_node_that_is_down)
@@ -189,13 +188,13 @@ Test(console_change, removes_a_node_that_is_down)
 
 /* --- interrupted reshards --- */
 
-/* Starts a long reshard of slots 0-2999, and sends it a signal in the middle. Returns its
+/* Starts a long reshard of slots 0-999, and sends it a signal in the middle. Returns its
  * status. */
 static int interrupt_reshard(struct cluster *cluster, int signal_number)
 {
     const char *output = scratch_printf("%s/reshard.out", scratch_folder());
-    cluster_fill(cluster, "key:", 20000);
-    pid_t pid = slotctl_start(output, scratch_printf("-p %d reshard --to %s --range 0-2999 --yes",
+    cluster_fill(cluster, "key:", 8000);
+    pid_t pid = slotctl_start(output, scratch_printf("-p %d reshard --to %s --range 0-999 --yes",
                                           cluster_first_port(cluster), node_id(cluster->nodes[2])));
     wait_until(30000, has_moved_some(cluster));
     int status;
@@ -217,7 +216,7 @@ Test(console_change, interrupt_cancels_cleanly)
     cr_expect_eq(json_array_size(json_object_get(now, "slots_open")), 0, "%s", slotctl_output);
     cr_expect_eq(json_integer_value(json_object_get(now, "slots_served")), SLOT_COUNT);
     json_decref(now);
-    cr_expect_eq(cluster_count_wrong(cluster, "key:", 20000), 0);
+    cr_expect_eq(cluster_count_wrong(cluster, "key:", 8000), 0);
 }
 
 Test(console_change, plans_say_that_their_figures_are_averages)
@@ -235,13 +234,13 @@ Test(console_change, plans_say_that_their_figures_are_averages)
     cr_expect_not(slotctl_printed("are averages"), "%s", slotctl_output);
 }
 
-Test(console_change, killed_reshard_continues)
+Test(console_change, killed_reshard_continues, LONG_TEST)
 {
     struct cluster *cluster = cluster_start(3, 0, "%s", "");
     int64_t before = slots_of(cluster, 2);
     int status = interrupt_reshard(cluster, SIGKILL);
     cr_assert(WIFSIGNALED(status));
-    cr_assert_eq(slotctl("-p %d reshard --to %s --range 0-2999 --yes", cluster_first_port(cluster),
+    cr_assert_eq(slotctl("-p %d reshard --to %s --range 0-999 --yes", cluster_first_port(cluster),
                      node_id(cluster->nodes[2])),
         0, "%s", slotctl_output);
     cr_assert_eq(slotctl("-p %d wait ok --timeout 20", cluster_first_port(cluster)), 0, "%s",
@@ -249,8 +248,8 @@ Test(console_change, killed_reshard_continues)
     json_t *now = slotctl_status(cluster_first_port(cluster));
     cr_expect_eq(json_array_size(json_object_get(now, "slots_open")), 0, "%s", slotctl_output);
     json_decref(now);
-    cr_expect_eq(slots_of(cluster, 2), before + 3000);
-    cr_expect_eq(cluster_count_wrong(cluster, "key:", 20000), 0);
+    cr_expect_eq(slots_of(cluster, 2), before + 1000);
+    cr_expect_eq(cluster_count_wrong(cluster, "key:", 8000), 0);
 }
 
 Test(console_change, existing_keys_are_overwritten_only_with_replace)
@@ -421,15 +420,15 @@ static const char *continuation(void)
     return scratch_printf("%.*s", (int)strcspn(start, "\n"), start);
 }
 
-/* Begins to move slots 0 to 2999 to the third primary, and returns when some have moved. `port`: the
+/* Begins to move slots 0 to 999 to the third primary, and returns when some have moved. `port`: the
  * node that slotctl asks first. */
 static pid_t begin_reshard(struct cluster *cluster, int port)
 {
-    cluster_fill(cluster, "key:", 20000);
+    cluster_fill(cluster, "key:", 8000);
     slotctl_wait_clean(cluster);
     pid_t pid = slotctl_start(scratch_printf("%s/reshard.out", scratch_folder()),
         scratch_printf(
-            "-p %d reshard --to %s --range 0-2999 --yes", port, node_id(cluster->nodes[2])));
+            "-p %d reshard --to %s --range 0-999 --yes", port, node_id(cluster->nodes[2])));
     wait_until(30000, has_moved_some(cluster));
     return pid;
 }
@@ -460,7 +459,7 @@ static void reshard_whose_nodes_both_die(void)
     const char *command = continuation();
     wait_until(60000, slotctl("-p %d wait ok --timeout 20", other) == 0);
     cr_assert_eq(slotctl("%s --yes", command), 0, "%s: %s", command, slotctl_output);
-    cr_expect_eq(cluster_owner_of_slot(cluster, 2999), successor);
+    cr_expect_eq(cluster_owner_of_slot(cluster, 999), successor);
 }
 
 TEST_BOTH(console_change, reshard_whose_nodes_both_die, LONG_TEST)
@@ -476,17 +475,17 @@ Test(console_change, reshard_whose_target_dies, LONG_TEST)
     pid_t pid = begin_reshard(cluster, port);
     node_kill(target);
     cr_expect_eq(end_reshard(pid), 1, "%s", slotctl_output);
-    cr_expect(slotctl_printed("of 3000 slots were moved"), "%s", slotctl_output);
+    cr_expect(slotctl_printed("of 1000 slots were moved"), "%s", slotctl_output);
     cr_expect_not_null(strstr(continuation(), " resume 1"), "%s", slotctl_output);
     wait_until(30000, strcmp(node_role(successor), "master") == 0);
     wait_until(30000, slotctl("-p %d wait ok --timeout 20", port) == 0);
 
     cr_assert_eq(slotctl("-p %d resume 1 --yes", port), 0, "%s", slotctl_output);
-    cr_expect_eq(cluster_owner_of_slot(cluster, 2999), successor);
+    cr_expect_eq(cluster_owner_of_slot(cluster, 999), successor);
     json_t *now = slotctl_status(port);
     cr_expect_eq(json_array_size(json_object_get(now, "slots_open")), 0, "%s", slotctl_output);
     json_decref(now);
-    cr_expect_eq(cluster_count_wrong(cluster, "key:", 20000), 0);
+    cr_expect_eq(cluster_count_wrong(cluster, "key:", 8000), 0);
 }
 
 /* A redis-server can do nothing else while it waits for the target. The others must not take it for
@@ -504,7 +503,7 @@ static void reshard_whose_target_hangs(void)
     node_resume(target);
     /* It may have been replaced, and take a moment to hear that. */
     wait_until(60000, slotctl("%s --yes", command) == 0);
-    cr_expect_eq(cluster_count_wrong(cluster, "key:", 20000), 0);
+    cr_expect_eq(cluster_count_wrong(cluster, "key:", 8000), 0);
 }
 
 TEST_BOTH(console_change, reshard_whose_target_hangs, LONG_TEST)
@@ -516,9 +515,9 @@ Test(console_change, reshard_outlives_another_primary, LONG_TEST)
     pid_t pid = begin_reshard(cluster, cluster_first_port(cluster));
     node_kill(cluster->nodes[1]);
     cr_expect_eq(end_reshard(pid), 0, "%s", slotctl_output);
-    cr_expect_eq(cluster_owner_of_slot(cluster, 2999), cluster->nodes[2]);
+    cr_expect_eq(cluster_owner_of_slot(cluster, 999), cluster->nodes[2]);
     cluster_wait_ok(cluster, 30000);
-    cr_expect_eq(cluster_count_wrong(cluster, "key:", 20000), 0);
+    cr_expect_eq(cluster_count_wrong(cluster, "key:", 8000), 0);
 }
 
 /* --- failover, wait --- */

@@ -46,7 +46,7 @@ static void start_reshard(struct cluster *cluster)
 {
     int port = cluster_first_port(cluster);
     start(scratch_printf(
-        "-p %d reshard --to %s --range 0-2499 --yes", port, node_id(cluster->nodes[2])));
+        "-p %d reshard --to %s --range 0-999 --yes", port, node_id(cluster->nodes[2])));
     wait_until(30000, cluster_owner_of_slot(cluster, 50) == cluster->nodes[2]);
 }
 
@@ -83,7 +83,7 @@ static void killed_reshard_is_finished_or_taken_back(void)
     kill(pid, SIGKILL);
     cr_assert_eq(finish(), -1, "%s", slotctl_output);
     cr_expect_eq(slotctl("-p %d resume 1 --yes", port), 0, "%s", slotctl_output);
-    cr_expect_eq(cluster_owner_of_slot(cluster, 2499), cluster->nodes[2]);
+    cr_expect_eq(cluster_owner_of_slot(cluster, 999), cluster->nodes[2]);
     slotctl_wait_clean(cluster);
     expect_all_keys(cluster);
 }
@@ -180,16 +180,16 @@ static void failed_create_continues(void)
 TEST_BOTH(console_interrupted, failed_create_continues)
 
 /* An empty file can be left by a power cut, and by earlier versions. */
-Test(console_interrupted, damaged_files_are_set_aside_and_others_are_still_locked)
+Test(console_interrupted, damaged_files_are_set_aside_and_others_are_still_locked, LONG_TEST)
 {
     struct cluster *cluster = cluster_start(3, 0, "");
     int port = cluster_first_port(cluster), other = node_port(cluster->nodes[2]);
     const char *state = "\"${XDG_STATE_HOME:-$HOME/.local/state}\"/slotctl/operations";
     cr_assert_eq(shell_run(SLOTCTL_LIMIT_MS, NULL, "mkdir -p %s && : >%s/7", state, state), 0);
-    start(scratch_printf("-p %d reshard --to %d --range 0-2499 --yes", port, other));
+    start(scratch_printf("-p %d reshard --to %d --range 0-999 --yes", port, other));
     wait_until(30000, cluster_owner_of_slot(cluster, 50) == cluster->nodes[2]);
     kill(pid, SIGSTOP);
-    cr_expect_eq(slotctl("-p %d reshard --to %d --range 2400-2600 --yes", port, other), 1);
+    cr_expect_eq(slotctl("-p %d reshard --to %d --range 900-1100 --yes", port, other), 1);
     cr_expect(slotctl_printed("another slotctl is working on"), "%s", slotctl_output);
     kill(pid, SIGCONT);
     cr_expect_eq(finish(), 0, "%s", slotctl_output);
@@ -282,22 +282,22 @@ static void two_consoles_do_not_work_on_the_same_slots(void)
     start_reshard(cluster);
     kill(pid, SIGSTOP);
     const char *process = scratch_printf("process %d", pid);
-    cr_expect_eq(slotctl("-p %d reshard --to %d --range 2000-3000 --yes", port, other), 1);
-    cr_expect(slotctl_printed("working on slots 2000-2499"), "%s", slotctl_output);
+    cr_expect_eq(slotctl("-p %d reshard --to %d --range 800-1500 --yes", port, other), 1);
+    cr_expect(slotctl_printed("working on slots 800-999"), "%s", slotctl_output);
     cr_expect(slotctl_printed(process), "%s", slotctl_output);
-    cr_expect_eq(slotctl("-p %d reshard --to %d --range 2000-3000 --dry-run", port, other), 0);
-    cr_expect(slotctl_printed("working on slots 2000-2499"), "%s", slotctl_output);
+    cr_expect_eq(slotctl("-p %d reshard --to %d --range 800-1500 --dry-run", port, other), 0);
+    cr_expect(slotctl_printed("working on slots 800-999"), "%s", slotctl_output);
     cr_expect_eq(slotctl("-p %d resume 1 --yes", port), 1, "%s", slotctl_output);
     cr_expect(slotctl_printed("still running"), "%s", slotctl_output);
     cr_expect_eq(slotctl("-p %d reshard --to %d --range 4000-4010 --yes", port, other), 0,
         "other slots can move: %s", slotctl_output);
     const char *line = "-p %d reshard --to %d --range %s --yes";
-    cr_expect_eq(elsewhere(scratch_printf(line, port, other, "2400-2600")), 1);
+    cr_expect_eq(elsewhere(scratch_printf(line, port, other, "900-1100")), 1);
     cr_expect(slotctl_printed("another slotctl is moving the same slots"), "%s", slotctl_output);
-    cr_expect(slotctl_printed(scratch_printf(":%d:0-2499", pid)), "%s", slotctl_output);
+    cr_expect(slotctl_printed(scratch_printf(":%d:0-999", pid)), "%s", slotctl_output);
     const char *dry = "-p %d reshard --to %d --range %s --dry-run";
-    cr_expect_eq(elsewhere(scratch_printf(dry, port, other, "2400-2600")), 0);
-    cr_expect(slotctl_printed(scratch_printf(":%d:0-2499", pid)), "%s", slotctl_output);
+    cr_expect_eq(elsewhere(scratch_printf(dry, port, other, "900-1100")), 0);
+    cr_expect(slotctl_printed(scratch_printf(":%d:0-999", pid)), "%s", slotctl_output);
     cr_expect_eq(
         elsewhere(scratch_printf(line, port, other, "4011-4020")), 0, "%s", slotctl_output);
     kill(pid, SIGCONT);

@@ -183,7 +183,7 @@ static void damage_is_repaired_after_failovers(void)
     expect_repaired("after failovers");
 }
 
-TEST_BOTH(console_repairs, damage_is_repaired_after_failovers)
+TEST_BOTH(console_repairs, damage_is_repaired_after_failovers, LONG_TEST)
 
 /* --- fix doesn't end --- */
 

@@ -1,4 +1,5 @@
 /* What a node has just got from an operation is there, too, when its replica has taken over. */
+#include "common/slot.h"
 #include "tests/support/expect_finding.h"
 #include "tests/support/file.h"
 #include "tests/support/scratch.h"
@@ -31,22 +32,25 @@ static char *random_text(size_t len)
  * dead. The values are larger than what the kernel keeps for the replica. */
 static void moved_keys_outlive_the_target(void)
 {
-    enum { KEYS = 600, VALUE = 100000 };
+    enum { SLOTS = 300, KEYS = 200, VALUE = 100000 };
     struct cluster *cluster = cluster_start(3, 1, "cluster-replica-validity-factor 0\n");
     struct node *target = cluster->nodes[1], *replica = cluster_replica_of(cluster, target);
     const char *output = scratch_printf("%s/reshard", scratch_folder());
     int port = cluster_first_port(cluster), status = 0;
     char *value = random_text(VALUE);
-    for (int i = 0; i < KEYS; i++) {
+    for (int i = 0, made = 0; made < KEYS; i++) {
         const char *key = scratch_printf("key:%d", i);
-        node_expect(cluster_owner_of_key(cluster, key), "OK", "SET %s %s", key, value);
+        if (slot_of_key(bytes_of(key)) < SLOTS) {
+            node_expect(cluster->nodes[0], "OK", "SET %s %s", key, value);
+            made++;
+        }
     }
     free(value);
     slotctl_wait_clean(cluster);
     node_pause(replica);
     pid_t pid =
-        slotctl_start(output, scratch_printf("-p %d --yes reshard --from %d --to %d --slots 5000",
-                                  port, port, node_port(target)));
+        slotctl_start(output, scratch_printf("-p %d --yes reshard --from %d --to %d --slots %d",
+                                  port, port, node_port(target), SLOTS));
     wait_until(30000, slotctl_has_ended(pid) || has_text(output, "until a replica of"));
     node_kill(target);
     node_resume(replica);
@@ -57,7 +61,7 @@ static void moved_keys_outlive_the_target(void)
     cr_expect_eq(cluster_count_keys(cluster), KEYS);
 
     cr_expect_eq(slotctl("-p %d --yes resume 1", port), 0, "%s", slotctl_output);
-    cr_expect_eq(cluster_owner_of_slot(cluster, 4999), replica);
+    cr_expect_eq(cluster_owner_of_slot(cluster, SLOTS - 1), replica);
     cr_expect_eq(cluster_count_keys(cluster), KEYS);
 }
 

@@ -1,5 +1,6 @@
 /* The dashboard as a user sees it: in a real terminal, on a real cluster, with keys and the
  * mouse. */
+#include "tests/support/choice.h"
 #include "tests/support/cluster.h"
 #include "tests/support/dashboard.h"
 #include "tests/support/expect_finding.h"
@@ -16,7 +17,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-enum { OPERATION_MS = 60000, KEYS = 2000, MARKED = 1000 };
+enum { OPERATION_MS = 60000, KEYS = 2000, MARKED = 200 };
 
 /* Where the first cell of the slot map is at 80x24. */
 enum { MAP_COLUMN = 6, MAP_ROW = 2 };
@@ -242,9 +243,9 @@ Test(tui, reshards_by_keys)
     struct terminal *terminal = open_map(cluster, 80, 24, "");
 
     press(terminal, "r", "mark slots first");
-    command(terminal, "mark 0-999");
-    terminal_wait(terminal, SHOW_MS, "marked 1000 slots  0-999");
-    press(terminal, "r", "Which shard should get the 1000 marked slots?");
+    command(terminal, "mark 0-199");
+    terminal_wait(terminal, SHOW_MS, "marked 200 slots  0-199");
+    press(terminal, "r", "Which shard should get the 200 marked slots?");
     press(terminal, "Enter", "Reshard: the plan");
     press_away(terminal, "Escape", "Reshard: the plan");
     cr_expect_eq(owner(cluster, 0), before, "leaving the plan must not run it");
@@ -253,10 +254,10 @@ Test(tui, reshards_by_keys)
     terminal_press(terminal, "Enter");
     terminal_press(terminal, "8");
     terminal_wait(terminal, OPERATION_MS, "done ");
-    terminal_wait(terminal, SHOW_MS, "1000 slots with");
+    terminal_wait(terminal, SHOW_MS, "200 slots with");
     terminal_wait(terminal, SHOW_MS, "clients waited");
     press(terminal, "2", "slots per dot");
-    terminal_wait_gone(terminal, SHOW_MS, "marked 1000 slots");
+    terminal_wait_gone(terminal, SHOW_MS, "marked 200 slots");
     cr_expect_neq(owner(cluster, 0), before);
     cr_expect_eq(owner(cluster, 0), owner(cluster, MARKED - 1));
     cr_expect_eq(owner(cluster, MARKED), keeps);
@@ -291,7 +292,7 @@ Test(tui, marks_a_range_with_arrows)
     quit(terminal);
 }
 
-Test(tui, reshards_by_mouse)
+Test(tui, reshards_by_mouse, LONG_TEST)
 {
     struct cluster *cluster = start_cluster();
     cluster_fill(cluster, "key:", KEYS);

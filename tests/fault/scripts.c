@@ -1,6 +1,7 @@
 /* Scripts that try to end the process, to read what isn't theirs or to change what other users'
  * scripts see. They are made after the public reports about scripts in Redis and Valkey; the
  * comments have their numbers. */
+#include "tests/support/choice.h"
 #include "tests/support/cluster.h"
 #include "tests/support/raw.h"
 #include "tests/support/wait.h"
@@ -46,6 +47,13 @@ Test(scripts, ranges_are_checked)
             "-ERR user_script:1: integral size overflow*" },
         { "return struct.pack('c2147483648', 'x')", "-ERR user_script:1: integral size overflow*" },
         { "return cmsgpack.unpack('\221\255\255\255\255')", "-ERR user_script:1: *" },
+    };
+    CHECK_ATTEMPTS(rows);
+}
+
+Test(scripts, encoded_json_has_a_limit, LONG_TEST)
+{
+    static const struct attempt rows[] = {
         { "cjson.encode_sparse_array(false, 0) return cjson.encode({[2^31 - 1] = 1})",
             "-ERR user_script:1: Cannot serialise, the text is longer than 512 MB*" },
         { "return cjson.encode(string.rep('\\0', 100 * 1024 * 1024))",

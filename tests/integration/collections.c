@@ -257,13 +257,13 @@ enum { PER_COMMAND = 100 }; /* how many members a command adds */
 
 static int member_count(void)
 {
-    return test_amount(300000, 100000) / PER_COMMAND * PER_COMMAND;
+    return test_amount(300000, (int)(100000 / test_slowness())) / PER_COMMAND * PER_COMMAND;
 }
 
-static void fill_large(struct client *client, const char *command)
+static void fill_members(struct client *client, const char *command, int total)
 {
     enum { AHEAD = 50 };
-    int queued = 0, total = member_count();
+    int queued = 0;
     const char *format = command[0] == 'H'   ? " field:%d value:%d"
                          : command[0] == 'Z' ? " %d member:%d"
                                              : " member:%d";
@@ -280,6 +280,11 @@ static void fill_large(struct client *client, const char *command)
         client_expect_success(client, queued);
         queued = 0;
     }
+}
+
+static void fill_large(struct client *client, const char *command)
+{
+    fill_members(client, command, member_count());
 }
 
 /* The longest time in ms that a command took, while the condition was true. */
@@ -341,6 +346,7 @@ Test(collections, snapshot_of_large_collections_delays_no_client, SHORTENED_TEST
 /* All ways to delete a large value free it in the background. */
 Test(collections, large_values_are_freed_in_the_background)
 {
+    enum { LARGE = 40000 };
     static const char *const steps[][2] = { { "HSET {x}a", "DEL {x}a" },
         { "SADD {x}a", "SET {x}a v" }, { "ZADD {x}a", "RENAME {x}b {x}a" },
         { "HSET {x}a", "FLUSHALL ASYNC" }, { "RPUSH {x}a", "PEXPIRE {x}a -1" },
@@ -349,7 +355,7 @@ Test(collections, large_values_are_freed_in_the_background)
     int64_t freed = 0;
     for (size_t i = 0; i < sizeof(steps) / sizeof(*steps); i++) {
         const char *fill = steps[i][0], *away = steps[i][1];
-        fill_large(node_client(node), fill);
+        fill_members(node_client(node), fill, LARGE);
         node_expect(node, "OK", "SET {x}b v");
         client_text(node_client(node), away);
         wait_until(10000, node_info_number(node, "lazyfree_pending_objects") == 0);
@@ -359,8 +365,8 @@ Test(collections, large_values_are_freed_in_the_background)
         freed = now;
         node_text(node, "FLUSHALL");
     }
-    fill_large(node_client(node), "SADD {x}a");
-    fill_large(node_client(node), "SADD {x}b");
+    fill_members(node_client(node), "SADD {x}a", LARGE);
+    fill_members(node_client(node), "SADD {x}b", LARGE);
     node_expect(node, "2", "UNLINK {x}a {x}b");
     cr_expect_eq(node_stop(node), 0); /* at its end the address sanitizer reports leaks */
 }

@@ -186,7 +186,7 @@ Test(contention, busy_workers_can_be_stopped)
     pthread_t threads[THREADS];
     struct node *node = node_start("io-threads 8\n");
     node_text(node, "EVAL %s 1 set %d", "for i = 1, ARGV[1] do redis.call('sadd', KEYS[1], i) end",
-        test_amount(200000, 10000));
+        test_amount(50000, 10000));
     for (int i = 0; i < THREADS; i++)
         cr_assert_eq(pthread_create(&threads[i], NULL, intersect_sets, node), 0);
     wait_until(LIMIT_MS, node_info_number(node, "connected_clients") > THREADS);

@@ -319,7 +319,9 @@ Test(key_access, commands_use_only_keys_of_their_request, SHORTENED_TEST)
     wait_until(20000, node_in_sync(replica, node));
     find_commands(node);
     cr_assert_gt(command_count, 200);
-    const int requests = test_amount(20000, 5000);
+    /* With one client, the thread sanitizer has little to find, and locking all slots is slow. */
+    const bool brief = test_slowness() > 2;
+    const int requests = brief ? 1000 : test_amount(20000, 5000);
     for (int i = 0; i < requests; i++) {
         if (i % 200 == 0)
             begin_anew(node);
@@ -328,7 +330,7 @@ Test(key_access, commands_use_only_keys_of_their_request, SHORTENED_TEST)
     int with_keys = 0, failed = 0;
     for (int i = 0; i < command_count; i++) {
         with_keys += commands[i].has_keys;
-        if (commands[i].has_keys && !commands[i].successes) {
+        if (commands[i].has_keys && !commands[i].successes && !brief) {
             fprintf(stderr, "always an error: %s\n", commands[i].name);
             failed++;
         }

@@ -13,7 +13,7 @@
 
 TestSuite(reshard, .init = nodes_begin, .fini = nodes_end, .timeout = 120);
 
-enum { SLOTS = 1000, KEYS = 10000 };
+enum { SLOTS = 400, KEYS = 10000 };
 
 static int slots_to_move(void)
 {

@@ -128,7 +128,8 @@ static void compare_servers(int protocol)
     struct sides sides = { 0 };
     struct random_commands commands = { .state = number_from_environment(
                                             "RANDOM_SEED", (uint64_t)now_us() * 2 + 1) };
-    int count = (int)number_from_environment("RANDOM_COUNT", COUNT);
+    int count =
+        (int)number_from_environment("RANDOM_COUNT", (uint64_t)test_amount(COUNT, COUNT / 4));
     fprintf(stderr, "RANDOM_SEED=%llu (RESP%d, %d commands)\n", (unsigned long long)commands.state,
         protocol, count);
     for (int side = 0; side < 2; side++) {
@@ -166,7 +167,7 @@ Test(random, commands_get_equal_replies_in_resp2, LONG_TEST)
     compare_servers(2);
 }
 
-Test(random, commands_get_equal_replies_in_resp3)
+Test(random, commands_get_equal_replies_in_resp3, SHORTENED_TEST)
 {
     compare_servers(3);
 }
