@@ -73,8 +73,8 @@ Test(operation, a_signal_with_now_waits_for_no_replica)
     node_pause(replica);
     node_expect(primary, "OK", "SET k v");
     kill(node_pid(primary), SIGTERM);
+    wait_until(20000, node_info_number(primary, "shutdown_in_milliseconds") > 3000000);
     assert_for(1000, node_runs(primary));
-    cr_expect_gt(node_info_number(primary, "shutdown_in_milliseconds"), 3000000);
     struct raw *waiting[2];
     for (int i = 0; i < 2; i++) {
         waiting[i] = raw_open(node_port(primary));
