@@ -164,6 +164,11 @@ endef
 LIBS_console = -ljansson
 LIBS_bench = -levent_core -lutil
 
+# Has a main function of its own.
+$(OUT_release)/tests/bench/console: $(OUT_release)/obj/tests/bench/console.o $(OUT_release)/tests/libsupport.a
+	@mkdir -p $(@D)
+	$(Q)$(CC) $(LDFLAGS) $(GOLD) -o $@ $^ -lcriterion -lhiredis $(LIBS_bench) $(COMMON_LIBS)
+
 # Are loaded into servers by tests.
 $(OUT_release)/tests/%.so: tests/tool/%.c
 	@mkdir -p $(@D)
