@@ -214,8 +214,9 @@ interop: $(INTEROP_BIN) ## compare replies of slotd and redis-server; clusters o
 	$(RUN) -g interop -s $^ -g interop tests/tool/command-table
 
 .PHONY: peer-suite
-peer-suite: $(OUT)/slotd ## run Redis's own tests with slotd: REDIS=folder with the sources of Redis 7.0.15 [FILES="unit/auth ..."]
-	tests/tool/peer-suite "$(REDIS)" $(FILES)
+peer-suite: $(OUT)/slotd ## run the tests of Redis 7.0.15 or Valkey 8.0.1 with slotd: REDIS=folder or VALKEY=folder with its sources [FILES="unit/auth ..."]
+	tests/tool/peer-suite "$(or $(REDIS),$(VALKEY))" $(FILES)
+	$(if $(and $(REDIS),$(VALKEY)),tests/tool/peer-suite "$(VALKEY)" $(FILES))
 
 .PHONY: console-tests
 console-tests: $(CONSOLE_BIN) ## run the tests of slotctl, in a terminal and from scripts
