@@ -1,6 +1,7 @@
-/* Sends the same random commands to redis-server and to the server under test. All replies must be
- * equal, and at the end all data. The test prints its seed: RANDOM_SEED=N runs the same commands
- * again, and RANDOM_COUNT=N sets how many. */
+/* Sends the same random commands to the server under test, to redis-server and, in RESP3, to Valkey
+ * if that is available. Each reply must equal that of one of these references, and at the end all
+ * data must. Commands that redis-server 7.0 doesn't have are compared with Valkey only. The test
+ * prints its seed: RANDOM_SEED=N runs the same commands again, and RANDOM_COUNT=N sets how many. */
 #include "tests/support/choice.h"
 #include "tests/support/node.h"
 #include "tests/support/normalize.h"
@@ -22,10 +23,13 @@ enum {
     DIFFERENCES_MAX = 5000
 };
 
+enum side { REDIS, TESTED, VALKEY, SIDES };
+
 struct sides {
-    struct node *node[2];
-    struct raw *raw[2];
-    int64_t apart_ms; /* the longest time in which both have run the same commands */
+    int count; /* without Valkey, one less than SIDES */
+    struct node *node[SIDES];
+    struct raw *raw[SIDES];
+    int64_t apart_ms; /* the longest time in which all have run the same commands */
     bool packs_sets;  /* the server under test keeps small sets in listpacks */
     int differences;
     int shown[RANDOM_COMMANDS_PATTERNS_MAX]; /* how many differences each pattern has had */
@@ -38,13 +42,29 @@ static int64_t time_difference(const struct sides *sides)
     return LEAST_MS + sides->apart_ms;
 }
 
+static bool equals_a_reference(
+    const struct sides *sides, const struct command_pattern *pattern, const struct bytes *replies)
+{
+    char difference[24];
+    snprintf(difference, sizeof(difference), "%lld", (long long)time_difference(sides));
+    struct normalize normalize = { pattern->comparison, bytes_of(difference) };
+    if (sides->count > VALKEY && normalize_equal(&normalize, replies[VALKEY], replies[TESTED]))
+        return true;
+    /* For wrong arguments of commands that Redis 8 has as well, slotd has the texts of Redis. */
+    if (pattern->of_valkey)
+        return strncmp(replies[VALKEY].data, "-ERR ", 5) == 0 &&
+               strncmp(replies[TESTED].data, "-ERR ", 5) == 0;
+    return normalize_equal(&normalize, replies[REDIS], replies[TESTED]) ||
+           normalize_equal_with_listpack(sides->packs_sets, replies[REDIS], replies[TESTED]);
+}
+
 static void compare_batch(struct sides *sides, const struct command_pattern **batch,
     const struct buffer *sent, const size_t *starts, int size)
 {
     int64_t sent_at = now_ms();
     for (int i = 0; i < size; i++) {
-        struct bytes replies[2];
-        for (int side = 0; side < 2; side++) {
+        struct bytes replies[SIDES];
+        for (int side = 0; side < sides->count; side++) {
             replies[side] = raw_read_reply(sides->raw[side], 20000);
             cr_assert_gt(replies[side].len, 0, "no reply of %s to \"%s\"",
                 node_program(sides->node[side]),
@@ -52,17 +72,16 @@ static void compare_batch(struct sides *sides, const struct command_pattern **ba
         }
         int64_t apart = now_ms() - sent_at;
         sides->apart_ms = apart > sides->apart_ms ? apart : sides->apart_ms;
-        char difference[24];
-        snprintf(difference, sizeof(difference), "%lld", (long long)time_difference(sides));
-        struct normalize normalize = { batch[i]->comparison, bytes_of(difference) };
-        if (normalize_equal(&normalize, replies[0], replies[1]) ||
-            normalize_equal_with_listpack(sides->packs_sets, replies[0], replies[1]))
+        if (equals_a_reference(sides, batch[i], replies))
             continue;
         sides->differences++;
-        if (sides->shown[random_commands_pattern_index(batch[i])]++ < SHOWN)
-            fprintf(stderr, "\"%s\"\n  redis-server \"%s\"\n  under test   \"%s\"\n",
-                raw_escape((struct bytes){ sent->data + starts[i], starts[i + 1] - starts[i] }),
-                raw_escape(replies[0]), raw_escape(replies[1]));
+        if (sides->shown[random_commands_pattern_index(batch[i])]++ >= SHOWN)
+            continue;
+        fprintf(stderr, "\"%s\"\n",
+            raw_escape((struct bytes){ sent->data + starts[i], starts[i + 1] - starts[i] }));
+        for (int side = 0; side < sides->count; side++)
+            fprintf(stderr, "  %-26s \"%s\"\n", node_program(sides->node[side]),
+                raw_escape(replies[side]));
     }
 }
 
@@ -76,7 +95,7 @@ static void run_batch(struct sides *sides, struct random_commands *commands, int
         batch[i] = random_commands_append(commands, &out);
     }
     starts[size] = out.len;
-    for (int side = 0; side < 2; side++)
+    for (int side = 0; side < sides->count; side++)
         cr_assert(raw_send(sides->raw[side], out.data, out.len), "%s has closed the connection",
             node_program(sides->node[side]));
     compare_batch(sides, batch, &out, starts, size);
@@ -95,13 +114,13 @@ static void compare_dump(struct client *from, struct client *to, const redisRepl
     freeReplyObject(ok);
 }
 
-static void compare_data(struct sides *sides)
+/* Compares the keys that match the pattern with those of a reference. */
+static void compare_data(struct sides *sides, enum side reference, const char *pattern)
 {
-    struct client *redis = node_client(sides->node[0]), *other = node_client(sides->node[1]);
-    redisReply *keys = client_command_kept(redis, "KEYS *");
-    /* DBSIZE counts expired keys until they are deleted. */
-    wait_until(10000, client_integer(redis, "DBSIZE") == (int64_t)keys->elements &&
-                          client_integer(other, "DBSIZE") == (int64_t)keys->elements);
+    struct client *redis = node_client(sides->node[reference]),
+                  *other = node_client(sides->node[TESTED]);
+    redisReply *keys = client_command_kept(redis, "KEYS %s", pattern);
+    cr_expect_eq(client_command_kept(other, "KEYS %s", pattern)->elements, keys->elements);
     for (size_t i = 0; i < keys->elements; i++) {
         const redisReply *key = keys->element[i];
         cr_expect(value_equal(redis, key->str, key->len, other, key->str, key->len),
@@ -113,7 +132,8 @@ static void compare_data(struct sides *sides)
             "%s expires at %lld, and at %lld", key->str, (long long)expires,
             (long long)expires_there);
         compare_dump(redis, other, key);
-        compare_dump(other, redis, key);
+        if (reference == REDIS) /* Valkey can't read the format of Redis for fields that expire */
+            compare_dump(other, redis, key);
     }
 }
 
@@ -125,29 +145,32 @@ static uint64_t number_from_environment(const char *name, uint64_t otherwise)
 
 static void compare_servers(int protocol)
 {
-    struct sides sides = { 0 };
+    const char *programs[SIDES] = { [REDIS] = "redis-server",
+        [VALKEY] = protocol == 3 && server_is_slotd() ? node_peer_or_null("valkey") : NULL };
+    struct sides sides = { .count = programs[VALKEY] != NULL ? SIDES : SIDES - 1 };
     struct random_commands commands = { .state = number_from_environment(
                                             "RANDOM_SEED", (uint64_t)now_us() * 2 + 1) };
+    commands.with_valkey = sides.count > VALKEY;
     int count =
         (int)number_from_environment("RANDOM_COUNT", (uint64_t)test_amount(COUNT, COUNT / 4));
     fprintf(stderr, "RANDOM_SEED=%llu (RESP%d, %d commands)\n", (unsigned long long)commands.state,
         protocol, count);
-    for (int side = 0; side < 2; side++) {
-        sides.node[side] = node_start_program(side == 0 ? "redis-server" : NULL,
-            "cluster-enabled yes\ncluster-node-timeout 500\n"
-            "hash-max-listpack-entries 6\n"
-            "hash-max-listpack-value 20\n"
-            "zset-max-listpack-entries 6\n"
-            "zset-max-listpack-value 20\n"
-            "set-max-intset-entries 6\n");
+    for (int side = 0; side < sides.count; side++) {
+        sides.node[side] =
+            node_start_program(programs[side], "cluster-enabled yes\ncluster-node-timeout 500\n"
+                                               "hash-max-listpack-entries 6\n"
+                                               "hash-max-listpack-value 20\n"
+                                               "zset-max-listpack-entries 6\n"
+                                               "zset-max-listpack-value 20\n"
+                                               "set-max-intset-entries 6\n");
         node_expect(sides.node[side], "OK", "CLUSTER ADDSLOTSRANGE 0 16383");
     }
     /* One run has the encodings of Redis 7.0, so that each "hashtable" is compared exactly. */
     sides.packs_sets = server_is_slotd() && protocol == 3;
-    if (server_is_slotd())
-        node_expect(sides.node[1], "OK", "CONFIG SET set-max-listpack-entries %d",
+    for (int side = TESTED; side < sides.count && server_is_slotd(); side++)
+        node_expect(sides.node[side], "OK", "CONFIG SET set-max-listpack-entries %d",
             sides.packs_sets ? 8 : 0);
-    for (int side = 0; side < 2; side++) {
+    for (int side = 0; side < sides.count; side++) {
         wait_until(
             10000, strstr(node_text(sides.node[side], "CLUSTER INFO"), "cluster_state:ok") != NULL);
         sides.raw[side] = raw_open(node_port(sides.node[side]));
@@ -159,7 +182,9 @@ static void compare_servers(int protocol)
     for (int done = 0; done < count && sides.differences < DIFFERENCES_MAX; done += BATCH)
         run_batch(&sides, &commands, BATCH);
     cr_expect_eq(sides.differences, 0, "%d replies differ", sides.differences);
-    compare_data(&sides);
+    if (commands.with_valkey)
+        compare_data(&sides, VALKEY, "{[ab]}[g_]?");
+    compare_data(&sides, REDIS, "{[ab]}[^g_]*");
 }
 
 Test(random, commands_get_equal_replies_in_resp2, LONG_TEST)

@@ -140,11 +140,17 @@ struct node *node_prepare_program(const char *program, const char *config, ...)
     return node;
 }
 
-const char *node_find_peer(const char *name)
+const char *node_peer_or_null(const char *name)
 {
     const char *path = scratch_printf("build/peers/%s/server", name);
-    if (!file_exists(path))
-        cr_skip_test("there is no %s: `make deps` could not fetch it", path);
+    return file_exists(path) ? path : NULL;
+}
+
+const char *node_find_peer(const char *name)
+{
+    const char *path = node_peer_or_null(name);
+    if (path == NULL)
+        cr_skip_test("there is no build/peers/%s/server: `make deps` could not fetch it", name);
     return path;
 }
 

@@ -40,6 +40,8 @@ struct node *node_prepare_program(const char *program, const char *config, ...)
 /* The program of a newer server that `make deps` has fetched: "redis" or "valkey". Skips the test
  * where it is missing. */
 const char *node_find_peer(const char *name);
+/* The same, but returns NULL where it is missing. */
+const char *node_peer_or_null(const char *name);
 /* node_prepare, then node_launch. */
 struct node *node_start(const char *config, ...) __attribute__((format(printf, 1, 2)));
 struct node *node_start_program(const char *program, const char *config, ...)

@@ -249,11 +249,23 @@ static bool normalize_has_lines(struct bytes all, struct bytes some)
     return equal;
 }
 
+static bool normalize_skip_text(struct bytes *reply, const char *text)
+{
+    size_t len = strlen(text);
+    if (reply->len < len || memcmp(reply->data, text, len) != 0)
+        return false;
+    *reply = (struct bytes){ reply->data + len, reply->len - len };
+    return true;
+}
+
 bool normalize_equal(const struct normalize *normalize, struct bytes a, struct bytes b)
 {
     double left, right;
     if (normalize->kind == NORMALIZE_IGNORE)
         return true;
+    if (normalize->kind == NORMALIZE_NEAR &&
+        normalize_skip_text(&a, "*1\r\n") != normalize_skip_text(&b, "*1\r\n"))
+        return false;
     /* -1 (no expiry) and -2 (no key) are not near to any other number. */
     if (normalize->kind == NORMALIZE_NEAR && normalize_read_number(a, &left) &&
         normalize_read_number(b, &right) && a.data[0] == b.data[0])
@@ -268,15 +280,6 @@ bool normalize_equal(const struct normalize *normalize, struct bytes a, struct b
     buffer_free(&one);
     buffer_free(&other);
     return equal;
-}
-
-static bool normalize_skip_text(struct bytes *reply, const char *text)
-{
-    size_t len = strlen(text);
-    if (reply->len < len || memcmp(reply->data, text, len) != 0)
-        return false;
-    *reply = (struct bytes){ reply->data + len, reply->len - len };
-    return true;
 }
 
 bool normalize_equal_with_listpack(bool of_sets, struct bytes a, struct bytes b)

@@ -23,7 +23,9 @@ enum { KEYS = 24, WORDS_MAX = 24 };
  *   x  the value of a bit                 m  milliseconds from now, far in the future
  *   y  a type of BITFIELD                 a  a Unix time in seconds, far in the future
  *   e  a bad or extreme expiry            b  a Unix time in milliseconds, far in the future
- *                                         p  a Unix time in milliseconds, in the past */
+ *                                         p  a Unix time in milliseconds, in the past
+ *   g  a hash for Valkey's commands       _  a string for Valkey's commands
+ *   :  an offset that is an integer */
 static const struct command_pattern patterns[] = {
     { "GET k", .weight = 8 },
     { "SET k v", .weight = 8 },
@@ -71,12 +73,12 @@ static const struct command_pattern patterns[] = {
     { "SETBIT k n x", .weight = 5 },
     { "GETBIT k n", .weight = 3 },
     { "BITCOUNT k", .weight = 2 },
-    { "BITCOUNT k o o", .weight = 2 },
-    { "BITCOUNT k o o BIT", .weight = 2 },
+    { "BITCOUNT k : :", .weight = 2 },
+    { "BITCOUNT k : : BIT", .weight = 2 },
     { "BITPOS k x", .weight = 1 },
-    { "BITPOS k x o", .weight = 1 },
-    { "BITPOS k x o o", .weight = 1 },
-    { "BITPOS k x o o BIT", .weight = 2 },
+    { "BITPOS k x :", .weight = 1 },
+    { "BITPOS k x : :", .weight = 1 },
+    { "BITPOS k x : : BIT", .weight = 2 },
     { "BITOP AND k j j", .weight = 1 },
     { "BITOP OR k j j j", .weight = 1 },
     { "BITOP XOR j k j", .weight = 1 },
@@ -366,6 +368,48 @@ static const struct command_pattern patterns[] = {
     { "EVAL redis.call('del',KEYS[1])return(redis.call('exists',unpack(KEYS))) 2 k j",
         .weight = 1 },
     { "EVAL_RO return(redis.call('strlen',KEYS[1])) 1 k", .weight = 1 },
+    { "HSET g d w d i", .weight = 4, .of_valkey = true },
+    { "HDEL g d d", .weight = 1, .of_valkey = true },
+    { "HINCRBY g d i", .weight = 1, .of_valkey = true },
+    { "HSETNX g d w", .weight = 1, .of_valkey = true },
+    { "HLEN g", .weight = 1, .of_valkey = true },
+    { "HGETALL g", .weight = 2, .comparison = NORMALIZE_PAIRS, .of_valkey = true },
+    { "HSCAN g 0 COUNT 1000 NOVALUES", .weight = 1, .comparison = NORMALIZE_DEEP,
+        .of_valkey = true },
+    { "COPY g g REPLACE", .weight = 1, .of_valkey = true },
+    { "RENAME g g", .weight = 1, .of_valkey = true },
+    { "HEXPIRE g s FIELDS 2 d d", .weight = 1, .of_valkey = true },
+    { "HPEXPIRE g m NX FIELDS 2 d d", .weight = 1, .of_valkey = true },
+    { "HEXPIREAT g a XX FIELDS 2 d d", .weight = 1, .of_valkey = true },
+    { "HPEXPIREAT g b GT FIELDS 2 d d", .weight = 1, .of_valkey = true },
+    { "HPEXPIREAT g b LT FIELDS 2 d d", .weight = 1, .of_valkey = true },
+    { "HPEXPIREAT g p FIELDS 1 d", .weight = 1, .of_valkey = true },
+    { "HPERSIST g FIELDS 2 d d", .weight = 1, .of_valkey = true },
+    { "HTTL g FIELDS 1 d", .weight = 1, .comparison = NORMALIZE_NEAR, .of_valkey = true },
+    { "HPTTL g FIELDS 1 d", .weight = 1, .comparison = NORMALIZE_NEAR, .of_valkey = true },
+    { "HEXPIRETIME g FIELDS 1 d", .weight = 1, .comparison = NORMALIZE_NEAR, .of_valkey = true },
+    { "HPEXPIRETIME g FIELDS 1 d", .weight = 2, .comparison = NORMALIZE_NEAR, .of_valkey = true },
+    { "HGETEX g FIELDS 2 d d", .weight = 1, .of_valkey = true },
+    { "HGETEX g PXAT b FIELDS 2 d d", .weight = 1, .of_valkey = true },
+    { "HGETEX g PXAT p FIELDS 1 d", .weight = 1, .of_valkey = true },
+    { "HGETEX g PERSIST FIELDS 2 d d", .weight = 1, .of_valkey = true },
+    { "HGETDEL g FIELDS 2 d d", .weight = 1, .of_valkey = true },
+    { "HSETEX g EX s FIELDS 2 d w d w", .weight = 2, .of_valkey = true },
+    { "HSETEX g FNX PXAT b FIELDS 1 d w", .weight = 1, .of_valkey = true },
+    { "HSETEX g FXX KEEPTTL FIELDS 1 d w", .weight = 1, .of_valkey = true },
+    { "HSETEX g FIELDS 1 d w", .weight = 1, .of_valkey = true },
+    { "HSETEX g PXAT p FIELDS 1 d w", .weight = 1, .of_valkey = true },
+    { "SET _ x", .weight = 1, .of_valkey = true },
+    { "SET _ x IFEQ x", .weight = 1, .of_valkey = true },
+    { "SET _ x IFEQ x GET EXAT a", .weight = 1, .of_valkey = true },
+    { "DELIFEQ _ x", .weight = 1, .of_valkey = true },
+    { "MSETEX 2 _ x _ x NX PXAT b", .weight = 1, .of_valkey = true },
+    { "MSETEX 2 _ x _ x XX KEEPTTL", .weight = 1, .of_valkey = true },
+    { "MGET _ _", .weight = 1, .of_valkey = true },
+    { "PEXPIRETIME _", .weight = 1, .of_valkey = true },
+    { "ZRANK r d WITHSCORE", .weight = 1, .of_valkey = true },
+    { "ZSCAN r 0 COUNT 1000 NOSCORES", .weight = 1, .comparison = NORMALIZE_DEEP,
+        .of_valkey = true },
 };
 
 /* Commands whose effect the server chooses (SPOP, XADD *), and keys that expire during the test.
@@ -571,6 +615,8 @@ static void random_word(
     case 'c':
         random_score(commands, out);
         break;
+    case '_':
+    case 'g':
     case 'h':
     case 'l':
     case 't':
@@ -605,6 +651,9 @@ static void random_word(
         break;
     case 'o':
         buffer_append_text(out, ONE_OF(commands, offsets));
+        break;
+    case ':': /* all but the last one */
+        buffer_append_text(out, offsets[random_number_below(commands, COUNT(offsets) - 1)]);
         break;
     case 'n':
         buffer_append_text(out, ONE_OF(commands, bit_offsets));
@@ -658,6 +707,20 @@ static const struct command_pattern *random_pattern_at(const struct command_patt
     return list;
 }
 
+static bool random_pattern_is_allowed(
+    const struct random_commands *commands, const struct command_pattern *pattern)
+{
+    if ((pattern->newest && !commands->with_newest) ||
+        (pattern->of_valkey && !commands->with_valkey))
+        return false;
+    if (!commands->in_multi)
+        return true;
+    /* These abort the transaction in only one of Valkey and redis-server, whose data would differ from then on. */
+    bool aborts = pattern->of_valkey || strcmp(pattern->words, "MULTI") == 0 ||
+                  strcmp(pattern->words, "WATCH k") == 0;
+    return !pattern->not_in_multi && !(aborts && commands->with_valkey);
+}
+
 static const struct command_pattern *random_pattern(struct random_commands *commands)
 {
     int fixed = random_sum_weights(patterns, COUNT(patterns));
@@ -669,8 +732,7 @@ static const struct command_pattern *random_pattern(struct random_commands *comm
         const struct command_pattern *pattern =
             at < fixed ? random_pattern_at(patterns, at)
                        : random_pattern_at(unpredictable_patterns, at - fixed);
-        if ((!commands->in_multi || !pattern->not_in_multi) &&
-            (commands->with_newest || !pattern->newest))
+        if (random_pattern_is_allowed(commands, pattern))
             return pattern;
     }
 }
@@ -695,6 +757,13 @@ static bool random_pattern_takes_more(const struct command_pattern *pattern)
     return strstr(pattern->words, "RANK z") != NULL;
 }
 
+/* With a word too many or too few, slotd replies as Valkey does, and not as Redis 7.0. */
+static bool random_pattern_is_exact(const struct command_pattern *pattern)
+{
+    return strncmp(pattern->words, "BITCOUNT", 8) == 0 ||
+           strncmp(pattern->words, "BITPOS", 6) == 0 || strncmp(pattern->words, "XREAD", 5) == 0;
+}
+
 const struct command_pattern *random_commands_append(
     struct random_commands *commands, struct buffer *out)
 {
@@ -706,7 +775,7 @@ const struct command_pattern *random_commands_append(
     snprintf(words, sizeof(words), "%s", pattern->words);
     for (char *word = strtok_r(words, " ", &rest); word != NULL; word = strtok_r(NULL, " ", &rest))
         random_word(commands, word, key, &values[count++]);
-    uint64_t odd = random_number_below(commands, 60);
+    uint64_t odd = random_pattern_is_exact(pattern) ? 2 : random_number_below(commands, 60);
     if (odd == 0 && !random_pattern_takes_more(pattern))
         random_word(commands, "w", key, &values[count++]);
     size_t sent = odd == 1 && count > 1 && !random_pattern_needs_count(pattern) ? count - 1 : count;

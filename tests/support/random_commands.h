@@ -17,6 +17,7 @@ struct random_commands {
     bool with_unpredictable; /* also commands whose effect differs between servers: SPOP, XADD *,
                                 keys that expire soon */
     bool with_newest;        /* also those that no redis-server 7.0 can replicate */
+    bool with_valkey;        /* also commands of Valkey 9, on keys that no others use */
 };
 
 struct command_pattern {
@@ -24,6 +25,7 @@ struct command_pattern {
     int weight;                     /* how often it is chosen, compared with the others */
     enum normalize_kind comparison; /* how the replies of two servers are to be compared */
     bool newest;                    /* see with_newest */
+    bool of_valkey;                 /* see with_valkey */
     bool not_in_multi;              /* EXEC's reply could not be compared if it held this one's */
 };
 

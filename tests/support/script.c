@@ -13,7 +13,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { SIDES = 2, CLIENTS = 10, VARIABLES = 64, DIFFERENCES = 200, REPLY_LIMIT_MS = 30000 };
+/* A side is a server: the one under test, followed by one or two references. */
+enum { TESTED = 0, FIRST_REFERENCE = 1, SIDES = 3 };
+enum { CLIENTS = 10, VARIABLES = 64, DIFFERENCES = 200, REPLY_LIMIT_MS = 30000 };
 
 struct variable {
     char name[32];
@@ -24,6 +26,9 @@ struct run {
     const char *path;
     int line;
     int protocol;
+    int sides;
+    const char *program[SIDES]; /* NULL: the server under test */
+    bool with_valkey;
     struct node *node[SIDES];
     struct raw *client[SIDES][CLIENTS];
     int current; /* the connection that @client has chosen */
@@ -41,12 +46,13 @@ struct modifiers {
     int replies; /* of @replies and @pushed; 0: neither */
 };
 
-static const char *const side_names[SIDES] = { "redis-server", "under test  " };
+static const char redis_server[] = "redis-server";
 
 /* ---- Known differences ---- */
 
 struct difference {
     char *pattern, *reason;
+    bool as_valkey; /* the reply must be Valkey's, if that is among the references */
 };
 static struct difference known_differences[DIFFERENCES];
 static int known_difference_count;
@@ -64,18 +70,25 @@ void script_load_differences(const char *path)
         cr_assert(bar != NULL && known_difference_count < DIFFERENCES, "%s: no \" | reason\": %s",
             path, line);
         *bar = 0;
+        bool as_valkey = strncmp(line, "valkey: ", 8) == 0;
         known_differences[known_difference_count++] =
-            (struct difference){ .pattern = line, .reason = bar + 3 };
+            (struct difference){ line + (as_valkey ? 8 : 0), bar + 3, as_valkey };
     }
 }
 
-static bool script_difference_is_known(const char *command)
+static bool script_difference_is_known(
+    const struct run *run, const char *command, const struct bytes *replies)
 {
-    for (int i = 0; i < known_difference_count; i++)
-        if (fnmatch(known_differences[i].pattern, command, 0) == 0) {
-            fprintf(stderr, "known difference: %s: %s\n", command, known_differences[i].reason);
-            return true;
-        }
+    const char *reply = scratch_printf("reply %s", raw_escape(replies[FIRST_REFERENCE]));
+    for (int i = 0; i < known_difference_count; i++) {
+        const struct difference *known = &known_differences[i];
+        bool of_reply = strncmp(known->pattern, "reply ", 6) == 0;
+        if ((known->as_valkey && run->with_valkey) ||
+            fnmatch(known->pattern, of_reply ? reply : command, 0) != 0)
+            continue;
+        fprintf(stderr, "known difference: %s: %s\n", command, known->reason);
+        return true;
+    }
     return false;
 }
 
@@ -94,13 +107,6 @@ static void script_set_variable(struct run *run, struct bytes name, const struct
         variable->name[name.len] = 0;
     }
     memcpy(variable->value, values, sizeof(variable->value));
-}
-
-static void script_set_variable_text(
-    struct run *run, const char *name, const char *a, const char *b)
-{
-    struct bytes values[SIDES] = { bytes_of(a), bytes_of(b) };
-    script_set_variable(run, bytes_of(name), values);
 }
 
 /* Writes the word with its variables replaced by their values. A $ without a variable stays. */
@@ -126,21 +132,21 @@ static void script_expand_variables(
         at += 1 + best_len;
         bool other = at < word.len && word.data[at] == '~';
         at += other;
-        struct bytes value = best->value[other ? 1 - side : side];
+        struct bytes value = best->value[!other ? side : side == TESTED ? FIRST_REFERENCE : TESTED];
         buffer_append(out, value.data, value.len);
     }
 }
 
-/* Writes the reply with values that differ between the servers replaced by the variables' names. */
+/* Writes the reply with values that differ from those of the side `other` replaced by the variables' names. */
 static void script_replace_values(
-    const struct run *run, int side, struct bytes reply, struct buffer *out)
+    const struct run *run, int side, int other, struct bytes reply, struct buffer *out)
 {
     for (size_t at = 0; at < reply.len;) {
         const struct variable *found = NULL;
         for (int i = 0; i < run->variable_count && found == NULL; i++) {
             struct bytes value = run->variables[i].value[side];
             if (value.len >= 5 && value.len <= reply.len - at &&
-                !bytes_equal(value, run->variables[i].value[1 - side]) &&
+                !bytes_equal(value, run->variables[i].value[other]) &&
                 memcmp(reply.data + at, value.data, value.len) == 0)
                 found = &run->variables[i];
         }
@@ -173,7 +179,7 @@ static struct raw *script_connection(struct run *run, int side)
     if (*client != NULL)
         return *client;
     *client = raw_open(node_port(run->node[side]));
-    cr_assert_not_null(*client, "%s refuses the connection", side_names[side]);
+    cr_assert_not_null(*client, "%s refuses the connection", node_program(run->node[side]));
     if (run->protocol == 3) {
         raw_send_text(*client, "HELLO 3\r\n");
         raw_read_reply(*client, REPLY_LIMIT_MS);
@@ -208,24 +214,32 @@ static void script_send_raw(struct run *run, int side, struct bytes line)
 
 static void script_report_difference(struct run *run, const char *line, const struct bytes *replies)
 {
-    if (script_difference_is_known(line))
+    if (script_difference_is_known(run, line, replies))
         return;
-    const char *text = scratch_printf("%s:%d (RESP%d): %s\n  %s \"%s\"\n  %s \"%s\"\n", run->path,
-        run->line, run->protocol, line, side_names[0], raw_escape(replies[0]), side_names[1],
-        raw_escape(replies[1]));
+    const char *text =
+        scratch_printf("%s:%d (RESP%d): %s\n", run->path, run->line, run->protocol, line);
+    for (int side = 0; side < run->sides; side++)
+        text = scratch_printf(
+            "%s  %-26s \"%s\"\n", text, node_program(run->node[side]), raw_escape(replies[side]));
     fputs(text, stderr);
     if (run->differences++ == 0)
         run->first = text;
 }
 
-static bool script_replies_equal(
-    struct run *run, const struct modifiers *modifiers, const struct bytes *replies)
+static bool script_equals_reference(
+    struct run *run, const struct modifiers *modifiers, const struct bytes *all, int reference)
 {
-    struct buffer hidden[SIDES] = { 0 };
-    if (normalize_equal_with_listpack(false, replies[0], replies[1]))
+    struct bytes replies[2] = { all[reference], all[TESTED] };
+    struct buffer hidden[2] = { 0 };
+    if (modifiers->save.len > 0)
+        return replies[0].len == 0 || replies[1].len == 0 ||
+               replies[0].data[0] == replies[1].data[0];
+    if (bytes_equal(replies[0], replies[1]) ||
+        (run->program[reference] == redis_server &&
+            normalize_equal_with_listpack(false, replies[0], replies[1])))
         return true;
-    for (int side = 0; side < SIDES; side++)
-        script_replace_values(run, side, replies[side], &hidden[side]);
+    script_replace_values(run, reference, TESTED, replies[0], &hidden[0]);
+    script_replace_values(run, TESTED, reference, replies[1], &hidden[1]);
     /* Lengths of bulks count the hidden bytes: where values were replaced, texts are compared. */
     bool changed = hidden[0].len != replies[0].len || hidden[1].len != replies[1].len;
     bool simple = replies[0].len > 0 && strchr("$=+", replies[0].data[0]) != NULL;
@@ -241,6 +255,16 @@ static bool script_replies_equal(
     buffer_free(&hidden[0]);
     buffer_free(&hidden[1]);
     return equal;
+}
+
+/* Where the references differ from each other, the reply of either is right. */
+static bool script_replies_equal(
+    struct run *run, const struct modifiers *modifiers, const struct bytes *replies)
+{
+    for (int side = FIRST_REFERENCE; side < run->sides; side++)
+        if (script_equals_reference(run, modifiers, replies, side))
+            return true;
+    return false;
 }
 
 /* Reads a reply from the current client. The script can't go on without it: a reply that came later
@@ -309,18 +333,18 @@ static struct bytes script_read_replies(struct raw *raw, int count)
  * wrong lines. */
 static void script_check_all_read(struct run *run)
 {
-    for (int side = 0; side < SIDES; side++) {
+    for (int side = 0; side < run->sides; side++) {
         struct raw *client = run->client[side][run->current];
         struct bytes left = client != NULL ? raw_read_reply(client, 2) : (struct bytes){ "", 0 };
         cr_assert(left.len == 0,
             "%s: the script did not read all that %s sent to client %d: \"%s\"", run->path,
-            side_names[side], run->current, raw_escape(left));
+            node_program(run->node[side]), run->current, raw_escape(left));
     }
 }
 
 static void script_close_client(struct run *run)
 {
-    for (int side = 0; side < SIDES; side++) {
+    for (int side = 0; side < run->sides; side++) {
         raw_close(run->client[side][run->current]);
         run->client[side][run->current] = NULL;
     }
@@ -329,13 +353,13 @@ static void script_close_client(struct run *run)
 static void script_run_command(struct run *run, const char *line, const struct modifiers *modifiers,
     const struct bytes *words, size_t count, struct bytes rest)
 {
-    struct bytes replies[SIDES] = { { "", 0 }, { "", 0 } };
-    for (int side = 0; side < SIDES && modifiers->until.len == 0 && !modifiers->pushed; side++)
+    struct bytes replies[SIDES] = { { "", 0 }, { "", 0 }, { "", 0 } };
+    for (int side = 0; side < run->sides && modifiers->until.len == 0 && !modifiers->pushed; side++)
         if (modifiers->raw)
             script_send_raw(run, side, rest);
         else
             script_send_words(run, side, words, count);
-    for (int side = 0; side < SIDES; side++)
+    for (int side = 0; side < run->sides; side++)
         if (modifiers->until.len > 0)
             replies[side] = script_repeat_until(run, side, modifiers, words, count);
         else if (modifiers->closed)
@@ -345,16 +369,14 @@ static void script_run_command(struct run *run, const char *line, const struct m
         else if (!modifiers->silent)
             replies[side] = script_read_reply(run, side);
     if (modifiers->save.len > 0) {
-        struct bytes values[SIDES];
-        for (int side = 0; side < SIDES; side++) {
+        struct bytes values[SIDES] = { 0 };
+        for (int side = 0; side < run->sides; side++) {
             struct bytes text = script_reply_text(replies[side]);
             values[side] = (struct bytes){ scratch_copy(text.data, text.len), text.len };
         }
         script_set_variable(run, modifiers->save, values);
-        if (replies[0].len > 0 && replies[1].len > 0 && replies[0].data[0] != replies[1].data[0])
-            script_report_difference(run, line, replies);
-    } else if (!script_replies_equal(run, modifiers, replies) ||
-               script_reply_is_missing(replies[0]))
+    }
+    if (!script_replies_equal(run, modifiers, replies) || script_reply_is_missing(replies[TESTED]))
         script_report_difference(run, line, replies);
     if (modifiers->closed)
         script_close_client(run);
@@ -423,35 +445,76 @@ static void script_run_reply(struct run *run)
 {
     struct modifiers modifiers = { 0 };
     struct bytes replies[SIDES];
-    for (int side = 0; side < SIDES; side++)
+    for (int side = 0; side < run->sides; side++)
         replies[side] = script_read_reply(run, side);
     if (!script_replies_equal(run, &modifiers, replies))
         script_report_difference(run, "@reply", replies);
 }
 
-static void script_start_servers(struct run *run, const char *const *config, bool cluster)
+static void script_choose_references(struct run *run, const char *text)
 {
-    static const char *const programs[SIDES] = { "redis-server", NULL };
-    for (int side = 0; side < SIDES; side++) {
-        run->node[side] = node_prepare_program(programs[side], "%s%s",
-            cluster ? "cluster-enabled yes\ncluster-node-timeout 500\n" : "", config[side]);
+    run->sides = FIRST_REFERENCE;
+    bool only_valkey = strstr(text, "\n@reference valkey\n") != NULL;
+    if (only_valkey)
+        node_find_peer("valkey"); /* skips the test if Valkey is missing */
+    else
+        run->program[run->sides++] = redis_server;
+    const char *valkey = node_peer_or_null("valkey");
+    run->with_valkey = valkey != NULL && (only_valkey || run->protocol == 3) &&
+                       strstr(text, "\n@reference redis\n") == NULL;
+    if (run->with_valkey)
+        run->program[run->sides++] = valkey;
+}
+
+/* Returns the lines for the redis.conf of one side. */
+static const char *script_read_config(const struct run *run, int side, const char *text)
+{
+    bool is_slotd = side == TESTED && server_is_slotd();
+    bool is_newer = side == TESTED ? is_slotd : run->program[side] != redis_server;
+    /* Redis 7.0 has no listpacks for sets. */
+    const char *config = is_newer && run->program[FIRST_REFERENCE] == redis_server
+                             ? "set-max-listpack-entries 0\n"
+                             : "";
+    for (const char *line = text; *line != 0;) {
+        size_t len = strcspn(line, "\n"), at = strcspn(line, " \n") + 1;
+        if (strncmp(line, "@config ", 8) == 0 ||
+            (!is_slotd && strncmp(line, "@redis-config ", 14) == 0))
+            config = scratch_printf("%s%.*s\n", config, (int)(len - at), line + at);
+        line += len + (line[len] != 0);
+    }
+    return config;
+}
+
+static void script_start_servers(struct run *run, const char *text)
+{
+    bool cluster =
+        strncmp(text, "@standalone\n", 12) != 0 && strstr(text, "\n@standalone\n") == NULL;
+    for (int side = 0; side < run->sides; side++) {
+        run->node[side] = node_prepare_program(run->program[side], "%s%s",
+            cluster ? "cluster-enabled yes\ncluster-node-timeout 500\n" : "",
+            script_read_config(run, side, text));
         node_spawn(run->node[side], NULL);
     }
-    for (int side = 0; side < SIDES; side++) {
+    for (int side = 0; side < run->sides; side++) {
         struct node *node = run->node[side];
         node_wait_ready(node, 15000);
         node_text(node, "CLUSTER ADDSLOTSRANGE 0 16383");
     }
-    for (int side = 0; cluster && side < SIDES; side++)
+    for (int side = 0; cluster && side < run->sides; side++)
         wait_until(10000, strstr(node_text(run->node[side], "CLUSTER INFO"), "cluster_state:ok"));
-    script_set_variable_text(run, "port", scratch_printf("%d", node_port(run->node[0])),
-        scratch_printf("%d", node_port(run->node[1])));
-    script_set_variable_text(run, "bus", scratch_printf("%d", node_port(run->node[0]) + 10000),
-        scratch_printf("%d", node_port(run->node[1]) + 10000));
-    script_set_variable_text(run, "folder", node_folder(run->node[0]), node_folder(run->node[1]));
+    struct bytes port[SIDES] = { 0 }, bus[SIDES] = { 0 }, folder[SIDES] = { 0 }, id[SIDES] = { 0 };
+    for (int side = 0; side < run->sides; side++) {
+        port[side] = bytes_of(scratch_printf("%d", node_port(run->node[side])));
+        bus[side] = bytes_of(scratch_printf("%d", node_port(run->node[side]) + 10000));
+        folder[side] = bytes_of(node_folder(run->node[side]));
+        if (cluster)
+            id[side] = bytes_of(node_text(run->node[side], "CLUSTER MYID"));
+    }
+    script_set_variable(run, bytes_of("port"), port);
+    script_set_variable(run, bytes_of("bus"), bus);
+    script_set_variable(run, bytes_of("folder"), folder);
     if (cluster)
-        script_set_variable_text(run, "id", node_text(run->node[0], "CLUSTER MYID"),
-            node_text(run->node[1], "CLUSTER MYID"));
+        script_set_variable(run, bytes_of("id"), id);
 }
 
 /* Runs a line that is not a command; false where it is one. *stop becomes true where the script
@@ -460,7 +523,8 @@ static bool script_run_directive(struct run *run, const char *line, bool *stop)
 {
     int number;
     if (line[0] == 0 || line[0] == '#' || strncmp(line, "@config ", 8) == 0 ||
-        strncmp(line, "@redis-config ", 14) == 0 || strcmp(line, "@standalone") == 0)
+        strncmp(line, "@redis-config ", 14) == 0 || strcmp(line, "@standalone") == 0 ||
+        strncmp(line, "@reference ", 11) == 0)
         return true;
     if (sscanf(line, "@client %d", &number) == 1) {
         cr_assert(
@@ -473,7 +537,7 @@ static bool script_run_directive(struct run *run, const char *line, bool *stop)
         return true;
     }
     if (sscanf(line, "@blocked %d", &number) == 1) {
-        for (int side = 0; side < SIDES; side++)
+        for (int side = 0; side < run->sides; side++)
             node_wait_blocked(run->node[side], number);
         return true;
     }
@@ -484,37 +548,16 @@ static bool script_run_directive(struct run *run, const char *line, bool *stop)
     return false;
 }
 
-/* Reads the lines about the servers: their redis.conf, and whether they are in cluster mode. */
-static void script_read_head(const char *text, const char **config, bool *cluster)
-{
-    config[0] = "";
-    config[1] = server_is_slotd() ? "set-max-listpack-entries 0\n" : ""; /* as in Redis 7.0 */
-    *cluster = true;
-    for (const char *line = text; *line != 0;) {
-        size_t len = strcspn(line, "\n");
-        bool both = strncmp(line, "@config ", 8) == 0;
-        size_t at = both ? 8 : strlen("@redis-config ");
-        if (both || strncmp(line, "@redis-config ", at) == 0)
-            config[0] = scratch_printf("%s%.*s\n", config[0], (int)(len - at), line + at);
-        if (both || (len > at && strncmp(line, "@redis-config ", at) == 0 && !server_is_slotd()))
-            config[1] = scratch_printf("%s%.*s\n", config[1], (int)(len - at), line + at);
-        if (strncmp(line, "@standalone", 11) == 0)
-            *cluster = false;
-        line += len + (line[len] != 0);
-    }
-}
-
 void script_run(const char *path, int protocol)
 {
-    struct run *run = calloc(1, sizeof(*run));
-    cr_assert_not_null(run);
-    const char *text = file_read(path, NULL), *config[SIDES];
-    bool cluster, stop = false;
+    struct run state = { 0 }, *run = &state;
+    const char *text = file_read(path, NULL);
+    bool stop = false;
     cr_assert_not_null(text, "%s: no such file", path);
     run->path = path;
     run->protocol = protocol;
-    script_read_head(text, config, &cluster);
-    script_start_servers(run, config, cluster);
+    script_choose_references(run, text);
+    script_start_servers(run, text);
     for (const char *at = text; *at != 0 && !stop;) {
         size_t len = strcspn(at, "\n");
         const char *line = scratch_copy(at, len);
@@ -527,10 +570,9 @@ void script_run(const char *path, int protocol)
         script_check_all_read(run);
         script_close_client(run);
     }
-    for (int side = 0; side < SIDES; side++)
+    for (int side = 0; side < run->sides; side++)
         if (node_runs(run->node[side]))
             node_kill(run->node[side]);
     cr_assert_eq(
         run->differences, 0, "%d replies differ, the first: %s", run->differences, run->first);
-    free(run);
 }
