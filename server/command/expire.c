@@ -3,6 +3,7 @@
  * causes. */
 #include "server/command/expire.h"
 
+#include "server/dispatch/expire_cycle.h"
 #include "server/dispatch/key.h"
 #include "server/pubsub/notify.h"
 #include "server/request/command_rows.h"
@@ -89,7 +90,7 @@ static void expire_set(struct call *call, int64_t unit, int64_t base)
         key_delete(call, &key);
         key_notify(call, &key, NOTIFY_GENERIC, "del");
         reply_integer(call->reply, 1);
-        call_effect(call, (struct bytes[]){ BYTES("DEL"), call->argv[1] }, 2);
+        call_effect(call, (struct bytes[]){ expire_cycle_command(), call->argv[1] }, 2);
     } else {
         if (when < 0)
             when = 0; /* a negative time could mean something else; 0 is past just as well */

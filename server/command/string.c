@@ -123,7 +123,7 @@ static void string_getdel(struct call *call)
     bool wrong;
     if (key_read_type(call, 1, TYPE_STRING, &key, &wrong)) {
         string_reply_value(call, &key);
-        string_delete_key(call, &key);
+        string_delete_key(call, &key, false);
     } else if (!wrong) {
         reply_null(call->reply);
     }
@@ -149,7 +149,7 @@ static void string_getex(struct call *call)
     char when[NUMBER_TEXT_MAX];
     if (expiry != ENTRY_NO_EXPIRY && expiry <= call->now && args.is_absolute &&
         call_from_client(call)) {
-        string_delete_key(call, &key);
+        string_delete_key(call, &key, true);
     } else if (expiry != ENTRY_NO_EXPIRY) {
         key_set_expiry(call, &key, expiry);
         key_notify(call, &key, NOTIFY_GENERIC, "expire");

@@ -113,7 +113,7 @@ static void string_delete_if(
 {
     bool deletes = key->entry && string_condition_holds(condition, key);
     if (deletes)
-        string_delete_key(call, key);
+        string_delete_key(call, key, false);
     reply_integer(call->reply, deletes);
 }
 

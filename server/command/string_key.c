@@ -1,6 +1,7 @@
 #include "server/command/string_key.h"
 
 #include "common/number.h"
+#include "server/dispatch/expire_cycle.h"
 
 void string_reply_value(struct call *call, const struct key *key)
 {
@@ -40,9 +41,10 @@ void string_effect_set(
     call_effect(call, argv, argc);
 }
 
-void string_delete_key(struct call *call, struct key *key)
+void string_delete_key(struct call *call, struct key *key, bool expired)
 {
     key_delete(call, key);
     key_notify(call, key, NOTIFY_GENERIC, "del");
-    call_effect(call, (struct bytes[]){ BYTES("DEL"), key->name }, 2);
+    call_effect(
+        call, (struct bytes[]){ expired ? expire_cycle_command() : BYTES("DEL"), key->name }, 2);
 }

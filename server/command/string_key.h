@@ -17,7 +17,7 @@ void string_put_value(struct call *call, struct key *key, struct bytes value, in
 void string_effect_set(
     struct call *call, struct bytes key, struct bytes value, int64_t expiry, bool keep_ttl);
 
-/* Deletes the key, which exists, and journals a DEL. */
-void string_delete_key(struct call *call, struct key *key);
+/* Deletes the key, which exists, and journals a DEL; if it has expired, expire_cycle_command. */
+void string_delete_key(struct call *call, struct key *key, bool expired);
 
 #endif

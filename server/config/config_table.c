@@ -448,7 +448,7 @@ const struct directive config_directives[] = {
     WORDS("latency-tracking-info-percentiles", NULL, LATENCY_TRACKING_INFO_PERCENTILES, 0,
         "50 99 99.9", percentiles, config_check_percentiles),
     BOOL("lazyfree-lazy-eviction", NULL, LAZYFREE_LAZY_EVICTION, 0, "no"),
-    BOOL("lazyfree-lazy-expire", NULL, LAZYFREE_LAZY_EXPIRE, IGNORED, "no"),
+    BOOL("lazyfree-lazy-expire", NULL, LAZYFREE_LAZY_EXPIRE, 0, "no"),
     BOOL("lazyfree-lazy-server-del", NULL, LAZYFREE_LAZY_SERVER_DEL, IGNORED, "no"),
     BOOL("lazyfree-lazy-user-del", NULL, LAZYFREE_LAZY_USER_DEL, IGNORED, "no"),
     BOOL("lazyfree-lazy-user-flush", NULL, LAZYFREE_LAZY_USER_FLUSH, 0, "no"),

@@ -138,10 +138,16 @@ static void expire_cycle_drop(struct executor *executor, unsigned database, stru
         free(copy);
 }
 
+struct bytes expire_cycle_command(void)
+{
+    return config_is(CONFIG_LAZYFREE_LAZY_EXPIRE) ? BYTES("UNLINK") : BYTES("DEL");
+}
+
 void expire_cycle_remove(
     struct executor *executor, unsigned database, struct slot *slot, struct entry *entry)
 {
-    expire_cycle_journal(executor, database, (struct bytes[]){ BYTES("DEL"), entry_key(entry) }, 2);
+    expire_cycle_journal(
+        executor, database, (struct bytes[]){ expire_cycle_command(), entry_key(entry) }, 2);
     expire_cycle_drop(executor, database, slot, entry, NOTIFY_EXPIRED, "expired");
     counter_add(&executor->counters.expired, 1);
 }

@@ -2,6 +2,7 @@
 #ifndef SERVER_DISPATCH_EXPIRE_CYCLE_H
 #define SERVER_DISPATCH_EXPIRE_CYCLE_H
 
+#include "common/buffer.h"
 #include <stdbool.h>
 
 struct entry;
@@ -17,6 +18,9 @@ bool expire_cycle_is_needed(struct store *store);
  * primary. */
 void expire_cycle_remove(
     struct executor *executor, unsigned database, struct slot *slot, struct entry *entry);
+/* The command with which an expired key is journaled: DEL, or UNLINK with lazyfree-lazy-expire. The
+ * text is constant. Any thread. */
+struct bytes expire_cycle_command(void);
 /* DEBUG SET-ACTIVE-EXPIRE. When it is off, expired keys are removed only when a command looks for
  * them. */
 void expire_cycle_set_active(bool on);

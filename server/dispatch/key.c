@@ -1,6 +1,7 @@
 #include "server/dispatch/key.h"
 
 #include "server/dispatch/block.h"
+#include "server/dispatch/expire_cycle.h"
 #include "server/dispatch/watch.h"
 #include "server/pubsub/notify.h"
 #include "server/pubsub/tracking.h"
@@ -118,7 +119,7 @@ static void key_check_expiry(struct call *call, struct key *key)
         watch_touch(key->slot, key->name);
         tracking_touch(call->executor, 0, key->name);
         block_signal(call, key);
-        call_side_effect(call, (struct bytes[]){ BYTES("DEL"), key->name }, 2);
+        call_side_effect(call, (struct bytes[]){ expire_cycle_command(), key->name }, 2);
         key_notify(call, key, NOTIFY_EXPIRED, "expired");
         counter_add(&call->executor->counters.expired, 1);
     }

@@ -151,6 +151,20 @@ Test(psync, writes_are_sent_to_replicas_before_their_replies)
 }
 
 /* The replica gets the stream, disconnects, and gets exactly the part that it has missed. */
+Test(psync, lazyfree_lazy_expire_sends_expired_keys_as_unlink)
+{
+    struct node *primary = start_primary("lazyfree-lazy-expire yes\n");
+    struct raw *raw = open_replica(primary);
+    node_expect(primary, "OK", "MSET a 1 b 1 c 1");
+    full_sync(primary, raw);
+    node_expect(primary, "1", "PEXPIREAT a 1");
+    node_expect(primary, "1", "GETEX b PXAT 1");
+    node_expect(primary, "1", "GETDEL c");
+    expect_stream(raw, SELECT_0 "*2\r\n$6\r\nUNLINK\r\n$1\r\na\r\n*2\r\n$6\r\nUNLINK\r\n$1\r\nb\r\n"
+                                "*2\r\n$3\r\nDEL\r\n$1\r\nc\r\n");
+    raw_close(raw);
+}
+
 Test(psync, replica_continues_after_a_break)
 {
     struct node *primary = start_primary("");
