@@ -21,7 +21,8 @@ struct denial {
     enum acl_reason reason;
     enum acl_context context;
     uint64_t count;
-    int64_t at_ms; /* the latest denial; Unix time */
+    int64_t id;
+    int64_t first_ms, at_ms; /* the first and the latest denial; Unix time */
     uint64_t hash; /* of all of the object and the user, which may have been cut off here */
     struct bytes object, user, client; /* owned */
 };
@@ -29,6 +30,7 @@ struct denial {
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
 static struct denial *newest; /* list of entries, guarded by mutex */
 static size_t entry_count;
+static int64_t next_id; /* guarded by mutex */
 
 static _Atomic uint64_t counters[ACL_REASON_AUTH + 1];
 
@@ -112,8 +114,12 @@ void acl_log_add(enum acl_reason reason, enum acl_context context, struct bytes 
     entry_count++;
     if (before) {
         entry->count += before->count;
+        entry->id = before->id;
+        entry->first_ms = before->first_ms;
         acl_log_free_entry(before);
     } else {
+        entry->id = next_id++;
+        entry->first_ms = entry->at_ms;
         acl_log_truncate((size_t)config_number(CONFIG_ACLLOG_MAX_LEN));
     }
     pthread_mutex_unlock(&mutex);
@@ -121,7 +127,7 @@ void acl_log_add(enum acl_reason reason, enum acl_context context, struct bytes 
 
 static void acl_log_reply_entry(struct reply *reply, const struct denial *entry, int64_t now)
 {
-    reply_map(reply, 7);
+    reply_map(reply, 10);
     reply_bulk_text(reply, "count");
     reply_integer(reply, (int64_t)entry->count);
     reply_bulk_text(reply, "reason");
@@ -136,6 +142,12 @@ static void acl_log_reply_entry(struct reply *reply, const struct denial *entry,
     reply_double(reply, (double)(now - entry->at_ms) / 1000);
     reply_bulk_text(reply, "client-info");
     reply_bulk(reply, entry->client);
+    reply_bulk_text(reply, "entry-id");
+    reply_integer(reply, entry->id);
+    reply_bulk_text(reply, "timestamp-created");
+    reply_integer(reply, entry->first_ms);
+    reply_bulk_text(reply, "timestamp-last-updated");
+    reply_integer(reply, entry->at_ms);
 }
 
 void acl_log_reply(struct call *call, size_t count)

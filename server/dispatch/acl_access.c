@@ -45,7 +45,6 @@ static enum acl_verdict acl_ask(struct session *session, const struct acl_user *
         return verdict;
     struct bytes object =
         position == 0 ? (struct bytes){ entry->name, entry->name_len } : argv[position];
-    session->last_command = entry->id + 1;
     acl_log_denial(
         session, reasons[verdict], context, object, bytes_of(acl_session_user_name(session)));
     return verdict;
@@ -66,6 +65,7 @@ bool acl_allows_request(
         reply_error(&session->reply, "NOPERM the user of this connection has been deleted");
         return false;
     }
+    session->last_command = entry->id + 1; /* for ACL LOG, also if its script is denied something */
     enum acl_verdict verdict =
         acl_ask(session, acl_rights_of(session).user, transaction_database(session), entry, argv,
             argc, session->transaction ? ACL_IN_MULTI : ACL_TOPLEVEL);

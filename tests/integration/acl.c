@@ -168,7 +168,7 @@ static const char *acl_log_entry(struct node *node, size_t index)
     redisReply *reply = client_command_kept(node_client(node), "ACL LOG");
     cr_assert(reply && reply->type == REDIS_REPLY_ARRAY && index < reply->elements);
     redisReply *entry = reply->element[index];
-    cr_assert_eq(entry->elements, 14);
+    cr_assert_eq(entry->elements, server_is_slotd() ? 20 : 14);
     cr_expect_str_eq(entry->element[10]->str, "age-seconds");
     cr_expect_str_eq(entry->element[12]->str, "client-info");
     cr_expect_not_null(strstr(entry->element[13]->str, " user="));
@@ -208,6 +208,11 @@ Test(acl, acl_log_groups_equal_refusals)
         cr_expect_eq(node_info_number(node, "acl_access_denied_cmd"), 3);
         cr_expect_eq(node_info_number(node, "acl_access_denied_key"), 2);
         cr_expect_eq(node_info_number(node, "acl_access_denied_auth"), 2);
+        cr_expect(strstr(node_text(node, "ACL LOG 1"), "entry-id, 0, timestamp-created, "));
+        node_expect(node, "OK", "ACL SETUSER t +eval");
+        client_expect(client, "-ERR *", "EVAL redis.call('time') 0");
+        const char *newest = node_text(node, "ACL LOG 1");
+        cr_expect(strstr(newest, " cmd=eval ") && strstr(newest, "entry-id, 5, "), "%s", newest);
     }
     /* Two long names that differ at the end only. */
     const char *key = scratch_printf("%05000d", 1);
