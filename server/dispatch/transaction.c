@@ -229,9 +229,9 @@ static bool transaction_is_served(struct call *call, struct slot *first, size_t 
     if (call->retry)
         return false;
     const struct transaction *transaction = call->session->transaction;
-    struct redirect redirect = {
-        .slot = first, .flags = transaction->flags & ~(unsigned)CMD_PUBSUB, .key_count = key_count
-    };
+    /* A replica serves messages without READONLY, unless the transaction does anything else. */
+    unsigned flags = transaction->flags & (transaction->common_flags | ~(unsigned)CMD_PUBSUB);
+    struct redirect redirect = { .slot = first, .flags = flags, .key_count = key_count };
     unsigned database = call->session->database;
     for (size_t i = 0; redirect_counts_missing(first) && i < transaction->count; i++) {
         const struct queued *queued = &transaction->queue[i];

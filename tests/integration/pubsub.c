@@ -341,6 +341,10 @@ Test(pubsub, failover_ends_sharded_subscriptions_at_the_old_primary)
     struct node *replica = cluster_replica_of(cluster, owner);
     struct raw *at_owner = raw_open_subscriber(node_port(owner), "SSUBSCRIBE shard");
     struct raw *at_replica = raw_open_subscriber(node_port(replica), "SSUBSCRIBE shard");
+    /* Without READONLY, a replica runs a transaction if that only publishes. */
+    node_expect(replica, "OK", "MULTI");
+    node_expect(replica, "QUEUED", "SPUBLISH {shard}other x");
+    node_expect(replica, "[0]", "EXEC");
     node_expect(replica, "OK", "CLUSTER FAILOVER");
     raw_expect_next(at_owner, "*3\r\n$12\r\nsunsubscribe\r\n$5\r\nshard\r\n:0\r\n");
     wait_until(LIMIT_MS, strcmp(node_text(replica, "SPUBLISH shard here"), "1") == 0);
