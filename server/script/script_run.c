@@ -96,6 +96,7 @@ static void script_run_return_context(struct executor *executor, struct script_c
         return;
     }
     reply_free(&context->session.reply);
+    free(context->session.name);
     free(context);
 }
 
@@ -269,6 +270,10 @@ static void script_run_prepare_session(struct script_context *context, const str
     session->database = caller->database;
     session->created_ms = caller->created_ms;
     session->reply.muted = false;
+    if (strcmp(session->name ? session->name : "", caller->name ? caller->name : "") != 0) {
+        free(session->name); /* a copy, because the caller may leave while the script runs */
+        session->name = caller->name ? memory_copy_text(caller->name) : NULL;
+    }
     memcpy(session->peer, caller->peer, sizeof(session->peer));
     memcpy(session->local, caller->local, sizeof(session->local));
     reply_cut(&session->reply, 0);

@@ -343,6 +343,11 @@ Test(clients, large_requests_and_replies_are_logged_wherever_they_run)
     expect_newest_entry(node, "large-reply", ", 20024, [BLPOP, list, 0]");
     node_expect(node, "000*", "GET k");
     node_expect(node, "2", "COMMANDLOG LEN large-reply");
+    node_expect(node, "OK", "CLIENT SETNAME caller");
+    node_expect(node, "OK", "CONFIG SET slowlog-log-slower-than 0");
+    node_expect(node, "PONG", "EVAL %s 0", "return redis.call('ping')");
+    const char *slow = node_text(node, "SLOWLOG GET 2"), *ping = strstr(slow, "[ping]");
+    cr_expect(ping && strstr(ping, "caller"), "%s", slow);
     client_close(waiter);
 }
 
