@@ -69,7 +69,7 @@ void errorstats_each(void (*visit)(void *arg, const char *word, uint64_t count),
     }
     uint64_t others = atomic_load_explicit(&words[WORDS_MAX].count, memory_order_relaxed);
     if (others)
-        visit(arg, "OTHERS", others);
+        visit(arg, "ERRORSTATS_OVERFLOW", others);
 }
 
 void errorstats_reset(void)

@@ -41,7 +41,7 @@ Test(errorstats, codes_beyond_the_limit_count_as_others)
     const char *text = all_counters();
     cr_assert(strstr(text, "E000=1 ") && strstr(text, "E127=1 "));
     cr_assert_not(strstr(text, "E128"));
-    cr_assert(strstr(text, "OTHERS=872 "), "%s", text);
+    cr_assert(strstr(text, "ERRORSTATS_OVERFLOW=872 "), "%s", text);
     errorstats_count("E005");
     cr_assert(strstr(all_counters(), "E005=2 "));
 }
