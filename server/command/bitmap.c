@@ -112,32 +112,35 @@ static bool bitmap_resolve_range(struct range *range, size_t len)
     return true;
 }
 
+/* Parses "[start [end [BYTE | BIT]]]", from argv[at] on. False: the error has been replied. */
+static bool bitmap_parse_range(struct call *call, int at, struct range *range)
+{
+    int count = call->argc - at;
+    *range = (struct range){ 0, -1, false };
+    if (count > 3) {
+        call_error_syntax(call);
+        return false;
+    }
+    return (count < 1 || call_integer(call, at, &range->first)) &&
+           (count < 3 || bitmap_parse_unit(call, at + 2, range)) &&
+           (count < 2 || call_integer(call, at + 1, &range->last));
+}
+
 static void bitmap_bitcount(struct call *call)
 {
     struct key key;
+    struct range range;
     bool wrong;
     char scratch[NUMBER_TEXT_MAX];
-    if (!key_read_type(call, 1, TYPE_STRING, &key, &wrong)) {
+    if (!bitmap_parse_range(call, 2, &range))
+        return;
+    if (!key_read_type(call, 1, TYPE_STRING, &key, &wrong) ||
+        (range.first < 0 && range.last < 0 && range.first > range.last)) {
         if (!wrong)
             reply_integer(call->reply, 0);
         return;
     }
     struct bytes bytes = entry_string(key.entry, scratch);
-    struct range range = { 0, -1, false };
-    if (call->argc == 3 || call->argc > 5) {
-        call_error_syntax(call);
-        return;
-    }
-    if (call->argc > 3) {
-        if (!call_integer(call, 2, &range.first) || !call_integer(call, 3, &range.last))
-            return;
-        if (range.first < 0 && range.last < 0 && range.first > range.last) {
-            reply_integer(call->reply, 0);
-            return;
-        }
-        if (call->argc == 5 && !bitmap_parse_unit(call, 4, &range))
-            return;
-    }
     bool any = bitmap_resolve_range(&range, bytes.len);
     reply_integer(call->reply, any ? bitmap_count_range(bytes, range.first, range.last) : 0);
 }
@@ -154,21 +157,15 @@ static void bitmap_bitpos(struct call *call)
         reply_error(call->reply, "The bit argument must be 1 or 0.");
         return;
     }
+    struct range range;
+    if (!bitmap_parse_range(call, 3, &range))
+        return;
     if (!key_read_type(call, 1, TYPE_STRING, &key, &wrong)) {
         if (!wrong)
             reply_integer(call->reply, bit ? -1 : 0);
         return;
     }
     struct bytes bytes = entry_string(key.entry, scratch);
-    struct range range = { 0, -1, false };
-    if (call->argc > 6) {
-        call_error_syntax(call);
-        return;
-    }
-    if ((call->argc > 3 && !call_integer(call, 3, &range.first)) ||
-        (call->argc > 5 && !bitmap_parse_unit(call, 5, &range)) ||
-        (call->argc > 4 && !call_integer(call, 4, &range.last)))
-        return;
     if (!bitmap_resolve_range(&range, bytes.len)) {
         reply_integer(call->reply, -1);
         return;

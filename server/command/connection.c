@@ -111,11 +111,11 @@ static void connection_command_hello(struct call *call)
         return;
     }
     struct bytes name = { NULL, 0 };
+    const struct bytes *login = NULL; /* user and password; nothing changes before all is parsed */
     for (int i = 2; i < call->argc; i++) {
         int more = call->argc - 1 - i;
         if (bytes_is(call->argv[i], "AUTH") && more >= 2) {
-            if (!acl_login(call, call->argv[i + 1], call->argv[i + 2]))
-                return;
+            login = &call->argv[i + 1];
             i += 2;
         } else if (bytes_is(call->argv[i], "SETNAME") && more >= 1) {
             name = call->argv[++i];
@@ -127,6 +127,8 @@ static void connection_command_hello(struct call *call)
             return;
         }
     }
+    if (login && !acl_login(call, login[0], login[1]))
+        return;
     if (admission_needs_password(call->session)) {
         reply_error(call->reply,
             "NOAUTH HELLO must be called with the client already authenticated, otherwise the "

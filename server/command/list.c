@@ -245,8 +245,13 @@ static bool list_parse_lpos_rank(struct call *call, int index, struct lpos_args 
             "negative to start from the end of the list");
         return false;
     }
+    if (rank == INT64_MIN) {
+        reply_error(call->reply, "value is out of range, value must between -9223372036854775807 "
+                                 "and 9223372036854775807");
+        return false;
+    }
     args->backwards = rank < 0;
-    args->rank = rank == INT64_MIN ? 1 : (uint64_t)(rank < 0 ? -rank : rank);
+    args->rank = (uint64_t)(rank < 0 ? -rank : rank);
     return true;
 }
 

@@ -141,12 +141,12 @@ static void list_blmove(struct call *call)
 #define END_ARGS CHOICE("wherefrom", 0, list_end_args), CHOICE("whereto", 0, list_end_args)
 
 const struct command list_move_commands[] = {
-    { "blmove", list_blmove, 6, CMD_WRITE | CMD_DENYOOM | CMD_NOSCRIPT | CMD_BLOCKING, MOVE_KEYS,
-        .group = "list", .since = "6.2.0", .complexity = "O(1)",
+    { "blmove", list_blmove, 6, CMD_WRITE | CMD_DENYOOM | CMD_BLOCKING, MOVE_KEYS, .group = "list",
+        .since = "6.2.0", .complexity = "O(1)",
         .summary = "Moves an element from one list to another, or waits for one",
         .args = ARGS(MOVE_KEY_ARGS, END_ARGS, ARG("timeout", ARG_DOUBLE)) },
-    { "brpoplpush", list_brpoplpush, 4, CMD_WRITE | CMD_DENYOOM | CMD_NOSCRIPT | CMD_BLOCKING,
-        MOVE_KEYS, .group = "list", .since = "2.2.0", .complexity = "O(1)",
+    { "brpoplpush", list_brpoplpush, 4, CMD_WRITE | CMD_DENYOOM | CMD_BLOCKING, MOVE_KEYS,
+        .group = "list", .since = "2.2.0", .complexity = "O(1)",
         .summary = "Moves the last element of a list to the head of another, or waits for one",
         .args = ARGS(MOVE_KEY_ARGS, ARG("timeout", ARG_DOUBLE)),
         .history = HISTORY({ "6.0.0", "`timeout` may have a fraction" }),

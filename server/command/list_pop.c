@@ -148,7 +148,7 @@ static void list_blmpop(struct call *call)
 
 #define BLOCKING_POP_ROW(name, run, text)                                                          \
     {                                                                                              \
-        name, run, -3, CMD_WRITE | CMD_NOSCRIPT | CMD_BLOCKING,                                    \
+        name, run, -3, CMD_WRITE | CMD_BLOCKING,                                                   \
             KEYS(KEYS_AT(1, KEY_RW | KEY_ACCESS | KEY_DELETE, -2)),                                \
             .group = "list", .since = "2.0.0", .complexity = "O(N) for N given keys",              \
             .summary = text, .args = ARGS(ARG_MANY("key", ARG_KEY), ARG("timeout", ARG_DOUBLE)),   \

@@ -30,7 +30,10 @@ static bool sort_args_may_use(struct call *call, const char *option, struct byte
 {
     if (!dispatch_is_cluster() || sort_args_is_in_slot(call, pattern))
         return true;
-    reply_error(call->reply, "%s option of SORT denied in Cluster mode.", option);
+    reply_error(call->reply,
+        "%s option of SORT denied in Cluster mode when keys formed by the pattern may be in "
+        "different slots.",
+        option);
     return false;
 }
 

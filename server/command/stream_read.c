@@ -44,8 +44,9 @@ static bool stream_read_parse_streams(struct call *call, int at, struct read_arg
     if (left > 0 && left % 2 == 0)
         return true;
     if (left % 2)
-        reply_error(call->reply, "Unbalanced XREAD list of streams: for each stream key an ID or "
-                                 "'$' must be specified.");
+        reply_error(call->reply,
+            "Unbalanced '%s' list of streams: for each stream key an ID or '%c' must be specified.",
+            call->entry->name, args->is_xreadgroup ? '>' : '$');
     else
         call_error_syntax(call);
     return false;
@@ -78,11 +79,7 @@ static bool stream_read_parse_options(struct call *call, struct read_args *args)
         struct bytes option = call->argv[i];
         int more = call->argc - i - 1;
         bool ok = true;
-        if (bytes_is(option, "BLOCK") && more && call->in_script) {
-            reply_error(call->reply, "%.*s command is not allowed with BLOCK option from scripts",
-                BYTES_SHOWN(call->argv[0], 16));
-            ok = false;
-        } else if (bytes_is(option, "BLOCK") && more) {
+        if (bytes_is(option, "BLOCK") && more) {
             args->waits = true;
             ok = block_timeout_ms(call, ++i, &args->timeout_ms);
         } else if (bytes_is(option, "COUNT") && more) {
@@ -133,13 +130,13 @@ static bool stream_read_has_group(
 static bool stream_read_still_has_group(
     struct call *call, int at, struct key *key, const struct read_args *args)
 {
-    if (!key_read(call, at, key) || key->entry->type != TYPE_STREAM)
-        reply_error(call->reply, "UNBLOCKED the stream key no longer exists");
-    else if (!stream_group_find(stream_from_entry(key->entry), args->group))
-        reply_error(
-            call->reply, "NOGROUP the consumer group this client was blocked on no longer exists");
-    else
+    bool wrong;
+    if (!key_read_type(call, at, TYPE_STREAM, key, &wrong))
+        return !wrong && stream_read_has_group(call, key, args);
+    if (stream_group_find(stream_from_entry(key->entry), args->group))
         return true;
+    reply_error(
+        call->reply, "NOGROUP the consumer group this client was blocked on no longer exists");
     return false;
 }
 

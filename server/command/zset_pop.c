@@ -169,8 +169,7 @@ static const struct command_arg where_args[] = { TOKEN("min", "MIN"), TOKEN("max
 
 #define BLOCKING_POP_ROW(name, function, text)                                                     \
     {                                                                                              \
-        name, function, -3, CMD_WRITE | CMD_NOSCRIPT | CMD_BLOCKING | CMD_FAST,                    \
-            KEYS(KEYS_AT(1, POP_ACCESS, -2)),                                                      \
+        name, function, -3, CMD_WRITE | CMD_BLOCKING | CMD_FAST, KEYS(KEYS_AT(1, POP_ACCESS, -2)), \
             .group = "sorted-set", .since = "5.0.0",                                               \
             .complexity = "O(K+log(N)) for K given keys and N members", .summary = text,           \
             .history = HISTORY({ "6.0.0", "`timeout` may have a fraction" }),                      \

@@ -173,7 +173,7 @@ bool block_timeout_seconds(struct call *call, int index, int64_t *ms)
     }
     seconds = ceill(seconds * 1000);
     if (seconds < 0 || seconds >= 9223372036854775808.0L) {
-        reply_error(call->reply, "timeout is negative");
+        reply_error(call->reply, "timeout is %s", seconds < 0 ? "negative" : "out of range");
         return false;
     }
     *ms = (int64_t)seconds;

@@ -11,6 +11,7 @@ int lib_bit_open(lua_State *L);      /* operations on 32-bit integers */
 int lib_struct_open(lua_State *L);   /* binary structures */
 int lib_cmsgpack_open(lua_State *L); /* MessagePack */
 int lib_cjson_open(lua_State *L);    /* JSON */
+int lib_os_open(lua_State *L);       /* the clock */
 
 /* Replace functions in Lua's own table, which is on top of the stack. */
 void lib_string_register(lua_State *L);

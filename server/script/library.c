@@ -65,7 +65,7 @@ const struct library_function *library_find_function(
     return NULL;
 }
 
-/* ---- redis.register_function ---- */
+/* ---- server.register_function ---- */
 
 /* Keys of two tables in Lua's registry, from names in lower case to functions: those of the library
  * that is being loaded, and those of all loaded libraries. */
@@ -99,7 +99,7 @@ static void library_push_lower(lua_State *L, struct bytes name)
     free(lower);
 }
 
-/* The arguments of redis.register_function, as indexes into the stack. */
+/* The arguments of server.register_function, as indexes into the stack. */
 struct function_arguments {
     int name, callback, description; /* 0: missing */
     unsigned flags;
@@ -126,7 +126,7 @@ static void library_read_named_arguments(lua_State *L, struct function_arguments
 {
     if (lua_type(L, 1) != LUA_TTABLE)
         library_raise(L,
-            "calling redis.register_function with a single argument is only applicable to "
+            "calling server.register_function with a single argument is only applicable to "
             "Lua table (representing named arguments).");
     luaL_checkstack(L, 8, "arguments");
     lua_pushnil(L);
@@ -135,30 +135,31 @@ static void library_read_named_arguments(lua_State *L, struct function_arguments
             lua_type(L, -2) == LUA_TSTRING ? vm_text_at(L, -2) : (struct bytes){ "", 0 };
         int *kept = NULL;
         if (!lua_isstring(L, -2)) {
-            library_raise(L, "named argument key given to redis.register_function is not a string");
+            library_raise(
+                L, "named argument key given to server.register_function is not a string");
         } else if (bytes_is(key, "function_name")) {
             if (!lua_isstring(L, -1))
                 library_raise(
-                    L, "function_name argument given to redis.register_function must be a string");
+                    L, "function_name argument given to server.register_function must be a string");
             kept = &arguments->name;
         } else if (bytes_is(key, "description")) {
             if (!lua_isstring(L, -1))
                 library_raise(
-                    L, "description argument given to redis.register_function must be a string");
+                    L, "description argument given to server.register_function must be a string");
             kept = &arguments->description;
         } else if (bytes_is(key, "callback")) {
             if (!lua_isfunction(L, -1))
                 library_raise(
-                    L, "callback argument given to redis.register_function must be a function");
+                    L, "callback argument given to server.register_function must be a function");
             kept = &arguments->callback;
         } else if (bytes_is(key, "flags")) {
             if (!lua_istable(L, -1))
                 library_raise(L,
-                    "flags argument to redis.register_function must be a table representing "
+                    "flags argument to server.register_function must be a table representing "
                     "function flags");
             library_read_function_flags(L, lua_gettop(L), arguments);
         } else {
-            library_raise(L, "unknown argument given to redis.register_function");
+            library_raise(L, "unknown argument given to server.register_function");
         }
         if (kept) {
             lua_insert(L, -2); /* the value stays below the key */
@@ -170,9 +171,9 @@ static void library_read_named_arguments(lua_State *L, struct function_arguments
         }
     }
     if (!arguments->name)
-        library_raise(L, "redis.register_function must get a function name argument");
+        library_raise(L, "server.register_function must get a function name argument");
     if (!arguments->callback)
-        library_raise(L, "redis.register_function must get a callback argument");
+        library_raise(L, "server.register_function must get a callback argument");
 }
 
 int library_register_function(lua_State *L)
@@ -182,16 +183,16 @@ int library_register_function(lua_State *L)
     int argc = lua_gettop(L);
     if (!library)
         return library_raise(
-            L, "redis.register_function can only be called on FUNCTION LOAD command");
+            L, "server.register_function can only be called on FUNCTION LOAD command");
     if (argc < 1 || argc > 2)
-        return library_raise(L, "wrong number of arguments to redis.register_function");
+        return library_raise(L, "wrong number of arguments to server.register_function");
     if (argc == 1) {
         arguments = (struct function_arguments){ 0 };
         library_read_named_arguments(L, &arguments);
     } else if (!lua_isstring(L, 1)) {
-        return library_raise(L, "first argument to redis.register_function must be a string");
+        return library_raise(L, "first argument to server.register_function must be a string");
     } else if (!lua_isfunction(L, 2)) {
-        return library_raise(L, "second argument to redis.register_function must be a function");
+        return library_raise(L, "second argument to server.register_function must be a function");
     }
     struct bytes name = vm_text_at(L, arguments.name);
     if (!library_is_name(name))

@@ -351,6 +351,7 @@ static void vm_open_globals(struct vm *vm)
     vm_add_library(L, globals, lib_bit_open, "bit");
     vm_add_library(L, globals, lib_struct_open, "struct");
     vm_add_library(L, globals, lib_cmsgpack_open, "cmsgpack");
+    vm_add_library(L, globals, lib_os_open, "os");
     redis_api_push(L, vm->kind);
     vm_set_api(L);
     lua_pushcfunction(L, vm_handle_error);

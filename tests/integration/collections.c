@@ -399,9 +399,9 @@ Test(collections, sort_uses_other_keys_of_its_slot_in_a_cluster)
         node_expect(node, "[2, (nil), 1, one]", "SORT {a}l BY {a}w* GET # GET {a}x*");
     static const char *const denied[] = { "w*", "{b}w*", "{a*}", "*{a}" };
     for (size_t i = 0; i < sizeof(denied) / sizeof(*denied); i++) {
-        node_expect(
-            node, "-ERR BY option of SORT denied in Cluster mode.", "SORT {a}l BY %s", denied[i]);
-        node_expect(
-            node, "-ERR GET option of SORT denied in Cluster mode.", "SORT {a}l GET %s", denied[i]);
+        node_expect(node, "-ERR BY option of SORT denied in Cluster mode when *", "SORT {a}l BY %s",
+            denied[i]);
+        node_expect(node, "-ERR GET option of SORT denied in Cluster mode when *",
+            "SORT {a}l GET %s", denied[i]);
     }
 }

@@ -70,8 +70,7 @@ static bool starts_with(struct bytes reply, const char *start)
 static bool check_reply(struct load *load, struct bytes request, struct bytes reply)
 {
     static const char *const own[] = { "-ERR ", "-WRONGTYPE ", "-NOGROUP ", "-BUSYGROUP ",
-        "-EXECABORT ", "-BUSYKEY ", "-CROSSSLOT ", "-INVALIDOBJ ",
-        "-UNBLOCKED the stream key no longer exists" };
+        "-EXECABORT ", "-BUSYKEY ", "-CROSSSLOT ", "-INVALIDOBJ " };
     static const char *const never_within[] = { "-MOVED ", "-READONLY ", "-CLUSTERDOWN ",
         "-MISCONF " };
     const char *wrong = NULL;

@@ -70,7 +70,7 @@ Test(sandbox, scripts_cannot_change_globals_or_reach_the_system)
          i++)
         cr_expect_str_eq(eval(vm, ways_to_the_real_tables[i]), "$8\r\nfunction\r\n", "%s",
             ways_to_the_real_tables[i]);
-    static const char *const missing[] = { "io", "os", "debug", "package", "require", "dofile",
+    static const char *const missing[] = { "io", "debug", "package", "require", "dofile",
         "loadfile", "module", "print", "newproxy", "getfenv", "setfenv" };
     for (size_t i = 0; i < sizeof(missing) / sizeof(missing[0]); i++) {
         char code[64];
