@@ -46,7 +46,7 @@ JEMALLOC_debug = -ljemalloc
 JEMALLOC := $(JEMALLOC_$(VARIANT))
 
 COMMON_LIBS = -llzf -lm
-SERVER_LIBS = -levent_core -levent_pthreads -luring -lcrypto -llua5.1 $(JEMALLOC) $(COMMON_LIBS)
+SERVER_LIBS = -levent_core -levent_pthreads -luring -lcrypto -llua5.1 -lpcre2-8 $(JEMALLOC) $(COMMON_LIBS)
 CONSOLE_LIBS = -levent_core -levent_extra -levent_openssl -lssl -lcrypto -lz -lhiredis -ljansson -lncursesw -ltinfo \
 	$(COMMON_LIBS)
 
@@ -92,10 +92,10 @@ $(OUT)/obj/tests/support/simul%.o $(OUT)/obj/tests/bench/%.o: FLAGS_$(VARIANT) +
 
 # Without a library, the first error says how to install it.
 HEADERS = stdio.h event2/event.h liburing.h hiredis/hiredis.h ncurses.h jansson.h zlib.h jemalloc/jemalloc.h \
-	liblzf/lzf.h openssl/ssl.h lua5.1/lua.h xxhash.h
+	liblzf/lzf.h openssl/ssl.h lua5.1/lua.h pcre2.h xxhash.h
 $(OUT)/obj/libraries:
 	@mkdir -p $(@D)
-	@printf '#include <%s>\n' $(HEADERS) | $(CC) $(CPPFLAGS) -E - >/dev/null || \
+	@printf '#include <%s>\n' $(HEADERS) | $(CC) $(CPPFLAGS) -DPCRE2_CODE_UNIT_WIDTH=8 -E - >/dev/null || \
 		{ echo "make: a compiler or a library is missing. To install what is needed: tests/tool/deps build" >&2; exit 1; }
 	@touch $@
 

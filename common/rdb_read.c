@@ -538,27 +538,23 @@ enum { MODULE_NAME_LEN = 9 };
 
 /* The ID of a module contains its name: nine characters of six bits each, then ten bits of
  * version. */
-static bool rdb_read_module_name(
-    struct rdb_reader *reader, char name[MODULE_NAME_LEN + 1], struct error *error)
+static void rdb_module_name(uint64_t id, char name[MODULE_NAME_LEN + 1])
 {
     static const char letters[] =
         "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
-    uint64_t id;
-    if (!rdb_read_length(reader, &id, error))
-        return false;
     for (int i = 0; i < MODULE_NAME_LEN; i++)
         name[i] = letters[id >> (58 - 6 * i) & 63];
     name[MODULE_NAME_LEN] = '\0';
-    return true;
 }
 
 static bool rdb_read_module(
     struct rdb_reader *reader, struct rdb_record *record, struct error *error)
 {
-    uint64_t start = reader->offset - 1;
+    uint64_t start = reader->offset - 1, id;
     char name[MODULE_NAME_LEN + 1];
-    if (!rdb_read_module_name(reader, name, error))
+    if (!rdb_read_length(reader, &id, error))
         return false;
+    rdb_module_name(id, name);
     if (reader->options.any_version) {
         reader->name.len = 0;
         buffer_append(&reader->name, name, MODULE_NAME_LEN);
@@ -686,12 +682,18 @@ bool rdb_blame_key(struct bytes name, uint8_t type, uint64_t offset, struct erro
     return false;
 }
 
-bool rdb_refuse_type(struct rdb_reader *reader, const struct rdb_key *key, struct error *error)
+bool rdb_refuse_module(uint64_t id, struct error *error)
 {
     char name[MODULE_NAME_LEN + 1];
+    rdb_module_name(id, name);
+    return error_set(error, "values of the module %s are not supported", name);
+}
+
+bool rdb_refuse_type(struct rdb_reader *reader, const struct rdb_key *key, struct error *error)
+{
+    uint64_t id;
     if (key->type == RDB_TYPE_MODULE)
-        return rdb_read_module_name(reader, name, error) &&
-               error_set(error, "values of the module %s are not supported", name);
+        return rdb_read_length(reader, &id, error) && rdb_refuse_module(id, error);
     return error_set(error, "unsupported value type %d", key->type);
 }
 

@@ -108,6 +108,8 @@ bool rdb_blame_key(struct bytes name, uint8_t type, uint64_t offset, struct erro
 /* Sets the error for a key whose type is unknown or a module's; its value comes next. Returns
  * false. */
 bool rdb_refuse_type(struct rdb_reader *reader, const struct rdb_key *key, struct error *error);
+/* Sets the error for a value of the module type with this ID. Returns false. */
+bool rdb_refuse_module(uint64_t id, struct error *error);
 /* Sets the error for a collection without members. Its bytes have been read, so the reader can go
  * on with the next record: rdb_reader_found_empty tells that from other errors. */
 bool rdb_refuse_empty(struct rdb_reader *reader, struct error *error);

@@ -25,6 +25,10 @@
     FAMILY(hyperloglog_commands)                                                                   \
     FAMILY(info_commands)                                                                          \
     FAMILY(generic_commands)                                                                       \
+    FAMILY(json_array_commands)                                                                    \
+    FAMILY(json_get_commands)                                                                      \
+    FAMILY(json_scalar_commands)                                                                   \
+    FAMILY(json_set_commands)                                                                      \
     FAMILY(latency_commands)                                                                       \
     FAMILY(lcs_commands)                                                                           \
     FAMILY(databases_commands)                                                                     \

@@ -5,6 +5,7 @@
 #include "server/command/debug.h"
 
 #include "server/dispatch/async_reply.h"
+#include "server/json/text.h"
 #include "server/sys/thread_pool.h"
 #include "server/type/hash.h"
 #include "server/type/list.h"
@@ -128,6 +129,14 @@ static void debug_digest_stream(struct digest *digest, const struct entry *entry
     }
 }
 
+static void debug_digest_json(struct digest *digest, const struct entry *entry)
+{
+    struct buffer text = { 0 };
+    json_write_buffer(&text, json_from_pointer(entry_value(entry)));
+    debug_digest_mix(digest, buffer_bytes(&text));
+    buffer_free(&text);
+}
+
 static void (*const debug_digest_types[TYPE_COUNT])(
     struct digest *digest, const struct entry *entry) = {
     [TYPE_STRING] = debug_digest_string,
@@ -135,6 +144,7 @@ static void (*const debug_digest_types[TYPE_COUNT])(
     [TYPE_SET] = debug_digest_set,
     [TYPE_ZSET] = debug_digest_zset,
     [TYPE_HASH] = debug_digest_hash,
+    [TYPE_JSON] = debug_digest_json,
     [TYPE_STREAM] = debug_digest_stream,
 };
 

@@ -22,6 +22,7 @@
 
 #include "common/node_id.h"
 #include "common/number.h"
+#include "server/type/json.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -249,6 +250,7 @@ static void info_write_memory(struct buffer *out)
     buffer_printf(out,
         "mem_allocator:%s\r\nlazyfree_pending_objects:%zu\r\nlazyfreed_objects:%zu\r\n",
         memory_usage_allocator(), lazy_pending(), lazy_freed());
+    buffer_printf(out, "json_used:%d\r\n", json_was_used());
 }
 
 /* ---- Statistics ---- */

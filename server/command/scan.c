@@ -245,7 +245,7 @@ static void scan_command(struct call *call)
 static bool scan_check_type(struct call *call, struct bytes name)
 {
     for (int type = 0; type < TYPE_COUNT; type++)
-        if (!name.data || (type != TYPE_MODULE && bytes_is(name, type_of(type)->name)))
+        if (!name.data || bytes_is(name, type_of(type)->name))
             return true;
     reply_error(call->reply, "unknown type name '%.*s'", BYTES_SHOWN(name, 64));
     return false;

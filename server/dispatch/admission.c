@@ -9,6 +9,7 @@
 #include "server/dispatch/transaction.h"
 #include "server/sys/clock.h"
 #include "server/sys/log.h"
+#include <ctype.h>
 
 bool admission_needs_password(const struct session *session)
 {
@@ -83,7 +84,7 @@ static void admission_refuse_unknown(const struct request *request, struct reply
         char upper[sizeof(container->name)];
         size_t i = 0;
         for (; container->name[i]; i++)
-            upper[i] = (char)(container->name[i] & ~0x20);
+            upper[i] = (char)toupper((unsigned char)container->name[i]);
         upper[i] = '\0';
         reply_error(reply, "unknown subcommand '%.*s'. Try %s HELP.",
             (int)(argv[1].len < 128 ? argv[1].len : 128), argv[1].data, upper);

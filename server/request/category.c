@@ -26,6 +26,7 @@ enum category_index {
     CONNECTION,
     TRANSACTION,
     SCRIPTING,
+    JSON,
 };
 
 static const char *const category_names[CATEGORY_COUNT] = {
@@ -50,6 +51,7 @@ static const char *const category_names[CATEGORY_COUNT] = {
     [CONNECTION] = "connection",
     [TRANSACTION] = "transaction",
     [SCRIPTING] = "scripting",
+    [JSON] = "json",
 };
 
 #define BIT(index) (UINT32_C(1) << (index))
@@ -76,6 +78,7 @@ static const struct group_category {
     { "connection", CONNECTION },
     { "transactions", TRANSACTION },
     { "scripting", SCRIPTING },
+    { "json", JSON },
 };
 
 const char *category_name(unsigned index)

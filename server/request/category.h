@@ -4,7 +4,7 @@
 
 #include "server/request/command.h"
 
-enum { CATEGORY_COUNT = 21 };
+enum { CATEGORY_COUNT = 22 };
 
 /* The name without its @. Indexes are in the order of Redis's list, below CATEGORY_COUNT. */
 const char *category_name(unsigned index);

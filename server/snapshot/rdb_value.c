@@ -28,7 +28,7 @@ bool rdb_value_read_ziplist(struct rdb_reader *reader, struct listpack **pack, s
 }
 
 static const struct rdb_value_form *const families[] = { rdb_string_forms, rdb_list_forms,
-    rdb_hash_forms, rdb_set_forms, rdb_stream_forms, rdb_zset_forms };
+    rdb_hash_forms, rdb_set_forms, rdb_stream_forms, rdb_zset_forms, rdb_json_forms };
 
 enum { FAMILIES = sizeof(families) / sizeof(families[0]) };
 

@@ -34,6 +34,7 @@ bool rdb_value_read_ziplist(struct rdb_reader *reader, struct listpack **pack, s
 /* The tables of the types end with a row whose `read` is NULL. */
 extern const struct rdb_value_form rdb_string_forms[];
 extern const struct rdb_value_form rdb_hash_forms[];
+extern const struct rdb_value_form rdb_json_forms[];
 extern const struct rdb_value_form rdb_set_forms[];
 extern const struct rdb_value_form rdb_list_forms[];
 extern const struct rdb_value_form rdb_stream_forms[];

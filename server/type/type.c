@@ -2,12 +2,11 @@
 
 #include "server/type/blob.h"
 #include "server/type/hash.h"
+#include "server/type/json.h"
 #include "server/type/list.h"
 #include "server/type/set.h"
 #include "server/type/stream.h"
 #include "server/type/zset.h"
-
-static const struct type none = { 0 };
 
 static const struct type *const types[TYPE_COUNT] = {
     [TYPE_STRING] = &string_type,
@@ -15,7 +14,7 @@ static const struct type *const types[TYPE_COUNT] = {
     [TYPE_SET] = &set_type,
     [TYPE_ZSET] = &zset_type,
     [TYPE_HASH] = &hash_type,
-    [TYPE_MODULE] = &none,
+    [TYPE_JSON] = &json_type,
     [TYPE_STREAM] = &stream_type,
 };
 

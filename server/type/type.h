@@ -16,7 +16,7 @@ enum type_id {
     TYPE_SET,
     TYPE_ZSET,
     TYPE_HASH,
-    TYPE_MODULE,
+    TYPE_JSON, /* has the number of module types */
     TYPE_STREAM,
     TYPE_COUNT
 };

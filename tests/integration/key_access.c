@@ -93,6 +93,8 @@ static void add_value(struct request *request, const char *name, const char *typ
         add(request, draw(2) ? "return redis.call('set', KEYS[1] or 'a', ARGV[1] or 'b')" : SCRIPT);
     } else if (strcmp(name, "sha1") == 0) {
         add(request, script_sha1);
+    } else if (strcmp(name, "path") == 0) {
+        add(request, draw(4) ? "$" : "$..*");
     } else if (strcmp(name, "function") == 0) {
         add(request, "f");
     } else if (strcmp(name, "operation") == 0) {
@@ -294,11 +296,13 @@ static void run_command(struct node *node, struct command *command)
     command->successes += run_request(node, &request);
 }
 
-/* Random requests seldom make a stream with a consumer group. */
+/* Random requests seldom make a stream with a consumer group, or a JSON array. */
 static void begin_anew(struct node *node)
 {
     node_expect(node, "OK", "FLUSHALL");
     load_scripts(node);
+    for (int i = 0; i < 2; i++)
+        freeReplyObject(client_command(node_client(node), "JSON.SET %s $ [1,[true]]", draw_key()));
     for (int i = 0; i < 20; i++)
         freeReplyObject(
             client_command(node_client(node), "XGROUP CREATE %s g 0 MKSTREAM", draw_key()));

@@ -1,0 +1,141 @@
+/* The matches are sorted by their places, so one walk from the root reaches all of them. On the way
+ * down, shared containers are copied; on the way up, their sizes are corrected. A container is changed
+ * only after everything in it, so the positions of the remaining matches stay valid.
+ *
+ * An edit with several matches holds the old root. The containers on its way are then copied as for a
+ * snapshot, and after an error the old root is put back. */
+#include "server/json/edit.h"
+
+#include "common/memory.h"
+#include <stdlib.h>
+
+static int json_edit_compare_places(const void *first, const void *second, void *arg)
+{
+    const struct json_match *a = *(struct json_match *const *)first;
+    const struct json_match *b = *(struct json_match *const *)second;
+    const uint32_t *positions = arg, *x = positions + a->trail, *y = positions + b->trail;
+    for (uint32_t i = 0; i < a->depth && i < b->depth; i++)
+        if (x[i] != y[i])
+            return x[i] < y[i] ? -1 : 1;
+    return (a->depth > b->depth) - (a->depth < b->depth);
+}
+
+static bool json_edit_visit(struct json_edit *edit, struct json *value, unsigned depth,
+    bool is_member, struct json_match **matches, size_t count);
+
+/* The matches are all inside the container, which has `depth` others around it. */
+static bool json_edit_visit_children(struct json_edit *edit, struct json *container, unsigned depth,
+    struct json_match **matches, size_t count)
+{
+    const uint32_t *positions = edit->search->positions + depth;
+    size_t first_removed = SIZE_MAX;
+    bool ok = true;
+    for (size_t i = 0, end; ok && i < count; i = end) {
+        uint32_t position = positions[matches[i]->trail];
+        for (end = i + 1; end < count && positions[matches[end]->trail] == position;)
+            end++;
+        struct json *child = json_open_child(container, position);
+        ok = json_edit_visit(
+            edit, child, depth + 1, json_tag(*container) == JSON_TAG_OBJECT, matches + i, end - i);
+        json_close_child(*container, position);
+        if (json_is(*child, JSON_NONE) && first_removed == SIZE_MAX)
+            first_removed = position;
+    }
+    if (first_removed != SIZE_MAX)
+        json_sweep(container, first_removed);
+    return ok;
+}
+
+/* The matches are the value itself or inside it. */
+static bool json_edit_visit(struct json_edit *edit, struct json *value, unsigned depth,
+    bool is_member, struct json_match **matches, size_t count)
+{
+    size_t here = 0;
+    while (here < count && matches[here]->depth == depth)
+        here++;
+    if (here < count && !(here > 0 && edit->outermost) &&
+        !json_edit_visit_children(edit, value, depth, matches + here, count - here))
+        return false;
+    if (here == 0)
+        return true;
+    edit->depth = depth;
+    edit->is_member = is_member;
+    int64_t before = (int64_t)json_size(*value);
+    if (!edit->change(edit, value, &matches[0]->result))
+        return false;
+    edit->room -= (int64_t)json_size(*value) - before;
+    for (size_t i = 1; i < here; i++)
+        matches[i]->result = json_hold(matches[0]->result);
+    /* The reply repeats the result, which may be large. With several matches, a failure is undone. */
+    return json_search_charge(edit->search, (here - 1) * json_size(matches[0]->result) / 16);
+}
+
+bool json_edit_run(struct json_edit *edit, struct json_search *search, struct json *root)
+{
+    struct json_match *one, **matches = &one;
+    size_t count = 0;
+    if (search->count > 1)
+        matches = memory_alloc(search->count * sizeof(*matches));
+    for (size_t i = 0; i < search->count; i++)
+        if (json_kind(search->matches[i].value) & edit->kinds)
+            matches[count++] = &search->matches[i];
+    struct json old = JSON_NONE;
+    if (count > 1) {
+        qsort_r(matches, count, sizeof(*matches), json_edit_compare_places, search->positions);
+        old = json_hold(*root);
+    }
+    edit->search = search;
+    edit->room = JSON_SIZE_MAX - (int64_t)json_size(*root);
+    bool ok = json_edit_visit(edit, root, 0, false, matches, count);
+    if (!ok && count > 1) {
+        json_release(*root);
+        *root = old;
+    } else {
+        json_release(old);
+    }
+    if (matches != &one)
+        free(matches);
+    return ok;
+}
+
+bool json_edit_allows(struct json_edit *edit, size_t bytes, unsigned depth)
+{
+    if (edit->depth + depth > JSON_DEPTH_MAX)
+        return error_set(edit->search->error,
+            "the document would have more than %d levels of nesting", JSON_DEPTH_MAX);
+    return (int64_t)bytes <= edit->room ||
+           error_set(
+               edit->search->error, "the document would be larger than %d MB", JSON_SIZE_MAX >> 20);
+}
+
+void json_merge(struct json *value, struct json patch)
+{
+    if (json_tag(patch) != JSON_TAG_OBJECT) {
+        json_release(*value);
+        *value = json_hold(patch);
+        return;
+    }
+    if (json_tag(*value) != JSON_TAG_OBJECT) {
+        json_release(*value);
+        *value = json_make_object(json_count(patch));
+    }
+    size_t first_removed = SIZE_MAX;
+    for (uint32_t i = 0; i < json_count(patch); i++) {
+        struct json change = *json_child(patch, i), added = JSON_NONE;
+        int64_t position = json_find(*value, json_text(json_name(patch, i)));
+        struct json *child = position < 0 ? &added : json_open_child(value, (size_t)position);
+        if (!json_is(change, JSON_NULL)) {
+            json_merge(child, change);
+        } else if (position >= 0) {
+            json_release(*child);
+            *child = JSON_NONE;
+            first_removed = (size_t)position < first_removed ? (size_t)position : first_removed;
+        }
+        if (position >= 0)
+            json_close_child(*value, (size_t)position);
+        else if (!json_is(added, JSON_NONE))
+            json_put(value, json_hold(*json_name(patch, i)), added);
+    }
+    if (first_removed != SIZE_MAX)
+        json_sweep(value, first_removed);
+}

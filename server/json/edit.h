@@ -1,0 +1,37 @@
+/* Changes a document at the matches of a search: at all of them, or at none. */
+#ifndef SERVER_JSON_EDIT_H
+#define SERVER_JSON_EDIT_H
+
+#include "server/json/search.h"
+
+struct json_edit {
+    /* Changes or replaces one value, and may store a result for its match. To remove the value, it
+     * releases it and stores JSON_NONE. If it returns false, with error set, the value must be
+     * unchanged. It calls json_edit_allows before it adds anything. */
+    bool (*change)(struct json_edit *edit, struct json *value, struct json *result);
+    const void *arg;
+    unsigned kinds; /* enum json_kind: matches of other kinds are skipped */
+    bool outermost; /* matches inside other matches are skipped */
+    size_t changes; /* `change` adds 1 if it has changed something */
+    /* Set by json_edit_run, for `change`. */
+    struct json_search *search;
+    unsigned depth; /* containers around the value */
+    bool is_member; /* the innermost of them is an object */
+    int64_t room;   /* bytes by which the document may still grow */
+};
+
+/* Calls `change` for the matches of a search with places in *root: once for each value, however
+ * often it matched, and for children before their parents. *root may be replaced, also if this
+ * fails; it is JSON_NONE if it was removed. False: the search's error is set, and the document has
+ * its old content. */
+bool json_edit_run(struct json_edit *edit, struct json_search *search, struct json *root);
+
+/* Whether the current value may grow by so many bytes, and get content with so many levels of
+ * containers, its own included. If not, the error is set. */
+bool json_edit_allows(struct json_edit *edit, size_t bytes, unsigned depth);
+
+/* Applies a merge patch (RFC 7396) to a value, which may be JSON_NONE. The value grows by at most
+ * the size of the patch. */
+void json_merge(struct json *value, struct json patch);
+
+#endif
