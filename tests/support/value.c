@@ -20,6 +20,7 @@ static const struct {
     { "hash", "HGETALL %b", 2 },
     { "zset", "ZRANGE %b 0 -1 WITHSCORES", 0 },
     { "stream", "XRANGE %b - +", 0 },
+    { "ReJSON-RL", "JSON.GET %b", 0 },
 };
 
 static void value_write_reply(struct buffer *out, const redisReply *reply)

@@ -1,0 +1,242 @@
+/* JSON documents in a server: the replies of the commands, and documents in snapshots, files,
+ * replicas and moving slots. */
+#include "tests/support/cluster.h"
+#include "tests/support/scratch.h"
+#include "tests/support/wait.h"
+#include <criterion/criterion.h>
+#include <string.h>
+
+TestSuite(json, .init = nodes_begin, .fini = nodes_end, .timeout = 120);
+
+/* To keep the tables readable, ' stands for " in them. */
+static const char *quote(const char *text)
+{
+    char *copy = scratch_printf("%s", text);
+    for (char *at = copy; (at = strchr(at, '\''));)
+        *at = '"';
+    return copy;
+}
+
+/* Rows of a request and its reply. */
+static void play(struct node *node, const char *const (*rows)[2])
+{
+    for (; rows[0][0]; rows++)
+        client_check_text(
+            rows[0][0], 0, quote(rows[0][1]), client_text(node_client(node), quote(rows[0][0])));
+}
+
+static const char *const commands[][2] = {
+    { "JSON.SET d $.a 1", "-ERR new objects must be created at the root" },
+    { "JSON.SET d $ 1 XX", "(nil)" },
+    { "JSON.SET d $ {",
+        "-ERR invalid JSON in argument 3: expected a name in double quotes at offset 1" },
+    { "JSON.SET d $ {'a':1,'o':{'a':'é','l':[1,2.50]},'t':true}", "OK" },
+    { "PEXPIREAT d 99999999999999", "1" },
+    { "TYPE d", "ReJSON-RL" },
+    { "OBJECT ENCODING d", "raw" },
+    { "SCAN 0 TYPE ReJSON-RL COUNT 100000", "[0, [d]]" },
+    { "GET d", "-WRONGTYPE*" },
+    { "JSON.GET d $..a", "[1,'é']" },
+    { "JSON.GET d ..a", "1" },
+    { "JSON.GET d .x", "-ERR Path*" },
+    { "JSON.GET d .a .t", "{'.a':1,'.t':true}" },
+    { "JSON.GET d .a $.x", "{'.a':[1],'$.x':[]}" },
+    { "JSON.GET d INDENT _ NEWLINE | SPACE ~ NOESCAPE o", "{|_'a':~'é',|_'l':~[|__1,|__2.50|_]|}" },
+    { "JSON.GET none", "(nil)" },
+    { "JSON.SET d $.a 2 NX", "(nil)" },
+    { "JSON.SET d $.n 2 XX", "(nil)" },
+    { "JSON.SET d $.x.y 2", "(nil)" },
+    { "JSON.SET d $.o.l[2] 2", "-ERR array index out of range*" },
+    { "JSON.SET d $.n 9223372036854775806 NX", "OK" },
+    { "JSON.TYPE d $.*", "[integer, object, boolean, integer]" },
+    { "JSON.NUMINCRBY d $.* 1", "[2,null,null,9223372036854775807]" },
+    { "JSON.NUMINCRBY d n 1", "9.223372036854776e+18" },
+    { "JSON.NUMMULTBY d $.* 1e300", "-ERR the result would overflow a double" },
+    { "JSON.NUMMULTBY d a 1.5", "3.0" }, /* the failed command has not changed it */
+    { "JSON.NUMINCRBY d t 1", "-WRONGTYPE*" },
+    { "JSON.STRAPPEND d $..a 'a\\nlonger'", "[(nil), 10]" },
+    { "JSON.STRLEN d o.a", "10" },
+    { "JSON.TOGGLE d t", "false" },
+    { "JSON.TOGGLE d $['t','a']", "[1, (nil)]" },
+    { "JSON.ARRAPPEND d $..l [] 4", "[4]" },
+    { "JSON.ARRINSERT d $.o..* 1 0", "-ERR index out of bounds*" },
+    { "JSON.ARRINSERT d o.l -1 3", "5" },
+    { "JSON.ARRINDEX d $.o.* 2.5", "[(nil), 1]" },
+    { "JSON.ARRINDEX d o.l 4 0 -1", "-1" },
+    { "JSON.ARRPOP d o.l 2", "[]" },
+    { "JSON.ARRTRIM d $.o.l 1 -2", "[2]" },
+    { "JSON.ARRLEN d o.l", "2" },
+    { "JSON.RESP d o", "[{, a, éa\nlonger, l, [[, 2.50, 3]]" },
+    { "JSON.OBJKEYS d $['o','a']", "[[a, l], (nil)]" },
+    { "JSON.OBJLEN d", "4" },
+    { "JSON.DEBUG MEMORY d $.o.l[0]", "[8]" },
+    { "COPY d c", "1" },
+    { "JSON.MERGE d $ {'o':{'a':null,'m':{'z':null}},'t':null}", "OK" },
+    { "JSON.MERGE d $.n null", "OK" },
+    { "JSON.GET d", "{'a':3.0,'o':{'l':[2.50,3],'m':{}}}" },
+    { "JSON.MGET c d none $.t", "[[true], [], (nil)]" },
+    { "JSON.MSET d $.a 7 e $ {} none $.a 1", "-ERR new objects must be created at the root" },
+    { "JSON.MGET d e a", "[3.0, (nil)]" },
+    { "JSON.MSET e $ {} d $.a 7 e $.k [1,[2],3]", "OK" },
+    { "JSON.DEL e $..[0,0,-1]", "3" },
+    { "JSON.GET e", "{'k':[[]]}" },
+    { "JSON.CLEAR c $..*", "3" },
+    { "JSON.GET c", "{'a':0,'o':{},'t':true,'n':0}" },
+    { "JSON.FORGET c", "1" },
+    { "JSON.DEL c", "0" },
+    { "JSON.CLEAR c", "-ERR the key*" },
+    { "SET s x", "OK" },
+    { "JSON.SET s $ 1", "-WRONGTYPE*" },
+    { "JSON.MSET e $ 1 s $ 1", "-WRONGTYPE*" },
+    { "JSON.SET d $ {'a':[1,0.5]}", "OK" },
+    { "PEXPIRETIME d", "99999999999999" },
+    { "COMMAND GETKEYS JSON.MSET a $ 1 b $ 2", "[a, b]" },
+    { "COMMAND GETKEYS JSON.MGET a b $", "[a, b]" },
+    { "ACL SETUSER u +@json -@write ~*", "OK" },
+    { "ACL DRYRUN u JSON.GET d", "OK" },
+    { "ACL DRYRUN u JSON.DEL d", "This user has no permissions*" },
+    { 0 },
+};
+
+/* Scripts show the types of RESP3. */
+static void expect_resp3(struct node *node, const char *expected, const char *arguments)
+{
+    node_expect(node, quote(expected), "EVAL %s 1 d",
+        scratch_printf("redis.setresp(3) return cjson.encode(redis.call(%s))", arguments));
+}
+
+Test(json, commands_reach_the_replica_and_the_append_only_file)
+{
+    struct node *node = node_start("appendonly yes\nenable-debug-command yes\n");
+    struct node *replica = node_start_replica(node, "");
+    wait_until(20000, node_in_sync(replica, node));
+    cr_expect(node_info_is(node, "json_used", "0"));
+    play(node, commands);
+    node_expect(node, "-ERR unknown subcommand 'x'. Try JSON.DEBUG HELP.", "JSON.DEBUG x");
+    expect_resp3(node, "[2,{'double':1.5}]", "'JSON.NUMINCRBY', 'd', '$.a[*]', 1");
+    expect_resp3(node, "[['array']]", "'JSON.TYPE', 'd', '$.a'");
+    wait_until(20000, node_in_sync(replica, node));
+    cr_expect(node_same_data(node, replica));
+    cr_expect(node_info_is(replica, "json_used", "1"));
+    const char *digest = node_text(node, "DEBUG DIGEST-VALUE d e");
+    node_kill(node);
+    node_restart(node);
+    node_expect(node, digest, "DEBUG DIGEST-VALUE d e");
+    node_expect(node, "[3]", "JSON.NUMINCRBY d $.a[0] 1");
+    cr_expect_str_neq(node_text(node, "DEBUG DIGEST-VALUE d e"), digest);
+}
+
+Test(json, limits_events_and_payloads)
+{
+    /* As valkey-json writes it, without a checksum. */
+    static const char payload[] =
+        "\x07\x81\x45\xe2\x52\x38\xdf\x91\x2c\x03\x05\x07{\"a\":1}\0\x0a\0"
+        "\0\0\0\0\0\0\0\0";
+    struct node *node = node_start("notify-keyspace-events Kd\nenable-debug-command yes\n");
+    node_expect(node, "OK", "DEBUG SET-SKIP-CHECKSUM-VALIDATION 1");
+    node_expect(node, "OK", "RESTORE d 0 %b", payload, sizeof(payload) - 1);
+    cr_expect(node_info_is(node, "json_used", "1"));
+    const redisReply *dump = client_command_kept(node_client(node), "DUMP d");
+    cr_expect(dump->len == sizeof(payload) - 1 && memcmp(dump->str, payload, dump->len - 8) == 0);
+
+    struct client *subscriber = client_open(node_port(node));
+    client_expect(subscriber, "[subscribe*", "SUBSCRIBE __keyspace@0__:d");
+    node_expect(node, "[]", "JSON.NUMINCRBY d $.none 1");
+    node_expect(node, "OK", "JSON.SET d $ [0]");
+    client_expect_next(subscriber, "[message, __keyspace@0__:d, json.set]");
+    client_close(subscriber);
+
+    /* Values that are set are shared, so a document can grow without using memory. */
+    const char *wide = "[0,0,0,0,0,0,0,0,0,0]";
+    for (const char *path = "$[*]"; strlen(path) < 14; path = scratch_printf("%s[*]", path))
+        node_expect(node, "OK", "JSON.SET d %s %s", path, wide);
+    node_expect(node, "-ERR the document would be larger than 500 MB",
+        "JSON.SET d $[*][*][*][*][*] %s", scratch_printf("\"%060000d\"", 0));
+    node_expect(node, "[0]", "JSON.GET d $[0][0][0][0][0]");
+    const char *deep = "1";
+    for (int i = 0; i < 127; i++)
+        deep = scratch_printf("[%s]", deep);
+    node_expect(node, "-ERR the document would have more than 128*", "JSON.SET d $[0][0] %s", deep);
+    node_expect(node, "OK", "JSON.SET d $[0] %s", deep);
+    node_expect(node, "OK", "DEBUG RELOAD");
+    node_expect(node, deep, "JSON.GET d [0]");
+}
+
+enum { DOCUMENTS = 40 };
+
+static void create_documents(struct node *node)
+{
+    const char *large = "";
+    for (int i = 0; i < 50; i++)
+        large = scratch_printf("%s'member %d':[%d.50,'text \\u0001 of é'],", large, i, i);
+    for (int i = 0; i < DOCUMENTS; i++)
+        node_expect(node, "OK", "JSON.SET {d}%d $ %s", i,
+            quote(scratch_printf("{%s'n':%d,'o':{'list':[null,true],'text':''}}", large, i)));
+}
+
+/* None of these changes gives the same result if it is applied twice. */
+static void change_documents(struct node *node)
+{
+    for (int i = 0; i < DOCUMENTS; i++) {
+        client_queue(node_client(node), "JSON.NUMINCRBY {d}%d $..[0,\"n\"] 0.1", i);
+        client_queue(node_client(node), "JSON.ARRAPPEND {d}%d o.list {\"k\":[%d]}", i, i);
+        client_queue(node_client(node), "JSON.STRAPPEND {d}%d o.text \"more\"", i);
+    }
+    client_expect_success(node_client(node), 3 * DOCUMENTS);
+}
+
+static const char *all_documents(struct node *node)
+{
+    const char *text = "";
+    for (int i = 0; i < DOCUMENTS; i++)
+        text = scratch_printf("%s%s", text, node_text(node, "JSON.GET {d}%d", i));
+    return text;
+}
+
+Test(json, a_snapshot_has_the_documents_of_its_beginning)
+{
+    struct node *node = node_start("rdb-key-save-delay 100000\n");
+    create_documents(node);
+    const char *before = all_documents(node);
+    node_expect(node, "Background*", "BGSAVE");
+    wait_until(20000, node_info_number(node, "current_save_keys_total") == DOCUMENTS);
+    change_documents(node);
+    node_expect(node, "1", "JSON.DEL {d}0 $.o");
+    node_expect(node, "OK", "CONFIG SET rdb-key-save-delay 0");
+    wait_until(30000, node_info_is(node, "rdb_bgsave_in_progress", "0"));
+    node_kill(node);
+    node_restart(node);
+    cr_expect(strcmp(all_documents(node), before) == 0);
+}
+
+Test(json, documents_survive_full_sync_slot_move_and_failover)
+{
+    struct cluster *cluster = cluster_start(2, 0, "cluster-node-timeout 15000\n");
+    struct node *source = cluster_owner_of_key(cluster, "{d}");
+    struct node *target = cluster->nodes[source == cluster->nodes[0]];
+    struct node *replica = cluster_add_node(cluster, NULL);
+    int slot = (int)node_integer(source, "CLUSTER KEYSLOT {d}");
+    create_documents(source);
+    change_documents(source);
+    const char *expected = all_documents(source);
+
+    node_expect(target, "OK", "CLUSTER SETSLOT %d IMPORTING %s", slot, node_id(source));
+    node_expect(source, "OK", "CLUSTER SETSLOT %d MIGRATING %s", slot, node_id(target));
+    for (int i = 0; i < DOCUMENTS; i++)
+        node_expect(source, "OK", "MIGRATE 127.0.0.1 %d {d}%d 0 30000", node_port(target), i);
+    node_expect(target, "OK", "CLUSTER SETSLOT %d NODE %s", slot, node_id(target));
+    node_expect(source, "OK", "CLUSTER SETSLOT %d NODE %s", slot, node_id(target));
+    cr_expect(strcmp(all_documents(target), expected) == 0);
+
+    cluster_meet_node(cluster, replica);
+    wait_until(
+        20000, strcmp(node_text(replica, "CLUSTER REPLICATE %s", node_id(target)), "OK") == 0);
+    change_documents(target);
+    cluster_wait_ok(cluster, 30000);
+    change_documents(target);
+    expected = all_documents(target);
+    wait_until(20000, node_in_sync(replica, target));
+    node_expect(replica, "OK", "CLUSTER FAILOVER TAKEOVER");
+    wait_until(20000, node_has_role(replica, "master"));
+    cr_expect(strcmp(all_documents(replica), expected) == 0);
+}

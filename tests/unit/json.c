@@ -1,0 +1,181 @@
+/* The values, text, paths and edits of JSON documents. */
+#include "server/json/edit.h"
+#include "server/json/text.h"
+#include "tests/support/scratch.h"
+#include <criterion/criterion.h>
+
+static struct error error;
+
+static struct json parse(const char *text)
+{
+    struct json value = json_parse(bytes_of(text), NULL, &error);
+    cr_assert(!json_is(value, JSON_NONE), "%s: %s", text, error.text);
+    return value;
+}
+
+static const char *text_of(struct json value)
+{
+    struct buffer text = { 0 };
+    json_write_buffer(&text, value);
+    const char *copy = scratch_printf("%.*s", (int)text.len, text.data);
+    buffer_free(&text);
+    return copy;
+}
+
+/* start, `count` times `middle`, end. */
+static const char *repeat(const char *start, const char *middle, int count, const char *end)
+{
+    struct buffer text = { 0 };
+    for (int i = 0; i < count; i++)
+        buffer_append_text(&text, middle);
+    const char *copy = scratch_printf("%s%.*s%s", start, (int)text.len, text.data, end);
+    buffer_free(&text);
+    return copy;
+}
+
+/* The matches as an array, or the error. */
+static const char *find(const char *document, const char *path_text, int64_t steps)
+{
+    struct json_path path;
+    struct json_search search;
+    if (!json_path_parse(&path, bytes_of(path_text), &error))
+        return error.text;
+    struct json root = parse(document), found = json_make_array(0);
+    json_search_init(&search, steps, &error);
+    bool ok = json_search_run(&search, &path, root, JSON_FIND_VALUES);
+    for (size_t i = 0; ok && i < search.count; i++)
+        json_splice(&found, i, 0, (struct json[]){ json_hold(search.matches[i].value) }, 1);
+    const char *text = ok ? text_of(found) : error.text;
+    json_search_free(&search);
+    json_path_free(&path);
+    json_release(found);
+    json_release(root);
+    return text;
+}
+
+Test(json, text_is_written_in_one_form)
+{
+    static const char *const rows[][2] = {
+        { " [ 1 ,\t{ \"a\" : null } ,\r\ntrue,false ] ", "[1,{\"a\":null},true,false]" },
+        { "\"\\u00e9\\/\\u0022\\u000A\\u001F\\ud83d\\ude00\"", "\"é/\\\"\\n\\u001f😀\"" },
+        { "{\"a\":1,\"b\":2,\"\\u0061\":[3]}", "{\"a\":[3],\"b\":2}" },
+        { "[1.10,1e3,-0,100000000000000000000,-9223372036854775808,1152921504606846976]" },
+        { "[9,10,-9,-10,999999999999999999,1000000000000000000,\"\",\"1234567\",\"12345678\",{},[]"
+          "]" },
+    };
+    for (size_t i = 0; i < sizeof(rows) / sizeof(*rows); i++) {
+        struct json value = parse(rows[i][0]);
+        cr_expect_str_eq(text_of(value), rows[i][rows[i][1] ? 1 : 0]);
+        json_release(value);
+    }
+}
+
+Test(json, invalid_text_is_refused)
+{
+    const char *const rows[] = { "", " ", "01", ".5", "+1", "1.", "1e", "-", "1E400", "NaN", "tru",
+        "[1,]", "[,]", "[1 2]", "{\"a\":1,}", "{a:1}", "{\"a\" 1}", "[\"long enough\",", "1 2",
+        "'a'", "\"\\x\"", "\"\\ud83d\"", "\"\\ude00\"", "\"\\u12\"", "\"a\nb\"", "\"a", "\"\\",
+        repeat("0.", "1", 999, ""), repeat(repeat("", "[", 129, ""), "]", 129, "") };
+    for (size_t i = 0; i < sizeof(rows) / sizeof(*rows); i++)
+        cr_expect(json_is(json_parse(bytes_of(rows[i]), NULL, &error), JSON_NONE), "%s", rows[i]);
+    json_release(parse(repeat(repeat("", "[", 128, ""), "]", 128, "")));
+}
+
+Test(json, paths_find_values_in_document_order)
+{
+    static const char document[] =
+        "{\"n\":{\"a\":1,\"0\":2},\"a\":[10,20,30,40],\"q\\\"\":5,\"limit\":9,"
+        "\"b\":[{\"p\":8.5,\"t\":\"Moby\"},{\"p\":12,\"t\":\"éa\",\"x\":null}]}";
+    static const char *const rows[][2] = { { "$.n.a", "[1]" }, { "n.a", "[1]" },
+        { ".['n'][\"a\"]", "[1]" }, { "$.n.0", "[2]" }, { "$.a.0", "[]" }, { "$.n[0]", "[]" },
+        { "$.q\"", "[5]" }, { "$['q\"']", "[5]" }, { "$.n.*", "[1,2]" },
+        { "$..a", "[[10,20,30,40],1]" }, { "$.a[-1]", "[40]" }, { "$.a[4]", "[]" },
+        { "$.a[-5]", "[]" }, { "$.a[1, 1,0]", "[20,20,10]" }, { "$.a[1:3]", "[20,30]" },
+        { "$.a[::2]", "[10,30]" }, { "$.a[-2:]", "[30,40]" }, { "$.a[::-1]", "[40,30,20,10]" },
+        { "$.a[2:0:-1]", "[30,20]" }, { "$.a[:99999999999999999999999]", "[10,20,30,40]" },
+        { "$.b[?(@.p<10)].t", "[\"Moby\"]" }, { "$.b[?(@.p > $.limit)].p", "[12]" },
+        { "$.b[?(@.p==12.0)].p", "[12]" }, { "$.b[?(@.x)].p", "[12]" },
+        { "$.b[?(!@.x)].p", "[8.5]" }, { "$.b[?@.x==null].p", "[12]" },
+        { "$.b[?(@.t!='Moby')].p", "[12]" }, { "$.b[?(@.t>='Moby')].p", "[8.5,12]" },
+        { "$.a[?(@==10||@>20&&@<=30)]", "[10,30]" }, { "$.a[?((@==10||@>20)&&@>10)]", "[30,40]" },
+        { "$.b[?(@.t=~'(?i)^moby$')].p", "[8.5]" }, { "$.b[?(@.t=~'^.a')].p", "[12]" },
+        { "$.a[?(@=~'1')]", "[]" }, { "$.n[?(@>1)]", "[2]" },
+        { "$.", "expected a name at offset 2" }, { "$.a[1", "expected ',' or ']' at offset 5" },
+        { "$.a]", "expected '.' or '[' at offset 3" },
+        { "$[::0]", "expected a step other than 0 at offset 5" },
+        { "$[?(1)]", "expected a comparison operator at offset 5" },
+        { "$.b[?(@.t=~'(')]", "the regular expression is invalid: missing closing parenthesis" } };
+    for (size_t i = 0; i < sizeof(rows) / sizeof(*rows); i++) {
+        const char *found = find(document, rows[i][0], JSON_STEPS_MAX);
+        cr_expect_str_eq(found, rows[i][1], "%s: %s", rows[i][0], found);
+    }
+}
+
+Test(json, expensive_paths_stop)
+{
+    const char *deep = repeat(repeat("", "[", 100, ""), "]", 100, "");
+    const char *letters = repeat("[\"", "a", 60, "!\"]");
+    cr_expect_not_null(strstr(find(deep, "$..*..*..*..*..*..*..x", 50000), "million steps"));
+    cr_expect_not_null(strstr(find(deep, repeat("$", "[0,0]", 60, ".x"), 50000), "million steps"));
+    cr_expect_not_null(strstr(find(deep, "$..[?($..[?($..[?($..x)])])]", 50000), "million steps"));
+    cr_expect_not_null(strstr(find(letters, "$[?(@=~'^(a|aa)+$')]", 50000), "was stopped"));
+    cr_expect_not_null(strstr(find(deep, repeat("$[?", "(", 999, ""), 50000), "at most 16 levels"));
+}
+
+static struct json name_of(int number)
+{
+    return json_make_name(bytes_of(scratch_printf("member %d", number)));
+}
+
+Test(json, large_objects_keep_their_order_and_index)
+{
+    enum { COUNT = 200 };
+    struct json object = json_make_object(0);
+    for (int i = 0; i < COUNT; i++)
+        json_put(&object, name_of(i), json_make_integer(i));
+    struct json shared = json_hold(object);
+    const char *before = text_of(shared);
+    for (unsigned round = 0; json_count(object) > 1; round++) {
+        size_t first = round * 37 % (json_count(object) - 1);
+        for (size_t position = first; position <= first + (round % 5 == 0); position++) {
+            *json_open_child(&object, position) = JSON_NONE;
+            json_close_child(object, position);
+        }
+        json_sweep(&object, first);
+        for (uint32_t i = 0; i < json_count(object); i++) {
+            cr_assert_eq(json_find(object, json_text(json_name(object, i))), i);
+            cr_assert(i == 0 || json_child(object, i - 1)->bits < json_child(object, i)->bits);
+        }
+    }
+    struct json again = parse(text_of(object));
+    cr_expect_eq(json_size(again), json_size(object));
+    cr_expect_str_eq(text_of(shared), before);
+    json_release(again);
+    json_release(object);
+    json_release(shared);
+}
+
+Test(json, a_change_copies_only_the_containers_on_its_way)
+{
+    struct json root = parse("{\"a\":{\"x\":[1],\"y\":[2]},\"b\":[3]}"), shared = json_hold(root);
+    struct json patch = parse("{\"a\":{\"x\":null,\"z\":{\"k\":null}}}");
+    json_merge(&root, patch);
+    cr_expect_str_eq(text_of(root), "{\"a\":{\"y\":[2],\"z\":{}},\"b\":[3]}");
+    cr_expect_str_eq(text_of(shared), "{\"a\":{\"x\":[1],\"y\":[2]},\"b\":[3]}");
+    cr_expect(json_is(*json_child(root, 1), *json_child(shared, 1)));
+    cr_expect(
+        json_is(*json_child(*json_child(root, 0), 0), *json_child(*json_child(shared, 0), 1)));
+    json_release(patch);
+    json_release(shared);
+    json_release(root);
+}
+
+Test(json, frequent_names_are_shared_and_memory_is_estimated)
+{
+    struct json array = parse(repeat("[", "{\"a long name\":\"a long value\"},", 3000, "{}]"));
+    cr_expect(json_is(*json_name(*json_child(array, 5), 0), *json_name(*json_child(array, 6), 0)));
+    size_t exact = json_memory(array, SIZE_MAX), estimate = json_memory(array, 1024);
+    cr_expect(exact > 3000 * 60 && exact < 3000 * 61, "%zu", exact);
+    cr_expect(estimate > exact * 9 / 10 && estimate < exact * 11 / 10, "%zu", estimate);
+    json_release(array);
+}
