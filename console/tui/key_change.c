@@ -17,6 +17,7 @@
 #include "console/model/format.h"
 #include "console/tui/app.h"
 #include "console/tui/choice_dialog.h"
+#include "console/tui/document.h"
 #include "console/tui/editor.h"
 #include "console/tui/past.h"
 #include "console/tui/prompt.h"
@@ -49,6 +50,9 @@ struct key_change {
     bool quoted;              /* the text is typed in quotes, because it was no text before */
     struct key_change *last;  /* owned; an earlier change that is kept for its text; may be NULL */
     char refused[200];        /* why a command failed before EXEC; "": none did */
+    /* Of a JSON value: `text` without spaces, and the commands, which refer to that. */
+    struct buffer compact;
+    struct document_changes commands;
     key_change_done *done;
     void *context;
 };
@@ -62,6 +66,8 @@ void key_change_free(struct key_change *change)
     buffer_free(&change->text);
     buffer_free(&change->before);
     buffer_free(&change->expiry);
+    buffer_free(&change->compact);
+    document_changes_free(&change->commands);
     free(change->key);
     free(change->element);
     free(change->shown);
@@ -109,6 +115,11 @@ static void key_change_set_text(struct key_change *change, struct bytes text)
 static struct bytes key_change_key(const struct key_change *change)
 {
     return (struct bytes){ change->key, change->len };
+}
+
+static bool key_change_is_json(const struct key_change *change)
+{
+    return change->type != NULL && strcmp(change->type->name, DOCUMENT_TYPE) == 0;
 }
 
 /* Writes the beginning of a key or an element as it is shown. */
@@ -215,6 +226,18 @@ static void key_change_send(struct key_change *change, const struct key_command 
     words_free(&added);
 }
 
+static void key_change_send_json(struct key_change *change, const struct document_change *command)
+{
+    struct bytes argv[5] = { bytes_of(command->command), key_change_key(change),
+        buffer_bytes(&command->path) };
+    size_t argc = 3;
+    if (command->index[0] != '\0')
+        argv[argc++] = bytes_of(command->index);
+    if (command->value.len > 0)
+        argv[argc++] = command->value;
+    client_node_send(change->node, argv, argc, 0, key_change_on_queued, change);
+}
+
 static void key_change_run(struct tui *tui, void *context, int answer)
 {
     static const struct key_command commands[] = {
@@ -237,6 +260,8 @@ static void key_change_run(struct tui *tui, void *context, int answer)
     for (int i = 0; type != NULL && change->kind != KEY_ADD && i < KEY_COMMANDS; i++)
         key_change_send(change, change->kind == KEY_DELETE ? &type->remove[i] : &type->change[i],
             key_change_on_queued);
+    for (size_t i = 0; i < change->commands.count; i++)
+        key_change_send_json(change, &change->commands.items[i]);
     client_node_send_words(change->node, 0, key_change_on_exec, change, "EXEC", NULL);
 }
 
@@ -258,20 +283,39 @@ static struct buffer key_change_show(struct bytes text, bool quoted)
     return shown;
 }
 
+static void key_change_list_commands(const struct key_change *change, struct choice_dialog *dialog)
+{
+    enum { LISTED = 6, PART = 60 };
+    char line[4 * PART];
+    choice_dialog_add_text(dialog, "%s will be changed with:", change->name);
+    for (size_t i = 0; i < change->commands.count && i < LISTED; i++) {
+        const struct document_change *command = &change->commands.items[i];
+        text_print(line, sizeof line, "%s %.*s %s%s%.*s%s", command->command,
+            BYTES_SHOWN(buffer_bytes(&command->path), PART), command->index,
+            command->index[0] != '\0' ? " " : "", BYTES_SHOWN(command->value, PART),
+            command->value.len > PART ? "..." : "");
+        choice_dialog_add_text(dialog, "%s", line);
+    }
+    if (change->commands.count > LISTED)
+        choice_dialog_add_text(dialog, "and %zu more", change->commands.count - LISTED);
+}
+
 static void key_change_describe_text(const struct key_change *change, struct choice_dialog *dialog,
     const char *what, const char *text)
 {
     const char *kind = change->type != NULL ? change->type->text : "value";
     struct format new, old;
-    if (!change->written) {
+    if (key_change_is_json(change)) {
+        key_change_list_commands(change, dialog);
+    } else if (!change->written) {
         choice_dialog_add_text(dialog, "%s gets this %s:", what, kind);
         choice_dialog_add_text(dialog, "%s", text);
-        return;
+    } else {
+        choice_dialog_add_text(dialog, "%s gets the %s from your editor: %s bytes, instead of %s.",
+            what, kind, format_count(&new, (int64_t)change->text.len),
+            format_count(&old, (int64_t)change->before.len));
     }
-    choice_dialog_add_text(dialog, "%s gets the %s from your editor: %s bytes, instead of %s.",
-        what, kind, format_count(&new, (int64_t)change->text.len),
-        format_count(&old, (int64_t)change->before.len));
-    if (key_change_goes_on(change) &&
+    if (change->written && key_change_goes_on(change) &&
         !bytes_equal(buffer_bytes(&change->before), buffer_bytes(&change->last->before)))
         choice_dialog_add_text(
             dialog, "A client has changed it since you started editing. That change will be lost.");
@@ -394,13 +438,34 @@ static void key_change_on_taken(void *context, struct client_answer *answer)
     key_change_end(tui);
 }
 
+/* Finds the commands for an edited JSON value. False: the text is invalid, which has been shown. */
+static bool key_change_compare_json(struct key_change *change)
+{
+    struct error error;
+    change->compact.len = 0;
+    document_changes_free(&change->commands);
+    if (!document_compact(buffer_bytes(&change->text), &change->compact, &error)) {
+        tui_show_message(change->tui, MODEL_BAD, "%s%s", error.text,
+            change->written ? "; e reopens your text" : "");
+        return false;
+    }
+    change->commands = document_compare((struct bytes){ change->element, change->element_len },
+        buffer_bytes(&change->before), buffer_bytes(&change->compact));
+    return true;
+}
+
 /* Goes on with the text that the user has given. */
 static void key_change_take(struct key_change *change)
 {
     struct tui *tui = change->tui;
     const struct key_type *type = change->type;
     struct bytes text = buffer_bytes(&change->text);
-    if (change->kind == KEY_EDIT && bytes_equal(text, buffer_bytes(&change->before))) {
+    bool is_json = key_change_is_json(change);
+    if (is_json && !key_change_compare_json(change)) {
+        key_change_end(tui);
+    } else if (change->kind == KEY_EDIT &&
+               (is_json ? change->commands.count == 0
+                        : bytes_equal(text, buffer_bytes(&change->before)))) {
         tui_show_message(tui, MODEL_NEUTRAL, "nothing was changed");
         change->written = false;
         key_change_end(tui);
@@ -541,6 +606,8 @@ static const char *key_change_edit(struct key_change *change, struct bytes text)
         key_change_open_prompt(change->tui, shown.data);
     else if (!value)
         why = "this name is too long to be changed here. In a shell: redis-cli -c -x RENAME";
+    else if (text.len > strtoul(EDIT_MAX, NULL, 10) && key_change_is_json(change))
+        why = "this value exceeds the editor's limit of 4 MB: edit a part of it";
     else if (text.len > strtoul(EDIT_MAX, NULL, 10))
         why = "this value exceeds the editor's limit of 4 MB. In a shell: redis-cli -c -x SET KEY "
               "<FILE; or, to change a part: :setrange KEY OFFSET TEXT";
@@ -567,7 +634,11 @@ static void key_change_on_read(void *context, struct client_answer *answer)
             key_change_ask(tui);
         } else if (change->kind == KEY_EDIT) {
             buffer_append(&change->before, value.data, value.len);
-            why = key_change_edit(change, value);
+            struct buffer indented = { 0 };
+            if (key_change_is_json(change) && document_is_container(value))
+                document_indent(value, &indented);
+            why = key_change_edit(change, indented.len > 0 ? buffer_bytes(&indented) : value);
+            buffer_free(&indented);
         } else if (change->kind == KEY_RENAME) {
             why = key_change_edit(change, key_change_key(change));
         } else {

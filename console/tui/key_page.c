@@ -11,6 +11,8 @@
 #include "console/client/reply.h"
 #include "console/model/format.h"
 #include "console/tui/app.h"
+#include "console/tui/document.h"
+#include "console/tui/key_document.h"
 #include "console/tui/key_elements.h"
 #include "console/tui/page.h"
 #include <stdio.h>
@@ -250,6 +252,10 @@ static void key_page_open_elements(const struct key_page *page, int count)
         ends ? "expires in " : "never expires", ends ? format_duration(&ttl, expires->integer) : "",
         slot, model_node_name(tui->model, tui->model->slots[slot].owner, node, sizeof node));
     reply_text(page->facts[FACT_TYPE].reply, &type);
+    if (bytes_is(type, DOCUMENT_TYPE)) {
+        key_document_open(tui, name, facts);
+        return;
+    }
     struct key_elements_facts known = { facts, page->length->integer, count };
     key_elements_open(tui, name, key_type_find(type), &known);
 }
@@ -287,8 +293,12 @@ static void key_page_on_fact(void *context, struct client_answer *answer)
             page->preview = &key_previews[i];
     if (bytes_is(type, "none"))
         text_print(page->error, sizeof page->error, "this key no longer exists");
+    const redisReply *memory = page->facts[FACT_MEMORY].reply;
     if (page->preview != NULL)
         key_page_ask(page, &page->preview->length, 0, key_page_on_length, page);
+    else if (bytes_is(type, DOCUMENT_TYPE) &&
+             (memory == NULL || memory->integer <= KEY_DOCUMENT_MAX))
+        key_page_open_elements(page, 0);
     else
         key_page_show(page);
 }

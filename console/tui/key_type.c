@@ -1,5 +1,7 @@
 #include "console/tui/key_type.h"
 
+#include "console/tui/document.h"
+
 /* An item of a list is removed by its index: it gets a text that nobody else uses, and then that is
  * removed. */
 #define REMOVED "removed by slotctl 5d1f0c7be2964a8b"
@@ -37,6 +39,9 @@ static const struct key_type key_types[] = {
         .remove = { { { "XDEL", "KEY", "ELEMENT" } } },
         .add = { { "XADD", "KEY", "NOMKSTREAM", "*", "ADDED" } },
         .added = "field value [field value ...]", .added_words = 2 },
+    /* ELEMENT is a path. The commands for a change come from document_compare. */
+    { DOCUMENT_TYPE, "value", "values", "JSON", .present = { { "JSON.GET", "KEY", "ELEMENT" } },
+        .remove = { { { "JSON.DEL", "KEY", "ELEMENT" } } } },
 };
 
 const struct key_type *key_type_find(struct bytes name)

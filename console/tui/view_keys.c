@@ -401,7 +401,7 @@ static void view_keys_ask_pattern(struct tui *tui, void *state)
 }
 
 static const char *const view_keys_types[] = { "", "string", "list", "hash", "set", "zset",
-    "stream" };
+    "stream", "ReJSON-RL" };
 
 static void view_keys_take_type(struct tui *tui, void *context, int answer)
 {

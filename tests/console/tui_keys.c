@@ -73,6 +73,32 @@ Test(tui_keys, long_texts_are_changed_in_an_editor)
     quit(terminal);
 }
 
+/* The editor is sed, with the script that the user types. */
+Test(tui_keys, json_documents_are_trees_and_only_changes_are_written)
+{
+    struct cluster *cluster = cluster_start(3, 0, "%s", "");
+    struct node *node = cluster_owner_of_key(cluster, "doc");
+    const char *editor = scratch_printf("%s/editor", scratch_folder());
+    file_write_text(
+        editor, "#!/bin/sh\necho 'the editor waits'; read -r line; sed -i \"$line\" \"$1\"\n");
+    cr_assert_eq(shell_run(SHOW_MS, NULL, "chmod +x %s", editor), 0);
+    node_expect(node, "OK", "JSON.SET doc $ %s", "{\"price\":1.10,\"a b\":{\"tags\":[\"old\",7]}}");
+    struct terminal *terminal =
+        open_keys(cluster, scratch_printf("VISUAL= EDITOR=%s", editor), "", "1 found");
+    press(terminal, "Enter", "- tags");
+    press(terminal, "e", "the editor waits");
+    enter(terminal, "s/7/7,/", "invalid JSON in line 7");
+    press(terminal, "e", "the editor waits");
+    enter(terminal, "s/7,/7,8/", "JSON.ARRAPPEND [\"a b\"].tags 8");
+    press(terminal, "Down Enter", "[2]");
+    press(terminal, "Down d", "value .price of doc will be deleted");
+    node_expect(node, "{\"price\":1.10,\"a b\":{\"tags\":[\"old\",7,8]}}", "JSON.GET doc");
+    press(terminal, "Down Enter", "deleted value");
+    node_expect(node, "[a b]", "JSON.OBJKEYS doc");
+    press(terminal, "Home Enter", "+ $");
+    quit(terminal);
+}
+
 /* Short ones are typed in quotes; for others, the last line says what works instead. */
 Test(tui_keys, bytes_that_are_no_text_change)
 {

@@ -1,0 +1,48 @@
+/* JSON documents as text. They are not converted to jansson's values, which would change numbers
+ * such as 1.10 or 100000000000000000000. A compact text has no space outside its strings. These
+ * functions accept any bytes, but only valid JSON gives a useful result. */
+#ifndef CONSOLE_TUI_DOCUMENT_H
+#define CONSOLE_TUI_DOCUMENT_H
+
+#include "common/buffer.h"
+#include "common/error.h"
+
+#define DOCUMENT_TYPE "ReJSON-RL" /* the reply of TYPE */
+
+/* An element or a member, as views into a compact text. */
+struct document_child {
+    struct bytes name; /* with its quotes; empty for an element */
+    struct bytes value;
+};
+
+bool document_is_container(struct bytes value);
+/* Moves to the next child of a compact value; `child` is all zeroes before the first one. False:
+ * there is no more. */
+bool document_next_child(struct bytes value, struct document_child *child);
+/* Appends the step to a child to a path in the legacy syntax, in which the root is ".". */
+void document_append_step(struct buffer *path, struct bytes name, size_t index);
+
+/* Appends a compact value with line breaks and indentation. */
+void document_indent(struct bytes value, struct buffer *out);
+/* Appends the compact form of a text. False: it isn't valid JSON; the error says where. */
+bool document_compact(struct bytes text, struct buffer *out, struct error *error);
+
+/* One command, without its key: "JSON.SET", "JSON.DEL", "JSON.ARRAPPEND" or "JSON.ARRINSERT". */
+struct document_change {
+    const char *command;
+    struct buffer path; /* owned */
+    char index[24];     /* "": it has none */
+    struct bytes value; /* a view into the new text; empty: it has none */
+};
+
+struct document_changes {
+    struct document_change *items; /* owned */
+    size_t count, capacity;
+};
+
+/* Finds the commands that, in their order, turn the value at a path from one compact text into
+ * another. The order of members doesn't count. If very many would be needed, one replaces it. */
+struct document_changes document_compare(struct bytes path, struct bytes old, struct bytes new);
+void document_changes_free(struct document_changes *changes);
+
+#endif
