@@ -68,7 +68,8 @@ static int backup_choose_source(const struct model *model, const struct model_no
         return model_find_id(model, &primary->id);
     const struct model_node *replica = model->nodes[best];
     bool synced = replica->health == MODEL_UP && replica->figures.link_up && !replica->syncs &&
-                  replica->lag >= 0 && replica->lag < BEHIND_MAX;
+                  replica->lag >= 0 && replica->lag < BEHIND_MAX &&
+                  !model_node_lacks_json(replica, primary);
     return synced ? best : model_find_id(model, &primary->id);
 }
 

@@ -79,6 +79,12 @@ static int rolling_to_check_modules(struct cli *cli, struct cli_node *node, bool
     while (rolling_to_next_name(&info, "\nmodule:name=", &name)) {
         if (bytes_is(name, "vectorset"))
             vector_sets = true;
+        else if (bytes_is(name, "ReJSON") || bytes_is(name, "json"))
+            return cli_fail(cli, CLI_PROBLEM,
+                "%s has loaded the module %.*s. slotd has JSON built in, but some commands have "
+                "other effects, so a replica could differ from its primary. Copy the data to a new "
+                "cluster instead: slotctl import --follow",
+                node->name, BYTES_SHOWN(name, 60));
         else if (!bytes_is(name, "lua"))
             return cli_fail(cli, CLI_PROBLEM,
                 "%s has loaded the module %.*s, and slotd supports neither modules nor their data. "

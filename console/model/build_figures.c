@@ -65,6 +65,8 @@ static const char *const info_texts[] = {
     "master_sync_in_progress",
     "master_sync_total_bytes",
     "busy_script",
+    "json_used",
+    "module",
     "loading",
     "loading_loaded_perc",
     "rdb_last_bgsave_status",
@@ -146,6 +148,14 @@ static void build_read_keyspace(struct bytes info, struct model_figures *figures
     }
 }
 
+/* Looks for a line like "module:name=ReJSON,ver=80000". */
+static bool build_has_module(struct bytes info, const char *name)
+{
+    char start[40];
+    size_t len = (size_t)snprintf(start, sizeof start, "module:name=%s,", name);
+    return info.len > 0 && memmem(info.data, info.len, start, len) != NULL;
+}
+
 static void build_read_figures(struct bytes info, struct model_figures *figures)
 {
     for (size_t i = 0; i < sizeof info_numbers / sizeof *info_numbers; i++) {
@@ -173,6 +183,8 @@ static void build_read_figures(struct bytes info, struct model_figures *figures)
     if (reply_field(info, "master_link_failure", &value))
         text_print(figures->link_failure, sizeof figures->link_failure, "%.*s", (int)value.len,
             value.data);
+    figures->json_used = reply_field_number(info, "json_used", 0) != 0;
+    figures->json_module = build_has_module(info, "ReJSON") || build_has_module(info, "json");
     figures->loading = reply_field_number(info, "loading", 0) != 0;
     /* Without a size, it has only asked for a full sync, and may be refused. */
     figures->syncing = reply_field_number(info, "master_sync_in_progress", 0) != 0 &&

@@ -185,6 +185,24 @@ static void findings_find_no_link(
     }
 }
 
+static void findings_find_without_json(
+    const struct finding_row *row, const struct model *model, struct findings *findings)
+{
+    for (int i = 0; i < (int)model->node_count; i++) {
+        const struct model_node *node = model->nodes[i];
+        int primary = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
+        if (primary == MODEL_NOBODY || !model_node_lacks_json(node, model->nodes[primary]))
+            continue;
+        struct finding *finding = finding_add(findings, row, model, i,
+            "replica %s runs %s without JSON, so it doesn't have the JSON documents of its primary "
+            "%s",
+            finding_node_name(model, i).text, node->figures.version,
+            finding_node_name(model, primary).text);
+        finding_advise(finding, "replace it with a node that runs slotd: slotctl replace %s NEW",
+            finding_node_name(model, i).text);
+    }
+}
+
 /* For how long the primary has written the bytes that the replica hasn't got yet, in ms; -1: not
  * known, or longer than the figures go back. */
 static int64_t findings_lag_time(const struct model *model, const struct model_node *replica)
@@ -231,6 +249,8 @@ static void findings_find_incomplete(
         if (count == 0)
             continue;
         int primary = model_find_id(model, &node->primary);
+        if (model_node_lacks_json(node, model->nodes[primary]))
+            continue; /* has its own finding; it couldn't load the copy that this repair makes */
         finding_set_repair(finding_add(findings, row, model, i,
                                "replica %s is missing %s of the %s of its primary %s: if it takes "
                                "over, they are lost",
@@ -348,6 +368,8 @@ const struct finding_row findings_of_replicas[] = {
         "stale values, if they read from replicas", FINDING_AT_NODE },
     { "replica-incomplete", FINDING_WARNING, INCOMPLETE_MS, findings_find_incomplete,
         "missing keys, if they read from replicas", FINDING_AT_NODE },
+    { "replica-without-json", FINDING_WARNING, 0, findings_find_without_json,
+        "nothing, until a failover loses the documents", FINDING_AT_NODE },
     { "replica-behind", FINDING_WARNING, BEHIND_MS, findings_find_behind,
         "stale values, if they read from replicas", FINDING_AT_NODE },
     { "too-few-replicas", FINDING_PROBLEM, 0, findings_find_few_replicas,

@@ -139,6 +139,19 @@ static bool guard_check_overwrite(
 
 /* --- failovers --- */
 
+/* While the primary runs, its documents can still be saved. */
+static bool guard_check_json(
+    const struct model *model, int replica, int primary, struct error *error)
+{
+    return !model_node_lacks_json(model->nodes[replica], model->nodes[primary]) ||
+           model_node_is_lost(model->nodes[primary]) ||
+           error_set(error,
+               "the JSON documents of %s would be lost, because %s doesn't support JSON: choose a "
+               "replica that runs slotd. If all documents have been deleted, restart the primary "
+               "first",
+               finding_node_name(model, primary).text, finding_node_name(model, replica).text);
+}
+
 static bool guard_check_hand_over(
     const struct model *model, int replica, int primary, struct error *error)
 {
@@ -155,6 +168,8 @@ static bool guard_check_hand_over(
             "%s is not connected to its primary %s, so the primary can't hand over: wait until it "
             "reconnects; slotctl check may show the cause",
             name.text, finding_node_name(model, primary).text);
+    if (!guard_check_json(model, replica, primary, error))
+        return false;
     int64_t missing = model_missing_keys(model, node);
     return missing == 0 ||
            error_set(error,
@@ -177,6 +192,8 @@ static bool guard_check_take_over(
             "%s is back, and may have writes that %s lacks: slotctl check shows whether a failover "
             "is still needed",
             finding_node_name(model, primary).text, finding_node_name(model, request->node).text);
+    if (!guard_check_json(model, request->node, primary, error))
+        return false;
     if (best.replica != MODEL_NOBODY &&
         recovery_has_more(model, primary, best.replica, request->node))
         return error_set(error, "%s: choose %s. %s", loss.text,

@@ -64,10 +64,18 @@ bool model_node_is_serving(const struct model_node *node)
     return answers && !node->figures.loading && node->contact != MODEL_SCRIPT_RUNS;
 }
 
+bool model_node_lacks_json(const struct model_node *node, const struct model_node *other)
+{
+    return other->figures.json_used && node->figures.version[0] != '\0' &&
+           strncmp(node->figures.version, "slotd", 5) != 0 && !node->figures.json_module;
+}
+
 bool model_node_reads(const struct model_node *node, const struct model_node *other)
 {
     char program[16], other_program[16];
     unsigned major, minor, other_major, other_minor;
+    if (model_node_lacks_json(node, other))
+        return false;
     if (sscanf(node->figures.version, "%15s %u.%u", program, &major, &minor) != 3 ||
         sscanf(other->figures.version, "%15s %u.%u", other_program, &other_major, &other_minor) !=
             3)

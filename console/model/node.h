@@ -76,6 +76,8 @@ struct model_figures {
     int64_t slow_fsyncs; /* times that writes have waited for an fsync */
     bool replica;
     bool link_up;           /* a replica is connected to its primary */
+    bool json_used;         /* slotd: it has stored JSON documents since it started */
+    bool json_module;       /* Redis or Valkey: it has a module for them */
     int64_t link_down_for;  /* seconds; -1: it is up */
     int64_t link_idle;      /* seconds since the primary last sent something */
     char busy_script[12];   /* "script" or "function": it keeps some slots busy; empty: none does */
@@ -236,8 +238,11 @@ bool model_node_fail(const struct model_node *node, struct error *error);
 /* Whether clients can use the node's slots, as far as the console can know. */
 bool model_node_is_serving(const struct model_node *node);
 /* Whether the node can read the data that the other one sends. It may be unable to if it is older,
- * or if one is Redis and the other Valkey. */
+ * if one is Redis and the other Valkey, or if it lacks JSON. */
 bool model_node_reads(const struct model_node *node, const struct model_node *other);
+/* Whether the other node has stored JSON documents, and the node is a server without JSON. As a
+ * replica, it skips their commands, so it appears to be in sync. */
+bool model_node_lacks_json(const struct model_node *node, const struct model_node *other);
 /* Whether the node has keys in other databases than 0. */
 bool model_node_has_databases(const struct model_node *node);
 /* "up", "loading", "refusing", "suspected", "hidden", "silent", "failed", "not asked" */

@@ -665,3 +665,21 @@ static void repairs_shards_without_a_replica(void)
 }
 
 TEST_BOTH(console_findings, repairs_shards_without_a_replica)
+
+/* redis-server skips the JSON commands, so its offset is that of its primary. */
+Test(console_findings, a_replica_without_json_is_no_copy)
+{
+    struct cluster *cluster = cluster_start_mixed(0xc, 2, 1, "%s", "");
+    struct node *primary = cluster_owner_of_key(cluster, "doc");
+    struct node *replica = cluster_replica_of(cluster, primary);
+    int port = node_port(primary);
+    if (node_info(primary, "json_used") == NULL)
+        cr_skip_test("the server is not slotd");
+    node_expect(primary, "OK", "JSON.SET doc $ {}");
+    expect_found(port, "replica-without-json", "warning", "doesn't have the JSON documents");
+    wait_until(FINDING_LIMIT_MS, node_in_sync(replica, primary));
+    cr_expect_neq(slotctl("-p %d failover %s --yes", port, node_address(replica)), 0);
+    cr_expect(slotctl_printed("the JSON documents of"), "%s", slotctl_output);
+    cr_expect_eq(slotctl("-p %d backup copy --yes", port), 0, "%s", slotctl_output);
+    cr_expect(slotctl_printed(scratch_printf("from primary %d", port)), "%s", slotctl_output);
+}

@@ -135,6 +135,26 @@ Test(console_findings, a_restarted_node_explains_nothing)
     cr_expect_eq(model->findings.warnings, warnings + 2);
 }
 
+Test(console_findings, a_replica_without_json_would_lose_documents)
+{
+    fake_cluster_create(model, "0-5460", "10923-16383");
+    int index = fake_cluster_find(model, 7004);
+    struct model_node *replica = model->nodes[index];
+    struct plan plan;
+    struct error error;
+    strcpy(replica->figures.version, "redis 7.0.15");
+    fake_cluster_update(model);
+    cr_expect_null(fake_cluster_finding(model, "replica-without-json"));
+    model->nodes[fake_cluster_find(model, 7001)]->figures.json_used = true;
+    fake_cluster_update(model);
+    cr_expect_not_null(fake_cluster_finding(model, "replica-without-json"));
+    cr_assert(!plan_failover(model, index, PLAN_FAILOVER_PLAIN, &plan, &error));
+    cr_expect_not_null(strstr(error.text, "JSON documents"), "%s", error.text);
+    replica->figures.json_module = true;
+    fake_cluster_update(model);
+    cr_expect_null(fake_cluster_finding(model, "replica-without-json"));
+}
+
 /* Its primary waits some seconds for more replicas, and only it says so. */
 Test(console_findings, a_replica_may_wait_for_its_full_sync)
 {
