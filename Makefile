@@ -46,7 +46,7 @@ JEMALLOC_debug = -ljemalloc
 JEMALLOC := $(JEMALLOC_$(VARIANT))
 
 COMMON_LIBS = -llzf -lm
-SERVER_LIBS = -levent_core -levent_pthreads -luring -lcrypto -llua5.1 -lpcre2-8 $(JEMALLOC) $(COMMON_LIBS)
+SERVER_LIBS = -levent_core -levent_pthreads -luring -lssl -lcrypto -llua5.1 -lpcre2-8 $(JEMALLOC) $(COMMON_LIBS)
 CONSOLE_LIBS = -levent_core -levent_extra -levent_openssl -lssl -lcrypto -lz -lhiredis -ljansson -lncursesw -ltinfo \
 	$(COMMON_LIBS)
 
@@ -159,7 +159,7 @@ define process_test
 $(OUT_release)/tests/$(1)/%: $(OUT_release)/obj/tests/$(1)/%.o $(OUT_release)/obj/tests/tool/forked.o \
 		$(OUT_release)/tests/libsupport.a
 	@mkdir -p $$(@D)
-	$$(Q)$$(CC) $$(LDFLAGS) $$(GOLD) -o $$@ $$^ -lcriterion -lhiredis $$(LIBS_$(1)) $$(COMMON_LIBS)
+	$$(Q)$$(CC) $$(LDFLAGS) $$(GOLD) -o $$@ $$^ -lcriterion -lhiredis $$(LIBS_$(1)) -lssl -lcrypto $$(COMMON_LIBS)
 endef
 LIBS_console = -ljansson
 LIBS_bench = -levent_core -lutil

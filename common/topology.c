@@ -72,6 +72,22 @@ static bool topology_read_hostname(
     return true;
 }
 
+/* Ignores other aux fields. */
+static bool topology_read_tls_port(
+    struct bytes part, struct topology_node *node, struct error *error)
+{
+    struct bytes name = BYTES("tls-port=");
+    uint64_t port;
+    if (part.len < name.len || memcmp(part.data, name.data, name.len) != 0)
+        return true;
+    struct bytes value = { part.data + name.len, part.len - name.len };
+    if (!number_parse_unsigned(value, &port) || port > UINT16_MAX)
+        return topology_refuse(error, value, "a TLS port between 0 and 65535");
+    node->has_tls_port = true;
+    node->tls_port = (uint16_t)port;
+    return true;
+}
+
 /* Reads ip:port@cport[,hostname][,name=value]... The host name may be missing; it never contains a
  * '='. */
 static bool topology_read_address(
@@ -84,6 +100,8 @@ static bool topology_read_address(
     for (bool first = true; topology_next_part(&field, ',', &part); first = false) {
         bool is_aux = part.len != 0 && memchr(part.data, '=', part.len) != NULL;
         if (first && !is_aux && !topology_read_hostname(part, node, error))
+            return false;
+        if (!topology_read_tls_port(part, node, error))
             return false;
         if (part.len < shard.len || memcmp(part.data, shard.data, shard.len) != 0)
             continue;
@@ -362,8 +380,11 @@ void topology_write_node(struct buffer *out, const struct topology_node *node, b
     address_format(address, &node->address);
     buffer_printf(out, "%s %s@%u", node->id.text, address, (unsigned)node->address.bus_port);
     bool has_shard = with_aux && node_id_is_set(&node->shard_id);
-    if (node->hostname[0] != '\0' || has_shard)
+    bool has_tls_port = with_aux && node->has_tls_port;
+    if (node->hostname[0] != '\0' || has_shard || has_tls_port)
         buffer_printf(out, ",%s", node->hostname);
+    if (has_tls_port)
+        buffer_printf(out, ",tls-port=%u", (unsigned)node->tls_port);
     if (has_shard)
         buffer_printf(out, ",shard-id=%s", node->shard_id.text);
     buffer_append_char(out, ' ');

@@ -42,6 +42,10 @@ struct topology_move {
 struct topology_node {
     struct node_id id;
     struct address address;
+    /* With the aux field tls-port, address.port is the plain port; either can be 0. Without it,
+     * address.port is the only known port, of whichever kind. */
+    bool has_tls_port;
+    uint16_t tls_port;
     char hostname[ADDRESS_HOST_MAX];  /* empty: none */
     struct node_id shard_id;          /* empty: unknown */
     unsigned flags;                   /* of enum node_flag */
@@ -71,8 +75,8 @@ void topology_free(struct topology *topology);
 void topology_add_move(
     struct topology_node *node, unsigned slot, bool importing, const struct node_id *peer);
 
-/* Appends one line with its '\n'. with_aux adds ",shard-id=..." after the host name, as in
- * nodes.conf. */
+/* Appends one line with its '\n'. with_aux adds ",tls-port=..." and ",shard-id=..." after the host
+ * name, as in nodes.conf. */
 void topology_write_node(struct buffer *out, const struct topology_node *node, bool with_aux);
 /* Appends "myself,master,fail?" and so on, or "noflags". */
 void topology_write_flags(struct buffer *out, unsigned flags);

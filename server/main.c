@@ -14,6 +14,8 @@
 #include "server/dispatch/expire_cycle.h"
 #include "server/dispatch/watch.h"
 #include "server/net/listener.h"
+#include "server/net/tls_reload.h"
+#include "server/net/tls_threads.h"
 #include "server/net/worker.h"
 #include "server/persistence/persistence.h"
 #include "server/process.h"
@@ -157,7 +159,8 @@ static bool main_start(struct error *error)
         .aof = persistence_aof(),
         .workers = (unsigned)config_number(CONFIG_IO_THREADS),
         .send_first = replica_output_send_turn };
-    if (!workers_open(&net, error) || !replication_open(store, journal, error) ||
+    if (!workers_open(&net, error) || !tls_reload_open(workers_main_base(), error) ||
+        !replication_open(store, journal, error) ||
         !bus_thread_open(store, cluster_hooks_create(store, journal), error) ||
         !shutdown_open(workers_main_base(), error) || !listener_open(workers_main_base(), error) ||
         !pidfile_write(error)) /* not before: another process may have the port, and this file */
@@ -184,6 +187,7 @@ static bool main_start(struct error *error)
 static bool main_close(void)
 {
     struct error error;
+    tls_threads_stop();
     bus_thread_stop();
     replication_stop();
     workers_close();

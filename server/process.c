@@ -86,7 +86,7 @@ bool process_init(struct error *error)
     if (!ok)
         return false;
     log_write(LOG_NOTICE, "slotd %s, pid %d, port %lld, %s mode", SLOTD_VERSION, (int)getpid(),
-        (long long)config_number(CONFIG_PORT),
+        (long long)config_number(config_port_id(false)),
         config_is(CONFIG_CLUSTER_ENABLED) ? "cluster" : "standalone");
     process_raise_file_limit();
     crash_init();

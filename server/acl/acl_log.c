@@ -32,13 +32,14 @@ static struct denial *newest; /* list of entries, guarded by mutex */
 static size_t entry_count;
 static int64_t next_id; /* guarded by mutex */
 
-static _Atomic uint64_t counters[ACL_REASON_AUTH + 1];
+static _Atomic uint64_t counters[ACL_REASON_CERTIFICATE + 1];
 
 static const char *const reasons[] = { [ACL_REASON_COMMAND] = "command",
     [ACL_REASON_KEY] = "key",
     [ACL_REASON_CHANNEL] = "channel",
     [ACL_REASON_DATABASE] = "database",
-    [ACL_REASON_AUTH] = "auth" };
+    [ACL_REASON_AUTH] = "auth",
+    [ACL_REASON_CERTIFICATE] = "tls-cert" };
 static const char *const contexts[] = {
     [ACL_TOPLEVEL] = "toplevel", [ACL_IN_MULTI] = "multi", [ACL_IN_SCRIPT] = "lua"
 };
@@ -172,8 +173,8 @@ void acl_log_reset(void)
 static void acl_log_append_info(struct buffer *out)
 {
     static const enum acl_reason order[] = { ACL_REASON_AUTH, ACL_REASON_COMMAND, ACL_REASON_KEY,
-        ACL_REASON_CHANNEL, ACL_REASON_DATABASE };
-    static const char *const names[] = { "auth", "cmd", "key", "channel", "db" };
+        ACL_REASON_CHANNEL, ACL_REASON_CERTIFICATE, ACL_REASON_DATABASE };
+    static const char *const names[] = { "auth", "cmd", "key", "channel", "tls_cert", "db" };
     for (size_t i = 0; i < sizeof(order) / sizeof(*order); i++)
         buffer_printf(out, "acl_access_denied_%s:%" PRIu64 "\r\n", names[i],
             atomic_load(&counters[order[i]]));

@@ -327,15 +327,15 @@ void acl_session_end(struct session *session)
     acl_session_set_account(session, NULL);
 }
 
-bool acl_session_authenticate(struct session *session, struct bytes name, struct bytes password)
+/* hash: of the password; NULL: none is needed. */
+static bool acl_session_switch_user(
+    struct session *session, struct bytes name, const unsigned char *hash)
 {
-    unsigned char hash[ACL_HASH_SIZE];
-    acl_hash_password(password, hash); /* outside the mutex, because a long password takes time */
     pthread_mutex_lock(&mutex);
     struct acl_account *account = acl_users_find(name);
     /* An unknown name takes as long as a wrong password. */
     const struct acl_user *user = atomic_load(&(account ? account : default_account)->user);
-    bool right = acl_user_has_hash(user, hash) && account && user->flags & ACL_ON;
+    bool right = (!hash || acl_user_has_hash(user, hash)) && account && user->flags & ACL_ON;
     if (right)
         atomic_fetch_add(&account->refs, 1);
     pthread_mutex_unlock(&mutex);
@@ -344,6 +344,18 @@ bool acl_session_authenticate(struct session *session, struct bytes name, struct
         session->flags |= SESSION_AUTHENTICATED;
     }
     return right;
+}
+
+bool acl_session_authenticate(struct session *session, struct bytes name, struct bytes password)
+{
+    unsigned char hash[ACL_HASH_SIZE];
+    acl_hash_password(password, hash); /* outside the mutex, because a long password takes time */
+    return acl_session_switch_user(session, name, hash);
+}
+
+bool acl_session_log_in(struct session *session, struct bytes name)
+{
+    return acl_session_switch_user(session, name, NULL);
 }
 
 bool acl_default_is_nopass(void)

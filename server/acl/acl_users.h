@@ -29,6 +29,9 @@ void acl_session_begin(struct session *session);
 void acl_session_end(struct session *session);
 /* For AUTH: switches the session to the user if the password is right. */
 bool acl_session_authenticate(struct session *session, struct bytes name, struct bytes password);
+/* For a client whose certificate names a user: switches the session to that user, without a
+ * password. False: the user does not exist or is disabled. */
+bool acl_session_log_in(struct session *session, struct bytes name);
 /* Whether the default user has the flag nopass. */
 bool acl_default_is_nopass(void);
 const char *acl_session_user_name(

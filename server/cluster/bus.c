@@ -8,6 +8,8 @@
 #include "server/config/config.h"
 #include "server/sys/log.h"
 #include "server/sys/socket.h"
+#include "server/transport/tls_acceptor.h"
+#include "server/transport/tls_failures.h"
 #include <arpa/inet.h>
 #include <errno.h>
 #include <netinet/in.h>
@@ -22,6 +24,7 @@ enum {
     READ_FIRST = 16 * 1024,        /* the allocator keeps buffers of this size at hand */
     READ_SIZE = 64 * 1024,         /* when more is to come */
     INBOUND_MAX = 8192,            /* links; anybody who reaches the port can open them */
+    HANDSHAKES_MAX = 256,          /* of incoming links at a time */
     UNSENT_MAX = 64 * 1024 * 1024, /* bytes of one link, whatever cluster-link-sendbuf-limit says */
     PAUSE_MS = 100,                /* without accepting, when file descriptors have run out */
 };
@@ -30,9 +33,11 @@ struct link {
     uint64_t number;
     struct link *next; /* in its bucket */
     struct bus *bus;
-    int fd;
+    struct transport transport;
     int failure; /* errno of a connect that failed at once; 0: none */
     bool connecting, inbound;
+    bool tls;      /* it uses TLS, or will when it has connected */
+    bool answered; /* it is outgoing, and a message has come */
     bool dirty;   /* in the list bus->dirty */
     bool closing; /* to be freed when everything is sent */
     struct event *readable, *writable;
@@ -51,8 +56,12 @@ struct bus {
     unsigned listener_count;
     struct event *resume;       /* timer: listen again after a pause */
     unsigned inbound;           /* links */
+    bool tls, accepts_both;     /* see bus_set_tls */
+    struct tls_acceptor *acceptor;
     _Atomic uint64_t overflows; /* read by any thread */
 };
+
+static atomic_uint answered_links[2]; /* by `tls`; written by the bus thread */
 
 static struct link *bus_find_link(struct bus *bus, uint64_t number)
 {
@@ -79,10 +88,10 @@ static void bus_free_link(struct link *link)
         }
     }
     bus->inbound -= link->inbound;
+    atomic_fetch_sub(&answered_links[link->tls], link->answered);
     event_free(link->readable);
     event_free(link->writable);
-    if (link->fd >= 0)
-        close(link->fd);
+    transport_close(&link->transport);
     buffer_free(&link->in);
     buffer_free(&link->out);
     free(link);
@@ -105,10 +114,26 @@ static void bus_link_broken(struct link *link)
     bus->handler.broken(bus->handler.arg, number);
 }
 
+static void bus_report_tls_failure(const struct link *link, const char *cause)
+{
+    tls_failures_report(
+        link->inbound ? "the cluster bus connection from" : "the cluster bus connection to",
+        link->transport.fd, cause);
+}
+
+/* Has the event loop find the link broken. */
+static void bus_break_link(struct link *link, int failure)
+{
+    link->failure = failure;
+    shutdown(link->transport.fd, SHUT_RDWR);
+}
+
 /* Reading or writing has failed. EPIPE says that the other side had closed the link before it was
  * reset; or this side has, for a failure. */
 static void bus_link_failed(struct link *link, int error)
 {
+    if (error == EPROTO)
+        bus_report_tls_failure(link, transport_strerror(&link->transport, -error));
     if (error == EPIPE && !link->failure)
         bus_link_closed(link);
     else
@@ -127,11 +152,19 @@ static bool bus_deliver_messages(struct link *link)
         size_t len;
         enum message_frame frame = message_frame(link->in.data + at, link->in.len - at, &len);
         if (frame == MESSAGE_FRAME_BAD) {
+            if (!link->tls && link->in.data[0] == TLS_FIRST_BYTE)
+                bus_report_tls_failure(link, "the peer uses TLS, but this node has tls-cluster no");
             bus_link_broken(link);
             return false;
         }
         if (frame == MESSAGE_FRAME_SHORT || link->in.len - at < len)
             break;
+        if (!link->inbound && !link->answered) {
+            link->answered = true;
+            atomic_fetch_add(&answered_links[link->tls], 1);
+        }
+        if (link->tls != bus->tls)
+            message_swap_ports(link->in.data + at, len);
         bus->handler.message(bus->handler.arg, number, link->in.data + at, len);
         link = bus_find_link(bus, number);
         if (!link || link->closing)
@@ -144,19 +177,23 @@ static bool bus_deliver_messages(struct link *link)
     return true;
 }
 
+static void bus_continue_connecting(struct link *link);
+
 static void bus_on_readable(evutil_socket_t fd, short what, void *arg)
 {
     struct link *link = arg;
-    size_t room = link->in.len == 0 ? READ_FIRST : READ_SIZE;
-    buffer_reserve(&link->in, room);
-    ssize_t got = read(fd, link->in.data + link->in.len, room);
-    if (got < 0 && (errno == EAGAIN || errno == EINTR))
-        return;
-    if (got <= 0) {
-        bus_link_failed(link, got == 0 ? EPIPE : errno);
+    if (link->connecting) {
+        bus_continue_connecting(link);
         return;
     }
-    link->in.len += (size_t)got;
+    size_t room = link->in.len == 0 ? READ_FIRST : READ_SIZE;
+    ssize_t got = transport_read(&link->transport, &link->in, room);
+    if (got == -EAGAIN)
+        return;
+    if (got <= 0) {
+        bus_link_failed(link, got == 0 ? EPIPE : (int)-got);
+        return;
+    }
     bus_deliver_messages(link);
 }
 
@@ -166,15 +203,13 @@ static void bus_on_readable(evutil_socket_t fd, short what, void *arg)
 static bool bus_write(struct link *link)
 {
     while (link->out.len > 0) {
-        ssize_t sent = send(link->fd, link->out.data, link->out.len, MSG_NOSIGNAL);
-        if (sent < 0 && errno == EINTR)
-            continue;
-        if (sent < 0 && errno == EAGAIN) {
+        ssize_t sent = transport_write(&link->transport, buffer_bytes(&link->out));
+        if (sent == -EAGAIN) {
             event_add(link->writable, NULL);
             return true;
         }
         if (sent < 0) {
-            bus_link_failed(link, errno);
+            bus_link_failed(link, (int)-sent);
             return false;
         }
         buffer_consume(&link->out, (size_t)sent);
@@ -187,14 +222,32 @@ static bool bus_write(struct link *link)
     return true;
 }
 
-static void bus_connect_ended(struct link *link)
+/* False: the handshake goes on later, or the link is gone. The state machine closes a link that
+ * takes too long to connect. */
+static bool bus_continue_handshake(struct link *link)
+{
+    struct error error;
+    enum transport_progress progress =
+        transport_handshake(&link->transport, TRANSPORT_CONNECT, &error);
+    event_del(link->readable);
+    if (progress == TRANSPORT_FAILED) {
+        bus_report_tls_failure(link, error.text);
+        bus_link_broken(link);
+    } else if (progress != TRANSPORT_READY) {
+        event_add(progress == TRANSPORT_WANTS_READ ? link->readable : link->writable, NULL);
+    }
+    return progress == TRANSPORT_READY;
+}
+
+/* The socket has connected or failed to, or the TLS handshake can go on. */
+static void bus_continue_connecting(struct link *link)
 {
     struct bus *bus = link->bus;
     uint64_t number = link->number;
     int failure = link->failure;
     socklen_t len = sizeof(failure);
-    if (!failure)
-        getsockopt(link->fd, SOL_SOCKET, SO_ERROR, &failure, &len);
+    if (!failure && !link->transport.tls)
+        getsockopt(link->transport.fd, SOL_SOCKET, SO_ERROR, &failure, &len);
     if (failure) {
         bus_free_link(link);
         if (failure == ECONNREFUSED)
@@ -203,6 +256,8 @@ static void bus_connect_ended(struct link *link)
             bus->handler.broken(bus->handler.arg, number);
         return;
     }
+    if (link->tls && !bus_continue_handshake(link))
+        return;
     link->connecting = false;
     event_add(link->readable, NULL);
     if (link->out.len > 0) /* it was not given to a socket that was connecting */
@@ -214,7 +269,7 @@ static void bus_on_writable(evutil_socket_t fd, short what, void *arg)
 {
     struct link *link = arg;
     if (link->connecting)
-        bus_connect_ended(link);
+        bus_continue_connecting(link);
     else
         bus_write(link);
 }
@@ -246,11 +301,12 @@ void bus_send(struct bus *bus, uint64_t number, struct bytes data)
             "Closing a cluster bus connection, because the other node does not read: %zu bytes are "
             "waiting to be sent (cluster-link-sendbuf-limit)",
             link->out.len);
-        link->failure = ENOBUFS;
-        shutdown(link->fd, SHUT_RDWR); /* the event loop will find it broken */
+        bus_break_link(link, ENOBUFS);
         return;
     }
     buffer_append(&link->out, data.data, data.len);
+    if (link->tls != bus->tls)
+        message_swap_ports(link->out.data + link->out.len - data.len, data.len);
     if (!link->dirty) {
         link->dirty = true;
         link->next_dirty = NULL;
@@ -276,20 +332,40 @@ void bus_close(struct bus *bus, uint64_t number)
 
 /* ---- Links ---- */
 
-static struct link *bus_add_link(struct bus *bus, uint64_t number, int fd)
+static struct link *bus_add_link(struct bus *bus, uint64_t number, struct transport transport)
 {
+    int fd = transport.fd;
     struct link *link = memory_alloc_zeroed(1, sizeof(*link));
     link->number = number;
     link->bus = bus;
-    link->fd = fd;
+    link->transport = transport;
     link->readable = event_new(bus->base, fd, EV_READ | EV_PERSIST, bus_on_readable, link);
     link->writable = event_new(bus->base, fd, EV_WRITE, bus_on_writable, link);
     struct link **bucket = &bus->buckets[number % BUCKETS];
     link->next = *bucket;
     *bucket = link;
+    return link;
+}
+
+static void bus_set_no_delay(int fd)
+{
     int one = 1;
     setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &one, sizeof(one));
-    return link;
+}
+
+static bool bus_allows(const struct bus *bus, bool tls, bool inbound)
+{
+    return tls == bus->tls || (inbound && bus->accepts_both);
+}
+
+void bus_set_tls(struct bus *bus, bool tls, bool accepts_both)
+{
+    bus->tls = tls;
+    bus->accepts_both = accepts_both;
+    for (unsigned i = 0; i < BUCKETS; i++)
+        for (struct link *link = bus->buckets[i]; link; link = link->next)
+            if (!bus_allows(bus, link->tls, link->inbound))
+                bus_break_link(link, ECONNABORTED);
 }
 
 static socklen_t bus_make_sockaddr(const struct address *address, struct sockaddr_storage *out)
@@ -318,8 +394,10 @@ void bus_connect(struct bus *bus, uint64_t number, const struct address *address
     int fd = socket(len && to.ss_family == AF_INET6 ? AF_INET6 : AF_INET,
         SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     int failure = fd < 0 ? errno : 0;
-    struct link *link = bus_add_link(bus, number, fd);
+    struct link *link = bus_add_link(bus, number, (struct transport){ fd });
     link->connecting = true;
+    link->tls = bus->tls;
+    bus_set_no_delay(fd);
     if (!failure && !len)
         failure = EADDRNOTAVAIL;
     if (!failure)
@@ -349,30 +427,47 @@ static void bus_pause_listening(struct bus *bus)
     event_add(bus->resume, &(struct timeval){ 0, PAUSE_MS * 1000 });
 }
 
-static void bus_on_accept(evutil_socket_t listening, short what, void *arg)
+/* The state machine hears of a TLS link only when the certificate of its peer is verified. */
+static void bus_admit(void *arg, struct transport transport)
 {
     struct bus *bus = arg;
     struct sockaddr_storage peer, own;
-    socklen_t len = sizeof(peer);
-    int fd = accept4(listening, (struct sockaddr *)&peer, &len, SOCK_NONBLOCK | SOCK_CLOEXEC);
-    if (fd < 0) {
-        if (errno == EMFILE || errno == ENFILE || errno == ENOBUFS || errno == ENOMEM)
-            bus_pause_listening(bus);
-        return;
-    }
-    len = sizeof(own);
-    if (bus->inbound >= INBOUND_MAX || getsockname(fd, (struct sockaddr *)&own, &len) < 0) {
-        close(fd);
+    socklen_t peer_len = sizeof(peer), own_len = sizeof(own);
+    bool tls = transport.tls != NULL;
+    if (transport.fd < 0 || bus->inbound >= INBOUND_MAX || !bus_allows(bus, tls, true) ||
+        getpeername(transport.fd, (struct sockaddr *)&peer, &peer_len) < 0 ||
+        getsockname(transport.fd, (struct sockaddr *)&own, &own_len) < 0) {
+        transport_close(&transport);
         return;
     }
     char peer_ip[ADDRESS_IP_MAX], own_ip[ADDRESS_IP_MAX];
     socket_ip(&peer, peer_ip, sizeof(peer_ip));
     socket_ip(&own, own_ip, sizeof(own_ip));
     struct link *link =
-        bus_add_link(bus, bus->handler.accepted(bus->handler.arg, peer_ip, own_ip), fd);
+        bus_add_link(bus, bus->handler.accepted(bus->handler.arg, peer_ip, own_ip), transport);
     link->inbound = true;
+    link->tls = tls;
     bus->inbound++;
     event_add(link->readable, NULL);
+}
+
+static void bus_on_accept(evutil_socket_t listening, short what, void *arg)
+{
+    struct bus *bus = arg;
+    int fd = accept4(listening, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);
+    if (fd < 0) {
+        if (errno == EMFILE || errno == ENFILE || errno == ENOBUFS || errno == ENOMEM)
+            bus_pause_listening(bus);
+        return;
+    }
+    bus_set_no_delay(fd);
+    if (!bus_allows(bus, true, true)) {
+        bus_admit(bus, (struct transport){ fd });
+        return;
+    }
+    if (tls_acceptor_count(bus->acceptor) >= HANDSHAKES_MAX)
+        tls_acceptor_drop_oldest(bus->acceptor);
+    tls_acceptor_add(bus->acceptor, fd, bus_allows(bus, false, true));
 }
 
 /* ---- Life ---- */
@@ -383,6 +478,7 @@ struct bus *bus_create(struct event_base *base, const struct bus_handler *handle
     bus->base = base;
     bus->dirty_end = &bus->dirty;
     bus->handler = *handler;
+    bus->acceptor = tls_acceptor_create(base, TRANSPORT_ACCEPT_NODE, bus_admit, bus);
     bus->resume = evtimer_new(base, bus_resume_listening, bus);
     return bus;
 }
@@ -414,6 +510,7 @@ void bus_destroy(struct bus *bus)
             bus_free_link(link);
         }
     }
+    tls_acceptor_destroy(bus->acceptor);
     event_free(bus->resume);
     free(bus);
 }
@@ -438,4 +535,9 @@ size_t bus_memory(const struct bus *bus)
 uint64_t bus_overflows(const struct bus *bus)
 {
     return atomic_load(&bus->overflows);
+}
+
+unsigned bus_count_answered(bool tls)
+{
+    return atomic_load(&answered_links[tls]);
 }

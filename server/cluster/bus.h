@@ -27,6 +27,12 @@ struct bus *bus_create(struct event_base *base, const struct bus_handler *handle
 bool bus_listen(struct bus *bus, const char *bind, int port, int backlog, struct error *error);
 void bus_destroy(struct bus *bus);
 
+/* tls: outgoing links use TLS, and incoming ones must. accepts_both: incoming links of the other
+ * kind are accepted as well. Links that are no longer allowed break; the handler hears of it later.
+ * On a link of the other kind the two client ports of all messages are swapped, so the handler
+ * always sees and sends the port of its own kind first. */
+void bus_set_tls(struct bus *bus, bool tls, bool accepts_both);
+
 /* Opens a link with this ID; the handler is called later with the result. */
 void bus_connect(struct bus *bus, uint64_t link, const struct address *address);
 /* Copies the bytes; bus_flush() sends them. Unknown IDs are ignored, here and by bus_close(). */
@@ -44,5 +50,8 @@ size_t bus_memory(const struct bus *bus); /* bytes of all links */
 
 /* Links that were closed because too many bytes waited to be sent. Any thread. */
 uint64_t bus_overflows(const struct bus *bus);
+
+/* Outgoing links with or without TLS on which the other node has answered. Any thread. */
+unsigned bus_count_answered(bool tls);
 
 #endif

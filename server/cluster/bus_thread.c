@@ -522,6 +522,8 @@ static void bus_thread_configure(struct cluster *cluster, int64_t now, void *arg
 {
     struct cluster_config config;
     cluster_settings_read(&config);
+    bus_thread_take_effects(); /* their messages were made under the old tls-cluster */
+    bus_set_tls(bus_thread.bus, config.tls, config_is(CONFIG_TLS_CLUSTER_TRANSITION));
     cluster_configure(cluster, &config, now);
 }
 
@@ -609,6 +611,8 @@ bool bus_thread_open(struct store *store, const struct cluster_hooks *hooks, str
         bus_thread.base, &(struct bus_handler){ bus_thread_on_accepted, bus_thread_on_connected,
                              bus_thread_on_refused, bus_thread_on_closed, bus_thread_on_broken,
                              bus_thread_on_message, NULL });
+    bus_set_tls(
+        bus_thread.bus, config_is(CONFIG_TLS_CLUSTER), config_is(CONFIG_TLS_CLUSTER_TRANSITION));
     hooks->state(false, false);
     bus_thread_publish_view();
     if (!found)

@@ -54,7 +54,7 @@ static bool cluster_describe_myself(struct cluster *cluster)
     myself->address.port = cluster_choose_port(config->announce_port, config->listen.port);
     myself->address.bus_port =
         cluster_choose_port(config->announce_bus_port, config->listen.bus_port);
-    myself->other_port = config->other_port;
+    myself->other_port = cluster_choose_port(config->announce_other_port, config->other_port);
     myself->flags &= ~(unsigned)NODE_NO_FAILOVER;
     myself->flags |= NODE_MYSELF | NODE_EXTENSIONS | NODE_LIGHT_HEADER;
     if (config->replica_no_failover)
@@ -64,10 +64,24 @@ static bool cluster_describe_myself(struct cluster *cluster)
            flags != myself->flags;
 }
 
+/* tls-cluster has changed, and with it the meaning of the two client ports. */
+static void cluster_swap_ports(struct cluster *cluster)
+{
+    for (size_t i = 0; i < cluster->nodes.count; i++) {
+        struct cluster_node *node = cluster->nodes.items[i];
+        uint16_t port = node->address.port;
+        node->address.port = node->other_port;
+        node->other_port = port;
+    }
+    cluster_changed_saved(cluster);
+}
+
 void cluster_configure(struct cluster *cluster, const struct cluster_config *config, int64_t now)
 {
     cluster_begin_input(cluster, now);
     bool was_announced = cluster->config.announce_ip[0] != '\0';
+    if (config->tls != cluster->config.tls)
+        cluster_swap_ports(cluster);
     cluster->config = *config;
     if (was_announced && config->announce_ip[0] == '\0')
         membership_doubt_my_ip(cluster);

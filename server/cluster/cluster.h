@@ -41,8 +41,13 @@ struct cluster_config {
     int64_t replica_ping_period; /* ms; between the PINGs in the replication stream */
     struct address listen;       /* port: for clients, bus_port: for the bus; ip is not used */
     uint16_t other_port;         /* of clients: the TLS or plain port beside listen.port; or 0 */
+    /* tls-cluster. If set, listen.port and the `address` of every node have the TLS port, and
+     * other_port is the plain one. Otherwise it is the other way round. */
+    bool tls;
+    bool tls_replication; /* a replica connects to the TLS port of its primary */
     char announce_ip[ADDRESS_IP_MAX];         /* empty: learned from the first MEET */
     uint16_t announce_port;                   /* 0: listen.port */
+    uint16_t announce_other_port;             /* 0: other_port */
     uint16_t announce_bus_port;               /* 0: listen.bus_port */
     char announce_hostname[ADDRESS_HOST_MAX]; /* empty: none */
 };

@@ -31,17 +31,37 @@ static const struct cluster_setting {
     SETTING(CONFIG_CLUSTER_ANNOUNCE_BUS_PORT, announce_bus_port),
     SETTING(CONFIG_CLUSTER_ANNOUNCE_HOSTNAME, announce_hostname),
     SETTING(CONFIG_PORT, listen.port),
+    SETTING(CONFIG_TLS_PORT, other_port),
+    SETTING(CONFIG_CLUSTER_ANNOUNCE_TLS_PORT, announce_other_port),
+    SETTING(CONFIG_TLS_CLUSTER, tls),
+    SETTING(CONFIG_TLS_REPLICATION, tls_replication),
 };
 enum { CLUSTER_SETTINGS = sizeof(cluster_settings) / sizeof(cluster_settings[0]) };
+
+static uint16_t cluster_settings_configured_bus_port(void)
+{
+    int64_t port = config_number(CONFIG_CLUSTER_PORT);
+    enum config_id base = config_port_id(config_is(CONFIG_TLS_CLUSTER));
+    return (uint16_t)(port ? port : config_number(base) + CLUSTER_BUS_PORT_OFFSET);
+}
 
 /* The bus stays where it is when `port` is changed later. */
 uint16_t cluster_settings_bus_port(void)
 {
     static uint16_t first; /* set before the bus thread runs */
-    int64_t port = config_number(CONFIG_CLUSTER_PORT);
     if (first == 0)
-        first = (uint16_t)(port ? port : config_number(CONFIG_PORT) + CLUSTER_BUS_PORT_OFFSET);
+        first = cluster_settings_configured_bus_port();
     return first;
+}
+
+/* After a change of tls-cluster, a restart would move the bus to another port. If all nodes were
+ * restarted, none would find the others. So the present port is set, for CONFIG REWRITE. */
+static bool cluster_settings_keep_bus_port(enum config_id id, struct error *error)
+{
+    if (config_is(CONFIG_CLUSTER_ENABLED) &&
+        cluster_settings_bus_port() != cluster_settings_configured_bus_port())
+        config_set_number(CONFIG_CLUSTER_PORT, cluster_settings_bus_port());
+    return true;
 }
 
 /* The size of a field tells its type: all longer ones are texts. */
@@ -81,10 +101,20 @@ void cluster_settings_read(struct cluster_config *config)
         cluster_settings_read_one(
             &cluster_settings[i], (char *)config + cluster_settings[i].offset);
     config->replica_ping_period *= 1000; /* the directive is in seconds */
+    if (config->tls) {
+        struct cluster_config plain = *config;
+        config->listen.port = plain.other_port;
+        config->other_port = plain.listen.port;
+        config->announce_port = plain.announce_other_port;
+        config->announce_other_port = plain.announce_port;
+    }
 }
 
 void cluster_settings_watch(config_apply_fn *changed)
 {
     for (size_t i = 0; i < CLUSTER_SETTINGS; i++)
         config_on_change(cluster_settings[i].id, changed);
+    config_on_change(CONFIG_TLS_CLUSTER_TRANSITION, changed);
+    config_on_change(CONFIG_TLS_CLUSTER, cluster_settings_keep_bus_port);
+    config_on_change(CONFIG_TLS_PORT, cluster_settings_keep_bus_port);
 }

@@ -44,7 +44,8 @@ static void cluster_view_copy_node(
         .id = node->id,
         .shard_id = node->shard_id,
         .address = node->address,
-        .other_port = node->other_port,
+        .plain_port = cluster->config.tls ? node->other_port : node->address.port,
+        .tls_port = cluster->config.tls ? node->address.port : node->other_port,
         .flags = node->flags,
         .primary = cluster_view_index_of(cluster, node->primary),
         .config_epoch = node->config_epoch,
@@ -186,6 +187,12 @@ uint16_t cluster_view_find(const struct cluster_view *view, struct bytes id)
             high = middle;
     }
     return CLUSTER_NO_NODE;
+}
+
+uint16_t cluster_view_port(const struct cluster_view_node *node, bool tls)
+{
+    return node->tls_port != 0 && (tls || node->plain_port == 0) ? node->tls_port
+                                                                 : node->plain_port;
 }
 
 void cluster_view_slots(const struct cluster_view *view, uint16_t node, struct slot_set *slots)

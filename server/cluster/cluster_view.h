@@ -13,7 +13,7 @@ struct cluster_view_node {
     struct node_id id;
     struct node_id shard_id;
     struct address address; /* ip is empty where this node does not know its own yet */
-    uint16_t other_port;    /* the TLS or plain client port beside address.port; or 0 */
+    uint16_t plain_port, tls_port; /* for clients; 0: it has none. One of them is address.port. */
     char hostname[ADDRESS_HOST_MAX];
     unsigned flags;        /* of enum node_flag */
     uint16_t primary;      /* index; CLUSTER_NO_NODE for a primary, or where it is not known */
@@ -64,10 +64,14 @@ uint16_t cluster_view_find(const struct cluster_view *view, struct bytes id);
 /* The slots that the node owns; a replica owns none. */
 void cluster_view_slots(const struct cluster_view *view, uint16_t node, struct slot_set *slots);
 
-/* One line of CLUSTER NODES without its '\n'. */
-void cluster_view_render_node(const struct cluster_view *view, uint16_t node, struct buffer *out);
+/* The port that a client with or without TLS is told: the one of its kind, if the node has that. */
+uint16_t cluster_view_port(const struct cluster_view_node *node, bool tls);
+
+/* One line of CLUSTER NODES without its '\n'. tls: for a client that uses TLS. */
+void cluster_view_render_node(
+    const struct cluster_view *view, uint16_t node, bool tls, struct buffer *out);
 /* The reply of CLUSTER NODES. */
-void cluster_view_render_nodes(const struct cluster_view *view, struct buffer *out);
+void cluster_view_render_nodes(const struct cluster_view *view, bool tls, struct buffer *out);
 /* The reply of CLUSTER INFO; links_closed: see bus_thread_links_closed(). */
 void cluster_view_render_info(
     const struct cluster_view *view, uint64_t links_closed, struct buffer *out);

@@ -40,19 +40,21 @@ static void cluster_view_describe(
         cluster_view_describe_moves(view, line);
 }
 
-void cluster_view_render_node(const struct cluster_view *view, uint16_t node, struct buffer *out)
+void cluster_view_render_node(
+    const struct cluster_view *view, uint16_t node, bool tls, struct buffer *out)
 {
     struct topology_node line;
     cluster_view_describe(view, node, &line);
+    line.address.port = cluster_view_port(&view->nodes[node], tls);
     topology_write_node(out, &line, false);
     out->len--; /* the line feed */
     free(line.moves);
 }
 
-void cluster_view_render_nodes(const struct cluster_view *view, struct buffer *out)
+void cluster_view_render_nodes(const struct cluster_view *view, bool tls, struct buffer *out)
 {
     for (size_t i = 0; i < view->node_count; i++) {
-        cluster_view_render_node(view, (uint16_t)i, out);
+        cluster_view_render_node(view, (uint16_t)i, tls, out);
         buffer_append_char(out, '\n');
     }
 }

@@ -3,6 +3,7 @@
 #include "server/cluster/current_view.h"
 #include "server/config/config.h"
 #include <stdio.h>
+#include <string.h>
 
 const char *endpoint_preferred(const struct cluster_view_node *node)
 {
@@ -16,28 +17,42 @@ const char *endpoint_preferred(const struct cluster_view_node *node)
     }
 }
 
-static bool endpoint_of(const struct cluster_view *view, uint16_t node, char *endpoint)
+static bool endpoint_of(const struct cluster_view *view, uint16_t node, bool tls, char *endpoint)
 {
     if (node == CLUSTER_NO_NODE || node == view->myself)
         return false;
     const struct cluster_view_node *found = &view->nodes[node];
-    snprintf(
-        endpoint, ENDPOINT_MAX, "%s:%u", endpoint_preferred(found), (unsigned)found->address.port);
+    snprintf(endpoint, ENDPOINT_MAX, "%s:%u", endpoint_preferred(found),
+        (unsigned)cluster_view_port(found, tls));
     return true;
 }
 
-bool endpoint_of_slot_owner(unsigned slot, char *endpoint)
+bool endpoint_of_slot_owner(unsigned slot, bool tls, char *endpoint)
 {
     const struct cluster_view *view = current_view_hold();
-    bool found = view && endpoint_of(view, view->owner[slot], endpoint);
+    bool found = view && endpoint_of(view, view->owner[slot], tls, endpoint);
     current_view_release(view);
     return found;
 }
 
-bool endpoint_of_migration_target(unsigned slot, char *endpoint)
+bool endpoint_of_migration_target(unsigned slot, bool tls, char *endpoint)
 {
     const struct cluster_view *view = current_view_hold();
-    bool found = view && endpoint_of(view, view->migrating_to[slot], endpoint);
+    bool found = view && endpoint_of(view, view->migrating_to[slot], tls, endpoint);
+    current_view_release(view);
+    return found;
+}
+
+unsigned endpoint_port_of_kind(const char *ip, unsigned port, bool tls)
+{
+    const struct cluster_view *view = current_view_hold();
+    unsigned found = port;
+    for (size_t i = 0; view && i < view->node_count; i++) {
+        const struct cluster_view_node *node = &view->nodes[i];
+        if ((node->plain_port == port || node->tls_port == port) &&
+            !(node->flags & NODE_HANDSHAKE) && strcmp(node->address.ip, ip) == 0)
+            found = cluster_view_port(node, tls);
+    }
     current_view_release(view);
     return found;
 }

@@ -13,10 +13,14 @@ struct cluster_view_node;
  * already). Valid as long as the node. */
 const char *endpoint_preferred(const struct cluster_view_node *node);
 
-/* Writes "endpoint:port" of the slot's owner, for a redirect. endpoint has ENDPOINT_MAX bytes.
- * False: the slot has no owner, or this node has just become its owner. */
-bool endpoint_of_slot_owner(unsigned slot, char *endpoint);
+/* Writes "endpoint:port" of the slot's owner, for a redirect of a client with or without TLS.
+ * endpoint has ENDPOINT_MAX bytes. False: the slot has no owner, or this node has just become its owner. */
+bool endpoint_of_slot_owner(unsigned slot, bool tls, char *endpoint);
 /* The same for the node to which the slot migrates. */
-bool endpoint_of_migration_target(unsigned slot, char *endpoint);
+bool endpoint_of_migration_target(unsigned slot, bool tls, char *endpoint);
+
+/* If a node of the cluster has this IP address and client port, returns its port for connections
+ * with or without TLS; otherwise `port`. */
+unsigned endpoint_port_of_kind(const char *ip, unsigned port, bool tls);
 
 #endif

@@ -474,3 +474,23 @@ void message_encode(const struct message *message, struct buffer *out)
     uint32_t len = htonl((uint32_t)(out->len - start));
     memcpy(out->data + start + AT_LENGTH, &len, sizeof(len));
 }
+
+static void message_swap16(char *a, char *b)
+{
+    uint16_t first = message_get16(a);
+    message_put16(a, message_get16(b));
+    message_put16(b, first);
+}
+
+void message_swap_ports(char *data, size_t len)
+{
+    if (len < MESSAGE_HEADER_SIZE || message_get16(data + AT_TYPE) >= MESSAGE_TYPES)
+        return; /* also a light header, which has no ports */
+    message_swap16(data + AT_PORT, data + AT_OTHER_PORT);
+    if (message_bodies[message_get16(data + AT_TYPE)].read != message_read_gossip)
+        return;
+    size_t at = MESSAGE_HEADER_SIZE;
+    for (unsigned left = message_get16(data + AT_COUNT);
+         left > 0 && len - at >= MESSAGE_GOSSIP_SIZE; left--, at += MESSAGE_GOSSIP_SIZE)
+        message_swap16(data + at + GOSSIP_AT_PORT, data + at + GOSSIP_AT_OTHER_PORT);
+}

@@ -121,4 +121,8 @@ bool message_next_forgotten(
 /* Appends the message's bytes. */
 void message_encode(const struct message *message, struct buffer *out);
 
+/* Swaps the client port and the other port in the header and the gossip of an encoded message,
+ * which may be invalid. Which of them is the TLS port depends on whether the link uses TLS. */
+void message_swap_ports(char *data, size_t len);
+
 #endif

@@ -167,14 +167,26 @@ void node_role_check(struct cluster *cluster)
         node_role_report_primary(cluster);
         return;
     }
-    if (primary == NULL || primary->address.ip[0] == '\0' || primary->address.port == 0)
+    if (primary == NULL)
+        return;
+    struct address address = primary->address;
+    if (cluster->config.tls_replication != cluster->config.tls)
+        address.port = primary->other_port;
+    /* No port of the right kind is known yet. A connection that exists stays until it is; else the
+     * attempt with the other port tells the operator what is wrong. */
+    if (address.port == 0 && role->reported && node_id_equal(&role->primary, &primary->id) &&
+        strcmp(role->address.ip, address.ip) == 0)
+        return;
+    if (address.port == 0)
+        address.port = primary->address.port != 0 ? primary->address.port : primary->other_port;
+    if (address.ip[0] == '\0' || address.port == 0)
         return;
     if (role->reported && node_id_equal(&role->primary, &primary->id) &&
-        address_equal(&role->address, &primary->address))
+        address_equal(&role->address, &address))
         return;
-    effects_follow(&cluster->effects, &primary->id, &primary->address, role->data);
+    effects_follow(&cluster->effects, &primary->id, &address, role->data);
     *role = (struct node_role){ .reported = true,
         .primary = primary->id,
-        .address = primary->address,
+        .address = address,
         .announce_time = role->announce_time };
 }

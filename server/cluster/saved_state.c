@@ -21,6 +21,11 @@ static bool saved_state_restore_node(
     if ((flags & NODE_MYSELF) != 0)
         cluster->myself = node;
     node->address = saved->address;
+    node->other_port = saved->tls_port;
+    if (saved->has_tls_port && cluster->config.tls) {
+        node->address.port = saved->tls_port;
+        node->other_port = saved->address.port;
+    }
     memcpy(node->hostname, saved->hostname, sizeof(node->hostname));
     node->shard_id = node_id_is_set(&saved->shard_id) ? saved->shard_id : saved->id;
     node->config_epoch = saved->config_epoch;
@@ -104,6 +109,9 @@ static void saved_state_write_node(
         .slots = node->slots,
     };
     memcpy(line.hostname, node->hostname, sizeof(line.hostname));
+    line.has_tls_port = cluster->config.tls || node->other_port != 0;
+    line.tls_port = cluster->config.tls ? node->address.port : node->other_port;
+    line.address.port = cluster->config.tls ? node->other_port : node->address.port;
     if (node->primary != NULL) {
         line.primary = node->primary->id;
         line.config_epoch = node->primary->config_epoch;

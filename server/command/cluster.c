@@ -43,7 +43,7 @@ static void cluster_command_nodes(struct call *call)
     if (!view)
         return;
     struct buffer text = { 0 };
-    cluster_view_render_nodes(view, &text);
+    cluster_view_render_nodes(view, call->session->tls, &text);
     current_view_release(view);
     reply_verbatim(call->reply, "txt", buffer_bytes(&text));
     buffer_free(&text);
@@ -84,7 +84,7 @@ static void cluster_command_replicas(struct call *call)
             if (view->nodes[i].primary != primary)
                 continue;
             struct buffer line = { 0 };
-            cluster_view_render_node(view, i, &line);
+            cluster_view_render_node(view, i, call->session->tls, &line);
             reply_bulk(call->reply, buffer_bytes(&line));
             buffer_free(&line);
             count++;
@@ -157,7 +157,7 @@ static void cluster_command_reply_slots_node(
         reply_null(call->reply);
     else
         reply_bulk_text(call->reply, endpoint_preferred(node));
-    reply_integer(call->reply, node->address.port);
+    reply_integer(call->reply, cluster_view_port(node, call->session->tls));
     reply_bulk_text(call->reply, node->id.text);
     reply_map(call->reply, (size_t)with_ip + with_host);
     if (with_ip) {
@@ -224,11 +224,18 @@ static void cluster_command_reply_shard_node(
 {
     const struct cluster_view_node *node = &view->nodes[index];
     struct reply *reply = call->reply;
-    reply_map(reply, 7 + (node->hostname[0] != '\0'));
+    bool has_port = node->plain_port != 0 || node->tls_port == 0;
+    reply_map(reply, 6 + has_port + (node->tls_port != 0) + (node->hostname[0] != '\0'));
     reply_bulk_text(reply, "id");
     reply_bulk_text(reply, node->id.text);
-    reply_bulk_text(reply, "port");
-    reply_integer(reply, node->address.port);
+    if (has_port) {
+        reply_bulk_text(reply, "port");
+        reply_integer(reply, node->plain_port);
+    }
+    if (node->tls_port != 0) {
+        reply_bulk_text(reply, "tls-port");
+        reply_integer(reply, node->tls_port);
+    }
     reply_bulk_text(reply, "ip");
     reply_bulk_text(reply, node->address.ip);
     reply_bulk_text(reply, "endpoint");

@@ -14,6 +14,7 @@ static const struct section {
     unsigned groups;
 } info_sections[] = {
     { "server", "Server", IN_DEFAULT | IN_ALL | IN_EVERYTHING },
+    { "tls", "TLS", IN_DEFAULT | IN_ALL | IN_EVERYTHING },
     { "clients", "Clients", IN_DEFAULT | IN_ALL | IN_EVERYTHING },
     { "memory", "Memory", IN_DEFAULT | IN_ALL | IN_EVERYTHING },
     { "persistence", "Persistence", IN_DEFAULT | IN_ALL | IN_EVERYTHING },

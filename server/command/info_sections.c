@@ -116,7 +116,7 @@ static void info_write_server(struct buffer *out)
     buffer_printf(out,
         "tcp_port:%" PRId64 "\r\nserver_time_usec:%" PRId64 "\r\nuptime_in_seconds:%" PRId64
         "\r\nuptime_in_days:%" PRId64 "\r\n",
-        config_number(CONFIG_PORT), now, up, up / 86400);
+        config_number(config_port_id(false)), now, up, up / 86400);
     buffer_printf(out,
         "hz:%" PRId64 "\r\nconfigured_hz:%" PRId64 "\r\nlru_clock:%" PRId64
         "\r\nexecutable:%s\r\nconfig_file:%s\r\nio_threads_active:%d\r\n",

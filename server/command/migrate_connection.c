@@ -1,9 +1,12 @@
 /* Sockets with time limits, and the list of connections that are kept for reuse. */
 #include "server/command/migrate_connection.h"
 
+#include "server/cluster/endpoint.h"
+#include "server/config/config.h"
 #include "server/sys/clock.h"
 #include "server/sys/socket.h"
 #include "server/sys/thread_pool.h"
+#include "server/transport/tls_failures.h"
 
 #include "common/memory.h"
 #include <errno.h>
@@ -31,8 +34,7 @@ static bool sweep_is_scheduled; /* migrate_connection_sweep will run */
 
 void migrate_connection_close(struct migrate_connection *connection)
 {
-    if (connection->fd >= 0)
-        close(connection->fd);
+    transport_close(&connection->transport);
     buffer_free(&connection->input);
     free(connection->host);
     free(connection->port);
@@ -108,11 +110,13 @@ int migrate_connection_count(void)
     return count;
 }
 
-static struct migrate_connection *migrate_connection_take_kept(const char *host, const char *port)
+static struct migrate_connection *migrate_connection_take_kept(
+    const char *host, const char *port, bool tls)
 {
     pthread_mutex_lock(&kept_mutex);
     struct migrate_connection **at = &kept;
-    while (*at && (strcmp((*at)->host, host) != 0 || strcmp((*at)->port, port) != 0))
+    while (*at && (strcmp((*at)->host, host) != 0 || strcmp((*at)->port, port) != 0 ||
+                      ((*at)->transport.tls != NULL) != tls))
         at = &(*at)->next;
     struct migrate_connection *connection = *at;
     if (connection) {
@@ -167,7 +171,8 @@ static int migrate_connection_connect(
 struct migrate_connection *migrate_connection_open(
     const char *host, const char *port, int timeout_ms, enum migrate_connection_status *status)
 {
-    struct migrate_connection *connection = migrate_connection_take_kept(host, port);
+    bool tls = config_is(CONFIG_TLS_CLUSTER);
+    struct migrate_connection *connection = migrate_connection_take_kept(host, port, tls);
     if (connection)
         return connection;
     struct addrinfo wanted = { .ai_family = AF_UNSPEC, .ai_socktype = SOCK_STREAM }, *addresses;
@@ -179,6 +184,9 @@ struct migrate_connection *migrate_connection_open(
     int fd = -1;
     *status = MIGRATE_CONNECTION_BROKEN;
     bool is_port = *end == '\0' && number > 0 && number <= UINT16_MAX;
+    /* A tool knows the ports that fit its own connection, which need not fit tls-cluster. */
+    if (is_port)
+        number = endpoint_port_of_kind(host, (unsigned)number, tls);
     for (struct addrinfo *at = addresses; at && is_port && fd < 0; at = at->ai_next) {
         in_port_t network = htons((uint16_t)number);
         if (at->ai_family == AF_INET)
@@ -191,9 +199,17 @@ struct migrate_connection *migrate_connection_open(
     if (fd < 0)
         return NULL;
     connection = memory_alloc_zeroed(1, sizeof(*connection));
-    *connection = (struct migrate_connection){
-        .host = memory_copy_text(host), .port = memory_copy_text(port), .fd = fd, .database = -1
-    };
+    *connection = (struct migrate_connection){ .host = memory_copy_text(host),
+        .port = memory_copy_text(port),
+        .transport = { fd },
+        .database = -1 };
+    struct error error;
+    if (tls && !transport_connect_tls(&connection->transport, timeout_ms, &error)) {
+        tls_failures_report("the connection of MIGRATE to", fd, error.text);
+        migrate_connection_close(connection);
+        *status = MIGRATE_CONNECTION_TIMEOUT;
+        return NULL;
+    }
     return connection;
 }
 
@@ -206,11 +222,12 @@ static bool migrate_connection_receive(struct migrate_connection *connection)
     connection->read = 0;
     if (connection->input.len > INPUT_MAX)
         return false;
-    buffer_reserve(&connection->input, PIECE);
-    ssize_t got = recv(connection->fd, connection->input.data + connection->input.len, PIECE, 0);
-    if (got > 0)
-        connection->input.len += (size_t)got;
-    return got > 0 || (got < 0 && (errno == EAGAIN || errno == EINTR));
+    struct transport *transport = &connection->transport;
+    ssize_t got = transport_read(transport, &connection->input, PIECE);
+    if (got == -EPROTO)
+        tls_failures_report(
+            "the connection of MIGRATE to", transport->fd, transport_strerror(transport, got));
+    return got > 0 || got == -EAGAIN;
 }
 
 enum migrate_connection_status migrate_connection_write(
@@ -218,14 +235,15 @@ enum migrate_connection_status migrate_connection_write(
 {
     enum migrate_connection_status status;
     while (data.len > 0) {
-        ssize_t sent = send(connection->fd, data.data, data.len, MSG_NOSIGNAL);
+        ssize_t sent = transport_write(&connection->transport, data);
         if (sent > 0) {
             data = (struct bytes){ data.data + sent, data.len - (size_t)sent };
             continue;
         }
-        if (errno != EAGAIN && errno != EINTR)
+        if (sent != -EAGAIN)
             return MIGRATE_CONNECTION_BROKEN;
-        if (!migrate_connection_wait_for(connection->fd, POLLOUT | POLLIN, timeout_ms, &status))
+        if (!migrate_connection_wait_for(
+                connection->transport.fd, POLLOUT | POLLIN, timeout_ms, &status))
             return status;
         /* A node whose replies nobody reads may stop reading, too. */
         if (!migrate_connection_receive(connection))
@@ -245,7 +263,7 @@ enum migrate_connection_status migrate_connection_read_line(
                        : NULL)) {
         if (input->len - connection->read >= MIGRATE_LINE_MAX)
             return MIGRATE_CONNECTION_BROKEN;
-        if (!migrate_connection_wait_for(connection->fd, POLLIN, timeout_ms, &status))
+        if (!migrate_connection_wait_for(connection->transport.fd, POLLIN, timeout_ms, &status))
             return status;
         if (!migrate_connection_receive(connection))
             return MIGRATE_CONNECTION_BROKEN;

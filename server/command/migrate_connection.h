@@ -5,13 +5,14 @@
 #define SERVER_COMMAND_MIGRATE_CONNECTION_H
 
 #include "common/buffer.h"
+#include "server/transport/transport.h"
 
 enum { MIGRATE_LINE_MAX = 1024 }; /* bytes of a reply */
 
 struct migrate_connection {
     struct migrate_connection *next; /* in the list of kept connections */
     char *host, *port;               /* owned */
-    int fd;
+    struct transport transport;      /* with TLS if tls-cluster was set when it was opened */
     int64_t database;    /* selected at the other node; -1: unknown */
     bool has_replica;    /* the other node, as it said last */
     bool replica_lags;   /* none had the last keys in time */
@@ -27,8 +28,8 @@ enum migrate_connection_status {
 };
 
 /* Returns a kept connection to the address, or opens a new one. NULL: *status has the reason. A
- * host name that cannot be resolved counts as MIGRATE_CONNECTION_TIMEOUT, too: the node was not
- * reached. */
+ * host name that cannot be resolved and a TLS handshake that fails count as
+ * MIGRATE_CONNECTION_TIMEOUT, too: the node was not reached. */
 struct migrate_connection *migrate_connection_open(
     const char *host, const char *port, int timeout_ms, enum migrate_connection_status *status);
 /* Keeps the connection for the next MIGRATE. All replies must have been read. */

@@ -21,6 +21,12 @@ int64_t config_number(enum config_id id)
     return atomic_load_explicit(&numbers[id], memory_order_relaxed);
 }
 
+enum config_id config_port_id(bool tls)
+{
+    return config_is(CONFIG_TLS_PORT) && (tls || !config_is(CONFIG_PORT)) ? CONFIG_TLS_PORT
+                                                                          : CONFIG_PORT;
+}
+
 void config_set_number(enum config_id id, int64_t value)
 {
     atomic_store_explicit(&numbers[id], value, memory_order_relaxed);

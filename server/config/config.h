@@ -122,12 +122,13 @@ enum config_id {
     CONFIG_CLUSTER_ANNOUNCE_TLS_PORT,
     CONFIG_TLS_PORT,
     CONFIG_TLS_CLUSTER,
+    CONFIG_TLS_CLUSTER_TRANSITION,
     CONFIG_TLS_REPLICATION,
     CONFIG_TLS_PREFER_SERVER_CIPHERS,
     CONFIG_TLS_SESSION_CACHING,
     CONFIG_TLS_SESSION_CACHE_SIZE,
     CONFIG_TLS_SESSION_CACHE_TIMEOUT,
-    CONFIG_TLS_AUTH_CLIENTS,
+    CONFIG_TLS_AUTH_CLIENTS, /* enum config_certificate */
     CONFIG_ENABLE_DEBUG_ASSERT,
     CONFIG_ACTIVE_DEFRAG_CYCLE_MAX,
     CONFIG_ACTIVE_DEFRAG_CYCLE_MIN,
@@ -200,8 +201,8 @@ enum config_id {
     CONFIG_REPLICA_FULL_SYNC_BUFFER_LIMIT,
     CONFIG_SET_MAX_LISTPACK_ENTRIES,
     CONFIG_SET_MAX_LISTPACK_VALUE,
-    CONFIG_TLS_AUTH_CLIENTS_USER,
-    CONFIG_TLS_AUTO_RELOAD_INTERVAL,
+    CONFIG_TLS_AUTH_CLIENTS_USER,    /* enum config_certificate_user */
+    CONFIG_TLS_AUTO_RELOAD_INTERVAL, /* seconds */
     CONFIG_NUMBER_COUNT,
     /* texts */
     CONFIG_BIND = CONFIG_NUMBER_COUNT,
@@ -285,6 +286,16 @@ enum config_permission { CONFIG_NOBODY, CONFIG_ANYONE, CONFIG_LOCAL };
 /* How nodes are named to clients: the values of CONFIG_CLUSTER_PREFERRED_ENDPOINT_TYPE. */
 enum config_endpoint { CONFIG_ENDPOINT_IP, CONFIG_ENDPOINT_HOSTNAME, CONFIG_ENDPOINT_UNKNOWN };
 
+/* Whether clients must have a certificate: the values of CONFIG_TLS_AUTH_CLIENTS. */
+enum config_certificate {
+    CONFIG_CERTIFICATE_IGNORED,
+    CONFIG_CERTIFICATE_REQUIRED,
+    CONFIG_CERTIFICATE_OPTIONAL,
+};
+
+/* The field of a client's certificate that names its user: CONFIG_TLS_AUTH_CLIENTS_USER. */
+enum config_certificate_user { CONFIG_USER_OFF, CONFIG_USER_CN, CONFIG_USER_URI };
+
 /* The bits of CONFIG_MAXMEMORY_POLICY. */
 enum config_eviction {
     CONFIG_EVICT_LRU = 1,
@@ -311,6 +322,10 @@ void config_on_line(const char *name, config_line_fn *handle);
 bool config_load(const char *path, int argc, char **argv, struct error *error);
 /* The absolute path of the configuration file; "" if there is none. */
 const char *config_path(void);
+
+/* The directive of the port for TLS connections or for plain ones: tls-port or port. If that port is
+ * 0 and the other one is not, it returns the other directive. */
+enum config_id config_port_id(bool tls);
 
 int64_t config_number(enum config_id id);
 static inline bool config_is(enum config_id id)

@@ -109,7 +109,8 @@ static enum config_outcome config_apply_changes(struct change *changes,
             return outcome;
     for (size_t i = 0; i < count; i++) {
         struct change *change = &changes[i];
-        if (config_value_equal(change->row, &change->old, &change->new))
+        if (config_value_equal(change->row, &change->old, &change->new) &&
+            !(change->row->flags & DIRECTIVE_RELOADS))
             continue;
         config_value_store(change->row, &change->new);
         change->stored = true;

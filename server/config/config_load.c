@@ -333,11 +333,12 @@ static bool config_check_combination(struct error *error)
         return config_fail(error,
             "replicaof directive not allowed in cluster mode: the cluster decides "
             "who follows whom (CLUSTER REPLICATE)");
-    if (config_number(CONFIG_CLUSTER_PORT) == 0 && config_number(CONFIG_PORT) > 55535)
+    int64_t port = config_number(config_port_id(config_is(CONFIG_TLS_CLUSTER)));
+    if (config_number(CONFIG_CLUSTER_PORT) == 0 && port > 55535)
         return config_fail(error,
             "port %d is too high: the cluster bus listens on port + 10000. Choose a port up to "
             "55535, or set cluster-port",
-            (int)config_number(CONFIG_PORT));
+            (int)port);
     return true;
 }
 

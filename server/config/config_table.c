@@ -242,8 +242,11 @@ static const struct config_choice acl_channels[] = { { "allchannels", CONFIG_ALL
 static const struct config_choice endpoint_types[] = { { "ip", CONFIG_ENDPOINT_IP },
     { "hostname", CONFIG_ENDPOINT_HOSTNAME }, { "unknown-endpoint", CONFIG_ENDPOINT_UNKNOWN },
     { NULL, 0 } };
-static const struct config_choice tls_auth[] = { { "no", 0 }, { "yes", 1 }, { "optional", 2 },
+static const struct config_choice tls_auth[] = { { "no", CONFIG_CERTIFICATE_IGNORED },
+    { "yes", CONFIG_CERTIFICATE_REQUIRED }, { "optional", CONFIG_CERTIFICATE_OPTIONAL },
     { NULL, 0 } };
+static const struct config_choice tls_users[] = { { "off", CONFIG_USER_OFF },
+    { "CN", CONFIG_USER_CN }, { "URI", CONFIG_USER_URI }, { NULL, 0 } };
 static const struct config_choice oom_score_adj[] = { { "no", 0 }, { "yes", 1 }, { "relative", 1 },
     { "absolute", 2 }, { NULL, 0 } };
 static const struct config_choice propagation_errors[] = { { "ignore", 0 }, { "panic", 1 },
@@ -270,8 +273,6 @@ static const struct config_choice save_behaviors[] = { { "sync", 0 }, { "best-ef
 static const struct config_choice log_formats[] = { { "legacy", 0 }, { "logfmt", 1 }, { NULL, 0 } };
 static const struct config_choice log_timestamps[] = { { "legacy", 0 }, { "iso8601", 1 },
     { "milliseconds", 2 }, { NULL, 0 } };
-static const struct config_choice tls_users[] = { { "off", 0 }, { "CN", 1 }, { "URI", 2 },
-    { NULL, 0 } };
 
 /* ---- The rows ---- */
 
@@ -308,6 +309,7 @@ static const struct config_choice tls_users[] = { { "off", 0 }, { "CN", 1 }, { "
 #define IMMUTABLE DIRECTIVE_IMMUTABLE
 #define HOOK DIRECTIVE_NEEDS_HOOK
 #define IGNORED DIRECTIVE_IGNORED
+#define RELOADS DIRECTIVE_RELOADS
 #define HIDDEN DIRECTIVE_HIDDEN
 #define INT INT32_MAX
 #define ANY INT64_MAX
@@ -373,7 +375,7 @@ const struct directive config_directives[] = {
         NULL),
     TEXT("cluster-announce-ip", NULL, CLUSTER_ANNOUNCE_IP, 0, "", config_check_address),
     NUMBER("cluster-announce-port", NULL, CLUSTER_ANNOUNCE_PORT, 0, 0, 65535, "0"),
-    NUMBER("cluster-announce-tls-port", NULL, CLUSTER_ANNOUNCE_TLS_PORT, IGNORED, 0, 65535, "0"),
+    NUMBER("cluster-announce-tls-port", NULL, CLUSTER_ANNOUNCE_TLS_PORT, 0, 0, 65535, "0"),
     NUMBER("cluster-blacklist-ttl", NULL, CLUSTER_BLACKLIST_TTL, IGNORED, 0, ANY, "60"),
     NUMBER("cluster-compatibility-sample-ratio", NULL, CLUSTER_COMPATIBILITY_SAMPLE_RATIO, IGNORED,
         0, 100, "0"),
@@ -470,8 +472,8 @@ const struct directive config_directives[] = {
     TEXT("masterauth", "primaryauth", MASTERAUTH, DIRECTIVE_SECRET, "", NULL),
     TEXT("masteruser", "primaryuser", MASTERUSER, DIRECTIVE_SECRET, "", NULL),
     NUMBER("max-new-connections-per-cycle", NULL, MAX_NEW_CONNECTIONS_PER_CYCLE, 0, 1, 1000, "256"),
-    NUMBER("max-new-tls-connections-per-cycle", NULL, MAX_NEW_TLS_CONNECTIONS_PER_CYCLE, IGNORED, 1,
-        1000, "1"),
+    NUMBER("max-new-tls-connections-per-cycle", NULL, MAX_NEW_TLS_CONNECTIONS_PER_CYCLE, 0, 1, 1000,
+        "1"),
     NUMBER("maxclients", NULL, MAXCLIENTS, 0, 1, UINT32_MAX, "10000"),
     SIZE("maxmemory", NULL, MAXMEMORY, 0, 0, ANY, "0"),
     { "maxmemory-clients", NULL, &config_type_size_or_percent, CONFIG_MAXMEMORY_CLIENTS, 0, 0, ANY,
@@ -567,29 +569,29 @@ const struct directive config_directives[] = {
     NUMBER("tcp-backlog", NULL, TCP_BACKLOG, IMMUTABLE, 0, INT, "511"),
     NUMBER("tcp-keepalive", NULL, TCP_KEEPALIVE, 0, 0, INT, "300"),
     NUMBER("timeout", NULL, TIMEOUT, 0, 0, INT, "0"),
-    CHOICE("tls-auth-clients", TLS_AUTH_CLIENTS, IGNORED, "yes", tls_auth, NULL),
-    CHOICE("tls-auth-clients-user", TLS_AUTH_CLIENTS_USER, IGNORED, "off", tls_users, NULL),
-    NUMBER("tls-auto-reload-interval", NULL, TLS_AUTO_RELOAD_INTERVAL, IGNORED, 0, INT, "0"),
-    TEXT("tls-ca-cert-dir", NULL, TLS_CA_CERT_DIR, IGNORED, "", NULL),
-    TEXT("tls-ca-cert-file", NULL, TLS_CA_CERT_FILE, IGNORED, "", NULL),
-    TEXT("tls-cert-file", NULL, TLS_CERT_FILE, IGNORED, "", NULL),
-    TEXT("tls-ciphers", NULL, TLS_CIPHERS, IGNORED, "", NULL),
-    TEXT("tls-ciphersuites", NULL, TLS_CIPHERSUITES, IGNORED, "", NULL),
-    TEXT("tls-client-cert-file", NULL, TLS_CLIENT_CERT_FILE, IGNORED, "", NULL),
-    TEXT("tls-client-key-file", NULL, TLS_CLIENT_KEY_FILE, IGNORED, "", NULL),
-    TEXT("tls-client-key-file-pass", NULL, TLS_CLIENT_KEY_FILE_PASS, DIRECTIVE_SECRET | IGNORED, "",
-        NULL),
-    BOOL("tls-cluster", NULL, TLS_CLUSTER, IGNORED, "no"),
-    TEXT("tls-dh-params-file", NULL, TLS_DH_PARAMS_FILE, IGNORED, "", NULL),
-    TEXT("tls-key-file", NULL, TLS_KEY_FILE, IGNORED, "", NULL),
-    TEXT("tls-key-file-pass", NULL, TLS_KEY_FILE_PASS, DIRECTIVE_SECRET | IGNORED, "", NULL),
-    NUMBER("tls-port", NULL, TLS_PORT, IGNORED, 0, 65535, "0"),
-    BOOL("tls-prefer-server-ciphers", NULL, TLS_PREFER_SERVER_CIPHERS, IGNORED, "no"),
-    TEXT("tls-protocols", NULL, TLS_PROTOCOLS, IGNORED, "", NULL),
-    BOOL("tls-replication", NULL, TLS_REPLICATION, IGNORED, "no"),
-    NUMBER("tls-session-cache-size", NULL, TLS_SESSION_CACHE_SIZE, IGNORED, 0, INT, "20480"),
-    NUMBER("tls-session-cache-timeout", NULL, TLS_SESSION_CACHE_TIMEOUT, IGNORED, 0, INT, "300"),
-    BOOL("tls-session-caching", NULL, TLS_SESSION_CACHING, IGNORED, "yes"),
+    CHOICE("tls-auth-clients", TLS_AUTH_CLIENTS, 0, "yes", tls_auth, NULL),
+    CHOICE("tls-auth-clients-user", TLS_AUTH_CLIENTS_USER, 0, "off", tls_users, NULL),
+    NUMBER("tls-auto-reload-interval", NULL, TLS_AUTO_RELOAD_INTERVAL, 0, 0, INT, "0"),
+    TEXT("tls-ca-cert-dir", NULL, TLS_CA_CERT_DIR, RELOADS, "", NULL),
+    TEXT("tls-ca-cert-file", NULL, TLS_CA_CERT_FILE, RELOADS, "", NULL),
+    TEXT("tls-cert-file", NULL, TLS_CERT_FILE, RELOADS, "", NULL),
+    TEXT("tls-ciphers", NULL, TLS_CIPHERS, 0, "", NULL),
+    TEXT("tls-ciphersuites", NULL, TLS_CIPHERSUITES, 0, "", NULL),
+    TEXT("tls-client-cert-file", NULL, TLS_CLIENT_CERT_FILE, RELOADS, "", NULL),
+    TEXT("tls-client-key-file", NULL, TLS_CLIENT_KEY_FILE, RELOADS, "", NULL),
+    TEXT("tls-client-key-file-pass", NULL, TLS_CLIENT_KEY_FILE_PASS, DIRECTIVE_SECRET, "", NULL),
+    BOOL("tls-cluster", NULL, TLS_CLUSTER, 0, "no"),
+    BOOL("tls-cluster-transition", NULL, TLS_CLUSTER_TRANSITION, 0, "no"),
+    TEXT("tls-dh-params-file", NULL, TLS_DH_PARAMS_FILE, RELOADS, "", NULL),
+    TEXT("tls-key-file", NULL, TLS_KEY_FILE, RELOADS, "", NULL),
+    TEXT("tls-key-file-pass", NULL, TLS_KEY_FILE_PASS, DIRECTIVE_SECRET, "", NULL),
+    NUMBER("tls-port", NULL, TLS_PORT, 0, 0, 65535, "0"),
+    BOOL("tls-prefer-server-ciphers", NULL, TLS_PREFER_SERVER_CIPHERS, 0, "no"),
+    TEXT("tls-protocols", NULL, TLS_PROTOCOLS, 0, "", NULL),
+    BOOL("tls-replication", NULL, TLS_REPLICATION, 0, "no"),
+    NUMBER("tls-session-cache-size", NULL, TLS_SESSION_CACHE_SIZE, 0, 0, INT, "20480"),
+    NUMBER("tls-session-cache-timeout", NULL, TLS_SESSION_CACHE_TIMEOUT, 0, 0, INT, "300"),
+    BOOL("tls-session-caching", NULL, TLS_SESSION_CACHING, 0, "yes"),
     NUMBER("tracking-table-max-keys", NULL, TRACKING_TABLE_MAX_KEYS, 0, 0, ANY, "1000000"),
     TEXT("unixsocket", NULL, UNIXSOCKET, IMMUTABLE, "", NULL),
     TEXT("unixsocketgroup", NULL, UNIXSOCKETGROUP, IMMUTABLE | HIDDEN, "", NULL),

@@ -14,8 +14,10 @@ enum directive_flag {
     DIRECTIVE_HIDDEN = 128,    /* CONFIG GET shows it only if asked for this name */
     DIRECTIVE_ALIAS_HIDDEN = 1024, /* the same for its alias */
     DIRECTIVE_NOT_LOADING = 256,   /* can't be changed while the data is being loaded */
-    DIRECTIVE_IGNORED = 64,        /* accepted and shown, but has no effect: config_ignored.c */
-    DIRECTIVE_REFUSED = 512,       /* the same, but CONFIG SET says so instead of changing it */
+    DIRECTIVE_RELOADS =
+        2048,                /* names a file, which CONFIG SET reads again even if the name stays */
+    DIRECTIVE_IGNORED = 64,  /* accepted and shown, but has no effect: config_ignored.c */
+    DIRECTIVE_REFUSED = 512, /* the same, but CONFIG SET says so instead of changing it */
 };
 
 enum { DIRECTIVES_MAX = 256 };

@@ -45,6 +45,7 @@ static void block_copy_session(struct session *copy, const struct session *sessi
     copy->reply.muted = session->reply.muted;
     copy->flags = session->flags & ~(unsigned)SESSION_PARKED;
     copy->database = session->database;
+    copy->tls = session->tls;
     copy->name = session->name;
     memcpy(copy->peer, session->peer, sizeof(copy->peer));
     memcpy(copy->local, session->local, sizeof(copy->local));

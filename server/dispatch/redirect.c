@@ -74,9 +74,9 @@ void redirect_add_keys(struct redirect *redirect, struct store *store, unsigned 
 static bool redirect_is_still_here(struct session *session, struct reply *reply, unsigned slot)
 {
     char endpoint[ENDPOINT_MAX];
-    if (endpoint_of_migration_target(slot, endpoint))
+    if (endpoint_of_migration_target(slot, session->tls, endpoint))
         return redirect_reply(session, reply, "ASK", true, slot, endpoint);
-    if (endpoint_of_slot_owner(slot, endpoint))
+    if (endpoint_of_slot_owner(slot, session->tls, endpoint))
         return redirect_reply(session, reply, "MOVED", true, slot, endpoint);
     return true;
 }
@@ -92,7 +92,7 @@ bool redirect_is_served(
     bool mine = store_slot_is_mine(serving);
     bool imports = serving == SLOT_IMPORTING &&
                    (session->flags & SESSION_ASKING || redirect->flags & CMD_ASKING);
-    bool owned = mine || imports || endpoint_of_slot_owner(number, endpoint);
+    bool owned = mine || imports || endpoint_of_slot_owner(number, session->tls, endpoint);
     if (!owned && serving != SLOT_REPLICA)
         return redirect_reply(session, reply, "CLUSTERDOWN", false, number, endpoint);
     if (condition_all() & CONDITION_CLUSTER_DOWN && !redirect->goes_on &&

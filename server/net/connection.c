@@ -1,8 +1,11 @@
 #include "server/net/connection.h"
 
 #include "common/memory.h"
+#include "server/acl/acl_log.h"
 #include "server/acl/acl_users.h"
+#include "server/config/config.h"
 #include "server/dispatch/block.h"
+#include "server/dispatch/client_info.h"
 #include "server/dispatch/exec_reply.h"
 #include "server/dispatch/transaction.h"
 #include "server/dispatch/watch.h"
@@ -15,7 +18,6 @@
 #include "server/stats/client_memory.h"
 #include "server/sys/clock.h"
 #include <stdlib.h>
-#include <unistd.h>
 
 static void connection_on_readable(evutil_socket_t fd, short what, void *arg);
 static void connection_on_writable(evutil_socket_t fd, short what, void *arg);
@@ -30,27 +32,52 @@ static void connection_list_add(
     list->items[list->count++] = connection;
 }
 
-struct connection *connection_create(
-    struct worker *worker, int fd, const char *peer, const char *local, bool unix_socket)
+/* tls-auth-clients-user. Of several URIs, the first one that names an enabled user counts. A client
+ * whose certificate names none remains the default user. */
+static void connection_log_in_by_certificate(struct connection *connection)
+{
+    struct session *session = &connection->session;
+    bool by_uri = config_number(CONFIG_TLS_AUTH_CLIENTS_USER) == CONFIG_USER_URI;
+    enum transport_name kind = by_uri ? TRANSPORT_URI : TRANSPORT_COMMON_NAME;
+    struct buffer name = { 0 }, client = { 0 };
+    bool ok = false;
+    for (int i = 0; !ok && (i == 0 || by_uri); i++) {
+        if (!transport_peer_name(&connection->transport, kind, i, &name))
+            break;
+        ok = name.len > 0 && acl_session_log_in(session, buffer_bytes(&name));
+        name.len = 0;
+    }
+    if (!ok && transport_peer_name(&connection->transport, kind, 0, &name) && name.len > 0) {
+        client_describe(&client, session, session->created_ms);
+        acl_log_add(ACL_REASON_CERTIFICATE, ACL_TOPLEVEL, BYTES(""), buffer_bytes(&name),
+            buffer_bytes(&client));
+    }
+    buffer_free(&name);
+    buffer_free(&client);
+}
+
+struct connection *connection_create(struct worker *worker, struct transport transport,
+    const char *peer, const char *local, bool unix_socket)
 {
     struct connection *connection = memory_alloc_zeroed(1, sizeof(*connection));
     connection->worker = worker;
-    connection->fd = fd;
+    connection->transport = transport;
     struct session *session = &connection->session;
     session->id = session_new_id();
     session->executor = worker->executor;
     session->reply.protocol = 2;
     session->connection = connection;
     session->flags = unix_socket ? SESSION_UNIX_SOCKET : 0;
+    session->tls = transport.tls != NULL;
     acl_session_begin(session);
     session->created_ms = session->active_ms = clock_unix_ms();
     snprintf(session->peer, sizeof(session->peer), "%s", peer);
     snprintf(session->local, sizeof(session->local), "%s", local);
 
-    event_assign(&connection->readable, worker->base, fd, EV_READ | EV_PERSIST,
+    event_assign(&connection->readable, worker->base, transport.fd, EV_READ | EV_PERSIST,
         connection_on_readable, connection);
-    event_assign(
-        &connection->writable, worker->base, fd, EV_WRITE, connection_on_writable, connection);
+    event_assign(&connection->writable, worker->base, transport.fd, EV_WRITE,
+        connection_on_writable, connection);
     connection_set_reading(connection, true);
 
     connection->next = worker->connections;
@@ -63,6 +90,8 @@ struct connection *connection_create(
     *place = connection;
     atomic_fetch_add(&worker->load, 1);
     session_came(session);
+    if (session->tls && config_is(CONFIG_TLS_AUTH_CLIENTS_USER))
+        connection_log_in_by_certificate(connection);
     return connection;
 }
 
@@ -200,7 +229,7 @@ static void connection_leave(struct connection *connection)
             connection->stream->closed(session);
         session_gone(session);
         session->flags |= SESSION_GONE;
-        close(connection->fd);
+        transport_close(&connection->transport);
     }
     /* A transaction may have subscribed again since. */
     session_leave_queues(session, true);

@@ -5,6 +5,7 @@
 
 #include "common/resp.h"
 #include "server/request/session.h"
+#include "server/transport/transport.h"
 #include <event2/event_struct.h>
 #include <sys/types.h>
 
@@ -21,9 +22,9 @@ struct connection_list {
 /* A source of bytes that are sent after the replies: the replication stream, for a replica. The
  * functions run in the worker. */
 struct connection_stream {
-    /* Writes to fd until the socket is full or nothing is left; *more is set if the socket was
-     * full. False: the connection must be closed. */
-    bool (*write)(struct session *session, int fd, bool *more);
+    /* Writes to the connection until the socket is full or nothing is left; *more is set if the
+     * socket was full. False: the connection must be closed. */
+    bool (*write)(struct session *session, bool *more);
     size_t (*left)(const struct session *session); /* bytes that wait to be written */
     /* The connection is being closed. */
     void (*closed)(struct session *session);
@@ -32,7 +33,7 @@ struct connection_stream {
 struct connection {
     struct session session;
     struct worker *worker;
-    int fd;
+    struct transport transport;
     bool reading;        /* the readable event is on */
     bool writing;        /* the writable event is on: the socket was full */
     bool waiting;        /* its next request could not run yet and will be tried again */
@@ -58,9 +59,9 @@ struct connection {
     struct connection *next_by_id;                       /* list in the worker's index by ID */
 };
 
-/* The connection takes over fd. peer and local: "ip:port" or "/path:0". */
-struct connection *connection_create(
-    struct worker *worker, int fd, const char *peer, const char *local, bool unix_socket);
+/* The connection takes over the transport. peer and local: "ip:port" or "/path:0". */
+struct connection *connection_create(struct worker *worker, struct transport transport,
+    const char *peer, const char *local, bool unix_socket);
 /* Stops using the connection; it is closed and freed at the end of the worker's turn. */
 void connection_close(struct connection *connection);
 

@@ -9,6 +9,8 @@
 #include "server/net/socket_batch.h"
 #include "server/net/worker.h"
 #include "server/sys/log.h"
+#include "server/transport/tls_acceptor.h"
+#include "server/transport/tls_failures.h"
 #include <errno.h>
 
 enum {
@@ -129,8 +131,39 @@ static struct iovec input_make_room(struct connection *connection)
     return (struct iovec){ input->data + input->len, room < READ_MAX ? room : READ_MAX };
 }
 
+/* Decrypts what a TLS client has sent. Returns the bytes of content, which follow input.len as
+ * those of a plain client do. */
+static ssize_t input_decrypt(struct connection *connection, size_t received)
+{
+    struct transport *transport = &connection->transport;
+    ssize_t got = transport_decrypt(transport, &connection->input, received);
+    if (got > 0)
+        connection->input.len -= (size_t)got;
+    else if (got == -EPROTO)
+        tls_failures_report(
+            "the connection of client", transport->fd, transport_strerror(transport, got));
+    return got;
+}
+
+/* A handshake on the plain port would be taken for an incomplete request, and both sides would
+ * wait. Returns true if the first bytes of the client are one. */
+static bool input_refuse_handshake(struct connection *connection, ssize_t got)
+{
+    const char *first = connection->input.data;
+    if (got < 3 || first[0] != TLS_FIRST_BYTE || first[1] != 3)
+        return false;
+    tls_failures_report("the connection of client", connection->transport.fd,
+        "the peer has begun a handshake on the plain port instead of tls-port");
+    transport_write(&connection->transport, BYTES("-ERR this port does not use TLS\r\n"));
+    return true;
+}
+
 static void input_accept(struct connection *connection, ssize_t got)
 {
+    if (connection->transport.tls && got > 0)
+        got = input_decrypt(connection, (size_t)got);
+    else if (connection->bytes_in == 0 && input_refuse_handshake(connection, got))
+        got = 0;
     if (got == -EAGAIN || got == -EINTR)
         return;
     if (got <= 0) {
@@ -161,7 +194,7 @@ static void input_read_batch(struct worker *worker, struct connection **connecti
     struct iovec views[SOCKET_BATCH_MAX];
     for (size_t i = 0; i < count; i++) {
         views[i] = input_make_room(connections[i]);
-        operations[i].fd = connections[i]->fd;
+        operations[i].fd = connections[i]->transport.fd;
         operations[i].send = false;
         operations[i].views = &views[i];
         operations[i].count = 1;

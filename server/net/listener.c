@@ -4,6 +4,7 @@
 #include "common/number.h"
 #include "server/acl/acl_users.h"
 #include "server/config/config.h"
+#include "server/net/tls_threads.h"
 #include "server/net/worker.h"
 #include "server/request/executor.h"
 #include "server/sys/log.h"
@@ -20,12 +21,20 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { LISTENERS_MAX = 32, PAUSE_MS = 100 };
+enum {
+    ADDRESSES_MAX = 31, /* of `bind` */
+    LISTENERS_MAX = 2 * ADDRESSES_MAX + 1,
+    PAUSE_MS = 100,
+    SPARE_HANDSHAKES = 8, /* beyond maxclients, so that refused clients are told why */
+};
+
+enum listener_kind { LISTENER_PLAIN, LISTENER_TLS, LISTENER_UNIX };
+enum { TCP_KINDS = 2 };
 
 /* All of this belongs to worker 0. */
 static struct {
     int fd;
-    bool is_unix;
+    enum listener_kind kind;
     struct event *event;
 } listeners[LISTENERS_MAX];
 static unsigned listener_count;
@@ -34,12 +43,13 @@ static struct event_base *main_base;
 static char unix_socket_path[sizeof(((struct sockaddr_un *)0)->sun_path)];
 static _Atomic uint64_t rejected;
 
-/* The sockets of `bind` and `port`: changed before any client is served, then by CONFIG SET, of
- * which only one runs at a time. */
+/* The sockets of `port` and of `tls-port`, by kind: changed before any client is served, then by
+ * CONFIG SET, of which only one runs at a time. */
 static struct sockets {
-    int fds[LISTENERS_MAX - 1];
+    int fds[ADDRESSES_MAX];
     int count;
-} tcp;
+    int port;
+} tcp[TCP_KINDS];
 
 void listener_reset_stats(void)
 {
@@ -53,13 +63,11 @@ uint64_t listener_rejected(void)
 
 /* ---- Accepting ---- */
 
-static void listener_reject(int fd, const char *why)
+static void listener_reject(struct transport transport, const char *why)
 {
     atomic_fetch_add(&rejected, 1); /* first: the client may ask for it as soon as it reads this */
-    if (write(fd, why, strlen(why)) < 0) {
-        /* the client has gone already */
-    }
-    close(fd);
+    transport_write(&transport, bytes_of(why));
+    transport_close(&transport);
 }
 
 static bool listener_is_protected(bool loopback)
@@ -67,7 +75,21 @@ static bool listener_is_protected(bool loopback)
     return config_is(CONFIG_PROTECTED_MODE) && !loopback && acl_default_is_nopass();
 }
 
-static void listener_admit(int fd, const struct sockaddr_storage *address, bool is_unix)
+static void listener_set_options(int fd)
+{
+    int one = 1, keepalive = (int)config_number(CONFIG_TCP_KEEPALIVE);
+    setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &one, sizeof(one));
+    if (keepalive > 0) {
+        int interval = keepalive / 3 > 0 ? keepalive / 3 : 1, probes = 3;
+        setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &one, sizeof(one));
+        setsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, &keepalive, sizeof(keepalive));
+        setsockopt(fd, IPPROTO_TCP, TCP_KEEPINTVL, &interval, sizeof(interval));
+        setsockopt(fd, IPPROTO_TCP, TCP_KEEPCNT, &probes, sizeof(probes));
+    }
+}
+
+static void listener_admit(
+    struct transport transport, const struct sockaddr_storage *address, bool is_unix)
 {
     char peer[64], local[64] = "";
     bool loopback = is_unix;
@@ -79,27 +101,50 @@ static void listener_admit(int fd, const struct sockaddr_storage *address, bool 
         socklen_t len = sizeof(own);
         bool ignored;
         socket_name(address, peer, sizeof(peer), &loopback);
-        if (getsockname(fd, (struct sockaddr *)&own, &len) == 0)
+        if (getsockname(transport.fd, (struct sockaddr *)&own, &len) == 0)
             socket_name(&own, local, sizeof(local), &ignored);
-        int one = 1, keepalive = (int)config_number(CONFIG_TCP_KEEPALIVE);
-        setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &one, sizeof(one));
-        if (keepalive > 0) {
-            int interval = keepalive / 3 > 0 ? keepalive / 3 : 1, probes = 3;
-            setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &one, sizeof(one));
-            setsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, &keepalive, sizeof(keepalive));
-            setsockopt(fd, IPPROTO_TCP, TCP_KEEPINTVL, &interval, sizeof(interval));
-            setsockopt(fd, IPPROTO_TCP, TCP_KEEPCNT, &probes, sizeof(probes));
-        }
     }
     if (workers_client_count() >= (size_t)config_number(CONFIG_MAXCLIENTS))
-        listener_reject(fd, "-ERR max number of clients reached\r\n");
+        listener_reject(transport, "-ERR max number of clients reached\r\n");
     else if (listener_is_protected(loopback))
-        listener_reject(fd,
+        listener_reject(transport,
             "-DENIED slotd is running in protected mode: no password is set for the default "
             "user, so only connections from the same host are accepted. Set requirepass, or "
             "disable protected-mode if nobody else can reach this port.\r\n");
     else
-        workers_add_client(fd, peer, local, is_unix);
+        workers_add_client(transport, peer, local, is_unix);
+}
+
+/* In worker 0. */
+static void listener_admit_after_handshake(void *arg, struct transport transport)
+{
+    struct sockaddr_storage address;
+    socklen_t len = sizeof(address);
+    if (getpeername(transport.fd, (struct sockaddr *)&address, &len) == 0)
+        listener_admit(transport, &address, false);
+    else
+        transport_close(&transport); /* the client has gone already */
+}
+
+/* Handshakes use the file descriptors that maxclients leaves free. If none is left, a handshake
+ * makes way for the new client, so that stalled ones can't keep anybody out. */
+static void listener_limit_handshakes(void)
+{
+    size_t handshakes = tls_threads_count();
+    if (handshakes >= SPARE_HANDSHAKES &&
+        handshakes + workers_client_count() >= (size_t)config_number(CONFIG_MAXCLIENTS))
+        tls_threads_drop_one();
+}
+
+static void listener_take(int fd, const struct sockaddr_storage *address, enum listener_kind kind)
+{
+    listener_limit_handshakes();
+    if (kind != LISTENER_UNIX)
+        listener_set_options(fd);
+    if (kind == LISTENER_TLS)
+        tls_threads_add(fd, listener_admit_after_handshake);
+    else
+        listener_admit((struct transport){ fd }, address, kind == LISTENER_UNIX);
 }
 
 static void listener_set_accepting(bool on)
@@ -135,14 +180,16 @@ static void listener_pause(void)
 
 static void listener_on_connect(evutil_socket_t listening, short what, void *arg)
 {
-    bool is_unix = arg != NULL;
-    for (int64_t i = config_number(CONFIG_MAX_NEW_CONNECTIONS_PER_CYCLE); i > 0; i--) {
+    enum listener_kind kind = (enum listener_kind)(intptr_t)arg;
+    int64_t most = config_number(kind == LISTENER_TLS ? CONFIG_MAX_NEW_TLS_CONNECTIONS_PER_CYCLE
+                                                      : CONFIG_MAX_NEW_CONNECTIONS_PER_CYCLE);
+    for (int64_t i = 0; i < most; i++) {
         struct sockaddr_storage address;
         socklen_t len = sizeof(address);
         int fd =
             accept4(listening, (struct sockaddr *)&address, &len, SOCK_NONBLOCK | SOCK_CLOEXEC);
         if (fd >= 0) {
-            listener_admit(fd, &address, is_unix);
+            listener_take(fd, &address, kind);
             continue;
         }
         if (errno == EMFILE || errno == ENFILE || errno == ENOBUFS || errno == ENOMEM)
@@ -152,12 +199,12 @@ static void listener_on_connect(evutil_socket_t listening, short what, void *arg
     }
 }
 
-static void listener_add(struct event_base *base, int fd, bool is_unix)
+static void listener_add(struct event_base *base, int fd, enum listener_kind kind)
 {
     listeners[listener_count].fd = fd;
-    listeners[listener_count].is_unix = is_unix;
-    listeners[listener_count].event = event_new(
-        base, fd, EV_READ | EV_PERSIST, listener_on_connect, is_unix ? unix_socket_path : NULL);
+    listeners[listener_count].kind = kind;
+    listeners[listener_count].event =
+        event_new(base, fd, EV_READ | EV_PERSIST, listener_on_connect, (void *)(intptr_t)kind);
     event_add(listeners[listener_count++].event, NULL);
 }
 
@@ -197,37 +244,51 @@ static bool listener_open_unix(
     if (ok && (!bound || (mode && chmod(path, mode) < 0) || listen(fd, backlog) < 0))
         ok = error_set(error, "cannot listen on the Unix socket %s: %s", path, strerror(errno));
     if (ok)
-        listener_add(base, fd, true);
+        listener_add(base, fd, LISTENER_UNIX);
     else if (fd >= 0)
         close(fd);
     return ok;
 }
 
-/* Opens the sockets of `bind` and `port`; none for port 0 or an empty `bind`. */
-static bool listener_bind(struct sockets *sockets, struct error *error)
+static int listener_port(enum listener_kind kind)
 {
-    int port = (int)config_number(CONFIG_PORT), backlog = (int)config_number(CONFIG_TCP_BACKLOG);
+    return (int)config_number(kind == LISTENER_TLS ? CONFIG_TLS_PORT : CONFIG_PORT);
+}
+
+/* Opens the sockets of `bind` and one of the ports; none for port 0 or an empty `bind`. */
+static bool listener_bind(enum listener_kind kind, struct sockets *sockets, struct error *error)
+{
+    int port = listener_port(kind), backlog = (int)config_number(CONFIG_TCP_BACKLOG);
     char *bind = config_text(CONFIG_BIND);
-    sockets->count =
-        port && bind[0] ? socket_listen(bind, port, backlog, sockets->fds, LISTENERS_MAX - 1, error)
-                        : 0;
+    sockets->port = port;
+    sockets->count = port && bind[0]
+                         ? socket_listen(bind, port, backlog, sockets->fds, ADDRESSES_MAX, error)
+                         : 0;
     free(bind);
     return sockets->count >= 0;
 }
 
 static bool listener_open_tcp(struct event_base *base, struct error *error)
 {
-    if (!listener_bind(&tcp, error))
-        return false;
-    for (int i = 0; i < tcp.count; i++)
-        listener_add(base, tcp.fds[i], false);
+    if (config_is(CONFIG_PORT) && listener_port(LISTENER_PLAIN) == listener_port(LISTENER_TLS))
+        return error_set(error,
+            "port and tls-port are both %d: choose another tls-port, or set "
+            "port 0 to accept only TLS",
+            listener_port(LISTENER_TLS));
+    for (unsigned kind = 0; kind < TCP_KINDS; kind++) {
+        if (!listener_bind(kind, &tcp[kind], error))
+            return false;
+        for (int i = 0; i < tcp[kind].count; i++)
+            listener_add(base, tcp[kind].fds[i], kind);
+    }
     return true;
 }
 
-/* ---- CONFIG SET bind and port ---- */
+/* ---- CONFIG SET bind, port and tls-port ---- */
 
+/* By kind. The sockets of a kind that does not change are in neither. */
 struct replacement {
-    struct sockets before, after;
+    struct sockets before[TCP_KINDS], after[TCP_KINDS];
 };
 
 static void listener_remove(int fd)
@@ -247,32 +308,52 @@ static void listener_remove(int fd)
 static void listener_replace(void *arg)
 {
     struct replacement *change = arg;
-    for (int i = 0; i < change->before.count; i++)
-        listener_remove(change->before.fds[i]);
-    for (int i = 0; i < change->after.count; i++)
-        listener_add(main_base, change->after.fds[i], false);
+    for (unsigned kind = 0; kind < TCP_KINDS; kind++)
+        for (int i = 0; i < change->before[kind].count; i++)
+            listener_remove(change->before[kind].fds[i]);
+    for (unsigned kind = 0; kind < TCP_KINDS; kind++)
+        for (int i = 0; i < change->after[kind].count; i++)
+            listener_add(main_base, change->after[kind].fds[i], kind);
     free(change);
 }
 
-/* The old sockets must stop to listen first: the new ones may have the same address. If these can't
- * be opened, the old ones go on. */
+static void listener_undo_replacement(const struct replacement *change)
+{
+    for (unsigned kind = 0; kind < TCP_KINDS; kind++)
+        for (int i = 0; i < change->after[kind].count; i++)
+            close(change->after[kind].fds[i]);
+    for (unsigned kind = 0; kind < TCP_KINDS; kind++)
+        for (int i = 0; i < change->before[kind].count; i++)
+            listen(change->before[kind].fds[i], (int)config_number(CONFIG_TCP_BACKLOG));
+}
+
+/* The old sockets must stop to listen first: the new ones may have the same address, also those of
+ * the other kind. If these can't be opened, the old ones go on. */
 static bool listener_config_changed(enum config_id id, struct error *error)
 {
-    struct sockets next;
+    struct replacement *change = memory_alloc_zeroed(1, sizeof(*change));
     struct error reason;
-    for (int i = 0; i < tcp.count; i++)
-        shutdown(tcp.fds[i], SHUT_RDWR);
-    if (!listener_bind(&next, &reason)) {
-        for (int i = 0; i < tcp.count; i++)
-            listen(tcp.fds[i], (int)config_number(CONFIG_TCP_BACKLOG));
-        log_write(LOG_WARNING, "%s", reason.text);
-        return error_set(error, id == CONFIG_PORT
-                                    ? "Unable to listen on this port. Check server logs."
-                                    : "Failed to bind to specified addresses.");
+    bool changes[TCP_KINDS], ok = true;
+    for (unsigned kind = 0; kind < TCP_KINDS; kind++) {
+        changes[kind] = id == CONFIG_BIND || tcp[kind].port != listener_port(kind);
+        if (changes[kind])
+            change->before[kind] = tcp[kind];
+        for (int i = 0; i < change->before[kind].count; i++)
+            shutdown(tcp[kind].fds[i], SHUT_RDWR);
     }
-    struct replacement *change = memory_alloc(sizeof(*change));
-    *change = (struct replacement){ tcp, next };
-    tcp = next;
+    for (unsigned kind = 0; kind < TCP_KINDS && ok; kind++)
+        ok = !changes[kind] || listener_bind(kind, &change->after[kind], &reason);
+    if (!ok) {
+        listener_undo_replacement(change);
+        free(change);
+        log_write(LOG_WARNING, "%s", reason.text);
+        return error_set(error, id == CONFIG_BIND
+                                    ? "Failed to bind to specified addresses."
+                                    : "Unable to listen on this port. Check server logs.");
+    }
+    for (unsigned kind = 0; kind < TCP_KINDS; kind++)
+        if (changes[kind])
+            tcp[kind] = change->after[kind];
     executor_at(0)->post(executor_at(0), listener_replace, change);
     return true;
 }
@@ -285,6 +366,7 @@ bool listener_open(struct event_base *base, struct error *error)
     main_base = base;
     config_on_change(CONFIG_BIND, listener_config_changed);
     config_on_change(CONFIG_PORT, listener_config_changed);
+    config_on_change(CONFIG_TLS_PORT, listener_config_changed);
     bool ok = listener_open_tcp(base, error) &&
               (!path[0] || listener_open_unix(base, path, backlog, error));
     free(path);
@@ -296,7 +378,7 @@ void listener_close(void)
     for (unsigned i = 0; i < listener_count; i++) {
         event_free(listeners[i].event);
         close(listeners[i].fd);
-        if (listeners[i].is_unix)
+        if (listeners[i].kind == LISTENER_UNIX)
             unlink(unix_socket_path);
     }
     listener_count = 0;

@@ -1,5 +1,6 @@
-/* Listening sockets: each address of `bind` with the port, and the Unix socket. New clients are
- * checked (protected mode, maxclients) and given to a worker. */
+/* Listening sockets: each address of `bind` with `port` and with `tls-port`, and the Unix socket.
+ * New clients are checked (protected mode, maxclients) and given to a worker; those of `tls-port`
+ * after their handshake. */
 #ifndef SERVER_NET_LISTENER_H
 #define SERVER_NET_LISTENER_H
 

@@ -279,7 +279,7 @@ static void output_note_sent(struct connection *connection, ssize_t sent)
 static void output_write_stream(struct connection *connection)
 {
     bool more = false;
-    if (!connection->stream->write(&connection->session, connection->fd, &more))
+    if (!connection->stream->write(&connection->session, &more))
         connection_close(connection);
     else if (more)
         connection_wait_writable(connection);
@@ -305,19 +305,43 @@ static void output_write_batch(struct worker *worker, struct batch *batch)
 {
     socket_batch_run(worker->ring, batch->operations, batch->count);
     for (size_t i = 0; i < batch->count; i++) {
-        output_note_sent(batch->connections[i], batch->operations[i].result);
-        output_finish(batch->connections[i]);
+        struct connection *connection = batch->connections[i];
+        ssize_t sent = batch->operations[i].result;
+        if (connection->transport.tls)
+            sent = transport_note_sent(&connection->transport, sent);
+        output_note_sent(connection, sent);
+        output_finish(connection);
     }
     batch->count = batch->views_count = 0;
+}
+
+/* Replaces the views of the operation by the encrypted reply. False: it can't be part of a batch,
+ * and has been sent now. That is so for long replies, and for replicas, to which other workers
+ * write as well. */
+static bool output_encrypt(struct connection *connection, struct socket_operation *operation)
+{
+    struct transport *transport = &connection->transport;
+    struct iovec records;
+    if (!connection->stream &&
+        transport_encrypt(transport, operation->views, operation->count, &records)) {
+        operation->views[0] = records;
+        operation->count = 1;
+        return true;
+    }
+    output_note_sent(connection, transport_writev(transport, operation->views, operation->count));
+    output_finish(connection);
+    return false;
 }
 
 static void output_add(struct worker *worker, struct batch *batch, struct connection *connection)
 {
     struct socket_operation *operation = &batch->operations[batch->count];
-    operation->fd = connection->fd;
+    operation->fd = connection->transport.fd;
     operation->send = true;
     operation->views = &batch->views[batch->views_count];
     operation->count = output_gather_views(connection, operation->views);
+    if (connection->transport.tls && !output_encrypt(connection, operation))
+        return;
     batch->connections[batch->count++] = connection;
     batch->views_count += operation->count;
     if (batch->count == SOCKET_BATCH_MAX || batch->views_count > BATCH_VIEWS - VIEWS_MAX)

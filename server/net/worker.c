@@ -401,7 +401,7 @@ static void worker_measure_session(const struct session *session, struct session
         .received = connection->bytes_in,
         .sent = connection->bytes_out,
         .is_writing = connection->writing,
-        .fd = connection->fd };
+        .fd = connection->transport.fd };
     figures->memory = sizeof(*connection) + connection->input.capacity + figures->output_memory +
                       connection->reader.capacity * sizeof(struct bytes) + block_memory(session) +
                       channel_memory_of(session) + transaction_memory(session) +
@@ -590,7 +590,7 @@ size_t workers_client_count(void)
 
 struct new_client {
     struct worker *worker;
-    int fd;
+    struct transport transport;
     bool unix_socket;
     char peer[64], local[64];
 };
@@ -598,20 +598,23 @@ struct new_client {
 static void worker_add_client(void *arg)
 {
     struct new_client *client = arg;
-    connection_create(client->worker, client->fd, client->peer, client->local, client->unix_socket);
+    connection_create(
+        client->worker, client->transport, client->peer, client->local, client->unix_socket);
     counter_add(&client->worker->executor->counters.connections_accepted, 1);
     atomic_fetch_sub(&client->worker->load, 1); /* workers_add_client has counted it already */
     free(client);
 }
 
-void workers_add_client(int fd, const char *peer, const char *local, bool unix_socket)
+void workers_add_client(
+    struct transport transport, const char *peer, const char *local, bool unix_socket)
 {
     struct worker *least = &workers[0];
     for (unsigned i = 1; i < shared.workers; i++)
         if (atomic_load(&workers[i].load) < atomic_load(&least->load))
             least = &workers[i];
     struct new_client *client = memory_alloc(sizeof(*client));
-    *client = (struct new_client){ .worker = least, .fd = fd, .unix_socket = unix_socket };
+    *client =
+        (struct new_client){ .worker = least, .transport = transport, .unix_socket = unix_socket };
     snprintf(client->peer, sizeof(client->peer), "%s", peer);
     snprintf(client->local, sizeof(client->local), "%s", local);
     atomic_fetch_add(&least->load, 1);

@@ -72,9 +72,10 @@ struct event_base *workers_main_base(void);
 /* Runs fn(arg) in the worker's thread. Any thread may call this; the functions run in the order of
  * the calls. */
 void worker_post(struct worker *worker, void (*fn)(void *arg), void *arg);
-/* Gives a new client to the worker with the fewest connections, which takes over fd. In worker
- * 0. */
-void workers_add_client(int fd, const char *peer, const char *local, bool unix_socket);
+/* Gives a new client to the worker with the fewest connections, which takes over the transport.
+ * In worker 0. */
+void workers_add_client(
+    struct transport transport, const char *peer, const char *local, bool unix_socket);
 size_t workers_client_count(void);
 
 #endif

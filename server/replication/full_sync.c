@@ -32,13 +32,14 @@ static char path[64]; /* set by full_sync_open */
 /* The socket of the primary that waits while its snapshot is loaded; guarded by mutex. */
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
 static struct {
-    int fd; /* -1: none */
+    struct transport *transport; /* NULL: none */
     int64_t newline_ms;
-} loading = { .fd = -1 };
+} loading;
 
 void full_sync_open(void)
 {
-    snprintf(path, sizeof(path), "temp-full-sync-%lld.rdb", (long long)config_number(CONFIG_PORT));
+    snprintf(path, sizeof(path), "temp-full-sync-%lld.rdb",
+        (long long)config_number(config_port_id(false)));
     unlink(path);
 }
 
@@ -180,10 +181,10 @@ static enum full_sync_result full_sync_receive_file(
 
 /* ---- Loading ---- */
 
-static void full_sync_set_loading(int fd)
+static void full_sync_set_loading(struct transport *transport)
 {
     pthread_mutex_lock(&mutex);
-    loading.fd = fd;
+    loading.transport = transport;
     loading.newline_ms = clock_monotonic_ms();
     pthread_mutex_unlock(&mutex);
 }
@@ -192,10 +193,14 @@ void full_sync_tick(void)
 {
     int64_t now = clock_monotonic_ms();
     pthread_mutex_lock(&mutex);
-    if (loading.fd >= 0 && now - loading.newline_ms >= NEWLINE_MS) {
+    if (loading.transport && now - loading.newline_ms >= NEWLINE_MS) {
         loading.newline_ms = now;
-        if (send(loading.fd, "\n", 1, MSG_NOSIGNAL | MSG_DONTWAIT) < 0)
-            loading.fd = -1; /* the thread will notice the broken connection after loading */
+        /* A write that has failed can't be followed by other bytes. The thread will notice the
+         * broken connection after loading. */
+        if (transport_write(loading.transport, BYTES("\n")) < 0) {
+            shutdown(loading.transport->fd, SHUT_WR);
+            loading.transport = NULL;
+        }
     }
     pthread_mutex_unlock(&mutex);
 }
@@ -238,7 +243,7 @@ enum full_sync_result full_sync_run(struct primary_socket *socket, struct journa
 {
     uint64_t keys = 0;
     enum full_sync_result result = full_sync_receive_file(socket, timeout_ms, &keys, error);
-    full_sync_set_loading(socket->fd);
+    full_sync_set_loading(&socket->transport);
     if (result == FULL_SYNC_DONE && !full_sync_keep_data(keys, must_save, error))
         result = FULL_SYNC_BROKEN;
     if (result == FULL_SYNC_DONE) {
@@ -253,7 +258,7 @@ enum full_sync_result full_sync_run(struct primary_socket *socket, struct journa
             role_end_load();
         }
     }
-    full_sync_set_loading(-1);
+    full_sync_set_loading(NULL);
     unlink(path);
     return result;
 }

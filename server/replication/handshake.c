@@ -90,8 +90,8 @@ static bool handshake_introduce(struct talk *talk)
 {
     char port[NUMBER_TEXT_MAX];
     int64_t announced = config_number(CONFIG_REPLICA_ANNOUNCE_PORT);
-    snprintf(port, sizeof(port), "%lld",
-        (long long)(announced ? announced : config_number(CONFIG_PORT)));
+    int64_t own = config_number(config_port_id(config_is(CONFIG_TLS_REPLICATION)));
+    snprintf(port, sizeof(port), "%lld", (long long)(announced ? announced : own));
     if (!ASK(talk, "REPLCONF", "listening-port", port))
         return false;
     char *ip = config_text(CONFIG_REPLICA_ANNOUNCE_IP);

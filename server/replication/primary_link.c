@@ -191,7 +191,7 @@ static enum primary_input primary_link_receive(
 {
     size_t before = link->socket.input.len, most = primary_link_receive_size(link);
     enum primary_input result = primary_socket_receive(&link->socket, most, timeout_ms, error);
-    *has_more = link->socket.input.len - before == most;
+    *has_more = primary_socket_has_more(&link->socket, link->socket.input.len - before, most);
     if (result == PRIMARY_GOT) {
         primary_link_set_behind(true);
         link->received_ms = clock_monotonic_ms();
@@ -494,8 +494,9 @@ static enum end primary_link_connect(struct primary_link *link, struct error *er
     int timeout_ms = (int)config_number(CONFIG_REPL_TIMEOUT) * 1000;
     link->connected_ms = 0;
     link->is_first_awaited = false;
-    link->socket =
-        (struct primary_socket){ .fd = -1, .wake = wake, .generation = target->generation };
+    link->socket = (struct primary_socket){
+        .transport.fd = -1, .wake = wake, .generation = target->generation
+    };
     primary_link_set_state(link->target.generation, REPLICATION_CONNECTING);
     enum end end = END_RETRY;
     if (primary_socket_open(&link->socket, target->host, target->port,
@@ -556,7 +557,7 @@ static bool primary_link_is_stopping(void)
 
 static void *primary_link_run(void *arg)
 {
-    struct primary_link link = { .socket.fd = -1 };
+    struct primary_link link = { .socket.transport.fd = -1 };
     thread_enter("replication", THREAD_SERVER);
     applier_init(&link.applier, store, journal);
     applier_reset(&link.applier, first_database);

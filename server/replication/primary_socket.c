@@ -2,6 +2,7 @@
  * that the target has changed. */
 #include "server/replication/primary_socket.h"
 
+#include "server/config/config.h"
 #include "server/replication/primary_link_status.h"
 #include "server/replication/role.h"
 #include "server/request/session.h"
@@ -15,6 +16,7 @@
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdio.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -30,7 +32,7 @@ bool primary_socket_looks_up_name(void)
     return atomic_load(&looks_up);
 }
 
-static void primary_socket_publish(int fd)
+static void primary_socket_publish(int fd, bool tls)
 {
     struct sockaddr_storage peer, local;
     socklen_t peer_size = sizeof(peer), local_size = sizeof(local);
@@ -41,6 +43,7 @@ static void primary_socket_publish(int fd)
     if (fd >= 0 && getpeername(fd, (struct sockaddr *)&peer, &peer_size) == 0 &&
         getsockname(fd, (struct sockaddr *)&local, &local_size) == 0) {
         described.id = session_new_id();
+        described.tls = tls;
         described.since_ms = clock_unix_ms();
         socket_name(&peer, described.peer, sizeof(described.peer), &loopback);
         socket_name(&local, described.local, sizeof(described.local), &loopback);
@@ -75,7 +78,7 @@ static enum primary_input primary_socket_wait(
             error_set(error, "the replica was told to follow another primary");
             return PRIMARY_BROKEN;
         }
-        struct pollfd fds[] = { { socket->fd, events, 0 }, { socket->wake, POLLIN, 0 } };
+        struct pollfd fds[] = { { socket->transport.fd, events, 0 }, { socket->wake, POLLIN, 0 } };
         int64_t left = end - clock_monotonic_ms();
         int count = poll(fds, 2, left > 0 ? (int)left : 0);
         if (count < 0 && errno != EINTR) {
@@ -97,15 +100,15 @@ static enum primary_input primary_socket_wait(
 static bool primary_socket_connect(
     struct primary_socket *to, const struct addrinfo *address, int timeout_ms, struct error *error)
 {
-    to->fd = socket(address->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-    if (to->fd < 0)
+    to->transport.fd = socket(address->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    if (to->transport.fd < 0)
         return error_set(error, "socket: %s", strerror(errno));
     int on = 1, failed = 0;
     socklen_t size = sizeof(failed);
-    setsockopt(to->fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
-    setsockopt(to->fd, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof(on));
-    socket_bind_source(to->fd, address->ai_family);
-    if (connect(to->fd, address->ai_addr, address->ai_addrlen) == 0)
+    setsockopt(to->transport.fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
+    setsockopt(to->transport.fd, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof(on));
+    socket_bind_source(to->transport.fd, address->ai_family);
+    if (connect(to->transport.fd, address->ai_addr, address->ai_addrlen) == 0)
         return true;
     failed = errno;
     if (failed == EINPROGRESS) {
@@ -117,16 +120,37 @@ static bool primary_socket_connect(
                 error, "Timeout connecting to the MASTER: no answer within %d ms", timeout_ms);
             break;
         case PRIMARY_GOT:
-            if (getsockopt(to->fd, SOL_SOCKET, SO_ERROR, &failed, &size) == 0 && failed == 0)
+            if (getsockopt(to->transport.fd, SOL_SOCKET, SO_ERROR, &failed, &size) == 0 &&
+                failed == 0)
                 return true;
             error_set(error, "%s", strerror(failed));
         }
     } else {
         error_set(error, "%s", strerror(failed));
     }
-    close(to->fd);
-    to->fd = -1;
+    transport_close(&to->transport);
     return false;
+}
+
+static bool primary_socket_start_tls(struct primary_socket *to, int timeout_ms, struct error *error)
+{
+    int64_t end = clock_monotonic_ms() + timeout_ms;
+    for (;;) {
+        enum transport_progress progress =
+            transport_handshake(&to->transport, TRANSPORT_CONNECT, error);
+        if (progress == TRANSPORT_READY || progress == TRANSPORT_FAILED)
+            return progress == TRANSPORT_READY || error_prefix(error, "TLS failed");
+        enum primary_input ready =
+            primary_socket_wait(to, progress == TRANSPORT_WANTS_READ ? POLLIN : POLLOUT,
+                (int)(end - clock_monotonic_ms()), error);
+        if (ready == PRIMARY_BROKEN)
+            return false;
+        if (ready == PRIMARY_NOTHING)
+            return error_set(error,
+                "no answer to the TLS handshake within %d ms; the primary may not use TLS on this "
+                "port",
+                timeout_ms);
+    }
 }
 
 bool primary_socket_open(
@@ -145,20 +169,21 @@ bool primary_socket_open(
         freeaddrinfo(addresses);
         return error_set(error, "the replica was told to follow another primary");
     }
-    to->fd = -1;
-    for (struct addrinfo *at = addresses; at && to->fd < 0; at = at->ai_next)
+    to->transport.fd = -1;
+    for (struct addrinfo *at = addresses; at && to->transport.fd < 0; at = at->ai_next)
         primary_socket_connect(to, at, timeout_ms, error);
     freeaddrinfo(addresses);
-    primary_socket_publish(to->fd);
-    return to->fd >= 0;
+    if (to->transport.fd >= 0 && config_is(CONFIG_TLS_REPLICATION) &&
+        !primary_socket_start_tls(to, timeout_ms, error))
+        transport_close(&to->transport);
+    primary_socket_publish(to->transport.fd, to->transport.tls != NULL);
+    return to->transport.fd >= 0;
 }
 
 void primary_socket_close(struct primary_socket *socket)
 {
-    primary_socket_publish(-1);
-    if (socket->fd >= 0)
-        close(socket->fd);
-    socket->fd = -1;
+    primary_socket_publish(-1, false);
+    transport_close(&socket->transport);
     buffer_free(&socket->input);
 }
 
@@ -168,18 +193,23 @@ enum primary_input primary_socket_receive(
     enum primary_input ready = primary_socket_wait(socket, POLLIN, timeout_ms, error);
     if (ready != PRIMARY_GOT)
         return ready;
-    struct buffer *input = &socket->input;
-    buffer_reserve(input, most);
-    ssize_t got = recv(socket->fd, input->data + input->len, most, 0);
-    if (got > 0) {
-        input->len += (size_t)got;
+    ssize_t got = transport_read(&socket->transport, &socket->input, most);
+    if (got > 0)
         primary_link_count_bytes((size_t)got);
-        return PRIMARY_GOT;
-    }
-    if (got < 0 && (errno == EAGAIN || errno == EINTR))
-        return PRIMARY_GOT; /* no bytes this time */
-    error_set(error, "%s", got == 0 ? "the primary closed the connection" : strerror(errno));
+    if (got > 0 || got == -EAGAIN)
+        return PRIMARY_GOT; /* perhaps no bytes this time */
+    error_set(error, "%s",
+        got == 0 ? "the primary closed the connection"
+                 : transport_strerror(&socket->transport, got));
     return PRIMARY_BROKEN;
+}
+
+bool primary_socket_has_more(const struct primary_socket *socket, size_t got, size_t most)
+{
+    int waiting;
+    if (!socket->transport.tls)
+        return got == most;
+    return ioctl(socket->transport.fd, FIONREAD, &waiting) == 0 && waiting > 0;
 }
 
 /* Takes a line out of the input; false: there is no whole line yet. */
@@ -223,10 +253,8 @@ bool primary_socket_read_line(
 
 ssize_t primary_socket_try_send(struct primary_socket *socket, struct bytes data)
 {
-    ssize_t sent = send(socket->fd, data.data, data.len, MSG_NOSIGNAL | MSG_DONTWAIT);
-    if (sent < 0)
-        return errno == EAGAIN || errno == EINTR ? 0 : -1;
-    return sent;
+    ssize_t sent = transport_write(&socket->transport, data);
+    return sent == -EAGAIN ? 0 : sent;
 }
 
 bool primary_socket_send(
@@ -235,7 +263,8 @@ bool primary_socket_send(
     while (data.len > 0) {
         ssize_t sent = primary_socket_try_send(socket, data);
         if (sent < 0)
-            return error_set(error, "cannot send to the primary: %s", strerror(errno));
+            return error_set(error, "cannot send to the primary: %s",
+                transport_strerror(&socket->transport, sent));
         data = (struct bytes){ data.data + sent, data.len - (size_t)sent };
         if (data.len == 0)
             break;

@@ -5,12 +5,13 @@
 
 #include "common/buffer.h"
 #include "common/error.h"
+#include "server/transport/transport.h"
 #include <sys/types.h>
 
 enum { PRIMARY_LINE_MAX = 1024 };
 
 struct primary_socket {
-    int fd;              /* -1: closed */
+    struct transport transport;
     int wake;            /* the thread's eventfd; when it is readable the target may have changed */
     uint64_t generation; /* of the target */
     struct buffer input; /* received bytes that are not processed yet */
@@ -22,7 +23,8 @@ enum primary_input {
     PRIMARY_BROKEN,  /* the connection is lost, or the target has changed; with an error */
 };
 
-/* Tries all addresses of the host, each for at most timeout_ms. */
+/* Tries all addresses of the host, each for at most timeout_ms. With tls-replication, the handshake
+ * follows, for as long again. */
 bool primary_socket_open(
     struct primary_socket *socket, const char *host, int port, int timeout_ms, struct error *error);
 /* Whether the thread waits for a name server now, which nothing can end. If there is another target
@@ -34,15 +36,18 @@ struct primary_connection {
     uint64_t id;      /* of the kind that clients have */
     int64_t since_ms; /* Unix time */
     char peer[64], local[64];
+    bool tls;
 };
 /* False: there is none. Any thread. */
 bool primary_socket_describe(struct primary_connection *connection);
 /* Breaks the connection to the primary, if there is one and `address` ("127.0.0.1:7001") is NULL or
  * its address. The replica then connects again. Any thread. */
 bool primary_socket_break(const char *address);
-/* Waits for bytes and appends at most `most` of them to the input. */
+/* Waits for bytes, receives at most `most` and appends them to the input: see transport_read. */
 enum primary_input primary_socket_receive(
     struct primary_socket *socket, size_t most, int timeout_ms, struct error *error);
+/* After a call of primary_socket_receive has appended `got` bytes: whether more have arrived. */
+bool primary_socket_has_more(const struct primary_socket *socket, size_t got, size_t most);
 /* Reads the next line, without its end and zero-terminated, into `line`, which has PRIMARY_LINE_MAX
  * bytes. Empty lines are skipped: the primary sends them as a sign of life. timeout_ms: without any
  * byte. */
@@ -50,8 +55,8 @@ bool primary_socket_read_line(
     struct primary_socket *socket, char *line, int timeout_ms, struct error *error);
 bool primary_socket_send(
     struct primary_socket *socket, struct bytes data, int timeout_ms, struct error *error);
-/* Sends what the socket takes without waiting. Returns the number of bytes, or -1 if the connection
- * is lost. */
+/* Sends what the socket takes without waiting. Returns the number of bytes, or -errno if the
+ * connection is lost. The next call must continue with the bytes that were not sent. */
 ssize_t primary_socket_try_send(struct primary_socket *socket, struct bytes data);
 
 #endif

@@ -162,7 +162,7 @@ static void psync_take_connection(struct session *session)
     struct connection *connection = connection_of(session);
     if (config_is(CONFIG_REPL_DISABLE_TCP_NODELAY)) {
         int off = 0;
-        setsockopt(connection->fd, IPPROTO_TCP, TCP_NODELAY, &off, sizeof(off));
+        setsockopt(connection->transport.fd, IPPROTO_TCP, TCP_NODELAY, &off, sizeof(off));
     }
     session->flags |= SESSION_REPLICA | SESSION_REPLY_OFF;
     connection_stream_ready(session);

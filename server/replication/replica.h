@@ -60,7 +60,7 @@ struct replica {
     /* Guarded by the mutex of replica_output_turn.c. */
     struct replica *next_current;
     bool current; /* any worker may use the reader and send; otherwise only the replica's worker */
-    int fd;       /* its socket */
+    struct transport *transport; /* of its connection */
 
     /* Written by the snapshotter's thread at the moment of the snapshot, then read by the
      * worker. */

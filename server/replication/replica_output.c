@@ -17,15 +17,15 @@ enum {
 enum progress { WROTE_ALL, WROTE_SOME, WROTE_NOTHING_MORE_NOW, BROKEN };
 
 static enum progress replica_output_writev(
-    struct session *session, int fd, const struct iovec *views, int count, size_t *written)
+    struct session *session, const struct iovec *views, int count, size_t *written)
 {
     size_t wanted = 0;
     for (int i = 0; i < count; i++)
         wanted += views[i].iov_len;
-    ssize_t sent = writev(fd, views, count);
+    ssize_t sent = transport_writev(&connection_of(session)->transport, views, (size_t)count);
     *written = sent > 0 ? (size_t)sent : 0;
     if (sent < 0)
-        return errno == EAGAIN || errno == EINTR ? WROTE_NOTHING_MORE_NOW : BROKEN;
+        return sent == -EAGAIN ? WROTE_NOTHING_MORE_NOW : BROKEN;
     struct replica *replica = session->replica;
     replica->progress_ms = clock_monotonic_ms();
     connection_of(session)->bytes_out += *written;
@@ -34,7 +34,7 @@ static enum progress replica_output_writev(
     return *written == wanted ? WROTE_ALL : WROTE_SOME;
 }
 
-static enum progress replica_output_write_head(struct session *session, int fd)
+static enum progress replica_output_write_head(struct session *session)
 {
     struct replica *replica = session->replica;
     struct buffer *head = &replica->head;
@@ -42,7 +42,7 @@ static enum progress replica_output_write_head(struct session *session, int fd)
         return WROTE_ALL;
     struct iovec view = { head->data + replica->head_sent, head->len - replica->head_sent };
     size_t written;
-    enum progress progress = replica_output_writev(session, fd, &view, 1, &written);
+    enum progress progress = replica_output_writev(session, &view, 1, &written);
     replica->head_sent += written;
     if (replica->head_sent == head->len)
         head->len = replica->head_sent = 0;
@@ -77,7 +77,7 @@ static bool replica_output_close_snapshot(struct replica *replica)
 
 /* Writes a piece of the snapshot. *empty: there is nothing to write at the moment. */
 static enum progress replica_output_write_snapshot(
-    struct session *session, int fd, bool *empty, size_t *written)
+    struct session *session, bool *empty, size_t *written)
 {
     struct replica *replica = session->replica;
     struct error error = { "" };
@@ -104,7 +104,7 @@ static enum progress replica_output_write_snapshot(
     if (replica->state == REPLICA_WAITING)
         replica_set_state(replica, REPLICA_SENDING);
     struct iovec view = { (void *)piece.data, piece.len };
-    enum progress progress = replica_output_writev(session, fd, &view, 1, written);
+    enum progress progress = replica_output_writev(session, &view, 1, written);
     if (*written > 0)
         snapshot_queue_advance(replica->queue, *written);
     return progress;
@@ -112,7 +112,7 @@ static enum progress replica_output_write_snapshot(
 
 /* Writes a piece of the journal. *empty: there is nothing to write at the moment. */
 static enum progress replica_output_write_journal(
-    struct session *session, int fd, bool *empty, size_t *written)
+    struct session *session, bool *empty, size_t *written)
 {
     struct replica *replica = session->replica;
     struct iovec views[VIEWS];
@@ -123,7 +123,7 @@ static enum progress replica_output_write_journal(
     *empty = count == 0 && journal_reader_wait(replica->reader);
     if (count == 0)
         return WROTE_ALL;
-    enum progress progress = replica_output_writev(session, fd, views, (int)count, written);
+    enum progress progress = replica_output_writev(session, views, (int)count, written);
     if (*written > 0)
         journal_reader_advance(replica->reader, *written);
     return progress;
@@ -137,23 +137,23 @@ static bool replica_output_wants_journal(const struct replica *replica)
 }
 
 static enum progress replica_output_write_next(
-    struct session *session, int fd, bool *empty, size_t *written)
+    struct session *session, bool *empty, size_t *written)
 {
     struct replica *replica = session->replica;
     *empty = false;
     *written = 0;
-    enum progress progress = replica_output_write_head(session, fd);
+    enum progress progress = replica_output_write_head(session);
     if (progress != WROTE_ALL)
         return progress;
     if (replica->queue)
-        return replica_output_write_snapshot(session, fd, empty, written);
+        return replica_output_write_snapshot(session, empty, written);
     if (replica_output_wants_journal(replica))
-        return replica_output_write_journal(session, fd, empty, written);
+        return replica_output_write_journal(session, empty, written);
     *empty = true; /* it waits, or loads the snapshot */
     return WROTE_ALL;
 }
 
-static bool replica_output_write(struct session *session, int fd, bool *more)
+static bool replica_output_write(struct session *session, bool *more)
 {
     struct replica *replica = session->replica;
     size_t total = 0, written;
@@ -161,7 +161,7 @@ static bool replica_output_write(struct session *session, int fd, bool *more)
     if (replica_output_stays_current(replica))
         return true;
     while (!empty && total < BUDGET) {
-        switch (replica_output_write_next(session, fd, &empty, &written)) {
+        switch (replica_output_write_next(session, &empty, &written)) {
         case BROKEN:
             return false;
         case WROTE_SOME:
@@ -174,7 +174,7 @@ static bool replica_output_write(struct session *session, int fd, bool *more)
     }
     *more = !empty;
     if (empty && replica_output_wants_journal(replica))
-        replica_output_set_current(replica, fd);
+        replica_output_set_current(replica, &connection_of(session)->transport);
     return true;
 }
 

@@ -20,9 +20,9 @@ void replica_output_end_snapshot(struct replica *replica);
  * if there is nothing to send. */
 void replica_output_send_turn(void);
 
-/* For the replica's worker. It has sent everything to the socket fd; from now on other threads may
- * send to it. */
-void replica_output_set_current(struct replica *replica, int fd);
+/* For the replica's worker. It has sent everything to the transport; from now on other threads may
+ * send to it, until replica_output_forget. */
+void replica_output_set_current(struct replica *replica, struct transport *transport);
 /* Sends what there is, and asks for a notification about more. False: the replica is not current,
  * and its worker has to send. */
 bool replica_output_stays_current(struct replica *replica);

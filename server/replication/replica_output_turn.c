@@ -30,7 +30,7 @@ static bool replica_output_send_rest(struct replica *replica)
         return !journal_reader_is_cut(replica->reader);
     for (size_t i = 0; i < count; i++)
         wanted += views[i].iov_len;
-    ssize_t written = writev(replica->fd, views, (int)count);
+    ssize_t written = transport_writev(replica->transport, views, count);
     if (written <= 0)
         return false;
     journal_reader_advance(replica->reader, (size_t)written);
@@ -69,10 +69,10 @@ void replica_output_send_turn(void)
     pthread_mutex_unlock(&mutex);
 }
 
-void replica_output_set_current(struct replica *replica, int fd)
+void replica_output_set_current(struct replica *replica, struct transport *transport)
 {
     pthread_mutex_lock(&mutex);
-    replica->fd = fd;
+    replica->transport = transport;
     replica->current = true;
     replica->next_current = first;
     first = replica;

@@ -3,6 +3,7 @@
 #include "server/config/config.h"
 #include "server/replication/failover.h"
 #include "server/replication/primary_link_status.h"
+#include "server/replication/primary_socket.h"
 #include "server/replication/replicas.h"
 #include "server/replication/role.h"
 #include "server/request/condition.h"
@@ -153,10 +154,18 @@ static void replication_info_add_loading(struct buffer *out)
     buffer_printf(out, "async_loading:%d\r\n", receives && !(condition_all() & CONDITION_LOADING));
 }
 
+static void replication_info_add_tls(struct buffer *out)
+{
+    struct primary_connection connection;
+    if (primary_socket_describe(&connection))
+        buffer_printf(out, "master_link_transport:%s\r\n", connection.tls ? "tls" : "plain");
+}
+
 void replication_info_open(struct journal *the_journal)
 {
     journal = the_journal;
     info_register("replication", replication_info_add_replication);
+    info_register("tls", replication_info_add_tls);
     info_register("stats", replication_info_add_stats);
     stats_on_reset(replication_info_reset_stats);
     info_register("memory", replication_info_add_memory);

@@ -55,6 +55,7 @@ struct session {
     struct reply *pushed;
     unsigned flags; /* enum session_flag */
     unsigned database;
+    bool tls;                        /* its client uses TLS, and is told the TLS ports of nodes */
     struct transaction *transaction; /* after MULTI */
     struct exec_reply *exec_reply;   /* replies of other threads are gathered: see exec_reply.h */
     struct watcher *watcher;         /* of the keys that it watches: see watch.h; NULL: none */

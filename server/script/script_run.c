@@ -268,6 +268,7 @@ static void script_run_prepare_session(struct script_context *context, const str
     session->id = caller->id;
     session->flags = caller->flags & KEPT;
     session->database = caller->database;
+    session->tls = caller->tls;
     session->created_ms = caller->created_ms;
     session->reply.muted = false;
     if (strcmp(session->name ? session->name : "", caller->name ? caller->name : "") != 0) {

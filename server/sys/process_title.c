@@ -22,7 +22,8 @@ static char *program;
 /* The first address, or the Unix socket, that clients connect to. */
 static void process_title_add_listen_address(struct buffer *out)
 {
-    if (config_number(CONFIG_PORT) == 0) {
+    int64_t port = config_number(config_port_id(false));
+    if (port == 0) {
         char *path = config_text(CONFIG_UNIXSOCKET);
         buffer_printf(out, "%s", path);
         free(path);
@@ -30,8 +31,7 @@ static void process_title_add_listen_address(struct buffer *out)
     }
     char *bind = config_text(CONFIG_BIND);
     size_t len = strcspn(bind, " ");
-    buffer_printf(out, "%.*s:%lld", len ? (int)len : 1, len ? bind : "*",
-        (long long)config_number(CONFIG_PORT));
+    buffer_printf(out, "%.*s:%lld", len ? (int)len : 1, len ? bind : "*", (long long)port);
     free(bind);
 }
 

@@ -13,7 +13,7 @@ Test(cluster_view, gives_the_replies_of_redis)
     struct cluster_view *view = cluster_view_create(sim_cluster(sim, 0), NULL, sim_now(sim));
     struct buffer nodes = { 0 }, info = { 0 };
     struct topology topology;
-    cluster_view_render_nodes(view, &nodes);
+    cluster_view_render_nodes(view, false, &nodes);
     cr_assert(topology_parse(buffer_bytes(&nodes), &topology, &error), "%s", error.text);
     cr_assert_eq(topology.count, 4);
     for (size_t i = 0; i < 4; i++) {

@@ -1,0 +1,286 @@
+/* After the handshake OpenSSL never touches the socket. It gets the records that were received and
+ * appends those to send to a buffer, so the system calls can be made elsewhere, and in batches.
+ *
+ * Encryption can't be undone, so records that the socket does not take must be kept. In that case
+ * the last byte of their content is not counted as written. The caller thus has something left to
+ * write, waits for the socket and calls again, exactly as without TLS. */
+#include "server/transport/transport.h"
+
+#include "common/memory.h"
+#include "server/transport/tls_stream.h"
+#include <errno.h>
+#include <openssl/err.h>
+#include <stdlib.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+enum {
+    RECORD = 16 * 1024,         /* bytes of content in one TLS record, at most */
+    SEND_SIZE = 4 * RECORD,     /* bytes that are encrypted for one system call */
+    WRITE_MAX = 1024 * 1024,    /* bytes that are encrypted in one call; other connections wait */
+    UNSENT_MAX = 2 * SEND_SIZE, /* more are alerts to a peer that provokes them and doesn't read */
+};
+
+/* ---- OpenSSL's access to the buffers ---- */
+
+static int transport_bio_read(BIO *bio, char *to, size_t most, size_t *got)
+{
+    struct bytes *received = &((struct tls_stream *)BIO_get_data(bio))->received;
+    BIO_clear_retry_flags(bio);
+    *got = most < received->len ? most : received->len;
+    if (*got == 0) {
+        BIO_set_retry_read(bio);
+        return 0;
+    }
+    memcpy(to, received->data, *got);
+    *received = (struct bytes){ received->data + *got, received->len - *got };
+    return 1;
+}
+
+static int transport_bio_write(BIO *bio, const char *data, size_t len, size_t *written)
+{
+    buffer_append(&((struct tls_stream *)BIO_get_data(bio))->unsent, data, len);
+    *written = len;
+    return 1;
+}
+
+static long transport_bio_control(BIO *bio, int command, long number, void *pointer)
+{
+    return command == BIO_CTRL_FLUSH;
+}
+
+static BIO_METHOD *bio_method; /* written once, by transport_create_bio_method */
+
+static void transport_create_bio_method(void)
+{
+    bio_method = BIO_meth_new(BIO_get_new_index() | BIO_TYPE_SOURCE_SINK, "slotd buffers");
+    if (!bio_method)
+        memory_exhausted(0);
+    BIO_meth_set_read_ex(bio_method, transport_bio_read);
+    BIO_meth_set_write_ex(bio_method, transport_bio_write);
+    BIO_meth_set_ctrl(bio_method, transport_bio_control);
+}
+
+void transport_use_buffers(struct tls_stream *tls)
+{
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+    pthread_once(&once, transport_create_bio_method);
+    BIO *bio = BIO_new(bio_method);
+    if (!bio)
+        memory_exhausted(0);
+    BIO_set_data(bio, tls);
+    BIO_set_init(bio, 1);
+    SSL_set_bio(tls->ssl, bio, bio);
+    tls->established = true;
+}
+
+/* ---- Writing ---- */
+
+static ssize_t transport_result(ssize_t result)
+{
+    return result >= 0 ? result : errno == EINTR ? -EAGAIN : -errno;
+}
+
+/* Removes what the socket has taken. Returns 0 if nothing is left, else -EAGAIN or the error. */
+static ssize_t transport_drop_sent(struct tls_stream *tls, ssize_t sent)
+{
+    if (sent < 0)
+        return sent == -EINTR ? -EAGAIN : sent;
+    if ((size_t)sent < tls->unsent.len) {
+        buffer_consume(&tls->unsent, (size_t)sent);
+        return -EAGAIN;
+    }
+    buffer_free(&tls->unsent); /* an idle connection has no buffers */
+    return 0;
+}
+
+/* Sends the records that wait. Returns what transport_drop_sent does. */
+static ssize_t transport_flush(struct transport *transport)
+{
+    const struct buffer *unsent = &transport->tls->unsent;
+    if (unsent->len == 0)
+        return 0;
+    ssize_t sent = send(transport->fd, unsent->data, unsent->len, MSG_NOSIGNAL);
+    return transport_drop_sent(transport->tls, transport_result(sent));
+}
+
+static size_t transport_total(const struct iovec *views, size_t count)
+{
+    size_t total = 0;
+    for (size_t i = 0; i < count; i++)
+        total += views[i].iov_len;
+    return total;
+}
+
+/* Makes one record of the `len` bytes that follow the first `skip` bytes of the views. */
+static bool transport_add_record(
+    struct tls_stream *tls, const struct iovec *views, size_t skip, size_t len)
+{
+    char gathered[RECORD];
+    for (; skip >= views->iov_len; views++)
+        skip -= views->iov_len;
+    const char *content = (const char *)views->iov_base + skip;
+    if (views->iov_len - skip < len) {
+        for (size_t at = 0, part; at < len; at += part, skip = 0, views++) {
+            part = views->iov_len - skip < len - at ? views->iov_len - skip : len - at;
+            if (part > 0)
+                memcpy(gathered + at, (const char *)views->iov_base + skip, part);
+        }
+        content = gathered;
+    }
+    if (SSL_write(tls->ssl, content, (int)len) == (int)len)
+        return true;
+    transport_explain_failure(tls);
+    return false;
+}
+
+/* The result of a write that has encrypted `taken` bytes. flushed: of transport_drop_sent. */
+static ssize_t transport_count_written(struct tls_stream *tls, size_t taken, ssize_t flushed)
+{
+    if (flushed != -EAGAIN)
+        return flushed < 0 ? flushed : (ssize_t)taken;
+    tls->owes_byte = true;
+    return taken > 1 ? (ssize_t)taken - 1 : -EAGAIN;
+}
+
+static ssize_t transport_write_tls(
+    struct transport *transport, const struct iovec *views, size_t total)
+{
+    struct tls_stream *tls = transport->tls;
+    ssize_t flushed = tls->failure ? -EPROTO : transport_flush(transport);
+    if (flushed < 0 || total == 0)
+        return flushed;
+    size_t taken = tls->owes_byte;
+    tls->owes_byte = false;
+    while (taken < total && taken < WRITE_MAX && flushed == 0) {
+        size_t len = total - taken < RECORD ? total - taken : RECORD;
+        if (!transport_add_record(tls, views, taken, len))
+            return -EPROTO;
+        taken += len;
+        if (tls->unsent.len >= SEND_SIZE || taken == total || taken >= WRITE_MAX)
+            flushed = transport_flush(transport);
+    }
+    return transport_count_written(tls, taken, flushed);
+}
+
+ssize_t transport_writev(struct transport *transport, const struct iovec *views, size_t count)
+{
+    if (!transport->tls) {
+        struct msghdr message = { .msg_iov = (struct iovec *)views, .msg_iovlen = count };
+        return transport_result(sendmsg(transport->fd, &message, MSG_NOSIGNAL));
+    }
+    pthread_mutex_lock(&transport->tls->mutex);
+    ssize_t result = transport_write_tls(transport, views, transport_total(views, count));
+    pthread_mutex_unlock(&transport->tls->mutex);
+    return result;
+}
+
+ssize_t transport_write(struct transport *transport, struct bytes data)
+{
+    if (!transport->tls)
+        return transport_result(send(transport->fd, data.data, data.len, MSG_NOSIGNAL));
+    return transport_writev(transport, &(struct iovec){ (void *)data.data, data.len }, 1);
+}
+
+bool transport_encrypt(
+    struct transport *transport, const struct iovec *views, size_t count, struct iovec *records)
+{
+    struct tls_stream *tls = transport->tls;
+    tls->batched = transport_total(views, count);
+    if (tls->batched == 0 || tls->batched > RECORD || tls->unsent.len > 0 || tls->owes_byte ||
+        tls->failure || !transport_add_record(tls, views, 0, tls->batched))
+        return false;
+    *records = (struct iovec){ tls->unsent.data, tls->unsent.len };
+    return true;
+}
+
+ssize_t transport_note_sent(struct transport *transport, ssize_t sent)
+{
+    struct tls_stream *tls = transport->tls;
+    return transport_count_written(tls, tls->batched, transport_drop_sent(tls, sent));
+}
+
+/* ---- Reading ---- */
+
+/* Appends the content of all complete records. OpenSSL keeps an incomplete one. */
+static void transport_open_records(struct tls_stream *tls, struct buffer *in)
+{
+    int pending = 0;
+    while (!tls->failure && (tls->received.len > 0 || (pending = SSL_pending(tls->ssl)) > 0)) {
+        buffer_reserve(in, pending > 0 ? (size_t)pending : 1);
+        size_t got;
+        if (SSL_read_ex(tls->ssl, in->data + in->len, in->capacity - in->len, &got)) {
+            in->len += got;
+        } else if (SSL_want_read(tls->ssl) && tls->received.len == 0) {
+            return;
+        } else if (SSL_get_shutdown(tls->ssl) & SSL_RECEIVED_SHUTDOWN && !ERR_peek_error()) {
+            tls->ended = true;
+            return;
+        } else {
+            transport_explain_failure(tls);
+        }
+    }
+}
+
+ssize_t transport_decrypt(struct transport *transport, struct buffer *in, size_t got)
+{
+    struct tls_stream *tls = transport->tls;
+    size_t before = in->len;
+    char *records = memcpy(memory_alloc(got), in->data + in->len, got);
+    pthread_mutex_lock(&tls->mutex);
+    tls->received = (struct bytes){ records, got };
+    if (!tls->ended)
+        transport_open_records(tls, in);
+    tls->received = (struct bytes){ 0 };
+    transport_flush(transport); /* alerts */
+    if (tls->unsent.len > UNSENT_MAX && !tls->failure)
+        tls->failure = memory_copy_text("the peer causes TLS alerts, and does not read them");
+    ssize_t end = tls->failure ? -EPROTO : tls->ended ? 0 : -EAGAIN;
+    pthread_mutex_unlock(&tls->mutex);
+    free(records);
+    if (in->len == before)
+        return end;
+    if (end != -EAGAIN)
+        shutdown(transport->fd, SHUT_RD); /* makes it readable: the next read reports the end */
+    return (ssize_t)(in->len - before);
+}
+
+ssize_t transport_read(struct transport *transport, struct buffer *in, size_t most)
+{
+    buffer_reserve(in, most);
+    ssize_t got = transport_result(recv(transport->fd, in->data + in->len, most, 0));
+    if (got <= 0)
+        return got;
+    if (transport->tls)
+        return transport_decrypt(transport, in, (size_t)got);
+    in->len += (size_t)got;
+    return got;
+}
+
+/* ---- The end ---- */
+
+const char *transport_strerror(const struct transport *transport, ssize_t result)
+{
+    bool is_tls = result == -EPROTO && transport->tls && transport->tls->failure;
+    return is_tls ? transport->tls->failure : strerror((int)-result);
+}
+
+void transport_close(struct transport *transport)
+{
+    struct tls_stream *tls = transport->tls;
+    if (tls) {
+        if (tls->established && !tls->failure) {
+            if (SSL_shutdown(tls->ssl) < 0)
+                ERR_clear_error();
+            transport_flush(transport);
+        }
+        SSL_free(tls->ssl);
+        buffer_free(&tls->unsent);
+        pthread_mutex_destroy(&tls->mutex);
+        free(tls->failure);
+        free(tls);
+    }
+    if (transport->fd >= 0)
+        close(transport->fd);
+    *transport = (struct transport){ .fd = -1 };
+}

@@ -1,0 +1,244 @@
+/* The TLS handshake, and the causes of failures in words. During the handshake OpenSSL uses the
+ * socket itself and reads one record at a time, so requests that follow stay in the socket. */
+#include "server/transport/transport.h"
+
+#include "common/memory.h"
+#include "server/config/config.h"
+#include "server/sys/clock.h"
+#include "server/transport/tls_context.h"
+#include "server/transport/tls_stream.h"
+#include <errno.h>
+#include <openssl/err.h>
+#include <openssl/x509v3.h>
+#include <poll.h>
+
+/* ---- Causes ---- */
+
+static const struct {
+    int reason;
+    const char *text;
+} transport_causes[] = {
+    { SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE,
+        "the peer has sent no certificate, but one is required (tls-auth-clients; the cluster bus "
+        "always requires one)" },
+    { SSL_R_WRONG_VERSION_NUMBER, "the peer does not use TLS on this connection" },
+    { SSL_R_UNSUPPORTED_PROTOCOL, "the peer offers no version of TLS that tls-protocols allows" },
+    { SSL_R_TLSV1_ALERT_PROTOCOL_VERSION, "the peer accepts no version of TLS in tls-protocols" },
+    { SSL_R_INAPPROPRIATE_FALLBACK, "the peer was made to fall back to an older version of TLS" },
+    { SSL_R_NO_SHARED_CIPHER,
+        "the peer offers no cipher that tls-ciphers or tls-ciphersuites allows" },
+    { SSL_R_TLSV1_ALERT_UNKNOWN_CA,
+        "the peer does not trust the CA that has issued the certificate of this node" },
+    { SSL_R_SSLV3_ALERT_CERTIFICATE_EXPIRED,
+        "the peer says that the certificate of this node has expired" },
+    { SSL_R_SSLV3_ALERT_CERTIFICATE_REVOKED,
+        "the peer says that the certificate of this node has been revoked" },
+    { SSL_R_SSLV3_ALERT_UNSUPPORTED_CERTIFICATE,
+        "the peer does not accept the certificate of this node for this purpose; check its "
+        "extended key usage, or set tls-client-cert-file" },
+    { SSL_R_SSLV3_ALERT_BAD_CERTIFICATE, "the peer has refused the certificate of this node" },
+    { SSL_R_DECRYPTION_FAILED_OR_BAD_RECORD_MAC, "a TLS record was damaged or forged" },
+    { SSL_R_UNEXPECTED_EOF_WHILE_READING,
+        "the peer has closed the connection; it may not use TLS on this port" },
+};
+
+void transport_explain_failure(struct tls_stream *tls)
+{
+    int system_error = errno;
+    unsigned long code = ERR_peek_last_error();
+    const char *text = code ? ERR_reason_error_string(code) : NULL;
+    if (!code && !tls->established && system_error)
+        text = strerror(system_error);
+    for (size_t i = 0; i < sizeof(transport_causes) / sizeof(*transport_causes); i++)
+        if (ERR_GET_LIB(code) == ERR_LIB_SSL && ERR_GET_REASON(code) == transport_causes[i].reason)
+            text = transport_causes[i].text;
+    if (!tls->failure)
+        tls->failure = memory_copy_text(text ? text : "the peer has violated the TLS protocol");
+    ERR_clear_error();
+}
+
+static void transport_refuse_certificate(struct tls_stream *tls, X509 *certificate, int problem)
+{
+    struct tls_text subject = { "unknown" }, issuer = subject, from = subject, until = subject;
+    if (certificate) {
+        subject = tls_context_name_text(X509_get_subject_name(certificate));
+        issuer = tls_context_name_text(X509_get_issuer_name(certificate));
+        from = tls_context_time_text(X509_get0_notBefore(certificate));
+        until = tls_context_time_text(X509_get0_notAfter(certificate));
+    }
+    struct error error;
+    switch (problem) {
+    case X509_V_ERR_CERT_HAS_EXPIRED:
+        error_set(&error, "expired on %s", until.text);
+        break;
+    case X509_V_ERR_CERT_NOT_YET_VALID:
+        error_set(&error, "is not valid before %s", from.text);
+        break;
+    case X509_V_ERR_CERT_REVOKED:
+        error_set(&error, "has been revoked");
+        break;
+    case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT:
+    case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY:
+    case X509_V_ERR_UNABLE_TO_VERIFY_LEAF_SIGNATURE:
+    case X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT:
+    case X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN:
+        error_set(&error, "was issued by %s, which is not in tls-ca-cert-file or tls-ca-cert-dir",
+            issuer.text);
+        break;
+    default:
+        error_set(&error, "is not valid: %s", X509_verify_cert_error_string(problem));
+    }
+    struct buffer text = { 0 };
+    buffer_printf(&text, "the peer's certificate (%s) %s", subject.text, error.text);
+    buffer_terminate(&text);
+    if (!tls->failure)
+        tls->failure = memory_copy_text(text.data);
+    buffer_free(&text);
+}
+
+/* OpenSSL's verify callback. A CA need not have a revocation list, and a list that is out of date
+ * still counts: neither is a reason to cut a node off from its cluster. */
+static int transport_verify(int ok, X509_STORE_CTX *store)
+{
+    int problem = X509_STORE_CTX_get_error(store);
+    if (ok)
+        return 1;
+    if (problem == X509_V_ERR_UNABLE_TO_GET_CRL || problem == X509_V_ERR_CRL_HAS_EXPIRED ||
+        problem == X509_V_ERR_CRL_NOT_YET_VALID) {
+        X509_STORE_CTX_set_error(store, X509_V_OK);
+        return 1;
+    }
+    SSL *ssl = X509_STORE_CTX_get_ex_data(store, SSL_get_ex_data_X509_STORE_CTX_idx());
+    transport_refuse_certificate(
+        SSL_get_app_data(ssl), X509_STORE_CTX_get_current_cert(store), problem);
+    return 0;
+}
+
+/* ---- The handshake ---- */
+
+static int transport_verify_mode(enum transport_role role)
+{
+    int64_t clients = config_number(CONFIG_TLS_AUTH_CLIENTS);
+    if (role != TRANSPORT_ACCEPT_CLIENT || clients == CONFIG_CERTIFICATE_REQUIRED)
+        return SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT;
+    return clients == CONFIG_CERTIFICATE_OPTIONAL ? SSL_VERIFY_PEER : SSL_VERIFY_NONE;
+}
+
+static bool transport_begin_tls(
+    struct transport *transport, enum transport_role role, struct error *error)
+{
+    SSL *ssl = tls_context_new_connection(role == TRANSPORT_CONNECT);
+    if (!ssl)
+        return error_set(error, "no certificate is loaded (tls-cert-file)");
+    struct tls_stream *tls = transport->tls = memory_alloc_zeroed(1, sizeof(*tls));
+    pthread_mutex_init(&tls->mutex, NULL);
+    tls->ssl = ssl;
+    int mode = transport_verify_mode(role);
+    /* A session can be resumed only under the rules by which it began. Otherwise a client without a
+     * certificate could take its session from tls-port to the cluster bus. */
+    unsigned char rules[] = { (unsigned char)role, (unsigned char)mode };
+    if (!SSL_set_app_data(ssl, tls) || !SSL_set_fd(ssl, transport->fd) ||
+        !SSL_set_session_id_context(ssl, rules, sizeof(rules)))
+        memory_exhausted(0);
+    SSL_set_verify(ssl, mode, transport_verify);
+    if (role == TRANSPORT_ACCEPT_NODE)
+        SSL_set_num_tickets(ssl, 0);
+    if (role == TRANSPORT_CONNECT)
+        SSL_set_connect_state(ssl);
+    else
+        SSL_set_accept_state(ssl);
+    return true;
+}
+
+/* A resumed session gets a new ticket, so it could outlive its certificate. */
+static bool transport_check_resumed(struct tls_stream *tls)
+{
+    X509 *peer = SSL_session_reused(tls->ssl) ? SSL_get0_peer_certificate(tls->ssl) : NULL;
+    if (!peer || X509_cmp_current_time(X509_get0_notAfter(peer)) > 0)
+        return true;
+    transport_refuse_certificate(tls, peer, X509_V_ERR_CERT_HAS_EXPIRED);
+    return false;
+}
+
+enum transport_progress transport_handshake(
+    struct transport *transport, enum transport_role role, struct error *error)
+{
+    if (!transport->tls && !transport_begin_tls(transport, role, error))
+        return TRANSPORT_FAILED;
+    struct tls_stream *tls = transport->tls;
+    ERR_clear_error();
+    int result = SSL_do_handshake(tls->ssl);
+    if (result == 1 && transport_check_resumed(tls)) {
+        transport_use_buffers(tls);
+        return TRANSPORT_READY;
+    }
+    int wanted = SSL_get_error(tls->ssl, result);
+    if (wanted == SSL_ERROR_WANT_READ || wanted == SSL_ERROR_WANT_WRITE)
+        return wanted == SSL_ERROR_WANT_READ ? TRANSPORT_WANTS_READ : TRANSPORT_WANTS_WRITE;
+    transport_explain_failure(tls);
+    error_set(error, "%s", tls->failure);
+    return TRANSPORT_FAILED;
+}
+
+bool transport_connect_tls(struct transport *transport, int timeout_ms, struct error *error)
+{
+    int64_t end = clock_monotonic_ms() + timeout_ms;
+    for (;;) {
+        enum transport_progress progress = transport_handshake(transport, TRANSPORT_CONNECT, error);
+        if (progress == TRANSPORT_READY || progress == TRANSPORT_FAILED)
+            return progress == TRANSPORT_READY;
+        struct pollfd socket = { transport->fd,
+            progress == TRANSPORT_WANTS_READ ? POLLIN : POLLOUT };
+        int64_t left = end - clock_monotonic_ms();
+        if (left <= 0 || poll(&socket, 1, (int)left) == 0)
+            return error_set(
+                error, "no answer within %d ms; the peer may not use TLS on this port", timeout_ms);
+    }
+}
+
+/* ---- Names of the peer ---- */
+
+static bool transport_common_name(X509 *certificate, int index, struct buffer *name)
+{
+    const X509_NAME *subject = X509_get_subject_name(certificate);
+    int at = -1;
+    do
+        at = X509_NAME_get_index_by_NID(subject, NID_commonName, at);
+    while (at >= 0 && index-- > 0);
+    unsigned char *text;
+    int len = at < 0 ? -1
+                     : ASN1_STRING_to_UTF8(
+                           &text, X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, at)));
+    if (len < 0)
+        return false;
+    buffer_append(name, text, (size_t)len);
+    OPENSSL_free(text);
+    return true;
+}
+
+static bool transport_uri(X509 *certificate, int index, struct buffer *name)
+{
+    GENERAL_NAMES *names = X509_get_ext_d2i(certificate, NID_subject_alt_name, NULL, NULL);
+    bool found = false;
+    for (int i = 0; i < sk_GENERAL_NAME_num(names) && !found; i++) {
+        const GENERAL_NAME *item = sk_GENERAL_NAME_value(names, i);
+        found = item->type == GEN_URI && index-- == 0;
+        if (found)
+            buffer_append(name, ASN1_STRING_get0_data(item->d.uniformResourceIdentifier),
+                (size_t)ASN1_STRING_length(item->d.uniformResourceIdentifier));
+    }
+    GENERAL_NAMES_free(names);
+    return found;
+}
+
+bool transport_peer_name(
+    const struct transport *transport, enum transport_name kind, int index, struct buffer *name)
+{
+    X509 *certificate = transport->tls ? SSL_get0_peer_certificate(transport->tls->ssl) : NULL;
+    if (!certificate)
+        return false;
+    bool found = kind == TRANSPORT_URI ? transport_uri(certificate, index, name)
+                                       : transport_common_name(certificate, index, name);
+    ERR_clear_error();
+    return found;
+}
