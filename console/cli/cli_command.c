@@ -36,6 +36,7 @@
     COMMAND(exec)                                                                                  \
     COMMAND(call)                                                                                  \
     COMMAND(config)                                                                                \
+    COMMAND(tls)                                                                                   \
     COMMAND(import)                                                                                \
     COMMAND(backup)                                                                                \
     COMMAND(restore)                                                                               \

@@ -1,5 +1,6 @@
 /* down: stops the nodes that up has started. */
 #include "console/cli/cli_plan.h"
+#include "console/cli/up.h"
 #include "console/operation/local.h"
 
 enum { DOWN_DIR };
@@ -21,6 +22,9 @@ static int down_run(struct cli *cli, const struct cli_arguments *arguments)
         return CLI_DONE;
     if (!cli_plan_confirm(cli, "Stop them?"))
         return CLI_NOT_CONFIRMED;
+    int code = up_connect(cli, dir);
+    if (code != CLI_DONE)
+        return code;
     for (size_t i = 0; i < count; i++) {
         bool was_running;
         if (!local_stop(cli->client, dir, ports[i], cli_whole_ms(cli), &was_running, &error))

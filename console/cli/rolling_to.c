@@ -100,20 +100,6 @@ static bool rolling_to_lacks_command(const struct cli_node *node)
     return strstr(node->error, "unknown command") != NULL;
 }
 
-static int rolling_to_check_tls(struct cli *cli, struct cli_node *node)
-{
-    struct bytes port;
-    if (!ASK(cli, node, BYTES("CONFIG"), BYTES("GET"), BYTES("tls-port")))
-        return rolling_to_lacks_command(node) ? CLI_DONE
-                                              : rolling_to_fail_asking(cli, node, "CONFIG GET");
-    if (node->reply->elements == 2 && reply_text(node->reply->element[1], &port) &&
-        !bytes_is(port, "0"))
-        return cli_fail(cli, CLI_PROBLEM,
-            "%s uses TLS (tls-port %.*s), and slotd doesn't support it", node->name,
-            BYTES_SHOWN(port, 10));
-    return CLI_DONE;
-}
-
 /* The payload of FUNCTION DUMP ends with the RDB version, even if there are no functions. */
 static int rolling_to_check_rdb_version(struct cli *cli, struct cli_node *node)
 {
@@ -143,9 +129,7 @@ static int rolling_to_check_node(struct cli *cli, struct cli_node *node, const c
             node->name, node->name);
     if (strcmp(program, "slotd") != 0)
         return CLI_DONE;
-    int code = rolling_to_check_tls(cli, node);
-    if (code == CLI_DONE)
-        code = rolling_to_check_rdb_version(cli, node);
+    int code = rolling_to_check_rdb_version(cli, node);
     return code == CLI_DONE ? rolling_to_check_modules(cli, node, primary) : code;
 }
 

@@ -1,5 +1,6 @@
 /* up: starts nodes on this machine and makes them a cluster. It looks first what runs already, so
  * giving the command twice does no harm. */
+#include "console/cli/up.h"
 #include "common/words.h"
 #include "console/cli/cli_plan.h"
 #include "console/cli/create.h"
@@ -92,6 +93,56 @@ static int up_read(struct up *up, const struct cli_arguments *arguments)
     return local_find_server(up->dir, values[UP_SERVER], up->server, &error)
                ? CLI_DONE
                : cli_fail(cli, CLI_PROBLEM, "%s", error.text);
+}
+
+int up_connect(struct cli *cli, const char *dir)
+{
+    struct tls_options tls = { 0 };
+    struct error error;
+    if (!local_certificates_find(dir, &tls) ||
+        strcmp(tls.ca, client_options(cli->client)->tls.ca) == 0)
+        return CLI_DONE;
+    if (cli->in_file)
+        return cli_fail(cli, CLI_USAGE,
+            "the nodes in %.200s use TLS, and a line of a batch file can't change the connection",
+            dir);
+    cli_options_remember(&cli->options, "--cacert", tls.ca);
+    cli_options_remember(&cli->options, "--cert", tls.cert);
+    cli_options_remember(&cli->options, "--key", tls.key);
+    struct client_options options = *client_options(cli->client);
+    options.tls = cli->options.client.tls = tls;
+    memcpy(options.again, cli->options.client.again, sizeof options.again);
+    struct client *client = client_new(&options, &error);
+    if (client == NULL)
+        return cli_fail(cli, CLI_PROBLEM, "%s", error.text);
+    client_free(cli->client); /* nothing has used it yet */
+    cli->client = client;
+    return CLI_DONE;
+}
+
+/* With --tls, a new folder gets certificates. */
+static int up_prepare_tls(struct up *up)
+{
+    struct cli *cli = up->cli;
+    const struct tls_options *given = &cli->options.client.tls;
+    struct tls_options found;
+    uint16_t ports[LOCAL_NODES_MAX];
+    size_t count;
+    struct error error;
+    if (!given->on || local_certificates_find(up->dir, &found))
+        return up_connect(cli, up->dir);
+    if (given->ca[0] != '\0' || given->cert[0] != '\0')
+        return cli_fail(cli, CLI_USAGE,
+            "up creates its own certificates: use --tls without --cacert and --cert");
+    if (local_list(up->dir, ports, &count, &error) && count > 0)
+        return cli_fail(cli, CLI_USAGE,
+            "the nodes in %.200s were created without --tls: choose another --dir, or see "
+            "\"slotctl help tls\"",
+            up->dir);
+    cli_announce(cli, "create a CA and certificates in %s/" LOCAL_TLS_FOLDER, up->dir);
+    if (!cli->options.dry_run && !local_certificates_create(up->dir, &error))
+        return cli_fail(cli, CLI_PROBLEM, "%s", error.text);
+    return up_connect(cli, up->dir);
 }
 
 static bool up_probe(struct up *up)
@@ -233,6 +284,8 @@ static int up_run(struct cli *cli, const struct cli_arguments *arguments)
 {
     struct up up = { .cli = cli };
     int code = up_read(&up, arguments);
+    if (code == CLI_DONE)
+        code = up_prepare_tls(&up);
     if (code != CLI_DONE)
         return code;
     if (!up_probe(&up))
@@ -240,6 +293,8 @@ static int up_run(struct cli *cli, const struct cli_arguments *arguments)
     code = up_start(&up);
     if (code != CLI_DONE)
         up_name_started(&up, code);
+    else if (cli->options.client.tls.on && !cli->options.dry_run)
+        cli_print(cli, "to connect: %s\n", client_command(cli->client, &up.nodes[0]).text);
     cli_set(cli, "started", json_integer(up.stopped));
     cli_set(cli, "running", json_integer(up.count - up.stopped));
     return code;
@@ -254,12 +309,14 @@ static const struct cli_field up_fields[] = {
 
 const struct cli_command up_command = {
     .name = "up",
-    .usage = "--dir DIR [--nodes N] [--port P] [--replicas N] [--server PATH]",
+    .usage = "--dir DIR [--nodes N] [--port P] [--replicas N] [--server PATH] [--tls]",
     .summary = "start nodes on this machine and create a cluster from them",
     .description =
         "Intended for tests and for trying things out. Each node keeps its configuration, log and "
         "data in DIR/PORT. Running nodes are left alone, and stopped nodes are restarted with "
-        "their data. The command returns when the replicas are in sync.",
+        "their data. The command returns when the replicas are in sync.\n"
+        "With --tls, the nodes of a new directory accept only TLS. A CA and certificates for the "
+        "nodes and for clients are created in DIR/tls; later, up and down find them there.",
     .options = { [UP_DIR] = { "--dir", "DIR", "directory for the nodes' files" },
         [UP_NODES] = { "--nodes", "N", "number of nodes (default: as many as DIR has, or 6)" },
         [UP_PORT] = { "--port", "P",
@@ -269,8 +326,9 @@ const struct cli_command up_command = {
         [UP_SERVER] = { "--server", "PATH",
             "server executable (default: as in DIR, or the slotd next to slotctl); redis-server "
             "works too" } },
-    .examples = { { "slotctl up --dir demo",
-        "Starts six nodes on ports 7001 to 7006: three primaries with one replica each." } },
+    .examples = { { "slotctl up --dir demo", "Starts six nodes on ports 7001 to 7006: three "
+                                             "primaries with one replica each." },
+        { "slotctl up --dir secure --tls", "Does the same with TLS, and prints how to connect." } },
     .whole_timeout = true,
     .own_nodes = true,
     .fields = up_fields,

@@ -376,6 +376,14 @@ static void node_shrink_reader(struct client_node *node)
         memory_exhausted(0);
 }
 
+/* Whether these first bytes of a node say that it wants TLS: an alert, or the error of slotd. */
+static bool node_is_tls_refusal(const char *first, int len)
+{
+    static const char error[] = "-ERR this port uses TLS";
+    return first[0] == TLS_ALERT ||
+           (len >= (int)sizeof error && memcmp(first, error, sizeof error - 1) == 0);
+}
+
 static void node_on_read(struct bufferevent *stream, void *context)
 {
     struct client_node *node = context;
@@ -386,7 +394,7 @@ static void node_on_read(struct bufferevent *stream, void *context)
         int len = evbuffer_remove(input, chunk, sizeof chunk);
         if (len <= 0)
             break;
-        if (!node->answered && node->unanswered_bytes == 0 && chunk[0] == TLS_ALERT) {
+        if (!node->answered && node->unanswered_bytes == 0 && node_is_tls_refusal(chunk, len)) {
             node_fail_all(node, CLIENT_NO_TLS, "this port uses TLS; connect with --tls");
             break;
         }

@@ -38,8 +38,7 @@ static bool local_path(
     return len < LOCAL_PATH_MAX || error_set(error, "the path %.100s... is too long", dir);
 }
 
-/* Makes the folder, and those above it where they are missing. */
-static bool local_make_folder(const char *path, struct error *error)
+bool local_make_folder(const char *path, struct error *error)
 {
     char part[LOCAL_PATH_MAX];
     snprintf(part, sizeof part, "%s", path);
@@ -252,7 +251,17 @@ static void local_write_settings(const struct client *client, uint16_t port, str
     char number[8];
     const char *password = client_options(client)->password;
     snprintf(number, sizeof number, "%u", port);
-    local_write_setting(out, "port", number);
+    if (client_options(client)->tls.on) {
+        local_write_setting(out, "port", "0");
+        local_write_setting(out, "tls-port", number);
+        local_write_setting(out, "tls-cert-file", "../" LOCAL_TLS_FOLDER "/node.crt");
+        local_write_setting(out, "tls-key-file", "../" LOCAL_TLS_FOLDER "/node.key");
+        local_write_setting(out, "tls-ca-cert-file", "../" LOCAL_TLS_FOLDER "/ca.crt");
+        local_write_setting(out, "tls-cluster", "yes");
+        local_write_setting(out, "tls-replication", "yes");
+    } else {
+        local_write_setting(out, "port", number);
+    }
     local_write_setting(out, "bind", "127.0.0.1");
     local_write_setting(out, "cluster-enabled", "yes");
     local_write_setting(out, "cluster-config-file", "nodes.conf");

@@ -10,12 +10,24 @@
 
 enum { LOCAL_PATH_MAX = 1024, LOCAL_NODES_MAX = 100 };
 
+/* Makes the folder, and those above it where they are missing. */
+bool local_make_folder(const char *path, struct error *error);
+
+/* Nodes with TLS share the files of this folder in DIR: NAME.crt and NAME.key for the names ca,
+ * node and client. */
+#define LOCAL_TLS_FOLDER "tls"
+/* Whether DIR has these files. If so, sets the options with which a client connects to its nodes. */
+bool local_certificates_find(const char *dir, struct tls_options *options);
+/* Creates a CA, and certificates of it for 127.0.0.1 and localhost. */
+bool local_certificates_create(const char *dir, struct error *error);
+
 /* Finds out whether the node of DIR/PORT runs. False and an error where something else uses its
  * port or its bus port. */
 bool local_probe(
     struct client *client, const char *dir, uint16_t port, bool *running, struct error *error);
 /* Starts a node that doesn't run, and waits until it answers. Makes its folder and node.conf where
- * there are none, with the client's password as the node's, and notes the server in dir. On failure
+ * there are none, with the client's password as the node's and TLS if the client uses it,
+ * and notes the server in dir. On failure
  * the error ends with the last lines that the server wrote. */
 bool local_start(struct client *client, const char *dir, uint16_t port, const char *server,
     int64_t limit_ms, struct error *error);

@@ -28,6 +28,9 @@ static const struct {
     [PLAN_FORGET] = { CHANGES, NOTHING },
     [PLAN_CLAIM] = { USES, NOTHING },
     [PLAN_GIVE_UP] = { USES, USES },
+    [PLAN_TLS_PREPARE] = { CHANGES, NOTHING },
+    [PLAN_TLS_SWITCH] = { CHANGES, NOTHING },
+    [PLAN_TLS_FINISH] = { CHANGES, NOTHING },
     [PLAN_SYNC] = { USES, USES },
 };
 
@@ -165,6 +168,8 @@ static json_t *operation_about_back(const struct plan *plan)
 {
     json_t *lines = json_array();
     char address[ADDRESS_TEXT_MAX];
+    if (plan->kind == PLAN_TLS)
+        json_array_append_new(lines, json_string(plan->tls ? "tls off" : "tls on"));
     for (int i = 0; i < (int)plan->node_count; i++)
         operation_about_return_slots(plan, i, lines);
     for (size_t i = 0; i < plan->step_count; i++) {

@@ -19,6 +19,7 @@ enum plan_kind {
     PLAN_REBALANCE,
     PLAN_FAILOVER,
     PLAN_REPAIR,
+    PLAN_TLS,
 };
 enum { PLAN_REPLICAS_MAX = 4 };
 enum { PLAN_THRESHOLD = 2 /* of a rebalance where none is given, as with redis-cli */ };
@@ -61,6 +62,10 @@ enum plan_step_kind {
     PLAN_KILL_FUNCTION, /* the same for a function */
     PLAN_SAVE,          /* node writes an RDB file */
     PLAN_SET,           /* all nodes of the plan get this value of this directive */
+    PLAN_TLS_PREPARE,   /* node accepts bus connections with and without TLS */
+    PLAN_TLS_OPEN_PORT, /* node gets the client port `count`, as this directive */
+    PLAN_TLS_SWITCH,    /* node gets this value of tls-cluster and tls-replication */
+    PLAN_TLS_FINISH,    /* node accepts only bus connections of its own kind */
     PLAN_LOGIN,         /* node gets the password of peer, its primary */
     PLAN_SYNC,          /* wait until node has all data of peer, its primary */
 };
@@ -97,6 +102,8 @@ struct plan {
     double threshold, distance;
     char finding[32]; /* of a repair: the name of the finding's row */
     bool has_price;   /* of a repair: its notes name it, so nobody should order it unseen */
+    bool tls;         /* of PLAN_TLS: it is switched on */
+    int port_offset;  /* of PLAN_TLS: a new TLS port is so much higher than the plain one */
     int64_t seconds;  /* estimated duration; -1: not known */
     char notes[1024]; /* what one should know before confirming; lines that end with '\n' */
 };
@@ -177,6 +184,20 @@ bool plan_rebalance(const struct model *model, const struct plan_rebalance_reque
  * replica is taken then (model_best_replica). */
 bool plan_failover(const struct model *model, int node, enum plan_failover_mode mode,
     struct plan *plan, struct error *error);
+
+/* The directives of one node that matter to plan_tls. */
+struct plan_tls_node {
+    struct node_id id;
+    unsigned port, tls_port;
+    bool cluster, replication,
+        transition; /* tls-cluster, tls-replication, tls-cluster-transition */
+};
+enum { PLAN_PORT_OFFSET = 1000 }; /* where none is given */
+/* Switches TLS between the nodes on or off, one node at a time. `nodes` are all members of the
+ * cluster. A node that has no client port of the new kind gets one, and no port is closed. The plan
+ * has no steps where nothing is left to do. */
+bool plan_tls(const struct model *model, const struct plan_tls_node *nodes, size_t count, bool on,
+    int port_offset, struct plan *plan, struct error *error);
 
 /* Repairs what the finding says; `lossy` are slots whose keys may be lost in doing so, and NULL is
  * an empty set. Where keys of other slots could get lost, the error names them. Keys must have been

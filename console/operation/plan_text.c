@@ -12,6 +12,7 @@ static const struct plan_texts *const plan_text_kinds[] = {
     [PLAN_REBALANCE] = &plan_rebalance_texts,
     [PLAN_FAILOVER] = &plan_failover_texts,
     [PLAN_REPAIR] = &plan_repair_texts,
+    [PLAN_TLS] = &plan_tls_texts,
 };
 
 void plan_text_write_node(const struct plan *plan, int index, struct buffer *out)
@@ -68,6 +69,11 @@ static const struct {
     [PLAN_KILL_FUNCTION] = { "kill-function", "%n kills the running function (FUNCTION KILL)" },
     [PLAN_SAVE] = { "save", "%n saves its data (BGSAVE)" },
     [PLAN_SET] = { "set", "set %d to %v on %a" },
+    [PLAN_TLS_PREPARE] = { "tls-prepare", "%n accepts other nodes with and without TLS" },
+    [PLAN_TLS_OPEN_PORT] = { "tls-open-port", "%n opens %d %c" },
+    [PLAN_TLS_SWITCH] = { "tls-switch",
+        "%n reconnects with tls-cluster %v and tls-replication %v" },
+    [PLAN_TLS_FINISH] = { "tls-finish", "%n refuses nodes that don't have tls-cluster %v" },
     [PLAN_LOGIN] = { "login", "%n gets the password of its primary %p (masterauth)" },
     [PLAN_SYNC] = { "sync", "wait until %n is in sync with %p" },
 };

@@ -13,7 +13,8 @@ struct plan_texts {
 };
 
 extern const struct plan_texts plan_create_texts, plan_add_texts, plan_remove_texts,
-    plan_reshard_texts, plan_rebalance_texts, plan_failover_texts, plan_repair_texts;
+    plan_reshard_texts, plan_rebalance_texts, plan_failover_texts, plan_repair_texts,
+    plan_tls_texts;
 
 /* Writes the node's shard and name: "A 7001". */
 void plan_text_write_node(const struct plan *plan, int node, struct buffer *out);

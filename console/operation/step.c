@@ -32,6 +32,10 @@ static void (*const step_functions[PLAN_STEP_KINDS])(struct operation *operation
     [PLAN_KILL_FUNCTION] = step_command,
     [PLAN_SAVE] = step_command,
     [PLAN_SET] = step_config,
+    [PLAN_TLS_PREPARE] = step_tls,
+    [PLAN_TLS_OPEN_PORT] = step_tls,
+    [PLAN_TLS_SWITCH] = step_tls,
+    [PLAN_TLS_FINISH] = step_tls,
     [PLAN_LOGIN] = step_login,
     [PLAN_SYNC] = step_sync,
 };
@@ -228,7 +232,7 @@ static bool step_cancel(struct operation *operation)
         step_setup_undo(operation);
         return true;
     }
-    if (plan == PLAN_ADD || plan == PLAN_REMOVE || plan == PLAN_REPAIR) {
+    if (plan == PLAN_ADD || plan == PLAN_REMOVE || plan == PLAN_REPAIR || plan == PLAN_TLS) {
         step_end_cancelled(operation);
         return true;
     }

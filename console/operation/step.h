@@ -85,6 +85,8 @@ struct operation {
     bool old_still_primary, old_silent;
     unsigned reverted;
 
+    int64_t tls_failures; /* of the node that switches TLS, at the first look; -1: none yet */
+
     struct slot_set missing; /* before a failover: slots that the replica doesn't know yet */
 
     struct operation_report report;
@@ -159,6 +161,7 @@ void step_setup_undo(struct operation *operation); /* ends a cancelled create */
 void step_setup_introduce(
     struct operation *operation, int node, int other, step_on_reply *on_reply);
 void step_command(struct operation *operation);
+void step_tls(struct operation *operation);
 void step_login(struct operation *operation);
 void step_sync(struct operation *operation);
 void step_config(struct operation *operation);

@@ -47,6 +47,7 @@ static const struct row {
     { "exec", "SET dry run", 0 },
     { "call", "SET dry run", 0 },
     { "config", "set maxmemory 1gb", FREE_NAMES },
+    { "tls", "off", 0 },
     { "import", "{single}", 0 },
     { "backup", "{folder}/backup", FILES },
     { "restore", "{rdb}", LOCAL },

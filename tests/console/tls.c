@@ -1,0 +1,92 @@
+/* slotctl tls on and off, and up --tls. */
+#include "tests/support/file.h"
+#include "tests/support/pki.h"
+#include "tests/support/scratch.h"
+#include "tests/support/slotctl.h"
+#include "tests/support/wait.h"
+#include "tests/support/writer.h"
+#include <sys/stat.h>
+
+TestSuite(console_tls, .init = nodes_begin, .fini = nodes_end, .timeout = 120);
+
+#define expect_slotctl(code, part, ...)                                                            \
+    cr_assert(slotctl(__VA_ARGS__) == (code) && slotctl_printed(part), "%s", slotctl_output)
+
+static void expect_all(struct cluster *cluster, const char *directive, const char *value)
+{
+    for (int i = 0; i < cluster->count; i++)
+        node_expect(cluster->nodes[i], scratch_printf("[%s, %s]", directive, value),
+            "CONFIG GET %s", directive);
+}
+
+static void use_certificate(struct node *node, const char *name)
+{
+    node_expect(node, "OK", "CONFIG SET tls-cert-file %s tls-key-file %s tls-ca-cert-file %s",
+        pki_path(name), pki_path(name), pki_path("ca"));
+}
+
+Test(console_tls, switches_a_running_cluster)
+{
+    pki_begin();
+    pki_make("other", .issuer = "other", .is_ca = true);
+    pki_make("foreign", .issuer = "other");
+    struct cluster *cluster =
+        cluster_start(2, 1, "cluster-node-timeout 60000\ncluster-ping-interval 200\n");
+    struct node *first = cluster->nodes[0], *last = cluster->nodes[3];
+    int port = node_port(first), tls_port = port_reserve();
+    const char *on = scratch_printf("-p %d --yes tls on --port-offset %d", port, tls_port - port);
+    expect_slotctl(1, "has no tls-cert-file", "%s", on);
+    for (int i = 0; i < cluster->count; i++) {
+        use_certificate(cluster->nodes[i], i == 3 ? "foreign" : "node");
+        if (i > 0) /* other ports than reserved ones may be in use */
+            node_expect(cluster->nodes[i], "OK", "CONFIG SET tls-port %d", port_reserve());
+    }
+    expect_slotctl(
+        1, "uses already", "-p %d tls on --port-offset %d", port, node_port(last) - port);
+    expect_slotctl(0, scratch_printf("opens tls-port %d", tls_port), "%s --dry-run", on);
+    node_expect(first, "[tls-port, 0]", "CONFIG GET tls-port");
+
+    struct writer *writer = writer_start(cluster,
+        &(struct writer_options){ .threads = 1, .keys = 20, .pause_us = 5000, .reply_ms = 60000 });
+    expect_slotctl(1, "of the 3 other nodes with TLS, and was switched back", "%s", on);
+    expect_all(cluster, "tls-cluster", "no");
+    use_certificate(last, "node");
+    expect_slotctl(0, "done in", "%s", on);
+    expect_all(cluster, "tls-cluster", "yes");
+    expect_all(cluster, "tls-cluster-transition", "no");
+    cr_assert(node_info_is(last, "master_link_transport", "tls"));
+    cr_assert(strstr(file_read(node_path(last, "redis.conf"), NULL), "tls-replication yes"));
+    expect_slotctl(0, "is on already", "%s", on);
+    expect_slotctl(0, "done in", "-p %d %s --yes tls off", tls_port, pki_options());
+    expect_all(cluster, "tls-cluster", "no");
+    expect_all(cluster, "tls-cluster-transition", "no");
+    cr_assert(node_info_is(last, "master_link_transport", "plain"));
+    writer_stop(writer);
+    writer_expect_success(writer);
+}
+
+Test(console_tls, refuses_other_servers)
+{
+    struct node *node = node_start_program("redis-server", "cluster-enabled yes\n");
+    expect_slotctl(1, "only slotd can change without downtime", "-p %d tls on", node_port(node));
+}
+
+Test(console_tls, up_creates_certificates)
+{
+    int port = port_reserve_row(3);
+    const char *dir = scratch_printf("%s/secure", scratch_folder());
+    const char *up = scratch_printf(
+        "up --dir %s --port %d --nodes 3 --replicas 0 --server '%s'", dir, port, server_path());
+    expect_slotctl(0, "create a CA and certificates", "%s --tls --dry-run", up);
+    cr_assert_not(file_exists(dir));
+    expect_slotctl(0, "to connect: slotctl ", "%s --tls", up);
+    const char *options = strstr(slotctl_output, "to connect: ") + strlen("to connect: slotctl ");
+    expect_slotctl(0, "OK", "%.*s exec SET a 1", (int)strcspn(options, "\n"), options);
+    expect_slotctl(3, "this port uses TLS; connect with --tls", "-p %d exec PING", port);
+    struct stat key;
+    cr_assert(stat(scratch_printf("%s/tls/ca.key", dir), &key) == 0 && (key.st_mode & 077) == 0);
+    expect_slotctl(0, "is already running", "up --dir %s", dir);
+    expect_slotctl(0, "stopped", "down --dir %s --yes", dir);
+    cr_assert_not(
+        strstr(file_read(scratch_printf("%s/%d/node.log", dir, port + 1), NULL), "TLS failed"));
+}
