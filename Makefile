@@ -326,7 +326,7 @@ fuzz-corpus: ## run the parsers and scripts with the saved inputs of the fuzzers
 	$(RUN) -g fuzz $(call FUZZ_RUNS,$(OUT_asan))
 
 .PHONY: bench
-bench: all ## compare speed and memory of slotd and redis-server (BENCH_QUICK=1: shorter)
+bench: all $(OUT_release)/tests/bench/tls ## compare speed and memory of slotd and redis-server (BENCH_QUICK=1: shorter)
 	tests/bench/run
 
 .PHONY: bench-commands
