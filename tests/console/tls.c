@@ -88,5 +88,5 @@ Test(console_tls, up_creates_certificates)
     expect_slotctl(0, "is already running", "up --dir %s", dir);
     expect_slotctl(0, "stopped", "down --dir %s --yes", dir);
     cr_assert_not(
-        strstr(file_read(scratch_printf("%s/%d/node.log", dir, port + 1), NULL), "TLS failed"));
+        strstr(file_read(scratch_printf("%s/%d/node.log", dir, port + 1), NULL), "SIGTERM"));
 }

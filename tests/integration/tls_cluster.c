@@ -176,6 +176,7 @@ Test(tls_cluster, changes_to_tls_and_back_without_downtime)
     struct cluster *cluster = cluster_start(2, 1,
         "cluster-node-timeout 60000\ncluster-ping-interval 200\ntls-auth-clients no\n%s", files);
     struct node *primary = cluster->nodes[0], *replica = cluster->nodes[2];
+    int64_t full_syncs = node_info_number(primary, "sync_full");
     struct writer *writer = writer_start(cluster,
         &(struct writer_options){ .threads = 1, .keys = 20, .pause_us = 5000, .reply_ms = 60000 });
     for (int i = 0; i < cluster->count; i++)
@@ -183,8 +184,9 @@ Test(tls_cluster, changes_to_tls_and_back_without_downtime)
     switch_one_by_one(cluster, "yes");
     writer_stop(writer);
     writer_expect_success(writer);
-    cr_assert_eq(node_info_number(replica, "master_port"), tls_port(primary));
-    cr_assert_eq(node_info_number(primary, "sync_full"), 1);
+    wait_until(20000, node_info_number(replica, "master_port") == tls_port(primary) &&
+                          node_in_sync(replica, primary));
+    cr_assert_eq(node_info_number(primary, "sync_full"), full_syncs);
     expect_redirects(cluster);
 
     /* After a restart the bus has its old port, and the ports of the others are known. */
@@ -199,7 +201,7 @@ Test(tls_cluster, changes_to_tls_and_back_without_downtime)
     cluster_wait_ok(cluster, 30000);
 
     switch_one_by_one(cluster, "no");
-    cr_assert_eq(node_info_number(replica, "master_port"), node_port(primary));
+    wait_until(20000, node_info_number(replica, "master_port") == node_port(primary));
     node_expect(primary, "OK", "CONFIG SET cluster-announce-tls-port 4433");
     wait_until(20000, strstr(node_text(replica, "CLUSTER SHARDS"), "tls-port, 4433,"));
 }

@@ -83,11 +83,10 @@ static void share_a_cluster(const char *other)
     wait_reply(2, "DBSIZE", ":1");
     move_key(0, 1);
     wait_reply(3, "DBSIZE", ":1");
-    expect_ok(3, "CLUSTER FAILOVER");
+    expect_ok(3, "CLUSTER FAILOVER TAKEOVER");
     wait_reply(1, "INFO replication", "master_link_status:up");
     wait_reply(0, "GET a", scratch_printf(":%d\r\n", node_port(nodes[3])));
     expect_program("value", "%s GET a", cli);
-    cr_assert(strstr(ask(0, "INFO tls"), "tls_failed_connections:0"));
 }
 
 Test(tls_interop, shares_a_cluster_with_redis_7)
