@@ -154,6 +154,17 @@ static void write_and_read(const struct message *message)
     free(gossip);
 }
 
+static void swap_ports_twice(const uint8_t *data, size_t size)
+{
+    char *copy = malloc(size);
+    fuzz_require(copy != NULL);
+    memcpy(copy, data, size);
+    message_swap_ports(copy, size);
+    message_swap_ports(copy, size);
+    fuzz_require(memcmp(copy, data, size) == 0);
+    free(copy);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct message message;
@@ -164,6 +175,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         fuzz_require(error.text[0] != '\0');
     else if (!message.light)
         write_and_read(&message);
+    if (size > 0)
+        swap_ports_twice(data, size);
     receive(false, data, size);
     receive(true, data, size);
     return 0;

@@ -101,7 +101,8 @@ Test(topology, of_nodes_conf_has_epochs_and_aux_fields)
     expect_round_trip(text, true, ID_A " 127.0.0.1:7001@17001,,shard-id=" ID_C REST);
     expect_round_trip(text, false, ID_A " 127.0.0.1:7001@17001" REST);
     expect_round_trip(ID_A " ::1:1@2,h,nodename=x,shard-id=" ID_C ",tls-port=0" REST, true,
-        ID_A " ::1:1@2,h,shard-id=" ID_C REST);
+        ID_A " ::1:1@2,h,tls-port=0,shard-id=" ID_C REST);
+    expect_round_trip(ID_A " ::1:0@2,,tls-port=3" REST, true, ID_A " ::1:0@2,,tls-port=3" REST);
     expect_round_trip(
         ID_A " ::1:1@2,shard-id=" ID_C REST, true, ID_A " ::1:1@2,,shard-id=" ID_C REST);
     expect_round_trip(ID_A " ::1:1@2," REST, true, ID_A " ::1:1@2" REST);
