@@ -1,4 +1,4 @@
-/* The TLS state of one connection, for transport.c and transport_handshake.c only. */
+/* The TLS state of one connection, for the files of this folder only. */
 #ifndef SERVER_TRANSPORT_TLS_STREAM_H
 #define SERVER_TRANSPORT_TLS_STREAM_H
 
@@ -21,8 +21,8 @@ struct tls_stream {
 };
 
 /* The handshake is over. From now on, OpenSSL reads `received` and writes `unsent`. */
-void transport_use_buffers(struct tls_stream *tls);
+void tls_stream_use_buffers(struct tls_stream *tls);
 /* Records the cause of OpenSSL's last error in `failure`, and clears the thread's errors. */
-void transport_explain_failure(struct tls_stream *tls);
+void tls_stream_explain_failure(struct tls_stream *tls);
 
 #endif

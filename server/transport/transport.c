@@ -21,59 +21,6 @@ enum {
     UNSENT_MAX = 2 * SEND_SIZE, /* more are alerts to a peer that provokes them and doesn't read */
 };
 
-/* ---- OpenSSL's access to the buffers ---- */
-
-static int transport_bio_read(BIO *bio, char *to, size_t most, size_t *got)
-{
-    struct bytes *received = &((struct tls_stream *)BIO_get_data(bio))->received;
-    BIO_clear_retry_flags(bio);
-    *got = most < received->len ? most : received->len;
-    if (*got == 0) {
-        BIO_set_retry_read(bio);
-        return 0;
-    }
-    memcpy(to, received->data, *got);
-    *received = (struct bytes){ received->data + *got, received->len - *got };
-    return 1;
-}
-
-static int transport_bio_write(BIO *bio, const char *data, size_t len, size_t *written)
-{
-    buffer_append(&((struct tls_stream *)BIO_get_data(bio))->unsent, data, len);
-    *written = len;
-    return 1;
-}
-
-static long transport_bio_control(BIO *bio, int command, long number, void *pointer)
-{
-    return command == BIO_CTRL_FLUSH;
-}
-
-static BIO_METHOD *bio_method; /* written once, by transport_create_bio_method */
-
-static void transport_create_bio_method(void)
-{
-    bio_method = BIO_meth_new(BIO_get_new_index() | BIO_TYPE_SOURCE_SINK, "slotd buffers");
-    if (!bio_method)
-        memory_exhausted(0);
-    BIO_meth_set_read_ex(bio_method, transport_bio_read);
-    BIO_meth_set_write_ex(bio_method, transport_bio_write);
-    BIO_meth_set_ctrl(bio_method, transport_bio_control);
-}
-
-void transport_use_buffers(struct tls_stream *tls)
-{
-    static pthread_once_t once = PTHREAD_ONCE_INIT;
-    pthread_once(&once, transport_create_bio_method);
-    BIO *bio = BIO_new(bio_method);
-    if (!bio)
-        memory_exhausted(0);
-    BIO_set_data(bio, tls);
-    BIO_set_init(bio, 1);
-    SSL_set_bio(tls->ssl, bio, bio);
-    tls->established = true;
-}
-
 /* ---- Writing ---- */
 
 static ssize_t transport_result(ssize_t result)
@@ -130,7 +77,7 @@ static bool transport_add_record(
     }
     if (SSL_write(tls->ssl, content, (int)len) == (int)len)
         return true;
-    transport_explain_failure(tls);
+    tls_stream_explain_failure(tls);
     return false;
 }
 
@@ -217,7 +164,7 @@ static void transport_open_records(struct tls_stream *tls, struct buffer *in)
             tls->ended = true;
             return;
         } else {
-            transport_explain_failure(tls);
+            tls_stream_explain_failure(tls);
         }
     }
 }

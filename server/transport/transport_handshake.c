@@ -1,4 +1,4 @@
-/* The TLS handshake, and the causes of failures in words. During the handshake OpenSSL uses the
+/* The TLS handshake, and the check of certificates. During the handshake OpenSSL uses the
  * socket itself and reads one record at a time, so requests that follow stay in the socket. */
 #include "server/transport/transport.h"
 
@@ -7,55 +7,11 @@
 #include "server/sys/clock.h"
 #include "server/transport/tls_context.h"
 #include "server/transport/tls_stream.h"
-#include <errno.h>
 #include <openssl/err.h>
 #include <openssl/x509v3.h>
 #include <poll.h>
 
-/* ---- Causes ---- */
-
-static const struct {
-    int reason;
-    const char *text;
-} transport_causes[] = {
-    { SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE,
-        "the peer has sent no certificate, but one is required (tls-auth-clients; the cluster bus "
-        "always requires one)" },
-    { SSL_R_WRONG_VERSION_NUMBER, "the peer does not use TLS on this connection" },
-    { SSL_R_UNSUPPORTED_PROTOCOL, "the peer offers no version of TLS that tls-protocols allows" },
-    { SSL_R_TLSV1_ALERT_PROTOCOL_VERSION, "the peer accepts no version of TLS in tls-protocols" },
-    { SSL_R_INAPPROPRIATE_FALLBACK, "the peer was made to fall back to an older version of TLS" },
-    { SSL_R_NO_SHARED_CIPHER,
-        "the peer offers no cipher that tls-ciphers or tls-ciphersuites allows" },
-    { SSL_R_TLSV1_ALERT_UNKNOWN_CA,
-        "the peer does not trust the CA that has issued the certificate of this node" },
-    { SSL_R_SSLV3_ALERT_CERTIFICATE_EXPIRED,
-        "the peer says that the certificate of this node has expired" },
-    { SSL_R_SSLV3_ALERT_CERTIFICATE_REVOKED,
-        "the peer says that the certificate of this node has been revoked" },
-    { SSL_R_SSLV3_ALERT_UNSUPPORTED_CERTIFICATE,
-        "the peer does not accept the certificate of this node for this purpose; check its "
-        "extended key usage, or set tls-client-cert-file" },
-    { SSL_R_SSLV3_ALERT_BAD_CERTIFICATE, "the peer has refused the certificate of this node" },
-    { SSL_R_DECRYPTION_FAILED_OR_BAD_RECORD_MAC, "a TLS record was damaged or forged" },
-    { SSL_R_UNEXPECTED_EOF_WHILE_READING,
-        "the peer has closed the connection; it may not use TLS on this port" },
-};
-
-void transport_explain_failure(struct tls_stream *tls)
-{
-    int system_error = errno;
-    unsigned long code = ERR_peek_last_error();
-    const char *text = code ? ERR_reason_error_string(code) : NULL;
-    if (!code && !tls->established && system_error)
-        text = strerror(system_error);
-    for (size_t i = 0; i < sizeof(transport_causes) / sizeof(*transport_causes); i++)
-        if (ERR_GET_LIB(code) == ERR_LIB_SSL && ERR_GET_REASON(code) == transport_causes[i].reason)
-            text = transport_causes[i].text;
-    if (!tls->failure)
-        tls->failure = memory_copy_text(text ? text : "the peer has violated the TLS protocol");
-    ERR_clear_error();
-}
+/* ---- Certificates ---- */
 
 static void transport_refuse_certificate(struct tls_stream *tls, X509 *certificate, int problem)
 {
@@ -169,13 +125,13 @@ enum transport_progress transport_handshake(
     ERR_clear_error();
     int result = SSL_do_handshake(tls->ssl);
     if (result == 1 && transport_check_resumed(tls)) {
-        transport_use_buffers(tls);
+        tls_stream_use_buffers(tls);
         return TRANSPORT_READY;
     }
     int wanted = SSL_get_error(tls->ssl, result);
     if (wanted == SSL_ERROR_WANT_READ || wanted == SSL_ERROR_WANT_WRITE)
         return wanted == SSL_ERROR_WANT_READ ? TRANSPORT_WANTS_READ : TRANSPORT_WANTS_WRITE;
-    transport_explain_failure(tls);
+    tls_stream_explain_failure(tls);
     error_set(error, "%s", tls->failure);
     return TRANSPORT_FAILED;
 }

@@ -15,7 +15,7 @@
 static unsigned seed = 1;
 static struct transport near, far; /* near has accepted the connection */
 
-static size_t random_below(size_t limit)
+static size_t pick_below(size_t limit)
 {
     return (size_t)rand_r(&seed) % limit;
 }
@@ -73,13 +73,13 @@ static bool is_readable(const struct transport *transport)
 /* Offers up to 70 KB in three pieces, directly or as a batch does. */
 static size_t write_some(const char *data, size_t left)
 {
-    size_t len = 1 + random_below(random_below(2) ? 3 : random_below(2) ? 3000 : 70000);
+    size_t len = 1 + pick_below(pick_below(2) ? 3 : pick_below(2) ? 3000 : 70000);
     len = len < left ? len : left;
-    size_t first = random_below(len + 1), second = random_below(len - first + 1);
+    size_t first = pick_below(len + 1), second = pick_below(len - first + 1);
     struct iovec records, views[] = { { (void *)data, first }, { (void *)(data + first), second },
         { (void *)(data + first + second), len - first - second } };
     ssize_t result;
-    if (random_below(2) && transport_encrypt(&near, views, 3, &records)) {
+    if (pick_below(2) && transport_encrypt(&near, views, 3, &records)) {
         result = send(near.fd, records.iov_base, records.iov_len, 0);
         result = transport_note_sent(&near, result < 0 ? -errno : result);
     } else {
@@ -93,19 +93,19 @@ Test(transport, behaves_like_a_socket)
 {
     static char data[600 * 1000];
     for (size_t i = 0; i < sizeof(data); i++)
-        data[i] = (char)random_below(256);
+        data[i] = (char)pick_below(256);
     load("");
     open_pair();
     struct buffer in = { 0 };
     size_t written = 0, refused = 0;
     /* Reads only when poll says so, and writes only what was not counted. */
     while (written < sizeof(data) || is_readable(&far)) {
-        if (written < sizeof(data) && random_below(2)) {
+        if (written < sizeof(data) && pick_below(2)) {
             size_t more = write_some(data + written, sizeof(data) - written);
             written += more;
             refused += more == 0;
         } else if (is_readable(&far)) {
-            ssize_t got = transport_read(&far, &in, 1 + random_below(random_below(2) ? 7 : 5000));
+            ssize_t got = transport_read(&far, &in, 1 + pick_below(pick_below(2) ? 7 : 5000));
             cr_assert(got > 0 || got == -EAGAIN, "%s", transport_strerror(&far, got));
         }
     }
@@ -171,9 +171,9 @@ static void damage_input(void)
     char bytes[4096];
     ssize_t got = recv(near.fd, bytes, sizeof(bytes), 0);
     cr_assert_gt(got, 0);
-    size_t len = (size_t)got, at = random_below(random_below(4) ? len : 5);
-    if (random_below(4))
-        bytes[at] ^= (char)(1 + random_below(255));
+    size_t len = (size_t)got, at = pick_below(pick_below(4) ? len : 5);
+    if (pick_below(4))
+        bytes[at] ^= (char)(1 + pick_below(255));
     else
         memmove(bytes + at, bytes + at + 1, --len - at);
     cr_assert_eq(send(far.fd, bytes, len, 0), (ssize_t)len);
@@ -191,7 +191,7 @@ static void fuzz_records(const char *protocols)
         damage_input();
         shutdown(far.fd, SHUT_WR);
         ssize_t got;
-        while ((got = transport_read(&near, &in, 1 + random_below(100))) > 0 || got == -EAGAIN)
+        while ((got = transport_read(&near, &in, 1 + pick_below(100))) > 0 || got == -EAGAIN)
             ;
         failures += got == -EPROTO;
         /* Only the version in the header of a TLS 1.3 record may be ignored. */
