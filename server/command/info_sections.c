@@ -76,20 +76,26 @@ static uint64_t info_build_id(void)
     return hash;
 }
 
-/* The numbers are those of Redis: 0 for TCP, 1 for the Unix socket. */
-static void info_write_listeners(struct buffer *out)
+static void info_write_tcp_listener(struct buffer *out, const char *title, enum config_id port)
 {
-    char *bind = config_text(CONFIG_BIND), *path = config_text(CONFIG_UNIXSOCKET), *rest;
-    int64_t port = config_number(CONFIG_PORT);
-    if (port > 0 && bind[0]) {
-        buffer_append_text(out, "listener0:name=tcp");
+    char *bind = config_text(CONFIG_BIND), *rest;
+    if (config_is(port) && bind[0]) {
+        buffer_append_text(out, title);
         for (char *word = strtok_r(bind, " ", &rest); word; word = strtok_r(NULL, " ", &rest))
             buffer_printf(out, ",bind=%s", word);
-        buffer_printf(out, ",port=%" PRId64 "\r\n", port);
+        buffer_printf(out, ",port=%" PRId64 "\r\n", config_number(port));
     }
+    free(bind);
+}
+
+/* The numbers are those of Redis: 0 for TCP, 1 for the Unix socket, 2 for TLS. */
+static void info_write_listeners(struct buffer *out)
+{
+    char *path = config_text(CONFIG_UNIXSOCKET);
+    info_write_tcp_listener(out, "listener0:name=tcp", CONFIG_PORT);
     if (path[0])
         buffer_printf(out, "listener1:name=unix,bind=%s\r\n", path);
-    free(bind);
+    info_write_tcp_listener(out, "listener2:name=tls", CONFIG_TLS_PORT);
     free(path);
 }
 

@@ -284,6 +284,7 @@ Test(tls, changes_its_ports_while_it_runs)
     node_spawn(node, NULL); /* with port 0 */
     wait_until(10000, strcmp(tls_ask(plain, "PING", AS_NODE), "+PONG\r\n") == 0);
     cr_assert(strstr(tls_ask(plain, "INFO server", AS_NODE), scratch_printf("tcp_port:%d", plain)));
+    cr_assert(strstr(tls_ask(plain, "INFO server", AS_NODE), "listener2:name=tls,bind=127.0.0.1"));
 }
 
 static struct raw *stall(bool in_hello)
