@@ -64,13 +64,10 @@ void applier_reset(struct applier *applier, int database)
     turn_end(applier->executor->turn);
 }
 
-/* PING and REPLCONF control the connection and do not change data. Nor does CLUSTER SETSLOT, which
- * a Valkey primary sends to its replicas: the new owner of the slot is learned on the cluster bus. */
+/* PING and REPLCONF control the connection and do not change data. */
 static bool applier_is_control(struct applier *applier, const struct bytes *argv, size_t argc)
 {
     if (argc == 0 || bytes_is(argv[0], "PING"))
-        return true;
-    if (argc > 1 && bytes_is(argv[0], "CLUSTER") && bytes_is(argv[1], "SETSLOT"))
         return true;
     if (bytes_is(argv[0], "REPLCONF")) {
         applier->wants_ack = applier->wants_ack || (argc > 1 && bytes_is(argv[1], "GETACK"));
