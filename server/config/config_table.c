@@ -383,7 +383,7 @@ const struct directive config_directives[] = {
         config_check_cluster_config_file),
     CHOICE("cluster-config-save-behavior", CLUSTER_CONFIG_SAVE_BEHAVIOR, IGNORED, "sync",
         save_behaviors, NULL),
-    NUMBER("cluster-databases", NULL, CLUSTER_DATABASES, IMMUTABLE, 1, 1024, "1"),
+    NUMBER("cluster-databases", NULL, CLUSTER_DATABASES, IMMUTABLE | HIDDEN, 1, 1024, "1"),
     BOOL("cluster-enabled", NULL, CLUSTER_ENABLED, IMMUTABLE, "no"),
     BOOL("cluster-failover-on-disk-failure", NULL, CLUSTER_FAILOVER_ON_DISK_FAILURE, 0, "yes"),
     SIZE("cluster-link-sendbuf-limit", NULL, CLUSTER_LINK_SENDBUF_LIMIT, 0, 0, ANY, "0"),
