@@ -54,7 +54,7 @@ bool uri_parse(
         struct bytes path = bytes_of(slash + 1);
         if (path.len > 0 && !bytes_is(path, "0")) {
             return error_set(error,
-                "the URI selects database \"%.20s\"; a cluster has only database 0", path.data);
+                "the URI selects database \"%.20s\"; leave it out, or use 0", path.data);
         }
         rest.len = (size_t)(slash - rest.data);
     }
