@@ -58,45 +58,59 @@ static bool changes_has_flag(const redisReply *flags, const char *flag)
     return false;
 }
 
-/* Finds out whether the command may change more than the keys that it names; where the node doesn't
- * tell, it may. Since Redis 7 each subcommand has flags of its own ("config|set"). Scripts can do
- * anything, whatever keys they are given; they are the commands with keys that have neither the flag
- * of writes nor that of reads. False: there was no answer. */
-static bool changes_find(
-    struct cli *cli, struct cli_node *node, const struct bytes *argv, size_t argc, bool *more)
+/* Whether the command may change more than the keys that it names, by one node's reply to COMMAND
+ * INFO for the subcommand and the command; where the node doesn't tell, it may. Since Redis 7 each
+ * subcommand has flags of its own ("config|set"). Scripts can do anything, whatever keys they are
+ * given; they are the commands with keys that have neither the flag of writes nor that of reads.
+ * Sets *keyed if the command has keys and no subcommands. */
+static bool changes_read(const redisReply *reply, const char *subcommand, bool *keyed)
 {
-    char subcommand[100];
-    snprintf(
-        subcommand, sizeof subcommand, "%.40s|%.40s", argv[0].data, argc > 1 ? argv[1].data : "");
-    struct bytes asked[] = { BYTES("COMMAND"), BYTES("INFO"), bytes_of(subcommand), argv[0] };
-    if (!cli_node_ask(cli, node, asked, 4) || node->reply->elements != 2) {
-        *more = !reply_error_is(node->reply, "NOAUTH"); /* then it can't do anything */
-        return node->reply != NULL;
-    }
-    bool is_subcommand = node->reply->element[0]->elements > 0;
-    const redisReply *row = node->reply->element[!is_subcommand];
-    *more = false;
+    if (reply->elements != 2)
+        return !reply_error_is(reply, "NOAUTH"); /* then it can't do anything */
+    bool is_subcommand = reply->element[0]->elements > 0;
+    const redisReply *row = reply->element[!is_subcommand];
     if (row->elements <= CHANGES_FIRST_KEY) /* there is no such command */
-        return true;
+        return false;
     const redisReply *flags = row->element[CHANGES_FLAGS];
     bool movable = changes_has_flag(flags, "movablekeys");
+    *keyed |= !is_subcommand && row->element[CHANGES_FIRST_KEY]->integer > 0;
     if (strcasecmp(subcommand, "script|flush") == 0) /* its flags don't tell */
-        *more = true;
-    else if (changes_has_flag(flags, "write") || changes_has_flag(flags, "admin"))
-        *more = !movable && row->element[CHANGES_FIRST_KEY]->integer == 0;
-    else
-        *more = movable && !changes_has_flag(flags, "readonly");
+        return true;
+    if (changes_has_flag(flags, "write") || changes_has_flag(flags, "admin"))
+        return !movable && row->element[CHANGES_FIRST_KEY]->integer == 0;
+    return movable && !changes_has_flag(flags, "readonly");
+}
+
+/* Asks all nodes, because some may have a command that others lack: they may be other programs or
+ * versions, or have renamed it. False: no node has answered. */
+static bool changes_find(
+    struct cli *cli, struct cli_nodes *nodes, const struct bytes *argv, size_t argc, bool *more)
+{
+    struct buffer subcommand = { 0 };
+    bool answered = false, keyed = false;
+    buffer_printf(&subcommand, "%s|%.40s", argv[0].data, argc > 1 ? argv[1].data : "");
+    buffer_terminate(&subcommand);
+    struct bytes asked[] = { BYTES("COMMAND"), BYTES("INFO"), buffer_bytes(&subcommand), argv[0] };
+    cli_nodes_ask(cli, nodes, asked, 4);
+    *more = false;
+    for (size_t i = 0; i < nodes->count; i++) {
+        const redisReply *reply = nodes->items[i].reply;
+        answered |= reply != NULL;
+        *more |= reply != NULL && changes_read(reply, subcommand.data, &keyed);
+    }
     /* What holds for CLUSTER with an unknown subcommand doesn't hold for CLUSTER RESET. */
-    if (!*more && !is_subcommand && row->element[CHANGES_FIRST_KEY]->integer > 0)
+    if (!*more && keyed)
         json_object_set_new(cli->harmless, argv[0].data, json_true());
-    return true;
+    buffer_free(&subcommand);
+    return answered;
 }
 
 int cli_changes_confirm(struct cli *cli, struct cli_node *nodes, size_t node_count,
     const struct cli_arguments *arguments, const char *where)
 {
-    size_t argc = (size_t)arguments->count, i = 0;
-    bool read_only = cli->options.client.read_only, more = true;
+    size_t argc = (size_t)arguments->count;
+    struct cli_nodes all = { .items = nodes, .count = node_count };
+    bool read_only = cli->options.client.read_only, more = true, answered = true;
     char question[200];
     struct bytes *argv = memory_alloc(argc * sizeof *argv);
     for (size_t a = 0; a < argc; a++)
@@ -107,10 +121,9 @@ int cli_changes_confirm(struct cli *cli, struct cli_node *nodes, size_t node_cou
              (cli->options.yes || json_object_get(cli->harmless, argv[0].data) != NULL))
         more = false;
     else if (!read_only)
-        while (i < node_count && !changes_find(cli, &nodes[i], argv, argc, &more))
-            i++;
+        answered = changes_find(cli, &all, argv, argc, &more);
     free(argv);
-    if (i == node_count)
+    if (!answered)
         return cli_fail(cli, CLI_NO_CONNECTION, "%s", nodes[0].error);
     snprintf(question, sizeof question, "Run %.60s on %.100s?", arguments->words[0], where);
     return !more || cli_plan_confirm(cli, question) ? CLI_DONE : CLI_NOT_CONFIRMED;

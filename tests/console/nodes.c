@@ -67,6 +67,18 @@ static void call_asks_all_nodes(void)
 
 TEST_BOTH(console_nodes, call_asks_all_nodes)
 
+/* As in a cluster of several programs or versions, only one node has the command. */
+Test(console_nodes, call_confirms_what_any_node_can_do)
+{
+    struct cluster *cluster = cluster_start(2, 0, "rename-command FLUSHALL \"\"\n");
+    struct node *other = node_start("cluster-enabled yes\n");
+    int port = cluster_first_port(cluster);
+    cluster->nodes[cluster->count++] = other;
+    cluster_meet_node(cluster, other);
+    cr_expect_eq(slotctl("-p %d call --at %d,%d FLUSHALL", port, port, node_port(other)), 4, "%s",
+        slotctl_output);
+}
+
 /* What `make demo` shows. */
 Test(console_nodes, demo_load_ends_with_its_file)
 {
