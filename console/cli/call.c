@@ -11,7 +11,7 @@ enum { CALL_AT };
 /* A reply of one line stands behind the node's name, a longer one below it. */
 static void call_print(const struct cli *cli, const struct cli_node *node, int width)
 {
-    struct buffer text = { 0 };
+    struct buffer text = { 0 }, out = { 0 };
     if (node->error[0] != '\0')
         buffer_printf(&text, "%s%s%s\n", cli->color ? "\033[31m" : "", node->error,
             cli->color ? "\033[0m" : "");
@@ -21,15 +21,19 @@ static void call_print(const struct cli *cli, const struct cli_node *node, int w
         cli_reply_write(&text, node->reply);
     const char *at = text.data, *end = text.data + text.len;
     if (memchr(at, '\n', text.len) == end - 1) {
-        cli_print(cli, "%-*s  %.*s", width, node->name, (int)text.len, text.data);
+        buffer_printf(&out, "%-*s  ", width, node->name);
+        buffer_append(&out, text.data, text.len);
     } else {
-        cli_print(cli, "%s\n", node->name);
+        buffer_printf(&out, "%s\n", node->name);
         while (at < end) {
             const char *next = memchr(at, '\n', (size_t)(end - at));
-            cli_print(cli, "  %.*s\n", (int)(next - at), at);
+            buffer_append_text(&out, "  ");
+            buffer_append(&out, at, (size_t)(next + 1 - at));
             at = next + 1;
         }
     }
+    cli_print_buffer(cli, &out);
+    buffer_free(&out);
     buffer_free(&text);
 }
 

@@ -79,6 +79,14 @@ Test(console_nodes, call_confirms_what_any_node_can_do)
         slotctl_output);
 }
 
+Test(console_nodes, call_prints_values_with_nul_bytes_whole)
+{
+    struct node *node = node_start_owner("");
+    node_expect(node, "OK", "SET a %b", "b\0c", (size_t)3);
+    slotctl("-p %d call GET a | tr '\\0' _", node_port(node));
+    cr_expect(slotctl_printed("b_c\n"), "%s", slotctl_output);
+}
+
 /* What `make demo` shows. */
 Test(console_nodes, demo_load_ends_with_its_file)
 {
