@@ -165,10 +165,11 @@ static void config_change_forget(const struct config_change *change)
 
 static void config_change_go_on(struct config_change *change);
 
+/* The old values of a failed change are kept if a node may still have the new one. Otherwise, undo
+ * would take back the change before it. */
 static void config_change_end(struct config_change *change)
 {
-    bool failed = change->phase == REVERTING;
-    if (failed != change->undo)
+    if (change->undo ? change->phase != REVERTING : config_change_is_undone(change))
         config_change_forget(change);
     change->done(change->context, change->error[0] != '\0' ? change->error : NULL);
 }

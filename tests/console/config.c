@@ -101,6 +101,23 @@ static void changes_of_passwords_are_not_skipped(void)
 
 TEST_BOTH(console_config, changes_of_passwords_are_not_skipped)
 
+/* The node may have the new value, so this is the change to undo, and not the one before it. */
+Test(console_config, a_change_without_a_reply_can_be_undone)
+{
+    struct node *node = node_start_owner("");
+    int port = node_port(node);
+    cr_assert_eq(slotctl("-p %d --yes config set maxmemory 100mb", port), 0, "%s", slotctl_output);
+    struct terminal *terminal =
+        terminal_start(300, 24, "", "%s -p %d config set maxmemory 200mb", console_path(), port);
+    terminal_wait(terminal, SHOW_MS, "Change it?");
+    node_pause(node);
+    press(terminal, "y Enter", "may have the new value");
+    node_resume(node);
+    terminal_end(terminal);
+    cr_expect_eq(slotctl("-p %d --dry-run config undo", port), 0, "%s", slotctl_output);
+    cr_expect(slotctl_printed("new: maxmemory 104857600"), "%s", slotctl_output);
+}
+
 /* Valkey has a second name for masterauth. */
 Test(console_config, primaryauth_of_valkey_is_a_password, LONG_TEST)
 {
