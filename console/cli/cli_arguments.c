@@ -1,6 +1,8 @@
 /* Options may stand anywhere, also behind other arguments. "--" ends them, and so does the first
- * argument of a verbatim command. */
+ * argument of a verbatim command. A negative number is not an option. */
 #include "console/cli/cli_arguments.h"
+
+#include <ctype.h>
 
 static int cli_arguments_take_option(
     struct cli *cli, int argc, char **argv, int *at, struct cli_arguments *arguments)
@@ -46,7 +48,8 @@ int cli_arguments_take(struct cli *cli, int argc, char **argv, struct cli_argume
     bool only_words = false;
     int at = 1;
     while (at < argc) {
-        bool is_option = argv[at][0] == '-' && argv[at][1] != '\0';
+        bool is_option =
+            argv[at][0] == '-' && argv[at][1] != '\0' && !isdigit((unsigned char)argv[at][1]);
         if (only_words || !is_option) {
             only_words |= cli->command->verbatim;
             arguments->words[arguments->count++] = argv[at++];

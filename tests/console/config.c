@@ -118,6 +118,14 @@ Test(console_config, a_change_without_a_reply_can_be_undone)
     cr_expect(slotctl_printed("new: maxmemory 104857600"), "%s", slotctl_output);
 }
 
+Test(console_config, a_negative_number_is_a_value)
+{
+    struct node *node = node_start_owner("");
+    cr_expect_eq(slotctl("-p %d config set slowlog-log-slower-than -1 --yes", node_port(node)), 0,
+        "%s", slotctl_output);
+    node_expect(node, "[slowlog-log-slower-than, -1]", "CONFIG GET slowlog-log-slower-than");
+}
+
 /* Valkey has a second name for masterauth. */
 Test(console_config, primaryauth_of_valkey_is_a_password, LONG_TEST)
 {
