@@ -336,6 +336,10 @@ void prompt_line_run(struct tui *tui, const char *text)
         tui_show_message(tui, MODEL_BAD,
             "nothing was done: a command can't contain NUL bytes; use the Keys view (4) for such "
             "keys");
+    } else if (tui->database != 0 && (line.owner == OWNER_REDIS || line.words.count > line.redis)) {
+        tui_show_message(tui, MODEL_BAD,
+            "nothing was done: commands run in database 0, but database %u is selected (4, then D)",
+            tui->database);
     } else if (line.words.count > 0) {
         const struct prompt_command *command = line.command;
         const struct words *words = &line.words;

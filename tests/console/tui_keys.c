@@ -157,6 +157,26 @@ Test(tui_keys, expiry_and_name_change)
     quit(terminal);
 }
 
+/* A command would change the key of the same name in database 0. */
+Test(tui_keys, commands_are_refused_in_another_database)
+{
+    struct cluster *cluster = cluster_start(2, 0, "cluster-databases 4\n");
+    struct node *node = cluster_owner_of_key(cluster, "a");
+    node_expect(node, "OK", "SET a three");
+    node_expect(node, "1", "MOVE a 3");
+    node_expect(node, "OK", "SET a zero");
+    struct terminal *terminal = open_keys(cluster, "", "", "in database 0");
+    press(terminal, "D", "database 3");
+    press(terminal, "Down Enter", "in database 3");
+    static const char *const lines[] = { "DEL a", "exec del a", "call --yes flushdb" };
+    for (int i = 0; i < 3; i++) {
+        press_away(terminal, ":", "nothing was done");
+        enter(terminal, lines[i], "nothing was done: commands run in database 0");
+    }
+    node_expect(node, "zero", "GET a");
+    quit(terminal);
+}
+
 Test(tui_keys, nothing_changes_with_read_only)
 {
     struct cluster *cluster = cluster_start(3, 1, "%s", "");
