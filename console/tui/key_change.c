@@ -154,6 +154,8 @@ static const char *key_change_find_error(
         return answer->error;
     if (reply->type != REDIS_REPLY_ARRAY)
         return "nothing was done, because a client has changed the key in the meantime";
+    if (reply->elements == 0)
+        return "the node's reply to EXEC is empty, so the result is unknown";
     for (size_t i = 0; i < reply->elements; i++)
         if (reply_is_error(reply->element[i]))
             return reply->element[i]->str;
