@@ -389,13 +389,14 @@ static bool key_change_parse_expiry(const char *text, char *out, size_t size)
     return true;
 }
 
-/* Whether the text has the words of a new element. */
+/* Whether the text has the words of one new element. Only an entry of a stream can have more. */
 static bool key_change_is_element(const struct key_change *change, const char *text)
 {
     struct words words = { 0 };
-    bool good = words_split(bytes_of(text), &words) && words.count > 0 &&
-                words.count <= KEY_ADDED && words.count % change->type->added_words == 0 &&
-                (words.count == 2 || strcmp(change->type->name, "hash") != 0);
+    bool good =
+        words_split(bytes_of(text), &words) && words.count > 0 && words.count <= KEY_ADDED &&
+        words.count % change->type->added_words == 0 &&
+        (words.count == change->type->added_words || strcmp(change->type->name, "stream") == 0);
     words_free(&words);
     return good;
 }

@@ -45,7 +45,7 @@ struct key_type {
     struct key_command change[KEY_COMMANDS], remove[KEY_COMMANDS];
     struct key_command add; /* replies 0 where there is such an element already */
     const char *added;      /* what the user types for it: "field value" */
-    size_t added_words;     /* ADDED has so many words, or a multiple */
+    size_t added_words;     /* ADDED has so many words, or in a stream a multiple */
 };
 
 /* NULL: it isn't shown as a list of elements. */

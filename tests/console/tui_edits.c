@@ -380,6 +380,8 @@ Test(tui_edits, members_are_never_merged)
     press(terminal, "e", "change it to: blue");
     terminal_press(terminal, "C-u");
     enter(terminal, "green", "this member already exists");
+    press(terminal, "a", " add:");
+    enter(terminal, "New York", "Use quotes around text with spaces"); /* not two members */
     node_expect(node, "2", "SCARD a");
     quit(terminal);
 }
