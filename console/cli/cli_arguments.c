@@ -2,6 +2,7 @@
  * argument of a verbatim command. A negative number is not an option. */
 #include "console/cli/cli_arguments.h"
 
+#include "console/operation/secret_words.h"
 #include <ctype.h>
 
 static int cli_arguments_take_option(
@@ -16,6 +17,10 @@ static int cli_arguments_take_option(
     if (found != CLI_OPTION_UNKNOWN)
         return CLI_DONE;
     found = cli_options_find(command->options, argc, argv, at, &value);
+    struct bytes pair[] = { bytes_of(argv[*at - 1]), bytes_of(word) };
+    if (found == CLI_OPTION_UNKNOWN && secret_words_has(pair, 1))
+        return cli_fail(cli, CLI_USAGE,
+            "%s has no such option; if this is a password, put -- before it", command->name);
     if (found == CLI_OPTION_UNKNOWN) {
         return cli_fail(cli, CLI_USAGE, "%s has no option \"%.60s\"; see slotctl %s --help",
             command->name, word, command->name);
