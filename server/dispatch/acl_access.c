@@ -132,12 +132,23 @@ bool acl_may_call(const struct session *session, const struct acl_rights *rights
     return !rights->user || acl_check(rights->user, &request, &position) == ACL_ALLOWED;
 }
 
+/* NULL: unrestricted. */
+static const struct acl_user *acl_user_of_call(const struct call *call)
+{
+    const struct session *session = call->session;
+    if (call->in_script)
+        return ((const struct acl_script_session *)session)->rights->user;
+    if (session->transaction && session->transaction->rights)
+        return session->transaction->rights->user;
+    return acl_rights_of(session).user;
+}
+
 bool acl_may_read_all(const struct call *call)
 {
+    const struct acl_user *user = acl_user_of_call(call);
     struct acl_request request =
         acl_make_request(call->session, call->database, call->entry, call->argv, call->argc);
-    return acl_session_is_unrestricted(call->session) ||
-           acl_check_reads_all(acl_session_user(call->session), &request);
+    return !user || acl_check_reads_all(user, &request);
 }
 
 /* ---- Logging in ---- */

@@ -29,6 +29,12 @@ static inline void acl_rights_free(struct acl_rights *rights)
     *rights = (struct acl_rights){ 0 };
 }
 
+/* The session of every call that has `in_script`. It has no account of its own. */
+struct acl_script_session {
+    struct session session;          /* must be first */
+    const struct acl_rights *rights; /* of the script */
+};
+
 /* For dispatch. False: the error has been replied. */
 bool acl_allows_request(
     struct session *session, const struct command_entry *entry, const struct bytes *argv, int argc);
@@ -42,7 +48,8 @@ const char *acl_refuse_in_script(
 /* For redis.acl_check_cmd: does not write to ACL LOG. */
 bool acl_may_call(const struct session *session, const struct acl_rights *rights, unsigned database,
     const struct command_entry *entry, const struct bytes *argv, int argc);
-/* For SORT with BY or GET: whether the user may read all keys. */
+/* For SORT with BY or GET: whether the user may read all keys. In a script or transaction, the
+ * permissions count with which that began. */
 bool acl_may_read_all(const struct call *call);
 
 /* For AUTH and HELLO: gives the session this user. False: the attempt is in ACL LOG, and the error

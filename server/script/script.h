@@ -33,7 +33,7 @@ struct script {
  * all. */
 struct script_context {
     struct vm *vms[VM_KINDS];     /* created when they are needed */
-    struct session session;       /* the session in which commands of the script run */
+    struct acl_script_session commands; /* the session in which commands of the script run */
     struct script script;         /* the running one */
     char error[SCRIPT_ERROR_MAX]; /* error text of the last refused command */
     struct script_context *next;  /* in the list */

@@ -15,7 +15,7 @@
 
 const char *script_take_error(struct script_context *context)
 {
-    struct reply *reply = &context->session.reply;
+    struct reply *reply = &context->commands.session.reply;
     size_t len = reply->bytes.len < SCRIPT_ERROR_MAX ? reply->bytes.len : SCRIPT_ERROR_MAX - 1;
     memcpy(context->error, reply->bytes.data, len);
     while (len > 0 && (context->error[len - 1] == '\n' || context->error[len - 1] == '\r'))
@@ -132,7 +132,7 @@ struct reply *script_command_run(
 {
     struct script *script = script_of_run(run);
     struct call *outer = script->call;
-    struct session *session = &script->context->session;
+    struct session *session = &script->context->commands.session;
     const struct command_entry *container;
     session->reply.protocol = (uint8_t)run->protocol;
     struct call nested = { .executor = outer->executor,
@@ -173,6 +173,6 @@ int script_command_is_permitted(struct script_run *run, const struct bytes *argv
     if (!entry)
         return -1;
     const struct script *script = script_of_run(run);
-    return acl_may_call(script->call->session, &script->rights, script->context->session.database,
-        entry, argv, argc);
+    return acl_may_call(script->call->session, &script->rights,
+        script->context->commands.session.database, entry, argv, argc);
 }

@@ -54,7 +54,8 @@ static struct script_context *script_run_take_context(struct executor *executor)
         executor->free_script_count--;
     } else {
         context = memory_alloc_zeroed(1, sizeof(*context));
-        context->session.executor = executor;
+        context->commands.session.executor = executor;
+        context->commands.rights = &context->script.rights;
     }
     if (++executor->script_count == SCRIPTS_MAX) {
         slot_lock_acquire(&executor->scripts_full);
@@ -95,8 +96,8 @@ static void script_run_return_context(struct executor *executor, struct script_c
         executor->free_script_count++;
         return;
     }
-    reply_free(&context->session.reply);
-    free(context->session.name);
+    reply_free(&context->commands.session.reply);
+    free(context->commands.session.name);
     free(context);
 }
 
@@ -263,7 +264,7 @@ static void script_run_prepare_session(struct script_context *context, const str
         KEPT = SESSION_ASKING | SESSION_READONLY | SESSION_PRIMARY | SESSION_LOADER |
                SESSION_AUTHENTICATED | SESSION_NO_TOUCH | SESSION_UNIX_SOCKET
     };
-    struct session *session = &context->session;
+    struct session *session = &context->commands.session;
     const struct session *caller = call->session;
     session->id = caller->id;
     session->flags = caller->flags & KEPT;

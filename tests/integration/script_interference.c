@@ -95,6 +95,20 @@ Test(script_interference, scripts_and_transactions_keep_their_permissions)
     }
 }
 
+Test(script_interference, sort_in_a_script_reads_no_forbidden_keys)
+{
+    static const char sort[] = "return redis.call('sort', KEYS[1], 'by', 'nosort', 'get', '*')";
+    struct node *node = node_start("%s", config);
+    struct client *client = client_open(node_port(node));
+    node_expect(node, "OK", "SET secret value");
+    node_expect(node, "1", "RPUSH list secret");
+    node_expect(node, "OK", "ACL SETUSER u on nopass ~list +@all");
+    client_expect(client, "OK", "AUTH u any");
+    client_expect(client, "-ERR GET option of SORT denied*", "EVAL %s 1 list", sort);
+    node_expect(node, "OK", "ACL SETUSER u %s", "%R~*");
+    client_expect(client, "[value]", "EVAL %s 1 list", sort);
+}
+
 /* The holder runs for longer than a script waits in a deadlock. */
 Test(script_interference, a_script_that_has_written_waits_until_its_slot_is_free)
 {
