@@ -322,6 +322,14 @@ static void transaction_take_rights(struct session *session, struct acl_rights *
         acl_rights_keep(rights);
 }
 
+/* The session's user, before or after a command that may replace it; otherwise NULL. */
+static const struct acl_user *transaction_find_user(
+    const struct session *session, const struct queued *queued)
+{
+    bool may_replace = queued->entry->command->flags & (CMD_ADMIN | CMD_NO_AUTH);
+    return may_replace && session->account ? acl_session_user(session) : NULL;
+}
+
 /* If an ACL rule has denied a SELECT, the commands after it would use another database than the one
  * whose slots are locked. A client's SELECT of a database that doesn't exist changes nothing, as in
  * Redis; but a primary or a file has that database, and its writes don't belong into another. */
@@ -334,6 +342,7 @@ static void transaction_run_commands(struct call *exec, struct acl_rights *right
     for (size_t i = 0; i < transaction->count; i++) {
         const struct queued *queued = &transaction->queue[i];
         uint32_t errors = exec->reply->errors;
+        const struct acl_user *user = transaction_find_user(session, queued);
         if (select_failed)
             reply_error(exec->reply, "not executed, because a SELECT in this transaction failed");
         else if (exec_reply_must_postpone(session, queued->entry->command->flags))
@@ -341,7 +350,7 @@ static void transaction_run_commands(struct call *exec, struct acl_rights *right
         else
             transaction_run_command(session, rights, i, exec->now, may_park);
         /* Its own ACL SETUSER or AUTH counts at once. */
-        if (queued->entry->command->flags & (CMD_ADMIN | CMD_NO_AUTH))
+        if (transaction_find_user(session, queued) != user)
             transaction_take_rights(session, rights);
         if (queued->entry->command->database_use == DATABASE_SELECTED && !select_failed)
             select_failed =

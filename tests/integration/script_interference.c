@@ -81,6 +81,7 @@ Test(script_interference, scripts_and_transactions_keep_their_permissions)
         cr_assert(client_queue(client, "EVAL %s 1 {a}from", first));
         if (round == 1) {
             client_expect_next(client, "QUEUED");
+            client_expect(client, "QUEUED", "SLOWLOG RESET"); /* an administrative command */
             client_expect(client, "QUEUED", "INCR {a}to");
             client_expect(
                 client, "QUEUED", "EVAL %s 1 {a}to", "return redis.call('incr', KEYS[1])");
@@ -90,7 +91,7 @@ Test(script_interference, scripts_and_transactions_keep_their_permissions)
         wait_until(20000, node_log_has(node, name));
         node_expect(node, "OK", "ACL SETUSER u -@write");
         node_expect(node, "OK", "SET go 1");
-        client_expect_next(client, round ? "[1, 2, 3]" : "1");
+        client_expect_next(client, round ? "[1, OK, 2, 3]" : "1");
         client_expect(client, "-NOPERM*", "INCR {a}to");
     }
 }
