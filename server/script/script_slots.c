@@ -106,8 +106,19 @@ static bool script_slots_await_migrate(const struct script *script, struct slot 
            migrating_keys_await_end(slot);
 }
 
+/* Whether the script has the slot of the same number in any database. */
+static bool script_slots_holds_number(const struct executor *executor, const struct slot *slot)
+{
+    unsigned number = store_slot_number(executor->store, slot);
+    for (unsigned database = 0; database < store_databases(executor->store); database++)
+        if (slot_locks_is_held(executor, store_slot(executor->store, database, number)))
+            return true;
+    return false;
+}
+
 /* Tries to lock a slot. A script does not take one whose field `serving` is outdated: the field
- * stays as it is until the script ends. */
+ * stays as it is until the script ends. But it changes in all databases at once, so a script that
+ * has the slot in one of them would wait for itself. */
 static enum slot_answer script_slots_try(struct script *script, struct slot *slot)
 {
     if (!slot_lock_try(&slot->lock))
@@ -116,7 +127,8 @@ static enum slot_answer script_slots_try(struct script *script, struct slot *slo
         slot_lock_release(&slot->lock);
         return SLOT_MIGRATES;
     }
-    if (redirect_is_outdated(script->call->session, slot)) {
+    if (redirect_is_outdated(script->call->session, slot) &&
+        (script_is_untouched(script) || !script_slots_holds_number(script->call->executor, slot))) {
         slot_lock_release(&slot->lock);
         return SLOT_OUTDATED;
     }
@@ -128,7 +140,7 @@ static enum slot_answer script_slots_try(struct script *script, struct slot *slo
 
 /* A script that waits for a slot while it holds others. Other threads read it under wait_mutex. */
 struct script_wait {
-    const struct slot *slot;
+    const struct slot *slot;                 /* whose holder is in the way */
     struct slot *const *held, *const *extra; /* as in struct command_run; constant meanwhile */
     size_t held_count, extra_count;
     struct script_wait *next;
@@ -185,6 +197,29 @@ static bool script_slots_break_deadlock(struct script_wait *wait)
     return holder == wait;
 }
 
+/* Tries the slot once more. An outdated one counts as busy while another script holds it in another
+ * database, since that is why it is outdated. */
+static enum slot_answer script_slots_try_again(
+    struct script *script, struct slot *slot, struct script_wait *wait)
+{
+    struct store *store = script->call->store;
+    enum slot_answer answer = script_slots_try(script, slot);
+    const struct slot *obstacle = slot;
+    for (unsigned i = 0; answer == SLOT_OUTDATED && i < store_databases(store); i++) {
+        struct slot *other = store_slot(store, i, store_slot_number(store, slot));
+        if (slot_lock_is_long(&other->lock)) {
+            obstacle = other;
+            answer = SLOT_BUSY;
+        }
+    }
+    if (wait->slot != obstacle) {
+        pthread_mutex_lock(&wait_mutex);
+        wait->slot = obstacle;
+        pthread_mutex_unlock(&wait_mutex);
+    }
+    return answer;
+}
+
 /* Tries the slot until the script has it. False: it has given up, or has been killed. A script that
  * cannot be suspended always gives up after the limit: the holder may need its thread. */
 static bool script_slots_poll(struct script *script, struct slot *slot, struct script_wait *wait)
@@ -196,7 +231,7 @@ static bool script_slots_poll(struct script *script, struct slot *slot, struct s
     int64_t start = clock_monotonic_us(), end = start + limit;
     enum slot_answer before = SLOT_BUSY;
     while (!script_must_end(&script->run)) {
-        enum slot_answer answer = script_slots_try(script, slot);
+        enum slot_answer answer = script_slots_try_again(script, slot, wait);
         if (answer == SLOT_TAKEN)
             return true;
         int64_t now = clock_monotonic_us();

@@ -137,3 +137,27 @@ Test(script_interference, one_of_two_scripts_in_a_deadlock_gives_up)
                      client_integer(node_client(node), "INCRBY b 0"),
         3);
 }
+
+/* The slot of `k` begins to migrate while the holder has it in database 0. Then the holder needs it
+ * in database 1, and another script that has written needs it in database 2. */
+Test(script_interference, scripts_finish_in_other_databases_of_a_slot_that_begins_to_migrate)
+{
+    struct cluster *cluster =
+        cluster_start(2, 0, "%scluster-databases 3\ncluster-node-timeout 30000\n", config);
+    struct node *node = cluster_owner_of_key(cluster, "k");
+    struct node *target = cluster->nodes[node == cluster->nodes[0]];
+    const char *other = cluster_find_key(cluster, node); /* of the first letters, so not `k` */
+    cr_assert_str_neq(other, "k");
+    node_expect(node, "1", "EVAL %s 1 k",
+        "for db = 1, 2 do redis.call('select', db) redis.call('set', 'k', db * 10) end return 1");
+    struct client *holder = start_script(node, "it holds", "k", "redis.call('incr', 'k')",
+        "local function ms() local t = redis.call('time') return t[1] * 1000 + t[2] / 1000 "
+        "end " UNTIL_GO "local start = ms() repeat until ms() > start + 1200 "
+        "redis.call('select', 1) return redis.call('incr', 'k')");
+    node_expect(node, "OK", "CLUSTER SETSLOT %lld MIGRATING %s",
+        (long long)client_integer(node_client(node), "CLUSTER KEYSLOT k"), node_id(target));
+    struct client *waiter = start_script(node, "it waits", other, "redis.call('incr', KEYS[1])",
+        "redis.call('select', 2) return redis.call('incr', 'k')");
+    client_expect_next(holder, "11");
+    client_expect_next(waiter, "21");
+}
