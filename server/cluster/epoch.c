@@ -15,7 +15,10 @@
  * Two nodes that did not ask may still have the same epoch. When they hear of each other, the one
  * with the smaller ID takes a new one. If one of them is gone by then, other nodes tell the
  * remaining one of it with an UPDATE, as its claim is not newer than what they know; and it takes a
- * new epoch. */
+ * new epoch.
+ *
+ * A primary without a lease does not resolve a collision yet. It may have been replaced, or have lost
+ * slots, and a new epoch would bring its old claims back. */
 #include "server/cluster/epoch.h"
 
 #include "server/cluster/cluster_state.h"
@@ -99,7 +102,7 @@ void epoch_resolve_collision(
     struct cluster_node *myself = cluster->myself;
     if (!node_is_primary(sender) || !node_is_primary(myself) ||
         message->config_epoch != myself->config_epoch ||
-        memcmp(sender->id.text, myself->id.text, NODE_ID_LEN) <= 0)
+        memcmp(sender->id.text, myself->id.text, NODE_ID_LEN) <= 0 || !lease_is_held(cluster))
         return;
     epoch_claim_new(cluster);
     cluster_log(cluster, LOG_VERBOSE,
