@@ -7,6 +7,7 @@
 #include "common/crc64.h"
 #include "common/memory.h"
 #include "common/number.h"
+#include "common/slot.h"
 #include "common/words.h"
 #include <endian.h>
 #include <liblzf/lzf.h>
@@ -513,11 +514,22 @@ static bool rdb_read_slot_info(
 static bool rdb_read_slot_import(
     struct rdb_reader *reader, struct rdb_record *record, struct error *error)
 {
-    uint64_t ranges, slot;
-    bool ok = rdb_skip_string(reader, error) && rdb_read_length(reader, &ranges, error);
-    for (uint64_t i = 0; ok && i < ranges; i++)
-        ok = rdb_read_length(reader, &slot, error) && rdb_read_length(reader, &slot, error);
-    return ok;
+    uint64_t ranges, first, last;
+    struct bytes name;
+    if (!rdb_read_name(reader, &name, error) || !rdb_read_length(reader, &ranges, error))
+        return false;
+    reader->value.len = 0;
+    buffer_printf(&reader->value, "%.*s", BYTES_SHOWN(name, 64));
+    for (uint64_t i = 0; i < ranges; i++) {
+        if (!rdb_read_length(reader, &first, error) || !rdb_read_length(reader, &last, error))
+            return false;
+        if (i < SLOT_COUNT)
+            buffer_printf(
+                &reader->value, " %llu-%llu", (unsigned long long)first, (unsigned long long)last);
+    }
+    record->name = BYTES("slot-import");
+    record->value = buffer_bytes(&reader->value);
+    return true;
 }
 
 static bool rdb_read_function(
@@ -623,7 +635,7 @@ struct rdb_opcode_reader {
 enum { FIRST_OPCODE = RDB_OPCODE_SLOT_IMPORT };
 
 static const struct rdb_opcode_reader opcodes[256 - FIRST_OPCODE] = {
-    [RDB_OPCODE_SLOT_IMPORT - FIRST_OPCODE] = { ROLE_SKIPPED, .read = rdb_read_slot_import },
+    [RDB_OPCODE_SLOT_IMPORT - FIRST_OPCODE] = { ROLE_RECORD, RDB_RECORD_AUX, rdb_read_slot_import },
     [RDB_OPCODE_SLOT_INFO - FIRST_OPCODE] = { ROLE_SKIPPED, .read = rdb_read_slot_info },
     [RDB_OPCODE_FUNCTION - FIRST_OPCODE] = { ROLE_RECORD, RDB_RECORD_FUNCTION, rdb_read_function },
     [RDB_OPCODE_OLD_FUNCTION - FIRST_OPCODE] = { ROLE_SKIPPED, .read = rdb_refuse_old_function },

@@ -2,7 +2,9 @@
 
 #include "common/memory.h"
 #include "common/resp.h"
+#include "server/dispatch/migrating_keys.h"
 #include "server/dispatch/watch.h"
+#include "server/migration/slot_job.h"
 #include "server/persistence/data_set.h"
 #include "server/pubsub/pubsub.h"
 #include "server/pubsub/tracking.h"
@@ -96,6 +98,7 @@ static bool cluster_hooks_empty_slot(unsigned number, struct buffer *request)
 static void cluster_hooks_delete_keys(const struct slot_set *slots, struct slot_set *busy)
 {
     struct buffer request = { 0 };
+    slot_job_stop_all(slots, "Data was flushed");
     for (unsigned first = 0, last; slot_set_next_range(slots, &first, &last); first = last + 1) {
         for (unsigned number = first; number <= last; number++) {
             turn_begin(executor->turn);
@@ -123,6 +126,14 @@ static void cluster_hooks_slots_outdated(bool outdated)
         executor_retry_all();
 }
 
+/* Writes that have waited for the end of a slot migration are redirected now. */
+static void cluster_hooks_slots_left(const struct slot_set *slots)
+{
+    if (migrating_keys_any())
+        executor_retry_all();
+    pubsub_unsubscribe_slots(slots);
+}
+
 static const struct cluster_hooks cluster_hooks_table = {
     .replication = replication_for_cluster,
     .follow = cluster_hooks_follow,
@@ -134,7 +145,7 @@ static const struct cluster_hooks cluster_hooks_table = {
     .delete_keys = cluster_hooks_delete_keys,
     .slots_outdated = cluster_hooks_slots_outdated,
     .publish = cluster_hooks_publish,
-    .slots_left = pubsub_unsubscribe_slots,
+    .slots_left = cluster_hooks_slots_left,
 };
 
 const struct cluster_hooks *cluster_hooks_create(

@@ -13,6 +13,8 @@
 #include "server/dispatch/evict.h"
 #include "server/dispatch/expire_cycle.h"
 #include "server/dispatch/watch.h"
+#include "server/migration/job_record.h"
+#include "server/migration/job_watch.h"
 #include "server/net/listener.h"
 #include "server/net/tls_reload.h"
 #include "server/net/tls_threads.h"
@@ -169,6 +171,9 @@ static bool main_start(struct error *error)
      * connect. */
     log_write(LOG_NOTICE, "Listening, PID: %d", (int)getpid());
     periodic_add(main_end_pauses, false);
+    slot_job_init(store, journal);
+    job_record_init();
+    job_watch_init();
     block_init();
     watch_init();
     expire_cycle_start();
@@ -187,6 +192,7 @@ static bool main_start(struct error *error)
 static bool main_close(void)
 {
     struct error error;
+    slot_job_end_threads();
     tls_threads_stop();
     bus_thread_stop();
     replication_stop();

@@ -556,8 +556,11 @@ static size_t bus_thread_count_keys(void *context, unsigned number)
     bool outdated = bus_thread.slots_outdated &&
                     slot_serving_is_outdated(number, store_slot(store, 0, number)->serving);
     size_t count = 0;
-    for (unsigned database = 0; database < store_databases(store); database++)
-        count += store_slot(store, database, number)->table.used;
+    for (unsigned database = 0; database < store_databases(store); database++) {
+        const struct slot *slot = store_slot(store, database, number);
+        /* The keys of an atomic slot migration are kept or deleted by its job. */
+        count += slot->hidden || slot->frozen ? 0 : slot->table.used;
+    }
     store_unlock_number(store, number);
     return outdated ? CLUSTER_KEYS_UNKNOWN : count;
 }

@@ -42,7 +42,9 @@ struct cluster_node {
     unsigned slot_count;
     struct slot_set taken; /* that this node has imported from it, and that it may still claim */
     int64_t taken_time;    /* when the last of them was imported */
+    uint64_t taken_until;  /* its claims to them don't count below this epoch: see handover.c */
     int64_t defended_time; /* when this node last took a new epoch to keep them */
+    int64_t disputed_time; /* when it last claimed a slot of this node, with too old an epoch */
     uint64_t offset;       /* replication offset in its last message */
     int64_t offset_time;
     int64_t created;       /* when it was added to the table */

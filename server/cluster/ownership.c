@@ -152,8 +152,11 @@ static void ownership_apply_claim(struct cluster *cluster, struct cluster_node *
         slot_set_remove(&slots->unclaimed, slot);
         return;
     }
-    if (owner != NULL && owner->config_epoch >= epoch && !slot_set_has(&slots->unclaimed, slot))
+    if (owner != NULL && owner->config_epoch >= epoch && !slot_set_has(&slots->unclaimed, slot)) {
+        if (owner == myself)
+            claimer->disputed_time = cluster->now;
         return;
+    }
     bool has_keys = owner == myself && cluster->host.count_keys(cluster->host.context, slot) > 0;
     if (has_keys && claimer->succeeds) {
         slot_set_add(&losses->with_keys, slot);
@@ -199,19 +202,22 @@ void ownership_pass_taken(const struct cluster_node *source, struct cluster_node
 {
     successor->taken = source->taken;
     successor->taken_time = source->taken_time;
+    successor->taken_until = source->taken_until;
 }
 
 static bool ownership_was_taken_from(
     const struct cluster *cluster, const struct cluster_node *source, unsigned slot)
 {
     return slot_set_has(&source->taken, slot) && cluster->slots.owner[slot] == cluster->myself &&
-           cluster->now - source->taken_time < cluster->config.node_timeout;
+           (cluster->now - source->taken_time < cluster->config.node_timeout ||
+               source->config_epoch < source->taken_until);
 }
 
-/* Another node has claimed slots that were imported from it with this epoch. */
+/* Another node has claimed slots that were imported from it with this epoch. Without a lease, this
+ * node may have been replaced, and a new epoch would undo that election. */
 static void ownership_defend(struct cluster *cluster, uint64_t epoch)
 {
-    if (epoch > cluster->myself->config_epoch && epoch_bump(cluster))
+    if (epoch > cluster->myself->config_epoch && lease_is_held(cluster) && epoch_bump(cluster))
         outgoing_pong_to_all_soon(cluster);
 }
 

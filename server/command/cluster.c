@@ -107,7 +107,7 @@ static void cluster_command_countkeysinslot(struct call *call)
     }
     struct slot *slot = store_slot(call->store, call->database, (unsigned)number);
     call_lock_slot(call, slot);
-    reply_integer(call->reply, slot->table.used);
+    reply_integer(call->reply, store_visible_keys(slot));
     call_unlock_slot(call, slot);
 }
 
@@ -348,6 +348,9 @@ enum {
 static const char *const varies[] = { "nondeterministic_output", NULL };
 static const struct command_arg range_args[] = { ARG("start-slot", ARG_INTEGER),
     ARG("end-slot", ARG_INTEGER), { 0 } };
+static const struct command_arg migration_args[] = { { "range", ARG_BLOCK, ARG_MULTIPLE,
+                                                         "SLOTSRANGE", 0, NULL, range_args },
+    WITH("node-id", ARG_STRING, "NODE"), { 0 } };
 static const struct command_arg failover_args[] = { TOKEN("force", "FORCE"),
     TOKEN("takeover", "TAKEOVER"), { 0 } };
 static const struct command_arg flush_args[] = { TOKEN("async", "ASYNC"), TOKEN("sync", "SYNC"),
@@ -377,6 +380,9 @@ static const struct command cluster_subcommands[] = {
             ARGS({ "start-slot_end-slot", ARG_BLOCK, ARG_MULTIPLE, NULL, 0, NULL, range_args })),
     ROW("bumpepoch", cluster_admin_bumpepoch, 2, CHANGE, "3.0.0", "O(1)",
         "Raises the configuration epoch of this node above all others", .tips = varies),
+    ROW("cancelslotmigrations", slot_migration_cancelslotmigrations, 2,
+        CMD_ADMIN | CMD_STALE | CMD_NO_ASYNC_LOADING, "9.0.0", "O(N), N migrations",
+        "Cancels all atomic slot migrations of which this node is the source"),
     ROW("count-failure-reports", cluster_admin_count_failure_reports, 3, ASK, "3.0.0",
         "O(N), N reports", "Counts the primaries that report a node as failing", .tips = varies,
         .args = ARGS(ARG("node-id", ARG_STRING))),
@@ -405,6 +411,9 @@ static const struct command cluster_subcommands[] = {
     ROW("getkeysinslot", cluster_command_getkeysinslot, 4, READ | CMD_ALL_SLOTS, "3.0.0",
         "O(N), N keys returned", "Returns keys that this node has in a slot", .tips = varies,
         .args = ARGS(ARG("slot", ARG_INTEGER), ARG("count", ARG_INTEGER))),
+    ROW("getslotmigrations", slot_migration_getslotmigrations, 2,
+        CMD_ADMIN | CMD_STALE | CMD_NO_ASYNC_LOADING, "9.0.0", "O(N), N migrations",
+        "Returns the running and recent atomic slot migrations of this node", .tips = varies),
     ROW("help", call_help, 2, CMD_LOADING | CMD_STALE, "5.0.0", "O(1)", "Lists the subcommands"),
     ROW("info", cluster_command_info, 2, VIEW, "3.0.0", "O(1)",
         "Returns the state of the cluster and counters of the cluster bus", .tips = varies),
@@ -417,6 +426,11 @@ static const struct command cluster_subcommands[] = {
         .history = HISTORY({ "4.0.0", "New argument `cluster_bus_port`" }),
         .args = ARGS(ARG("ip", ARG_STRING), ARG("port", ARG_INTEGER),
             { "cluster_bus_port", ARG_INTEGER, ARG_OPTIONAL, NULL, 0, "4.0.0", NULL })),
+    ROW("migrateslots", slot_migration_migrateslots, -4,
+        CMD_ADMIN | CMD_STALE | CMD_NO_ASYNC_LOADING | CMD_AFTER_PARKED, "9.0.0",
+        "O(N), N slots; the keys are moved in the background",
+        "Moves slots with their keys to other primaries, atomically",
+        .args = ARGS({ "migration", ARG_BLOCK, ARG_MULTIPLE, NULL, 0, NULL, migration_args })),
     ROW("myid", cluster_command_myid, 2, VIEW, "3.0.0", "O(1)", "Returns the ID of this node"),
     ROW("myshardid", cluster_command_myshardid, 2, VIEW, "7.2.0", "O(1)",
         "Returns the ID of the shard that this node belongs to", .tips = varies),
@@ -455,8 +469,9 @@ static const struct command cluster_subcommands[] = {
         .history = HISTORY({ "4.0.0", "Also returns the IDs of the nodes" },
             { "7.0.0", "Also returns other addresses and names of each node" }),
         .deprecated_since = "7.0.0", .replaced_by = "`CLUSTER SHARDS`"),
-    ROW("syncslots", slot_migration_syncslots, -3, CMD_ADMIN | CMD_STALE | CMD_REPLICATED, "8.4.0",
-        "O(1)", "Tells a replica of Redis or Valkey about a slot migration; not for clients",
+    ROW("syncslots", slot_migration_syncslots, -3,
+        CMD_ADMIN | CMD_NOSCRIPT | CMD_STALE | CMD_REPLICATED | CMD_ALL_SLOTS, "8.4.0",
+        "O(N), N slots", "Carries an atomic slot migration between nodes; not for clients",
         .is_internal = true),
     { 0 },
 };

@@ -11,6 +11,7 @@
 #include "server/config/config.h"
 #include "server/dispatch/async_reply.h"
 #include "server/dispatch/busy_scripts.h"
+#include "server/migration/slot_job.h"
 
 #include "common/memory.h"
 #include "common/number.h"
@@ -339,6 +340,8 @@ static void cluster_admin_run_setslot(
     if (job->ok && job->choice < 0)
         job->ok = error_set(&job->error,
             "ERR Invalid CLUSTER SETSLOT action or number of arguments. Try CLUSTER HELP");
+    if (job->ok)
+        job->ok = slot_job_check_unused((unsigned)job->number, &job->error);
     if (job->ok)
         job->ok = cluster_set_slot(cluster, (unsigned)job->number,
             (enum cluster_setslot)job->choice, job->id, now, &job->error);

@@ -9,6 +9,7 @@
 #include "server/dispatch/slot_locks.h"
 #include "server/dispatch/watch.h"
 #include "server/journal/journal.h"
+#include "server/migration/slot_job.h"
 #include "server/persistence/rdb_save.h"
 #include "server/pubsub/notify.h"
 #include "server/pubsub/tracking.h"
@@ -56,9 +57,20 @@ static void flush_choose_databases(struct call *call, bool all, struct flush *fl
             flush_add_database(call, database, flush);
 }
 
+static void flush_stop_migrations(const struct call *call, const struct flush *flush)
+{
+    struct slot_set slots = { 0 };
+    if (flush->slot_count >= SLOT_COUNT)
+        slot_set_add_range(&slots, 0, SLOT_COUNT - 1);
+    else
+        slot_set_add(&slots, store_slot_number(call->store, flush->slots[0]));
+    slot_job_stop_all(&slots, "Data was flushed");
+}
+
 /* All slots of the flush must be locked. */
 static void flush_take_tables(struct call *call, struct flush *flush)
 {
+    flush_stop_migrations(call, flush);
     flush->tables = memory_alloc(flush->slot_count * sizeof(*flush->tables));
     for (size_t i = 0; i < flush->slot_count; i++) {
         struct slot *slot = flush->slots[i];

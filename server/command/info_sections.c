@@ -4,9 +4,9 @@
 
 #include "server/cluster/bus_thread.h"
 #include "server/cluster/current_view.h"
-#include "server/command/migrate_connection.h"
 #include "server/config/config.h"
 #include "server/dispatch/evict.h"
+#include "server/migration/migrate_connection.h"
 #include "server/request/command.h"
 #include "server/request/condition.h"
 #include "server/request/info.h"
@@ -403,8 +403,8 @@ static void info_write_keyspace(struct buffer *out)
 {
     struct store *store = executor_count() ? executor_at(0)->store : NULL;
     for (unsigned database = 0; store && database < store_databases(store); database++) {
-        int64_t keys = store_key_count(store, database),
-                expires = store_expires_count(store, database);
+        int64_t keys = store_visible_key_count(store, database),
+                expires = store_visible_expires_count(store, database);
         if (keys <= 0)
             continue;
         buffer_printf(out, "db%u:keys=%" PRId64 ",expires=%" PRId64 ",avg_ttl=%" PRId64, database,

@@ -6,7 +6,7 @@
 #ifndef SERVER_COMMAND_MIGRATE_SEND_H
 #define SERVER_COMMAND_MIGRATE_SEND_H
 
-#include "server/command/migrate_connection.h"
+#include "server/migration/migrate_connection.h"
 #include "server/store/entry.h"
 
 struct migrate_target {

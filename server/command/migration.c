@@ -11,6 +11,7 @@
 #include "server/request/condition.h"
 #include "server/request/pause.h"
 #include "server/store/lazy.h"
+#include "server/store/slot_export.h"
 #include "server/sys/thread_pool.h"
 
 #include "common/memory.h"
@@ -166,6 +167,8 @@ static bool migration_delete_key(struct migration *migration, const struct migra
     if (!cell)
         return false;
     store_remove(migration->executor->store, item->slot, item->hash, cell);
+    slot_export_effect(
+        migration->executor->store, item->slot, (struct bytes[]){ BYTES("DEL"), name }, 2);
     watch_touch(item->slot, name);
     tracking_touch(migration->executor, 0, name);
     notify_event(migration->executor, migration->database, name, NOTIFY_GENERIC, "del");

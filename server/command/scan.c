@@ -18,7 +18,7 @@
 
 static void scan_dbsize(struct call *call)
 {
-    reply_integer(call->reply, store_key_count(call->store, call->database));
+    reply_integer(call->reply, store_visible_key_count(call->store, call->database));
 }
 
 /* Which keys are returned. */
@@ -344,7 +344,7 @@ static uint32_t scan_count_keys(struct call *call, unsigned number)
 {
     struct slot *slot = store_slot(call->store, call->database, number);
     call_lock_slot(call, slot);
-    uint32_t count = slot->table.used;
+    uint32_t count = store_visible_keys(slot);
     call_unlock_slot(call, slot);
     return count;
 }
@@ -424,7 +424,7 @@ static void scan_randomkey(struct call *call)
     unsigned number = 0;
     if (getrandom(&state, sizeof(state), 0) != sizeof(state))
         state = (uint64_t)call->now;
-    bool empty = store_key_count(call->store, call->database) <= 0;
+    bool empty = store_visible_key_count(call->store, call->database) <= 0;
     for (int i = 0; i < TRIES && !empty; i++) {
         empty = !scan_choose_slot_by_chance(call, &state, &number) &&
                 !scan_choose_slot_by_count(call, &state, &number);

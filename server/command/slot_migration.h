@@ -4,6 +4,9 @@
 
 #include "server/request/command.h"
 
+/* CLUSTER MIGRATESLOTS SLOTSRANGE first last [first last ...] NODE id [SLOTSRANGE ...] */
+command_fn_t slot_migration_migrateslots;
+command_fn_t slot_migration_getslotmigrations, slot_migration_cancelslotmigrations;
 /* CLUSTER SYNCSLOTS subcommand [argument ...] */
 command_fn_t slot_migration_syncslots;
 

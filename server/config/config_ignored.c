@@ -42,7 +42,6 @@ static const struct {
     { "cluster-config-save-behavior",
         "a node that cannot write its cluster-config-file always exits, as with sync" },
     { "cluster-manual-failover-timeout", "the timeout of a manual failover is always 5 seconds" },
-    { "cluster-slot-migration-log-max-len", "CLUSTER MIGRATESLOTS is not supported yet" },
     { "crash-memcheck-enabled", "a crash leaves a core file if the system is configured for it" },
     { "dual-channel-replication-enabled", "a full resynchronization always uses one connection" },
     { "dynamic-hz", "periodic tasks run ten times per second, or once per second while there is "
@@ -87,7 +86,7 @@ static const struct {
         "a replica always continues to replicate if its disk fails" },
     { "replica-lazy-flush", "large values are always freed in the background" },
     { "sanitize-dump-payload", "payloads of RESTORE are always checked completely" },
-    { "slot-migration-max-failover-repl-bytes", "CLUSTER MIGRATESLOTS is not supported yet" },
+    { "slot-migration-max-failover-repl-bytes", "writes pause when the target has caught up" },
     { "use-exit-on-panic", "after a fatal error, slotd always ends with a signal" },
     { "watchdog-period", "use a debugger or perf to see what a busy server does" },
 };

@@ -18,6 +18,7 @@ void client_append_flags(struct buffer *out, const struct session *session)
         { flags & SESSION_REPLICA, 'S' },
         { flags & SESSION_MONITOR, 'O' },
         { flags & SESSION_PRIMARY, 'M' },
+        { flags & SESSION_IMPORT, 'i' },
         { flags & SESSION_SUBSCRIBED, 'P' },
         { session->transaction, 'x' },
         { flags & SESSION_PARKED, 'b' },

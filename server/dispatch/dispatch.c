@@ -10,6 +10,7 @@
 #include "server/dispatch/busy_scripts.h"
 #include "server/dispatch/client_info.h"
 #include "server/dispatch/evict.h"
+#include "server/dispatch/import_access.h"
 #include "server/dispatch/migrating_keys.h"
 #include "server/dispatch/redirect.h"
 #include "server/dispatch/slot_locks.h"
@@ -59,7 +60,8 @@ static const struct command_entry *dispatch_find_command(
         request->container = NULL;
         return before->entry;
     }
-    bool from_stream = request->session->flags & (SESSION_PRIMARY | SESSION_LOADER);
+    bool from_stream =
+        request->session->flags & (SESSION_PRIMARY | SESSION_LOADER | SESSION_IMPORT);
     return __builtin_expect(from_stream, 0)
                ? command_lookup_original(request->argv, request->argc, &request->container)
                : command_lookup(request->argv, request->argc, &request->container);
@@ -292,6 +294,8 @@ static void dispatch_drop_replica(struct call *call)
 static bool dispatch_is_for_listener(struct call *call)
 {
     const struct session *session = call->session;
+    if (session->flags & SESSION_IMPORT)
+        return import_access_admits(call);
     if (session->flags & SESSION_REPLICA && !call->entry->command->from_replica) {
         dispatch_drop_replica(call);
         return false;
@@ -346,8 +350,9 @@ static enum dispatch_result dispatch_run_locked(struct call *call, size_t key_co
     if (__builtin_expect(error != NULL, 0))
         return dispatch_is_between_roles(call) ? DISPATCH_RETRY
                                                : dispatch_refuse_or_redirect(call, error);
-    if (__builtin_expect(
-            session->flags & (SESSION_SUBSCRIBED | SESSION_MONITOR | SESSION_REPLICA), 0) &&
+    if (__builtin_expect(session->flags & (SESSION_SUBSCRIBED | SESSION_MONITOR | SESSION_REPLICA |
+                                              SESSION_IMPORT),
+            0) &&
         !dispatch_is_for_listener(call))
         return DISPATCH_DONE;
     if (__builtin_expect(busy_script_any(), 0) && command->flags & CMD_ALL_SLOTS &&

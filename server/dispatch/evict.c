@@ -20,6 +20,7 @@
 #include "server/stats/stats.h"
 #include "server/store/access.h"
 #include "server/store/lazy.h"
+#include "server/store/slot_export.h"
 #include "server/sys/clock.h"
 #include "server/sys/latency_events.h"
 #include "server/sys/log.h"
@@ -171,8 +172,8 @@ static uint64_t evict_slot_weight(const struct slot *slot, int64_t policy)
 
 static uint64_t evict_count_candidates(const struct store *store, unsigned database, int64_t policy)
 {
-    int64_t count = policy & CONFIG_EVICT_VOLATILE ? store_expires_count(store, database)
-                                                   : store_key_count(store, database);
+    int64_t count = policy & CONFIG_EVICT_VOLATILE ? store_visible_expires_count(store, database)
+                                                   : store_visible_key_count(store, database);
     return count > 0 ? (uint64_t)count : 0;
 }
 
@@ -215,7 +216,8 @@ static void evict_visit_slot(struct sample *sample, uint64_t mean, size_t wanted
         evictor->slot++;
         return;
     }
-    uint64_t weight = slot->migrating_keys > 0 ? 0 : evict_slot_weight(slot, sample->policy);
+    uint64_t weight =
+        slot->migrating_keys > 0 || slot->hidden ? 0 : evict_slot_weight(slot, sample->policy);
     if (evictor->skip < weight) {
         size_t before = sample->fit;
         sample->seen = 0;
@@ -286,6 +288,7 @@ static void evict_announce(
         journal_append_raw(journal, (int)candidate->database, buffer_bytes(&effect));
         buffer_free(&effect);
     }
+    slot_export_effect(executor->store, candidate->slot, (struct bytes[]){ BYTES("DEL"), name }, 2);
     watch_touch(candidate->slot, name);
     tracking_touch(executor, 0, name);
     if (candidate->slot->blocked)
@@ -305,7 +308,7 @@ static bool evict_remove(
         return false;
     store_scan(slot, candidate->hash >> 32, 1, evict_compare, &search);
     struct entry *entry = search.cell ? table_cell_entry(search.cell) : NULL;
-    bool goes = entry && slot->migrating_keys == 0 &&
+    bool goes = entry && slot->migrating_keys == 0 && !slot->hidden &&
                 evict_score(entry, policy, executor->now, &score) && score >= candidate->score &&
                 store_hash(executor->store, entry_key(entry)) == candidate->hash;
     if (goes) {

@@ -15,6 +15,7 @@
 #include "server/pubsub/tracking.h"
 #include "server/request/condition.h"
 #include "server/request/pause.h"
+#include "server/store/slot_export.h"
 #include "server/sys/clock.h"
 #include "server/sys/latency_events.h"
 #include "server/sys/periodic.h"
@@ -98,8 +99,10 @@ static void expire_cycle_look_at(void *arg, table_cell *cell)
 
 /* Journals a deletion, unless this is a replica: then its primary does. */
 static void expire_cycle_journal(
-    struct executor *executor, unsigned database, const struct bytes *effect, int argc)
+    struct executor *executor, const struct slot *slot, const struct bytes *effect, int argc)
 {
+    unsigned database = store_slot_database(executor->store, slot);
+    slot_export_effect(executor->store, slot, effect, argc);
     if (journal_is_active(executor->journal) && !(condition_all() & CONDITION_REPLICA))
         journal_append(executor->journal, (int)database, effect, argc);
 }
@@ -147,7 +150,7 @@ void expire_cycle_remove(
     struct executor *executor, unsigned database, struct slot *slot, struct entry *entry)
 {
     expire_cycle_journal(
-        executor, database, (struct bytes[]){ expire_cycle_command(), entry_key(entry) }, 2);
+        executor, slot, (struct bytes[]){ expire_cycle_command(), entry_key(entry) }, 2);
     expire_cycle_drop(executor, database, slot, entry, NOTIFY_EXPIRED, "expired");
     counter_add(&executor->counters.expired, 1);
 }
@@ -170,7 +173,7 @@ static bool expire_cycle_remove_fields(
         return false;
     for (size_t i = 0; i < count; i++)
         effect[2 + i] = dict_key(hash_dict(&hash), items[i]);
-    expire_cycle_journal(executor, database, effect, 2 + (int)count);
+    expire_cycle_journal(executor, slot, effect, 2 + (int)count);
     for (size_t i = 0; i < count; i++)
         dict_item_release(items[i]);
     counter_add(&executor->counters.expired_fields, count);

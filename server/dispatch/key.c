@@ -109,7 +109,7 @@ static void key_check_expiry(struct call *call, struct key *key)
 {
     if (!key->entry || !entry_is_expired(key->entry, call->now))
         return;
-    if (call->session->flags & (SESSION_PRIMARY | SESSION_LOADER))
+    if (!call_from_client(call))
         return;
     bool is_replica = condition_all() & CONDITION_REPLICA;
     if (is_replica ? call->entry->command->flags & CMD_WRITE : !pause_is_on()) {

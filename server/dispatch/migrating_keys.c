@@ -58,8 +58,8 @@ static struct migrating_key **migrating_keys_find(
 
 bool migrating_keys_include(const struct slot *slot, uint64_t hash, struct bytes key)
 {
-    if (slot->migrating_keys == 0)
-        return false;
+    if (slot->migrating_keys == 0 || slot->frozen)
+        return slot->frozen;
     pthread_mutex_lock(&mutex);
     bool found = *migrating_keys_find(slot, hash, key) != NULL;
     pthread_mutex_unlock(&mutex);
@@ -137,4 +137,22 @@ bool migrating_keys_end(struct slot *slot, uint64_t hash, struct bytes key)
         was_awaited = true;
     }
     return was_awaited;
+}
+
+void migrating_keys_set_frozen(struct slot *slot, bool frozen)
+{
+    if (slot->frozen == frozen)
+        return;
+    slot->frozen = frozen;
+    if (frozen) {
+        atomic_fetch_add(&migrating_keys_count, 1);
+        slot->migrating_keys++;
+        return;
+    }
+    pthread_mutex_lock(&mutex);
+    if (atomic_fetch_sub(&migrating_keys_count, 1) == 1)
+        atomic_store(&all_awaited, false);
+    pthread_mutex_unlock(&mutex);
+    if (--slot->migrating_keys == 0)
+        slot->migration_awaited = false;
 }

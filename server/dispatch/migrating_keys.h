@@ -35,5 +35,8 @@ bool migrating_keys_are_awaited(const struct slot *slot);
  * waited for the end of just this key: let it go first. */
 void migrating_keys_begin(struct slot *slot, uint64_t hash, struct bytes key);
 bool migrating_keys_end(struct slot *slot, uint64_t hash, struct bytes key);
+/* Marks or unmarks all keys of a locked slot, also those that don't exist: an atomic slot migration
+ * is handing the slot over. After unmarking and unlocking, call executor_retry_all. */
+void migrating_keys_set_frozen(struct slot *slot, bool frozen);
 
 #endif

@@ -84,7 +84,7 @@ static bool redirect_is_still_here(struct session *session, struct reply *reply,
 bool redirect_is_served(
     struct session *session, struct reply *reply, const struct redirect *redirect)
 {
-    if (session->flags & (SESSION_PRIMARY | SESSION_LOADER))
+    if (session->flags & (SESSION_PRIMARY | SESSION_LOADER | SESSION_IMPORT))
         return true;
     unsigned number = store_slot_number(session->executor->store, redirect->slot);
     unsigned serving = redirect->slot->serving;

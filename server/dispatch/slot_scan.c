@@ -30,6 +30,8 @@ uint64_t slot_scan_piece(const struct store *store, const struct slot *slot, uin
     size_t enough, struct slot_scan *scan)
 {
     scan->count = 0;
+    if (slot->hidden)
+        return TABLE_SCAN_END;
     do {
         size_t first = scan->count;
         uint64_t next = store_scan(slot, position, 1, slot_scan_add, scan);

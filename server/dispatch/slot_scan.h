@@ -15,7 +15,7 @@ enum { SLOT_SCAN_PIECE = 256 }; /* entries to look at while a lock is held */
 
 /* Finds the entries from a position on (0 .. TABLE_SCAN_END), bucket by bucket, until there are
  * `enough`. Returns the position to continue with, or TABLE_SCAN_END. The slot is locked, and the
- * entries are valid as long as it is. Expired ones are included. */
+ * entries are valid as long as it is. Expired ones are included, hidden ones are not. */
 uint64_t slot_scan_piece(const struct store *store, const struct slot *slot, uint64_t position,
     size_t enough, struct slot_scan *scan);
 void slot_scan_free(struct slot_scan *scan);

@@ -7,6 +7,7 @@
 #include "server/dispatch/block.h"
 #include "server/dispatch/client_info.h"
 #include "server/dispatch/exec_reply.h"
+#include "server/dispatch/import_access.h"
 #include "server/dispatch/transaction.h"
 #include "server/dispatch/watch.h"
 #include "server/net/input.h"
@@ -247,6 +248,8 @@ void connection_free(struct connection *connection)
         session->reply.muted = true;
         return;
     }
+    if (session->import)
+        session->import->gone(session);
     exec_reply_free(session);
     transaction_discard(session);
     acl_session_end(session);

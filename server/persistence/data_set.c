@@ -45,6 +45,18 @@ void data_set_open(struct store *the_store, struct journal *the_journal)
     emptier = turn_runner_create();
 }
 
+static const struct data_set_migrations *migrations; /* set before any thread runs; or NULL */
+
+void data_set_attach_migrations(const struct data_set_migrations *the_migrations)
+{
+    migrations = the_migrations;
+}
+
+struct bytes data_set_describe_migrations(void)
+{
+    return migrations ? migrations->describe() : (struct bytes){ 0 };
+}
+
 struct data_set_figures data_set_last_read(void)
 {
     pthread_mutex_lock(&mutex);
@@ -175,6 +187,8 @@ static void data_set_note_aof_progress(void *context, int64_t done, int64_t tota
 static void data_set_note_aux(void *context, struct bytes name, struct bytes value)
 {
     int64_t number;
+    if (migrations)
+        migrations->read(name, value);
     if (bytes_is(name, "used-mem") && number_parse(value, &number))
         atomic_store(&loading_used_memory, number);
     else if (bytes_is(name, "repl-offset") && number_parse(value, &number) && number >= 0) {
@@ -398,6 +412,8 @@ static void data_set_empty_slot(struct slot *slot)
 
 void data_set_empty(void)
 {
+    if (migrations)
+        migrations->forget();
     for (unsigned database = 0; database < store_databases(store); database++) {
         bool any = store_key_count(store, database) > 0; /* else its slots cost no memory */
         for (unsigned number = 0; any && number < SLOT_COUNT; number++)

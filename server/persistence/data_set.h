@@ -9,6 +9,16 @@
 
 void data_set_open(struct store *store, struct journal *journal); /* call this first */
 
+/* The slot migrations that are under way are a part of the data set: see migration/job_record.h. */
+struct data_set_migrations {
+    struct bytes (*describe)(void); /* for an RDB file; valid until the next call */
+    void (*read)(struct bytes name, struct bytes value); /* gets each field of an RDB file */
+    void (*forget)(void);                                /* the data set is being emptied */
+};
+/* Before any other thread runs. `migrations` must live as long as the process. */
+void data_set_attach_migrations(const struct data_set_migrations *migrations);
+struct bytes data_set_describe_migrations(void); /* while all turns are stopped */
+
 enum data_set_expired {
     EXPIRED_KEPT,    /* keys that have expired are loaded, too, as a replica does */
     EXPIRED_DELETED, /* they are not loaded, and their DELs are written to the journal */

@@ -385,6 +385,7 @@ static void persistence_fill_preamble(void *context, struct rdb_preamble *preamb
     preamble->repl_offset = journal_offset(journal);
     preamble->repl_database = stream_database();
     preamble->shard = persistence_name_shard();
+    preamble->migrations = data_set_describe_migrations();
     struct memory_usage usage;
     memory_usage_read(&usage);
     preamble->used_memory = usage.used;

@@ -6,6 +6,7 @@
 #include "server/cluster/current_view.h"
 #include "server/journal/journal.h"
 #include "server/request/condition.h"
+#include "server/store/slot_export.h"
 
 #include "common/memory.h"
 #include "common/number.h"
@@ -58,9 +59,19 @@ static void call_add_effect(
     }
 }
 
+/* A slot that is being exported gets every effect at once, whether or not there is a journal, and
+ * whatever a script hides from it. In a cluster, all keys of a command are in one slot. */
+static inline void call_export_effect(const struct call *call, const struct bytes *argv, int argc)
+{
+    if (call->slot && __builtin_expect(call->slot->exported, 0) &&
+        !(call->entry->command->flags & CMD_PUBSUB))
+        slot_export_effect(call->store, call->slot, argv, argc);
+}
+
 /* redis.set_repl does not hide it: a replica would apply later writes to the expired value. */
 void call_side_effect(struct call *call, const struct bytes *argv, int argc)
 {
+    call_export_effect(call, argv, argc);
     if (call_has_journal(call))
         call_add_effect(call, argv, argc, 0);
 }
@@ -68,6 +79,7 @@ void call_side_effect(struct call *call, const struct bytes *argv, int argc)
 void call_effect(struct call *call, const struct bytes *argv, int argc)
 {
     call->effects_replaced = true;
+    call_export_effect(call, argv, argc);
     if (call_is_journaled(call))
         call_add_effect(call, argv, argc, call->executor->run.hide_from);
 }
@@ -82,8 +94,10 @@ void call_journal(struct call *call)
     struct executor *executor = call->executor;
     if (call->changed)
         counter_add(&executor->counters.changes, 1);
-    bool itself =
-        call->changed && !call->effects_replaced && !call->no_effect && call_is_journaled(call);
+    bool itself = call->changed && !call->effects_replaced && !call->no_effect;
+    if (itself)
+        call_export_effect(call, call->argv, call->argc);
+    itself = itself && call_is_journaled(call);
     if (itself && executor->run.effect_count == 0 && !executor->run.in_transaction &&
         call->raw.len > 0) {
         call->session->write_offset = journal_append_request(
@@ -267,7 +281,7 @@ bool call_integer(struct call *call, int index, int64_t *value)
 
 bool call_from_client(const struct call *call)
 {
-    return !(call->session->flags & (SESSION_PRIMARY | SESSION_LOADER));
+    return !(call->session->flags & (SESSION_PRIMARY | SESSION_LOADER | SESSION_IMPORT));
 }
 
 bool call_check_cluster(struct call *call)

@@ -101,7 +101,8 @@ bool call_integer(struct call *call, int index,
     int64_t *value); /* else: replies "value is not an integer or out of range" */
 /* Whether this node is part of a cluster (cluster-enabled); else the error has been replied. */
 bool call_check_cluster(struct call *call);
-/* Whether the command comes from a client: not from the primary's stream, nor from a file. */
+/* Whether the command comes from a client: not from the primary's stream, a file, or the source of
+ * a slot migration. */
 bool call_from_client(const struct call *call);
 /* For commands of a cluster: whether this node is part of one. If not, the error has been
  * replied. */

@@ -11,6 +11,7 @@
 struct acl_account;
 struct block_waiter;
 struct executor;
+struct import_access;
 struct slot;
 struct slot_lock;
 struct exec_reply;
@@ -44,6 +45,7 @@ enum session_flag {
     SESSION_REPLYING = 1 << 18,
     SESSION_GONE = 1 << 19, /* its client has disconnected, but a suspended request still uses it */
     SESSION_REDIRECTS = 1 << 20, /* CLIENT CAPA redirect: it follows -REDIRECT, see redirect.h */
+    SESSION_IMPORT = 1 << 24,    /* the source of a slot migration: see import_access.h */
 };
 
 struct session {
@@ -75,9 +77,10 @@ struct session {
     size_t counted;                      /* bytes that client_memory.h has counted for it */
     struct subscriptions *subscriptions; /* see channel.h; NULL: none */
     struct tracking *tracking;           /* of a SESSION_TRACKING: see tracking.h */
-    struct acl_account *account; /* its user, held (acl_users.h); NULL: no client, may do all */
-    void *connection;            /* net's; NULL for sessions without one */
-    void *replica;               /* replication's, of a SESSION_REPLICA */
+    struct acl_account *account;  /* its user, held (acl_users.h); NULL: no client, may do all */
+    void *connection;             /* net's; NULL for sessions without one */
+    struct import_access *import; /* of a SESSION_IMPORT */
+    void *replica;                /* replication's, of a SESSION_REPLICA */
 };
 
 uint64_t session_new_id(void); /* IDs count up from 1; any thread */

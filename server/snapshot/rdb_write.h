@@ -66,7 +66,8 @@ struct rdb_preamble {
     /* Field slotd-shard: the ID of the shard that this is all data of; "": of none, as a replica
      * has it before its first full sync is complete; NULL: not in a cluster, no field. */
     const char *shard;
-    bool aof_base;                 /* the file is the base of an AOF */
+    struct bytes migrations; /* field slotd-migrations (migration/job_record.h); empty: none */
+    bool aof_base;           /* the file is the base of an AOF */
     const struct bytes *functions; /* the code of libraries */
     size_t function_count;
 };

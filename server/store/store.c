@@ -3,6 +3,7 @@
 
 #include "common/memory.h"
 #include "server/store/lazy.h"
+#include "server/store/slot_export.h"
 #include "server/type/expiry_index.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -23,14 +24,15 @@ enum {
  * one cache line; a reader sums them. */
 struct store_tally {
     _Atomic int64_t keys, expires, timed_hashes;
+    _Atomic int64_t hidden_keys, hidden_expires; /* of hidden slots; not part of the other two */
 } __attribute__((aligned(64)));
 
 struct store {
     unsigned databases;
     uint64_t seed;
-    struct slot *slots;          /* databases * SLOT_COUNT */
-    _Atomic int64_t *expiries;   /* for each slot, see store_next_expiry */
-    uint32_t *timed_hashes; /* for each slot, under its lock: entries with ENTRY_COUNTED_TIMED */
+    struct slot *slots;        /* databases * SLOT_COUNT */
+    _Atomic int64_t *expiries; /* for each slot, see store_next_expiry */
+    uint32_t *timed_hashes;    /* for each slot, under its lock: entries with ENTRY_COUNTED_TIMED */
     struct store_tally *tallies; /* databases * TALLIES */
     /* A bit for each slot, which is set while the slot has keys. Written under the slot's lock. */
     _Atomic uint64_t *filled; /* databases * FILLED_WORDS */
@@ -60,9 +62,11 @@ static void store_count_change(
     unsigned database = store_slot_database(store, slot);
     struct store_tally *tally = &store->tallies[database * TALLIES + store_thread_tally()];
     if (keys)
-        atomic_fetch_add_explicit(&tally->keys, keys, memory_order_relaxed);
+        atomic_fetch_add_explicit(
+            slot->hidden ? &tally->hidden_keys : &tally->keys, keys, memory_order_relaxed);
     if (expires)
-        atomic_fetch_add_explicit(&tally->expires, expires, memory_order_relaxed);
+        atomic_fetch_add_explicit(
+            slot->hidden ? &tally->hidden_expires : &tally->expires, expires, memory_order_relaxed);
 }
 
 static void store_count_timed(struct store *store, const struct slot *slot, int64_t change)
@@ -77,10 +81,18 @@ static void store_set_filled(struct store *store, const struct slot *slot, bool 
 {
     size_t number = (size_t)(slot - store->slots);
     uint64_t bit = UINT64_C(1) << number % 64;
-    if (filled)
+    if (filled && !slot->hidden)
         atomic_fetch_or(&store->filled[number / 64], bit);
     else
         atomic_fetch_and(&store->filled[number / 64], ~bit);
+}
+
+void store_set_hidden(struct store *store, struct slot *slot, bool hidden)
+{
+    store_count_change(store, slot, -(int64_t)slot->table.used, -(int64_t)slot->expires);
+    slot->hidden = hidden;
+    store_count_change(store, slot, slot->table.used, slot->expires);
+    store_set_filled(store, slot, slot->table.used > 0);
 }
 
 unsigned store_next_filled(const struct store *store, unsigned database, unsigned slot)
@@ -366,12 +378,14 @@ void store_visit(const struct slot *slot, table_visit_fn *visit, void *arg)
 struct entry *store_random(const struct slot *slot, uint64_t random)
 {
     store_check_lock(slot);
-    return table_random(&slot->table, random);
+    return slot->hidden ? NULL : table_random(&slot->table, random);
 }
 
 void store_will_change(struct store *store, struct slot *slot, struct entry *entry)
 {
     store_check_lock(slot);
+    if (__builtin_expect(slot->exported == SLOT_EXPORT_COPYING, 0))
+        slot_export_will_change(store, slot, entry);
     const struct store_snapshot *snapshot =
         atomic_load_explicit(&store->snapshot, memory_order_acquire);
     if (__builtin_expect(!snapshot, 1))
@@ -468,6 +482,8 @@ static inline void store_expect_entry(struct store *store, struct slot *slot, st
 table_cell *store_insert(struct store *store, struct slot *slot, uint64_t hash, struct entry *entry)
 {
     store_check_lock(slot);
+    if (__builtin_expect(slot->exported == SLOT_EXPORT_COPYING, 0))
+        slot_export_will_create(store, slot, entry_key(entry));
     entry->generation = store_generation(store);
     slot->expires += (uint32_t)store_entry_expires(entry);
     store_count_change(store, slot, 1, store_entry_expires(entry));
@@ -524,6 +540,8 @@ void store_set_expiry(struct store *store, struct slot *slot, table_cell *cell, 
 struct table store_take_table(struct store *store, struct slot *slot)
 {
     store_check_lock(slot);
+    if (slot->exported)
+        slot_export_flushed(store, slot);
     struct table table = slot->table;
     store_count_change(store, slot, -(int64_t)table.used, -(int64_t)slot->expires);
     if (table.used > 0)
@@ -606,25 +624,39 @@ uint64_t store_swap_count(const struct store *store)
     return atomic_load(&store->swaps);
 }
 
-static int64_t store_sum_tallies(const struct store *store, unsigned database, bool of_expires)
+static int64_t store_sum_tallies(
+    const struct store *store, unsigned database, bool of_expires, bool with_hidden)
 {
     int64_t total = 0;
     for (unsigned i = 0; i < TALLIES; i++) {
         struct store_tally *tally = &store->tallies[database * TALLIES + i];
         total +=
             atomic_load_explicit(of_expires ? &tally->expires : &tally->keys, memory_order_relaxed);
+        if (with_hidden)
+            total += atomic_load_explicit(
+                of_expires ? &tally->hidden_expires : &tally->hidden_keys, memory_order_relaxed);
     }
     return total;
 }
 
 int64_t store_key_count(const struct store *store, unsigned database)
 {
-    return store_sum_tallies(store, database, false);
+    return store_sum_tallies(store, database, false, true);
 }
 
 int64_t store_expires_count(const struct store *store, unsigned database)
 {
-    return store_sum_tallies(store, database, true);
+    return store_sum_tallies(store, database, true, true);
+}
+
+int64_t store_visible_key_count(const struct store *store, unsigned database)
+{
+    return store_sum_tallies(store, database, false, false);
+}
+
+int64_t store_visible_expires_count(const struct store *store, unsigned database)
+{
+    return store_sum_tallies(store, database, true, false);
 }
 
 int64_t store_timed_hash_count(const struct store *store, unsigned database)

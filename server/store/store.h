@@ -23,10 +23,13 @@ enum slot_serving {
 /* One cache line. What only few slots have is behind pointers, which are NULL otherwise. */
 struct slot {
     struct slot_lock lock;
-    uint8_t serving;        /* enum slot_serving */
-    uint8_t walked;         /* the generation of the last snapshot that has finished this slot */
-    bool migration_awaited; /* a request waits until migrating_keys is 0 */
-    bool members_expire;    /* a hash here has fields that expire, or had */
+    uint8_t serving; /* enum slot_serving */
+    uint8_t walked;  /* the generation of the last snapshot that has finished this slot */
+    bool migration_awaited : 1; /* a request waits until migrating_keys is 0 */
+    bool frozen : 1;            /* all its keys count as migrating: see dispatch/migrating_keys.h */
+    bool hidden : 1;            /* see store_set_hidden */
+    uint8_t exported : 2;       /* enum slot_exported: see slot_export.h */
+    bool members_expire;        /* a hash here has fields that expire, or had */
     struct table table;
     uint32_t expires;            /* entries with an expiry */
     uint32_t migrating_keys;     /* that MIGRATE is sending: see dispatch/migrating_keys.h */
@@ -125,7 +128,18 @@ int64_t store_key_count(const struct store *store, unsigned database);
 int64_t store_expires_count(const struct store *store, unsigned database);
 /* The same for its hashes with fields that expire. */
 int64_t store_timed_hash_count(const struct store *store, unsigned database);
-/* The first slot from this one on that has keys; SLOT_COUNT: none. Needs no lock; a slot that has
+/* store_key_count and store_expires_count without the keys of hidden slots. */
+int64_t store_visible_key_count(const struct store *store, unsigned database);
+int64_t store_visible_expires_count(const struct store *store, unsigned database);
+/* Hides the keys of a slot that is being imported, or shows them again. Under the slot's lock.
+ * Hidden keys are stored, changed and saved like all others, but clients can neither list nor count
+ * them, and they are not evicted. */
+void store_set_hidden(struct store *store, struct slot *slot, bool hidden);
+static inline uint32_t store_visible_keys(const struct slot *slot)
+{
+    return slot->hidden ? 0 : slot->table.used;
+}
+/* The first slot from this one on that has visible keys; SLOT_COUNT: none. Needs no lock; a slot that has
  * keys all the time is never left out. */
 unsigned store_next_filled(const struct store *store, unsigned database, unsigned slot);
 

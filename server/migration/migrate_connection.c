@@ -1,5 +1,5 @@
 /* Sockets with time limits, and the list of connections that are kept for reuse. */
-#include "server/command/migrate_connection.h"
+#include "server/migration/migrate_connection.h"
 
 #include "server/cluster/endpoint.h"
 #include "server/config/config.h"
@@ -173,8 +173,14 @@ struct migrate_connection *migrate_connection_open(
 {
     bool tls = config_is(CONFIG_TLS_CLUSTER);
     struct migrate_connection *connection = migrate_connection_take_kept(host, port, tls);
-    if (connection)
-        return connection;
+    return connection ? connection : migrate_connection_open_new(host, port, timeout_ms, status);
+}
+
+struct migrate_connection *migrate_connection_open_new(
+    const char *host, const char *port, int timeout_ms, enum migrate_connection_status *status)
+{
+    bool tls = config_is(CONFIG_TLS_CLUSTER);
+    struct migrate_connection *connection;
     struct addrinfo wanted = { .ai_family = AF_UNSPEC, .ai_socktype = SOCK_STREAM }, *addresses;
     *status = MIGRATE_CONNECTION_TIMEOUT;
     if (getaddrinfo(host, NULL, &wanted, &addresses) != 0)
@@ -278,4 +284,14 @@ enum migrate_connection_status migrate_connection_read_line(
     memcpy(line, begin, len);
     line[len] = '\0';
     return MIGRATE_CONNECTION_OK;
+}
+
+enum migrate_connection_status migrate_connection_read_more(
+    struct migrate_connection *connection, int timeout_ms)
+{
+    enum migrate_connection_status status;
+    if (!migrate_connection_wait_for(connection->transport.fd, POLLIN, timeout_ms, &status))
+        return status;
+    return migrate_connection_receive(connection) ? MIGRATE_CONNECTION_OK
+                                                  : MIGRATE_CONNECTION_BROKEN;
 }

@@ -1,8 +1,8 @@
-/* MIGRATE's connections to other nodes. They block, with a time limit for each step. After use a
+/* The connections on which MIGRATE and slot migrations send keys to other nodes. They block, with a time limit for each step. After use a
  * connection is kept for some seconds, for the next MIGRATE to the same address. Only one thread at
  * a time may use a connection. */
-#ifndef SERVER_COMMAND_MIGRATE_CONNECTION_H
-#define SERVER_COMMAND_MIGRATE_CONNECTION_H
+#ifndef SERVER_MIGRATION_MIGRATE_CONNECTION_H
+#define SERVER_MIGRATION_MIGRATE_CONNECTION_H
 
 #include "common/buffer.h"
 #include "server/transport/transport.h"
@@ -13,12 +13,12 @@ struct migrate_connection {
     struct migrate_connection *next; /* in the list of kept connections */
     char *host, *port;               /* owned */
     struct transport transport;      /* with TLS if tls-cluster was set when it was opened */
-    int64_t database;    /* selected at the other node; -1: unknown */
-    bool has_replica;    /* the other node, as it said last */
-    bool replica_lags;   /* none had the last keys in time */
-    int64_t idle_since;  /* monotonic ms */
-    struct buffer input; /* received */
-    size_t read;         /* bytes of it that migrate_connection_read_line has returned */
+    int64_t database;                /* selected at the other node; -1: unknown */
+    bool has_replica;                /* the other node, as it said last */
+    bool replica_lags;               /* none had the last keys in time */
+    int64_t idle_since;              /* monotonic ms */
+    struct buffer input;             /* received */
+    size_t read; /* bytes of it that migrate_connection_read_line has returned */
 };
 
 enum migrate_connection_status {
@@ -31,6 +31,9 @@ enum migrate_connection_status {
  * host name that cannot be resolved and a TLS handshake that fails count as
  * MIGRATE_CONNECTION_TIMEOUT, too: the node was not reached. */
 struct migrate_connection *migrate_connection_open(
+    const char *host, const char *port, int timeout_ms, enum migrate_connection_status *status);
+/* The same, but never a kept one. */
+struct migrate_connection *migrate_connection_open_new(
     const char *host, const char *port, int timeout_ms, enum migrate_connection_status *status);
 /* Keeps the connection for the next MIGRATE. All replies must have been read. */
 void migrate_connection_keep(struct migrate_connection *connection);
@@ -45,5 +48,8 @@ enum migrate_connection_status migrate_connection_write(
  * bytes. */
 enum migrate_connection_status migrate_connection_read_line(
     struct migrate_connection *connection, char *line, int timeout_ms);
+/* Waits for bytes, and appends them to `input`, for a caller that parses it from `read` on. */
+enum migrate_connection_status migrate_connection_read_more(
+    struct migrate_connection *connection, int timeout_ms);
 
 #endif

@@ -1,0 +1,191 @@
+/* The target decides: it takes the slots, or it doesn't. The source can't see which, and must not
+ * accept a write to them until it knows. It learns the result in one of three ways:
+ *
+ *   - It hears the target's claim. If its own epoch is newer, because it has imported other slots
+ *     meanwhile, the target takes a still newer one (ownership.c).
+ *   - The target answers a PING that was sent after its time to take the slots was over, and does
+ *     not claim them.
+ *   - The target has failed. If any node has heard its claim, the source is told within a node
+ *     timeout. If none has, the target was cut off from the moment it took the slots.
+ *
+ * In the last two cases the source takes a new epoch, which outdates a claim that may still come.
+ * It skips many epochs, so that the target can tell this claim from that of a source which is still
+ * waiting. Against the latter the target defends the slots, however late it comes. */
+#include "server/cluster/handover.h"
+
+#include "server/cluster/cluster_state.h"
+#include "server/cluster/epoch.h"
+#include "server/cluster/outgoing.h"
+
+enum {
+    MARGIN_MS = 500,      /* for the time between the target's check of its clock and its claim */
+    SKIPPED_EPOCHS = 100, /* more than a target that is cut off can have taken unnoticed */
+};
+
+static bool handover_check_myself(const struct cluster *cluster, struct error *error)
+{
+    if (!node_is_primary(cluster->myself) || cluster->manual_failover.deadline != 0)
+        return error_set(error, "A failover occurred during slot migration");
+    if (!cluster_is_ok(cluster))
+        return error_set(error, "The cluster is down");
+    if (!lease_is_held(cluster)) /* a replica may have replaced this node */
+        return error_set(error, "This node has no contact to a majority of the primaries");
+    return true;
+}
+
+/* Whether the node owns all of the slots, and none is being moved with CLUSTER SETSLOT. */
+static bool handover_is_owner(
+    const struct cluster *cluster, const struct cluster_node *node, const struct slot_set *slots)
+{
+    const struct ownership *known = &cluster->slots;
+    for (unsigned first = 0, last; slot_set_next_range(slots, &first, &last); first = last + 1)
+        for (unsigned slot = first; slot <= last; slot++)
+            if (known->owner[slot] != node || known->migrating_to[slot] != NULL ||
+                known->importing_from[slot] != NULL)
+                return false;
+    return true;
+}
+
+bool handover_grant(struct cluster *cluster, const struct node_id *target,
+    const struct slot_set *slots, int64_t now, struct error *error)
+{
+    cluster_begin_input(cluster, now);
+    struct cluster_node *node = nodes_find(&cluster->nodes, target);
+    if (!handover_check_myself(cluster, error))
+        return false;
+    if (!handover_is_owner(cluster, cluster->myself, slots))
+        return error_set(error, "Slots are no longer owned by myself");
+    if (node == NULL || !node_is_primary(node) || node_is_failed(node))
+        return error_set(error, "Target node has failed or is no longer a primary");
+    for (size_t i = 0; i < SLOT_BITMAP_SIZE; i++) /* its next claim is a new one */
+        node->taken.bits[i] &= (uint8_t)~slots->bits[i];
+    return true;
+}
+
+bool handover_take(struct cluster *cluster, const struct node_id *source,
+    const struct slot_set *slots, int64_t waited_ms, int64_t now, struct error *error)
+{
+    cluster_begin_input(cluster, now);
+    struct cluster_node *node = nodes_find(&cluster->nodes, source);
+    if (!handover_check_myself(cluster, error))
+        return false;
+    if (waited_ms > HANDOVER_TAKE_MS)
+        return error_set(error, "The source did not grant the slots in time");
+    if (node == NULL || !node_is_primary(node) || node_is_failed(node) ||
+        !handover_is_owner(cluster, node, slots))
+        return error_set(error, "Slots are no longer owned by source node");
+    for (unsigned first = 0, last; slot_set_next_range(slots, &first, &last); first = last + 1) {
+        for (unsigned slot = first; slot <= last; slot++) {
+            ownership_taken(cluster, node, slot);
+            ownership_assign(cluster, slot, cluster->myself);
+        }
+    }
+    epoch_take_new(cluster);
+    node->taken_until = cluster->myself->config_epoch + SKIPPED_EPOCHS / 2;
+    outgoing_pong_to_all_soon(cluster);
+    cluster_end_input(cluster);
+    return true;
+}
+
+/* ---- The result ---- */
+
+static bool handover_is_same_shard(const struct cluster_node *one, const struct cluster_node *other)
+{
+    return one != NULL && other != NULL &&
+           (node_shard_primary(one) == node_shard_primary(other) ||
+               (node_id_is_set(&one->shard_id) && node_id_equal(&one->shard_id, &other->shard_id)));
+}
+
+/* Whether it is certain that the node does not claim the slots, as far as it can be asked. */
+static bool handover_has_declined(struct cluster *cluster, struct cluster_node *node, int64_t after)
+{
+    if (node->disputed_time > after)
+        after = node->disputed_time;
+    if (node->answered > after ||
+        node->confirmed > after) /* it may be a replica of this node now */
+        return true;
+    if (node_is_failed(node))
+        return cluster_is_ok(cluster) && cluster->now - after > cluster->config.node_timeout &&
+               cluster->now - node->fail_time > cluster->config.node_timeout;
+    if (link_is_up(node) && node->ping_sent == 0)
+        outgoing_ping(cluster, node->link, MESSAGE_PING);
+    return false;
+}
+
+/* A replica that has replaced the target may have inherited its claim. A target that has been
+ * forgotten counts as failed. */
+static bool handover_is_declined(
+    struct cluster *cluster, const struct cluster_node *target, int64_t after)
+{
+    if (target == NULL)
+        return cluster_is_ok(cluster) && cluster->now - after > cluster->config.node_timeout;
+    bool all = true;
+    for (size_t i = 0; i < cluster->nodes.count; i++) {
+        struct cluster_node *node = cluster->nodes.items[i];
+        if (node != cluster->myself &&
+            (node == target || (node_is_primary(node) && handover_is_same_shard(node, target))))
+            all = handover_has_declined(cluster, node, after) && all;
+    }
+    return all;
+}
+
+enum handover_result handover_resolve(struct cluster *cluster, const struct node_id *target,
+    const struct slot_set *slots, int64_t granted, int64_t now)
+{
+    cluster_begin_input(cluster, now);
+    const struct cluster_node *node = nodes_find(&cluster->nodes, target);
+    bool all_taken = true;
+    for (unsigned first = 0, last; slot_set_next_range(slots, &first, &last); first = last + 1)
+        for (unsigned slot = first; slot <= last; slot++)
+            all_taken = all_taken && cluster->slots.owner[slot] != cluster->myself &&
+                        handover_is_same_shard(cluster->slots.owner[slot], node);
+    if (all_taken)
+        return HANDOVER_TAKEN;
+    if (!node_is_primary(cluster->myself))
+        return HANDOVER_UNKNOWN;
+    if (!slot_set_overlaps(slots, &cluster->myself->slots))
+        return HANDOVER_LOST;
+    int64_t over = granted + HANDOVER_TAKE_MS + MARGIN_MS;
+    if (now <= over || !handover_is_declined(cluster, node, over) || !lease_is_held(cluster))
+        return HANDOVER_UNKNOWN;
+    cluster->current_epoch += SKIPPED_EPOCHS;
+    epoch_take_new(cluster);
+    outgoing_pong_to_all_soon(cluster);
+    cluster_end_input(cluster);
+    return HANDOVER_KEPT;
+}
+
+/* ---- Afterwards ---- */
+
+void handover_delete_keys(struct cluster *cluster, const struct slot_set *slots, int64_t now)
+{
+    struct slot_set foreign = { 0 };
+    cluster_begin_input(cluster, now);
+    if (!node_is_primary(cluster->myself) || cluster->manual_failover.deadline != 0)
+        return;
+    for (unsigned first = 0, last; slot_set_next_range(slots, &first, &last); first = last + 1) {
+        for (unsigned slot = first; slot <= last; slot++) {
+            if (cluster->slots.owner[slot] == cluster->myself)
+                continue;
+            ownership_set_importing(cluster, slot, NULL);
+            slot_set_add(&foreign, slot);
+        }
+    }
+    effects_delete_keys(&cluster->effects, &foreign);
+    cluster_end_input(cluster);
+}
+
+void handover_end(struct cluster *cluster, const struct node_id *target, int64_t now)
+{
+    cluster_begin_input(cluster, now);
+    struct cluster_node *node = nodes_find(&cluster->nodes, target);
+    if (node == NULL || !node_votes(node) || !node_is_primary(cluster->myself) ||
+        cluster->myself->slot_count > 0 || cluster->slots.moves > 0 ||
+        !cluster->config.allow_replica_migration ||
+        cluster->host.count_all_keys(cluster->host.context) > 0)
+        return;
+    cluster_log(cluster, LOG_NOTICE,
+        "Configuration change detected. Reconfiguring myself as a replica of %s", node->id.text);
+    node_role_become_replica(cluster, node);
+    cluster_end_input(cluster);
+}

@@ -1,0 +1,41 @@
+/* The last step of an atomic slot migration (migration/README.md): the source grants the slots, the
+ * target takes them, and the source finds out whether it has. Like the functions of cluster.h these
+ * are called by the thread that owns the cluster, and leave effects. A function that returns false
+ * has changed nothing. */
+#ifndef SERVER_CLUSTER_HANDOVER_H
+#define SERVER_CLUSTER_HANDOVER_H
+
+#include "server/cluster/cluster.h"
+
+/* A target takes slots only within this time after it has asked for them. */
+enum { HANDOVER_TAKE_MS = 2000 };
+
+/* On the source, whose writes to the slots have stopped: whether it may grant them now. If so, the
+ * writes must wait until handover_resolve() has a result, or the target says that it has refused. */
+bool handover_grant(struct cluster *cluster, const struct node_id *target,
+    const struct slot_set *slots, int64_t now, struct error *error);
+
+/* On the target, which has all keys: takes the slots with a new config epoch. waited_ms: since it
+ * asked the source for them. */
+bool handover_take(struct cluster *cluster, const struct node_id *source,
+    const struct slot_set *slots, int64_t waited_ms, int64_t now, struct error *error);
+
+enum handover_result {
+    HANDOVER_UNKNOWN, /* ask again later */
+    HANDOVER_KEPT,    /* the target has not taken the slots and can't any more: writes may go on */
+    HANDOVER_TAKEN,   /* the target's shard owns them all */
+    HANDOVER_LOST,    /* this node owns none, and some belong to a third one */
+};
+
+/* On the source, or on the node that has replaced it. granted: a value of `now` that is not earlier
+ * than the grant. */
+enum handover_result handover_resolve(struct cluster *cluster, const struct node_id *target,
+    const struct slot_set *slots, int64_t granted, int64_t now);
+
+/* Deletes the keys of those slots that this node, a primary, does not own. */
+void handover_delete_keys(struct cluster *cluster, const struct slot_set *slots, int64_t now);
+/* On the source, when it has deleted its keys: without slots it becomes a replica of the target, as
+ * cluster-allow-replica-migration says. */
+void handover_end(struct cluster *cluster, const struct node_id *target, int64_t now);
+
+#endif

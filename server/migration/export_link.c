@@ -1,0 +1,206 @@
+#include "server/migration/export_link.h"
+
+#include "common/number.h"
+#include "server/cluster/current_view.h"
+#include "server/config/config.h"
+#include "server/migration/job_record.h"
+#include "server/sys/clock.h"
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+enum {
+    CONNECT_MS = 5000,
+    ACK_EVERY_MS = 1000,
+    SEND_AT = 64 * 1024,     /* bytes of output */
+    OUTPUT_KEPT = 1 << 20,   /* bytes of memory for it */
+    MESSAGE_MAX = 64 * 1024, /* bytes of a message of the target */
+};
+
+static int export_link_timeout_ms(const struct export_link *link)
+{
+    int64_t ms = config_number(CONFIG_REPL_TIMEOUT) * 1000;
+    if (link->deadline_ms != 0)
+        ms = link->deadline_ms - clock_monotonic_ms();
+    return ms < 1 ? 1 : ms > INT_MAX ? INT_MAX : (int)ms;
+}
+
+static bool export_link_report(struct export_link *link, enum migrate_connection_status status)
+{
+    if (status == MIGRATE_CONNECTION_BROKEN)
+        return slot_job_fail(link->job, "Connection lost to target. Check CLUSTER "
+                                        "GETSLOTMIGRATIONS on the target node for more "
+                                        "information.");
+    return slot_job_fail(link->job,
+        link->deadline_ms != 0 ? "Timed out waiting for the target while writes were paused"
+                               : "Timed out after too long with no interaction");
+}
+
+static bool export_link_send(struct export_link *link)
+{
+    struct buffer *bytes = &link->output.bytes;
+    enum migrate_connection_status status = migrate_connection_write(
+        link->connection, buffer_bytes(bytes), export_link_timeout_ms(link));
+    bytes->len = 0;
+    if (bytes->capacity > OUTPUT_KEPT)
+        buffer_free(bytes);
+    return status == MIGRATE_CONNECTION_OK || export_link_report(link, status);
+}
+
+void export_link_say(struct export_link *link, const char *word)
+{
+    slot_job_append_command(&link->output.bytes, (const char *const[]){ word, NULL }, NULL);
+}
+
+/* ---- The target's messages ---- */
+
+static bool export_link_handle(struct export_link *link, const struct bytes *argv, size_t argc)
+{
+    struct job_words words;
+    bool is_valid = argc >= 3 && bytes_is(argv[0], "CLUSTER") && bytes_is(argv[1], "SYNCSLOTS");
+    struct bytes verb = is_valid ? argv[2] : BYTES("");
+    link->heard_ms = clock_monotonic_ms();
+    if (bytes_is(verb, "ACK")) {
+        atomic_store(&link->job->acked_ms, clock_unix_ms());
+    } else if (bytes_is(verb, "REQUEST-PAUSE")) {
+        link->wants_pause = true;
+    } else if (bytes_is(verb, "REQUEST-FAILOVER") && link->deadline_ms != 0) {
+        link->wants_slots = true;
+    } else if (bytes_is(verb, "FINISH") &&
+               job_record_parse(argv + 3, (int)argc - 3, &words, NULL) &&
+               bytes_is(words.state, "FAILED")) {
+        link->has_refused = true;
+        return slot_job_fail(link->job, "%.*s", BYTES_SHOWN(words.message, 400));
+    } else if (!bytes_is(verb, "CAPA")) {
+        return slot_job_fail(link->job, "The target sent an unexpected message");
+    }
+    return true;
+}
+
+static bool export_link_parse(struct export_link *link)
+{
+    struct migrate_connection *connection = link->connection;
+    const struct buffer *input = &connection->input;
+    while (connection->read < input->len) {
+        size_t used, left = input->len - connection->read;
+        enum resp_status status =
+            resp_read(&link->reader, input->data + connection->read, left, &used);
+        if (status == RESP_MORE && left <= MESSAGE_MAX)
+            break;
+        if (status != RESP_OK)
+            return slot_job_fail(link->job, "The target sent an invalid message");
+        connection->read += used;
+        if (!export_link_handle(link, link->reader.argv, link->reader.argc))
+            return false;
+    }
+    return true;
+}
+
+bool export_link_exchange(struct export_link *link, int wait_ms)
+{
+    if (link->job->stopped)
+        return false;
+    if (clock_monotonic_ms() - link->acked_ms >= ACK_EVERY_MS) {
+        export_link_say(link, "ACK");
+        link->acked_ms = clock_monotonic_ms();
+    }
+    if (!export_link_send(link) || !export_link_parse(link))
+        return false;
+    enum migrate_connection_status status = migrate_connection_read_more(link->connection, wait_ms);
+    if (!export_link_parse(link))
+        return false;
+    if (status == MIGRATE_CONNECTION_BROKEN)
+        return export_link_report(link, status);
+    int64_t now = clock_monotonic_ms();
+    if (now - link->heard_ms > config_number(CONFIG_REPL_TIMEOUT) * 1000 ||
+        (link->deadline_ms != 0 && now > link->deadline_ms))
+        return export_link_report(link, MIGRATE_CONNECTION_TIMEOUT);
+    return true;
+}
+
+static bool export_link_drain(struct export_output *output)
+{
+    return output->bytes.len < SEND_AT || export_link_exchange((struct export_link *)output, 0);
+}
+
+/* ---- Opening and closing ---- */
+
+static bool export_link_connect(struct export_link *link)
+{
+    struct slot_job *job = link->job;
+    const struct cluster_view *view = current_view_hold();
+    uint16_t target = cluster_view_find(view, bytes_of(job->spec.target.text));
+    struct address address =
+        target == CLUSTER_NO_NODE ? (struct address){ 0 } : view->nodes[target].address;
+    current_view_release(view);
+    char port[NUMBER_TEXT_MAX];
+    enum migrate_connection_status status;
+    snprintf(port, sizeof(port), "%d", address.port);
+    link->connection = migrate_connection_open_new(address.ip, port, CONNECT_MS, &status);
+    if (!link->connection)
+        return slot_job_fail(job, "Unable to connect to target node at %s:%s", address.ip, port);
+    slot_job_lock();
+    job->fd = link->connection->transport.fd;
+    slot_job_unlock();
+    return !job->stopped;
+}
+
+/* Sends the output, which is one command, and reads its reply. */
+static bool export_link_ask(struct export_link *link, const char *failure)
+{
+    char line[MIGRATE_LINE_MAX];
+    if (!export_link_send(link))
+        return false;
+    enum migrate_connection_status status =
+        migrate_connection_read_line(link->connection, line, export_link_timeout_ms(link));
+    if (status != MIGRATE_CONNECTION_OK)
+        return export_link_report(link, status);
+    return line[0] == '+' || slot_job_fail(link->job, "%s: %s", failure, line);
+}
+
+static bool export_link_authenticate(struct export_link *link)
+{
+    struct bytes user, password;
+    user.data = config_password(CONFIG_MASTERUSER, &user.len);
+    password.data = config_password(CONFIG_MASTERAUTH, &password.len);
+    struct bytes argv[] = { BYTES("AUTH"), user.len > 0 ? user : password, password };
+    if (password.len > 0)
+        resp_write_command(&link->output.bytes, argv, user.len > 0 ? 3 : 2);
+    free((char *)user.data);
+    free((char *)password.data);
+    slot_job_set_state(link->job, JOB_AUTHENTICATING);
+    return password.len == 0 || export_link_ask(link, "Failed to AUTH to target node");
+}
+
+bool export_link_open(struct export_link *link, struct slot_job *job)
+{
+    *link = (struct export_link){ .output.drain = export_link_drain, .job = job };
+    link->reader.authenticated = true;
+    if (!export_link_connect(link) || !export_link_authenticate(link))
+        return false;
+    slot_job_set_state(job, JOB_ESTABLISHING);
+    slot_job_append_command(&link->output.bytes,
+        (const char *const[]){
+            "ESTABLISH", "SOURCE", job->spec.source.text, "NAME", job->spec.name.text, NULL },
+        &job->spec.slots);
+    if (!export_link_ask(link, "Received error during handshake to target"))
+        return false;
+    /* Tells a slotd that it may send FINISH here. Valkey ignores it. */
+    slot_job_append_command(
+        &link->output.bytes, (const char *const[]){ "CAPA", "slotd", NULL }, NULL);
+    export_link_say(link, "ACK");
+    link->heard_ms = link->acked_ms = clock_monotonic_ms();
+    return export_link_exchange(link, 0);
+}
+
+void export_link_close(struct export_link *link)
+{
+    slot_job_lock();
+    link->job->fd = -1;
+    slot_job_unlock();
+    if (link->connection)
+        migrate_connection_close(link->connection);
+    link->connection = NULL;
+    resp_reader_free(&link->reader);
+    buffer_free(&link->output.bytes);
+}

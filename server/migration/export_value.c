@@ -1,0 +1,150 @@
+/* A string becomes a SET. A compact collection becomes a RESTORE, whose payload is the listpack as
+ * it is stored. A large one is sent in pieces, so that no command holds a lock of the target for
+ * long. Streams are always sent whole. */
+#include "server/migration/export_value.h"
+
+#include "common/resp.h"
+#include "server/snapshot/rdb_payload.h"
+#include "server/snapshot/rdb_value.h"
+#include "server/type/hash.h"
+#include "server/type/list.h"
+#include "server/type/set.h"
+#include "server/type/zset.h"
+
+enum { PIECE_ARGS = 512, PIECE_BYTES = 64 * 1024 };
+
+/* A command with a key and the next elements of its value. */
+struct export_piece {
+    struct export_output *output;
+    const char *command;
+    struct bytes key;
+    struct buffer args; /* as RESP */
+    size_t count;
+    bool ok;
+};
+
+static void export_value_end_piece(struct export_piece *piece)
+{
+    struct buffer *out = &piece->output->bytes;
+    if (piece->count == 0)
+        return;
+    resp_write_array(out, 2 + piece->count);
+    resp_write_bulk(out, bytes_of(piece->command));
+    resp_write_bulk(out, piece->key);
+    buffer_append(out, piece->args.data, piece->args.len);
+    piece->args.len = piece->count = 0;
+    piece->ok = piece->output->drain(piece->output);
+}
+
+/* Adds an element, which is one or two arguments. */
+static void export_value_add(struct export_piece *piece, const struct bytes *args, size_t count)
+{
+    for (size_t i = 0; i < count; i++)
+        resp_write_bulk(&piece->args, args[i]);
+    piece->count += count;
+    if (piece->count >= PIECE_ARGS || piece->args.len >= PIECE_BYTES)
+        export_value_end_piece(piece);
+}
+
+static void export_value_write_list(struct export_piece *piece, const struct entry *entry)
+{
+    struct list_cursor cursor;
+    char scratch[NUMBER_TEXT_MAX];
+    piece->command = "RPUSH";
+    for (bool there = list_seek(&cursor, entry_value(entry), 0); there && piece->ok;
+         there = list_next(&cursor))
+        export_value_add(piece, (struct bytes[]){ list_get(&cursor, scratch) }, 1);
+    list_cursor_end(&cursor);
+}
+
+static void export_value_write_set(struct export_piece *piece, const struct entry *entry)
+{
+    struct set set = { entry_value(entry), entry->encoding };
+    struct set_iterator iterator = set_iterate(&set);
+    struct set_member member;
+    piece->command = "SADD";
+    while (piece->ok && set_next(&iterator, &member))
+        export_value_add(piece, &member.text, 1);
+}
+
+static void export_value_write_zset(struct export_piece *piece, const struct entry *entry)
+{
+    struct zset zset = { entry->encoding, entry_value(entry) };
+    struct zset_cursor cursor;
+    struct zset_element element;
+    char digits[128];
+    piece->command = "ZADD";
+    zset_walk(&zset, 0, false, &cursor);
+    while (piece->ok && zset_next(&cursor, &element)) {
+        struct bytes score = { digits, number_format_double(digits, element.score) };
+        export_value_add(piece, (struct bytes[]){ score, element.member }, 2);
+    }
+}
+
+static void export_value_write_hash(struct export_piece *piece, const struct entry *entry)
+{
+    struct hash hash = { entry_value(entry), entry->encoding, 0 };
+    struct hash_iterator iterator = hash_iterate(&hash);
+    struct hash_pair pair;
+    char digits[NUMBER_TEXT_MAX];
+    piece->command = "HSET";
+    while (piece->ok && hash_next(&iterator, &pair)) {
+        if (pair.expiry == EXPIRY_NEVER) {
+            export_value_add(piece, (struct bytes[]){ pair.field, pair.value }, 2);
+            continue;
+        }
+        struct bytes argv[] = { BYTES("HSETEX"), piece->key, BYTES("PXAT"),
+            { digits, number_format(digits, pair.expiry) }, BYTES("FIELDS"), BYTES("1"), pair.field,
+            pair.value };
+        resp_write_command(&piece->output->bytes, argv, sizeof(argv) / sizeof(*argv));
+        piece->ok = piece->output->drain(piece->output);
+    }
+}
+
+typedef void export_value_fn(struct export_piece *piece, const struct entry *entry);
+
+/* NULL: the value is sent whole. */
+static export_value_fn *export_value_choose_pieces(const struct entry *entry)
+{
+    static export_value_fn *const by_type[TYPE_COUNT] = { [TYPE_LIST] = export_value_write_list,
+        [TYPE_SET] = export_value_write_set,
+        [TYPE_ZSET] = export_value_write_zset,
+        [TYPE_HASH] = export_value_write_hash };
+    bool is_compact = entry->encoding == ENCODING_LISTPACK || entry->encoding == ENCODING_INTSET ||
+                      (entry->type == TYPE_LIST && list_is_listpack(entry_value(entry)));
+    return is_compact ? NULL : by_type[entry->type];
+}
+
+bool export_value_write(struct export_output *output, const struct entry *entry)
+{
+    char digits[NUMBER_TEXT_MAX], scratch[NUMBER_TEXT_MAX];
+    bool expires = entry->flags & ENTRY_EXPIRES;
+    struct bytes key = entry_key(entry), expiry = BYTES("0");
+    if (expires) /* 0 would mean "never" to RESTORE */
+        expiry = (struct bytes){ digits,
+            number_format(digits, entry_expiry(entry) > 0 ? entry_expiry(entry) : 1) };
+    if (entry->type == TYPE_STRING) {
+        struct bytes argv[] = { BYTES("SET"), key, entry_string(entry, scratch), BYTES("PXAT"),
+            expiry };
+        resp_write_command(&output->bytes, argv, expires ? 5 : 3);
+        return true;
+    }
+    export_value_fn *write_pieces = export_value_choose_pieces(entry);
+    if (!write_pieces) {
+        struct rdb_writer writer;
+        rdb_value_write_payload(&writer, entry, false);
+        struct bytes argv[] = { BYTES("RESTORE"), key, expiry, rdb_payload_end(&writer),
+            BYTES("ABSTTL") };
+        resp_write_command(&output->bytes, argv, 5);
+        rdb_writer_free(&writer);
+        return true;
+    }
+    struct export_piece piece = { .output = output, .key = key, .ok = true };
+    write_pieces(&piece, entry);
+    if (piece.ok)
+        export_value_end_piece(&piece);
+    buffer_free(&piece.args);
+    if (expires)
+        resp_write_command(&output->bytes, (struct bytes[]){ BYTES("PEXPIREAT"), key, expiry }, 3);
+    return piece.ok;
+}

@@ -1,0 +1,147 @@
+/* The last step of an atomic slot migration, in simulated clusters with faults at any moment. The
+ * test plays the jobs' threads: whichever node leads the source's shard asks for the result, as the
+ * record of the grant makes it do.
+ *
+ * A source that lets writes go on must keep the slot, and one that deletes its keys must have lost
+ * it to the target's shard. Meanwhile the source receives another slot, which raises its epoch. */
+#include "server/cluster/handover.h"
+#include "tests/support/choice.h"
+#include "tests/support/simulation.h"
+#include "tests/support/wait.h"
+#include <criterion/criterion.h>
+#include <inttypes.h>
+#include <stdlib.h>
+
+enum { RUNS = 100, PRIMARIES = 3, NODES = 2 * PRIMARIES, TIMEOUT = 1500, STEP = 20, MOVES = 2 };
+
+struct move {
+    unsigned source, target, slot;
+    struct node_id source_id, target_id;
+    struct slot_set slots;
+    int64_t requested, arrives; /* when the target asked; when the grant reaches it, 0: never */
+    int64_t granted[NODES];     /* since when this node resolves the grant; 0: it doesn't */
+    enum handover_result result;
+};
+
+static void move_begin(struct sim *sim, struct move *move, unsigned source, unsigned target)
+{
+    struct error error;
+    *move = (struct move){ .source = source,
+        .target = target,
+        .slot = source * SLOT_COUNT / PRIMARIES + 10,
+        .source_id = *cluster_my_id(sim_cluster(sim, source)),
+        .target_id = *cluster_my_id(sim_cluster(sim, target)),
+        .requested = sim_now(sim) };
+    slot_set_add(&move->slots, move->slot);
+    slot_set_add(sim_granted(sim), move->slot);
+    cr_assert(handover_grant(
+                  sim_cluster(sim, source), &move->target_id, &move->slots, sim_now(sim), &error),
+        "%s", error.text);
+    move->arrives = sim_now(sim) + (int64_t)sim_random(sim, sim_random(sim, 3) ? 100 : 4000);
+}
+
+static void move_continue(struct sim *sim, struct move *move)
+{
+    int64_t now = sim_now(sim);
+    if (!sim_is_up(sim, move->target))
+        move->arrives = 0;
+    if (move->arrives != 0 && now >= move->arrives && sim_runs(sim, move->target)) {
+        handover_take(sim_cluster(sim, move->target), &move->source_id, &move->slots,
+            now - move->requested, now, NULL);
+        sim_apply_effects(sim, move->target);
+        move->arrives = 0;
+    }
+    for (unsigned node = move->source; node < NODES; node += PRIMARIES) {
+        struct cluster *cluster = sim_cluster(sim, node);
+        if (cluster == NULL || !cluster_is_primary(cluster))
+            move->granted[node] = 0;
+        else if (move->granted[node] == 0 && cluster_is_ok(cluster))
+            move->granted[node] = now;
+        if (move->granted[node] == 0 || !sim_runs(sim, node) || move->result != HANDOVER_UNKNOWN)
+            continue;
+        move->result =
+            handover_resolve(cluster, &move->target_id, &move->slots, move->granted[node], now);
+        sim_apply_effects(sim, node);
+        if (move->result == HANDOVER_LOST) /* to its replica, which goes on */
+            move->result = HANDOVER_UNKNOWN;
+    }
+}
+
+static bool moves_are_over(const struct move *moves)
+{
+    bool over = true;
+    for (unsigned i = 0; i < MOVES; i++)
+        over = over && moves[i].result != HANDOVER_UNKNOWN && moves[i].arrives == 0;
+    return over;
+}
+
+/* Ends early if nothing is left to do. */
+static void play(struct sim *sim, struct move *moves, int64_t ms)
+{
+    for (int64_t end = sim_now(sim) + ms; sim_now(sim) < end && !moves_are_over(moves);
+         sim_run(sim, STEP))
+        for (unsigned i = 0; i < MOVES; i++)
+            move_continue(sim, &moves[i]);
+}
+
+/* One node is killed, stopped or cut off, for up to five node timeouts. */
+static void play_fault(struct sim *sim, struct move *moves)
+{
+    unsigned node = (unsigned)sim_random(sim, 2), kind = (unsigned)sim_random(sim, 4);
+    void (*const begin[])(
+        struct sim *, unsigned) = { sim_kill, sim_cut_power, sim_pause, sim_isolate };
+    bool is_unheard = sim_random(sim, 2); /* its last messages don't arrive */
+    if (is_unheard)
+        sim_isolate(sim, node);
+    play(sim, moves, (int64_t)sim_random(sim, 150));
+    begin[kind](sim, node);
+    play(sim, moves, 1 + (int64_t)sim_random(sim, 5 * TIMEOUT));
+    sim_heal(sim);
+    if (!sim_is_up(sim, node))
+        sim_start(sim, node);
+    else if (!sim_runs(sim, node))
+        sim_resume(sim, node);
+}
+
+static void check_move(struct sim *sim, const struct move *move)
+{
+    uint64_t seed = sim_options(sim)->seed;
+    const struct cluster_node *owner = sim_cluster(sim, 0)->slots.owner[move->slot];
+    cr_assert(move->result == HANDOVER_KEPT || move->result == HANDOVER_TAKEN,
+        "seed %" PRIu64 ": the result for slot %u is %d", seed, move->slot, move->result);
+    cr_assert_eq(sim_index(sim, &owner->id) % PRIMARIES,
+        move->result == HANDOVER_KEPT ? move->source : move->target,
+        "seed %" PRIu64 ": slot %u is at node %u, but the source has %s", seed, move->slot,
+        sim_index(sim, &owner->id),
+        move->result == HANDOVER_KEPT ? "accepted writes" : "deleted its keys");
+}
+
+/* SIM_SEED=n repeats one run, SIM_COUNT=n sets how many there are. */
+Test(handover, source_and_target_agree_on_the_owner, SHORTENED_TEST, .timeout = 600)
+{
+    const char *one = getenv("SIM_SEED"), *count = getenv("SIM_COUNT");
+    uint64_t first = one ? strtoull(one, NULL, 10) : 1;
+    uint64_t last = one     ? first
+                    : count ? strtoull(count, NULL, 10)
+                            : (uint64_t)test_amount(RUNS, 4);
+    for (uint64_t seed = first; seed <= last; seed++) {
+        struct sim *sim = sim_create(&(struct sim_options){ .seed = seed,
+            .nodes = NODES,
+            .primaries = PRIMARIES,
+            .node_timeout = TIMEOUT,
+            .delay_max = seed % 2 ? 2 : 40,
+            .migration_barrier = NODES });
+        struct move moves[MOVES];
+        sim_form(sim);
+        sim_run(sim, 2 * SIM_SYNC_TIME);
+        move_begin(sim, &moves[0], 0, 1);
+        move_begin(sim, &moves[1], seed % 4 < 2 ? 1 : 2, 0);
+        play_fault(sim, moves);
+        play(sim, moves, HANDOVER_TAKE_MS + 4 * TIMEOUT);
+        cr_assert(sim_run_until_settled(sim, 20 * TIMEOUT), "seed %" PRIu64 ": %s", seed,
+            sim_reason(sim));
+        for (unsigned i = 0; i < MOVES; i++)
+            check_move(sim, &moves[i]);
+        sim_free(sim);
+    }
+}
