@@ -337,6 +337,10 @@ bench-commands: all $(OUT_release)/tests/bench/commands ## compare the CPU time 
 bench-console: all $(BENCH_BIN) ## measure the dashboard: from a key to its paint, and its cost with 6 and 200 nodes
 	$(OUT_release)/tests/bench/console
 
+.PHONY: bench-slots
+bench-slots: all $(OUT_release)/tests/bench/slots ## compare how fast slotd, Valkey and redis-server move slots while clients write
+	$(OUT_release)/tests/bench/slots -j1
+
 .PHONY: demo
 demo: ## six nodes on 127.0.0.1:7001-7006 with sample data and a light load, and the dashboard; DEMO_PORT=7101: other ports
 	@tests/tool/deps build
