@@ -16,6 +16,7 @@ static const char help_names[] =
 static const struct cli_option help_environment[] = {
     { .name = "SLOTCTL_NODES", .help = "nodes to connect to if neither -h nor -p is given" },
     { .name = "SLOTCTL_AUTH", .help = "the password" },
+    { .name = "SLOTCTL_MOVE_METHOD", .help = "the default of --move-method" },
     { .name = "NO_COLOR", .help = "if not empty, has the same effect as --no-color" },
     { 0 },
 };

@@ -88,6 +88,14 @@ static bool cli_options_read_only(
     return options->client.read_only = true;
 }
 
+static bool cli_options_move_method(
+    struct cli_options *options, const char *value, struct error *error)
+{
+    options->client.moves_keys = strcmp(value, "keys") == 0;
+    return options->client.moves_keys || strcmp(value, "atomic") == 0 ||
+           error_set(error, "--move-method must be atomic or keys, not \"%.40s\"", value);
+}
+
 static bool cli_options_tls(struct cli_options *options, const char *value, struct error *error)
 {
     return options->client.tls.on = true;
@@ -212,6 +220,9 @@ const struct cli_option cli_global_options[] = {
         .take = cli_options_map, .setting = "map", .connects = true },
     { "--read-only", NULL, "never send a command that can change anything",
         .take = cli_options_read_only, .setting = "read-only" },
+    { "--move-method", "METHOD",
+        "how slots move: atomic (the default) where the nodes can, or keys (with MIGRATE)",
+        .take = cli_options_move_method, .setting = "move-method", .connects = true },
     { "--timeout", "SECONDS",
         "time limit per reply (default 5); for wait, up and down, the total limit (default 60)",
         .take = cli_options_timeout, .setting = "timeout" },
@@ -234,7 +245,10 @@ bool cli_options_init(struct cli_options *options, struct error *error)
 {
     *options = (struct cli_options){ 0 };
     const char *password = getenv("SLOTCTL_AUTH"), *no_color = getenv("NO_COLOR");
+    const char *method = getenv("SLOTCTL_MOVE_METHOD");
     options->no_color = no_color != NULL && no_color[0] != '\0';
+    if (method != NULL && method[0] != '\0' && !cli_options_move_method(options, method, error))
+        return error_prefix(error, "SLOTCTL_MOVE_METHOD");
     return password == NULL || cli_options_password(options, password, error) ||
            error_prefix(error, "SLOTCTL_AUTH");
 }

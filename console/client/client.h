@@ -29,6 +29,7 @@ struct client_options {
     int64_t request_ms;             /* limit of a request that names none; 0: CLIENT_REQUEST_MS */
     size_t answer_max;              /* bytes of one answer; 0: 64 MB */
     bool read_only;                 /* refuse commands that may change something */
+    bool moves_keys;                /* move slots with MIGRATE, never atomically */
     bool offline;                   /* connect to nobody: a recording is shown */
     struct tls_options tls;
     struct address_map map; /* where to connect instead of a node's address */

@@ -45,6 +45,8 @@ static const struct {
     { "aof_delayed_fsync", offsetof(struct model_figures, slow_fsyncs) },
     { "mem_clients_normal", offsetof(struct model_figures, client_memory) },
     { "mem_clients_slaves", offsetof(struct model_figures, replica_memory) },
+    { "cluster_slots_exporting", offsetof(struct model_figures, exporting_slots) },
+    { "mem_cluster_slot_export", offsetof(struct model_figures, export_memory) },
     { "server_time_usec", offsetof(struct model_figures, clock_us) },
 };
 
@@ -67,6 +69,7 @@ static const char *const info_texts[] = {
     "busy_script",
     "json_used",
     "module",
+    "cluster_slot_export_failure",
     "loading",
     "loading_loaded_perc",
     "rdb_last_bgsave_status",
@@ -185,6 +188,10 @@ static void build_read_figures(struct bytes info, struct model_figures *figures)
             value.data);
     figures->json_used = reply_field_number(info, "json_used", 0) != 0;
     figures->json_module = build_has_module(info, "ReJSON") || build_has_module(info, "json");
+    figures->export_failure[0] = '\0';
+    if (reply_field(info, "cluster_slot_export_failure", &value))
+        text_print(figures->export_failure, sizeof figures->export_failure, "%.*s", (int)value.len,
+            value.data);
     figures->loading = reply_field_number(info, "loading", 0) != 0;
     /* Without a size, it has only asked for a full sync, and may be refused. */
     figures->syncing = reply_field_number(info, "master_sync_in_progress", 0) != 0 &&

@@ -69,6 +69,7 @@ struct finding_row {
     enum finding_place place;
     bool limits_sight;  /* other findings may be missing because of it, so `status` shows it, too */
     bool needs_monitor; /* found only when the user has asked for hot keys, see load_sample.h */
+    bool is_activity;   /* it tells what is going on, so `status` shows it, too */
 };
 
 struct finding {

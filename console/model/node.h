@@ -74,6 +74,10 @@ struct model_figures {
     int64_t saved_at, unsaved_changes;     /* seconds since 1970; since the last RDB file */
     int64_t loaded_keys; /* from the last RDB file or full sync that it has read */
     int64_t slow_fsyncs; /* times that writes have waited for an fsync */
+    /* Of its atomic slot migrations to other nodes: their slots (slotd), the bytes of their
+     * buffers (Valkey), and why the last one failed, if that was lately. */
+    int64_t exporting_slots, export_memory;
+    char export_failure[160];
     bool replica;
     bool link_up;           /* a replica is connected to its primary */
     bool json_used;         /* slotd: it has stored JSON documents since it started */
@@ -114,7 +118,7 @@ struct model_load {
         slot_percent;   /* of the commands: for the key and for the slot with most */
     bool is_of_traffic; /* the percentages are of the bytes of requests and replies instead */
     unsigned key_slot, slot;
-    char key[64]; /* with escapes for unusual bytes; its begin */
+    char key[64];            /* with escapes for unusual bytes; its begin */
     char client[160];        /* that has most traffic, see busiest_client.h; empty: not known */
     unsigned client_percent; /* of the traffic of all clients */
     char obstacle[160];      /* why HOTKEYS could not be used, although the node has it; or empty */

@@ -1,6 +1,6 @@
 /* Moves slots from one node to another. Up to MOVE_SLOTS move at the same time, because each spends
  * most of its time waiting for answers. But only one MIGRATE runs at a time: a node may not serve
- * its clients meanwhile.
+ * its clients meanwhile. Where the nodes can, step_move_atomic.c moves the slots instead.
  *
  * When the operation is cancelled or a slot fails, no new slot is begun. Slots that are moving are
  * finished, or rolled back where none of their keys has moved yet. Then the operation ends, so its
@@ -138,11 +138,15 @@ void step_move_begin(struct operation *operation)
 {
     struct step_move *move = operation->move;
     unsigned number = 0, last;
-    if (move->crossing.resting)
+    if (move->crossing.resting || move->atomic.busy)
         return;
     step_move_repeat_name(operation);
     if (operation->paused_at != 0) {
         step_later(operation, PAUSE_MS, step_move_resume); /* operation_pause calls it earlier */
+        return;
+    }
+    if (move->atomic.on && step_move_may_begin(operation) && !slot_set_is_empty(&move->left)) {
+        step_atomic_begin_batch(operation);
         return;
     }
     for (size_t i = 0; i < MOVE_SLOTS && step_move_may_begin(operation); i++)
@@ -273,6 +277,7 @@ void step_move(struct operation *operation)
     move->source = step->peer;
     move->target = step->node;
     move->left = *step->slots;
+    move->atomic.on = step_atomic_is_possible(operation);
     move->silent = memory_alloc_zeroed(operation->plan.node_count, sizeof *move->silent);
     for (size_t i = 0; i < MOVE_SLOTS; i++)
         move->slots[i].timer =

@@ -98,6 +98,17 @@ struct move_count {
     int64_t calls;         /* of commands that can delete keys */
 };
 
+/* A move with CLUSTER MIGRATESLOTS, see step_move_atomic.c. */
+struct move_atomic {
+    bool on;               /* false: keys move with MIGRATE */
+    bool busy;             /* there is a batch */
+    unsigned size;         /* slots of the next batch */
+    struct slot_set batch; /* those of its slots that aren't known to have moved */
+    int64_t begun_at;      /* client_now() */
+    bool succeeded;        /* the source says that all of them have */
+    char reason[320];      /* why they may not have */
+};
+
 /* Nodes are indexes in the plan. */
 struct step_move {
     int source, target;
@@ -115,6 +126,7 @@ struct step_move {
     struct move_replicas replicas;
     struct move_crossing crossing;
     struct move_count count;
+    struct move_atomic atomic;
 
     /* For the report of a cancelled or failed move. */
     bool failing;                     /* a slot failed: no other is begun */
@@ -148,6 +160,13 @@ bool step_move_is_cluster_down(const char *error);
 
 /* Begins as many slots of the step as can move at the same time, or ends the step. */
 void step_move_begin(struct operation *operation);
+
+/* --- step_move_atomic.c --- */
+
+/* Whether the slots of the present step can move atomically, as far as the model knows. */
+bool step_atomic_is_possible(const struct operation *operation);
+/* Moves some of the slots that are left. Then it calls step_move_begin. */
+void step_atomic_begin_batch(struct operation *operation);
 
 /* --- step_move_others.c --- */
 

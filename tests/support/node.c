@@ -103,6 +103,8 @@ void nodes_begin(void)
 {
     signal(SIGPIPE, SIG_IGN);
     setenv("XDG_STATE_HOME", scratch_folder(), 1); /* what slotctl remembers */
+    /* Many tests interrupt a reshard while slots are open. Others choose the method themselves. */
+    setenv("SLOTCTL_MOVE_METHOD", "keys", 0);
 }
 
 static struct node *node_vprepare(const char *program, const char *config, va_list args)

@@ -97,6 +97,7 @@ struct sim {
     struct sim_node nodes[SIM_NODES_MAX];
     bool cut[SIM_NODES_MAX][SIM_NODES_MAX];
     int64_t doubled; /* ms in which two nodes took writes for one slot */
+    struct slot_set granted;
     char reason[SIM_REASON_MAX];
 };
 
@@ -601,6 +602,11 @@ static bool sim_has_two_writers(struct sim *sim)
         }
     }
     return false;
+}
+
+struct slot_set *sim_granted(struct sim *sim)
+{
+    return &sim->granted;
 }
 
 int64_t sim_doubled(const struct sim *sim)

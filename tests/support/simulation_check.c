@@ -8,8 +8,9 @@
 /* Whether the node claims a slot only because it hasn't heard yet that the slot has moved. */
 static bool sim_has_sent_slot(struct sim *sim, unsigned node, unsigned slot)
 {
-    return sim_cluster(sim, node)->slots.migrating_to[slot] != NULL &&
-           !sim_has_keys(sim, node, slot);
+    return slot_set_has(sim_granted(sim), slot) ||
+           (sim_cluster(sim, node)->slots.migrating_to[slot] != NULL &&
+               !sim_has_keys(sim, node, slot));
 }
 
 static bool sim_claims_overlap(struct sim *sim, unsigned one, unsigned other)

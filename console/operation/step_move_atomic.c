@@ -1,0 +1,327 @@
+/* Moves slots with CLUSTER MIGRATESLOTS, where both shards consist of slotd or Valkey 9 nodes. No slot
+ * is ever open: a job moves all its slots or none. The slots move in batches, one job at a time, so
+ * that there is progress to show, and a place to pause.
+ *
+ * When a job is over, the target says which slots it owns. That also covers a job that an earlier
+ * run has left behind, and a source that has failed. If the nodes can't begin a job at all, the step
+ * goes on with MIGRATE. */
+#include "common/memory.h"
+#include "common/number.h"
+#include "common/text.h"
+#include "console/client/reply.h"
+#include "console/model/format.h"
+#include "console/model/model.h"
+#include "console/operation/step_move.h"
+#include <stdio.h>
+#include <stdlib.h>
+
+enum {
+    BATCH_FIRST = 64, /* slots */
+    /* The next batch is twice or half as large. Waiting for disks takes up to two seconds. */
+    QUICK_MS = 2500,
+    SLOW_MS = 8000,
+    POLL_MIN_MS = 2,
+    POLL_MAX_MS = 200,
+};
+
+/* --- whether the nodes can do it --- */
+
+static bool step_atomic_is_known_to(const struct model_node *node)
+{
+    const char *version = node->figures.version;
+    return strncmp(version, "slotd ", 6) == 0 ||
+           (strncmp(version, "valkey ", 7) == 0 && strtol(version + 7, NULL, 10) >= 9);
+}
+
+/* A replica that does not answer has no version, and is no obstacle. */
+static bool step_atomic_suits_shard(const struct model *model, const struct node_id *primary)
+{
+    bool found = false;
+    for (size_t i = 0; i < model->node_count; i++) {
+        const struct model_node *node = model->nodes[i];
+        bool is_primary = node_id_equal(&node->id, primary);
+        bool is_replica = node->replica && node_id_equal(&node->primary, primary) &&
+                          node->figures.version[0] != '\0';
+        if ((is_primary || is_replica) && !step_atomic_is_known_to(node))
+            return false;
+        if (is_primary && node->stray_count > 0) /* Valkey would delete these keys */
+            return false;
+        found = found || is_primary;
+    }
+    return found;
+}
+
+bool step_atomic_is_possible(const struct operation *operation)
+{
+    const struct plan_step *step = step_current(operation);
+    const struct model *model = operation->options.model;
+    return !client_options(operation->client)->moves_keys && !step->resumed && !step->left_behind &&
+           operation->plan.kind != PLAN_REPAIR &&
+           step_atomic_suits_shard(model, &operation->plan.nodes[step->peer].id) &&
+           step_atomic_suits_shard(model, &operation->plan.nodes[step->node].id);
+}
+
+/* --- the end of a batch --- */
+
+/* A job that the target has refused, or that could not reach it, has not begun. */
+static bool step_atomic_has_not_begun(const char *reason)
+{
+    static const char *const signs[] = { "unknown subcommand", "NOPERM", "handshake", "AUTH",
+        "manually", "Unable to connect" };
+    for (size_t i = 0; i < sizeof signs / sizeof *signs; i++)
+        if (strstr(reason, signs[i]) != NULL)
+            return true;
+    return false;
+}
+
+static void step_atomic_fail(struct operation *operation)
+{
+    struct step_move *move = operation->move;
+    struct move_atomic *atomic = &move->atomic;
+    const char *source = step_node_name(operation, move->source);
+    if (step_atomic_has_not_begun(atomic->reason)) {
+        step_log(operation, "moving the keys with MIGRATE, because %s can't migrate atomically: %s",
+            source, atomic->reason);
+        atomic->on = false;
+    } else if (!operation->cancelling) {
+        text_print(move->failure, sizeof move->failure, "the migration of %s from %s failed: %s",
+            format_slots(&atomic->batch).text, source,
+            atomic->reason[0] != '\0' ? atomic->reason : "it was cancelled at the source");
+        move->failing = true;
+        move->failed_at = strstr(atomic->reason, "arget") != NULL ? move->target : move->source;
+    }
+}
+
+static void step_atomic_note_moved(struct operation *operation, unsigned slot, int64_t keys)
+{
+    struct step_move *move = operation->move;
+    if (!slot_set_has(&move->atomic.batch, slot))
+        return;
+    slot_set_remove(&move->atomic.batch, slot);
+    slot_set_remove(&move->left, slot);
+    slot_set_add(&operation->moved, slot);
+    if (operation->cancelling)
+        slot_set_add(&move->finished, slot);
+    operation->slots_done++;
+    operation->keys_done += keys;
+}
+
+/* The reply to SLOT-STATS has the slots that the target owns: [[slot, ["key-count", keys]], ...]. */
+static void step_atomic_on_owned(
+    struct operation *operation, int node, redisReply *reply, const char *error, void *context)
+{
+    struct move_atomic *atomic = &operation->move->atomic;
+    for (size_t i = 0; error == NULL && i < reply->elements; i++) {
+        const redisReply *row = reply->element[i];
+        if (row->elements < 2 || row->element[1]->elements < 2)
+            continue;
+        long long slot = row->element[0]->integer;
+        if (slot >= 0 && slot < SLOT_COUNT)
+            step_atomic_note_moved(operation, (unsigned)slot, row->element[1]->element[1]->integer);
+    }
+    for (unsigned slot = 0; atomic->succeeded && slot < SLOT_COUNT; slot++)
+        step_atomic_note_moved(operation, slot, 0);
+    if (!slot_set_is_empty(&atomic->batch))
+        step_atomic_fail(operation);
+    int64_t took = client_now() - atomic->begun_at;
+    if (took < QUICK_MS && atomic->size < SLOT_COUNT)
+        atomic->size *= 2;
+    else if (took > SLOW_MS && atomic->size > 1)
+        atomic->size /= 2;
+    atomic->busy = false;
+    step_progress(operation);
+    step_move_begin(operation);
+}
+
+/* reason: why the slots may not have moved. */
+static void step_atomic_end_batch(struct operation *operation, struct bytes reason)
+{
+    struct move_atomic *atomic = &operation->move->atomic;
+    unsigned first = 0, last = 0, lowest = 0;
+    char from[MOVE_SLOT_DIGITS], to[MOVE_SLOT_DIGITS];
+    text_print(atomic->reason, sizeof atomic->reason, "%.*s", BYTES_SHOWN(reason, 300));
+    slot_set_next_range(&atomic->batch, &lowest, &last);
+    while (slot_set_next_range(&atomic->batch, &first, &last)) {
+        snprintf(to, sizeof to, "%u", last);
+        first = last + 1;
+    }
+    snprintf(from, sizeof from, "%u", lowest);
+    step_ask_words(operation, operation->move->target, step_atomic_on_owned, NULL, "CLUSTER",
+        "SLOT-STATS", "SLOTSRANGE", from, to, NULL);
+}
+
+/* --- following a job --- */
+
+struct atomic_job {
+    struct slot_set slots;
+    struct bytes state, target, message;
+    bool runs;
+};
+
+/* False: it isn't an export. */
+static bool step_atomic_read_job(const redisReply *map, struct atomic_job *job)
+{
+    struct bytes name, value;
+    bool is_export = false;
+    *job = (struct atomic_job){ 0 };
+    for (size_t i = 0; i + 1 < map->elements; i += 2) {
+        if (!reply_text(map->element[i], &name) || !reply_text(map->element[i + 1], &value))
+            continue;
+        if (bytes_is(name, "operation"))
+            is_export = bytes_is(value, "EXPORT");
+        else if (bytes_is(name, "slot_ranges"))
+            slot_set_parse(value, &job->slots, NULL);
+        else if (bytes_is(name, "state"))
+            job->state = value;
+        else if (bytes_is(name, "target_node"))
+            job->target = value;
+        else if (bytes_is(name, "message"))
+            job->message = value;
+    }
+    job->runs = !bytes_is(job->state, "success") && !bytes_is(job->state, "failed") &&
+                !bytes_is(job->state, "cancelled");
+    return is_export;
+}
+
+/* Finds the newest export with some of these slots. *running: all exports that run. */
+static bool step_atomic_find_job(const redisReply *reply, const struct slot_set *slots,
+    bool must_run, struct atomic_job *found, unsigned *running)
+{
+    bool any = false;
+    struct atomic_job job;
+    *running = 0;
+    for (size_t i = 0; i < reply->elements; i++) {
+        if (!step_atomic_read_job(reply->element[i], &job))
+            continue;
+        *running += job.runs;
+        if (!any && (job.runs || !must_run) && slot_set_overlaps(&job.slots, slots)) {
+            *found = job;
+            any = true;
+        }
+    }
+    return any;
+}
+
+static bool step_atomic_is_for_target(
+    const struct operation *operation, const struct atomic_job *job)
+{
+    return bytes_is(job->target, operation->plan.nodes[operation->move->target].id.text);
+}
+
+static void step_atomic_poll(struct operation *operation);
+
+static void step_atomic_on_cancelled(
+    struct operation *operation, int node, redisReply *reply, const char *error, void *context)
+{
+    step_later(operation, POLL_MAX_MS, step_atomic_poll);
+}
+
+/* CANCELSLOTMIGRATIONS ends all jobs of a node, so it is sent only if there is no other. */
+static void step_atomic_on_polled(
+    struct operation *operation, int node, redisReply *reply, const char *error, void *context)
+{
+    struct move_atomic *atomic = &operation->move->atomic;
+    struct atomic_job job;
+    unsigned running;
+    int64_t wait_ms = (client_now() - atomic->begun_at) / 8 + POLL_MIN_MS;
+    step_move_repeat_name(operation);
+    if (error != NULL) {
+        step_atomic_end_batch(operation, bytes_of(error));
+    } else if (!step_atomic_find_job(reply, &atomic->batch, false, &job, &running)) {
+        step_atomic_end_batch(operation, BYTES("the source no longer lists the migration"));
+    } else if (!job.runs) {
+        atomic->succeeded = bytes_is(job.state, "success") &&
+                            step_atomic_is_for_target(operation, &job) &&
+                            memcmp(&job.slots, &atomic->batch, sizeof job.slots) == 0;
+        step_atomic_end_batch(operation, job.message);
+    } else if (operation->cancelling && running == 1) {
+        step_ask_words(operation, node, step_atomic_on_cancelled, NULL, "CLUSTER",
+            "CANCELSLOTMIGRATIONS", NULL);
+    } else {
+        step_progress(operation);
+        step_later(operation, wait_ms < POLL_MAX_MS ? wait_ms : POLL_MAX_MS, step_atomic_poll);
+    }
+}
+
+static void step_atomic_poll(struct operation *operation)
+{
+    step_ask_words(operation, operation->move->source, step_atomic_on_polled, NULL, "CLUSTER",
+        "GETSLOTMIGRATIONS", NULL);
+}
+
+/* --- beginning a batch --- */
+
+/* Without an answer, the job may have begun all the same. */
+static void step_atomic_on_begun(
+    struct operation *operation, int node, redisReply *reply, const char *error, void *context)
+{
+    if (reply_is_error(reply))
+        step_atomic_end_batch(operation, bytes_of(error));
+    else
+        step_later(operation, POLL_MIN_MS, step_atomic_poll);
+}
+
+static void step_atomic_send_batch(struct operation *operation)
+{
+    struct step_move *move = operation->move;
+    const struct slot_set *batch = &move->atomic.batch;
+    size_t most = 2 * (size_t)slot_set_count(batch), argc = 0;
+    struct bytes *argv = memory_alloc((most + 5) * sizeof *argv);
+    char *digits = memory_alloc(most * NUMBER_TEXT_MAX), *at = digits;
+    argv[argc++] = BYTES("CLUSTER");
+    argv[argc++] = BYTES("MIGRATESLOTS");
+    argv[argc++] = BYTES("SLOTSRANGE");
+    for (unsigned first = 0, last; slot_set_next_range(batch, &first, &last); first = last + 1)
+        for (int i = 0; i < 2; i++, at += NUMBER_TEXT_MAX)
+            argv[argc++] = (struct bytes){ at, number_format(at, i == 0 ? first : last) };
+    argv[argc++] = BYTES("NODE");
+    argv[argc++] = bytes_of(operation->plan.nodes[move->target].id.text);
+    step_ask(operation, move->source, 1, operation->options.request_ms, step_atomic_on_begun, NULL,
+        argv, argc);
+    free(digits);
+    free(argv);
+}
+
+/* A job that is moving some of the slots to the target already becomes the batch. */
+static void step_atomic_on_listed(
+    struct operation *operation, int node, redisReply *reply, const char *error, void *context)
+{
+    struct step_move *move = operation->move;
+    struct move_atomic *atomic = &move->atomic;
+    struct atomic_job job;
+    unsigned running;
+    if (error != NULL) {
+        step_atomic_end_batch(operation, bytes_of(error));
+        return;
+    }
+    if (!step_atomic_find_job(reply, &move->left, true, &job, &running)) {
+        step_atomic_send_batch(operation);
+        return;
+    }
+    for (size_t i = 0; i < SLOT_BITMAP_SIZE; i++)
+        atomic->batch.bits[i] = job.slots.bits[i] & move->left.bits[i];
+    if (step_atomic_is_for_target(operation, &job))
+        step_atomic_poll(operation);
+    else
+        step_atomic_end_batch(operation, BYTES("they are being migrated to another node. Wait "
+                                               "until that migration has ended"));
+}
+
+void step_atomic_begin_batch(struct operation *operation)
+{
+    struct step_move *move = operation->move;
+    struct move_atomic *atomic = &move->atomic;
+    *atomic = (struct move_atomic){ .on = true,
+        .busy = true,
+        .size = atomic->size != 0 ? atomic->size : BATCH_FIRST,
+        .begun_at = client_now() };
+    for (unsigned slot = 0, count = 0; slot < SLOT_COUNT && count < atomic->size; slot++) {
+        if (!slot_set_has(&move->left, slot))
+            continue;
+        if (count++ == 0)
+            operation->slot = (int)slot;
+        slot_set_add(&atomic->batch, slot);
+    }
+    step_ask_words(
+        operation, move->source, step_atomic_on_listed, NULL, "CLUSTER", "GETSLOTMIGRATIONS", NULL);
+}

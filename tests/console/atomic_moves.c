@@ -1,0 +1,124 @@
+/* slotctl moves slots with CLUSTER MIGRATESLOTS where the nodes can, and shows such moves of others. */
+#include "tests/support/file.h"
+#include "tests/support/scratch.h"
+#include "tests/support/slotctl.h"
+#include "tests/support/wait.h"
+#include "tests/support/writer.h"
+#include <signal.h>
+#include <stdlib.h>
+#include <sys/wait.h>
+
+static void begin(void)
+{
+    nodes_begin();
+    unsetenv("SLOTCTL_MOVE_METHOD");
+}
+
+TestSuite(atomic_moves, .init = begin, .fini = nodes_end, .timeout = 120);
+
+enum { KEYS = 2000, LIMIT = 30000 };
+
+static const char config[] = "cluster-node-timeout 15000\n";
+
+static bool has_job(struct node *node, const char *state)
+{
+    return strstr(node_text(node, "CLUSTER GETSLOTMIGRATIONS"), scratch_printf("state, %s", state));
+}
+
+static bool has_used_migrate(struct node *node)
+{
+    return strstr(node_text(node, "INFO commandstats"), "cmdstat_migrate:");
+}
+
+static void reshard_and_rebalance(void)
+{
+    struct cluster *cluster = cluster_start(3, 0, config);
+    struct node **nodes = cluster->nodes;
+    int port = cluster_first_port(cluster);
+    cluster_fill(cluster, "k", KEYS);
+    int64_t keys = node_integer(nodes[1], "DBSIZE");
+    cr_assert_eq(slotctl("-p %d reshard --to %s --range 0-999,2000-2999 --yes", port,
+                     node_address(nodes[1])),
+        0, "%s", slotctl_output);
+    keys = node_integer(nodes[1], "DBSIZE") - keys;
+    cr_expect(slotctl_printed(scratch_printf("2000 slots with %d keys moved", (int)keys)), "%s",
+        slotctl_output);
+
+    struct writer *writer = writer_start(
+        cluster, &(struct writer_options){ .keys = 200, .reply_ms = (int)wait_limit(LIMIT) });
+    writer_wait(writer, 100, LIMIT);
+    cr_assert_eq(slotctl("-p %d rebalance --yes", port), 0, "%s", slotctl_output);
+    writer_stop(writer);
+    writer_expect_success(writer);
+    writer_free(writer);
+    cr_expect_eq(cluster_count_wrong(cluster, "k", KEYS), 0);
+    for (int i = 0; i < 2; i++)
+        cr_expect(has_job(nodes[i], "success") && !has_used_migrate(nodes[i]));
+}
+
+Test(atomic_moves, reshard_and_rebalance)
+{
+    reshard_and_rebalance();
+}
+
+Test(atomic_moves, reshard_and_rebalance_valkey, LONG_TEST)
+{
+    setenv("SERVER", node_find_peer("valkey"), 1);
+    reshard_and_rebalance();
+}
+
+static pid_t start_reshard(struct cluster *cluster, const char *output)
+{
+    return slotctl_start(output, scratch_printf("-p %d reshard --to %s --range 0-999 --yes",
+                                     cluster_first_port(cluster), node_address(cluster->nodes[1])));
+}
+
+static int await_exit(pid_t pid)
+{
+    int status;
+    wait_until(LIMIT, slotctl_has_ended(pid));
+    waitpid(pid, &status, 0);
+    return WIFEXITED(status) ? WEXITSTATUS(status) : -1;
+}
+
+Test(atomic_moves, running_migration_is_shown_cancelled_and_taken_over)
+{
+    struct cluster *cluster = cluster_start(3, 0, config);
+    struct node *source = cluster->nodes[0], *target = cluster->nodes[1];
+    const char *options = scratch_printf("-p %d", cluster_first_port(cluster));
+    const char *output = scratch_printf("%s/output", scratch_folder());
+    cluster_fill(cluster, "k", KEYS);
+    node_expect(source, "OK", "CONFIG SET rdb-key-save-delay 600000000");
+    pid_t pid = start_reshard(cluster, output);
+    wait_until(LIMIT, has_job(source, "snapshotting"));
+    cr_expect(slotctl_finds(options, "slots-migrating", "note", "is migrating 64 slots"));
+    slotctl("%s status", options);
+    cr_expect(slotctl_printed("is migrating 64 slots atomically"), "%s", slotctl_output);
+    kill(pid, SIGINT);
+    cr_expect_neq(await_exit(pid), 0);
+    cr_expect(has_job(source, "cancelled"), "%s", file_read(output, NULL));
+    wait_until(LIMIT, has_job(target, "failed"));
+
+    /* Somebody else has begun to move some of the slots. */
+    node_expect(source, "OK", "CLUSTER MIGRATESLOTS SLOTSRANGE 500 1500 NODE %s", node_id(target));
+    cr_expect_eq(
+        slotctl("%s reshard --to %s --range 0-999 --yes", options, node_address(cluster->nodes[2])),
+        1);
+    cr_expect(slotctl_printed("being migrated to another node"), "%s", slotctl_output);
+    node_expect(source, "OK", "CONFIG RESETSTAT");
+    pid = start_reshard(cluster, output);
+    wait_until(LIMIT, strstr(node_text(source, "INFO commandstats"), "getslotmigrations"));
+    node_expect(source, "OK", "CONFIG SET rdb-key-save-delay 0");
+    cr_expect_eq(await_exit(pid), 0, "%s", file_read(output, NULL));
+    cr_expect_eq(cluster_owner_of_slot(cluster, 0), target);
+    cr_expect_eq(cluster_count_wrong(cluster, "k", KEYS), 0);
+    cr_expect_not(has_used_migrate(source));
+
+    /* The target refuses migrations. */
+    node_expect(target, "OK", "ACL SETUSER default -cluster|syncslots");
+    cr_expect_eq(
+        slotctl("%s reshard --to %s --range 2000-2049 --yes", options, node_address(target)), 0);
+    cr_expect(slotctl_printed("moving the keys with MIGRATE"), "%s", slotctl_output);
+    cr_expect_eq(cluster_count_wrong(cluster, "k", KEYS), 0);
+    cr_expect(slotctl_finds(options, "migration-failed", "note", "NOPERM"));
+}
