@@ -648,7 +648,7 @@ Test(console_batch, up_brings_a_failed_primary_back)
 /* One node can't start. The others are there for the next attempt. */
 Test(console_batch, up_says_what_a_failure_leaves_running)
 {
-    int port = port_reserve_row(4);
+    int port = port_reserve_row(6);
     const char *server = scratch_printf("%s/server", scratch_folder());
     const char *dir = scratch_printf("%s/up", scratch_folder());
     const char *down = scratch_printf("down --dir %s", dir);
