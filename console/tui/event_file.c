@@ -1,4 +1,4 @@
-/* A cluster has no name that stays the same for ever, only nodes that come and go. So the first
+/* A cluster has no name that stays the same forever, only nodes that come and go. So the first
  * line of a file has the IDs of nodes, padded to a fixed length, and is written over when they
  * change. The file that names most of the nodes that are there now is that of their cluster. Behind
  * it, each event is a line of JSON. Lines that make no sense are skipped.

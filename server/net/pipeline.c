@@ -346,7 +346,7 @@ static void pipeline_drop_executed(struct connection *connection)
 
 /* While the next request of a connection must wait, no more than this is read from it. But only
  * reading on shows that a client has gone, so that is done if it is blocked (BLPOP, WAIT), which may
- * last for ever, or about to block: it must get no element then. */
+ * last forever, or about to block: it must get no element then. */
 static void pipeline_limit_input(struct connection *connection)
 {
     enum { ENOUGH = 1024 * 1024 };

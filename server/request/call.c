@@ -170,7 +170,7 @@ void call_flush_effects(struct executor *executor, struct session *session)
     executor->run.effect_count = 0;
 }
 
-/* Without the flag, the command can't be suspended, and would wait for ever for a slot that a
+/* Without the flag, the command can't be suspended, and would wait forever for a slot that a
  * suspended script of its own worker holds. */
 static void call_check_all_slots(const struct call *call)
 {

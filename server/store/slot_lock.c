@@ -20,7 +20,7 @@ bool slot_lock_any_is_long(void)
     return atomic_load(&slot_lock_long_count) > 0;
 }
 
-/* limit: how long a thread may sleep; NULL: for ever. */
+/* limit: how long a thread may sleep; NULL: forever. */
 static long slot_lock_futex(
     _Atomic uint32_t *word, int operation, uint32_t value, const struct timespec *limit)
 {

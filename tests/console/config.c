@@ -15,7 +15,7 @@ static bool is_announced(const struct cluster *cluster, int port)
            NULL;
 }
 
-/* Two nodes with one address would send their clients to each other for ever. */
+/* Two nodes with one address would send their clients to each other forever. */
 static void nodes_keep_their_own_addresses(void)
 {
     struct cluster *cluster = cluster_start(3, 0, "");

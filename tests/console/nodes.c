@@ -317,7 +317,7 @@ static void rolling_command_meets_only_replicas(void)
 
 TEST_BOTH(console_nodes, rolling_command_meets_only_replicas)
 
-/* It would wait for ever. */
+/* It would wait forever. */
 static void rolling_ends_where_a_replica_cannot_connect(void)
 {
     struct cluster *cluster = start_cluster();

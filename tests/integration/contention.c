@@ -1,7 +1,7 @@
 /* Several clients send requests at once that need each other's slots: scripts of different length,
  * transactions, commands for all keys, and snapshots, which need a moment without any command. All
  * must be answered, also by a replica, where the writes of the primary come in between. Two threads
- * that wait for each other would wait for ever. The test prints its seed: RANDOM_SEED=N sends the
+ * that wait for each other would wait forever. The test prints its seed: RANDOM_SEED=N sends the
  * same requests again. */
 #include "common/slot.h"
 #include "tests/support/choice.h"

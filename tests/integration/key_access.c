@@ -356,7 +356,7 @@ static bool is_for_busy_node(const struct command *command)
 }
 
 /* A script holds the slot of "a". On one worker, that also serves the clients meanwhile: a command
- * that waited for the slot there would wait for ever, and so would the script. */
+ * that waited for the slot there would wait forever, and so would the script. */
 static void check_answers_beside_a_script(int workers)
 {
     enum { EACH = 2 };

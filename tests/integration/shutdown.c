@@ -34,7 +34,7 @@ Test(shutdown, ends_a_script_that_only_reads)
     client_close(script);
 }
 
-/* Begins a script that takes for ever, and returns when it runs. */
+/* Begins a script that takes forever, and returns when it runs. */
 static struct client *begin_script(struct node *node, const char *before)
 {
     struct client *client = client_open(node_port(node));
@@ -294,7 +294,7 @@ Test(shutdown, waits_for_a_new_append_only_file)
     cr_expect_eq(node_integer(node, "DBSIZE"), KEYS);
 }
 
-/* It also waits if the file is turned on during the last save, but not for ever. */
+/* It also waits if the file is turned on during the last save, but not forever. */
 Test(shutdown, fails_if_a_new_append_only_file_takes_too_long)
 {
     enum { KEYS = 100, DELAY_US = 10000 };

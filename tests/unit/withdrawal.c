@@ -45,7 +45,7 @@ static bool somebody_suspects(struct sim *sim, void *context)
     return false;
 }
 
-/* Who has sent a PING in vain must not wait for the answer for ever. */
+/* Who has sent a PING in vain must not wait for the answer forever. */
 Test(withdrawal, nobody_suspects_a_primary_whose_disk_works_again)
 {
     struct sim *sim = sim_create_formed(6, 3, 5);
