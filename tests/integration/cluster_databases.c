@@ -86,10 +86,11 @@ Test(cluster_databases, slot_changes_its_owner_in_all_databases)
     node_restart(replica);
     cr_expect(is_empty(replica));
 
-    /* Another node takes a slot without its keys. */
-    node_expect(first, "OK", "CLUSTER SETSLOT 15495 NODE %s", node_id(first));
-    wait_until(
-        20000, node_text(first, "CLUSTER BUMPEPOCH") && node_log_has(second, "The keys are kept"));
+    /* Another node takes a slot without its keys. Until its epoch is the highest, the owner's next
+     * message takes the slot back. */
+    wait_until(20000, node_text(first, "CLUSTER BUMPEPOCH") &&
+                          node_text(first, "CLUSTER SETSLOT 15495 NODE %s", node_id(first)) &&
+                          node_log_has(second, "The keys are kept"));
     node_expect(second, "1", "CLUSTER COUNTKEYSINSLOT 15495");
 }
 
