@@ -74,7 +74,19 @@ static redisReply *import_ask_optional(struct import *import, const struct bytes
     return NULL;
 }
 
-/* Where the source is a node of a cluster, all its primaries with slots are sources. */
+/* A primary without slots has keys while its first slots are being moved to it. */
+static void import_add_slotless(struct import *import, const struct model_view *view)
+{
+    enum { ABSENT = NODE_PFAIL | NODE_FAIL | NODE_NO_ADDRESS | NODE_HANDSHAKE };
+    for (size_t i = 0; i < view->line_count && import->source_count < IMPORT_SOURCES_MAX; i++) {
+        const struct model_view_node *node = view->lines[i].node;
+        if (node->range_count == 0 && node->address.ip[0] != '\0' &&
+            (node->flags & (NODE_PRIMARY | ABSENT)) == NODE_PRIMARY)
+            import->sources[import->source_count++] = node->address;
+    }
+}
+
+/* Where the source is a node of a cluster, all its primaries are sources. */
 void import_find_primaries(struct import *import)
 {
     struct bytes argv[] = { BYTES("CLUSTER"), BYTES("NODES") }, text;
@@ -94,7 +106,9 @@ void import_find_primaries(struct import *import)
                 import->sources[count++] =
                     node->address.ip[0] != '\0' ? node->address : import->sources[0];
         }
-        import->source_count = count > 0 ? count : 1;
+        import->source_count = import->owner_count = count > 0 ? count : 1;
+        if (count > 0)
+            import_add_slotless(import, &view);
         model_view_free(&view);
     }
     if (reply != NULL)
@@ -228,7 +242,7 @@ static int import_connect(struct import *import)
         return cli_fail(import->cli, CLI_NO_CONNECTION, "the source: %s", error.text);
     import->reader.client = import->client;
     import->sources[0] = source.seeds.nodes[0];
-    import->source_count = 1;
+    import->source_count = import->owner_count = 1;
     import_open_source(import, &import->sources[0], 0);
     import_find_primaries(import);
     if (import->own)

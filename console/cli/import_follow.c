@@ -124,7 +124,7 @@ static void follow_check_primaries(struct import_follow *follow)
     struct import *import = follow->import;
     import_open_source(import, &follow->sources[0].address, 0);
     import_find_primaries(import);
-    for (size_t i = 0; i < import->source_count; i++) {
+    for (size_t i = 0; i < import->owner_count; i++) {
         bool followed = false;
         for (size_t j = 0; j < follow->source_count; j++)
             followed |= address_equal(&follow->sources[j].address, &import->sources[i]);

@@ -523,3 +523,21 @@ static void import_copies_all_keys(void)
 }
 
 TEST_BOTH(console_nodes, import_copies_all_keys)
+
+/* The first slot of a new primary of the source is still being moved. */
+Test(console_nodes, import_reads_primaries_without_slots)
+{
+    struct cluster *from = cluster_start(2, 0, "%s", ""), *to = cluster_start(2, 0, "%s", "");
+    struct node *owner = cluster_owner_of_key(from, "a"), *added = cluster_add_node(from, NULL);
+    cluster_meet_node(from, added);
+    cluster_wait_ok(from, 30000);
+    int64_t slot = node_integer(owner, "CLUSTER KEYSLOT a");
+    node_expect(owner, "OK", "MSET {a}1 moved {a}2 stayed");
+    node_expect(added, "OK", "CLUSTER SETSLOT %d IMPORTING %s", (int)slot, node_id(owner));
+    node_expect(owner, "OK", "CLUSTER SETSLOT %d MIGRATING %s", (int)slot, node_id(added));
+    node_expect(owner, "OK", "MIGRATE 127.0.0.1 %d {a}1 0 30000", node_port(added));
+    cr_expect_eq(slotctl("-p %d --yes import %s", cluster_first_port(to), node_address(owner)), 0,
+        "%s", slotctl_output);
+    node_expect(cluster_owner_of_key(to, "a"), "moved", "GET {a}1");
+    node_expect(cluster_owner_of_key(to, "a"), "stayed", "GET {a}2");
+}
