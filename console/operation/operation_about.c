@@ -332,19 +332,24 @@ static int operation_about_find(const struct model *model, const char *id)
                                                             : MODEL_NOBODY;
 }
 
-/* The node, or the replica that has taken over from it. */
+/* The node, or the replica that has taken over from it. A primary that was replaced during a reshard
+ * can still be one when it is back: it hasn't heard of the failover yet, or it keeps the slots that
+ * it took last. Its successor has more slots, then. */
 static int operation_about_find_heir(const struct model *model, const json_t *about, const char *id)
 {
     int node = operation_about_find(model, id);
+    bool reshards = strcmp(json_string_value(json_object_get(about, "operation")), "reshard") == 0;
+    bool answers = node != MODEL_NOBODY && !model_node_is_lost(model->nodes[node]);
     size_t i;
     json_t *replica;
-    if (id == NULL || (node != MODEL_NOBODY && !model_node_is_lost(model->nodes[node])))
+    if (id == NULL || (answers && (model->nodes[node]->replica || !reshards)))
         return node;
     json_array_foreach(json_object_get(json_object_get(about, "nodes"), id), i, replica)
     {
         int heir = operation_about_find(model, json_string_value(replica));
         if (heir != MODEL_NOBODY && !model->nodes[heir]->replica &&
-            !model_node_is_lost(model->nodes[heir]))
+            !model_node_is_lost(model->nodes[heir]) &&
+            (!answers || model->nodes[heir]->slot_count > model->nodes[node]->slot_count))
             return heir;
     }
     return node;

@@ -30,7 +30,7 @@ bool operation_about_is_valid(const json_t *about);
 bool operation_about_collide(const json_t *one, const json_t *other, char *what, size_t size);
 /* Whether the operation was of the cluster of this model. */
 bool operation_about_is_of(const json_t *about, const struct model *model);
-/* The commands of "continue" or "back". Where a replica has taken over from a node that is lost,
+/* The commands of "continue" or "back". Where a replica has taken over from a node,
  * they name the replica. The caller owns the result. */
 json_t *operation_about_commands(const json_t *about, bool back, const struct model *model);
 /* Whether the model shows all that the operation was to reach. */
