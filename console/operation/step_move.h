@@ -41,6 +41,8 @@ struct moving_slot {
     unsigned failures;      /* of MIGRATE in a row */
     int64_t failing_since;  /* client_now() at the first of them */
 
+    unsigned takes;      /* attempts to make the target the owner */
+    bool awaits_roles;   /* step_move_slot_take is called when the roles are known */
     unsigned keys_found; /* how often the source still had keys when the slot was closed */
     unsigned unanswered; /* other primaries that haven't answered yet */
     struct event *timer; /* calls next */
@@ -86,6 +88,17 @@ struct move_replicas {
     } nodes[PLAN_REPLICAS_MAX];
 };
 
+/* Whether source and target are still primaries, see step_move_roles.c. Times are client_now(). */
+struct move_roles {
+    int64_t asked_at, known_at;
+    unsigned unanswered;  /* 0: no request is pending */
+    unsigned rounds;      /* of requests in a row */
+    bool replaced;        /* one of them was replaced, or has lost its data; the step is failing */
+    bool target_silent;   /* it didn't answer the last request */
+    bool target_volatile; /* it has no append-only file */
+    char run_ids[2][NODE_ID_LEN + 1]; /* of source and target; empty: not known yet */
+};
+
 /* Keys that were sent, and that have arrived, see step_move_count.c. */
 struct move_count {
     uint32_t *sent;        /* owned; by slot. NULL: none yet */
@@ -127,6 +140,7 @@ struct step_move {
     struct move_crossing crossing;
     struct move_count count;
     struct move_atomic atomic;
+    struct move_roles roles;
 
     /* For the report of a cancelled or failed move. */
     bool failing;                     /* a slot failed: no other is begun */
@@ -199,6 +213,12 @@ bool step_move_replicas_keep_up(const struct step_move *move);
  * later. */
 bool step_move_replicas_have_all(struct operation *operation);
 
+/* --- step_move_roles.c --- */
+
+/* Whether roles.replaced is up to date. If not, the nodes are asked; then step_move_slot_send is
+ * called, and step_move_slot_take for the slots that have set awaits_roles. */
+bool step_roles_are_known(struct operation *operation);
+
 /* --- step_move_conflict.c --- */
 
 /* Looks at the keys of slot->argv, a MIGRATE that failed because the target has some of them. Then
@@ -243,6 +263,8 @@ void step_move_slot_replace(struct moving_slot *slot);
 void step_move_slot_continue(struct moving_slot *slot);
 /* The source has no more keys: the target becomes the owner. */
 void step_move_slot_close(struct moving_slot *slot);
+/* The part of that which follows the look for other moves. */
+void step_move_slot_take(struct moving_slot *slot);
 
 /* Begins to move the slot whose number and text are set; all else but the timer is zero. */
 void step_move_slot_begin(struct moving_slot *slot);

@@ -213,6 +213,7 @@ static void step_slot_ask_target(struct moving_slot *slot);
 static void step_slot_migrate_failed(struct moving_slot *slot, const char *error)
 {
     struct timeval wait = { STEP_RETRY_MS / 1000, STEP_RETRY_MS % 1000 * 1000 };
+    slot->operation->move->roles.known_at = 0;
     if (++slot->failures == 1)
         slot->failing_since = client_now();
     if (!step_slot_may_retry(slot, error)) {
@@ -341,11 +342,16 @@ void step_move_slot_send(struct operation *operation)
             step_move_slot_failed(first, move->target, "MIGRATE", "its replicas can't keep up");
             continue;
         }
+        if (move->roles.replaced) {
+            step_move_slot_give_up(first, "a replica has taken over");
+            continue;
+        }
         if (move->target_silent && step_move_is_ending(operation)) {
             step_move_slot_give_up(first, step_slot_silence);
             continue;
         }
-        if (move->target_silent || !step_move_replicas_keep_up(move)) {
+        if (move->target_silent || !step_move_replicas_keep_up(move) ||
+            !step_roles_are_known(operation)) {
             first->queue_number = turn;
             return;
         }
@@ -537,23 +543,49 @@ static void step_slot_tell_primaries(struct moving_slot *slot)
     step_slot_primary_told(slot);
 }
 
+/* A target that didn't answer may restart, so it is looked at before the next attempt. */
+static void step_slot_take_later(struct moving_slot *slot, const char *error)
+{
+    struct timeval wait = { STEP_RETRY_MS / 1000, STEP_RETRY_MS % 1000 * 1000 };
+    struct step_move *move = slot->operation->move;
+    if (++slot->takes == STEP_TRIES || move->failing) {
+        step_move_slot_failed(slot, move->target, "SETSLOT NODE", error);
+        return;
+    }
+    slot->next = step_move_slot_take;
+    event_add(slot->timer, &wait);
+}
+
 static void step_slot_on_taken(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context)
 {
     struct moving_slot *slot = context;
     step_move_replicas_note(operation);
+    if (reply == NULL)
+        operation->move->roles.known_at = 0;
     if (reply_is_ok(reply))
         step_slot_tell_primaries(slot);
+    else if (reply == NULL && operation->move->roles.target_volatile)
+        step_slot_take_later(slot, error);
     else
         step_move_slot_failed(slot, node, "SETSLOT NODE", error);
 }
 
-static void step_slot_take(struct moving_slot *slot)
+void step_move_slot_take(struct moving_slot *slot)
 {
-    step_slot_set_owner(slot, slot->operation->move->target, STEP_TRIES, step_slot_on_taken);
+    const struct step_move *move = slot->operation->move;
+    if (!step_roles_are_known(slot->operation))
+        slot->awaits_roles = true;
+    else if (move->roles.replaced)
+        step_move_slot_failed(slot, move->target, "SETSLOT NODE", "a replica has taken over");
+    else if (move->roles.target_volatile && move->roles.target_silent)
+        step_slot_take_later(slot, "it doesn't answer");
+    else
+        step_slot_set_owner(
+            slot, move->target, move->roles.target_volatile ? 1 : STEP_TRIES, step_slot_on_taken);
 }
 
 void step_move_slot_close(struct moving_slot *slot)
 {
-    step_crossing_pass(slot, step_slot_take);
+    step_crossing_pass(slot, step_move_slot_take);
 }

@@ -6,6 +6,7 @@
 #include "tests/support/writer.h"
 #include <signal.h>
 #include <sys/wait.h>
+#include <unistd.h>
 
 TestSuite(console_change, .init = nodes_begin, .fini = nodes_end, .timeout = 180);
 
@@ -504,9 +505,37 @@ static void reshard_whose_target_hangs(void)
     /* It may have been replaced, and take a moment to hear that. */
     wait_until(60000, slotctl("%s --yes", command) == 0);
     cr_expect_eq(cluster_count_wrong(cluster, "key:", 8000), 0);
+    wait_until(30000,
+        cluster_owner_of_slot(cluster, 999) == cluster_owner_of_slot(cluster, SLOT_COUNT - 1));
 }
 
 TEST_BOTH(console_change, reshard_whose_target_hangs, LONG_TEST)
+
+/* The source hangs in a MIGRATE, is replaced, and then completes it with an outdated value. */
+Test(console_change, reshard_whose_source_is_replaced, LONG_TEST)
+{
+    setenv("SERVER", "redis-server", 1);
+    struct cluster *cluster = cluster_start(2, 1, "%s", patient);
+    struct node *source = cluster->nodes[0], *target = cluster->nodes[1];
+    struct node *successor = cluster_replica_of(cluster, source);
+    const char *key = cluster_find_key(cluster, source);
+    node_expect(source, "OK", "SET %s old", key);
+    wait_until(30000, node_integer(successor, "DBSIZE") == 1);
+    node_expect(target, "OK", "CLIENT PAUSE 120000 WRITE");
+    pid_t pid = slotctl_start(scratch_printf("%s/reshard.out", scratch_folder()),
+        scratch_printf("-p %d reshard --to %s --range %u --yes", node_port(target), node_id(target),
+            slot_of_key(bytes_of(key))));
+    wait_until(30000, strstr(node_text(target, "CLIENT LIST"), "cmd=restore-asking") != NULL);
+    node_pause(source);
+    node_expect(target, "OK", "CLIENT UNPAUSE");
+    node_expect(successor, "OK", "CLUSTER FAILOVER TAKEOVER");
+    wait_until(30000, cluster_sees(target, successor, "master"));
+    wait_until(30000, strcmp(node_text(successor, "SET %s new", key), "OK") == 0);
+    usleep(300 * 1000); /* slotctl relies on the roles that it has seen for 250 ms */
+    node_resume(source);
+    cr_expect_eq(end_reshard(pid), 1, "%s", slotctl_output);
+    node_expect(successor, "new", "GET %s", key);
+}
 
 /* Another primary dies meanwhile, and its replica takes over. */
 Test(console_change, reshard_outlives_another_primary, LONG_TEST)

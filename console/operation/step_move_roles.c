@@ -1,0 +1,149 @@
+/* Stops a move when a replica has taken over from its source or its target, or is about to.
+ *
+ * A primary that hung and was replaced still accepts commands for a moment after it wakes up. If the
+ * move went on, the target would take a slot with the old source's outdated keys, and the new
+ * primary would delete the writes that it has acknowledged since. An old target would get keys that
+ * it deletes when it becomes a replica, or take a new epoch and remain a primary.
+ *
+ * The same holds for a node that has restarted without its data. As a target, it would take a new
+ * epoch with the next slot, and so win all slots back from the replica that has the keys.
+ *
+ * The other end of the move has heard of a failover. So both ends are asked before keys are sent
+ * and before a slot gets its new owner, unless their last replies are recent. */
+#include "common/text.h"
+#include "console/client/client.h"
+#include "console/client/reply.h"
+#include "console/model/view.h"
+#include "console/operation/step_move.h"
+
+enum {
+    /* How long the replies count. If one took longer, the other may be outdated: both nodes are
+     * asked again. */
+    FRESH_MS = 250,
+    SOURCE_MS = 60000, /* the source may run a MIGRATE first */
+};
+
+static void step_roles_ask(struct operation *operation);
+static void step_roles_answered(struct operation *operation);
+
+static void step_roles_check(struct operation *operation, const struct model_view *view, int end)
+{
+    struct step_move *move = operation->move;
+    const struct node_id *replicas = operation->plan.nodes[end].replicas;
+    for (size_t i = 0; i < PLAN_REPLICAS_MAX && node_id_is_set(&replicas[i]); i++) {
+        const struct model_view_line *line = model_view_find(view, &replicas[i], 0);
+        if (line == NULL || line->node->range_count == 0)
+            continue;
+        char address[ADDRESS_TEXT_MAX];
+        address_format(address, &line->node->address);
+        if (!move->failing) {
+            text_print(move->failure, sizeof move->failure,
+                "%s has taken over from %s during the move", address,
+                step_node_name(operation, end));
+            move->failed_at = end;
+        }
+        move->failing = move->roles.replaced = true;
+    }
+}
+
+static void step_roles_on_info(
+    struct operation *operation, int node, redisReply *reply, const char *error, void *context)
+{
+    struct step_move *move = operation->move;
+    struct bytes info, id;
+    char *known = move->roles.run_ids[node == move->target];
+    if (node == move->target)
+        move->roles.target_silent = reply == NULL;
+    if (error == NULL && reply_text(reply, &info) && reply_field(info, "run_id", &id) &&
+        id.len == NODE_ID_LEN) {
+        bool is_volatile = reply_field_number(info, "aof_enabled", 0) == 0 &&
+                           node_id_is_set(&operation->plan.nodes[node].replicas[0]);
+        if (node == move->target)
+            move->roles.target_volatile = is_volatile;
+        if (is_volatile && known[0] != '\0' && !bytes_is(id, known)) {
+            if (!move->failing) {
+                text_print(move->failure, sizeof move->failure,
+                    "%s has restarted during the move and has no append-only file, so it may "
+                    "lack keys that its replica has. Run slotctl check before you continue",
+                    step_node_name(operation, node));
+                move->failed_at = node;
+            }
+            move->failing = move->roles.replaced = true;
+        }
+        memcpy(known, id.data, NODE_ID_LEN);
+    }
+    step_roles_answered(operation);
+}
+
+static void step_roles_continue(struct operation *operation)
+{
+    for (size_t i = 0; i < MOVE_SLOTS; i++) {
+        struct moving_slot *slot = &operation->move->slots[i];
+        if (slot->awaits_roles) {
+            slot->awaits_roles = false;
+            step_move_slot_take(slot);
+        }
+    }
+    step_move_slot_send(operation);
+}
+
+/* If a node doesn't answer, the commands of the move itself fail. */
+static void step_roles_on_nodes(
+    struct operation *operation, int node, redisReply *reply, const char *error, void *context)
+{
+    struct step_move *move = operation->move;
+    struct model_view view;
+    struct bytes text;
+    struct error wrong;
+    if (error == NULL && reply_text(reply, &text) && model_view_parse(text, &view, &wrong)) {
+        step_roles_check(operation, &view, move->source);
+        step_roles_check(operation, &view, move->target);
+        model_view_free(&view);
+    }
+    step_roles_answered(operation);
+}
+
+static void step_roles_answered(struct operation *operation)
+{
+    struct move_roles *roles = &operation->move->roles;
+    if (--roles->unanswered > 0)
+        return;
+    if (!roles->replaced && client_now() - roles->asked_at > FRESH_MS &&
+        roles->rounds < STEP_TRIES) {
+        step_roles_ask(operation);
+        return;
+    }
+    roles->rounds = 0;
+    roles->known_at = client_now();
+    step_roles_continue(operation);
+}
+
+static void step_roles_ask(struct operation *operation)
+{
+    static const struct bytes argv[] = { { "CLUSTER", 7 }, { "NODES", 5 } }, info = { "INFO", 4 };
+    struct step_move *move = operation->move;
+    move->roles.unanswered = 4;
+    move->roles.rounds++;
+    move->roles.asked_at = client_now();
+    step_ask_on(operation, move->source, STEP_NAMED_CONNECTION, 1, SOURCE_MS, step_roles_on_info,
+        NULL, &info, 1);
+    step_ask(operation, move->target, 1, operation->options.request_ms, step_roles_on_info, NULL,
+        &info, 1);
+    step_ask_on(operation, move->source, STEP_NAMED_CONNECTION, 1, SOURCE_MS, step_roles_on_nodes,
+        NULL, argv, 2);
+    step_ask(operation, move->target, 1, operation->options.request_ms, step_roles_on_nodes, NULL,
+        argv, 2);
+}
+
+bool step_roles_are_known(struct operation *operation)
+{
+    const struct step_move *move = operation->move;
+    const struct plan_node *nodes = operation->plan.nodes;
+    if (move->roles.replaced || client_now() - move->roles.known_at < FRESH_MS ||
+        (!node_id_is_set(&nodes[move->source].replicas[0]) &&
+            !node_id_is_set(&nodes[move->target].replicas[0])))
+        return true;
+    if (move->roles.unanswered == 0)
+        step_roles_ask(operation);
+    return false;
+}
