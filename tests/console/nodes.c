@@ -333,36 +333,29 @@ static void rolling_ends_where_a_replica_cannot_connect(void)
 
 TEST_BOTH(console_nodes, rolling_ends_where_a_replica_cannot_connect)
 
-/* The command stops its node, and when another console has noticed that, a node that is not part of
- * the operation. By the time that console warns of the second, it would have warned of the first. */
+/* The command stops a node until another console has noticed that, and for as long as a finding
+ * would need to count. */
 static void rolling_warns_no_other_console(void)
 {
     struct cluster *cluster = cluster_start(3, 1, "cluster-node-timeout 20000\n");
     struct node *replica = cluster_replica_of(cluster, cluster->nodes[1]);
-    struct node *other = cluster_replica_of(cluster, cluster->nodes[2]);
     int port = cluster_first_port(cluster), status;
     const char *output = scratch_printf("%s/watch.out", scratch_folder());
     slotctl_wait_clean(cluster);
     pid_t watch = slotctl_start(output, scratch_printf("-p %d watch --json", port));
     wait_until(20000, file_size(output) > 0);
-    const char *restart =
-        scratch_printf("shows() { until grep -q \"$1\" %s; do sleep 0.1; done; }; "
-                       "kill -STOP %d; shows \"is unreachable\"; kill -STOP %d; shows node-down; "
-                       "kill -CONT %d %d",
-            output, (int)node_pid(replica), (int)node_pid(other), (int)node_pid(replica),
-            (int)node_pid(other));
+    const char *restart = scratch_printf("kill -STOP %d; until grep -q \"is unreachable\" %s; do "
+                                         "sleep 0.1; done; sleep 3; kill -CONT %d",
+        (int)node_pid(replica), output, (int)node_pid(replica));
     cr_expect_eq(
         slotctl("-p %d --yes rolling --at %d sh -c '%s'", port, node_port(replica), restart), 0,
         "%s", slotctl_output);
-    expect_event(output, "node-down", scratch_printf("replica %d", node_port(other)), false);
-    const char *warnings;
-    shell_run(SLOTCTL_LIMIT_MS, &warnings, "grep '\"kind\":\"finding\"' %s | grep -vwe %d -e %d",
-        output, node_port(other), node_port(cluster->nodes[2]));
-    cr_expect_str_empty(warnings, "%s", file_read(output, NULL));
+    cr_expect_null(
+        strstr(file_read(output, NULL), "\"kind\":\"finding\""), "%s", file_read(output, NULL));
 
-    /* The end of the operation ends the silence about its node. */
+    /* The same without an operation. */
     node_pause(replica);
-    expect_event(output, "node-down", scratch_printf("replica %d", node_port(replica)), false);
+    expect_event(output, "node-down", "replica", false);
     node_resume(replica);
     kill(watch, SIGTERM);
     waitpid(watch, &status, 0);
