@@ -141,6 +141,18 @@ static void cluster_give_slot_away(struct cluster *cluster, struct cluster_node 
     node_role_become_replica(cluster, node);
 }
 
+/* A new epoch counts for all slots of this node. Without a lease it may have been replaced, or have
+ * restarted without its data, and would win them back from the replica that has the keys. */
+static bool cluster_may_end_import(const struct cluster *cluster, struct error *error)
+{
+    if (lease_is_held(cluster) || cluster->myself->replica_count == 0)
+        return true;
+    if (cluster->lease.lost == 0 || !lease_is_long_lost(cluster))
+        return error_set(error, "%s", "");
+    return error_set(error, "CLUSTERDOWN This node can't take a slot until a majority of the "
+                            "primaries has confirmed that no replica has replaced it");
+}
+
 static bool cluster_setslot_node(const struct setslot *set)
 {
     struct cluster *cluster = set->cluster;
@@ -150,6 +162,8 @@ static bool cluster_setslot_node(const struct setslot *set)
         return false;
     bool was_mine = cluster->slots.owner[set->slot] == myself;
     bool was_importing = cluster->slots.importing_from[set->slot] != NULL;
+    if (node == myself && was_importing && !cluster_may_end_import(cluster, set->error))
+        return false;
     size_t keys = cluster->host.count_keys(cluster->host.context, set->slot);
     if (was_mine && node != myself && keys == CLUSTER_KEYS_UNKNOWN)
         return error_set(set->error, "%s", "");

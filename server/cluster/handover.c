@@ -69,6 +69,8 @@ bool handover_take(struct cluster *cluster, const struct node_id *source,
     struct cluster_node *node = nodes_find(&cluster->nodes, source);
     if (!handover_check_myself(cluster, error))
         return false;
+    if (!lease_is_held(cluster)) /* its new epoch could undo the election of its replica */
+        return error_set(error, "The target has no contact to a majority of the primaries");
     if (waited_ms > HANDOVER_TAKE_MS)
         return error_set(error, "The source did not grant the slots in time");
     if (node == NULL || !node_is_primary(node) || node_is_failed(node) ||

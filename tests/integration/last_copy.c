@@ -459,3 +459,17 @@ Test(last_copy, replica_saves_its_data_before_an_empty_primary_replaces_it)
     node_launch(saved);
     cr_expect_eq(node_integer(saved, "DBSIZE"), KEYS);
 }
+
+/* Its new epoch would also win back the slots that its replica may have taken over. */
+Test(last_copy, primary_that_may_have_been_replaced_takes_no_slot)
+{
+    struct cluster *cluster = cluster_start(2, 1, "");
+    struct node *source = cluster->nodes[0], *target = cluster->nodes[1];
+    const char *id = node_id(target);
+    node_expect(target, "OK", "CLUSTER SETSLOT 0 IMPORTING %s", node_id(source));
+    node_pause(source);
+    wait_until(30000, strstr(node_text(target, "CLUSTER INFO"), "cluster_state:fail"));
+    node_expect(target, "-CLUSTERDOWN*", "CLUSTER SETSLOT 0 NODE %s", id);
+    node_resume(source);
+    wait_until(30000, strcmp(node_text(target, "CLUSTER SETSLOT 0 NODE %s", id), "OK") == 0);
+}
