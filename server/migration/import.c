@@ -88,6 +88,10 @@ void import_receive(struct call *call)
             continue;
         if (messages[i].bit == GOT_ACK)
             atomic_store(&job->acked_ms, call->now);
+        /* Valkey writes its snapshot in a child process. The writes that follow assume database 0,
+         * whichever the child has selected last. */
+        if (messages[i].bit == GOT_SNAPSHOT)
+            call->session->database = 0;
         if (messages[i].bit == GOT_PAUSED)
             atomic_store(&job->access.closed, true);
         if (!(atomic_fetch_or(&job->received, messages[i].bit) & messages[i].bit))

@@ -237,6 +237,27 @@ Test(atomic_migration, slot_moves_in_all_databases)
     }
 }
 
+/* The test is the source, and sends what Valkey does: no SELECT 0 after the snapshot. */
+Test(atomic_migration, writes_after_the_snapshot_begin_in_database_0)
+{
+    struct cluster *cluster = start_cluster(2, 0, "cluster-databases 3\n");
+    struct node *target = cluster->nodes[1];
+    const char *id = node_id(cluster->nodes[0]);
+    struct client *link = client_open(node_port(target));
+    client_expect(
+        link, "OK", "CLUSTER SYNCSLOTS ESTABLISH SOURCE %s NAME %s SLOTSRANGE 3300 3300", id, id);
+    client_queue(link, "CLUSTER SYNCSLOTS ACK");
+    client_queue(link, "SELECT 2");
+    client_queue(link, "SET {b}old 1");
+    client_queue(link, "CLUSTER SYNCSLOTS SNAPSHOT-EOF");
+    client_queue(link, "SET {b}new 2");
+    client_queue(link, "CLUSTER SYNCSLOTS PAUSED");
+    client_queue(link, "CLUSTER SYNCSLOTS FAILOVER-GRANTED");
+    cr_assert(client_flush(link));
+    await_job(target, "success");
+    node_expect(target, "[(nil), 2]", "MGET {b}old {b}new");
+}
+
 /* Both nodes give and take slots at the same time. */
 Test(atomic_migration, clients_and_replicas_follow)
 {
