@@ -221,7 +221,7 @@ const struct cli_option cli_global_options[] = {
     { "--read-only", NULL, "never send a command that can change anything",
         .take = cli_options_read_only, .setting = "read-only" },
     { "--move-method", "METHOD",
-        "how slots move: atomic (the default) where the nodes can, or keys (with MIGRATE)",
+        "how slots move: atomic (the default) between slotd nodes, or keys (with MIGRATE)",
         .take = cli_options_move_method, .setting = "move-method", .connects = true },
     { "--timeout", "SECONDS",
         "time limit per reply (default 5); for wait, up and down, the total limit (default 60)",

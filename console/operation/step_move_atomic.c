@@ -1,6 +1,9 @@
-/* Moves slots with CLUSTER MIGRATESLOTS, where both shards consist of slotd or Valkey 9 nodes. No slot
- * is ever open: a job moves all its slots or none. The slots move in batches, one job at a time, so
- * that there is progress to show, and a place to pause.
+/* Moves slots with CLUSTER MIGRATESLOTS, where both shards consist of slotd nodes. No slot is ever
+ * open: a job moves all its slots or none. The slots move in batches, one job at a time, so that
+ * there is progress to show, and a place to pause.
+ *
+ * Valkey 9 has the command, too, but loses data with it where MIGRATE doesn't: see "With other
+ * servers" in server/migration/README.md.
  *
  * When a job is over, the target says which slots it owns. That also covers a job that an earlier
  * run has left behind, and a source that has failed. If the nodes can't begin a job at all, the step
@@ -26,11 +29,9 @@ enum {
 
 /* --- whether the nodes can do it --- */
 
-static bool step_atomic_is_known_to(const struct model_node *node)
+static bool step_atomic_is_safe_with(const struct model_node *node)
 {
-    const char *version = node->figures.version;
-    return strncmp(version, "slotd ", 6) == 0 ||
-           (strncmp(version, "valkey ", 7) == 0 && strtol(version + 7, NULL, 10) >= 9);
+    return strncmp(node->figures.version, "slotd ", 6) == 0;
 }
 
 /* A replica that does not answer has no version, and is no obstacle. */
@@ -42,9 +43,9 @@ static bool step_atomic_suits_shard(const struct model *model, const struct node
         bool is_primary = node_id_equal(&node->id, primary);
         bool is_replica = node->replica && node_id_equal(&node->primary, primary) &&
                           node->figures.version[0] != '\0';
-        if ((is_primary || is_replica) && !step_atomic_is_known_to(node))
+        if ((is_primary || is_replica) && !step_atomic_is_safe_with(node))
             return false;
-        if (is_primary && node->stray_count > 0) /* Valkey would delete these keys */
+        if (is_primary && node->stray_count > 0) /* a target refuses slots in which it has keys */
             return false;
         found = found || is_primary;
     }

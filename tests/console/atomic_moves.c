@@ -30,7 +30,7 @@ static bool has_used_migrate(struct node *node)
     return strstr(node_text(node, "INFO commandstats"), "cmdstat_migrate:");
 }
 
-static void reshard_and_rebalance(void)
+Test(atomic_moves, reshard_and_rebalance)
 {
     struct cluster *cluster = cluster_start(3, 0, config);
     struct node **nodes = cluster->nodes;
@@ -56,15 +56,17 @@ static void reshard_and_rebalance(void)
         cr_expect(has_job(nodes[i], "success") && !has_used_migrate(nodes[i]));
 }
 
-Test(atomic_moves, reshard_and_rebalance)
-{
-    reshard_and_rebalance();
-}
-
-Test(atomic_moves, reshard_and_rebalance_valkey, LONG_TEST)
+/* Its atomic migrations can lose keys. */
+Test(atomic_moves, valkey_moves_keys_with_migrate)
 {
     setenv("SERVER", node_find_peer("valkey"), 1);
-    reshard_and_rebalance();
+    struct cluster *cluster = cluster_start(2, 0, config);
+    struct node *source = cluster->nodes[0];
+    node_expect(source, "OK", "SET {b}key 1");
+    cr_assert_eq(slotctl("-p %d reshard --to %s --range 3300 --yes", cluster_first_port(cluster),
+                     node_address(cluster->nodes[1])),
+        0, "%s", slotctl_output);
+    cr_expect(has_used_migrate(source) && !has_job(source, "success"));
 }
 
 static pid_t start_reshard(struct cluster *cluster, const char *output)
