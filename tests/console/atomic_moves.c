@@ -124,3 +124,26 @@ Test(atomic_moves, running_migration_is_shown_cancelled_and_taken_over)
     cr_expect_eq(cluster_count_wrong(cluster, "k", KEYS), 0);
     cr_expect(slotctl_finds(options, "migration-failed", "note", "NOPERM"));
 }
+
+/* The nodes don't wait for a replica that is failing, nor for this one, which is outside the
+ * cluster. */
+Test(atomic_moves, move_waits_for_a_replica_that_has_stalled)
+{
+    struct cluster *cluster = cluster_start(2, 0, "%srepl-diskless-sync-delay 0\n", config);
+    struct node *source = cluster->nodes[0], *target = cluster->nodes[1];
+    struct node *replica = node_start("replicaof 127.0.0.1 %d\n", node_port(target));
+    const char *output = scratch_printf("%s/output", scratch_folder());
+    wait_until(LIMIT, node_info_is(replica, "master_link_status", "up"));
+    cluster_fill(cluster, "k", KEYS);
+    node_expect(source, "OK", "CONFIG SET rdb-key-save-delay 600000000");
+    pid_t pid = start_reshard(cluster, output);
+    wait_until(LIMIT, has_job(source, "snapshotting"));
+    node_pause(replica);
+    node_expect(source, "OK", "CONFIG SET rdb-key-save-delay 0");
+    wait_until(LIMIT,
+        slotctl_has_ended(pid) || strstr(file_read(output, NULL), "waiting until a replica"));
+    cr_expect_not(slotctl_has_ended(pid), "%s", file_read(output, NULL));
+    cr_expect_eq(cluster_owner_of_slot(cluster, 999), source);
+    node_resume(replica);
+    cr_expect_eq(await_exit(pid), 0, "%s", file_read(output, NULL));
+}
