@@ -105,7 +105,7 @@ static void step_atomic_note_moved(struct operation *operation, unsigned slot, i
         slot_set_add(&move->finished, slot);
     operation->slots_done++;
     operation->keys_done += keys;
-    step_move_replicas_note(operation); /* the target doesn't wait for replicas that are failing */
+    step_move_replicas_note(operation); /* the target doesn't wait for every replica */
 }
 
 /* The reply to SLOT-STATS has the slots that the target owns: [[slot, ["key-count", keys]], ...]. */

@@ -121,7 +121,9 @@ static size_t slot_job_count_needed_replicas(void)
         working += !(view->nodes[i].flags & (NODE_PFAIL | NODE_FAIL));
     }
     current_view_release(view);
-    return working + (working > 0 && online > members ? online - members : 0);
+    if (working == 0) /* a replica that has stalled may wake up and take over with what it has */
+        return members > 0 && online > 0;
+    return working + (online > members ? online - members : 0);
 }
 
 bool slot_job_is_safe(int64_t offset, bool synced)

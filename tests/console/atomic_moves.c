@@ -125,8 +125,7 @@ Test(atomic_moves, running_migration_is_shown_cancelled_and_taken_over)
     cr_expect(slotctl_finds(options, "migration-failed", "note", "NOPERM"));
 }
 
-/* The nodes don't wait for a replica that is failing, nor for this one, which is outside the
- * cluster. */
+/* The nodes don't wait for this replica, because it is outside the cluster. */
 Test(atomic_moves, move_waits_for_a_replica_that_has_stalled)
 {
     struct cluster *cluster = cluster_start(2, 0, "%srepl-diskless-sync-delay 0\n", config);

@@ -459,8 +459,9 @@ Test(atomic_migration, failover_of_either_side_ends_the_job)
     expect_whole_slot(nodes[2]);
     cluster_wait_ok(cluster, LIMIT);
 
-    /* The target's replica has to have the keys first. */
+    /* The target's replica has to have the keys first, even if it counts as failing. */
     node_pause(nodes[1]);
+    wait_until(LIMIT, strstr(cluster_nodes_line(nodes[3], nodes[1]), "fail"));
     begin_job(nodes[2], nodes[3], SLOT, SLOT);
     await_job(nodes[3], "waiting-for-paused");
     assert_for(200, job_is(nodes[2], "replicating"));
