@@ -2,8 +2,23 @@
  * argument of a verbatim command. A negative number is not an option. */
 #include "console/cli/cli_arguments.h"
 
+#include "common/memory.h"
 #include "console/operation/secret_words.h"
 #include <ctype.h>
+#include <stdlib.h>
+
+/* Whether an error must not repeat this word, which is one of the pointers in argv. */
+static bool cli_arguments_is_secret(int argc, char **argv, const char *word)
+{
+    struct bytes *words = memory_alloc((size_t)argc * sizeof *words);
+    bool secret = false;
+    for (int i = 0; i < argc; i++) {
+        words[i] = bytes_of(argv[i]);
+        secret |= argv[i] == word && secret_words_has(words, (size_t)i);
+    }
+    free(words);
+    return secret;
+}
 
 static int cli_arguments_take_option(
     struct cli *cli, int argc, char **argv, int *at, struct cli_arguments *arguments)
@@ -17,8 +32,7 @@ static int cli_arguments_take_option(
     if (found != CLI_OPTION_UNKNOWN)
         return CLI_DONE;
     found = cli_options_find(command->options, argc, argv, at, &value);
-    struct bytes pair[] = { bytes_of(argv[*at - 1]), bytes_of(word) };
-    if (found == CLI_OPTION_UNKNOWN && secret_words_has(pair, 1))
+    if (found == CLI_OPTION_UNKNOWN && cli_arguments_is_secret(argc, argv, word))
         return cli_fail(cli, CLI_USAGE,
             "%s has no such option; if this is a password, put -- before it", command->name);
     if (found == CLI_OPTION_UNKNOWN) {
@@ -33,11 +47,16 @@ static int cli_arguments_take_option(
     return CLI_DONE;
 }
 
-static int cli_arguments_check(struct cli *cli, const struct cli_arguments *arguments)
+static int cli_arguments_check(
+    struct cli *cli, int argc, char **argv, const struct cli_arguments *arguments)
 {
     const struct cli_command *command = cli->command;
     const char *space = command->usage[0] != '\0' ? " " : "";
     if (command->words_max >= 0 && arguments->count > command->words_max) {
+        if (cli_arguments_is_secret(argc, argv, arguments->words[command->words_max]))
+            return cli_fail(cli, CLI_USAGE,
+                "too many arguments; a password with spaces needs quotes; usage: slotctl %s%s%s",
+                command->name, space, command->usage);
         return cli_fail(cli, CLI_USAGE, "unexpected argument \"%.60s\"; usage: slotctl %s%s%s",
             arguments->words[command->words_max], command->name, space, command->usage);
     }
@@ -72,5 +91,5 @@ int cli_arguments_take(struct cli *cli, int argc, char **argv, struct cli_argume
         return CLI_DONE;
     if (!cli_options_finish(&cli->options, &error))
         return cli_fail(cli, CLI_USAGE, "%s", error.text);
-    return cli_arguments_check(cli, arguments);
+    return cli_arguments_check(cli, argc, argv, arguments);
 }

@@ -22,13 +22,16 @@ static bool secret_words_is(struct bytes word, const char *text)
     return word.len == strlen(text) && strncasecmp(word.data, text, word.len) == 0;
 }
 
-/* "config set masterauth --at 7001 word": options stand between the name and its value. */
-static bool secret_words_follows_option(const struct bytes *words, size_t at)
+/* Any word after the name may be a part of the password, because options can stand in between, and
+ * quotes can be missing: "config set masterauth --at 7001 two words". */
+static bool secret_words_follows_directive(const struct bytes *words, size_t at)
 {
-    for (size_t i = 1; i < at; i++)
-        if (bytes_start_with(words[i], BYTES("-")) && !bytes_start_with(words[i - 1], BYTES("-")) &&
-            secret_words_is_name(words[i - 1]) && i > 1 && secret_words_is(words[i - 2], "set"))
-            return true;
+    bool is_config = false;
+    for (size_t i = 0; i < at; i++) {
+        if (is_config && !bytes_is(words[i], "-a") && secret_words_is_name(words[i]))
+            return !bytes_is(words[at], "--rewrite");
+        is_config |= secret_words_is(words[i], "config");
+    }
     return false;
 }
 
@@ -40,6 +43,6 @@ bool secret_words_has(const struct bytes *words, size_t at)
     bool is_rule = word.len > 1 && strchr("><#!", word.data[0]) != NULL; /* ACL SETUSER ann >word */
     bool has_user = at > 1 && (secret_words_is(words[at - 2], "AUTH") ||
                                   secret_words_is(words[at - 2], "AUTH2"));
-    return is_uri || is_rule || has_user || secret_words_follows_option(words, at) ||
+    return is_uri || is_rule || has_user || secret_words_follows_directive(words, at) ||
            (at > 0 && secret_words_is_name(words[at - 1]));
 }

@@ -37,6 +37,7 @@ enum {
 struct program {
     struct tui *tui;
     char title[PROGRAM_TITLE];
+    bool has_secret;        /* among its arguments */
     pid_t pid;              /* 0: it has ended */
     int terminal;           /* our end of it; -1: closed */
     struct event *ready;    /* there is output */
@@ -381,6 +382,8 @@ void program_describe(const struct tui *tui, int index, struct program_facts *fa
         .ended = program->ended,
         .asks = program_asks(program),
         .status = program->status };
+    if (program->has_secret && program->status != 0) /* a node's error may quote the arguments */
+        text_print(facts->last_row, sizeof facts->last_row, "Enter shows the error");
     for (int row = program->output.row_count; row-- > 0 && facts->last_row[0] == '\0';) {
         const char *text = output_row(&program->output, row);
         text_print(facts->last_row, sizeof facts->last_row, "%s", text + strspn(text, " "));
@@ -458,6 +461,8 @@ bool program_run(struct tui *tui, const struct bytes *words, size_t count)
     program->terminal = -1;
     output_init(&program->output, COLS - 2);
     program_write_title(words, count, program->title);
+    for (size_t i = 0; i < count; i++)
+        program->has_secret |= secret_words_has(words, i);
     int file = program_write_file(tui, words, count);
     bool started = file >= 0 && program_spawn(program, file);
     int why = errno;

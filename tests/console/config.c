@@ -74,6 +74,8 @@ static void changes_of_passwords_are_not_skipped(void)
     cr_expect_not(slotctl_printed("word"), "%s", slotctl_output);
     cr_expect_eq(slotctl("-p %d config set masterauth -sesame", port), 2, "%s", slotctl_output);
     cr_expect_not(slotctl_printed("sesame"), "%s", slotctl_output);
+    cr_expect_eq(slotctl("-p %d config set masterauth open sesame", port), 2, "%s", slotctl_output);
+    cr_expect_not(slotctl_printed("sesame"), "%s", slotctl_output);
     cr_expect_eq(slotctl("-p %d config get MASTERAUTH", port), 0, "%s", slotctl_output);
     cr_expect_not(slotctl_printed("word"), "%s", slotctl_output);
     cr_expect_neq(

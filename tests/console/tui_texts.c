@@ -85,6 +85,10 @@ Test(tui_texts, commands_have_the_options_of_the_dashboard)
     cr_expect_str_eq(arguments, "slotctl --from-dashboard ");
     press(terminal, "Down Enter", "done");
     node_expect(node, "[masterauth, secret]", "CONFIG GET masterauth");
+    press(terminal, "Escape :", ":");
+    enter(terminal, "CONFG SET masterauth sesame", "exit code 1"); /* the error quotes it */
+    press(terminal, "Escape 8", "Enter shows the error");
+    cr_expect_not(terminal_shows(terminal, "sesame"), "%s", terminal_screen(terminal));
     terminal_end(terminal);
 }
 

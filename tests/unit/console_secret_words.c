@@ -18,6 +18,8 @@ Test(console_secret_words, passwords_are_found)
         { "exec MIGRATE a 1 b 0 9 AUTH2 ann word", "exec MIGRATE a 1 b 0 9 AUTH2 ann *" },
         { "exec migrate a 1 b 0 9 auth2 ann word", "exec migrate a 1 b 0 9 auth2 ann *" },
         { "config set masterauth --at 7001 word", "config set masterauth * * *" },
+        { "config set masterauth two words", "config set masterauth * *" },
+        { "config set --at 7001 masterauth --yes word", "config set --at 7001 masterauth * *" },
         { "exec ACL SETUSER ann on >word", "exec ACL SETUSER ann on *" },
     };
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
