@@ -277,9 +277,9 @@ static json_t *config_about(const struct config_request *request)
         json_array_append_new(ids, json_string(id));
     }
     buffer_terminate(&at);
-    buffer_printf(&line, "config set %s ", request->directive);
+    buffer_printf(&line, "config set %s%s%s -- ", request->directive, at.data,
+        request->rewrite ? " --rewrite" : "");
     words_quote(&line, bytes_of(value));
-    buffer_printf(&line, "%s%s", at.data, request->rewrite ? " --rewrite" : "");
     buffer_printf(&back, "config undo %s%s", request->directive, at.data);
     if (!setting_name_is_secret(request->directive)) {
         json_array_append_new(lines, json_stringn(line.data, line.len));

@@ -110,16 +110,21 @@ Test(console_config, a_change_without_a_reply_can_be_undone)
 {
     struct node *node = node_start_owner("");
     int port = node_port(node);
-    cr_assert_eq(slotctl("-p %d --yes config set maxmemory 100mb", port), 0, "%s", slotctl_output);
+    cr_assert_eq(slotctl("-p %d --yes config set masteruser ann", port), 0, "%s", slotctl_output);
     struct terminal *terminal =
-        terminal_start(300, 24, "", "%s -p %d config set maxmemory 200mb", console_path(), port);
+        terminal_start(300, 24, "", "%s -p %d config set masteruser -- -bob", console_path(), port);
     terminal_wait(terminal, SHOW_MS, "Change it?");
     node_pause(node);
     press(terminal, "y Enter", "may have the new value");
     node_resume(node);
     terminal_end(terminal);
     cr_expect_eq(slotctl("-p %d --dry-run config undo", port), 0, "%s", slotctl_output);
-    cr_expect(slotctl_printed("new: maxmemory 104857600"), "%s", slotctl_output);
+    cr_expect(slotctl_printed("new: masteruser ann"), "%s", slotctl_output);
+
+    wait_until(20000, slotctl("-p %d resume", port) == 0 && !slotctl_printed("running"));
+    int number = (int)strtol(slotctl_output, NULL, 10);
+    cr_expect_eq(slotctl("-p %d --yes resume %d", port, number), 0, "%s", slotctl_output);
+    cr_expect(slotctl_printed("new: masteruser -bob"), "%s", slotctl_output);
 }
 
 Test(console_config, a_negative_number_is_a_value)
