@@ -56,6 +56,7 @@ static struct shown *main_open(const struct cli_options *options, int *code, str
     struct cli_options *own = &shown->options;
     *own = *options;
     *code = CLI_USAGE;
+    own->client.request_ms = own->timeout_ms;
     if (cli_options_finish(own, error))
         shown->client = client_new(&own->client, error);
     bool open = shown->client != NULL;

@@ -38,6 +38,7 @@ static int cli_open_client(struct cli *cli)
         struct client_options options = cli->options.client;
         int64_t limit = cli->options.timeout_ms;
         options.connect_ms = limit > 0 && limit < CLIENT_CONNECT_MS ? limit : 0;
+        options.request_ms = cli_request_ms(cli);
         options.answer_max = (size_t)1 << 30; /* exec may ask for a whole value */
         cli->client = client_new(&options, &error);
     }

@@ -147,8 +147,10 @@ bool client_node_name(struct client_node *node)
 {
     if (!client_gives_names(node->client))
         return false;
-    client_node_send_words(
-        node, 0, node_on_named, node->client, "CLIENT", "SETNAME", CLIENT_NAME, NULL);
+    /* With a short limit, the error names the request that follows, which the user knows. */
+    int64_t limit_ms = client_options(node->client)->request_ms;
+    client_node_send_words(node, limit_ms > CLIENT_REQUEST_MS ? limit_ms : CLIENT_REQUEST_MS,
+        node_on_named, node->client, "CLIENT", "SETNAME", CLIENT_NAME, NULL);
     return true;
 }
 

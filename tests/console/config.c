@@ -111,11 +111,12 @@ Test(console_config, a_change_without_a_reply_can_be_undone)
     struct node *node = node_start_owner("");
     int port = node_port(node);
     cr_assert_eq(slotctl("-p %d --yes config set masteruser ann", port), 0, "%s", slotctl_output);
-    struct terminal *terminal =
-        terminal_start(300, 24, "", "%s -p %d config set masteruser -- -bob", console_path(), port);
+    struct terminal *terminal = terminal_start(
+        300, 24, "", "%s -p %d --timeout 4.5 config set masteruser -- -bob", console_path(), port);
     terminal_wait(terminal, SHOW_MS, "Change it?");
     node_pause(node);
     press(terminal, "y Enter", "may have the new value");
+    terminal_wait(terminal, SHOW_MS, "4.5 s");
     node_resume(node);
     terminal_end(terminal);
     cr_expect_eq(slotctl("-p %d --dry-run config undo", port), 0, "%s", slotctl_output);
