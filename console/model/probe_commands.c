@@ -47,8 +47,12 @@ int64_t probe_commands_count(const struct probe_commands *commands, struct bytes
             continue;
         struct bytes name = { line + sizeof before - 1,
             (size_t)(calls - line) - (sizeof before - 1) };
-        if (!probe_commands_comes_from_primary(commands, name))
-            count += strtoll(calls + sizeof behind - 1, NULL, 10);
+        if (probe_commands_comes_from_primary(commands, name))
+            continue;
+        int64_t more = strtoll(calls + sizeof behind - 1, NULL, 10);
+        if (more < 0 || more > INT64_MAX / 2 - count) /* leaves room for computing rates */
+            return -1;
+        count += more;
     }
     return count;
 }

@@ -14,7 +14,8 @@ struct probe_commands {
 
 /* Takes the node's answer to COMMAND LIST FILTERBY ACLCAT write. */
 void probe_commands_take_writes(struct probe_commands *commands, struct client_answer *answer);
-/* The number, from what INFO commandstats says; -1: not known, because `writes` isn't. */
+/* The number, from what INFO commandstats says; -1: not known, because `writes` isn't, or
+ * the counts are impossible. */
 int64_t probe_commands_count(const struct probe_commands *commands, struct bytes stats);
 void probe_commands_free(struct probe_commands *commands);
 

@@ -1,5 +1,6 @@
 /* What slotctl knows of a node from INFO, and what it computes from several of them. */
 #include "console/model/build.h"
+#include "console/model/probe_commands.h"
 #include "tests/support/fake_cluster.h"
 #include <criterion/criterion.h>
 #include <stdio.h>
@@ -70,6 +71,15 @@ Test(console_figures, an_idle_replica_has_no_operations)
             model, REPLICA, BYTES("used_memory:1\r\nrole:slave\r\n"), NOW + 1000 * second);
         cr_expect_float_eq(node->ops, 0, 0.001, "%f", node->ops);
     }
+}
+
+Test(console_figures, impossible_command_counts_are_unknown)
+{
+    struct probe_commands commands = { .writes = &(redisReply){ .type = REDIS_REPLY_ARRAY } };
+    const char *const stats[] = { "cmdstat_get:calls=2\ncmdstat_ttl:calls=3\n",
+        "cmdstat_get:calls=2\ncmdstat_ttl:calls=9223372036854775807\n", "cmdstat_get:calls=-9\n" };
+    for (size_t i = 0; i < sizeof stats / sizeof *stats; i++)
+        cr_expect_eq(probe_commands_count(&commands, bytes_of(stats[i])), i == 0 ? 5 : -1);
 }
 
 Test(console_figures, lag_is_the_distance_to_the_offset_of_the_primary)
