@@ -680,6 +680,9 @@ static struct key_change *key_change_new(struct tui *tui, enum key_change_kind k
     change->node = client_node_new(tui->client, &tui->model->nodes[owner]->address);
     client_node_select(change->node, tui->database);
     client_node_connect_once(change->node);
+    /* If MULTI is denied, the commands after it run anyway. An empty transaction finds that out. */
+    client_node_send_words(change->node, 0, key_change_on_queued, change, "MULTI", NULL);
+    client_node_send_words(change->node, 0, key_change_on_queued, change, "EXEC", NULL);
     change->last = tui->key_change;
     if (change->last != NULL) {
         key_change_free(change->last->last);

@@ -355,6 +355,21 @@ Test(tui_edits, change_nothing_else_in_valkey, SHORTENED_TEST)
     edits_change_nothing_else();
 }
 
+/* Without MULTI, the entry would be deleted although an error is shown. */
+Test(tui_edits, need_the_permission_for_transactions)
+{
+    node = node_start_owner("");
+    node_expect(node, "1-1", "XADD a 1-1 field value");
+    node_expect(node, "OK", "ACL SETUSER default -@transaction");
+    terminal = terminal_start(100, 24, "", "%s -p %d", console_path(), node_port(node));
+    terminal_wait(terminal, SHOW_MS, "16384");
+    press(terminal, "4", "1 found");
+    press(terminal, "Enter", "stream of 1 entry");
+    press(terminal, "d", "NOPERM");
+    node_expect(node, "1", "XLEN a");
+    terminal_end(terminal);
+}
+
 /* A member is only renamed: not to one that is there, and not to itself, which would delete it. */
 Test(tui_edits, members_are_never_merged)
 {
