@@ -251,6 +251,8 @@ static void config_announce(
     config_write_values(&out, nodes, request->directive, from);
     buffer_append_text(&out, "new: ");
     config_write_values(&out, nodes, request->directive, to);
+    if (request->undo && request->rewrite)
+        buffer_append_text(&out, "the nodes' configuration files are rewritten, too\n");
     out.len--; /* the last end of a line */
     cli_announce(cli, "%.*s", (int)out.len, out.data);
     buffer_free(&out);
@@ -339,7 +341,9 @@ static int config_change_run(
     free(targets);
     if (code == CLI_DONE && !cli->options.dry_run)
         cli_print(cli, "done%s\n",
-            request->rewrite ? "" : "; --rewrite also writes it to the nodes' configuration files");
+            request->rewrite || request->undo
+                ? ""
+                : "; --rewrite also writes it to the nodes' configuration files");
     return code;
 }
 
@@ -399,6 +403,7 @@ static int config_undo(struct cli *cli, struct cli_nodes *nodes, const char *nam
     if (kept == NULL)
         return cli_fail(cli, CLI_PROBLEM, "%s", error.text);
     name = json_string_value(json_object_get(kept, "name"));
+    rewrite |= json_is_true(json_object_get(kept, "rewritten"));
     config_find_nodes(cli, nodes, json_object_get(kept, "addresses"));
     json_t *directives = config_ask(cli, nodes, name), *to = json_object_get(kept, "values");
     int code = CLI_PROBLEM;
@@ -459,7 +464,8 @@ const struct cli_command config_command = {
     .description =
         "get shows the values on all nodes; diff shows only those that differ but should be equal. "
         "set changes a directive on all nodes, or on none if any node rejects it. undo reverts the "
-        "last set, or the last set of NAME; passwords aren't stored, so they can't be reverted.",
+        "last set, or the last set of NAME, also in the configuration files if --rewrite has "
+        "written it there; passwords aren't stored, so they can't be reverted.",
     .options = { [CONFIG_AT] = { "--at", "primaries|replicas|A,B",
                      "only these nodes (default all)" },
         [CONFIG_REWRITE] = { "--rewrite", NULL,

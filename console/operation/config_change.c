@@ -161,6 +161,27 @@ static void config_change_forget(const struct config_change *change)
     json_decref(all);
 }
 
+/* CONFIG REWRITE has written all directives of the node, so undoing any of its changes must rewrite
+ * the file, too. Otherwise, the change would be back after a restart. */
+static void config_change_mark_rewritten(const struct config_node *node)
+{
+    struct error error;
+    json_t *all = state_file_read(config_change_file, &error), *kept;
+    bool changed = false;
+    size_t i;
+    json_array_foreach(all, i, kept)
+    {
+        if (config_change_is_of(kept, node, 1, NULL) &&
+            !json_is_true(json_object_get(kept, "rewritten"))) {
+            json_object_set_new(kept, "rewritten", json_true());
+            changed = true;
+        }
+    }
+    if (changed)
+        state_file_write(config_change_file, all, &error);
+    json_decref(all);
+}
+
 /* --- Asking the nodes --- */
 
 static void config_change_go_on(struct config_change *change);
@@ -207,6 +228,8 @@ static void config_change_on_answer(void *context, struct client_answer *answer)
                   (answer->result == CLIENT_TIMEOUT || answer->result == CLIENT_LOST);
     if (answer->error != NULL)
         config_change_refused(change, answer->error);
+    else if (change->phase == REWRITING)
+        config_change_mark_rewritten(&change->nodes[change->next]);
     if (!unsure)
         change->next += change->phase == REVERTING ? (size_t)-1 : 1;
     config_change_go_on(change);

@@ -48,8 +48,8 @@ void config_change_free(struct config_change *change);
 
 /* The newest change of any of these nodes that hasn't been taken back: {"at": milliseconds since
  * 1970, "name": ..., "values": {"ID of a node": "value"}, "addresses": {"ID": "ip:port" before the
- * change}}, which the caller owns. NULL: there is none, it can't be read, or it was a change of a
- * password; the error says which. */
+ * change}, "rewritten": true if a configuration file has the new value}, which the caller owns. NULL:
+ * there is none, it can't be read, or it was a change of a password; the error says which. */
 json_t *config_change_last(const struct config_node *nodes, size_t count, struct error *error);
 /* The same for one directive. */
 json_t *config_change_last_of(

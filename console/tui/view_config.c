@@ -248,9 +248,11 @@ static void view_config_undo(struct tui *tui, void *context, int answer)
     }
     const char *name = json_string_value(json_object_get(last, "name"));
     json_t *from = view_config_values(view, name);
-    view_config_start(view,
-        &(struct config_request){
-            .directive = name, .from = from, .to = json_object_get(last, "values"), .undo = true });
+    view_config_start(view, &(struct config_request){ .directive = name,
+                                .from = from,
+                                .to = json_object_get(last, "values"),
+                                .rewrite = json_is_true(json_object_get(last, "rewritten")),
+                                .undo = true });
     json_decref(from);
     json_decref(last);
 }
@@ -297,6 +299,8 @@ static void view_config_ask_to_undo(struct tui *tui, void *state)
     choice_dialog_add_text(dialog, "%s was changed %s.", name,
         format_moment(
             &moment, json_integer_value(json_object_get(last, "at")), client_wall_clock()));
+    if (json_is_true(json_object_get(last, "rewritten")))
+        choice_dialog_add_text(dialog, "The configuration files are rewritten, too.");
     choice_dialog_add_row(dialog, CHOICE_NOTHING, -1, "Don't change anything");
     choice_dialog_add_row(dialog, EVERYWHERE, -1, "Restore the old value%s%.200s",
         same ? ": " : "s",

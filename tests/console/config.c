@@ -128,6 +128,21 @@ Test(console_config, a_change_without_a_reply_can_be_undone)
     cr_expect(slotctl_printed("new: masteruser -bob"), "%s", slotctl_output);
 }
 
+/* --rewrite also writes the directives that were changed before. */
+Test(console_config, an_undone_change_stays_undone_after_a_restart)
+{
+    struct node *node = node_start_owner("");
+    const char *config = scratch_printf("-p %d --yes config", node_port(node));
+    cr_assert_eq(slotctl("%s set timeout 900", config), 0, "%s", slotctl_output);
+    cr_assert_eq(slotctl("%s set maxmemory 100mb --rewrite", config), 0, "%s", slotctl_output);
+    for (int i = 0; i < 2; i++)
+        cr_assert_eq(slotctl("%s undo", config), 0, "%s", slotctl_output);
+    node_stop(node);
+    node_restart(node);
+    node_expect(node, "[maxmemory, 0]", "CONFIG GET maxmemory");
+    node_expect(node, "[timeout, 0]", "CONFIG GET timeout");
+}
+
 Test(console_config, a_negative_number_is_a_value)
 {
     struct node *node = node_start_owner("");
