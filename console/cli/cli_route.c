@@ -60,14 +60,21 @@ static bool cli_route_ask_member(struct client_node *node, const struct reply_re
     redisReply *reply = client_node_ask(node, argv, 2, limit_ms, error);
     if (reply == NULL)
         return false;
-    bool found = !reply_is_error(reply) && reply_text(reply, &text) &&
-                 topology_parse(text, &topology, error) &&
-                 cli_route_find_member(&topology, redirect, address);
+    bool parsed = !reply_is_error(reply) &&
+                  (reply_text(reply, &text) || error_set(error, "it is not a string")) &&
+                  topology_parse(text, &topology, error);
+    bool found = parsed && cli_route_find_member(&topology, redirect, address);
     topology_free(&topology);
-    if (!found)
-        error_set(error, "redirected to %.255s:%u, which is not a member of the cluster%s%.150s",
-            redirect->host, redirect->port, reply_is_error(reply) ? ": " : "",
-            reply_is_error(reply) ? reply->str : "");
+    if (reply_is_error(reply))
+        error_set(error,
+            "redirected to %.100s:%u; connect to that node, or allow CLUSTER NODES, with which "
+            "slotctl checks that it is a member: %.150s",
+            redirect->host, redirect->port, reply->str);
+    else if (!parsed)
+        error_prefix(error, "redirected, but the node's reply to CLUSTER NODES is invalid");
+    else if (!found)
+        error_set(error, "redirected to %.255s:%u, which is not a member of the cluster",
+            redirect->host, redirect->port);
     freeReplyObject(reply);
     return found;
 }

@@ -284,6 +284,8 @@ static void only_members_get_the_password(void)
     cr_expect_eq(node_info_number(stranger, "total_connections_received"), before);
     for (int i = 0; i < 10; i++)
         cr_expect_eq(slotctl("%s exec SET key:%d x", all, i), 0, "%s", slotctl_output);
+    node_expect(cluster->nodes[0], "OK", "ACL SETUSER app on nopass ~* +@all -cluster|nodes");
+    expect_refusal("or allow CLUSTER NODES", "%s --user app exec GET foo", all);
 }
 
 TEST_BOTH(console_connect, only_members_get_the_password)
