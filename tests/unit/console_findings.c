@@ -501,6 +501,20 @@ Test(console_findings, name_a_node_without_an_address)
     cr_expect_str_eq(finding->advice, "", "it may have the only copy");
 }
 
+Test(console_findings, an_invalid_node_list_is_not_a_missing_permission)
+{
+    struct model_view view;
+    struct error error;
+    fake_cluster_create(model, "0-5460", "10923-16383");
+    cr_assert_not(model_view_parse(BYTES("nonsense\n"), &view, &error));
+    model_build_trouble(model, fake_cluster_find(model, 7002), MODEL_COMMAND_REFUSED,
+        scratch_printf("127.0.0.1:7002: %s", error.text), 1000);
+    fake_cluster_update(model);
+    cr_assert_gt(model->findings.count, 0);
+    cr_expect_not_null(strstr(model->findings.items[0]->text, "invalid reply to CLUSTER NODES"),
+        "%s", model->findings.items[0]->text);
+}
+
 /* jansson refuses a text that ends within a character. */
 Test(console_findings, are_in_json_however_a_node_answers)
 {
