@@ -410,14 +410,15 @@ void config_change_free(struct config_change *change)
 
 bool config_change_is_own(const char *directive)
 {
-    static const char *const own[] = { "aclfile", "appenddirname", "appendfilename", "bind",
-        "bus-port", "cluster-announce-bus-port", "cluster-announce-client-ipv4",
-        "cluster-announce-client-ipv6", "cluster-announce-client-port",
-        "cluster-announce-client-tls-port", "cluster-announce-hostname",
-        "cluster-announce-human-nodename", "cluster-announce-ip", "cluster-announce-port",
-        "cluster-announce-tls-port", "cluster-config-file", "cluster-port", "dbfilename", "dir",
-        "logfile", "pidfile", "port", "replica-announce-ip", "replica-announce-port", "replicaof",
-        "slave-announce-ip", "slave-announce-port", "slaveof", "tls-port", "unixsocket" };
+    static const char *const own[] = { "aclfile", "appenddirname", "appendfilename",
+        "availability-zone", "bind", "bind-source-addr", "bus-port", "cluster-announce-bus-port",
+        "cluster-announce-client-ipv4", "cluster-announce-client-ipv6",
+        "cluster-announce-client-port", "cluster-announce-client-tls-port",
+        "cluster-announce-hostname", "cluster-announce-human-nodename", "cluster-announce-ip",
+        "cluster-announce-port", "cluster-announce-tls-port", "cluster-config-file", "cluster-port",
+        "dbfilename", "dir", "logfile", "pidfile", "port", "rdma-bind", "rdma-port",
+        "replica-announce-ip", "replica-announce-port", "replicaof", "slave-announce-ip",
+        "slave-announce-port", "slaveof", "tls-port", "unixsocket" };
     for (size_t i = 0; i < sizeof own / sizeof *own; i++)
         if (strcmp(directive, own[i]) == 0)
             return true;

@@ -151,6 +151,15 @@ Test(console_config, a_negative_number_is_a_value)
     node_expect(node, "[slowlog-log-slower-than, -1]", "CONFIG GET slowlog-log-slower-than");
 }
 
+Test(console_config, nodes_of_valkey_may_be_in_different_zones, LONG_TEST)
+{
+    setenv("SERVER", node_find_peer("valkey"), 1);
+    struct cluster *cluster = cluster_start(3, 0, "");
+    node_expect(cluster->nodes[1], "OK", "CONFIG SET availability-zone west");
+    cr_expect_eq(
+        slotctl("-p %d config diff", cluster_first_port(cluster)), 0, "%s", slotctl_output);
+}
+
 /* Valkey has a second name for masterauth. */
 Test(console_config, primaryauth_of_valkey_is_a_password, LONG_TEST)
 {
