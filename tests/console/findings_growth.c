@@ -65,16 +65,19 @@ Test(console_findings_growth, finds_what_grows_and_repeats)
     waitpid(watch, NULL, 0);
 }
 
-/* Lets the first two nodes answer late. */
+/* Lets the first two nodes answer late. With one round per call, the pauses of wait_for would add up
+ * to a period of one second, and every PING could arrive while the nodes run. */
 static void stutter(void)
 {
-    enum { STOPPED_US = 700000, RUNS_US = 50000 };
-    node_pause(cluster->nodes[0]);
-    node_pause(cluster->nodes[1]);
-    usleep(STOPPED_US);
-    node_resume(cluster->nodes[0]);
-    node_resume(cluster->nodes[1]);
-    usleep(RUNS_US);
+    enum { STOPPED_US = 700000, RUNS_US = 50000, ROUNDS = 5 };
+    for (int i = 0; i < ROUNDS; i++) {
+        node_pause(cluster->nodes[0]);
+        node_pause(cluster->nodes[1]);
+        usleep(STOPPED_US);
+        node_resume(cluster->nodes[0]);
+        node_resume(cluster->nodes[1]);
+        usleep(RUNS_US);
+    }
 }
 
 static bool are_slow(void)
