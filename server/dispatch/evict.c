@@ -85,7 +85,7 @@ size_t evict_not_counted(void)
         return 0;
     struct journal_backlog backlog = journal_backlog(journal);
     size_t held = journal_memory(journal), kept = backlog.active ? backlog.size : 0;
-    return held > kept ? held - kept : 0;
+    return (held > kept ? held - kept : 0) + memory_usage_exempted();
 }
 
 /* Bytes above the limit; 0: within it. */

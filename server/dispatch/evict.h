@@ -33,7 +33,7 @@ static inline void evict_before_command(struct executor *executor)
 bool evict_is_under_way(void);
 
 /* Bytes of buffers for replicas and the AOF. They don't count for maxmemory, because each eviction
- * makes them larger. */
+ * makes them larger. Nor does the working memory of scripts: see memory_usage_exempt. */
 size_t evict_not_counted(void);
 
 #endif

@@ -7,6 +7,7 @@
 #include "server/journal/journal.h"
 #include "server/request/condition.h"
 #include "server/store/slot_export.h"
+#include "server/sys/memory_usage.h"
 
 #include "common/memory.h"
 #include "common/number.h"
@@ -33,12 +34,43 @@ static bool call_is_journaled(const struct call *call)
     return call->executor->run.hide_from != HIDE_FROM_ALL && call_has_journal(call);
 }
 
+/* Other threads would evict keys to make room for the effects of a long script. So a buffer that is
+ * too large to be kept does not count for maxmemory. */
+static ptrdiff_t call_exempt_size(size_t capacity)
+{
+    return capacity > EFFECTS_KEEP ? (ptrdiff_t)memory_usage_of_allocation(capacity) : 0;
+}
+
+static void call_write_effect(struct executor *executor, const struct bytes *argv, int argc)
+{
+    struct buffer *effects = &executor->run.effects;
+    size_t before = effects->capacity;
+    resp_write_command(effects, argv, (size_t)argc);
+    if (effects->capacity != before)
+        memory_usage_exempt(call_exempt_size(effects->capacity) - call_exempt_size(before));
+    executor->run.effect_count++;
+}
+
+static void call_reserve_effects(struct buffer *effects, size_t capacity)
+{
+    if (capacity > EFFECTS_KEEP)
+        memory_usage_exempt(call_exempt_size(capacity));
+    buffer_reserve_exactly(effects, capacity);
+}
+
+static void call_free_effects(struct buffer *effects)
+{
+    ptrdiff_t exempt = call_exempt_size(effects->capacity);
+    buffer_free(effects);
+    if (exempt > 0)
+        memory_usage_exempt(-exempt);
+}
+
 static void call_add_select(struct executor *executor, unsigned database)
 {
     char digits[NUMBER_TEXT_MAX];
     struct bytes number = { digits, number_format(digits, database) };
-    resp_write_command(&executor->run.effects, (struct bytes[]){ BYTES("SELECT"), number }, 2);
-    executor->run.effect_count++;
+    call_write_effect(executor, (struct bytes[]){ BYTES("SELECT"), number }, 2);
     executor->run.effect_database = database;
 }
 
@@ -51,8 +83,7 @@ static void call_add_effect(
     else if (executor->run.effect_database != call->database)
         call_add_select(executor, call->database);
     size_t start = executor->run.effects.len;
-    resp_write_command(&executor->run.effects, argv, (size_t)argc);
-    executor->run.effect_count++;
+    call_write_effect(executor, argv, argc);
     if (hide_from) {
         struct effect_part part = { start, executor->run.effects.len, hide_from };
         buffer_append(&executor->run.hidden, &part, sizeof(part));
@@ -118,7 +149,9 @@ static void call_wrap_effects(
     const struct effect_part *hidden = (const struct effect_part *)executor->run.hidden.data;
     const char *effects = executor->run.effects.data;
     size_t count = executor->run.hidden.len / sizeof(*hidden), at = 0;
-    buffer_append_text(out, "*1\r\n$5\r\nMULTI\r\n");
+    static const char multi[] = "*1\r\n$5\r\nMULTI\r\n", exec[] = "*1\r\n$4\r\nEXEC\r\n";
+    call_reserve_effects(out, sizeof(multi) + executor->run.effects.len + sizeof(exec));
+    buffer_append_text(out, multi);
     for (size_t i = 0; i < count; i++) {
         if (!(hidden[i].hide_from & readers))
             continue;
@@ -126,7 +159,7 @@ static void call_wrap_effects(
         at = hidden[i].end;
     }
     buffer_append(out, effects + at, len - at);
-    buffer_append_text(out, "*1\r\n$4\r\nEXEC\r\n");
+    buffer_append_text(out, exec);
     buffer_append(out, effects + len, executor->run.effects.len - len);
 }
 
@@ -149,8 +182,8 @@ static int64_t call_journal_effects(struct executor *executor, size_t len)
     } else {
         offset = journal_append_raw(executor->journal, database, buffer_bytes(&effects));
     }
-    buffer_free(&effects);
-    buffer_free(&file);
+    call_free_effects(&effects);
+    call_free_effects(&file);
     return offset;
 }
 
@@ -165,7 +198,7 @@ void call_flush_effects(struct executor *executor, struct session *session)
     session->write_offset = call_journal_effects(executor, len);
     executor->run.effects.len = 0;
     if (executor->run.effects.capacity > EFFECTS_KEEP)
-        buffer_free(&executor->run.effects);
+        call_free_effects(&executor->run.effects);
     buffer_free(&executor->run.hidden);
     executor->run.effect_count = 0;
 }

@@ -90,7 +90,7 @@ static int redis_api_call_command(lua_State *L, bool raises)
         if (reply) {
             script_reply_push(L, reply);
             bool failed = reply->bytes.len > 0 && reply->bytes.data[0] == '-';
-            reply_cut(reply, 0);
+            script_reply_clear(reply);
             return raises && failed ? lua_error(L) : 1;
         }
     }

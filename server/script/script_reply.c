@@ -191,6 +191,15 @@ void script_reply_push(lua_State *L, const struct reply *reply)
         script_reply_push_value(L, &position);
 }
 
+void script_reply_clear(struct reply *reply)
+{
+    enum { KEEP = 64 * 1024 };
+    if (reply->bytes.capacity > KEEP)
+        reply_free(reply);
+    else
+        reply_cut(reply, 0);
+}
+
 void script_reply_push_error(lua_State *L, struct bytes text, bool counted)
 {
     bool coded = text.len > 0 && text.data[0] == '-';

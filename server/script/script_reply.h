@@ -7,6 +7,8 @@
 
 /* Pushes the first value of the reply. */
 void script_reply_push(lua_State *L, const struct reply *reply);
+/* Empties the reply for the next command. A large buffer is freed: it counts for maxmemory. */
+void script_reply_clear(struct reply *reply);
 
 /* Pushes an error table for a script. text: "-CODE words", or only words, which get the code ERR.
  * counted: the error is already counted in the statistics. */

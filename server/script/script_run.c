@@ -35,6 +35,7 @@
 #include "server/script/script.h"
 #include "server/script/script_cache.h"
 #include "server/script/script_flags.h"
+#include "server/script/script_reply.h"
 #include "server/sys/clock.h"
 #include "server/sys/log.h"
 #include "server/sys/thread_pool.h"
@@ -329,6 +330,7 @@ void script_end(struct script_run *run)
     if (script->slow)
         busy_script_leave(&script->run.script);
     acl_rights_free(&script->rights);
+    script_reply_clear(&context->commands.session.reply); /* a killed script may have left one */
     script_run_return_context(script->call->executor, context);
 }
 

@@ -6,6 +6,7 @@
 #include "server/script/script_reply.h"
 #include "server/sys/clock.h"
 #include "server/sys/log.h"
+#include "server/sys/memory_usage.h"
 #include <stdlib.h>
 
 enum {
@@ -31,6 +32,7 @@ static void vm_hook(lua_State *L, lua_Debug *event);
 static void vm_count_memory(struct vm *vm)
 {
     atomic_fetch_add_explicit(&memory[vm->kind], (size_t)vm->uncounted, memory_order_relaxed);
+    memory_usage_exempt(vm->uncounted);
     vm->uncounted = 0;
 }
 
@@ -47,7 +49,8 @@ static void *vm_allocate(void *arg, void *old, size_t old_size, size_t size)
     } else {
         free(old);
     }
-    vm->uncounted += (ptrdiff_t)(size - old_size);
+    vm->uncounted +=
+        (ptrdiff_t)(memory_usage_of_allocation(size) - memory_usage_of_allocation(old_size));
     if (vm->uncounted > UNCOUNTED_MAX || vm->uncounted < -UNCOUNTED_MAX)
         vm_count_memory(vm);
     return now;

@@ -22,6 +22,8 @@ static struct memory_usage last; /* under mutex */
  * since. */
 static _Atomic int64_t told_used, told_ms = INT64_MIN / 2, noted;
 
+static _Atomic int64_t exempted; /* any thread changes it */
+
 #if defined(SLOTD_SANITIZE)
 
 /* The sanitizers have an allocator of their own, which only counts bytes. gcc has no header for
@@ -177,6 +179,19 @@ void memory_usage_note(void)
         return;
     atomic_fetch_add_explicit(&noted, change, memory_order_relaxed);
     noted_balance = balance;
+}
+
+void memory_usage_exempt(ptrdiff_t bytes)
+{
+    if (bytes < 0)
+        memory_usage_note(); /* first, or other threads would count the freed memory */
+    atomic_fetch_add_explicit(&exempted, bytes, memory_order_relaxed);
+}
+
+size_t memory_usage_exempted(void)
+{
+    int64_t bytes = atomic_load_explicit(&exempted, memory_order_relaxed);
+    return bytes > 0 ? (size_t)bytes : 0;
 }
 
 /* With the changes that the calling thread has not reported. */

@@ -27,6 +27,16 @@ size_t memory_usage_estimate(size_t limit);
 /* Reports what the calling thread has allocated and freed, so that estimates in other threads
  * include it. */
 void memory_usage_note(void);
+/* The bytes that an allocation adds to `used`: jemalloc has four sizes for each doubling. */
+static inline size_t memory_usage_of_allocation(size_t size)
+{
+    size_t step = size <= 128 ? 16 : (size_t)1 << (61 - __builtin_clzll(size - 1));
+    return (size + step - 1) & ~(step - 1);
+}
+/* Adds to the part of `used` that does not count for maxmemory, because requests need it only while
+ * they run. Negative: the calling thread has freed that much of it. Any thread. */
+void memory_usage_exempt(ptrdiff_t bytes);
+size_t memory_usage_exempted(void);
 /* Returns unused pages to the kernel; and appends the allocator's statistics as text (false if it
  * has none). Both may take long. */
 void memory_usage_purge(void);

@@ -161,3 +161,33 @@ Test(script_interference, scripts_finish_in_other_databases_of_a_slot_that_begin
     client_expect_next(holder, "11");
     client_expect_next(waiter, "21");
 }
+
+/* Each script needs more than maxmemory for a while: for its variables, for its writes on their way
+ * to the journal, and for the reply of a command. */
+Test(script_interference, no_keys_are_evicted_for_the_working_memory_of_scripts)
+{
+    static const char *const scripts[] = {
+        "local t = {} for i = 1, 300 do t[i] = string.rep('x', 66000 + i) end",
+        "local text = string.rep('x', 10000) for i = 1, 2000 do redis.call('set', 'k', text) end",
+        "local t = {} for i = 1, 2000 do t[i] = 'k' end redis.call('mget', unpack(t))",
+    };
+    struct node *node = node_start("%sappendonly yes\nappendfsync no\n", config);
+    node_expect(node, "OK", "DEBUG POPULATE 100");
+    for (size_t i = 0; i < sizeof(scripts) / sizeof(*scripts); i++) {
+        struct client *script = start_script(node, scratch_printf("script %zu", i), "k", scripts[i],
+            "repeat until redis.call('pubsub', 'numsub', 'end')[2] > 0 return 1");
+        int64_t limit = node_info_number(node, "used_memory_startup") + 12 * 1024 * 1024;
+        node_expect(
+            node, "OK", "CONFIG SET maxmemory %lld maxmemory-policy allkeys-lru", (long long)limit);
+        node_expect(node, "OK", "SET other v");
+        cr_expect_eq(node_info_number(node, "evicted_keys"), 0, "%s", scripts[i]);
+        node_expect(node, "OK", "CONFIG SET maxmemory 0");
+        struct client *listener = client_open(node_port(node));
+        client_expect(listener, "[subscribe, end, 1]", "SUBSCRIBE end");
+        client_expect_next(script, "1");
+        client_expect(listener, "[unsubscribe, end, 0]", "UNSUBSCRIBE end");
+    }
+    node_expect(node, "OK", "SCRIPT FLUSH");
+    node_expect(node, "1", "EVAL %s 0", "return 1");
+    wait_until(20000, node_info_number(node, "mem_not_counted_for_evict") < 16 * 1024 * 1024);
+}
