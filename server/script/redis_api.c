@@ -139,6 +139,7 @@ static int redis_api_error_reply(lua_State *L)
     if (!redis_api_check_text(L))
         return 1;
     struct bytes text = vm_text_at(L, 1);
+    vm_work(L, text.len / 16);
     if (text.len == 0 || text.data[0] != '-') {
         lua_pushliteral(L, "-");
         lua_insert(L, 1);
@@ -169,6 +170,7 @@ static int redis_api_sha1hex(lua_State *L)
     if (!text.data)
         text.len = 0;
     sha1_hex(text, hex);
+    vm_work(L, text.len);
     lua_pushlstring(L, hex, SHA1_HEX);
     return 1;
 }
@@ -196,7 +198,9 @@ static int redis_api_log(lua_State *L)
     }
     buffer_terminate(&line);
     log_write((enum log_level)level, "%s", line.data);
+    size_t len = line.len;
     buffer_free(&line);
+    vm_work(L, len / 16);
     return 0;
 }
 

@@ -12,6 +12,7 @@
 #include "server/request/condition.h"
 #include "server/request/pause.h"
 #include "server/stats/errorstats.h"
+#include "server/sys/clock.h"
 
 const char *script_take_error(struct script_context *context)
 {
@@ -127,6 +128,17 @@ static bool script_command_may_begin(struct script *script, struct call *nested,
     return !script_must_end(&script->run);
 }
 
+/* Lua's hook counts instructions, so it may come only after hundreds of commands. To read the clock
+ * after each of them would slow down the quick ones. */
+static void script_command_note_time(struct script_run *run, uint64_t ticks)
+{
+    enum { QUICK_US = 10 };
+    if (clock_ticks_to_us(ticks) < QUICK_US || clock_monotonic_us() - run->ticked_us < BUSY_SLOW_US)
+        return;
+    run->host->tick(run);
+    run->ticked_us = clock_monotonic_us();
+}
+
 struct reply *script_command_run(
     struct script_run *run, const struct bytes *argv, int argc, const char **error, bool *counted)
 {
@@ -154,6 +166,8 @@ struct reply *script_command_run(
     }
     _Atomic uint64_t *expired = &outer->executor->counters.expired;
     uint64_t expired_before = atomic_load_explicit(expired, memory_order_relaxed);
+    _Atomic uint64_t *ticks = &outer->executor->commands[nested.entry->id].ticks;
+    uint64_t ticks_before = atomic_load_explicit(ticks, memory_order_relaxed);
     dispatch_call(&nested);
     /* A restart does not bring an expired key back, so its events and invalidations must stay. */
     if (atomic_load_explicit(expired, memory_order_relaxed) != expired_before)
@@ -163,6 +177,7 @@ struct reply *script_command_run(
         script->has_sent = outer->executor->run.must_finish = true;
     if (outer->session->flags & SESSION_TRACKING && nested.entry->command->flags & CMD_READONLY)
         tracking_remember(outer->session, outer); /* the keys that the script declares */
+    script_command_note_time(run, atomic_load_explicit(ticks, memory_order_relaxed) - ticks_before);
     return &session->reply;
 }
 

@@ -58,6 +58,7 @@ static void script_reply_push_bulk(lua_State *L, struct reply_position *position
     }
     struct bytes content = script_reply_take_bulk(position, (size_t)len);
     vm_push_string(L, content);
+    vm_work(L, content.len / 16); /* a string that Lua has already is compared, not allocated */
 }
 
 static void script_reply_push_array(lua_State *L, struct reply_position *position)

@@ -191,3 +191,22 @@ Test(script_interference, no_keys_are_evicted_for_the_working_memory_of_scripts)
     node_expect(node, "1", "EVAL %s 0", "return 1");
     wait_until(20000, node_info_number(node, "mem_not_counted_for_evict") < 16 * 1024 * 1024);
 }
+
+/* The loop has too few instructions for Lua's hook, which quick instructions before it have set to
+ * its longest interval. Each turn of the worker is an iteration of its event loop. */
+Test(script_interference, a_script_is_suspended_between_slow_calls)
+{
+    static const char *const calls[] = { "redis.call('debug', 'sleep', '0.002')",
+        "redis.sha1hex(text)" };
+    struct node *node = node_start("%s", config);
+    node_expect(node, "OK", "DEBUG SET-DISABLE-DENY-SCRIPTS 1");
+    for (size_t i = 0; i < sizeof(calls) / sizeof(*calls); i++) {
+        const char *script = scratch_printf(
+            "local function turns() "
+            "return redis.call('info', 'stats'):match('eventloop_cycles:(%%d+)') end "
+            "local text = string.rep('x', 8e6) for i = 1, 1e5 do end "
+            "local before = turns() for i = 1, 10 do %s end return turns() - before",
+            calls[i]);
+        cr_expect_geq(node_integer(node, "EVAL %s 0", script), 5, "%s", calls[i]);
+    }
+}
