@@ -25,6 +25,7 @@ enum {
     CAUGHT_UP = 64 * 1024, /* bytes of writes in that time with which the slots are frozen */
     CATCH_UP_MS = 1000,    /* after this time they are frozen anyway */
     RESOLVE_EVERY_MAX_MS = 50,
+    THAW_EVERY_MS = 5,
 };
 
 struct exporter {
@@ -334,6 +335,42 @@ static bool export_any_import_runs(void)
     return found;
 }
 
+/* Lets writes go on in those slots of the job that no script holds. */
+static void export_thaw(const struct slot_job *job)
+{
+    size_t count;
+    struct slot **slots = slot_job_list_slots(&job->spec.slots, &count);
+    bool any = false;
+    for (size_t i = 0; i < count; i++) {
+        if (!slot_lock_acquire_unless_long(&slots[i]->lock))
+            continue;
+        any = any || slots[i]->frozen;
+        migrating_keys_set_frozen(slots[i], false);
+        slot_lock_release(&slots[i]->lock);
+    }
+    free(slots);
+    if (any)
+        executor_retry_all();
+}
+
+/* Closes the record of a job whose slots stay here. That needs all of them, but a script may be
+ * reading one, and may even wait for a script that needs another. False: this node may not act. */
+static bool export_keep_slots(struct slot_job *job)
+{
+    while (!slot_job_try_change(job, job_record_fail)) {
+        if (!slot_job_may_act())
+            return false;
+        export_thaw(job);
+        slot_job_sleep(job, THAW_EVERY_MS);
+    }
+    return true;
+}
+
+static bool export_give_up_slots(struct slot_job *job)
+{
+    return slot_job_delete_keys(job, &job->spec.slots) && slot_job_change(job, job_record_succeed);
+}
+
 /* Deletes the keys if the target has the slots, and lets writes go on. If this node has become a
  * replica, its new primary does that. */
 static void export_settle(struct slot_job *job, enum handover_result result)
@@ -345,8 +382,7 @@ static void export_settle(struct slot_job *job, enum handover_result result)
                                                       : "Slots are no longer owned by myself");
     slot_job_unlock();
     if (result == HANDOVER_UNKNOWN || !is_open ||
-        (is_taken && !slot_job_delete_keys(job, &job->spec.slots)) ||
-        !slot_job_change(job, is_taken ? job_record_succeed : job_record_fail))
+        !(is_taken ? export_give_up_slots(job) : export_keep_slots(job)))
         return;
     executor_retry_all();
     if (!is_taken)

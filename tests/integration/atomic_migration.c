@@ -478,8 +478,9 @@ struct relay {
     struct buffer held;    /* from the source */
 };
 
-/* Makes the source connect to the test instead of the target, and begins a job. */
-static struct relay relay_begin_job(struct node *source, struct node *target)
+/* Makes the source connect to the test instead of the target, and begins a job for the slots from
+ * `first` to SLOT. */
+static struct relay relay_begin_job(struct node *source, struct node *target, unsigned first)
 {
     int port = port_reserve();
     struct sockaddr_in address = { AF_INET, htons((uint16_t)port), { htonl(INADDR_LOOPBACK) }, "" };
@@ -489,7 +490,7 @@ static struct relay relay_begin_job(struct node *source, struct node *target)
               listen(relay.listener, 1) == 0);
     node_expect(target, "OK", "CONFIG SET cluster-announce-port %d", port);
     wait_until(LIMIT, strstr(node_text(source, "CLUSTER NODES"), scratch_printf(":%d@", port)));
-    begin_job(source, target, SLOT, SLOT);
+    begin_job(source, target, first, SLOT);
     relay.ends[0] = accept4(relay.listener, NULL, NULL, SOCK_CLOEXEC);
     relay.ends[1] = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
     address.sin_port = htons((uint16_t)node_port(target));
@@ -541,7 +542,7 @@ Test(atomic_migration, grant_that_comes_late_is_refused)
     struct node *replica = add_replica(cluster, NULL, source);
     cluster_wait_ok(cluster, LIMIT);
     fill_slot(source);
-    struct relay relay = relay_begin_job(source, target);
+    struct relay relay = relay_begin_job(source, target, SLOT);
     relay_until(&relay, "FAILOVER-GRANTED");
     node_pause(target);
     node_expect(source, "-ERR No migrations ongoing", "CLUSTER CANCELSLOTMIGRATIONS");
@@ -563,7 +564,7 @@ Test(atomic_migration, restarted_source_finds_out_who_has_the_slots)
     struct cluster *cluster = start_cluster(2, 0, "appendonly yes\n");
     struct node *source = cluster->nodes[0], *target = cluster->nodes[1];
     fill_slot(source);
-    struct relay relay = relay_begin_job(source, target);
+    struct relay relay = relay_begin_job(source, target, SLOT);
     relay_until(&relay, "FAILOVER-GRANTED");
     node_pause(source);
     relay_pass_held(&relay);
@@ -582,13 +583,56 @@ Test(atomic_migration, writes_go_on_if_the_target_stops_answering, LONG_TEST)
     struct cluster *cluster = start_cluster(2, 0, "");
     struct node *source = cluster->nodes[0], *target = cluster->nodes[1];
     fill_slot(source);
-    struct relay relay = relay_begin_job(source, target);
+    struct relay relay = relay_begin_job(source, target, SLOT);
     relay_until(&relay, "PAUSED");
     client_expect_next(expect_frozen(source), "OK");
     await_job(source, "failed");
     close(relay.ends[1]);
     await_job(target, "failed");
     cr_expect(has_no_keys(target));
+}
+
+/* Sends a script with one key, and waits until it has begun. */
+static struct client *begin_script(
+    struct node *node, const char *name, const char *key, const char *before, const char *after)
+{
+    struct client *client = client_open(node_port(node));
+    client_set_timeout(client, LIMIT);
+    client_queue(client, "EVAL %s 1 %s",
+        scratch_printf("%s redis.log(redis.LOG_WARNING, '%s') %s", before, name, after), key);
+    client_flush(client);
+    wait_until(LIMIT, node_log_has(node, name));
+    return client;
+}
+
+/* One script waits for the frozen slot of {f}, and another reads that of {b} without end. First the
+ * job fails, then it succeeds. */
+Test(atomic_migration, script_that_reads_keeps_no_other_slot_frozen)
+{
+    enum { SLOT_OF_F = 3168 };
+    struct cluster *cluster = start_cluster(2, 0, "busy-reply-threshold 0\n");
+    struct node *source = cluster->nodes[0], *target = cluster->nodes[1];
+    for (int round = 0; round < 2; round++) {
+        struct relay relay = relay_begin_job(source, target, SLOT_OF_F);
+        relay_until(&relay, "PAUSED");
+        struct client *writer = begin_script(source, scratch_printf("writer %d", round), "{c}",
+            "redis.call('set', '{c}', 1)", "redis.pcall('set', '{f}', 1) return 1");
+        struct client *reader = begin_script(source, scratch_printf("reader %d", round), "{b}",
+            "#!lua flags=no-writes\n", "while true do end");
+        if (round == 1) {
+            relay_pass_held(&relay);
+            relay_until(&relay, "FAILOVER-GRANTED");
+            relay_pass_held(&relay);
+            wait_until(LIMIT, job_is(target, "success") || job_is(target, "failed"));
+        }
+        close(relay.ends[0]);
+        close(relay.ends[1]);
+        client_expect_next(writer, "1");
+        wait_until(LIMIT, strcmp(node_text(source, "SCRIPT KILL"), "OK") == 0);
+        client_expect_next(reader, "-ERR Script killed*");
+        await_job(source, round == 1 && job_is(target, "success") ? "success" : "failed");
+        wait_until(LIMIT, job_is(target, "success") || job_is(target, "failed"));
+    }
 }
 
 /* ---- Valkey ---- */
