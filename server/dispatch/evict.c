@@ -36,10 +36,11 @@ enum {
     POOL = 16,
     BUCKET = 64, /* entries that are looked at in one slot, at most */
     LOOKS_FEW = SLOT_COUNT / 8,
-    LOOKS = 4 * SLOT_COUNT, /* looks into slots in one search, at most */
-    TRIES = 64,             /* searches whose candidates have all gone, before it gives up */
-    TICK_US = 10000,        /* of each 100 ms, in the regular task */
-    CLOCK_EVERY = 16,       /* evictions between two readings of the clock */
+    LOOKS = 4 * SLOT_COUNT,     /* looks into slots in one search, at most */
+    TRIES = 64,                 /* searches whose candidates have all gone, before it gives up */
+    TICK_US = 10000,            /* of each 100 ms, in the regular task */
+    CLOCK_EVERY = 16,           /* evictions between two readings of the clock */
+    DOUBTED_FROM = 1024 * 1024, /* bytes over the limit for which the allocator is asked again */
 };
 
 /* Higher scores go first. */
@@ -409,6 +410,9 @@ static bool evict_until_within_limit(struct executor *executor, size_t over)
     int64_t policy = config_number(CONFIG_MAXMEMORY_POLICY);
     int64_t start = clock_monotonic_us(), limit = evict_time_limit();
     size_t freed = 0;
+    /* After large changes in other threads, the estimate can be far too high for a few ms. */
+    if (over > DOUBTED_FROM && evict_has_candidates(executor->store, policy))
+        memory_usage_update_peak();
     for (unsigned count = 1; evict_excess() > 0 && freed < over; count++) {
         if (!evict_has_candidates(executor->store, policy))
             return lazy_pending() > 0; /* memory is being freed in the background */

@@ -19,9 +19,10 @@
 #include <stdlib.h>
 
 enum {
-    ENCODE_ON_STACK = 1024,   /* bytes that a command may need to be encoded on the stack */
-    LARGE = BLOCK_SIZE,       /* bytes from which on a command gets blocks of its own */
-    LARGE_PART = 1024 * 1024, /* of such a command in one block */
+    ENCODE_ON_STACK = 1024, /* bytes that a command may need to be encoded on the stack */
+    LARGE = BLOCK_SIZE,     /* bytes from which on a command gets blocks of its own */
+    /* Of such a command in one block. The allocator would round a larger one up by a quarter. */
+    LARGE_PART = 1024 * 1024 - sizeof(struct block),
     WAKE_BATCH = 32,
     FAR_BEHIND = 1024 * 1024, /* bytes; a reader that lags so much is not left to wait */
 };

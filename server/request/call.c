@@ -41,21 +41,28 @@ static ptrdiff_t call_exempt_size(size_t capacity)
     return capacity > EFFECTS_KEEP ? (ptrdiff_t)memory_usage_of_allocation(capacity) : 0;
 }
 
-static void call_write_effect(struct executor *executor, const struct bytes *argv, int argc)
-{
-    struct buffer *effects = &executor->run.effects;
-    size_t before = effects->capacity;
-    resp_write_command(effects, argv, (size_t)argc);
-    if (effects->capacity != before)
-        memory_usage_exempt(call_exempt_size(effects->capacity) - call_exempt_size(before));
-    executor->run.effect_count++;
-}
-
+/* Enlarges the buffer. While its bytes are copied, the old and the new memory are both in use. */
 static void call_reserve_effects(struct buffer *effects, size_t capacity)
 {
+    ptrdiff_t before = call_exempt_size(effects->capacity);
     if (capacity > EFFECTS_KEEP)
         memory_usage_exempt(call_exempt_size(capacity));
-    buffer_reserve_exactly(effects, capacity);
+    buffer_reserve_exactly(effects, capacity - effects->len);
+    if (before > 0)
+        memory_usage_exempt(-before);
+}
+
+static void call_write_effect(struct executor *executor, const struct bytes *argv, int argc)
+{
+    enum { FRAME_MAX = 2 * NUMBER_TEXT_MAX }; /* more than RESP adds to an argument or a command */
+    struct buffer *effects = &executor->run.effects;
+    size_t needed = effects->len + FRAME_MAX, doubled = 2 * effects->capacity;
+    for (int i = 0; i < argc; i++)
+        needed += argv[i].len + FRAME_MAX;
+    if (needed > effects->capacity)
+        call_reserve_effects(effects, needed > doubled ? needed : doubled);
+    resp_write_command(effects, argv, (size_t)argc);
+    executor->run.effect_count++;
 }
 
 static void call_free_effects(struct buffer *effects)
@@ -175,6 +182,10 @@ static int64_t call_journal_effects(struct executor *executor, size_t len)
     int64_t offset;
     struct buffer effects = { 0 }, file = { 0 };
     call_wrap_effects(executor, len, HIDE_FROM_REPLICAS, &effects);
+    /* The journal counts its copies only when they are complete. */
+    ptrdiff_t copies = call_exempt_size(effects.capacity) * (hidden ? 2 : 1);
+    if (copies > 0)
+        memory_usage_exempt(copies);
     if (hidden) {
         call_wrap_effects(executor, len, HIDE_FROM_AOF, &file);
         offset = journal_append_substituted(
@@ -182,6 +193,8 @@ static int64_t call_journal_effects(struct executor *executor, size_t len)
     } else {
         offset = journal_append_raw(executor->journal, database, buffer_bytes(&effects));
     }
+    if (copies > 0)
+        memory_usage_exempt(-copies);
     call_free_effects(&effects);
     call_free_effects(&file);
     return offset;

@@ -36,16 +36,33 @@ static void vm_count_memory(struct vm *vm)
     vm->uncounted = 0;
 }
 
+/* The memory is exempt from maxmemory before it is allocated: other workers would evict keys while
+ * the bytes are copied. */
+static void *vm_resize_large(struct vm *vm, void *old, size_t old_size, size_t size)
+{
+    ptrdiff_t bytes = (ptrdiff_t)memory_usage_of_allocation(size);
+    memory_usage_exempt(bytes);
+    void *now = realloc(old, size);
+    if (now) {
+        vm->uncounted += bytes - (ptrdiff_t)memory_usage_of_allocation(old_size);
+        vm_count_memory(vm);
+    }
+    memory_usage_exempt(-bytes);
+    if (now && vm->run && !vm->ending)
+        lua_sethook(vm->L, vm_hook, LUA_MASKCOUNT, 1);
+    return now;
+}
+
 static void *vm_allocate(void *arg, void *old, size_t old_size, size_t size)
 {
     struct vm *vm = arg;
     void *now = NULL;
+    if (size > LARGE)
+        return vm_resize_large(vm, old, old_size, size);
     if (size > 0) {
         now = old ? realloc(old, size) : malloc(size); /* jemalloc's malloc is much faster */
         if (!now)
             return NULL; /* Lua then raises "not enough memory" */
-        if (size > LARGE && vm->run && !vm->ending)
-            lua_sethook(vm->L, vm_hook, LUA_MASKCOUNT, 1);
     } else {
         free(old);
     }

@@ -183,8 +183,7 @@ void memory_usage_note(void)
 
 void memory_usage_exempt(ptrdiff_t bytes)
 {
-    if (bytes < 0)
-        memory_usage_note(); /* first, or other threads would count the freed memory */
+    memory_usage_note(); /* first, or other threads would count memory that has been freed */
     atomic_fetch_add_explicit(&exempted, bytes, memory_order_relaxed);
 }
 
