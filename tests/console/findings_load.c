@@ -183,7 +183,6 @@ Test(console_findings_load, finds_nodes_that_are_suspected)
 {
     start_cluster(1, "cluster-replica-no-failover yes\n");
     int asked = node_port(primaries[0]);
-    const char *owner = node_id(primaries[1]);
     unsigned slot = slot_of_key(bytes_of(cluster_find_key(cluster, primaries[1])));
     node_pause(primaries[1]);
     node_kill(other);
@@ -200,9 +199,10 @@ Test(console_findings_load, finds_nodes_that_are_suspected)
     expect_found_at(
         asked, "node-suspected", "warning", replicas, "answers, but other nodes suspect");
 
-    /* They don't hear either that a slot has another owner now. */
-    node_expect(primaries[0], "OK", "CLUSTER SETSLOT %u IMPORTING %s", slot, owner);
+    /* They don't hear either that a slot has another owner now. Without a majority, a node doesn't
+     * end an import, so it is told to take a new epoch. */
     node_expect(primaries[0], "OK", "CLUSTER SETSLOT %u NODE %s", slot, node_id(primaries[0]));
+    node_text(primaries[0], "CLUSTER BUMPEPOCH");
     expect_found(asked, "slots-disputed", "warning",
         scratch_printf("who owns slot %u: it should be %d", slot, asked));
     for (int n = 0; n < 2; n++) {
