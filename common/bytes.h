@@ -70,6 +70,19 @@ static inline bool bytes_start_with(struct bytes text, struct bytes start)
            (start.len == 0 || memcmp(text.data, start.data, start.len) == 0);
 }
 
+/* Removes the bytes up to and including the first separator from `rest`, and returns them without
+ * the separator. If there is none, it removes and returns all of `rest`, which may be empty. */
+static inline struct bytes bytes_cut(struct bytes *rest, char separator)
+{
+    if (rest->len == 0)
+        return *rest;
+    const char *end = memchr(rest->data, separator, rest->len);
+    struct bytes part = { rest->data, end != NULL ? (size_t)(end - rest->data) : rest->len };
+    size_t removed = part.len + (end != NULL);
+    *rest = (struct bytes){ rest->data + removed, rest->len - removed };
+    return part;
+}
+
 /* bytes_compare for qsort(), in an array of struct bytes. */
 static inline int bytes_compare_items(const void *a, const void *b)
 {

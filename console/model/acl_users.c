@@ -8,23 +8,11 @@
 
 enum { USERS_BYTES_MAX = 64 * 1024, HASH_DIGITS = 2, DETAILS_MAX = 300 };
 
-/* Takes the text before the next separator off `rest`. Returns false at the end. */
-static bool acl_users_next(struct bytes *rest, char separator, struct bytes *part)
-{
-    if (rest->len == 0)
-        return false;
-    const char *end = memchr(rest->data, separator, rest->len);
-    *part = (struct bytes){ rest->data, end != NULL ? (size_t)(end - rest->data) : rest->len };
-    size_t taken = part->len + (end != NULL);
-    *rest = (struct bytes){ rest->data + taken, rest->len - taken };
-    return true;
-}
-
 static void acl_users_write_line(struct bytes line, struct buffer *out)
 {
-    struct bytes word;
-    acl_users_next(&line, ' ', &word); /* "user" */
-    for (bool is_name = true; acl_users_next(&line, ' ', &word); is_name = false) {
+    bytes_cut(&line, ' '); /* "user" */
+    for (bool is_name = true; line.len > 0; is_name = false) {
+        struct bytes word = bytes_cut(&line, ' ');
         if (!is_name && bytes_start_with(word, BYTES("#")) && word.len > 1 + HASH_DIGITS)
             word.len = 1 + HASH_DIGITS;
         for (size_t i = 0; i < word.len; i++)
@@ -54,9 +42,9 @@ void acl_users_write(const struct redisReply *reply, struct buffer *out)
 /* Takes the next line off `lines`. The rules begin and end with a space. */
 static bool acl_users_next_user(struct bytes *lines, struct bytes *name, struct bytes *rules)
 {
-    struct bytes line;
-    if (!acl_users_next(lines, '\n', &line))
+    if (lines->len == 0)
         return false;
+    struct bytes line = bytes_cut(lines, '\n');
     const char *space = memchr(line.data, ' ', line.len);
     *name = (struct bytes){ line.data, space != NULL ? (size_t)(space - line.data) : line.len };
     *rules = (struct bytes){ line.data + name->len, line.len - name->len };
@@ -77,9 +65,9 @@ static void acl_users_list_missing(
     struct bytes rules, struct bytes others, const char *title, struct buffer *out)
 {
     struct buffer spaced = { 0 };
-    struct bytes rule;
     size_t start = out->len;
-    while (acl_users_next(&rules, ' ', &rule) && out->len <= DETAILS_MAX) {
+    while (rules.len > 0 && out->len <= DETAILS_MAX) {
+        struct bytes rule = bytes_cut(&rules, ' ');
         spaced.len = 0;
         buffer_printf(&spaced, " %.*s ", (int)rule.len, rule.data);
         if (rule.len == 0 || memmem(others.data, others.len, spaced.data, spaced.len) != NULL)

@@ -85,11 +85,8 @@ static void changes_take_name(struct model *model, struct bytes name)
 void changes_take(struct model *model, struct bytes client_list, int64_t asked_at)
 {
     struct bytes name, value;
-    const char *end = client_list.data + client_list.len;
-    for (const char *line = client_list.data, *next; line < end; line = next) {
-        const char *stop = memchr(line, '\n', (size_t)(end - line));
-        next = stop != NULL ? stop + 1 : end;
-        struct bytes fields = { line, (size_t)((stop != NULL ? stop : end) - line) };
+    while (client_list.len > 0) {
+        struct bytes fields = bytes_cut(&client_list, '\n');
         while (reply_next_client_field(&fields, &name, &value))
             if (bytes_is(name, "name"))
                 changes_take_name(model, value);

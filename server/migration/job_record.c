@@ -294,23 +294,12 @@ static struct bytes job_record_describe(void)
     return buffer_bytes(&text);
 }
 
-/* Removes the bytes up to the separator from the text, and returns them. */
-static struct bytes job_record_cut(struct bytes *text, char separator)
-{
-    const char *end = text->len > 0 ? memchr(text->data, separator, text->len) : NULL;
-    struct bytes part = { text->data, end ? (size_t)(end - text->data) : text->len };
-    size_t used = part.len + (end != NULL);
-    if (used > 0)
-        *text = (struct bytes){ text->data + used, text->len - used };
-    return part;
-}
-
 static void job_record_read_line(struct bytes line)
 {
-    struct bytes kind = job_record_cut(&line, ' ');
+    struct bytes kind = bytes_cut(&line, ' ');
     struct slot_job_spec spec = { .is_export = bytes_is(kind, "export") };
-    node_id_parse(job_record_cut(&line, ' '), &spec.name);
-    node_id_parse(job_record_cut(&line, ' '), spec.is_export ? &spec.target : &spec.source);
+    node_id_parse(bytes_cut(&line, ' '), &spec.name);
+    node_id_parse(bytes_cut(&line, ' '), spec.is_export ? &spec.target : &spec.source);
     if (slot_set_parse(line, &spec.slots, NULL))
         job_record_begin(NULL, &spec, bytes_is(kind, "complete"));
 }
@@ -320,11 +309,11 @@ static void job_record_read_line(struct bytes line)
 static void job_record_read_field(struct bytes name, struct bytes value)
 {
     struct slot_job_spec spec = { 0 };
-    if (bytes_is(name, "slot-import") && node_id_parse(job_record_cut(&value, ' '), &spec.name) &&
+    if (bytes_is(name, "slot-import") && node_id_parse(bytes_cut(&value, ' '), &spec.name) &&
         slot_set_parse(value, &spec.slots, NULL))
         job_record_begin(NULL, &spec, true);
     while (bytes_is(name, "slotd-migrations") && value.len > 0)
-        job_record_read_line(job_record_cut(&value, '\n'));
+        job_record_read_line(bytes_cut(&value, '\n'));
 }
 
 static void job_record_forget_all(void)

@@ -24,12 +24,7 @@ static bool script_flags_take_word(struct bytes *text, char separator, struct by
     }
     if (text->len == 0)
         return false;
-    const char *end = memchr(text->data, separator, text->len);
-    piece->data = text->data;
-    piece->len = end ? (size_t)(end - text->data) : text->len;
-    size_t used = piece->len + (end != NULL);
-    text->data += used;
-    text->len -= used;
+    *piece = bytes_cut(text, separator);
     return true;
 }
 
