@@ -43,18 +43,13 @@ static bool findings_is_unreachable(const struct model *model, int index)
     return others > 0;
 }
 
-/* Whether we reach other nodes at the addresses that they announce, but not this one. Through a
- * tunnel we reach none of them. */
+/* Whether we reach other nodes at the addresses that they announce, but not this one. */
 static bool findings_has_wrong_port(const struct model *model, const struct model_node *node)
 {
     if (!node->announced_refuses || node->contact != MODEL_ANSWERED ||
         address_equal(&node->announced, &node->address))
         return false;
-    for (size_t i = 0; i < model->node_count; i++)
-        if (model->nodes[i]->contact == MODEL_ANSWERED &&
-            address_equal(&model->nodes[i]->announced, &model->nodes[i]->address))
-            return true;
-    return false;
+    return model_reaches_announced_address(model);
 }
 
 static void findings_add_wrong_port(

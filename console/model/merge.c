@@ -242,11 +242,7 @@ static bool merge_has_wrong_port(const struct model *model, const struct model_n
         strstr(node->trouble, "(mapped to") != NULL ||
         !address_equal(&node->announced, &node->address))
         return false;
-    for (size_t i = 0; i < model->node_count; i++)
-        if (model->nodes[i]->contact == MODEL_ANSWERED &&
-            address_equal(&model->nodes[i]->announced, &model->nodes[i]->address))
-            return true;
-    return false;
+    return model_reaches_announced_address(model);
 }
 
 /* Whether other nodes go on getting pongs from a node that has stopped answering us, or that has

@@ -204,3 +204,12 @@ int64_t model_last_seen_age(const struct model *model, const struct model_node *
     int64_t age = model->merged_wall - node->last_seen.wall;
     return age > 0 ? age : 0;
 }
+
+bool model_reaches_announced_address(const struct model *model)
+{
+    for (size_t i = 0; i < model->node_count; i++)
+        if (model->nodes[i]->contact == MODEL_ANSWERED &&
+            address_equal(&model->nodes[i]->announced, &model->nodes[i]->address))
+            return true;
+    return false;
+}

@@ -122,6 +122,9 @@ bool model_add_seed(struct model *model, const struct address *address);
 /* From now on, the node stays in the model only as long as another node knows it. */
 void model_drop_seed(struct model *model, const struct address *address);
 
+/* Whether any node answers at the address that it announces. Through a tunnel, none does. */
+bool model_reaches_announced_address(const struct model *model);
+
 /* --- finding nodes (model_names.c); all return an index, or MODEL_NOBODY --- */
 
 /* A node that answers, if possible one with slots: others may have left the cluster a moment ago,
