@@ -661,8 +661,7 @@ const struct cli_command import_command = {
         "source has had no writes for one second. The source must allow PSYNC.\n"
         "All databases are copied. A cluster has only database 0, unless its nodes have set "
         "cluster-databases. If the source has keys in databases that the cluster doesn't have, "
-        "nothing is copied without "
-        "--from-database.",
+        "nothing is copied without --from-database.",
     .options = { [IMPORT_MATCH] = { "--match", "PATTERN",
                      "only keys that match the pattern, as in KEYS" },
         [IMPORT_REPLACE] = { "--replace", NULL, "overwrite keys that already exist" },

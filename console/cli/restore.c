@@ -337,8 +337,7 @@ const struct cli_command restore_command = {
         "are listed at the end.\n"
         "Keys are restored to their original databases. A cluster has only database 0, unless its "
         "nodes have set cluster-databases. If there are keys in databases that it doesn't have, "
-        "nothing is written "
-        "without --from-database.",
+        "nothing is written without --from-database.",
     .options = { [RESTORE_MATCH] = { "--match", "PATTERN",
                      "only keys that match the pattern, as in KEYS" },
         [RESTORE_REPLACE] = { "--replace", NULL, "overwrite keys that already exist" },

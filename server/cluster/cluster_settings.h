@@ -7,7 +7,8 @@
 #include "server/config/config.h"
 
 void cluster_settings_read(struct cluster_config *config);
-/* cluster-port, or if that is 0: port + 10000, with tls-cluster tls-port + 10000. */
+/* Returns cluster-port. If that is 0, returns port + 10000, or tls-port + 10000 if tls-cluster is
+ * enabled. */
 uint16_t cluster_settings_bus_port(void);
 
 /* Has `changed` called when CONFIG SET changes one of these directives (see config_on_change).

@@ -315,8 +315,7 @@ static bool import_check_room(
         if (slots[i]->table.used > 0)
             return error_set(error,
                 "Target node has keys in slot %u, which it does not own. Move them to the owner, "
-                "or "
-                "delete them with CLUSTER FLUSHSLOT",
+                "or delete them with CLUSTER FLUSHSLOT",
                 store_slot_number(slot_job_store(), slots[i]));
     return slot_job_count_threads() < SLOT_JOBS_MAX ||
            error_set(error, "At most %d slot migrations can run at a time", SLOT_JOBS_MAX);
