@@ -199,7 +199,8 @@ Test(json, a_snapshot_has_the_documents_of_its_beginning)
     create_documents(node);
     const char *before = all_documents(node);
     node_expect(node, "Background*", "BGSAVE");
-    wait_until(20000, node_info_number(node, "current_save_keys_total") == DOCUMENTS);
+    wait_until(20000, node_info_number(node, "current_save_keys_processed") > 0);
+    cr_expect_eq(node_info_number(node, "current_save_keys_total"), DOCUMENTS);
     change_documents(node);
     node_expect(node, "1", "JSON.DEL {d}0 $.o");
     node_expect(node, "OK", "CONFIG SET rdb-key-save-delay 0");
