@@ -359,14 +359,25 @@ void output_close_writer(struct connection *connection, int64_t offset)
     connection_close(connection);
 }
 
+/* Pushes are held back while a request is suspended. The client may have subscribed, or the limit
+ * may have changed, since its batch began. */
+static void output_limit_pushes(struct connection *connection)
+{
+    struct reply *pushed = connection->session.pushed;
+    if (pushed && !connection->stream)
+        pushed->limit = (size_t)output_hard_limit(connection);
+}
+
 /* Sends the reply of a connection, or begins to. False: it must wait. */
 static bool output_send(
     struct worker *worker, struct batch *batch, struct connection *connection, int64_t safe)
 {
     if (connection->closing)
         return true;
-    if (connection->session.flags & SESSION_REPLYING)
+    if (connection->session.flags & SESSION_REPLYING) {
+        output_limit_pushes(connection);
         return false;
+    }
     if (__builtin_expect(output_is_over_hard_limit(connection), 0)) {
         output_close_over_limit(connection);
         return true;

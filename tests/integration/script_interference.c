@@ -210,3 +210,21 @@ Test(script_interference, a_script_is_suspended_between_slow_calls)
         cr_expect_geq(node_integer(node, "EVAL %s 0", script), 5, "%s", calls[i]);
     }
 }
+
+/* SUBSCRIBE and EVAL arrive in one packet. */
+Test(script_interference, messages_for_the_client_of_a_suspended_script_are_limited)
+{
+    struct node *node = node_start("%sclient-output-buffer-limit pubsub 100kb 0 0\n", config);
+    struct client *client = client_open(node_port(node));
+    cr_assert(client_queue(client, "HELLO 3") && client_queue(client, "SUBSCRIBE channel") &&
+              client_queue(client, "EVAL %s 0",
+                  "redis.log(redis.LOG_WARNING, 'it runs') while true do end") &&
+              client_flush(client));
+    wait_until(20000, node_log_has(node, "it runs"));
+    const char *message = scratch_printf("%050000d", 0);
+    for (int i = 0; i < 40; i++)
+        node_expect(node, "1", "PUBLISH channel %s", message);
+    cr_expect_lt(
+        atoll(strstr(node_text(node, "CLIENT LIST TYPE PUBSUB"), " omem=") + strlen(" omem=")),
+        1024 * 1024);
+}
