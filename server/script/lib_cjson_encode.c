@@ -7,10 +7,13 @@
 #include <lua5.1/lauxlib.h>
 #include <math.h>
 #include <stdio.h>
+#include <string.h>
 
 enum {
     TEXT_MAX = 512 * 1024 * 1024, /* bytes that are encoded at most */
     ESCAPED_MAX = 6,              /* bytes of an escaped character: \u0000 */
+    PART = 256 * 1024,            /* bytes from which on the buffer is emptied into a part */
+    PARTS_INDEX = 1,              /* on Lua's stack: the array of parts, if there are any */
 };
 
 struct json_writer {
@@ -18,18 +21,53 @@ struct json_writer {
     const struct json_settings *settings;
     struct buffer *text;
     size_t counted; /* bytes of the text that vm_work knows of */
+    int parts;      /* userdata with what comes before the text */
+    size_t parts_len;
 };
+
+/* Moves the text to Lua's memory, which does not count for maxmemory and is freed after an error. */
+static void lib_cjson_add_part(struct json_writer *writer)
+{
+    lua_State *L = writer->L;
+    struct buffer *text = writer->text;
+    writer->parts_len += text->len;
+    if (writer->parts_len > TEXT_MAX)
+        luaL_error(L, "Cannot serialise, the text is longer than 512 MB");
+    luaL_checkstack(L, 1, "cjson.encode");
+    if (writer->parts == 0) {
+        lua_newtable(L);
+        lua_replace(L, PARTS_INDEX);
+    }
+    memcpy(lua_newuserdata(L, text->len), text->data, text->len);
+    lua_rawseti(L, PARTS_INDEX, ++writer->parts);
+    text->len = writer->counted = 0;
+}
+
+/* Pushes the parts and the rest of the text as one string. */
+static void lib_cjson_push_parts(struct json_writer *writer)
+{
+    lua_State *L = writer->L;
+    lib_cjson_add_part(writer);
+    char *whole = lua_newuserdata(L, writer->parts_len), *out = whole;
+    for (int i = 1; i <= writer->parts; i++) {
+        lua_rawgeti(L, PARTS_INDEX, i);
+        size_t len = lua_objlen(L, -1);
+        memcpy(out, lua_touserdata(L, -1), len);
+        out += len;
+        lua_pop(L, 1);
+        vm_work(L, len / 16);
+    }
+    lua_pushlstring(L, whole, writer->parts_len);
+}
 
 static inline void lib_cjson_count_text(struct json_writer *writer)
 {
     size_t len = writer->text->len, more = len - writer->counted;
     if (more < JSON_PIECE)
         return;
-    if (len > TEXT_MAX) {
-        buffer_free(writer->text);
-        luaL_error(writer->L, "Cannot serialise, the text is longer than 512 MB");
-    }
     writer->counted = len;
+    if (len >= PART)
+        lib_cjson_add_part(writer);
     vm_work(writer->L, more);
 }
 
@@ -218,11 +256,15 @@ static void lib_cjson_add_value(struct json_writer *writer, int depth)
 int lib_cjson_encode(lua_State *L)
 {
     struct json_settings *settings = lib_cjson_settings(L);
-    struct json_writer writer = { L, settings, &settings->text, 0 };
+    struct json_writer writer = { .L = L, .settings = settings, .text = &settings->text };
     luaL_argcheck(L, lua_gettop(L) == 1, 1, "expected 1 argument");
     settings->text.len = 0;
+    lua_pushvalue(L, 1); /* its first place becomes PARTS_INDEX */
     lib_cjson_add_value(&writer, 0);
-    lua_pushlstring(L, settings->text.data, settings->text.len);
+    if (writer.parts > 0)
+        lib_cjson_push_parts(&writer);
+    else
+        lua_pushlstring(L, settings->text.data, settings->text.len);
     lib_cjson_end_text(settings);
     return 1;
 }

@@ -163,13 +163,15 @@ Test(script_interference, scripts_finish_in_other_databases_of_a_slot_that_begin
 }
 
 /* Each script needs more than maxmemory for a while: for its variables, for its writes on their way
- * to the journal, and for the reply of a command. */
+ * to the journal, for the reply of a command, and for JSON text that it does not complete. */
 Test(script_interference, no_keys_are_evicted_for_the_working_memory_of_scripts)
 {
     static const char *const scripts[] = {
         "local t = {} for i = 1, 300 do t[i] = string.rep('x', 66000 + i) end",
         "local text = string.rep('x', 10000) for i = 1, 2000 do redis.call('set', 'k', text) end",
         "local t = {} for i = 1, 2000 do t[i] = 'k' end redis.call('mget', unpack(t))",
+        "local t = { string.rep('x', 1e4) } for i = 2, 2000 do t[i] = t[1] end t[2001] = type "
+        "assert(not pcall(cjson.encode, t))",
     };
     struct node *node = node_start("%sappendonly yes\nappendfsync no\n", config);
     node_expect(node, "OK", "DEBUG POPULATE 100");
@@ -209,6 +211,15 @@ Test(script_interference, a_script_is_suspended_between_slow_calls)
             calls[i]);
         cr_expect_geq(node_integer(node, "EVAL %s 0", script), 5, "%s", calls[i]);
     }
+}
+
+Test(script_interference, cjson_encodes_long_texts_in_order)
+{
+    struct node *node = node_start("%s", config);
+    node_expect(node, "1", "EVAL %s 0",
+        "local t = {} for i = 1, 7 do t[i] = string.rep(i, 123457) end "
+        "return cjson.encode({ { k = t } }) == '[{\"k\":[\"' .. table.concat(t, '\",\"') .. "
+        "'\"]}]'");
 }
 
 /* SUBSCRIBE and EVAL arrive in one packet. */
