@@ -349,7 +349,7 @@ static const struct list_column clients_columns[] = {
 };
 
 const struct list_kind clients_kind = {
-    .columns = clients_columns, .id = clients_id, .marks = true
+    .columns = clients_columns, .id = clients_id, .marks = true, .keeps_top = true
 };
 
 /* --- The list of hosts --- */
@@ -460,5 +460,6 @@ static const struct list_column client_hosts_columns[] = {
     { 0 },
 };
 
-const struct list_kind client_hosts_kind = { .columns = client_hosts_columns,
-    .id = clients_host_id };
+const struct list_kind client_hosts_kind = {
+    .columns = client_hosts_columns, .id = clients_host_id, .keeps_top = true
+};

@@ -201,4 +201,6 @@ static const struct list_column directives_columns[] = {
     { 0 },
 };
 
-const struct list_kind directives_kind = { .columns = directives_columns, .id = directives_id };
+const struct list_kind directives_kind = {
+    .columns = directives_columns, .id = directives_id, .keeps_top = true
+};

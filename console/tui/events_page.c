@@ -100,7 +100,7 @@ static const struct list_column events_columns[] = {
     { 0 },
 };
 
-static const struct list_kind events_kind = { events_columns, events_id, .log = true };
+static const struct list_kind events_kind = { events_columns, events_id, .keeps_top = true };
 
 static struct list *events_list(struct tui *tui, void *state)
 {

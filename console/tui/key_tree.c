@@ -306,6 +306,6 @@ static const struct list_column key_tree_key_columns[] = {
 };
 
 const struct list_kind key_tree_keys_kind = {
-    .columns = key_tree_key_columns, .id = key_tree_id, .log = true
+    .columns = key_tree_key_columns, .id = key_tree_id, .keeps_top = true
 };
 const struct list_kind key_tree_kind = { .columns = key_tree_columns, .id = key_tree_id };

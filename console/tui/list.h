@@ -53,7 +53,9 @@ struct list_kind {
     uint64_t (*id)(const void *items, int item);
     bool untitled; /* the columns' titles aren't drawn */
     bool marks;    /* rows can be marked with Space */
-    bool log;      /* new rows come at the top, and the cursor stays there until it is moved */
+    /* The first rows are the newest or the most important. A cursor on the first row stays there
+     * when other rows are inserted before it. */
+    bool keeps_top;
 };
 
 struct list_row {

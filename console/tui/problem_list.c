@@ -74,5 +74,5 @@ static const struct list_column problem_list_columns[] = {
 };
 
 /* A cursor on the first problem stays on the first: it may be worse. */
-const struct list_kind problem_list_kind = { problem_list_columns, problem_list_id, .log = true,
-    .untitled = true };
+const struct list_kind problem_list_kind = { problem_list_columns, problem_list_id,
+    .keeps_top = true, .untitled = true };

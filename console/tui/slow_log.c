@@ -145,4 +145,4 @@ static const struct list_column slow_log_columns[] = {
     { 0 },
 };
 
-const struct list_kind slow_log_kind = { slow_log_columns, slow_log_id, .log = true };
+const struct list_kind slow_log_kind = { slow_log_columns, slow_log_id, .keeps_top = true };

@@ -200,5 +200,6 @@ static const struct list_column slow_log_command_columns[] = {
     { 0 },
 };
 
-const struct list_kind slow_log_commands_kind = { .columns = slow_log_command_columns,
-    .id = slow_log_command_id };
+const struct list_kind slow_log_commands_kind = {
+    .columns = slow_log_command_columns, .id = slow_log_command_id, .keeps_top = true
+};

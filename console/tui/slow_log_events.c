@@ -118,5 +118,6 @@ static const struct list_column slow_log_event_columns[] = {
     { 0 },
 };
 
-const struct list_kind slow_log_events_kind = { .columns = slow_log_event_columns,
-    .id = slow_log_event_id };
+const struct list_kind slow_log_events_kind = {
+    .columns = slow_log_event_columns, .id = slow_log_event_id, .keeps_top = true
+};

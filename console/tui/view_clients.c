@@ -50,12 +50,9 @@ static void view_clients_close(struct tui *tui, void *state)
 /* The busiest stay at the top, until the user moves the cursor down or marks a row. */
 static void view_clients_update(struct list *list, const void *items, int count, bool has_rates)
 {
-    bool follows = has_rates && list->scroll.cursor == 0 && list->marked_count == 0;
     list_update(list, items, count);
-    if (follows) {
-        list->scroll.cursor = 0;
+    if (has_rates && list->scroll.cursor == 0 && list->marked_count == 0)
         list_sort_again(list);
-    }
 }
 
 static struct list *view_clients_list(struct tui *tui, void *state)

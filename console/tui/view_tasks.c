@@ -156,7 +156,8 @@ static const struct list_column view_tasks_columns[] = {
     { 0 },
 };
 
-static const struct list_kind view_tasks_kind = { view_tasks_columns, view_tasks_id, .log = true };
+static const struct list_kind view_tasks_kind = { view_tasks_columns, view_tasks_id,
+    .keeps_top = true };
 
 static void *view_tasks_open(struct tui *tui)
 {

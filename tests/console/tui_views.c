@@ -323,8 +323,9 @@ Test(tui_views, directives_change_and_change_back)
 {
     struct cluster *cluster = cluster_start(3, 0, "maxmemory 100mb\n");
     setenv("XDG_STATE_HOME", scratch_printf("%s/state", scratch_folder()), 1);
+    struct terminal *terminal = open_view(cluster, "7", "appendonly");
     node_expect(cluster->nodes[1], "OK", "CONFIG SET maxmemory 200mb");
-    struct terminal *terminal = open_view(cluster, "7", "different on 1 of 3");
+    terminal_wait(terminal, SHOW_MS, "different on 1 of 3"); /* it moves to the first row */
     press(terminal, "Enter", "209715200");
     press(terminal, "Escape e", "new value: 104857600");
     press(terminal, "C-u 3 0 0 m b Enter", "maxmemory 300mb");
