@@ -27,6 +27,11 @@ static bool cluster_hooks_follow(const struct address *address, enum primary_dat
     return replication_follow(address->ip, address->port, data);
 }
 
+static bool cluster_hooks_is_replica(void)
+{
+    return condition_all() & CONDITION_REPLICA;
+}
+
 static bool cluster_hooks_pause(int64_t until_ms)
 {
     return pause_try_begin(PAUSE_FAILOVER, true, until_ms);
@@ -74,7 +79,7 @@ static bool cluster_hooks_empty_slot(unsigned number, struct buffer *request)
 {
     if (store_lock_number_unless_long(store, number))
         return false;
-    bool journals = journal_is_active(journal) && !(condition_all() & CONDITION_REPLICA);
+    bool journals = journal_is_active(journal) && !cluster_hooks_is_replica();
     unsigned databases = store_databases(store);
     struct table *tables = memory_alloc(databases * sizeof(*tables));
     for (unsigned database = 0; database < databases; database++) {
@@ -140,6 +145,7 @@ static const struct cluster_hooks cluster_hooks_table = {
     .lead = replication_lead,
     .pause = cluster_hooks_pause,
     .unpause = cluster_hooks_unpause,
+    .is_replica = cluster_hooks_is_replica,
     .state = cluster_hooks_set_state,
     .lease = write_lease_set,
     .delete_keys = cluster_hooks_delete_keys,

@@ -56,6 +56,7 @@ static struct {
     bool must_follow;          /* but could not do it yet: the primary at this address */
     struct address primary;
     enum primary_data primary_data;
+    bool must_empty;     /* all keys are to be deleted, but the node is still a replica */
     int64_t pause_until; /* writes are to be paused, but could not be yet; 0: no */
     bool is_silent;      /* clients are not served: see bus_thread_watch_workers */
     bool running, stopping;
@@ -83,13 +84,22 @@ static void bus_thread_set_slots(const struct cluster_view *view, bool gained)
 }
 
 /* Has to come before slots become this node's: it would refuse writes to them as a replica. False:
- * it can't be done yet. */
+ * it can't be done yet.
+ *
+ * After CLUSTER RESET, the keys are deleted here. Only a primary takes nothing more from the
+ * replication stream, and writes the deletions to the AOF. */
 static bool bus_thread_lead(void)
 {
     bus_thread.must_follow = false;
     if (bus_thread.follows)
         bus_thread.follows = !bus_thread.hooks->lead();
-    return !bus_thread.follows;
+    if (bus_thread.must_empty && !bus_thread.follows && !bus_thread.hooks->is_replica()) {
+        struct slot_set all = { 0 };
+        slot_set_add_range(&all, 0, SLOT_COUNT - 1);
+        bus_thread.must_empty = false;
+        bus_thread.hooks->delete_keys(&all, &bus_thread.undeleted);
+    }
+    return !bus_thread.follows && !bus_thread.must_empty;
 }
 
 static void bus_thread_try_to_follow(void)
@@ -221,19 +231,22 @@ static void bus_thread_delete_rest(void)
     bus_thread.hooks->delete_keys(&slots, &bus_thread.undeleted);
 }
 
-/* As a primary, which takes nothing from the old one any more, and writes the deletions to the
- * AOF. */
 static void bus_thread_empty_data(const struct cluster_effect *effect)
 {
-    struct slot_set all = { 0 };
-    slot_set_add_range(&all, 0, SLOT_COUNT - 1);
     bus_thread_publish_view_if_changed();
-    bus_thread.hooks->delete_keys(&all, &bus_thread.undeleted);
+    bus_thread.must_empty = true;
+    bus_thread_publish_view(); /* see bus_thread_lead; tried again at each tick until it succeeds */
+}
+
+bool bus_thread_has_keys_to_delete(void)
+{
+    return bus_thread.must_empty || !slot_set_is_empty(&bus_thread.undeleted);
 }
 
 static void bus_thread_follow(const struct cluster_effect *effect)
 {
     bus_thread_publish_view_if_changed();
+    bus_thread.must_empty = false; /* the new primary's data replaces the keys */
     bus_thread.follows = true;
     bus_thread.primary = effect->address;
     bus_thread.primary_data = effect->data;

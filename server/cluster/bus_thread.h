@@ -19,6 +19,7 @@ struct cluster_hooks {
     bool (*lead)(void);              /* become a primary with the data that is here */
     bool (*pause)(int64_t until_ms); /* stop writes of clients: none is under way now */
     void (*unpause)(void);
+    bool (*is_replica)(void); /* also after `lead`, until a full resynchronization is loaded */
     void (*state)(bool ok, bool is_primary); /* the cluster is ok now, or down; this node's role */
     void (*lease)(int64_t end_ms); /* clients may write until this Unix time; INT64_MAX: no limit */
     /* Slots that a long script holds are added to `busy`, and keep their keys for now. */
@@ -48,6 +49,9 @@ void bus_thread_post(void (*fn)(struct cluster *cluster, int64_t now, void *arg)
 /* The same at the next tick, for what can't be done yet. In the bus thread. */
 void bus_thread_post_later(void (*fn)(struct cluster *cluster, int64_t now, void *arg),
     void (*done)(void *arg), void *arg);
+/* Whether a deletion of keys that the cluster has decided on is still waiting, for a script or for
+ * the change of role. In the bus thread. */
+bool bus_thread_has_keys_to_delete(void);
 /* Sends a published message to the other nodes, or (sharded) to those of this shard. Returns at
  * once; the messages of one thread keep their order. Any thread. */
 void bus_thread_publish(bool sharded, struct bytes channel, struct bytes message);

@@ -26,7 +26,8 @@ struct cluster_admin {
     struct async_reply *async_reply;
     cluster_admin_fn *run;
     bool ok;
-    bool again; /* a long script was in the way: run it once more */
+    bool again;   /* a long script was in the way: run it once more */
+    bool deletes; /* the reply waits until the keys that the command deletes are gone */
     struct error error;
     struct reply reply; /* where ok is set; empty: +OK */
     /* Parsed arguments; `id` is a copy of what the client wrote. */
@@ -66,11 +67,17 @@ static void cluster_admin_run(struct cluster *cluster, int64_t now, void *arg)
     job->run(job, cluster, now);
 }
 
+static void cluster_admin_keep_waiting(struct cluster *cluster, int64_t now, void *arg)
+{
+}
+
 static void cluster_admin_finish(void *arg)
 {
     struct cluster_admin *job = arg;
     if (job->again)
         bus_thread_post_later(cluster_admin_run, cluster_admin_finish, job);
+    else if (job->deletes && bus_thread_has_keys_to_delete())
+        bus_thread_post_later(cluster_admin_keep_waiting, cluster_admin_finish, job);
     else
         async_reply_finish(job->async_reply, cluster_admin_reply, job);
 }
@@ -422,7 +429,7 @@ void cluster_admin_failover(struct call *call)
 
 static void cluster_admin_run_reset(struct cluster_admin *job, struct cluster *cluster, int64_t now)
 {
-    job->ok = cluster_reset(cluster, job->choice, now, &job->error);
+    job->deletes = job->ok = cluster_reset(cluster, job->choice, now, &job->error);
 }
 
 void cluster_admin_reset(struct call *call)

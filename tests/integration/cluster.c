@@ -111,6 +111,29 @@ Test(cluster, replica_that_is_reset_has_no_keys)
     cr_expect_eq(node_integer(replica, "DBSIZE"), 0);
 }
 
+/* The role cannot change while the script runs, so the replica goes on applying writes. */
+Test(cluster, replica_that_is_reset_during_a_script_has_no_keys)
+{
+    struct cluster *cluster = cluster_start(3, 1, "busy-reply-threshold 0\n");
+    struct node *primary = cluster_owner_of_key(cluster, "k");
+    struct node *replica = cluster_replica_of(cluster, primary);
+    struct client *script = client_open(node_port(replica)),
+                  *admin = client_open(node_port(replica));
+    cr_assert(client_queue(script, "EVAL %s 0",
+                  "redis.call('publish', 'channel', 'message') "
+                  "redis.log(redis.LOG_WARNING, 'it runs') while true do end") &&
+              client_flush(script));
+    wait_until(20000, node_log_has(replica, "it runs"));
+    cr_assert(client_queue(admin, "CLUSTER RESET") && client_flush(admin));
+    wait_until(20000, info_number(node_text(replica, "CLUSTER INFO"), "cluster_known_nodes") == 1);
+    node_expect(primary, "OK", "SET k v");
+    wait_until(20000, node_integer(replica, "DBSIZE") == 1);
+    node_expect(replica, "OK", "SCRIPT KILL");
+    client_expect_next(admin, "OK");
+    client_expect(admin, "[master, *", "ROLE");
+    client_expect(admin, "0", "DBSIZE");
+}
+
 /* Writes are redirected to the primary even after READONLY. */
 Test(cluster, readonly_allows_reads_from_a_replica)
 {
