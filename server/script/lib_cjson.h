@@ -7,6 +7,8 @@
 
 /* Bytes of text between two calls of vm_work. */
 enum { JSON_PIECE = 64 * 1024 };
+/* Texts of this many bytes or more are kept in Lua's memory, not in json_settings.text. */
+enum { JSON_LONG = 256 * 1024 };
 
 /* The values of encode_invalid and decode_invalid. */
 enum { JSON_INVALID_OFF, JSON_INVALID_ON, JSON_INVALID_NULL };

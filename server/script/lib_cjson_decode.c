@@ -27,16 +27,20 @@ enum json_token {
 static const char *const token_names[] = { "T_OBJ_BEGIN", "T_OBJ_END", "T_ARR_BEGIN", "T_ARR_END",
     "T_STRING", "T_NUMBER", "T_BOOLEAN", "T_BOOLEAN", "T_NULL", "T_COLON", "T_COMMA", "T_END" };
 
+enum { UNESCAPED_INDEX = 2 }; /* on Lua's stack: the memory of json_reader.unescaped */
+
 struct json_reader {
     lua_State *L;
     struct json_settings *settings;
-    const char *text;     /* all of it, with a zero at its end */
-    const char *at;       /* behind the last token */
-    const char *token_at; /* where the last token begins, or its error is */
-    const char *counted;  /* vm_work knows of the text up to here */
-    const char *fault;    /* of a TOKEN_INVALID */
-    struct bytes string;  /* of a TOKEN_STRING */
-    double number;        /* of a TOKEN_NUMBER */
+    const char *text;        /* all of it, with a zero at its end */
+    const char *at;          /* behind the last token */
+    const char *token_at;    /* where the last token begins, or its error is */
+    const char *counted;     /* vm_work knows of the text up to here */
+    const char *fault;       /* of a TOKEN_INVALID */
+    size_t len;              /* of the text */
+    struct buffer unescaped; /* for a long text: see lib_cjson_unescape_buffer */
+    struct bytes string;     /* of a TOKEN_STRING */
+    double number;           /* of a TOKEN_NUMBER */
     int depth;
 };
 
@@ -115,12 +119,28 @@ static const char *lib_cjson_read_unicode(struct buffer *text, const char *at)
     return at;
 }
 
-/* Reads the rest of a string, which has an escape at `at`, into the settings' buffer. */
+/* The buffer for a string with escapes. For a long text, its memory belongs to Lua, so that it does
+ * not count for maxmemory and is freed after an error. That buffer never has to grow, because no
+ * string is longer than the text. */
+static struct buffer *lib_cjson_unescape_buffer(struct json_reader *reader)
+{
+    if (reader->len < JSON_LONG)
+        return &reader->settings->text;
+    if (!reader->unescaped.data) {
+        luaL_checkstack(reader->L, 1, "cjson.decode");
+        reader->unescaped.data = lua_newuserdata(reader->L, reader->len);
+        reader->unescaped.capacity = reader->len;
+        lua_replace(reader->L, UNESCAPED_INDEX);
+    }
+    return &reader->unescaped;
+}
+
+/* Reads the rest of a string, which has an escape at `at`, into a buffer. */
 static enum json_token lib_cjson_read_escapes(
     struct json_reader *reader, const char *start, const char *at)
 {
     static const char from[] = "\"\\/btnfr", to[] = "\"\\/\b\t\n\f\r";
-    struct buffer *text = &reader->settings->text;
+    struct buffer *text = lib_cjson_unescape_buffer(reader);
     text->len = 0;
     for (;; start = at, at += strcspn(at, "\"\\")) {
         buffer_append(text, start, (size_t)(at - start));
@@ -296,11 +316,11 @@ static void lib_cjson_push_value(struct json_reader *reader, enum json_token tok
 
 int lib_cjson_decode(lua_State *L)
 {
-    size_t len;
     struct json_reader reader = { .L = L, .settings = lib_cjson_settings(L) };
     luaL_argcheck(L, lua_gettop(L) == 1, 1, "expected 1 argument");
-    reader.text = reader.at = reader.counted = luaL_checklstring(L, 1, &len);
-    if (len >= 2 && (!reader.text[0] || !reader.text[1]))
+    reader.text = reader.at = reader.counted = luaL_checklstring(L, 1, &reader.len);
+    lua_settop(L, UNESCAPED_INDEX);
+    if (reader.len >= 2 && (!reader.text[0] || !reader.text[1]))
         luaL_error(L, "JSON parser does not support UTF-16 or UTF-32");
     lib_cjson_push_value(&reader, lib_cjson_next(&reader));
     lib_cjson_expect(&reader, lib_cjson_next(&reader), TOKEN_END, "the end");

@@ -12,7 +12,6 @@
 enum {
     TEXT_MAX = 512 * 1024 * 1024, /* bytes that are encoded at most */
     ESCAPED_MAX = 6,              /* bytes of an escaped character: \u0000 */
-    PART = 256 * 1024,            /* bytes from which on the buffer is emptied into a part */
     PARTS_INDEX = 1,              /* on Lua's stack: the array of parts, if there are any */
 };
 
@@ -66,7 +65,7 @@ static inline void lib_cjson_count_text(struct json_writer *writer)
     if (more < JSON_PIECE)
         return;
     writer->counted = len;
-    if (len >= PART)
+    if (len >= JSON_LONG)
         lib_cjson_add_part(writer);
     vm_work(writer->L, more);
 }

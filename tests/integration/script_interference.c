@@ -163,7 +163,7 @@ Test(script_interference, scripts_finish_in_other_databases_of_a_slot_that_begin
 }
 
 /* Each script needs more than maxmemory for a while: for its variables, for its writes on their way
- * to the journal, for the reply of a command, and for JSON text that it does not complete. */
+ * to the journal, for the reply of a command, and for JSON text that it cannot encode or decode. */
 Test(script_interference, no_keys_are_evicted_for_the_working_memory_of_scripts)
 {
     static const char *const scripts[] = {
@@ -172,6 +172,7 @@ Test(script_interference, no_keys_are_evicted_for_the_working_memory_of_scripts)
         "local t = {} for i = 1, 2000 do t[i] = 'k' end redis.call('mget', unpack(t))",
         "local t = { string.rep('x', 1e4) } for i = 2, 2000 do t[i] = t[1] end t[2001] = type "
         "assert(not pcall(cjson.encode, t))",
+        "assert(not pcall(cjson.decode, '\"\\\\n' .. string.rep('x', 2e7)))",
     };
     struct node *node = node_start("%sappendonly yes\nappendfsync no\n", config);
     node_expect(node, "OK", "DEBUG POPULATE 100");
@@ -213,13 +214,17 @@ Test(script_interference, a_script_is_suspended_between_slow_calls)
     }
 }
 
-Test(script_interference, cjson_encodes_long_texts_in_order)
+Test(script_interference, cjson_encodes_and_decodes_long_texts)
 {
     struct node *node = node_start("%s", config);
     node_expect(node, "1", "EVAL %s 0",
         "local t = {} for i = 1, 7 do t[i] = string.rep(i, 123457) end "
         "return cjson.encode({ { k = t } }) == '[{\"k\":[\"' .. table.concat(t, '\",\"') .. "
         "'\"]}]'");
+    node_expect(node, "1", "EVAL %s 0",
+        "local t = { 'a\\n', string.rep('\\t\\1x', 2e5), 'b\\n' } "
+        "local u = cjson.decode(cjson.encode(t)) return table.concat(u, ',') == table.concat(t, "
+        "',')");
 }
 
 /* SUBSCRIBE and EVAL arrive in one packet. */
