@@ -85,6 +85,12 @@ bool model_node_reads(const struct model_node *node, const struct model_node *ot
     return major > other_major || (major == other_major && minor >= other_minor);
 }
 
+bool model_node_keeps_unclaimed_slots(const struct model_node *node)
+{
+    return strverscmp(node->figures.version, "redis 7.0.12") >= 0 &&
+           strverscmp(node->figures.version, "redis 7.2.2") < 0;
+}
+
 bool model_node_has_databases(const struct model_node *node)
 {
     return node->figures.database_count > 1 ||

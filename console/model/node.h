@@ -247,6 +247,9 @@ bool model_node_reads(const struct model_node *node, const struct model_node *ot
 /* Whether the other node has stored JSON documents, and the node is a server without JSON. As a
  * replica, it skips their commands, so it appears to be in sync. */
 bool model_node_lacks_json(const struct model_node *node, const struct model_node *other);
+/* Whether it is Redis 7.0.12 to 7.2.1. Once the owner of a slot has not claimed it in a message,
+ * these versions accept any node's claim to it, even after they have taken over the slot. */
+bool model_node_keeps_unclaimed_slots(const struct model_node *node);
 /* Whether the node has keys in other databases than 0. */
 bool model_node_has_databases(const struct model_node *node);
 /* "up", "loading", "refusing", "suspected", "hidden", "silent", "failed", "not asked" */

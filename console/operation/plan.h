@@ -35,6 +35,7 @@ struct plan_node {
     char name[64];            /* short, see model_node_name */
     char letter[4];           /* of its shard; empty: none */
     bool primary;
+    bool keeps_unclaimed_slots;                 /* see model_node_keeps_unclaimed_slots */
     struct node_id replicas[PLAN_REPLICAS_MAX]; /* of which one may take over; empty: no more */
     unsigned slots_before, slots_after;
     int64_t load_before, load_after; /* of a rebalance by keys or bytes: how many */

@@ -20,6 +20,7 @@ int plan_add_node(struct plan *plan, const struct model *model, int index)
     struct plan_node *node = &plan->nodes[plan->node_count];
     *node =
         (struct plan_node){ .id = from->id, .address = from->address, .primary = !from->replica };
+    node->keeps_unclaimed_slots = model_node_keeps_unclaimed_slots(from);
     node->announced = from->announced;
     if (from->announced.ip[0] == '\0') { /* it has met nobody, and knows only its ports */
         node->announced = from->address;

@@ -141,9 +141,10 @@ static void step_failover_wait_for_slots(struct operation *operation)
     }
 }
 
-/* Reads which slots the primary has in this answer to CLUSTER NODES. */
-static bool step_failover_read_slots(
-    const struct operation *operation, const redisReply *reply, struct slot_set *slots)
+/* Reads which slots the primary has in this answer to CLUSTER NODES, and whether the node that has
+ * answered can reach it. */
+static bool step_failover_read_slots(const struct operation *operation, const redisReply *reply,
+    struct slot_set *slots, bool *reachable)
 {
     const struct node_id *primary = &operation->plan.nodes[step_current(operation)->peer].id;
     struct bytes text;
@@ -155,31 +156,61 @@ static bool step_failover_read_slots(
     const struct model_view_line *line = model_view_find(&view, primary, 0);
     for (size_t i = 0; line != NULL && i < line->node->range_count; i++)
         slot_set_add_range(slots, line->node->ranges[i].first, line->node->ranges[i].last);
+    *reachable =
+        line != NULL && line->node->connected && !(line->node->flags & (NODE_PFAIL | NODE_FAIL));
     model_view_free(&view);
     return true;
+}
+
+static void step_failover_on_refreshed(
+    struct operation *operation, int node, redisReply *reply, const char *error, void *context)
+{
+}
+
+/* If two messages of its primary overtake each other during a reshard, a replica marks a slot as no
+ * longer claimed. Some versions of Redis keep that mark when they take over, give the slot to the
+ * old primary at its next message, and delete the keys. They clear all marks when a message differs
+ * from what they know. So the replica forgets one slot. The primary's answer to the request for a
+ * failover, which is sent right after this, restores it before the election. */
+static void step_failover_refresh_claims(struct operation *operation, const struct slot_set *known)
+{
+    int replica = step_current(operation)->node;
+    unsigned first = 0, last;
+    char slot[12];
+    if (!operation->plan.nodes[replica].keeps_unclaimed_slots ||
+        !slot_set_next_range(known, &first, &last))
+        return;
+    snprintf(slot, sizeof slot, "%u", first);
+    step_ask(operation, replica, 1, operation->options.request_ms, step_failover_on_refreshed, NULL,
+        (struct bytes[]){ BYTES("CLUSTER"), BYTES("DELSLOTS"), bytes_of(slot) }, 3);
 }
 
 static void step_failover_on_known_slots(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context)
 {
     struct slot_set known;
-    if (!step_failover_read_slots(operation, reply, &known)) {
+    bool reachable;
+    if (!step_failover_read_slots(operation, reply, &known, &reachable)) {
         step_failover_fail(operation, error != NULL ? error : "unexpected reply");
         return;
     }
     for (unsigned b = 0; b < SLOT_BITMAP_SIZE; b++)
         operation->missing.bits[b] &= (uint8_t)~known.bits[b];
-    if (slot_set_is_empty(&operation->missing))
-        step_failover_begin(operation);
-    else
+    if (!slot_set_is_empty(&operation->missing)) {
         step_failover_wait_for_slots(operation);
+        return;
+    }
+    if (reachable)
+        step_failover_refresh_claims(operation, &known);
+    step_failover_begin(operation);
 }
 
 /* A primary that slotctl can't reach can still hand over to its replica. */
 static void step_failover_on_slots(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context)
 {
-    if (step_failover_read_slots(operation, reply, &operation->missing))
+    bool reachable;
+    if (step_failover_read_slots(operation, reply, &operation->missing, &reachable))
         step_ask_words(operation, step_current(operation)->node, step_failover_on_known_slots, NULL,
             "CLUSTER", "NODES", NULL);
     else

@@ -258,3 +258,37 @@ Test(console_takeover, shards_keep_their_letters)
     slotctl("-p %d check", node_port(heir));
     cr_expect_not(slotctl_printed("\nwarning: "), "one failure is one warning: %s", slotctl_output);
 }
+static int64_t messages_received(struct node *node, const char *type)
+{
+    return info_number(node_text(node, "CLUSTER INFO"),
+        scratch_printf("cluster_stats_messages_%s_received", type));
+}
+
+/* The replica sees one message of its primary without the slot, as it does when two messages
+ * overtake each other during a reshard. See step_failover_refresh_claims. */
+Test(console_takeover, redis_replica_keeps_a_slot_that_its_primary_once_did_not_claim)
+{
+    setenv("SERVER", "redis-server", 1);
+    struct cluster *cluster =
+        cluster_start(3, 1, "cluster-config-file nodes.conf\nrepl-diskless-sync-delay 0\n");
+    struct node *primary = cluster_owner_of_key(cluster, "k");
+    struct node *replica = cluster_replica_of(cluster, primary);
+    int port = node_port(primary);
+    int64_t slot = node_integer(primary, "CLUSTER KEYSLOT k");
+    node_expect(primary, "OK", "SET k v");
+    node_expect(primary, "OK", "CLUSTER DELSLOTS %d", (int)slot);
+    int64_t meets = messages_received(replica, "meet");
+    node_expect(primary, "OK", "CLUSTER MEET 127.0.0.1 %d", node_port(replica));
+    wait_until(20000, messages_received(replica, "meet") > meets);
+    node_expect(primary, "OK", "CLUSTER ADDSLOTS %d", (int)slot);
+    slotctl_wait_clean(cluster);
+    const char *path = node_path(primary, "nodes.conf"), *before = file_read(path, NULL);
+    cr_assert_eq(
+        slotctl("-p %d --yes failover %d", port, node_port(replica)), 0, "%s", slotctl_output);
+    node_kill(primary);
+    file_write_text(path, before);
+    node_restart(primary); /* it claims its old slots, like a message that was delayed */
+    wait_until(20000, node_has_role(primary, "slave"));
+    cr_assert_eq(slotctl("-p %d wait ok --timeout 20", port), 0, "%s", slotctl_output);
+    node_expect(replica, "v", "GET k");
+}
