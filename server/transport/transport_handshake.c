@@ -52,13 +52,35 @@ static void transport_refuse_certificate(struct tls_stream *tls, X509 *certifica
     buffer_free(&text);
 }
 
+/* Whether any list of its issuer has the current certificate. OpenSSL consults only one list, which
+ * need not be the newest. The signature tells CAs with the same name apart. */
+static bool transport_is_revoked(X509_STORE_CTX *store)
+{
+    X509 *certificate = X509_STORE_CTX_get_current_cert(store);
+    EVP_PKEY *issuer_key = X509_get0_pubkey(X509_STORE_CTX_get0_current_issuer(store));
+    STACK_OF(X509_CRL) *lists = X509_STORE_CTX_get1_crls(store, X509_get_issuer_name(certificate));
+    bool revoked = false;
+    ERR_set_mark();
+    for (int i = 0; !revoked && i < sk_X509_CRL_num(lists); i++) {
+        X509_CRL *list = sk_X509_CRL_value(lists, i);
+        X509_REVOKED *entry;
+        revoked = X509_CRL_get0_by_cert(list, &entry, certificate) == 1 &&
+                  X509_CRL_verify(list, issuer_key) == 1;
+    }
+    ERR_pop_to_mark();
+    sk_X509_CRL_pop_free(lists, X509_CRL_free);
+    return revoked;
+}
+
 /* OpenSSL's verify callback. A CA need not have a revocation list, and a list that is out of date
  * still counts: neither is a reason to cut a node off from its cluster. */
 static int transport_verify(int ok, X509_STORE_CTX *store)
 {
-    int problem = X509_STORE_CTX_get_error(store);
-    if (ok)
+    if (ok && !transport_is_revoked(store))
         return 1;
+    if (ok)
+        X509_STORE_CTX_set_error(store, X509_V_ERR_CERT_REVOKED);
+    int problem = X509_STORE_CTX_get_error(store);
     if (problem == X509_V_ERR_UNABLE_TO_GET_CRL || problem == X509_V_ERR_CRL_HAS_EXPIRED ||
         problem == X509_V_ERR_CRL_NOT_YET_VALID) {
         X509_STORE_CTX_set_error(store, X509_V_OK);

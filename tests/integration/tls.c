@@ -95,7 +95,7 @@ Test(tls, refuses_bad_certificates_and_names_the_cause)
 
     struct tls_client *thief = tls_client_open(port, .certificate = "stolen");
     cr_assert_str_eq(tls_client_ask(thief, "PING"), "+PONG\r\n");
-    pki_revoke("stolen");
+    pki_revoke("stolen", pki_path("ca"), -1); /* a list that is out of date must count, too */
     node_expect(node, "OK", "CONFIG SET tls-ca-cert-file %s", pki_path("ca"));
     expect_refused("certificate (/CN=stolen) has been revoked", .certificate = "stolen",
         .session = SSL_get_session(thief->ssl));
@@ -116,6 +116,26 @@ Test(tls, refuses_bad_certificates_and_names_the_cause)
         "CONFIG SET tls-auth-clients yes tls-ca-cert-file %s tls-ca-cert-dir %s", "", folder);
     expect_accepted(.certificate = "foreign");
     expect_refused("was issued by /CN=ca", AS_NODE); /* only hashed names count */
+}
+
+/* OpenSSL alone would use one list: the first of those that are not out of date. */
+Test(tls, all_revocation_lists_of_a_ca_count)
+{
+    static const char *const names[] = { "first", "second", "third", "fourth" };
+    const char *folder = scratch_printf("%s/cas", scratch_folder());
+    folder_make(folder);
+    start(scratch_printf("tls-ca-cert-dir %s\n", folder));
+    for (int i = 0; i < 4; i++) {
+        const char *path = i < 2 ? pki_path("ca") : scratch_printf("%s/0123abcd.r%d", folder, i);
+        pki_make(names[i]);
+        expect_accepted(.certificate = names[i]);
+        pki_revoke(names[i], path, i % 2 ? -1 : 30);
+        node_expect(node, "OK", "CONFIG SET tls-ca-cert-dir %s", folder);
+        for (int j = 0; j <= i; j++)
+            expect_refused(
+                scratch_printf("(/CN=%s) has been revoked", names[j]), .certificate = names[j]);
+    }
+    expect_accepted(AS_NODE);
 }
 
 Test(tls, refuses_bad_files_and_keeps_the_old_ones)

@@ -67,23 +67,24 @@ const char *pki_make_with(const char *name, struct pki_options options)
     return pki_path(name);
 }
 
-void pki_revoke(const char *name)
+void pki_revoke(const char *name, const char *path, int days)
 {
     EVP_PKEY *key;
     X509 *ca = pki_read("ca", &key), *certificate = pki_read(name, NULL);
     X509_CRL *list = X509_CRL_new();
     X509_REVOKED *entry = X509_REVOKED_new();
-    ASN1_TIME *yesterday = X509_gmtime_adj(NULL, -DAY);
+    ASN1_TIME *yesterday = X509_gmtime_adj(NULL, -DAY), *due = X509_gmtime_adj(NULL, days * DAY);
     X509_REVOKED_set_serialNumber(entry, X509_get_serialNumber(certificate));
     X509_REVOKED_set_revocationDate(entry, yesterday);
     X509_CRL_add0_revoked(list, entry);
     X509_CRL_set_issuer_name(list, X509_get_subject_name(ca));
     X509_CRL_set1_lastUpdate(list, yesterday);
-    X509_CRL_set1_nextUpdate(list, yesterday); /* a list that is out of date must count, too */
-    FILE *file = fopen(pki_path("ca"), "a");
+    X509_CRL_set1_nextUpdate(list, due);
+    FILE *file = fopen(path, "a");
     cr_assert(X509_CRL_sign(list, key, EVP_sha256()) && PEM_write_X509_CRL(file, list));
     fclose(file);
     ASN1_TIME_free(yesterday);
+    ASN1_TIME_free(due);
     X509_CRL_free(list);
     X509_free(certificate);
     X509_free(ca);

@@ -19,8 +19,9 @@ const char *pki_begin(void);
 #define pki_make(name, ...) pki_make_with((name), (struct pki_options){ __VA_ARGS__ })
 const char *pki_make_with(const char *name, struct pki_options options);
 const char *pki_path(const char *name);
-/* Appends a revocation list with this certificate to ca.pem. */
-void pki_revoke(const char *name);
+/* Appends a revocation list of "ca" with only this certificate to a file. Its next update is due in
+ * so many days, which may be negative. */
+void pki_revoke(const char *name, const char *path, int days);
 /* The options with which redis-cli, redis-benchmark and slotctl connect as "node". */
 const char *pki_options(void);
 
