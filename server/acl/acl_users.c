@@ -322,6 +322,13 @@ void acl_session_begin(struct session *session)
         session->flags |= SESSION_AUTHENTICATED;
 }
 
+void acl_session_copy(struct session *copy, const struct session *session)
+{
+    if (session->account)
+        atomic_fetch_add(&session->account->refs, 1);
+    acl_session_set_account(copy, session->account);
+}
+
 void acl_session_end(struct session *session)
 {
     acl_session_set_account(session, NULL);

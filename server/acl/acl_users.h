@@ -26,6 +26,8 @@ bool acl_users_init(struct error *error);
 /* For a new or reset client: sets the default user, and authenticates the session if that user
  * needs no password. */
 void acl_session_begin(struct session *session);
+/* Gives `copy` the account of `session`, until acl_session_end. */
+void acl_session_copy(struct session *copy, const struct session *session);
 void acl_session_end(struct session *session);
 /* For AUTH: switches the session to the user if the password is right. */
 bool acl_session_authenticate(struct session *session, struct bytes name, struct bytes password);

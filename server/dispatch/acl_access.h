@@ -1,7 +1,7 @@
-/* Whether a session's user may run a request. Asked when the request comes, when EXEC runs it, and
- * when a script calls it. A session without a user (the primary's stream, a file that is loaded, a
- * blocked client's command that is tried again) may do all. Call these in the session's thread,
- * within a turn, and with the right number of arguments. */
+/* Whether a session's user may run a request. Asked when the request comes, when EXEC runs it, when
+ * a script calls it, and when it is tried again for a blocked client. A session without a user (the
+ * primary's stream, a file that is loaded) may do all. Call these in the session's thread, within a
+ * turn, and with the right number of arguments. */
 #ifndef SERVER_DISPATCH_ACL_ACCESS_H
 #define SERVER_DISPATCH_ACL_ACCESS_H
 

@@ -5,6 +5,7 @@
 
 #include "common/memory.h"
 #include "common/number.h"
+#include "server/acl/acl_users.h"
 #include "server/dispatch/async_reply.h"
 #include "server/dispatch/dispatch.h"
 #include "server/dispatch/redirect.h"
@@ -51,6 +52,7 @@ static void block_copy_session(struct session *copy, const struct session *sessi
     memcpy(copy->local, session->local, sizeof(copy->local));
     copy->created_ms = session->created_ms;
     copy->active_ms = session->active_ms;
+    acl_session_copy(copy, session);
 }
 
 static int block_compare_slots(const void *a, const void *b)

@@ -3,6 +3,7 @@
 #include "server/dispatch/block_waiter.h"
 
 #include "common/memory.h"
+#include "server/acl/acl_users.h"
 #include "server/dispatch/async_reply.h"
 #include "server/dispatch/dispatch.h"
 #include "server/dispatch/redirect.h"
@@ -153,6 +154,7 @@ static void block_waiter_free(struct block_waiter *waiter)
     if (waiter->next_by_id)
         waiter->next_by_id->previous_by_id = waiter->previous_by_id;
     pthread_mutex_unlock(&block_waiter_mutex);
+    acl_session_end(&waiter->stand_in);
     reply_free(&waiter->stand_in.reply);
     free(waiter->argv);
     free(waiter->slots);

@@ -5,6 +5,7 @@
 #include "server/dispatch/dispatch.h"
 
 #include "server/config/config.h"
+#include "server/dispatch/acl_access.h"
 #include "server/dispatch/admission.h"
 #include "server/dispatch/block.h"
 #include "server/dispatch/busy_scripts.h"
@@ -164,10 +165,25 @@ void dispatch_call(struct call *call)
         hotkeys_note(call, ticks, reply_bytes);
 }
 
+/* The command has not run, and its error has been replied. entry: NULL if it is unknown. */
+static void dispatch_count_refusal(
+    struct executor *executor, struct session *session, const struct command_entry *entry)
+{
+    transaction_break(session);
+    if (entry)
+        counter_add(&executor->commands[entry->id].rejected, 1);
+    counter_add(&executor->counters.errors, 1);
+    errorstats_count(session->reply.last_error);
+}
+
 void dispatch_try_again(struct call *call)
 {
     struct executor *executor = call->executor;
     struct command_counter *counter = &executor->commands[call->entry->id];
+    if (!acl_allows_request(call->session, call->entry, call->argv, call->argc)) {
+        dispatch_count_refusal(executor, call->session, call->entry);
+        return;
+    }
     call->errors = call->reply->errors;
     size_t reply_before = reply_size(call->reply);
     uint64_t start = clock_ticks();
@@ -473,16 +489,6 @@ static enum dispatch_result dispatch_run_all_slots(struct call *call)
 
 /* ---- A whole request ---- */
 
-/* The command has not run, and its error has been replied. */
-static void dispatch_count_refusal(struct executor *executor, const struct request *request)
-{
-    transaction_break(request->session);
-    if (request->entry)
-        counter_add(&executor->commands[request->entry->id].rejected, 1);
-    counter_add(&executor->counters.errors, 1);
-    errorstats_count(request->session->reply.last_error);
-}
-
 /* ASKING holds for the next command, and for a whole transaction if that is MULTI. */
 static void dispatch_end_asking(struct session *session, const struct request *request)
 {
@@ -544,7 +550,7 @@ enum dispatch_result dispatch_run(struct executor *executor, struct request *req
     if (__builtin_expect(session->flags & SESSION_TRACKING, 0) && result != DISPATCH_RETRY)
         tracking_command_over(session, request->entry);
     if (__builtin_expect(call.refused, 0))
-        dispatch_count_refusal(executor, request);
+        dispatch_count_refusal(executor, request->session, request->entry);
     if (asking && result != DISPATCH_RETRY)
         dispatch_end_asking(session, request);
     if (__builtin_expect(session->queued != NULL, 0) && !(result == DISPATCH_RETRY && call.queued))

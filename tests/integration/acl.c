@@ -318,6 +318,42 @@ Test(acl, changed_rules_apply_at_once)
     cr_expect_gt(atomic_load(&load.denied), 0);
 }
 
+/* As in Valkey, the client is refused when its command is tried again, and the data stays. */
+Test(acl, blocked_clients_need_their_permissions_when_they_are_served)
+{
+    static const struct {
+        const char *request, *rule, *write, *reason;
+    } cases[] = {
+        { "BLPOP k 0", "-blpop", "RPUSH k v", "command" },
+        { "BZPOPMIN other k 0", "resetkeys", "ZADD k 1 v", "key" },
+        { "BLMOVE k to LEFT LEFT 0", "resetkeys ~k", "RPUSH k v", "key" },
+        { "XREAD BLOCK 0 STREAMS k $", "db=1", "XADD k * f v", "database" },
+    };
+    enum { CASES = sizeof(cases) / sizeof(*cases) };
+    if (!server_is_slotd())
+        cr_skip_test("Redis 7.0 serves such clients");
+    struct node *node = node_start("io-threads 2\n");
+    struct client *client = client_open(node_port(node)), *next = client_open(node_port(node));
+    for (size_t i = 0; i < CASES; i++) {
+        node_expect(node, "OK", "FLUSHALL");
+        node_expect(node, "OK", "ACL LOG RESET");
+        node_expect(node, "OK", "ACL SETUSER u reset on nopass +@all ~* alldbs");
+        client_expect(client, "OK", "AUTH u x");
+        cr_assert(client_queue(client, cases[i].request) && client_flush(client));
+        wait_until(10000, node_info_is(node, "blocked_clients", "1"));
+        cr_assert(client_queue(next, cases[i].request) && client_flush(next));
+        wait_until(10000, node_info_is(node, "blocked_clients", "2"));
+        node_expect(node, "OK", scratch_printf("ACL SETUSER u %s", cases[i].rule));
+        node_text(node, cases[i].write);
+        client_expect_next(client, "-NOPERM *");
+        client_expect_success(next, 1);
+        node_expect(node, scratch_printf("[[count, 1, reason, %s,*", cases[i].reason), "ACL LOG");
+        wait_until(10000, node_info_is(node, "blocked_clients", "0"));
+    }
+    cr_expect(node_info_is(node, "errorstat_NOPERM", scratch_printf("count=%d", CASES)));
+    cr_expect_eq(node_stop(node), 0);
+}
+
 /* ---- Replication ---- */
 
 /* The replica logs in as masteruser. It runs the commands of its primary even where its own default
