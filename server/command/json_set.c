@@ -247,6 +247,7 @@ static bool json_prepare_drafts(struct call *call, struct json_draft *drafts, si
     struct json_search search;
     bool wrong = false, ok = true;
     json_search_init(&search, json_steps(call), &error);
+    search.is_draft = true;
     for (size_t i = 0; ok && i < count; i++) {
         struct key key;
         if (i > 0 && bytes_equal(call->argv[drafts[i].index], call->argv[drafts[i - 1].index])) {

@@ -3,7 +3,8 @@
  * only after everything in it, so the positions of the remaining matches stay valid.
  *
  * An edit with several matches holds the old root. The containers on its way are then copied as for a
- * snapshot, and after an error the old root is put back. */
+ * snapshot, and after an error the old root is put back. A draft needs no such copies, which
+ * would take time that is not counted, again for each of its edits. */
 #include "server/json/edit.h"
 
 #include "common/memory.h"
@@ -79,15 +80,14 @@ bool json_edit_run(struct json_edit *edit, struct json_search *search, struct js
     for (size_t i = 0; i < search->count; i++)
         if (json_kind(search->matches[i].value) & edit->kinds)
             matches[count++] = &search->matches[i];
-    struct json old = JSON_NONE;
-    if (count > 1) {
+    if (count > 1)
         qsort_r(matches, count, sizeof(*matches), json_edit_compare_places, search->positions);
-        old = json_hold(*root);
-    }
+    bool undoes = count > 1 && !search->is_draft;
+    struct json old = undoes ? json_hold(*root) : JSON_NONE;
     edit->search = search;
     edit->room = JSON_SIZE_MAX - (int64_t)json_size(*root);
     bool ok = json_edit_visit(edit, root, 0, false, matches, count);
-    if (!ok && count > 1) {
+    if (!ok && undoes) {
         json_release(*root);
         *root = old;
     } else {

@@ -23,7 +23,7 @@ struct json_edit {
 /* Calls `change` for the matches of a search with places in *root: once for each value, however
  * often it matched, and for children before their parents. *root may be replaced, also if this
  * fails; it is JSON_NONE if it was removed. False: the search's error is set, and the document has
- * its old content. */
+ * its old content, unless the search has `is_draft`. */
 bool json_edit_run(struct json_edit *edit, struct json_search *search, struct json *root);
 
 /* Whether the current value may grow by so many bytes, and get content with so many levels of

@@ -30,6 +30,7 @@ void json_search_init(struct json_search *search, int64_t steps, struct error *e
 {
     search->steps = steps;
     search->is_limited = steps != JSON_STEPS_UNLIMITED;
+    search->is_draft = false;
     search->bytes = search->is_limited ? JSON_SIZE_MAX : INT64_MAX;
     search->matches = search->few_matches;
     search->capacity = sizeof(search->few_matches) / sizeof(*search->few_matches);

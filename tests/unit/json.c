@@ -170,6 +170,29 @@ Test(json, a_change_copies_only_the_containers_on_its_way)
     json_release(root);
 }
 
+static bool toggle(struct json_edit *edit, struct json *value, struct json *result)
+{
+    *value = json_is(*value, JSON_TRUE) ? JSON_FALSE : JSON_TRUE;
+    return true;
+}
+
+Test(json, edits_of_a_draft_copy_nothing)
+{
+    struct json root = parse("[true,true,true]"), before = root;
+    struct json_path path;
+    struct json_search search;
+    cr_assert(json_path_parse(&path, BYTES("$[0,1]"), &error));
+    json_search_init(&search, 1000, &error);
+    search.is_draft = true;
+    cr_assert(json_search_run(&search, &path, root, JSON_FIND_PLACES));
+    cr_assert(json_edit_run(&(struct json_edit){ toggle, NULL, JSON_KIND_ANY }, &search, &root));
+    cr_expect(json_is(root, before));
+    cr_expect_str_eq(text_of(root), "[false,false,true]");
+    json_search_free(&search);
+    json_path_free(&path);
+    json_release(root);
+}
+
 Test(json, frequent_names_are_shared_and_memory_is_estimated)
 {
     struct json array = parse(repeat("[", "{\"a long name\":\"a long value\"},", 3000, "{}]"));
