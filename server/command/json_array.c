@@ -156,9 +156,10 @@ static void json_command_arrindex(struct call *call)
         (call->argc > 5 && !call_integer(call, 5, &lookup.range.stop)))
         return;
     lookup.value = json_argument_value(call, 3, NULL);
+    struct json_query query = { JSON_KIND_ARRAY, 0, true, json_reply_index, &lookup,
+        .steps_per_child = 2 + json_size(lookup.value) / 16 };
     if (!json_is(lookup.value, JSON_NONE))
-        json_command_query(
-            call, 1, &(struct json_query){ JSON_KIND_ARRAY, 0, true, json_reply_index, &lookup });
+        json_command_query(call, 1, &query);
     json_release(lookup.value);
 }
 

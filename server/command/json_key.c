@@ -145,6 +145,18 @@ struct json_match *json_call_choose(struct json_call *json, unsigned kinds, bool
 
 /* ---- Whole commands ---- */
 
+static bool json_call_charge_query(struct json_call *json, const struct json_query *query)
+{
+    struct json_search *search = &json->search;
+    for (size_t i = 1; i < search->count && query->steps_per_child > 0; i++) {
+        struct json value = search->matches[i].value;
+        if (json_kind(value) & query->kinds &&
+            !json_search_charge(search, json_count(value) * query->steps_per_child))
+            return json_call_fail(json);
+    }
+    return !query->reads_all || json_call_check_size(json);
+}
+
 static void json_reply_query(struct json_call *json, const struct json_query *query)
 {
     struct reply *reply = json->call->reply;
@@ -159,7 +171,7 @@ static void json_reply_query(struct json_call *json, const struct json_query *qu
             reply_null(reply);
         else if ((match = json_call_choose(json, query->kinds, false)))
             query->reply(reply, match->value, query->arg);
-    } else if (!query->reads_all || json_call_check_size(json)) {
+    } else if (json_call_charge_query(json, query)) {
         reply_array(reply, json->search.count);
         for (size_t i = 0; i < json->search.count; i++)
             if (json_kind(json->search.matches[i].value) & query->kinds)

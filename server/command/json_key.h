@@ -62,6 +62,7 @@ struct json_query {
     bool reads_all;   /* the work grows with the size of a value: see json_call_check_size */
     json_reply_fn_t *reply;
     const void *arg;
+    size_t steps_per_child; /* of each match after the first; only if `kinds` are containers */
 };
 
 /* The key is argv[key_index], and the path follows it. A legacy path gets its first match. */

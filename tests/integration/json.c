@@ -4,6 +4,7 @@
 #include "tests/support/scratch.h"
 #include "tests/support/wait.h"
 #include <criterion/criterion.h>
+#include <stdio.h>
 #include <string.h>
 
 TestSuite(json, .init = nodes_begin, .fini = nodes_end, .timeout = 120);
@@ -160,6 +161,44 @@ Test(json, limits_events_and_payloads)
     node_expect(node, "OK", "JSON.SET d $[0] %s", deep);
     node_expect(node, "OK", "DEBUG RELOAD");
     node_expect(node, deep, "JSON.GET d [0]");
+}
+
+/* An array of so many zeros. */
+static const char *zeros(int count)
+{
+    char *text = scratch_printf("[%0*d]", 2 * count - 1, 0);
+    for (int i = 1; i < count; i++)
+        text[2 * i] = ',';
+    return text;
+}
+
+Test(json, the_limit_on_work_is_for_a_whole_request_of_a_client)
+{
+    const char *limit = "-ERR the path takes more than 20 million steps*";
+    /* This path costs 12 million steps, and little time: a long name counts as many steps. */
+    const char *path = scratch_printf("$.a[?(@.%032000d)]", 0);
+    const char *set = scratch_printf("$[?(@[?(@.%032000d)] || @ == 0)]", 0);
+    struct node *node = node_start("appendonly yes\n");
+    node_expect(node, "OK", "JSON.SET d $ {\"a\":%s,\"n\":0}", zeros(6000));
+    node_expect(node, "OK", "JSON.SET d $.a[*] {}");
+    node_expect(node, "[]", "JSON.GET d %s", path);
+    node_expect(node, limit, "JSON.GET d %s %s", path, path);
+    node_expect(node, limit, "JSON.MGET d d %s", path);
+    node_expect(node, "OK", "JSON.MSET d %s 0", set);
+    node_expect(node, limit, "JSON.MSET d %s 0 d %s 1", set, set);
+    node_expect(node, "[0]", "JSON.GET d $.n");
+    node_expect(node, "[-1]", "JSON.ARRINDEX d $.a \"%060000d\"", 0);
+    node_expect(node, limit, "JSON.ARRINDEX d $['a','a'] \"%060000d\"", 0);
+
+    node_stop(node);
+    FILE *file = fopen(node_path(node, "appendonlydir/appendonly.aof.1.incr.aof"), "a");
+    cr_assert_not_null(file);
+    fprintf(file, "*7\r\n$9\r\nJSON.MSET\r\n");
+    for (int i = 0; i < 2; i++)
+        fprintf(file, "$1\r\nd\r\n$%zu\r\n%s\r\n$1\r\n%d\r\n", strlen(set), set, i);
+    fclose(file);
+    node_restart(node);
+    node_expect(node, "[1]", "JSON.GET d $.n");
 }
 
 enum { DOCUMENTS = 40 };
