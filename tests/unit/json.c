@@ -122,6 +122,21 @@ Test(json, expensive_paths_stop)
     cr_expect_not_null(strstr(find(deep, repeat("$[?", "(", 999, ""), 50000), "at most 16 levels"));
 }
 
+/* Each of these needs few items of the pattern, which read much of the subject. */
+Test(json, regular_expressions_are_charged_for_the_bytes_that_they_read)
+{
+    const char *letters = repeat("[\"", "a", 2000, "!\"]");
+    const char *const patterns[] = { "a*+[0-9]", "a{2001}|[0-9]", "(?<=a{1000})a[0-9]",
+        "^(a{999})a*?\\\\1[0-9]", "\\\\X{2}[0-9]", repeat("^[", "a", 500, "]*+[0-9]") };
+    for (size_t i = 0; i < sizeof(patterns) / sizeof(*patterns); i++) {
+        const char *path = scratch_printf("$[?(@=~'%s')]", patterns[i]);
+        cr_expect_not_null(strstr(find(letters, path, 50000), "was stopped"), "%s", path);
+        cr_expect_str_eq(find(letters, path, JSON_STEPS_UNLIMITED), "[]", "%s", path);
+    }
+    cr_expect_str_eq(find(letters, "$[?(@=~'[a-z]{3}-[0-9]+')]", 50000), "[]");
+    cr_expect_str_eq(find(letters, "$[?(@=~'^[a-z]+!$')]", 50000), letters);
+}
+
 static struct json name_of(int number)
 {
     return json_make_name(bytes_of(scratch_printf("member %d", number)));
