@@ -35,7 +35,7 @@ static bool json_insert_values(struct json_edit *edit, struct json *array, struc
         return false;
     struct json *held = memory_alloc(insertion->count * sizeof(*held));
     for (size_t i = 0; i < insertion->count; i++)
-        held[i] = json_hold(insertion->values[i]);
+        held[i] = json_edit_take(edit, insertion->values[i]);
     json_splice(array, (size_t)index, 0, held, insertion->count);
     free(held);
     *result = json_make_integer(json_count(*array));
@@ -46,7 +46,6 @@ static bool json_insert_values(struct json_edit *edit, struct json *array, struc
 /* The values are the arguments from `first` on. */
 static void json_command_insert(struct call *call, struct json_insertion *insertion, int first)
 {
-    struct json_edit edit = { json_insert_values, insertion, JSON_KIND_ARRAY };
     insertion->values = memory_alloc((size_t)(call->argc - first) * sizeof(struct json));
     for (int i = first; i < call->argc; i++) {
         unsigned depth;
@@ -57,6 +56,8 @@ static void json_command_insert(struct call *call, struct json_insertion *insert
         insertion->size += json_size(value) + 1;
         insertion->depth = depth > insertion->depth ? depth : insertion->depth;
     }
+    struct json_edit edit = { json_insert_values, insertion, JSON_KIND_ARRAY, false,
+        insertion->values, insertion->count };
     if (insertion->count == (size_t)(call->argc - first))
         json_command_edit(call, 2, &edit, json_reply_number);
     for (size_t i = 0; i < insertion->count; i++)

@@ -16,13 +16,16 @@ struct json_assignment {
 
 enum json_outcome { JSON_ASSIGNED, JSON_NOT_ASSIGNED, JSON_FAILED };
 
-static void json_assign_value(const struct json_assignment *assignment, struct json *value)
+/* Takes over `given`, which is the assignment's value or a copy. */
+static void json_assign_value(
+    const struct json_assignment *assignment, struct json *value, struct json given)
 {
     if (assignment->merges) {
-        json_merge(value, assignment->value);
+        json_merge(value, given);
+        json_release(given);
     } else {
         json_release(*value);
-        *value = json_hold(assignment->value);
+        *value = given;
     }
 }
 
@@ -42,7 +45,7 @@ static bool json_replace_value(struct json_edit *edit, struct json *value, struc
         return json_remove_value(edit, value, result);
     if (!json_edit_allows(edit, size > old ? size - old : 0, assignment->depth))
         return false;
-    json_assign_value(assignment, value);
+    json_assign_value(assignment, value, json_edit_take(edit, assignment->value));
     edit->changes++;
     return true;
 }
@@ -54,21 +57,10 @@ static bool json_add_member(struct json_edit *edit, struct json *object, struct 
     struct json value = JSON_NONE;
     if (!json_edit_allows(edit, size, assignment->depth + 1))
         return false;
-    json_assign_value(assignment, &value);
-    json_put(object, json_hold(assignment->name), value);
+    json_assign_value(assignment, &value, json_edit_take(edit, assignment->value));
+    json_put(object, json_edit_take(edit, assignment->name), value);
     edit->changes++;
     return true;
-}
-
-static bool json_assign_matches(
-    struct json_edit *edit, struct json_search *search, struct json *root)
-{
-    const struct json_assignment *assignment = edit->arg;
-    /* A patch is read once for each match; a value is only shared. */
-    if (assignment->merges && search->count > 1 &&
-        !json_search_charge(search, search->count * (json_size(assignment->value) / 4)))
-        return false;
-    return json_edit_run(edit, search, root);
 }
 
 /* The path has no match. If its last step is a name, that member is added to the objects that the
@@ -90,9 +82,10 @@ static enum json_outcome json_assign_new(struct json_assignment *assignment,
     }
     if (assignment->merges && json_is(assignment->value, JSON_NULL))
         return JSON_ASSIGNED; /* the member is absent already */
-    struct json_edit edit = { json_add_member, assignment, JSON_KIND_OBJECT };
     assignment->name = json_make_name(json_path_name(last));
-    bool ok = json_assign_matches(&edit, search, root);
+    struct json added[] = { assignment->name, assignment->value };
+    struct json_edit edit = { json_add_member, assignment, JSON_KIND_OBJECT, false, added, 2 };
+    bool ok = json_edit_run(&edit, search, root);
     json_release(assignment->name);
     return !ok ? JSON_FAILED : edit.changes > 0 ? JSON_ASSIGNED : JSON_NOT_ASSIGNED;
 }
@@ -109,7 +102,7 @@ static enum json_outcome json_assign(struct json_assignment *assignment, struct 
         }
         if (assignment->only_existing)
             return JSON_NOT_ASSIGNED;
-        json_assign_value(assignment, root);
+        json_assign_value(assignment, root, json_hold(assignment->value));
         return JSON_ASSIGNED;
     }
     if (!json_search_run(search, path, *root, JSON_FIND_PLACES))
@@ -118,8 +111,9 @@ static enum json_outcome json_assign(struct json_assignment *assignment, struct 
         return JSON_NOT_ASSIGNED;
     if (search->count == 0)
         return json_assign_new(assignment, search, path, root);
-    struct json_edit edit = { json_replace_value, assignment, JSON_KIND_ANY, !assignment->merges };
-    return json_assign_matches(&edit, search, root) ? JSON_ASSIGNED : JSON_FAILED;
+    struct json_edit edit = { json_replace_value, assignment, JSON_KIND_ANY, !assignment->merges,
+        &assignment->value, 1 };
+    return json_edit_run(&edit, search, root) ? JSON_ASSIGNED : JSON_FAILED;
 }
 
 /* Takes over the document. The key keeps its expiry; a large old document is freed in the

@@ -71,6 +71,21 @@ static bool json_edit_visit(struct json_edit *edit, struct json *value, unsigned
     return json_search_charge(edit->search, (here - 1) * json_size(matches[0]->result) / 16);
 }
 
+/* Charges for the copies of the added values before any is made. A step is a word of memory. */
+static bool json_edit_charge_copies(struct json_edit *edit, size_t copies)
+{
+    size_t words = 0, size = 0;
+    for (size_t i = 0; i < edit->added_count; i++) {
+        words += json_memory(edit->added[i], SIZE_MAX) / sizeof(struct json);
+        size += json_size(edit->added[i]);
+    }
+    if (json_search_charge(edit->search, copies * words))
+        return true;
+    if (copies * size > JSON_SIZE_MAX)
+        json_edit_allows(edit, copies * size, 0); /* for its error, which says more */
+    return false;
+}
+
 bool json_edit_run(struct json_edit *edit, struct json_search *search, struct json *root)
 {
     struct json_match *one, **matches = &one;
@@ -86,7 +101,8 @@ bool json_edit_run(struct json_edit *edit, struct json_search *search, struct js
     struct json old = undoes ? json_hold(*root) : JSON_NONE;
     edit->search = search;
     edit->room = JSON_SIZE_MAX - (int64_t)json_size(*root);
-    bool ok = json_edit_visit(edit, root, 0, false, matches, count);
+    bool ok = (count <= 1 || json_edit_charge_copies(edit, count - 1)) &&
+              json_edit_visit(edit, root, 0, false, matches, count);
     if (!ok && undoes) {
         json_release(*root);
         *root = old;

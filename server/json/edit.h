@@ -12,6 +12,9 @@ struct json_edit {
     const void *arg;
     unsigned kinds; /* enum json_kind: matches of other kinds are skipped */
     bool outermost; /* matches inside other matches are skipped */
+    /* The values that `change` stores at each match, with json_edit_take. */
+    const struct json *added;
+    size_t added_count;
     size_t changes; /* `change` adds 1 if it has changed something */
     /* Set by json_edit_run, for `change`. */
     struct json_search *search;
@@ -29,6 +32,13 @@ bool json_edit_run(struct json_edit *edit, struct json_search *search, struct js
 /* Whether the current value may grow by so many bytes, and get content with so many levels of
  * containers, its own included. If not, the error is set. */
 bool json_edit_allows(struct json_edit *edit, size_t bytes, unsigned depth);
+
+/* Returns a value of `added` for the current match. Every match after the first gets a copy: a
+ * document that shared values within itself would need more memory once it is loaded from text. */
+static inline struct json json_edit_take(const struct json_edit *edit, struct json value)
+{
+    return edit->changes == 0 ? json_hold(value) : json_copy(value);
+}
 
 /* Applies a merge patch (RFC 7396) to a value, which may be JSON_NONE. The value grows by at most
  * the size of the patch. */

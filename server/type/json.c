@@ -217,14 +217,17 @@ static _Atomic uint32_t *json_refs(struct json value)
 struct json json_hold(struct json value)
 {
     _Atomic uint32_t *refs = json_refs(value);
-    if (!refs)
-        return value;
-    /* One command can store a value in millions of places, so the count could overflow. */
-    if (atomic_load_explicit(refs, memory_order_relaxed) > INT32_MAX)
-        return json_is_container(value) ? json_container_copy(value)
-                                        : json_make_text(json_tag(value), json_text(&value));
-    refs_add(refs);
+    if (refs)
+        refs_add(refs);
     return value;
+}
+
+struct json json_copy(struct json value)
+{
+    if (!json_refs(value))
+        return value;
+    return json_is_container(value) ? json_container_copy(value, json_copy)
+                                    : json_make_text(json_tag(value), json_text(&value));
 }
 
 void json_release(struct json value)

@@ -179,6 +179,8 @@ struct json json_make_object(size_t capacity);
 
 /* Returns the value for one more holder, which may be another thread. */
 struct json json_hold(struct json value);
+/* Returns an equal value that has its own memory at all levels, except for shared names. */
+struct json json_copy(struct json value);
 void json_release(struct json value); /* also accepts JSON_NONE */
 
 /* --- Changing. A value that is shared is first replaced by a copy, which shares its children. The
@@ -200,7 +202,8 @@ void json_close_child(struct json container, size_t position);
 void json_sweep(struct json *container, size_t first);
 
 /* --- For json.c. --- */
-struct json json_container_copy(struct json container);
+/* take: json_hold or json_copy, for each name and child. */
+struct json json_container_copy(struct json container, struct json (*take)(struct json));
 size_t json_container_bytes(struct json container); /* of its own allocation */
 
 #endif

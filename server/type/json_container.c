@@ -138,13 +138,13 @@ struct json json_make_object(size_t capacity)
     return json_make_container(JSON_TAG_OBJECT, capacity);
 }
 
-struct json json_container_copy(struct json container)
+struct json json_container_copy(struct json container, struct json (*take)(struct json))
 {
     const struct json_container *old = json_node(container);
     struct json_container *node = memory_alloc(json_container_bytes(container));
     *node = (struct json_container){ 1, old->count, old->capacity, old->size };
     for (size_t i = 0; i < old->count * json_words_per_child(container); i++)
-        node->items[i] = json_hold(old->items[i]);
+        node->items[i] = take(old->items[i]);
     struct json copy = { (uintptr_t)node | json_tag(container) };
     struct json_index index = json_index_of(container);
     if (index.cells)
@@ -155,7 +155,7 @@ struct json json_container_copy(struct json container)
 static struct json_container *json_own(struct json *container)
 {
     if (refs_are_shared(&((struct json_container *)json_node(*container))->refs)) {
-        struct json copy = json_container_copy(*container);
+        struct json copy = json_container_copy(*container, json_hold);
         json_release(*container);
         *container = copy;
     }

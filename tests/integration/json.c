@@ -147,7 +147,7 @@ Test(json, limits_events_and_payloads)
     client_expect_next(subscriber, "[message, __keyspace@0__:d, json.set]");
     client_close(subscriber);
 
-    /* Values that are set are shared, so a document can grow without using memory. */
+    /* The size is checked before the value is copied for each of 100,000 matches. */
     const char *wide = "[0,0,0,0,0,0,0,0,0,0]";
     for (const char *path = "$[*]"; strlen(path) < 14; path = scratch_printf("%s[*]", path))
         node_expect(node, "OK", "JSON.SET d %s %s", path, wide);
@@ -199,6 +199,30 @@ Test(json, the_limit_on_work_is_for_a_whole_request_of_a_client)
     fclose(file);
     node_restart(node);
     node_expect(node, "[1]", "JSON.GET d $.n");
+}
+
+/* A value that is stored at many matches needs its memory at once, as it does after a reload. */
+Test(json, each_match_gets_its_own_copy)
+{
+    enum { MATCHES = 100, LENGTH = 20000 };
+    const char *text = scratch_printf("%0*d", LENGTH, 0);
+    const char *const rows[][2] = { { "{}", "JSON.SET d $[*] [['%s']]" },
+        { "{}", "JSON.SET d $[*].a '%s'" }, { "{}", "JSON.SET d $[*].%s 1" },
+        { "{}", "JSON.MSET d $[*] {'%s':1}" }, { "{}", "JSON.MERGE d $[*] {'a':{'b':'%s'}}" },
+        { "[]", "JSON.ARRAPPEND d $[*] 1 '%s'" }, { "[]", "JSON.ARRINSERT d $[*] 0 ['%s']" } };
+    struct node *node = node_start("");
+    for (size_t i = 0; i < sizeof(rows) / sizeof(*rows); i++) {
+        node_expect(node, "OK", "FLUSHALL SYNC");
+        node_expect(node, "OK", "JSON.SET d $ %s", zeros(MATCHES));
+        node_expect(node, "OK", "JSON.SET d $[*] %s", rows[i][0]);
+        int64_t before = node_info_number(node, "used_memory");
+        cr_assert_neq(node_text(node, quote(rows[i][1]), text)[0], '-', "%s", rows[i][1]);
+        int64_t growth = node_info_number(node, "used_memory") - before;
+        cr_expect_gt(growth, MATCHES * LENGTH / 2, "%s", rows[i][1]);
+    }
+    node_expect(node, "OK", "JSON.SET d $ %s", zeros(5000));
+    node_expect(node, "-ERR the path takes more than 20*", "JSON.SET d $[*] %s", zeros(5000));
+    node_expect(node, "[0]", "JSON.GET d $[0]");
 }
 
 enum { DOCUMENTS = 40 };
