@@ -28,6 +28,8 @@ static const struct section {
     { "errorstats", "Errorstats", IN_DEFAULT | IN_ALL | IN_EVERYTHING },
     { "latencystats", "Latencystats", IN_ALL | IN_EVERYTHING },
     { "cluster", "Cluster", IN_DEFAULT | IN_ALL | IN_EVERYTHING },
+    { "cluster_info", "Cluster Info", IN_ALL | IN_EVERYTHING },
+    { "scriptingengines", "Scripting Engines", IN_ALL | IN_EVERYTHING },
     { "keyspace", "Keyspace", IN_DEFAULT | IN_ALL | IN_EVERYTHING },
 };
 enum { SECTIONS = sizeof(info_sections) / sizeof(info_sections[0]) };

@@ -158,6 +158,16 @@ static void info_write_cluster(struct buffer *out)
     buffer_printf(out, "cluster_enabled:%d\r\n", config_is(CONFIG_CLUSTER_ENABLED));
 }
 
+/* The lines of CLUSTER INFO. */
+static void info_write_cluster_state(struct buffer *out)
+{
+    const struct cluster_view *view = current_view_hold();
+    if (!view)
+        return;
+    cluster_view_render_info(view, bus_thread_links_closed(), out);
+    current_view_release(view);
+}
+
 static void info_write_clients(struct buffer *out)
 {
     const struct cluster_view *view = current_view_hold();
@@ -242,6 +252,7 @@ static void info_write_memory(struct buffer *out)
     buffer_printf(out,
         "allocator_allocated:%zu\r\nallocator_active:%zu\r\nallocator_resident:%zu\r\n", usage.used,
         usage.active, usage.resident);
+    buffer_printf(out, "allocator_muzzy:%zu\r\n", usage.muzzy);
     info_write_bytes(out, "total_system_memory", memory_usage_total());
     info_write_bytes(out, "maxmemory", (size_t)config_number(CONFIG_MAXMEMORY));
     buffer_append_text(out, "maxmemory_policy:");
@@ -434,6 +445,7 @@ static const struct {
     { "errorstats", info_write_errorstats },
     { "latencystats", latency_append_info },
     { "cluster", info_write_cluster },
+    { "cluster_info", info_write_cluster_state },
     { "keyspace", info_write_keyspace },
 };
 

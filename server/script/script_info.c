@@ -36,6 +36,18 @@ static void script_info_append_memory(struct buffer *out)
     script_info_append_size(out, "used_memory_scripts_human", scripts + libraries);
 }
 
+/* Valkey's section. Lua is the only engine, and it is not a module. */
+static void script_info_append_engines(struct buffer *out)
+{
+    size_t used = vm_memory(VM_EVAL) + vm_memory(VM_FUNCTIONS);
+    size_t overhead = script_cache_memory() + libraries_memory();
+    buffer_printf(out,
+        "engines_count:1\r\nengines_total_used_memory:%zu\r\nengines_total_memory_overhead:%zu\r\n",
+        used, overhead);
+    buffer_printf(out, "engine_0:name=LUA,module=built-in,used_memory=%zu,memory_overhead=%zu\r\n",
+        used, overhead);
+}
+
 /* What SCRIPT KILL or FUNCTION KILL would end. Clients get BUSY only if they need its slots, so
  * this is how an operator hears of it. */
 static void script_info_append_busy(struct buffer *out)
@@ -56,4 +68,5 @@ void script_info_init(void)
     info_register("stats", script_info_append_stats);
     info_register("clients", script_info_append_busy);
     info_register("memory", script_info_append_memory);
+    info_register("scriptingengines", script_info_append_engines);
 }

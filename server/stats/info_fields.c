@@ -45,6 +45,7 @@ static const struct field memory[] = {
     { "allocator_allocated", NULL },
     { "allocator_active", NULL },
     { "allocator_resident", NULL },
+    { "allocator_muzzy", NULL },
     { "total_system_memory", NULL },
     { "total_system_memory_human", NULL },
     { "used_memory_lua", "0" },

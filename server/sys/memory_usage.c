@@ -60,6 +60,9 @@ const char *memory_usage_allocator(void)
 
 #include <jemalloc/jemalloc.h>
 
+#define ALL_ARENAS "stats.arenas.4096"
+_Static_assert(MALLCTL_ARENAS_ALL == 4096, "the index that stands for all arenas");
+
 static size_t memory_usage_ask(const char *name)
 {
     size_t value = 0, size = sizeof(value);
@@ -69,17 +72,15 @@ static size_t memory_usage_ask(const char *name)
 /* What threads have freed and keep for their next allocations counts as allocated there. */
 static void memory_usage_ask_allocator(struct memory_usage *usage)
 {
-    static char cached_name[64];
     uint64_t epoch = 1;
     size_t size = sizeof(epoch);
-    if (!cached_name[0])
-        snprintf(cached_name, sizeof(cached_name), "stats.arenas.%u.tcache_bytes",
-            (unsigned)MALLCTL_ARENAS_ALL);
     mallctl("epoch", &epoch, &size, &epoch, size); /* updates the statistics */
-    size_t allocated = memory_usage_ask("stats.allocated"), cached = memory_usage_ask(cached_name);
+    size_t allocated = memory_usage_ask("stats.allocated");
+    size_t cached = memory_usage_ask(ALL_ARENAS ".tcache_bytes");
     usage->used = allocated > cached ? allocated - cached : 0;
     usage->active = memory_usage_ask("stats.active");
     usage->resident = memory_usage_ask("stats.resident");
+    usage->muzzy = memory_usage_ask(ALL_ARENAS ".pmuzzy") * memory_usage_ask("arenas.page");
 }
 
 /* Bytes that the thread has allocated since it began, minus those it has freed. */

@@ -11,6 +11,7 @@ struct memory_usage {
     size_t used;     /* allocated by the program */
     size_t active;   /* pages that hold allocations */
     size_t resident; /* pages the allocator has mapped and touched */
+    size_t muzzy;    /* unused pages that the kernel may take back */
     size_t rss;      /* of the whole process; may be 100 ms old */
     size_t peak;     /* the highest value of `used` that was ever read */
     int64_t peak_ms; /* when that was; Unix time */

@@ -128,6 +128,7 @@ Test(info, of_the_cluster_counts_bytes_and_failing_nodes)
     wait_until(10000, cluster_field(other, "cluster_stats_pubsub_bytes_received") == sent);
     cr_expect_gt(cluster_field(one, "cluster_stats_bytes_sent"), sent);
     cr_expect_gt(cluster_field(other, "cluster_stats_bytes_received"), sent);
+    cr_expect_eq(info_number(node_text(one, "INFO cluster_info"), "cluster_known_nodes"), 2);
     node_kill(other);
     wait_until(10000, cluster_field(one, "cluster_voting_nodes_pfail") == 1);
     cr_expect_eq(cluster_field(one, "cluster_nodes_pfail"), 1);
@@ -163,6 +164,18 @@ Test(info, keyspace_counts_hashes_with_fields_that_expire)
     node_expect(node, "[1]", "HPEXPIRE c 1 FIELDS 1 g");
     wait_until(10000, node_integer(node, "HLEN c") == 1);
     expect_timed_hashes(node, "db0", 1);
+}
+
+Test(info, has_the_memory_of_the_scripting_engine_and_the_allocator)
+{
+    struct node *node = node_start("");
+    node_expect(node, "1", "EVAL %s 0", "return 1");
+    const char *text = node_text(node, "INFO everything");
+    cr_expect_eq(info_number(text, "engines_count"), 1);
+    cr_expect_gt(info_number(text, "engines_total_used_memory"), 0);
+    cr_expect_gt(info_number(text, "engines_total_memory_overhead"), 0);
+    cr_expect_geq(info_number(text, "allocator_muzzy"), 0);
+    cr_expect_null(info_field(text, "cluster_state"));
 }
 
 Test(info, listeners_are_named)
