@@ -17,11 +17,10 @@ static bool slot_locks_is_one_slot(const struct call *call, const struct command
 {
     struct bytes first = call->argv[keys->positions[0]], tag = slot_hash_tag(first);
     size_t alike = tag.len > 0 ? (size_t)(tag.data + tag.len + 1 - first.data) : 0;
-    int i = 0;
+    int i = 1; /* call->slot is that of the first key */
     for (; i < keys->count; i++) {
         struct bytes key = call->argv[keys->positions[i]];
-        bool same =
-            i > 0 && alike > 0 && key.len >= alike && memcmp(key.data, first.data, alike) == 0;
+        bool same = alike > 0 && key.len >= alike && memcmp(key.data, first.data, alike) == 0;
         if (!same && slot_locks_slot_of(call, keys, i) != call->slot)
             break;
     }

@@ -385,7 +385,11 @@ static bool script_slots_lock_keys(
 {
     for (int i = 0; i < keys->count; i++) {
         struct bytes key = nested->argv[keys->positions[i]];
-        struct slot *slot = store_slot(nested->store, nested->database, slot_of_key(key));
+        const struct call *outer = script->call;
+        bool is_known = outer->slot && outer->database == nested->database &&
+                        bytes_equal(key, outer->argv[outer->first_key]); /* KEYS[1] */
+        struct slot *slot =
+            is_known ? outer->slot : store_slot(nested->store, nested->database, slot_of_key(key));
         if (i > 0 && slot != nested->slot)
             nested->one_slot = false;
         if (i > 0 && slot != nested->slot && dispatch_is_cluster()) {
@@ -395,7 +399,7 @@ static bool script_slots_lock_keys(
         if (i == 0) {
             nested->slot = slot;
             nested->first_key = keys->positions[0];
-            nested->hash = store_hash(nested->store, key);
+            nested->hash = is_known ? outer->hash : store_hash(nested->store, key);
             nested->one_slot = true;
         }
         if (!slot_locks_is_held(nested->executor, slot) && !script_slots_lock(script, slot, error))
