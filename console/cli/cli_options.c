@@ -96,6 +96,13 @@ static bool cli_options_move_method(
            error_set(error, "--move-method must be atomic or keys, not \"%.40s\"", value);
 }
 
+static bool cli_options_rate(struct cli_options *options, const char *value, struct error *error)
+{
+    int64_t *rate = &options->client.move_rate;
+    return (number_parse(bytes_of(value), rate) && *rate >= 0) ||
+           error_set(error, "--rate must be a number of keys per second, not \"%.40s\"", value);
+}
+
 static bool cli_options_tls(struct cli_options *options, const char *value, struct error *error)
 {
     return options->client.tls.on = true;
@@ -223,6 +230,8 @@ const struct cli_option cli_global_options[] = {
     { "--move-method", "METHOD",
         "how slots move: atomic (the default) between slotd nodes, or keys (with MIGRATE)",
         .take = cli_options_move_method, .setting = "move-method", .connects = true },
+    { "--rate", "KEYS", "move slots at no more than this many keys per second (default: no limit)",
+        .take = cli_options_rate, .setting = "rate", .connects = true },
     { "--timeout", "SECONDS",
         "time limit per reply (default 5); for wait, up and down, the total limit (default 60)",
         .take = cli_options_timeout, .setting = "timeout" },

@@ -30,6 +30,7 @@ struct client_options {
     size_t answer_max;              /* bytes of one answer; 0: 64 MB */
     bool read_only;                 /* refuse commands that may change something */
     bool moves_keys;                /* move slots with MIGRATE, never atomically */
+    int64_t move_rate;              /* keys per second that slot moves may average; 0: no limit */
     bool offline;                   /* connect to nobody: a recording is shown */
     struct tls_options tls;
     struct address_map map; /* where to connect instead of a node's address */

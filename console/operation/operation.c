@@ -64,6 +64,7 @@ struct operation *operation_start(struct client *client, const struct plan *plan
     LIST_INIT(&operation->requests);
     operation->timer = evtimer_new(client_base(client), operation_on_timer, operation);
     operation->started = client_now();
+    operation->rate_at = (double)operation->started;
     operation->slot = -1;
     operation->slots_total = plan_slot_count(plan);
     operation->keys_total = plan_key_count(plan);

@@ -1,11 +1,13 @@
 /* What the files that make plans share: adding nodes, steps and moves of slots. */
 #include "console/operation/plan_build.h"
 #include "common/memory.h"
+#include "console/client/client.h"
 #include "console/model/finding.h"
 #include "console/model/format.h"
 #include "console/model/key_count.h"
 #include "console/model/model.h"
 #include "console/model/open_slots.h"
+#include "console/model/poll.h"
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
@@ -243,7 +245,8 @@ static int64_t plan_build_estimate_seconds(const struct plan *plan, const struct
             return -1;
         sum += slot_set_count(step->slots) * (SLOT_US + ROUND_TRIPS * latency / AT_ONCE);
     }
-    return sum / 1000000;
+    int64_t rate = model->poll != NULL ? client_options(model_poll_client(model))->move_rate : 0;
+    return rate > 0 && keys / rate > sum / 1000000 ? keys / rate : sum / 1000000;
 }
 
 /* Says where the bytes come from. */

@@ -44,8 +44,10 @@ struct operation {
     void (*next)(struct operation *operation);
 
     int64_t started;
-    int64_t paused_at;   /* 0: not paused */
-    int64_t paused_ms;   /* in all, without the present pause */
+    int64_t paused_at; /* 0: not paused */
+    int64_t paused_ms; /* in all, without the present pause */
+    double rate_at;    /* when the rate limit allows more than rate_keys keys */
+    int64_t rate_keys;
     int64_t progress_at; /* last event about progress */
     int64_t migrate_at;  /* when the running MIGRATE was sent */
     /* The longest time that a client's command may have been delayed, in ms; 0 if none was. */

@@ -12,10 +12,15 @@
 #include "console/model/format.h"
 #include "console/model/model.h"
 #include <event2/event.h>
+#include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 enum { PAUSE_MS = 15000 }; /* it goes on, but the source is told again what moves */
+enum {
+    RATE_CREDIT_MS = 1000, /* of a time without moves, no more than this is made up for */
+    RATE_LOOK_MS = 100,    /* a move that waits for the rate limit notices a cancellation so soon */
+};
 enum { GOSSIP_MS = 500 };
 
 void step_move_free(struct step_move *move)
@@ -127,6 +132,33 @@ static void step_move_update_lowest(struct operation *operation)
 
 static void step_move_resume(struct operation *operation);
 
+/* How many ms the rate limit makes the move wait, for the keys that have moved so far. */
+static double step_move_rate_debt(struct operation *operation)
+{
+    int64_t rate = client_options(operation->client)->move_rate;
+    if (rate == 0 || step_move_is_ending(operation))
+        return 0;
+    double now = (double)client_now();
+    operation->rate_at =
+        fmax(operation->rate_at, now - RATE_CREDIT_MS) +
+        (double)(operation->keys_done - operation->rate_keys) * 1000 / (double)rate;
+    operation->rate_keys = operation->keys_done;
+    return operation->rate_at - now;
+}
+
+/* Whether a pause or the rate limit holds the move up. If so, step_move_resume is called later. */
+static bool step_move_must_wait(struct operation *operation)
+{
+    if (operation->paused_at != 0) {
+        step_later(operation, PAUSE_MS, step_move_resume); /* operation_pause calls it earlier */
+        return true;
+    }
+    int64_t ms = (int64_t)fmin(step_move_rate_debt(operation), RATE_LOOK_MS);
+    if (ms > 0)
+        step_later(operation, ms, step_move_resume);
+    return ms > 0;
+}
+
 static bool step_move_may_begin(const struct operation *operation)
 {
     const struct step_move *move = operation->move;
@@ -141,10 +173,8 @@ void step_move_begin(struct operation *operation)
     if (move->crossing.resting || move->atomic.busy)
         return;
     step_move_repeat_name(operation);
-    if (operation->paused_at != 0) {
-        step_later(operation, PAUSE_MS, step_move_resume); /* operation_pause calls it earlier */
+    if (step_move_must_wait(operation))
         return;
-    }
     if (move->atomic.on && step_move_may_begin(operation) && !slot_set_is_empty(&move->left)) {
         step_atomic_begin_batch(operation);
         return;
@@ -174,10 +204,9 @@ static void step_move_resume(struct operation *operation)
 
 bool step_move_wait_if_paused(struct moving_slot *slot, void (*next)(struct moving_slot *slot))
 {
-    if (slot->operation->paused_at == 0)
+    if (!step_move_must_wait(slot->operation))
         return false;
     slot->on_resume = next;
-    step_later(slot->operation, PAUSE_MS, step_move_resume);
     return true;
 }
 

@@ -309,6 +309,15 @@ static void step_atomic_on_listed(
                                                "until that migration has ended"));
 }
 
+/* A job runs at full speed. So under a rate limit, it gets about the keys of half a second. */
+static bool step_atomic_has_room(const struct operation *operation, unsigned slot, int64_t *keys)
+{
+    int64_t rate = client_options(operation->client)->move_rate;
+    int32_t more = operation->options.model->slot_keys[slot];
+    *keys += more != MODEL_KEYS_UNKNOWN ? more : rate;
+    return rate == 0 || *keys <= rate / 2;
+}
+
 void step_atomic_begin_batch(struct operation *operation)
 {
     struct step_move *move = operation->move;
@@ -317,9 +326,12 @@ void step_atomic_begin_batch(struct operation *operation)
         .busy = true,
         .size = atomic->size != 0 ? atomic->size : BATCH_FIRST,
         .begun_at = client_now() };
+    int64_t keys = 0;
     for (unsigned slot = 0, count = 0; slot < SLOT_COUNT && count < atomic->size; slot++) {
         if (!slot_set_has(&move->left, slot))
             continue;
+        if (!step_atomic_has_room(operation, slot, &keys) && count > 0)
+            break;
         if (count++ == 0)
             operation->slot = (int)slot;
         slot_set_add(&atomic->batch, slot);

@@ -415,6 +415,9 @@ bool step_move_is_key_list(const redisReply *reply)
 static unsigned step_slot_batch_size(const struct operation *operation)
 {
     unsigned wanted = operation->options.migrate_keys;
+    int64_t rate = client_options(operation->client)->move_rate;
+    if (rate > 0 && rate < wanted)
+        wanted = (unsigned)rate;
     return wanted < MOVE_KEYS_MAX ? wanted : MOVE_KEYS_MAX;
 }
 

@@ -56,6 +56,27 @@ Test(atomic_moves, reshard_and_rebalance)
         cr_expect(has_job(nodes[i], "success") && !has_used_migrate(nodes[i]));
 }
 
+/* A busy machine can only make it slower. */
+Test(atomic_moves, rate_limits_both_methods)
+{
+    struct cluster *cluster = cluster_start(3, 0, config);
+    cluster_fill(cluster, "{b}", 600); /* slot 3300 */
+    cluster_fill(cluster, "{f}", 300); /* slot 3168 */
+    for (int i = 1; i < 3; i++) {
+        int64_t start = now_ms();
+        cr_assert_eq(
+            slotctl("-p %d --rate 450 --move-method %s reshard --to %s --range 3168,3300 --yes",
+                cluster_first_port(cluster), i == 1 ? "atomic" : "keys",
+                node_address(cluster->nodes[i])),
+            0, "%s", slotctl_output);
+        cr_expect_geq(now_ms() - start, 1900);
+        node_expect(cluster->nodes[i], "900", "DBSIZE");
+        slotctl_wait_clean(cluster);
+    }
+    const char *jobs = node_text(cluster->nodes[0], "CLUSTER GETSLOTMIGRATIONS");
+    cr_expect_not_null(strstr(jobs, "slot_ranges, 3300-3300,"), "%s", jobs);
+}
+
 /* Its atomic migrations can lose keys. */
 Test(atomic_moves, valkey_moves_keys_with_migrate)
 {
