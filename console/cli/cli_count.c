@@ -2,11 +2,13 @@
 
 #include "console/client/client.h"
 #include "console/model/key_count.h"
+#include "console/model/slot_load.h"
 
 enum {
     COUNT_MS = 60000,
     FRESH_MS = 5000,
-    TRIES = 3 /* a node that was too busy to answer may do so now */
+    IN_VAIN_MS = 1000, /* of a measurement of loads that the nodes don't count */
+    TRIES = 3          /* a node that was too busy to answer may do so now */
 };
 
 static void cli_count_on_done(void *context, unsigned failed)
@@ -50,4 +52,23 @@ bool cli_count_keys_elsewhere(struct cli *cli)
     bool done = false;
     return cli_count_finish(cli,
         model_key_count_start_elsewhere(cli->model, SIZE_MAX, cli_count_on_done, &done), &done);
+}
+
+static bool cli_count_read_loads(struct cli *cli)
+{
+    struct slot_set all = { { 0 } };
+    bool done = false;
+    slot_set_add_range(&all, 0, SLOT_COUNT - 1);
+    return cli_count_finish(
+        cli, model_key_count_start_loads(cli->model, &all, cli_count_on_done, &done), &done);
+}
+
+bool cli_count_loads(struct cli *cli, int64_t ms)
+{
+    bool never = false;
+    if (!cli_count_read_loads(cli))
+        return false;
+    bool counts = slot_load_of(cli->model, 0).state == SLOT_LOAD_COUNTED;
+    client_run_until(cli->client, cli_count_is_done, &never, counts ? ms : IN_VAIN_MS);
+    return cli_count_read_loads(cli);
 }

@@ -25,8 +25,9 @@ static const int cli_plan_signals[PLAN_SIGNALS] = { SIGINT, SIGTERM, SIGHUP };
 const struct cli_field cli_plan_fields[] = {
     { "plan", "the plan: operation, summary, notes, and command (a command line that makes the "
               "same plan)" },
-    { "plan.nodes", "id, address, role, slots_before, slots_after; for a rebalance by keys or "
-                    "bytes also keys_before and keys_after, or bytes_before and bytes_after" },
+    { "plan.nodes", "id, address, role, slots_before, slots_after; for a rebalance by keys, bytes "
+                    "or load also keys_before and keys_after, bytes_before and bytes_after, or "
+                    "load_before and load_after (CPU time in microseconds per second)" },
     { "plan.steps", "step (its kind), text, node and peer (IDs), slots, slot_count, keys, bytes, "
                     "epoch, directive, value" },
     { "outcome", "succeeded, failed or cancelled; with --dry-run, this and the following members "
@@ -152,7 +153,7 @@ static int cli_plan_report(struct plan_run *run)
         struct operation_progress progress;
         operation_progress(run->operation, &progress);
         cli_print(cli, "%s\n", report->text);
-        if (progress.cancelling && (cli->file != NULL || cli->in_file))
+        if (progress.cancelling && (cli->file != NULL || cli->in_file || cli->lines))
             return cli_fail(
                 cli, CLI_PROBLEM, "interrupted, but this was completed: %s", report->text);
         return CLI_DONE;

@@ -212,3 +212,37 @@ void balance_run(struct balance *balance, double tolerance)
     }
     free(stuck);
 }
+
+/* The slot of `from` that brings the two nodes closest together; SLOT_COUNT if none helps. */
+static unsigned balance_best_slot(const struct balance *balance, int from, int to)
+{
+    const struct balance_node *giver = &balance->nodes[from], *taker = &balance->nodes[to];
+    double gap = (giver->has - giver->share) + (taker->share - taker->has), most = 0;
+    unsigned best = SLOT_COUNT;
+    for (unsigned s = 0; s < SLOT_COUNT; s++) {
+        double load = (double)balance->loads[s], gain = fmin(load, gap - load);
+        /* A slot that would leave the taker almost as overloaded is not worth a move. */
+        if (balance->owners[s] == from && gain > most && gain >= load / 4) {
+            best = s;
+            most = gain;
+        }
+    }
+    return best;
+}
+
+void balance_run_heaviest(struct balance *balance, double tolerance, unsigned most)
+{
+    bool *stuck = memory_alloc_zeroed(balance->node_count, sizeof *stuck);
+    for (unsigned moves = 0; moves < most && balance_distance(balance) > tolerance;) {
+        int from = balance_richest(balance, stuck), to = balance_neediest(balance);
+        if (from == BALANCE_NOBODY || from == to)
+            break;
+        unsigned slot = balance_best_slot(balance, from, to);
+        stuck[from] = slot == SLOT_COUNT;
+        if (!stuck[from]) {
+            balance_move(balance, slot, to);
+            moves++;
+        }
+    }
+    free(stuck);
+}

@@ -29,4 +29,8 @@ double balance_distance(const struct balance *balance);
  * slot can move any more without making it worse. Updates `has`. */
 void balance_run(struct balance *balance, double tolerance);
 
+/* The same with as few moves as possible, and at most `most`, whichever ranges that splits. No node
+ * may have weight 0. */
+void balance_run_heaviest(struct balance *balance, double tolerance, unsigned most);
+
 #endif

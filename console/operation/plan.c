@@ -79,6 +79,6 @@ int64_t plan_load_after(const struct plan *plan, const struct plan_node *node)
 
 const char *plan_measure_name(enum plan_measure measure)
 {
-    static const char *const names[] = { "slots", "keys", "bytes" };
+    static const char *const names[] = { "slots", "keys", "bytes", "load" };
     return names[measure];
 }

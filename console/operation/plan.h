@@ -22,9 +22,13 @@ enum plan_kind {
     PLAN_TLS,
 };
 enum { PLAN_REPLICAS_MAX = 4 };
-enum { PLAN_THRESHOLD = 2 /* of a rebalance where none is given, as with redis-cli */ };
+enum {
+    PLAN_THRESHOLD = 2,       /* of a rebalance where none is given, as with redis-cli */
+    PLAN_LOAD_THRESHOLD = 10, /* the same by load, which is never steady */
+};
 /* What a rebalance spreads. */
-enum plan_measure { PLAN_BY_SLOTS, PLAN_BY_KEYS, PLAN_BY_BYTES };
+/* The load of a slot is its CPU time in microseconds per second. */
+enum plan_measure { PLAN_BY_SLOTS, PLAN_BY_KEYS, PLAN_BY_BYTES, PLAN_BY_LOAD };
 enum plan_failover_mode { PLAN_FAILOVER_PLAIN, PLAN_FAILOVER_FORCE, PLAN_FAILOVER_TAKEOVER };
 
 /* A node as the plan names it. */
@@ -162,14 +166,15 @@ bool plan_reshard(const struct model *model, const struct plan_reshard_request *
 /* What a rebalance shall do, in one block of memory. */
 struct plan_rebalance_request {
     enum plan_measure by;
-    double threshold; /* percent: nothing is done while no node is further from its share */
+    double threshold;    /* percent: nothing is done while no node is further from its share */
+    unsigned most_moves; /* by load: how many slots may move */
     size_t weight_count;
     struct plan_weight {
         struct node_id node; /* a replica stands for its primary */
         double weight;
     } weights[]; /* of all other primaries: 1 */
 };
-/* Reads the texts "slots", "keys" or "bytes"; "A=0,B=2.5"; and "5". NULL: the default. Returns a
+/* Reads the texts "slots", "keys", "bytes" or "load"; "A=0,B=2.5"; and "5". NULL: the default. Returns a
  * request to be freed with free(), or NULL with an error that names the option. */
 struct plan_rebalance_request *plan_rebalance_read(const struct model *model, const char *by,
     const char *weights, const char *threshold, struct error *error);

@@ -1,12 +1,14 @@
-/* Plans which slots move so that each primary has its share of the slots, keys or bytes. balance.c
+/* Plans which slots move so that each primary has its share of the slots, keys, bytes or load. balance.c
  * chooses them. */
 #include "common/memory.h"
 #include "console/model/format.h"
 #include "console/model/model.h"
 #include "console/model/open_slots.h"
+#include "console/model/slot_load.h"
 #include "console/operation/balance.h"
 #include "console/operation/plan_build.h"
 #include "console/operation/plan_text.h"
+#include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -34,11 +36,47 @@ static bool plan_rebalance_check(const struct model *model, struct error *error)
     return true;
 }
 
-/* Keys or bytes of each slot. Without any, the slots themselves are spread. */
+/* Below this CPU time on the busiest primary, in microseconds per second, differences are noise. */
+enum { IDLE_LOAD = 10000 };
+
+static bool plan_rebalance_read_cpu(const struct model *model, int64_t *loads, struct error *error)
+{
+    char name[64];
+    for (unsigned s = 0; s < SLOT_COUNT; s++) {
+        struct slot_load load = slot_load_of(model, s);
+        loads[s] = llroundf(load.cpu);
+        if (load.cpu >= 0)
+            continue;
+        model_node_name(model, model->slots[s].owner, name, sizeof name);
+        if (load.state == SLOT_LOAD_OFF)
+            return error_set(error,
+                "%s doesn't measure the load of its slots. To turn that on: slotctl config set "
+                "cluster-slot-stats-enabled yes",
+                name);
+        if (load.state == SLOT_LOAD_COUNTED)
+            return error_set(error,
+                "slot %u has moved during the measurement, or %s has reset its counters", s, name);
+        return error_set(error,
+            "%s doesn't answer CLUSTER SLOT-STATS, which needs slotd, Valkey 8 or Redis 8.2", name);
+    }
+    return true;
+}
+
+static bool plan_rebalance_is_idle(const struct balance *balance)
+{
+    for (size_t i = 0; i < balance->node_count; i++)
+        if (balance->nodes[i].has >= IDLE_LOAD)
+            return false;
+    return true;
+}
+
+/* Keys, bytes or CPU time of each slot. Without any, the slots themselves are spread. */
 static bool plan_rebalance_read_loads(
     const struct model *model, struct plan *plan, int64_t *loads, struct error *error)
 {
     int64_t sum = 0;
+    if (plan->by == PLAN_BY_LOAD)
+        return plan_rebalance_read_cpu(model, loads, error);
     for (unsigned s = 0; plan->by != PLAN_BY_SLOTS && s < SLOT_COUNT; s++) {
         loads[s] = plan->by == PLAN_BY_KEYS ? model->slot_keys[s] : model->slot_bytes[s];
         if (loads[s] == MODEL_KEYS_UNKNOWN)
@@ -165,18 +203,25 @@ static void plan_rebalance_keep_loads(
 }
 
 static void plan_rebalance_with(
-    const struct model *model, struct balance *balance, struct plan *plan)
+    const struct model *model, struct balance *balance, unsigned most_moves, struct plan *plan)
 {
     for (unsigned s = 0; s < SLOT_COUNT; s++)
         balance->owners[s] = model->slots[s].owner;
     balance_set_shares(balance);
     plan->distance = balance_distance(balance);
     plan_rebalance_note_missed_keys(model, balance, plan);
-    if (plan->distance > plan->threshold)
+    bool idle = plan->by == PLAN_BY_LOAD && plan_rebalance_is_idle(balance);
+    if (idle) {
+        plan->distance = 0;
+        plan_note(plan, "the commands of each primary use less than 1 %% of a CPU");
+    } else if (plan->distance > plan->threshold && plan->by == PLAN_BY_LOAD)
+        balance_run_heaviest(balance, plan->threshold / 2, most_moves);
+    else if (plan->distance > plan->threshold)
         balance_run(balance, plan->by == PLAN_BY_SLOTS ? 0 : plan->threshold / 2);
     plan_add_members(plan, model, true);
     plan_rebalance_add_moves(model, balance, plan);
-    plan_rebalance_note_large_slots(model, balance, plan);
+    if (!idle)
+        plan_rebalance_note_large_slots(model, balance, plan);
     plan_finish_moves(plan, model);
     plan_rebalance_keep_loads(model, balance, plan);
 }
@@ -195,7 +240,7 @@ bool plan_rebalance(const struct model *model, const struct plan_rebalance_reque
                 plan_rebalance_read_loads(model, plan, loads, error) &&
                 plan_rebalance_choose_nodes(model, request, balance.nodes, error);
     if (good)
-        plan_rebalance_with(model, &balance, plan);
+        plan_rebalance_with(model, &balance, request->most_moves, plan);
     free(loads);
     free(owners);
     free(balance.nodes);
@@ -209,7 +254,8 @@ static void plan_rebalance_write_summary(const struct plan *plan, struct buffer 
     const char *what = plan_measure_name(plan->by);
     unsigned count = plan_slot_count(plan), primaries = 0;
     if (count == 0 && plan->distance <= plan->threshold) {
-        buffer_printf(out, "nothing to do: the %s are already balanced", what);
+        buffer_printf(out, "nothing to do: the %s %s already balanced", what,
+            plan->by == PLAN_BY_LOAD ? "is" : "are");
         if (plan->distance >= 0.05)
             buffer_printf(out, ", within %.1f %%; --threshold 0 makes it exact", plan->distance);
         return;
@@ -237,7 +283,7 @@ static void plan_rebalance_write_command(const struct plan *plan, struct buffer 
             before = ",";
         }
     }
-    if (plan->threshold != PLAN_THRESHOLD)
+    if (plan->threshold != (plan->by == PLAN_BY_LOAD ? PLAN_LOAD_THRESHOLD : PLAN_THRESHOLD))
         buffer_printf(out, " --threshold %g", plan->threshold);
 }
 

@@ -8,13 +8,13 @@
 static bool plan_rebalance_read_measure(
     const char *text, enum plan_measure *measure, struct error *error)
 {
-    for (int by = PLAN_BY_SLOTS; by <= PLAN_BY_BYTES; by++) {
+    for (int by = PLAN_BY_SLOTS; by <= PLAN_BY_LOAD; by++) {
         if (strcmp(text, plan_measure_name((enum plan_measure)by)) == 0) {
             *measure = (enum plan_measure)by;
             return true;
         }
     }
-    return error_set(error, "--by must be slots, keys or bytes, not \"%.40s\"", text);
+    return error_set(error, "--by must be slots, keys, bytes or load, not \"%.40s\"", text);
 }
 
 /* Reads "NODE=W". */
@@ -80,9 +80,14 @@ struct plan_rebalance_request *plan_rebalance_read(const struct model *model, co
         count += *at == ',';
     struct plan_rebalance_request *request =
         memory_alloc_zeroed(1, sizeof *request + count * sizeof *request->weights);
-    request->threshold = PLAN_THRESHOLD;
     bool good = (by == NULL || plan_rebalance_read_measure(by, &request->by, error)) &&
                 (weights == NULL || plan_rebalance_read_weights(model, weights, request, error));
+    request->threshold = request->by == PLAN_BY_LOAD ? PLAN_LOAD_THRESHOLD : PLAN_THRESHOLD;
+    request->most_moves = SLOT_COUNT;
+    for (size_t i = 0; good && request->by == PLAN_BY_LOAD && i < request->weight_count; i++)
+        good = request->weights[i].weight > 0 ||
+               error_set(error,
+                   "--by load can't empty a node: use weight 0 with --by slots, keys or bytes");
     if (good && threshold != NULL &&
         (!number_parse_double(bytes_of(threshold), &request->threshold) ||
             !(request->threshold >= 0) || request->threshold > 100))

@@ -39,6 +39,8 @@ void plan_text_write_load(const struct plan *plan, int64_t load, struct buffer *
         buffer_append_text(out, format_bytes(&size, load));
     else if (plan->by == PLAN_BY_KEYS)
         buffer_printf(out, "%s", format_keys(&size, load));
+    else if (plan->by == PLAN_BY_LOAD)
+        buffer_printf(out, "%.1f %% CPU", (double)load / 1e4);
     else
         buffer_printf(out, "%lld slots", (long long)load);
 }
@@ -175,6 +177,8 @@ static void plan_text_write_loads(const struct plan *plan, struct buffer *out)
         else if (plan->by == PLAN_BY_KEYS)
             buffer_printf(
                 out, " now, %s after\n", format_count(&size, plan_load_after(plan, node)));
+        else if (plan->by == PLAN_BY_LOAD)
+            buffer_printf(out, " now, %.1f %% after\n", (double)node->load_after / 1e4);
         else
             buffer_printf(out, " now, %lld after\n", (long long)plan_load_after(plan, node));
     }

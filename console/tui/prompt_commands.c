@@ -99,6 +99,12 @@ static void prompt_run_rebalance(struct tui *tui, const struct bytes *arguments,
     struct plan_rebalance_request *request = NULL;
     struct error error;
     size_t option = 0;
+    for (size_t i = 1; i < count; i++) {
+        if (bytes_is(arguments[i - 1], "--by") && bytes_is(arguments[i], "load")) {
+            program_run(tui, arguments - 1, count + 1); /* it measures first */
+            return;
+        }
+    }
     for (size_t i = 0; i < count && option < 3; i += 2) {
         for (option = 0; option < 3 && !bytes_is(arguments[i], options[option]);)
             option++;
@@ -111,7 +117,7 @@ static void prompt_run_rebalance(struct tui *tui, const struct bytes *arguments,
     }
     if (option == 3)
         error_set(&error,
-            "usage: rebalance [--by slots|keys|bytes] [--weight NODE=W,...] [--threshold "
+            "usage: rebalance [--by slots|keys|bytes|load] [--weight NODE=W,...] [--threshold "
             "PERCENT]");
     else
         request = plan_rebalance_read(tui->model, values[0], values[1], values[2], &error);
@@ -284,8 +290,9 @@ const struct prompt_command prompt_commands[] = {
         .words_max = ARGUMENTS_MAX, .run = prompt_run_find },
     { "reshard", .usage = "[SHARD|NODE]", .summary = "moves the marked slots there", .words_max = 1,
         .run = prompt_run_reshard, .offer = prompt_offer_shards },
-    { "rebalance", .usage = "[--by slots|keys|bytes] [--weight NODE=W,...] [--threshold PERCENT]",
-        .summary = "balances the slots; a node with weight 0 gets none", .words_max = 6,
+    { "rebalance",
+        .usage = "[--by slots|keys|bytes|load] [--weight NODE=W,...] [--threshold PERCENT]",
+        .summary = "balances the slots; a node with weight 0 gets none", .words_max = ARGUMENTS_MAX,
         .run = prompt_run_rebalance },
     { "add", .usage = "HOST:PORT [--to NODE]",
         .summary = "adds an empty node, as a replica of NODE or as a primary", .words_min = 1,

@@ -167,3 +167,36 @@ Test(atomic_moves, move_waits_for_a_replica_that_has_stalled)
     node_resume(replica);
     cr_expect_eq(await_exit(pid), 0, "%s", file_read(output, NULL));
 }
+
+/* Runs a slow script in each of three slots of the first node, wherever they are now. Returns
+ * whether the file has the text. */
+static bool load_until(struct cluster *cluster, const char *path, const char *text)
+{
+    static const char *const keys[] = { "b", "f", "j" };
+    for (int i = 0; i < 3; i++)
+        node_try(cluster_owner_of_key(cluster, keys[i]), "EVAL %s 1 %s",
+            "local function ms() local t = redis.call('time') return t[1] * 1000 + t[2] / 1000 end "
+            "local start = ms() repeat until ms() > start + 10",
+            keys[i]);
+    return file_exists(path) && strstr(file_read(path, NULL), text) != NULL;
+}
+
+Test(atomic_moves, watch_spreads_the_load_within_its_limit)
+{
+    struct cluster *cluster = cluster_start(3, 0, config);
+    const char *output = scratch_printf("%s/watch.out", scratch_folder());
+    int port = cluster_first_port(cluster), stayed = 0;
+    cr_expect_eq(slotctl("-p %d rebalance --by load", port), 1);
+    cr_expect(slotctl_printed("config set cluster-slot-stats-enabled yes"), "%s", slotctl_output);
+    for (int i = 0; i < 3; i++)
+        node_expect(cluster->nodes[i], "OK", "CONFIG SET cluster-slot-stats-enabled yes");
+    pid_t watch = slotctl_start(output,
+        scratch_printf("-p %d rebalance --by load --watch --measure 1 --max-moves 1 --yes", port));
+    cr_assert(wait_for(LIMIT, load_until(cluster, output, "the moves of this hour are used up")),
+        "%s", file_read(output, NULL));
+    kill(watch, SIGTERM);
+    waitpid(watch, NULL, 0);
+    for (const char *key = "bfj"; *key != '\0'; key++)
+        stayed += cluster_owner_of_key(cluster, scratch_printf("%c", *key)) == cluster->nodes[0];
+    cr_expect_eq(stayed, 2, "%s", file_read(output, NULL));
+}

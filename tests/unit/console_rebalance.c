@@ -1,5 +1,6 @@
 /* Plans of rebalance: each primary gets its share of the slots, keys or bytes, with few moves. */
 #include "console/model/build.h"
+#include "console/model/slot_load.h"
 #include "tests/support/expect_plan.h"
 #include "tests/support/fake_cluster.h"
 #include <criterion/criterion.h>
@@ -130,6 +131,46 @@ Test(console_rebalance, keys_are_spread_instead_of_slots)
     expect_plan_command(&plan, "rebalance --by keys --threshold 1");
 }
 
+/* Each slot from first to last takes this many microseconds of CPU time per second. */
+static void set_cpu(unsigned first, unsigned last, float cpu)
+{
+    for (unsigned s = first; s <= last; s++) {
+        slot_load_keep(model, s, SLOT_LOAD_COUNTED, 0, 0);
+        model->slot_loads[s].cpu = cpu;
+    }
+}
+
+Test(console_rebalance, load_is_spread_with_the_fewest_moves)
+{
+    new_cluster("0-5460", "10923-16383");
+    set_cpu(0, SLOT_COUNT - 1, 10);
+    set_cpu(100, 102, 100000);
+    cr_assert(rebalance("load", NULL, NULL), "%s", error.text);
+    cr_assert_eq(plan_slot_count(&plan), 2);
+    for (int port = 7001; port <= 7003; port++)
+        cr_expect_lt(llabs(load_after(port) - 154610), 100, "%d", port);
+    expect_plan_text_with(&plan, "A 7001 has 35.5 % CPU now, 15.5 % after\n");
+    expect_plan_command(&plan, "rebalance --by load");
+    cr_assert_not(rebalance("load", "7001=0", NULL));
+}
+
+Test(console_rebalance, load_moves_no_slot_in_vain)
+{
+    new_cluster("0-5460", "10923-16383");
+    set_cpu(0, SLOT_COUNT - 1, 0);
+    set_cpu(100, 199, 50);
+    cr_assert(rebalance("load", NULL, NULL), "%s", error.text);
+    cr_expect_eq(plan.step_count, 0, "the nodes are idle");
+    set_cpu(100, 199, 0);
+    set_cpu(100, 100, 500000);
+    cr_assert(rebalance("load", NULL, NULL), "%s", error.text);
+    cr_expect_eq(plan.step_count, 0);
+    expect_plan_text_with(&plan, "slot 100 alone has 50.0 % CPU");
+    slot_load_keep(model, 6000, SLOT_LOAD_OFF, 0, 0);
+    cr_assert_not(rebalance("load", NULL, NULL));
+    cr_expect_not_null(strstr(error.text, "7002 doesn't measure the load"), "%s", error.text);
+}
+
 /* 7003 has all its keys in one slot, which is more than a third of all. */
 Test(console_rebalance, slot_that_is_too_large_is_named_and_stays)
 {
@@ -212,7 +253,7 @@ Test(console_rebalance, refuses_what_makes_no_sense)
     } wrong[] = {
         { NULL, "7001=0,7002=0,7003=0", NULL, "no primary is left" },
         { "keys", NULL, NULL, "the keys of slot 0 couldn't be counted" },
-        { "size", NULL, NULL, "--by must be slots, keys or bytes, not \"size\"" },
+        { "size", NULL, NULL, "--by must be slots, keys, bytes or load, not \"size\"" },
         { NULL, "7001", NULL, "--weight must be NODE=WEIGHT,..., not \"7001\"" },
         { NULL, "7001=1,", NULL, "--weight must be" },
         { NULL, "7001=-1", NULL, "the weight of 7001 must be a number from 0" },
