@@ -459,6 +459,25 @@ static void transaction_lock_and_exec(
     executor_release_extra(executor);
 }
 
+/* A function may have been replaced by one that writes since its FCALL was queued. Then EXEC has been
+ * admitted with the wrong flags, and is tried again at once. No library can change while the caller
+ * has the lock for undeclared slots. */
+static bool transaction_must_be_admitted_again(struct call *call)
+{
+    struct transaction *transaction = call->session->transaction;
+    unsigned before = transaction->flags;
+    for (size_t i = 0; i < transaction->count; i++) {
+        const struct queued *queued = &transaction->queue[i];
+        if (queued->entry->command->writes)
+            transaction->flags |=
+                command_request_flags(queued->entry->command, queued->argv, queued->argc);
+    }
+    if (transaction->flags == before || !call_from_client(call))
+        return false;
+    call_wait_for(call, &call->executor->scripts_full);
+    return true;
+}
+
 static void transaction_exec(struct call *call)
 {
     struct session *session = call->session;
@@ -486,7 +505,8 @@ static void transaction_exec(struct call *call)
         if (every)
             transaction_list_every_slot(call, &all);
         if (!uses_scripts || slot_locks_begin_undeclared(call)) {
-            transaction_lock_and_exec(call, &all, first, every);
+            if (!uses_scripts || !transaction_must_be_admitted_again(call))
+                transaction_lock_and_exec(call, &all, first, every);
             if (uses_scripts)
                 slot_locks_end_undeclared(call->executor);
         }

@@ -244,3 +244,22 @@ Test(script_interference, messages_for_the_client_of_a_suspended_script_are_limi
         atoll(strstr(node_text(node, "CLIENT LIST TYPE PUBSUB"), " omem=") + strlen(" omem=")),
         1024 * 1024);
 }
+
+/* Whatever waits for transactions that write, such as a failover, relies on this. */
+Test(script_interference, a_queued_function_counts_as_what_it_is_at_exec)
+{
+    static const char library[] =
+        "#!lua name=l\n redis.register_function{ function_name = 'f', "
+        "flags = { %s }, callback = function(keys) return redis.call('incr', keys[1]) end }";
+    struct node *node = node_start("%s", config);
+    struct client *client = client_open(node_port(node));
+    node_expect(node, "l", "FUNCTION LOAD %s", scratch_printf(library, "'no-writes'"));
+    client_expect(client, "OK", "MULTI");
+    client_expect(client, "QUEUED", "FCALL f 1 k");
+    node_expect(node, "l", "FUNCTION LOAD REPLACE %s", scratch_printf(library, ""));
+    node_expect(node, "OK", "CLIENT PAUSE 600000 WRITE");
+    cr_assert(client_queue(client, "EXEC") && client_flush(client));
+    assert_for(300, node_integer(node, "EXISTS k") == 0);
+    node_expect(node, "OK", "CLIENT UNPAUSE");
+    client_expect_next(client, "[1]");
+}
