@@ -180,7 +180,7 @@ void connection_retry(struct connection *connection)
 void connection_set_stream(struct session *session, const struct connection_stream *stream)
 {
     struct connection *connection = connection_of(session);
-    connection->worker->streams += connection->stream == NULL;
+    connection->worker->streams += connection->stream == NULL && !connection->closing;
     connection->stream = stream;
 }
 
@@ -223,16 +223,17 @@ static void connection_leave_index(struct connection *connection)
 static void connection_leave(struct connection *connection)
 {
     struct session *session = &connection->session;
+    if (connection->stream) /* while its socket is still open; or again, after a late REPLCONF */
+        connection->stream->closed(session);
+    connection->stream = NULL;
     if (!(session->flags & SESSION_GONE)) {
         connection_leave_index(connection);
         block_abandon(session);
-        if (connection->stream)
-            connection->stream->closed(session);
         session_gone(session);
         session->flags |= SESSION_GONE;
         transport_close(&connection->transport);
     }
-    /* A transaction may have subscribed again since. */
+    /* A transaction may have begun any of these again since. */
     session_leave_queues(session, true);
     client_memory_forget(session);
     monitor_stop(session);

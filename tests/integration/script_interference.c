@@ -263,3 +263,34 @@ Test(script_interference, a_queued_function_counts_as_what_it_is_at_exec)
     node_expect(node, "OK", "CLIENT UNPAUSE");
     client_expect_next(client, "[1]");
 }
+
+/* Sends MULTI, a script that runs until it is killed, the commands and EXEC. */
+static struct client *start_transaction(
+    struct node *node, const char *before, const char *name, const char *const *commands)
+{
+    struct client *client = client_open(node_port(node));
+    client_expect(client, "OK", before);
+    client_expect(client, "OK", "MULTI");
+    client_expect(client, "QUEUED", "EVAL %s 0",
+        scratch_printf("redis.log(redis.LOG_WARNING, '%s') while true do end", name));
+    for (; *commands; commands++)
+        client_expect(client, "QUEUED", *commands);
+    cr_assert(client_queue(client, "EXEC") && client_flush(client));
+    wait_until(20000, node_log_has(node, name));
+    return client;
+}
+
+Test(script_interference, a_transaction_goes_on_after_a_client_that_sent_replconf_has_gone)
+{
+    static const char *const commands[] = { "CLIENT INFO", "REPLCONF listening-port 2", "INCR n",
+        NULL };
+    struct node *node = node_start("%s", config);
+    for (int i = 0; i < 2; i++) {
+        client_close(start_transaction(node, i == 0 ? "REPLCONF listening-port 1" : "SELECT 0",
+            scratch_printf("script %d", i), commands));
+        wait_until(20000, node_integer(node, "CLIENT KILL TYPE NORMAL") == 0);
+        node_expect(node, "OK", "SCRIPT KILL");
+        wait_until(20000, strcmp(node_text(node, "GET n"), scratch_printf("%d", i + 1)) == 0);
+        wait_until(20000, node_info_is(node, "connected_clients", "1"));
+    }
+}
