@@ -349,6 +349,10 @@ static void transaction_run_commands(struct call *exec, struct acl_rights *right
             exec_reply_postpone(session, i, transaction_run_postponed);
         else
             transaction_run_command(session, rights, i, exec->now, may_park);
+        /* It has subscribed with the permissions that it had before its scripts ran. */
+        if (transaction->uses_scripts && queued->entry->command->flags & CMD_PUBSUB &&
+            session->flags & SESSION_SUBSCRIBED && acl_session_must_close(session))
+            exec->executor->close(session);
         /* Its own ACL SETUSER or AUTH counts at once. */
         if (transaction_find_user(session, queued) != user)
             transaction_take_rights(session, rights);

@@ -294,3 +294,15 @@ Test(script_interference, a_transaction_goes_on_after_a_client_that_sent_replcon
         wait_until(20000, node_info_is(node, "connected_clients", "1"));
     }
 }
+
+Test(script_interference, a_transaction_keeps_no_channel_that_was_revoked_during_its_script)
+{
+    static const char *const commands[] = { "SUBSCRIBE secret", "INCR n", NULL };
+    struct node *node = node_start("%suser u on nopass +@all ~* &*\n", config);
+    struct client *client = start_transaction(node, "AUTH u x", "it runs", commands);
+    node_expect(node, "OK", "ACL SETUSER u resetchannels");
+    node_expect(node, "OK", "SCRIPT KILL");
+    wait_until(20000, strcmp(node_text(node, "GET n"), "1") == 0);
+    wait_until(20000, node_integer(node, "PUBLISH secret message") == 0);
+    client_close(client);
+}
