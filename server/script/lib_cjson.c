@@ -85,12 +85,6 @@ static int lib_cjson_decode_invalid_numbers(lua_State *L)
 
 /* ---- The library ---- */
 
-static int lib_cjson_free_settings(lua_State *L)
-{
-    buffer_free(&((struct json_settings *)lua_touserdata(L, 1))->text);
-    return 0;
-}
-
 static void lib_cjson_push_settings(lua_State *L)
 {
     struct json_settings *settings = lua_newuserdata(L, sizeof(*settings));
@@ -101,10 +95,6 @@ static void lib_cjson_push_settings(lua_State *L)
         .precision = 14,
         .keep_buffer = 1,
         .decode_invalid = JSON_INVALID_ON };
-    lua_newtable(L);
-    lua_pushcfunction(L, lib_cjson_free_settings);
-    lua_setfield(L, -2, "__gc");
-    lua_setmetatable(L, -2);
 }
 
 static const luaL_Reg functions[] = { { "encode", lib_cjson_encode },

@@ -2,12 +2,11 @@
 #ifndef SERVER_SCRIPT_LIB_CJSON_H
 #define SERVER_SCRIPT_LIB_CJSON_H
 
-#include "common/buffer.h"
-#include <lua5.1/lua.h>
+#include "server/script/vm.h"
 
 /* Bytes of text between two calls of vm_work. */
 enum { JSON_PIECE = 64 * 1024 };
-/* Texts of this many bytes or more are kept in Lua's memory, not in json_settings.text. */
+/* Texts of this many bytes or more are kept in Lua's memory, not in lib_cjson_text. */
 enum { JSON_LONG = 256 * 1024 };
 
 /* The values of encode_invalid and decode_invalid. */
@@ -20,7 +19,6 @@ struct json_settings {
     int encode_max_depth, decode_max_depth, precision;
     int keep_buffer;
     int encode_invalid, decode_invalid; /* whether infinity and NaN are allowed */
-    struct buffer text; /* what is being encoded, or a string with escapes that is being decoded */
 };
 
 static inline struct json_settings *lib_cjson_settings(lua_State *L)
@@ -28,13 +26,19 @@ static inline struct json_settings *lib_cjson_settings(lua_State *L)
     return lua_touserdata(L, lua_upvalueindex(1));
 }
 
+/* What is being encoded, or a string with escapes that is being decoded. */
+static inline struct buffer *lib_cjson_text(lua_State *L)
+{
+    return &vm_of(L)->json_text;
+}
+
 /* To be called when the text is not needed any more. Its memory is kept for the next one, but not a
  * large one's. */
-static inline void lib_cjson_end_text(struct json_settings *settings)
+static inline void lib_cjson_end_text(lua_State *L)
 {
     enum { KEPT_MAX = 1024 * 1024 };
-    if (!settings->keep_buffer || settings->text.capacity > KEPT_MAX)
-        buffer_free(&settings->text);
+    if (!lib_cjson_settings(L)->keep_buffer || lib_cjson_text(L)->capacity > KEPT_MAX)
+        buffer_free(lib_cjson_text(L));
 }
 
 /* Functions for Lua. */

@@ -125,7 +125,7 @@ static const char *lib_cjson_read_unicode(struct buffer *text, const char *at)
 static struct buffer *lib_cjson_unescape_buffer(struct json_reader *reader)
 {
     if (reader->len < JSON_LONG)
-        return &reader->settings->text;
+        return lib_cjson_text(reader->L);
     if (!reader->unescaped.data) {
         luaL_checkstack(reader->L, 1, "cjson.decode");
         reader->unescaped.data = lua_newuserdata(reader->L, reader->len);
@@ -324,6 +324,6 @@ int lib_cjson_decode(lua_State *L)
         luaL_error(L, "JSON parser does not support UTF-16 or UTF-32");
     lib_cjson_push_value(&reader, lib_cjson_next(&reader));
     lib_cjson_expect(&reader, lib_cjson_next(&reader), TOKEN_END, "the end");
-    lib_cjson_end_text(reader.settings);
+    lib_cjson_end_text(L);
     return 1;
 }

@@ -254,16 +254,17 @@ static void lib_cjson_add_value(struct json_writer *writer, int depth)
 
 int lib_cjson_encode(lua_State *L)
 {
-    struct json_settings *settings = lib_cjson_settings(L);
-    struct json_writer writer = { .L = L, .settings = settings, .text = &settings->text };
+    struct json_writer writer = {
+        .L = L, .settings = lib_cjson_settings(L), .text = lib_cjson_text(L)
+    };
     luaL_argcheck(L, lua_gettop(L) == 1, 1, "expected 1 argument");
-    settings->text.len = 0;
+    writer.text->len = 0;
     lua_pushvalue(L, 1); /* its first place becomes PARTS_INDEX */
     lib_cjson_add_value(&writer, 0);
     if (writer.parts > 0)
         lib_cjson_push_parts(&writer);
     else
-        lua_pushlstring(L, settings->text.data, settings->text.len);
-    lib_cjson_end_text(settings);
+        lua_pushlstring(L, writer.text->data, writer.text->len);
+    lib_cjson_end_text(L);
     return 1;
 }

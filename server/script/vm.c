@@ -412,5 +412,6 @@ void vm_destroy(struct vm *vm)
     lua_gc(vm->L, LUA_GCCOLLECT, 0); /* ends a collection that has begun: lua_close can't */
     lua_close(vm->L);
     vm_count_memory(vm);
+    buffer_free(&vm->json_text);
     free(vm);
 }

@@ -31,6 +31,7 @@ struct vm {
     bool ending;  /* the script has been killed, or loading has timed out */
     bool collector_is_changed; /* by the running script */
     uint64_t generation;       /* of the script cache or the libraries that this state has loaded */
+    struct buffer json_text;   /* belongs to the library cjson, and all its instances */
     void *libraries;           /* belongs to libraries.c */
 };
 

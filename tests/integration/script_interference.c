@@ -172,6 +172,8 @@ Test(script_interference, no_keys_are_evicted_for_the_working_memory_of_scripts)
         "local t = {} for i = 1, 2000 do t[i] = 'k' end redis.call('mget', unpack(t))",
         "local t = { string.rep('x', 1e4) } for i = 2, 2000 do t[i] = t[1] end t[2001] = type "
         "assert(not pcall(cjson.encode, t))",
+        "local t, s = {}, string.rep('x', 1e5) for i = 1, 200 do t[i] = cjson.new() t[i].encode(s) "
+        "end",
         "assert(not pcall(cjson.decode, '\"\\\\n' .. string.rep('x', 2e7)))",
     };
     struct node *node = node_start("%sappendonly yes\nappendfsync no\n", config);
