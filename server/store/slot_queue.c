@@ -17,7 +17,7 @@ struct slot_place {
 
 /* The queues: a hash table of places by their locks. Each chain is sorted by the waiters' tickets.
  * */
-enum { CHAINS = 256 };
+enum { CHAINS = 4096 };
 struct chain {
     struct slot_place *first, *last;
 };
@@ -63,12 +63,15 @@ static void slot_queue_let_others_pass(const struct slot_waiter *waiter)
             slot_queue_wake_from(place->next, place->lock);
 }
 
-static bool slot_queue_has_place(const struct slot_waiter *waiter, const struct slot_lock *lock)
+/* `place` is the last one in the lock's chain whose ticket is not above the waiter's. The waiter's own
+ * list is not searched, because it can have a place for each slot. */
+static bool slot_queue_has_place(
+    const struct slot_waiter *waiter, const struct slot_lock *lock, const struct slot_place *place)
 {
-    const struct slot_place *place = waiter->places;
-    while (place && place->lock != lock)
-        place = place->next_of_waiter;
-    return place != NULL;
+    for (; place && place->waiter->ticket == waiter->ticket; place = place->previous)
+        if (place->waiter == waiter && place->lock == lock)
+            return true;
+    return false;
 }
 
 /* Adds a place, usually at the end. */
@@ -76,12 +79,12 @@ static void slot_queue_add_place(struct slot_waiter *waiter, struct slot_lock *l
 {
     if (!waiter->ticket)
         waiter->ticket = ++last_ticket;
-    if (slot_queue_has_place(waiter, lock))
-        return;
     struct chain *chain = slot_queue_chain(lock);
     struct slot_place *before = chain->last;
     while (before && before->waiter->ticket > waiter->ticket)
         before = before->previous;
+    if (slot_queue_has_place(waiter, lock, before))
+        return;
     struct slot_place *place = memory_alloc(sizeof(*place));
     *place = (struct slot_place){ .waiter = waiter,
         .lock = lock,
