@@ -220,6 +220,7 @@ static void lib_cjson_add_table(struct json_writer *writer, int depth)
 {
     if (depth > writer->settings->encode_max_depth || !lua_checkstack(writer->L, 3))
         luaL_error(writer->L, "Cannot serialise, excessive nesting (%d)", depth);
+    vm_work(writer->L, vm_table_steps(writer->L));
     int len = lib_cjson_array_length(writer);
     if (len > 0)
         lib_cjson_add_array(writer, len, depth);

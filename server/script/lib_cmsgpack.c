@@ -92,6 +92,7 @@ static bool lib_cmsgpack_is_array(lua_State *L, size_t *pairs)
     bool array = true;
     double max = 0;
     *pairs = 0;
+    vm_work(L, vm_table_steps(L));
     lua_pushnil(L);
     while (lua_next(L, -2)) {
         lua_pop(L, 1);

@@ -92,6 +92,7 @@ static int lib_table_maxn(lua_State *L)
     lua_Number max = 0;
     luaL_checktype(L, 1, LUA_TTABLE);
     lua_settop(L, 1);
+    vm_work(L, vm_table_steps(L));
     lua_pushnil(L);
     while (lua_next(L, 1)) {
         vm_work(L, 4);
@@ -109,6 +110,7 @@ static int lib_table_foreach(lua_State *L)
     luaL_checktype(L, 2, LUA_TFUNCTION);
     lua_settop(L, 2);
     sandbox_open_readonly(L, 1);
+    vm_work(L, vm_table_steps(L));
     lua_pushnil(L);
     while (lua_next(L, 1)) {
         vm_work(L, 8);

@@ -185,6 +185,7 @@ static int sandbox_base_next(lua_State *L)
     sandbox_open_readonly(L, 1);
     if (lua_next(L, 1))
         return 2;
+    vm_work(L, vm_table_steps(L));
     lua_pushnil(L);
     return 1;
 }

@@ -242,7 +242,7 @@ static bool script_reply_may_grow(lua_State *L, struct target *target)
         return false;
     if (target->reply->bytes.len - target->start > SCRIPT_REPLY_MAX)
         target->refusal = "The reply of the script is larger than 512 MB";
-    else if (++target->steps % 4096 == 0)
+    else if (++target->steps % 4096 == 0 || vm_of(L)->work >= VM_WORK_STEPS)
         target->refusal = vm_find_end(L);
     return !target->refusal;
 }
@@ -316,6 +316,7 @@ static void script_reply_append_pairs(lua_State *L, struct target *target, bool 
 static size_t script_reply_count_pairs(lua_State *L)
 {
     size_t count = 0;
+    vm_of(L)->work += vm_table_steps(L); /* see script_reply_may_grow */
     for (lua_pushnil(L); lua_next(L, -2); count++)
         lua_pop(L, 1);
     return count;

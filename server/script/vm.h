@@ -68,6 +68,13 @@ static inline void vm_work(lua_State *L, size_t steps)
         vm_look_at_clock(L);
 }
 
+/* The steps to count for going through a table with lua_next, beyond those for its entries. A table
+ * that has been emptied keeps its size, which only the memory of all scripts limits. */
+static inline size_t vm_table_steps(lua_State *L)
+{
+    return vm_memory(vm_of(L)->kind) / 1024;
+}
+
 /* lua_pushlstring, for functions that create many strings. */
 static inline void vm_push_string(lua_State *L, struct bytes text)
 {

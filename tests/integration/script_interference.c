@@ -308,3 +308,18 @@ Test(script_interference, a_transaction_keeps_no_channel_that_was_revoked_during
     wait_until(20000, node_integer(node, "PUBLISH secret message") == 0);
     client_close(client);
 }
+
+/* Each call goes through 262,144 empty places of a table 100,000 times. */
+Test(script_interference, a_script_can_be_killed_while_it_goes_through_emptied_tables)
+{
+    static const char *const calls[] = { "cjson.encode(all)", "cmsgpack.pack(all)", "return all" };
+    struct node *node = node_start("%s", config);
+    for (int i = 0; i < 3; i++) {
+        struct client *client = start_script(node, scratch_printf("script %d", i), "k",
+            "local t, all = {}, {} for i = 1, 2^17 + 1 do t[i + .5] = 1 end "
+            "for k in pairs(t) do t[k] = nil end for i = 1, 1e5 do all[i] = { map = t } end",
+            calls[i]);
+        wait_until(20000, strcmp(node_text(node, "SCRIPT KILL"), "OK") == 0);
+        client_expect_next(client, "-ERR Script killed*");
+    }
+}
