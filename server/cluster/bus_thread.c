@@ -56,7 +56,7 @@ static struct {
     bool must_follow;          /* but could not do it yet: the primary at this address */
     struct address primary;
     enum primary_data primary_data;
-    bool must_empty;     /* all keys are to be deleted, but the node is still a replica */
+    bool must_empty;     /* not all keys are deleted yet; no slot is served until then */
     int64_t pause_until; /* writes are to be paused, but could not be yet; 0: no */
     bool is_silent;      /* clients are not served: see bus_thread_watch_workers */
     bool running, stopping;
@@ -94,10 +94,10 @@ static bool bus_thread_lead(void)
     if (bus_thread.follows)
         bus_thread.follows = !bus_thread.hooks->lead();
     if (bus_thread.must_empty && !bus_thread.follows && !bus_thread.hooks->is_replica()) {
-        struct slot_set all = { 0 };
+        struct slot_set all = { 0 }, busy = { 0 };
         slot_set_add_range(&all, 0, SLOT_COUNT - 1);
-        bus_thread.must_empty = false;
-        bus_thread.hooks->delete_keys(&all, &bus_thread.undeleted);
+        bus_thread.hooks->delete_keys(&all, &busy);
+        bus_thread.must_empty = !slot_set_is_empty(&busy);
     }
     return !bus_thread.follows && !bus_thread.must_empty;
 }
@@ -238,9 +238,9 @@ static void bus_thread_empty_data(const struct cluster_effect *effect)
     bus_thread_publish_view(); /* see bus_thread_lead; tried again at each tick until it succeeds */
 }
 
-bool bus_thread_has_keys_to_delete(void)
+bool bus_thread_is_emptying(void)
 {
-    return bus_thread.must_empty || !slot_set_is_empty(&bus_thread.undeleted);
+    return bus_thread.must_empty;
 }
 
 static void bus_thread_follow(const struct cluster_effect *effect)

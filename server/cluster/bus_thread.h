@@ -49,9 +49,9 @@ void bus_thread_post(void (*fn)(struct cluster *cluster, int64_t now, void *arg)
 /* The same at the next tick, for what can't be done yet. In the bus thread. */
 void bus_thread_post_later(void (*fn)(struct cluster *cluster, int64_t now, void *arg),
     void (*done)(void *arg), void *arg);
-/* Whether a deletion of keys that the cluster has decided on is still waiting, for a script or for
- * the change of role. In the bus thread. */
-bool bus_thread_has_keys_to_delete(void);
+/* Whether the deletion of all keys after CLUSTER RESET is still waiting, for a script or for the
+ * change of role. In the bus thread. */
+bool bus_thread_is_emptying(void);
 /* Sends a published message to the other nodes, or (sharded) to those of this shard. Returns at
  * once; the messages of one thread keep their order. Any thread. */
 void bus_thread_publish(bool sharded, struct bytes channel, struct bytes message);

@@ -76,7 +76,7 @@ static void cluster_admin_finish(void *arg)
     struct cluster_admin *job = arg;
     if (job->again)
         bus_thread_post_later(cluster_admin_run, cluster_admin_finish, job);
-    else if (job->deletes && bus_thread_has_keys_to_delete())
+    else if (job->deletes && bus_thread_is_emptying())
         bus_thread_post_later(cluster_admin_keep_waiting, cluster_admin_finish, job);
     else
         async_reply_finish(job->async_reply, cluster_admin_reply, job);

@@ -134,6 +134,29 @@ Test(cluster, replica_that_is_reset_during_a_script_has_no_keys)
     client_expect(admin, "0", "DBSIZE");
 }
 
+/* The script holds the slot of the key until the node has got this slot again. */
+Test(cluster, replica_that_is_reset_serves_none_of_its_old_keys)
+{
+    struct cluster *cluster = cluster_start(3, 1, "busy-reply-threshold 0\n");
+    struct node *primary = cluster_owner_of_key(cluster, "k");
+    struct node *replica = cluster_replica_of(cluster, primary);
+    struct client *script = client_open(node_port(replica)),
+                  *admin = client_open(node_port(replica));
+    node_expect(primary, "OK", "SET k v");
+    wait_until(20000, node_integer(replica, "DBSIZE") == 1);
+    client_expect(script, "OK", "READONLY");
+    cr_assert(client_queue(script, "EVAL_RO %s 1 k",
+                  "redis.log(redis.LOG_WARNING, 'it runs') while true do end") &&
+              client_flush(script));
+    wait_until(20000, node_log_has(replica, "it runs"));
+    cr_assert(client_queue(admin, "CLUSTER RESET") && client_flush(admin));
+    wait_until(20000, info_number(node_text(replica, "CLUSTER INFO"), "cluster_known_nodes") == 1);
+    node_expect(replica, "OK", "CLUSTER ADDSLOTSRANGE 0 16383");
+    node_expect(replica, "OK", "SCRIPT KILL");
+    client_expect_next(admin, "OK");
+    client_expect(admin, "0", "DBSIZE");
+}
+
 /* Writes are redirected to the primary even after READONLY. */
 Test(cluster, readonly_allows_reads_from_a_replica)
 {
