@@ -39,21 +39,20 @@ void busy_script_leave(struct running_script *script)
     slot_lock_release(&script->lock);
 }
 
-bool busy_script_is_over_threshold(const struct running_script *script, int64_t now_us)
+bool busy_script_is_over_threshold(const struct running_script *script)
 {
     int64_t threshold_ms = config_number(CONFIG_BUSY_REPLY_THRESHOLD);
-    return threshold_ms > 0 && (now_us - script->start_us) / 1000 >= threshold_ms;
+    return threshold_ms > 0 && atomic_load(&script->run_us) / 1000 >= threshold_ms;
 }
 
 enum busy_kind busy_script_kind(void)
 {
     enum busy_kind kind = BUSY_NOTHING;
-    int64_t now = clock_monotonic_us();
     if (!busy_script_any())
         return BUSY_NOTHING;
     pthread_mutex_lock(&mutex);
     for (struct running_script *script = busy_list; script && !kind; script = script->next)
-        if (busy_script_is_over_threshold(script, now))
+        if (busy_script_is_over_threshold(script))
             kind = script->is_function ? BUSY_FUNCTION : BUSY_SCRIPT;
     pthread_mutex_unlock(&mutex);
     return kind;

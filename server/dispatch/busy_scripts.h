@@ -21,13 +21,14 @@ enum script_state {
     SCRIPT_RESTARTING /* needs locks that it did not take: ends, and runs again from its start */
 };
 
-/* A script under way, as other threads see it. Only the state changes while it is listed. */
+/* A script under way, as other threads see it. Only the atomic fields change while it is listed. */
 struct running_script {
     const char *name; /* SHA of the script, or name of the function */
     bool is_function;
     bool from_primary;        /* cannot be killed */
     bool must_finish;         /* its transaction may write: only its user may kill it */
     int64_t start_us;         /* monotonic */
+    _Atomic int64_t run_us;   /* how long it has run, without the times in which others ran */
     atomic_uint state;        /* enum script_state */
     const struct bytes *argv; /* of the command that runs it */
     int argc;
@@ -52,8 +53,8 @@ static inline bool busy_script_any(void)
     return atomic_load_explicit(&busy_count, memory_order_relaxed) > 0;
 }
 
-/* Whether it has run longer than busy-reply-threshold (0: never). now_us: monotonic. */
-bool busy_script_is_over_threshold(const struct running_script *script, int64_t now_us);
+/* Whether it has run longer than busy-reply-threshold (0: never). */
+bool busy_script_is_over_threshold(const struct running_script *script);
 /* What has run longer than that. */
 enum busy_kind { BUSY_NOTHING, BUSY_SCRIPT, BUSY_FUNCTION };
 enum busy_kind busy_script_kind(void);

@@ -20,6 +20,7 @@ struct script {
     bool read_only;
     bool may_cross;      /* may use keys of several slots */
     bool may_use_memory; /* may run commands that need memory when maxmemory is reached */
+    int64_t yielded_us;  /* for how long it has let others run */
     bool slow;           /* listed as busy, and its slots are marked */
     bool reported;       /* busy-reply-threshold is over: other clients get -BUSY */
     bool has_sent;       /* has sent a message, which cannot be undone */
@@ -32,11 +33,11 @@ struct script {
  * suspended. Those that no script uses wait in a list of their executor, whose thread owns them
  * all. */
 struct script_context {
-    struct vm *vms[VM_KINDS];     /* created when they are needed */
+    struct vm *vms[VM_KINDS];           /* created when they are needed */
     struct acl_script_session commands; /* the session in which commands of the script run */
-    struct script script;         /* the running one */
-    char error[SCRIPT_ERROR_MAX]; /* error text of the last refused command */
-    struct script_context *next;  /* in the list */
+    struct script script;               /* the running one */
+    char error[SCRIPT_ERROR_MAX];       /* error text of the last refused command */
+    struct script_context *next;        /* in the list */
 };
 
 static inline struct script *script_of_run(struct script_run *run)

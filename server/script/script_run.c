@@ -232,10 +232,13 @@ static void script_run_tick(struct script_run *run)
     if (now - executor->run.scripts_since_us < BUSY_SLOW_US)
         return;
     script_become_slow(script);
-    if (!script->reported && busy_script_is_over_threshold(&run->script, now))
+    atomic_store(&run->script.run_us, now - run->script.start_us - script->yielded_us);
+    if (!script->reported && busy_script_is_over_threshold(&run->script))
         script_run_report_busy(script);
-    if (suspension_is_possible(executor))
-        suspension_give_way(executor);
+    if (!suspension_is_possible(executor))
+        return;
+    suspension_give_way(executor);
+    script->yielded_us += clock_monotonic_us() - now;
 }
 
 static void script_run_set_protocol(struct script_run *run, int protocol)
