@@ -140,8 +140,10 @@ bool session_must_wait(struct session *session, struct slot *const *slots, size_
 
 void session_begins_script(struct session *session)
 {
-    if (session->queued)
-        slot_queue_leave_one(&session->queued->waiter, &slot_queue_all);
+    if (!session->queued)
+        return;
+    slot_queue_leave_one(&session->queued->waiter, &slot_queue_all);
+    slot_queue_leave_one(&session->queued->waiter, &session->executor->scripts_full);
 }
 
 void session_leave_queues(struct session *session, bool for_good)

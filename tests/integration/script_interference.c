@@ -323,3 +323,23 @@ Test(script_interference, a_script_can_be_killed_while_it_goes_through_emptied_t
         client_expect_next(client, "-ERR Script killed*");
     }
 }
+
+Test(script_interference, a_script_that_has_waited_for_a_full_worker_keeps_no_other_waiting)
+{
+    enum { SCRIPTS_MAX = 64 };
+    struct node *node = node_start("%s", config);
+    struct client *clients[SCRIPTS_MAX + 2];
+    for (int i = 0; i < SCRIPTS_MAX; i++)
+        clients[i] = start_script(node, scratch_printf("script %d runs", i),
+            scratch_printf("k%d", i), "", "while true do end");
+    for (int i = SCRIPTS_MAX; i < SCRIPTS_MAX + 2; i++) {
+        clients[i] = client_open(node_port(node));
+        client_expect(clients[i], "PONG", "PING");
+        cr_assert(client_queue(clients[i], "EVAL %s 1 k%d",
+                      i == SCRIPTS_MAX ? "while true do end" : "return 1", i) &&
+                  client_flush(clients[i]));
+        node_expect(node, "PONG", "PING");
+    }
+    node_expect(node, "OK", "SCRIPT KILL");
+    client_expect_next(clients[SCRIPTS_MAX + 1], "1");
+}
