@@ -281,9 +281,18 @@ static void block_postpone(
         postponed->executor = executor;
         postponed->waiter.wake = block_wake_postponed;
     }
+    slot_queue_join(&postponed->waiter, &busy->lock);
+    for (size_t i = 0; i < postponed->count; i++) {
+        struct block_mark *same = &postponed->marks[i];
+        if (same->slot == mark->slot && same->key_len == mark->key_len &&
+            memcmp(same->key, mark->key, mark->key_len) == 0) {
+            same->after = mark->after < same->after ? mark->after : same->after;
+            free(mark->key);
+            return;
+        }
+    }
     MEMORY_RESERVE(postponed->marks, postponed->capacity, postponed->count + 1);
     postponed->marks[postponed->count++] = *mark;
-    slot_queue_join(&postponed->waiter, &busy->lock);
 }
 
 void block_serve_marked_rest(struct executor *executor)
