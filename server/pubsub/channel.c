@@ -226,7 +226,7 @@ static void channel_session_shrink(struct session *session)
 
 bool channel_subscribe(struct session *session, enum channel_kind kind, struct bytes name)
 {
-    if (channel_find_subscription(session, kind, name))
+    if (session->flags & SESSION_GONE || channel_find_subscription(session, kind, name))
         return false;
     struct executor *executor = session->executor;
     struct subscription *subscription = memory_alloc(sizeof(*subscription));

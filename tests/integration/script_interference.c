@@ -290,7 +290,7 @@ Test(script_interference, a_transaction_goes_on_after_a_client_that_sent_replcon
     for (int i = 0; i < 2; i++) {
         client_close(start_transaction(node, i == 0 ? "REPLCONF listening-port 1" : "SELECT 0",
             scratch_printf("script %d", i), commands));
-        wait_until(20000, node_integer(node, "CLIENT KILL TYPE NORMAL") == 0);
+        wait_until(20000, node_info_is(node, "connected_clients", "1"));
         node_expect(node, "OK", "SCRIPT KILL");
         wait_until(20000, strcmp(node_text(node, "GET n"), scratch_printf("%d", i + 1)) == 0);
         wait_until(20000, node_info_is(node, "connected_clients", "1"));
@@ -342,4 +342,23 @@ Test(script_interference, a_script_that_has_waited_for_a_full_worker_keeps_no_ot
     }
     node_expect(node, "OK", "SCRIPT KILL");
     client_expect_next(clients[SCRIPTS_MAX + 1], "1");
+}
+
+Test(script_interference, a_transaction_subscribes_no_client_that_has_gone)
+{
+    struct node *node = node_start("%s", config);
+    struct client *client = client_open(node_port(node));
+    client_expect(client, "OK", "MULTI");
+    for (int i = 0; i < 2; i++) {
+        client_expect(client, "QUEUED", "EVAL %s 0 %d",
+            "redis.log(redis.LOG_WARNING, 'script ' .. ARGV[1] .. ' runs') while true do end", i);
+        client_expect(client, "QUEUED", "SUBSCRIBE channel");
+    }
+    cr_assert(client_queue(client, "EXEC") && client_flush(client));
+    wait_until(20000, node_log_has(node, "script 0 runs"));
+    client_close(client);
+    wait_until(20000, node_info_is(node, "connected_clients", "1"));
+    node_expect(node, "OK", "SCRIPT KILL");
+    wait_until(20000, node_log_has(node, "script 1 runs"));
+    node_expect(node, "0", "PUBLISH channel message");
 }
