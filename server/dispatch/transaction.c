@@ -493,7 +493,9 @@ static void transaction_exec(struct call *call)
     struct exec_slots all = { 0 };
     transaction_find_slots(call, &all);
     bool crossing = false;
-    for (size_t i = 1; dispatch_is_cluster() && i < all.key_count; i++)
+    /* A primary sends the writes of a script as a transaction, and a script may use several slots. */
+    bool needs_one_slot = dispatch_is_cluster() && call_from_client(call);
+    for (size_t i = 1; needs_one_slot && i < all.key_count; i++)
         crossing = crossing || (all.slots[i] != all.slots[0] &&
                                    store_slot_number(call->store, all.slots[i]) !=
                                        store_slot_number(call->store, all.slots[0]));

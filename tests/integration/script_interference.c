@@ -362,3 +362,16 @@ Test(script_interference, a_transaction_subscribes_no_client_that_has_gone)
     wait_until(20000, node_log_has(node, "script 1 runs"));
     node_expect(node, "0", "PUBLISH channel message");
 }
+
+Test(script_interference, replicas_apply_a_script_that_writes_to_two_slots)
+{
+    struct cluster *cluster = cluster_start(3, 1, "%s", config);
+    struct node *primary = cluster_owner_of_key(cluster, "b");
+    struct node *replica = cluster_replica_of(cluster, primary);
+    wait_until(20000, node_in_sync(replica, primary));
+    int64_t syncs = node_info_number(primary, "sync_full");
+    node_expect(
+        primary, "OK", "EVAL %s 1 b", "redis.call('set', 'b', 1) return redis.call('set', 'f', 2)");
+    wait_until(20000, node_integer(replica, "DBSIZE") == 2);
+    cr_expect_eq(node_info_number(primary, "sync_full"), syncs);
+}
