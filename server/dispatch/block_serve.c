@@ -9,6 +9,7 @@
 #include "server/dispatch/dispatch.h"
 #include "server/dispatch/expire_cycle.h"
 #include "server/dispatch/migrating_keys.h"
+#include "server/dispatch/redirect.h"
 #include "server/dispatch/slot_locks.h"
 #include "server/journal/journal.h"
 #include "server/pubsub/push.h"
@@ -73,11 +74,14 @@ void block_mark_all(struct executor *executor, struct slot *slot)
 
 /* ---- One waiter ---- */
 
-/* If the node has become a replica or lost the slot since, the waiter's own thread ends the
- * wait. */
+/* If the node has become a replica or lost the slot since, the waiter's own thread ends the wait.
+ * Only a long script can write while the node is deposed or the cluster is down. */
 static bool block_may_serve(const struct block_waiter *waiter)
 {
-    return !(waiter->as_primary && condition_all() & CONDITION_REPLICA) &&
+    uint32_t conditions = condition_all();
+    if (waiter->as_primary && conditions & (CONDITION_REPLICA | CONDITION_CLUSTER_DOWN))
+        return false;
+    return !(conditions & CONDITION_SLOTS_OUTDATED && redirect_is_deposed()) &&
            block_waiter_is_served(waiter);
 }
 

@@ -5,9 +5,11 @@
  * moves meanwhile. */
 #include "server/dispatch/redirect.h"
 
+#include "server/cluster/current_view.h"
 #include "server/cluster/endpoint.h"
 #include "server/cluster/slot_serving.h"
 #include "server/config/config.h"
+#include "server/dispatch/dispatch.h"
 #include "server/dispatch/other_database.h"
 #include "server/request/command_keys.h"
 #include "server/request/condition.h"
@@ -19,6 +21,16 @@ bool redirect_is_outdated(const struct session *session, const struct slot *slot
            !(session->flags & (SESSION_PRIMARY | SESSION_LOADER)) &&
            slot_serving_is_outdated(
                store_slot_number(session->executor->store, slot), slot->serving);
+}
+
+bool redirect_is_deposed(void)
+{
+    if (!dispatch_is_cluster() || condition_all() & CONDITION_REPLICA)
+        return false;
+    const struct cluster_view *view = current_view_hold();
+    bool deposed = view && !(view->nodes[view->myself].flags & NODE_PRIMARY);
+    current_view_release(view);
+    return deposed;
 }
 
 static bool redirect_is_served_when_down(

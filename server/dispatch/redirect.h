@@ -14,9 +14,9 @@ struct redirect {
     bool goes_on;      /* a script that must go on, even if the cluster has failed by now */
     size_t key_count;
     /* Only while the slot is being migrated or imported: see redirect_add_keys. */
-    size_t missing;   /* keys that do not exist here */
-    bool several;     /* the keys are not all the same */
-    struct bytes key; /* the first one */
+    size_t missing;         /* keys that do not exist here */
+    bool several;           /* the keys are not all the same */
+    struct bytes key;       /* the first one */
     bool between_databases; /* a command moves or copies a key to another database */
 };
 
@@ -28,6 +28,10 @@ bool redirect_is_served(
 /* Whether the slot is served otherwise than the cluster wants it, because a long script holds it or
  * has held it until now. The client has to wait until it can be served or redirected. */
 bool redirect_is_outdated(const struct session *session, const struct slot *slot);
+
+/* Whether the cluster has made this node a replica, but the change of role still waits for a script
+ * that has written. What the node writes now will be lost. */
+bool redirect_is_deposed(void);
 
 /* Looks for the keys of a request, which stay in place, and fills in what depends on them. The slot
  * must be locked in this database. */

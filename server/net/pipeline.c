@@ -15,6 +15,7 @@
 #include "server/dispatch/dispatch.h"
 #include "server/dispatch/exec_reply.h"
 #include "server/dispatch/prefetch.h"
+#include "server/dispatch/redirect.h"
 #include "server/journal/journal.h"
 #include "server/net/input.h"
 #include "server/net/output.h"
@@ -158,7 +159,7 @@ static void pipeline_run_suspendable(void *arg)
     }
     free(memory.input);
     free(memory.argv);
-    if (write_lease_is_broken(lease_losses))
+    if (write_lease_is_broken(lease_losses) || redirect_is_deposed())
         output_close_writer(connection, offset);
     connection_want_run(connection); /* the requests behind it */
 }

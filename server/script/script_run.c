@@ -31,6 +31,7 @@
 #include "server/pubsub/push.h"
 #include "server/request/condition.h"
 #include "server/request/suspension.h"
+#include "server/request/write_lease.h"
 #include "server/script/libraries.h"
 #include "server/script/script.h"
 #include "server/script/script_cache.h"
@@ -337,6 +338,17 @@ void script_end(struct script_run *run)
     script_run_return_context(script->call->executor, context);
 }
 
+/* If the write lease has run out during a script, another node may be the primary by now. Blocked
+ * clients must not get what the script has written until that is known. */
+static void script_run_await_lease(struct script *script)
+{
+    enum { POLL_MS = 5 };
+    struct executor *executor = script->call->executor;
+    while (script->slow && script_state(&script->run) == SCRIPT_WRITING &&
+           clock_unix_ms() >= atomic_load(&write_lease_end) && suspension_is_possible(executor))
+        suspension_sleep_for(executor, POLL_MS);
+}
+
 void script_run(const struct script_start *start)
 {
     struct script *script = script_of_run(start->run);
@@ -367,6 +379,7 @@ void script_run(const struct script_start *start)
     executor->run.in_transaction = true;
     script->kept_push = push_mark(executor);
     vm_call(start->vm, &script->run, start->arguments, call->reply, &counted);
+    script_run_await_lease(script);
     if (call->wants != DECLARED_SLOTS) /* the script will run again and send them again */
         push_discard_after(executor, script->kept_push);
     executor->run.in_transaction = in_transaction;

@@ -375,3 +375,29 @@ Test(script_interference, replicas_apply_a_script_that_writes_to_two_slots)
     wait_until(20000, node_integer(replica, "DBSIZE") == 2);
     cr_expect_eq(node_info_number(primary, "sync_full"), syncs);
 }
+
+/* Lua code that runs until the channel "go" has a subscriber. */
+#define UNTIL_SUBSCRIBED "repeat until redis.call('pubsub', 'numsub', 'go')[2] > 0 "
+
+static void let_scripts_go_on(struct node *node)
+{
+    client_expect(client_open(node_port(node)), "[subscribe, *", "SUBSCRIBE go");
+}
+
+/* The replica takes over without the script's write, so nobody may learn of it. */
+Test(script_interference, a_replaced_primary_hides_what_its_script_has_written)
+{
+    struct cluster *cluster = cluster_start(3, 1, "%s", config);
+    struct node *primary = cluster_owner_of_key(cluster, "k");
+    struct node *replica = cluster_replica_of(cluster, primary);
+    struct client *waiter = client_open(node_port(primary));
+    cr_assert(client_queue(waiter, "BLPOP k 0") && client_flush(waiter));
+    wait_until(20000, node_info_is(primary, "blocked_clients", "1"));
+    struct client *script =
+        start_script(primary, "it runs", "k", "redis.call('rpush', 'k', 'job')", UNTIL_SUBSCRIBED);
+    node_expect(replica, "OK", "CLUSTER FAILOVER TAKEOVER");
+    wait_until(20000, cluster_sees(primary, primary, "slave"));
+    let_scripts_go_on(primary);
+    cr_expect_null(client_next_reply(script));
+    client_expect_next(waiter, "-MOVED *");
+}
