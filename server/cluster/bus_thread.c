@@ -578,9 +578,10 @@ static size_t bus_thread_count_keys(void *context, unsigned number)
     return outdated ? CLUSTER_KEYS_UNKNOWN : count;
 }
 
+/* A script that is writing counts as a key: it may have deleted the last one only for a moment. */
 static size_t bus_thread_count_all_keys(void *context)
 {
-    size_t count = 0;
+    size_t count = turn_has_suspended_command();
     for (unsigned database = 0; database < store_databases(bus_thread.store); database++)
         count += (size_t)store_key_count(bus_thread.store, database);
     return count;

@@ -108,6 +108,11 @@ void turn_end_command(void)
     atomic_fetch_sub(&suspended, 1);
 }
 
+bool turn_has_suspended_command(void)
+{
+    return atomic_load(&suspended) > 0;
+}
+
 /* Lets the first runners begin turns again, and all others that wait for that. */
 static void turn_resume(unsigned stopped)
 {

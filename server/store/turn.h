@@ -43,6 +43,7 @@ int64_t turn_longest(int64_t now_ms);
 /* Such a command is suspended for the first time, or has ended. Within a turn. */
 void turn_suspend_command(void);
 void turn_end_command(void);
+bool turn_has_suspended_command(void); /* any thread */
 
 /* The current turn, if there is one, has to wait for a suspended command. That needs further turns,
  * so nobody may stop all turns until this one has ended. */

@@ -401,3 +401,16 @@ Test(script_interference, a_replaced_primary_hides_what_its_script_has_written)
     cr_expect_null(client_next_reply(script));
     client_expect_next(waiter, "-MOVED *");
 }
+
+Test(script_interference, a_node_is_not_empty_while_a_script_writes)
+{
+    struct node *node = node_start_owner(config);
+    node_expect(node, "OK", "SET k v");
+    struct client *script = start_script(node, "it runs", "k", "redis.call('del', 'k')",
+        UNTIL_SUBSCRIBED "return redis.call('set', 'k', 'v')");
+    node_expect(node, "-ERR CLUSTER RESET can't*", "CLUSTER RESET");
+    node_expect(node, "-ERR DB must be empty*", "CLUSTER FLUSHSLOTS");
+    let_scripts_go_on(node);
+    client_expect_next(script, "OK");
+    node_expect(node, "v", "GET k");
+}
