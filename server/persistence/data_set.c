@@ -416,8 +416,11 @@ void data_set_empty(void)
         migrations->forget();
     for (unsigned database = 0; database < store_databases(store); database++) {
         bool any = store_key_count(store, database) > 0; /* else its slots cost no memory */
-        for (unsigned number = 0; any && number < SLOT_COUNT; number++)
-            data_set_empty_slot(store_slot(store, database, number));
+        for (unsigned number = 0; (any || busy_script_any()) && number < SLOT_COUNT; number++) {
+            struct slot *slot = store_slot(store, database, number);
+            if (any || slot_lock_is_long(&slot->lock))
+                data_set_empty_slot(slot);
+        }
     }
     tracking_flush(NULL);
     libraries_flush(NULL, NULL);

@@ -428,3 +428,14 @@ Test(script_interference, a_key_expires_from_the_end_of_the_wait_for_its_slot)
     client_expect_next(holder, "(nil)");
     cr_expect_geq(client_next_reply(waiter)->integer, before + 600000);
 }
+
+Test(script_interference, a_script_in_an_empty_database_holds_up_no_full_sync)
+{
+    struct node *primary = node_start("repl-diskless-sync-delay 0\n"),
+                *replica = node_start("%s", config);
+    node_expect(primary, "OK", "SET k v");
+    struct client *script = start_script(replica, "it runs", "k", "", "while true do end");
+    node_expect(replica, "OK", "REPLICAOF 127.0.0.1 %d", node_port(primary));
+    client_expect_next(script, "-ERR Script killed*");
+    wait_until(20000, node_in_sync(replica, primary));
+}
