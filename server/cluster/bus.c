@@ -501,8 +501,9 @@ bool bus_listen(struct bus *bus, const char *bind, int port, int backlog, struct
 void bus_destroy(struct bus *bus)
 {
     for (unsigned i = 0; i < bus->listener_count; i++) {
-        close(event_get_fd(bus->listeners[i]));
+        int fd = event_get_fd(bus->listeners[i]);
         event_free(bus->listeners[i]);
+        close(fd);
     }
     for (unsigned i = 0; i < BUCKETS; i++) {
         for (struct link *link = bus->buckets[i], *next; link; link = next) {
