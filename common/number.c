@@ -1,6 +1,6 @@
 /* Parses and writes numbers exactly as Redis does: a client must get the same "1e+20" from both.
- * Integers are handled here because every command has some; floating point numbers use the C
- * library, as in Redis. LC_NUMERIC must be "C". */
+ * Integers and plain decimals are handled here, because they are frequent; other floating point
+ * numbers use the C library, as in Redis. LC_NUMERIC must be "C". */
 #include "common/number.h"
 
 #include "common/memory.h"
@@ -186,16 +186,43 @@ bool number_parse_long_double(struct bytes text, long double *value)
     return true;
 }
 
+/* Writes what "%.17g" writes for a value between 0.0001 and 2^52 that is not whole. The value is an
+ * integer divided by 2^shift; times a power of ten, that integer still fits into 128 bits, so the 17
+ * digits are exact. A tie is rounded to the even digit. */
+static size_t number_format_fraction(char *out, double value)
+{
+    int exponent;
+    unsigned __int128 scaled = (uint64_t)(frexp(fabs(value), &exponent) * 0x1p53);
+    int shift = 53 - exponent;
+    const unsigned __int128 one = (unsigned __int128)1 << shift;
+    size_t decimals = 0, len = 0;
+    for (; scaled < one * UINT64_C(10000000000000000); decimals++)
+        scaled *= 10;
+    uint64_t rounded = (uint64_t)((scaled + one / 2 - 1 + (scaled >> shift & 1)) >> shift);
+    if (value < 0)
+        out[len++] = '-';
+    for (size_t digits = number_count_digits(rounded); digits <= decimals; digits++)
+        out[len++] = '0';
+    len += number_format_unsigned(out + len, rounded);
+    memmove(out + len - decimals + 1, out + len - decimals, decimals);
+    out[len - decimals] = '.';
+    while (out[len] == '0')
+        len--;
+    return len + 1;
+}
+
 size_t number_format_double(char *out, double value)
 {
     if (isnan(value)) {
         memcpy(out, "nan", 3); /* the C library would write its sign */
         return 3;
     }
-    /* Whole numbers below 2^52 look the same, and take a tenth of the library's time this way. */
-    if (fabs(value) < 4503599627370496.0 && (double)(int64_t)value == value && value != 0)
+    /* The usual scores are written here, in a fraction of the library's time. */
+    if (fabs(value) < 0.0001 || fabs(value) >= 0x1p52)
+        return (size_t)snprintf(out, 128, "%.17g", value);
+    if ((double)(int64_t)value == value)
         return number_format(out, (int64_t)value);
-    return (size_t)snprintf(out, 128, "%.17g", value);
+    return number_format_fraction(out, value);
 }
 
 size_t number_format_long_double(char *out, long double value)

@@ -151,6 +151,35 @@ Test(number, decimals_are_rounded_as_strtod_rounds_them)
     }
 }
 
+static void expect_written_like_printf(double value)
+{
+    char out[128], expected[128];
+    out[number_format_double(out, value)] = '\0';
+    snprintf(expected, sizeof(expected), "%.17g", value);
+    if (strcmp(out, expected) != 0)
+        cr_assert_fail("%a is written as %s, not as %s", value, out, expected);
+}
+
+/* Few bits give ties in the rounding; the number of digits changes at the powers of ten. */
+Test(number, doubles_are_written_like_printf_does)
+{
+    for (int exponent = -20; exponent <= 60; exponent++) {
+        const double edges[] = { ldexp(1, exponent), pow(10, exponent) };
+        for (size_t i = 0; i < ROWS(edges); i++) {
+            expect_written_like_printf(nextafter(edges[i], 0));
+            expect_written_like_printf(edges[i]);
+            expect_written_like_printf(nextafter(edges[i], INFINITY));
+        }
+        for (int bits = 1; bits <= 52; bits++) {
+            for (int i = 0; i < 4; i++) {
+                uint64_t fraction = ((uint64_t)random() << 31 | (uint64_t)random()) >> (62 - bits);
+                double value = ldexp(1 + ldexp((double)fraction, -bits), exponent);
+                expect_written_like_printf(i % 2 ? -value : value);
+            }
+        }
+    }
+}
+
 Test(number, very_long_floating_point_numbers)
 {
     enum { LONGEST = 6000 };
