@@ -222,6 +222,7 @@ void zset_reply_span(struct reply *reply, const struct zset *zset, struct zset_s
     if (count == 0)
         return;
     zset_walk(zset, reverse ? span.end - 1 : span.first, reverse, &cursor);
+    cursor.skips_scores = !with_scores;
     for (size_t i = 0; i < count && zset_next(&cursor, &element); i++)
         zset_reply_element(reply, &element, with_scores);
 }

@@ -433,6 +433,7 @@ size_t zset_remove_span(struct zset *zset, struct zset_span span)
 void zset_walk(const struct zset *zset, size_t rank, bool reverse, struct zset_cursor *cursor)
 {
     cursor->reverse = reverse;
+    cursor->skips_scores = false;
     cursor->pack = NULL;
     if (!zset_is_small(zset)) {
         cursor->scored = score_tree_seek(&zset_as_large(zset)->tree, rank, &cursor->tree_cursor);
@@ -448,7 +449,7 @@ static bool zset_next_small(struct zset_cursor *cursor, struct zset_element *ele
     if (!at)
         return false;
     element->member = listpack_get(at, cursor->scratch);
-    element->score = zset_pack_score(cursor->pack, at);
+    element->score = cursor->skips_scores ? 0 : zset_pack_score(cursor->pack, at);
     for (int i = 0; i < 2 && at; i++)
         at =
             cursor->reverse ? listpack_previous(cursor->pack, at) : listpack_next(cursor->pack, at);

@@ -108,6 +108,7 @@ struct zset_cursor {
     const unsigned char *at;          /* the next member of a small one */
     const struct scored_item *scored; /* the next member of a large one */
     bool reverse;
+    bool skips_scores; /* may be set after zset_walk: the scores of a small one are not parsed */
     struct score_tree_cursor tree_cursor;
     char scratch[NUMBER_TEXT_MAX];
 };
