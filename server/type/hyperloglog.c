@@ -271,23 +271,58 @@ static void hll_splice(
     hll->len += count - old;
 }
 
+/* The registers of the eight runs at this offset, or 0 unless there are eight of one byte each. */
+static unsigned hll_measure_eight_runs(const struct buffer *hll, size_t at)
+{
+    const uint64_t ones = 0x0101010101010101, even_bytes = 0x00ff00ff00ff00ff;
+    if (at + 8 > hll->len)
+        return 0;
+    uint64_t codes = hll_read_64(hll->data + at), is_value = codes >> 7 & ones;
+    if (codes >> 6 & ~is_value & ones)
+        return 0;
+    uint64_t lengths = (codes & (ones * 0x3f - is_value * 0x3c)) + ones;
+    uint64_t pairs = (lengths & even_bytes) + (lengths >> 8 & even_bytes);
+    return (unsigned)(pairs * 0x0001000100010001 >> 48);
+}
+
+/* Where a run begins, where the one before it begins, and its first register. */
+struct hll_place {
+    size_t at, before;
+    unsigned first;
+};
+
+static const struct hll_place FIRST_RUN = { HLL_HEADER, HLL_HEADER, 0 };
+
+/* Searches from the run *from on, and sets that to a run which the change does not move, so that the
+ * search for a higher register can begin there. */
 static enum hll_outcome hll_sparse_raise(
-    struct buffer *hll, unsigned index, unsigned value, size_t sparse_max)
+    struct buffer *hll, struct hll_place *from, unsigned index, unsigned value, size_t sparse_max)
 {
     if (value > SPARSE_VALUE_MAX)
         return hll_make_dense_and_raise(hll, index, value);
     const unsigned char *end = hll_octets(hll) + hll->len;
-    size_t at = HLL_HEADER, before = HLL_HEADER;
-    unsigned first = 0;
+    size_t at = from->at, before = from->before;
+    unsigned first = from->first;
+    struct hll_place previous = FIRST_RUN;
     struct hll_run run = { 0 };
     while (at < hll->len) {
+        unsigned eight = hll_measure_eight_runs(hll, at);
+        if (eight > 0 && index >= first + eight) {
+            previous = (struct hll_place){ at, before, first };
+            before = at + 7;
+            at += 8;
+            first += eight;
+            continue;
+        }
         run = hll_run_read(hll_octets(hll) + at, end);
         if (index < first + run.length)
             break;
+        previous = (struct hll_place){ at, before, first };
         before = at;
         at += run.bytes;
         first += run.length;
     }
+    *from = previous;
     if (at + run.bytes > hll->len || run.length == 0)
         return HLL_CORRUPT;
     if (run.value >= value)
@@ -322,7 +357,8 @@ enum hll_outcome hll_add(struct buffer *hll, struct bytes element, size_t sparse
     unsigned value = (unsigned)__builtin_ctzll(rest) + 1;
     if (hll_is_dense(buffer_bytes(hll)))
         return hll_dense_raise(hll_octets(hll) + HLL_HEADER, index, value);
-    return hll_sparse_raise(hll, index, value, sparse_max);
+    struct hll_place from = FIRST_RUN;
+    return hll_sparse_raise(hll, &from, index, value, sparse_max);
 }
 
 /* ---- Merging ---- */
@@ -348,9 +384,15 @@ bool hll_merge(uint8_t registers[HLL_REGISTERS], struct bytes hll)
 
 bool hll_raise_all(struct buffer *hll, const uint8_t registers[HLL_REGISTERS], size_t sparse_max)
 {
-    for (unsigned i = 0; i < HLL_REGISTERS && !hll_is_dense(buffer_bytes(hll)); i++)
-        if (registers[i] > 0 && hll_sparse_raise(hll, i, registers[i], sparse_max) == HLL_CORRUPT)
+    struct hll_place from = FIRST_RUN;
+    for (unsigned i = 0; i < HLL_REGISTERS; i++) {
+        if (registers[i] == 0)
+            continue;
+        if (hll_is_dense(buffer_bytes(hll)))
+            break;
+        if (hll_sparse_raise(hll, &from, i, registers[i], sparse_max) == HLL_CORRUPT)
             return false;
+    }
     if (hll_is_dense(buffer_bytes(hll)))
         hll_dense_pack(hll_octets(hll) + HLL_HEADER, registers);
     return true;
