@@ -652,10 +652,11 @@ static size_t list_filter(struct list *list, struct bytes value, uint64_t most, 
 }
 
 /* Removing one element costs about as much as walking its chunk. So once there have been several
- * for each chunk, it is cheaper to filter the whole list. */
+ * for each chunk, it is cheaper to filter the whole list, unless only a small share of it may
+ * still be removed. */
 size_t list_remove_equal(struct list *list, struct bytes value, uint64_t most, enum list_end from)
 {
-    enum { PER_CHUNK = 8 };
+    enum { PER_CHUNK = 8, SMALL_SHARE = 32 };
     struct list_cursor cursor;
     size_t removed = 0;
     bool valid = list_seek(&cursor, list, from == LIST_HEAD ? 0 : -1);
@@ -666,7 +667,8 @@ size_t list_remove_equal(struct list *list, struct bytes value, uint64_t most, e
         }
         size_t index = cursor.index;
         list_cursor_end(&cursor);
-        if (removed >= PER_CHUNK * (size_t)list->chunks)
+        if (removed >= PER_CHUNK * (size_t)list->chunks &&
+            most - removed > list->count / SMALL_SHARE)
             return removed + list_filter(list, value, most - removed, from);
         list_remove(list, index, 1);
         removed++;
