@@ -1,0 +1,98 @@
+/* Commands whose cost once grew with the square of their elements. Each runs at two sizes, and the
+ * CPU time of the server per element must be about the same. */
+#include "tests/support/node.h"
+#include "tests/support/scratch.h"
+#include <criterion/criterion.h>
+#include <time.h>
+
+TestSuite(growth, .init = nodes_begin, .fini = nodes_end, .timeout = 120);
+
+enum {
+    SMALL = 200,
+    LARGE = 16 * SMALL,
+    FACTOR_MAX = 4, /* of the time per element; quadratic work has 16 */
+    ROUNDS = 20,    /* one is enough if nothing disturbs it */
+};
+
+/* Both scripts have the size in `n`, and in `t` that many pairs of a score and a member. */
+struct work {
+    const char *limit; /* a directive that is 0 for `prepare`, and n - 1 for `measured` */
+    const char *prepare, *measured;
+};
+
+static void run_script(struct node *node, const char *script, int size)
+{
+    const char *whole =
+        scratch_printf("local n, t = tonumber(ARGV[1]), {} "
+                       "for i = 1, n do t[2 * i - 1], t[2 * i] = i + 0.5, 'm' .. i end "
+                       "%s return 1",
+            script);
+    node_expect(node, "1", "EVAL %s 0 %d", whole, size);
+}
+
+static double measure_per_element(struct node *node, const struct work *work, int size)
+{
+    clockid_t cpu;
+    struct timespec before, after;
+    cr_assert_eq(clock_getcpuclockid(node_pid(node), &cpu), 0);
+    node_expect(node, "OK", "FLUSHALL SYNC");
+    if (work->limit)
+        node_expect(node, "OK", "CONFIG SET %s 0", work->limit);
+    run_script(node, work->prepare, size);
+    if (work->limit)
+        node_expect(node, "OK", "CONFIG SET %s %d", work->limit, size - 1);
+    clock_gettime(cpu, &before);
+    run_script(node, work->measured, size);
+    clock_gettime(cpu, &after);
+    return ((double)(after.tv_sec - before.tv_sec) * 1e9 +
+               (double)(after.tv_nsec - before.tv_nsec)) /
+           size;
+}
+
+static void expect_linear(struct work work)
+{
+    struct node *node = node_start("io-threads 1\nhll-sparse-max-bytes 10000\n");
+    if (node_info_is(node, "mem_allocator", "sanitizer"))
+        cr_skip_test("with a sanitizer, a listpack is copied whenever it grows");
+    double small = 0, large = 0;
+    measure_per_element(node, &work, SMALL); /* compiles the scripts */
+    for (int round = 0; round < ROUNDS; round++) {
+        small = measure_per_element(node, &work, SMALL);
+        large = measure_per_element(node, &work, LARGE);
+        if (large < FACTOR_MAX * small)
+            return;
+    }
+    cr_assert_fail(
+        "%.0f ns for each of %d elements, but %.0f ns for each of %d", small, SMALL, large, LARGE);
+}
+
+Test(growth, hset_of_more_fields_than_a_listpack_takes)
+{
+    expect_linear(
+        (struct work){ "hash-max-listpack-entries", "", "redis.call('HSET', 'k', unpack(t))" });
+}
+
+Test(growth, zadd_of_more_members_than_a_listpack_takes)
+{
+    expect_linear(
+        (struct work){ "zset-max-listpack-entries", "", "redis.call('ZADD', 'k', unpack(t))" });
+}
+
+Test(growth, zunionstore_into_a_listpack)
+{
+    expect_linear((struct work){ "zset-max-listpack-entries",
+        "redis.call('ZADD', 'from', unpack(t, 3))", "redis.call('ZUNIONSTORE', 'k', 1, 'from')" });
+}
+
+Test(growth, lrem_of_every_second_element)
+{
+    expect_linear((struct work){ NULL,
+        "for i = 1, n do t[2 * i] = 'a' end redis.call('RPUSH', 'k', unpack(t))",
+        "redis.call('LREM', 'k', 0, 'a')" });
+}
+
+Test(growth, pfmerge_of_a_sparse_hyperloglog)
+{
+    expect_linear((struct work){ NULL, "redis.call('PFADD', 'from', unpack(t, 1, n))",
+        "for i = 1, 4 do redis.call('PFMERGE', i, 'from') end" });
+}
