@@ -34,7 +34,12 @@ static uint32_t intset_width_for(int64_t value)
 static int64_t intset_read_at(const char *integers, uint32_t width, size_t index)
 {
     uint64_t bits = 0;
-    memcpy(&bits, integers + index * width, width);
+    if (width == 2) /* a copy of constant size is one instruction */
+        memcpy(&bits, integers + index * 2, 2);
+    else if (width == 4)
+        memcpy(&bits, integers + index * 4, 4);
+    else
+        memcpy(&bits, integers + index * 8, 8);
     unsigned unused = 64 - width * 8;
     return (int64_t)(le64toh(bits) << unused) >> unused;
 }

@@ -176,8 +176,10 @@ static size_t listpack_element_len(const unsigned char *at)
 
 size_t listpack_element_total(const unsigned char *at)
 {
-    if ((at[0] & 0xc0) == STRING_6) /* the most common one */
+    if ((at[0] & 0xc0) == STRING_6) /* the most common ones */
         return (size_t)(at[0] & 0x3f) + 2;
+    if (!(at[0] & 0x80))
+        return 2;
     size_t len = listpack_element_len(at);
     return len + listpack_backlen_size(len);
 }
