@@ -46,8 +46,11 @@ void reply_ok(struct reply *reply)
 
 void reply_simple(struct reply *reply, const char *text)
 {
-    if (!reply->muted)
-        buffer_printf(&reply->bytes, "+%s\r\n", text);
+    if (reply->muted)
+        return;
+    buffer_append_char(&reply->bytes, '+');
+    buffer_append_text(&reply->bytes, text);
+    buffer_append_text(&reply->bytes, "\r\n");
 }
 
 /* code: what precedes the text, or "". */
