@@ -59,9 +59,12 @@ static void *blob_value_share(void *value, enum encoding encoding)
     return blob_hold(value);
 }
 
+/* From 8 MB on, jemalloc returns the pages to the kernel at once, which takes milliseconds. */
 static size_t blob_value_effort(const void *value, enum encoding encoding)
 {
-    return 1;
+    enum { BYTES_PER_EFFORT = 128 * 1024 };
+    const struct blob *blob = value;
+    return 1 + blob->capacity / BYTES_PER_EFFORT;
 }
 
 /* Nothing to do here: commands that change a string call blob_make_writable. */

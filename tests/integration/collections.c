@@ -372,6 +372,16 @@ Test(collections, large_values_are_freed_in_the_background)
 }
 
 /* As with Valkey 9. */
+Test(collections, a_large_string_is_freed_in_the_background)
+{
+    struct node *node = node_start("");
+    node_expect(node, "1000000", "SETRANGE small 999999 x");
+    node_expect(node, "10000000", "SETRANGE large 9999999 x");
+    node_expect(node, "2", "DEL small large");
+    wait_until(10000, node_info_number(node, "lazyfree_pending_objects") == 0);
+    cr_expect_eq(node_info_number(node, "lazyfreed_objects"), 1);
+}
+
 Test(collections, ltrim_that_removes_nothing_aborts_no_transaction)
 {
     if (!server_is_slotd())
