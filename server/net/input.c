@@ -9,6 +9,7 @@
 #include "server/net/socket_batch.h"
 #include "server/net/worker.h"
 #include "server/sys/log.h"
+#include "server/sys/new_memory.h"
 #include "server/transport/tls_acceptor.h"
 #include "server/transport/tls_failures.h"
 #include <errno.h>
@@ -128,7 +129,10 @@ static struct iovec input_make_room(struct connection *connection)
     else if (needs_more)
         buffer_reserve(input, INPUT_SIZE);
     room = input->capacity - input->len;
-    return (struct iovec){ input->data + input->len, room < READ_MAX ? room : READ_MAX };
+    struct iovec next = { input->data + input->len, room < READ_MAX ? room : READ_MAX };
+    if (input->capacity >= NEW_MEMORY_ALWAYS)
+        new_memory_request(next.iov_base, next.iov_len);
+    return next;
 }
 
 /* Decrypts what a TLS client has sent. Returns the bytes of content, which follow input.len as

@@ -2,6 +2,7 @@
 
 #include "common/memory.h"
 #include "common/number.h"
+#include "server/sys/new_memory.h"
 #include "server/type/hash.h"
 #include "server/type/list.h"
 #include <stdlib.h>
@@ -77,6 +78,8 @@ struct entry *entry_create_raw(
     }
     if (!blob) {
         blob = blob_create(value.len, value.len);
+        if (value.len >= NEW_MEMORY_ALWAYS)
+            new_memory_request(blob->data, value.len);
         memcpy(blob->data, value.data, value.len);
     }
     return entry_create_value(key, TYPE_STRING, ENCODING_RAW, blob, expiry);
