@@ -20,6 +20,7 @@ enum {
      * is the turn of other clients. */
     READ_MAX = 128 * 1024,
     POOL_MAX = 256,
+    SHRUNK_MAX = 1024, /* up to so many bytes wait for the next read in a buffer of their size */
     /* Memory for a request of which only the length has arrived, and how many times more than has
      * arrived. */
     ANNOUNCED_MAX = 256 * 1024,
@@ -50,6 +51,15 @@ void input_release_buffer(struct connection *connection)
     } else {
         buffer_free(input);
     }
+}
+
+void input_shrink_buffer(struct connection *connection)
+{
+    struct buffer *input = &connection->input;
+    if (input->len == 0 || input->len > SHRUNK_MAX || input->capacity < INPUT_SIZE)
+        return;
+    input->data = memory_resize(input->data, input->len);
+    input->capacity = input->len;
 }
 
 /* Begins a new input with what follows the first `end` bytes, and returns the memory of the old

@@ -14,6 +14,8 @@ struct worker;
 void input_read(struct worker *worker);
 /* Returns the connection's buffer to the shared ones, when all of its input has been processed. */
 void input_release_buffer(struct connection *connection);
+/* If only a few bytes are left in the connection's buffer, frees the rest of it. They may move. */
+void input_shrink_buffer(struct connection *connection);
 /* The running request is suspended, and keeps the memory of its arguments. What follows it in the
  * input, from `end` on, gets other memory. */
 void input_leave_to_request(

@@ -341,6 +341,7 @@ static void pipeline_drop_executed(struct connection *connection)
         input_release_buffer(connection);
     else if (connection->consumed > 0)
         buffer_consume(input, connection->consumed);
+    input_shrink_buffer(connection);
     connection->parsed -= connection->consumed;
     connection->consumed = 0;
 }

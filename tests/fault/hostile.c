@@ -127,6 +127,34 @@ Test(hostile, announced_arguments_take_no_memory)
         raw_close(raws[i]);
 }
 
+static int count_clients_with(struct node *node, const char *fields)
+{
+    int count = 0;
+    for (const char *at = node_text(node, "CLIENT LIST"); (at = strstr(at, fields)); at++)
+        count++;
+    return count;
+}
+
+Test(hostile, short_incomplete_requests_keep_no_input_buffer)
+{
+    enum { CLIENTS = 20 };
+    static const char *const parts[] = { "*2\r\n$4\r\nECHO\r\n$100000\r\na", "b" };
+    struct node *node = node_start("");
+    struct raw *raws[CLIENTS];
+    size_t sent = 0;
+    for (int i = 0; i < CLIENTS; i++)
+        raws[i] = raw_open(node_port(node));
+    for (size_t part = 0; part < sizeof(parts) / sizeof(*parts); part++) {
+        for (int i = 0; i < CLIENTS; i++)
+            raw_send_text(raws[i], parts[part]);
+        sent += strlen(parts[part]);
+        const char *fields = scratch_printf(" qbuf=%zu qbuf-free=0 ", sent);
+        wait_until(10000, count_clients_with(node, fields) == CLIENTS);
+    }
+    for (int i = 0; i < CLIENTS; i++)
+        raw_close(raws[i]);
+}
+
 Test(hostile, query_buffer_limit_closes_the_connection)
 {
     struct node *node = node_start_owner("client-query-buffer-limit 2mb\n");
