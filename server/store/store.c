@@ -231,6 +231,11 @@ static size_t store_sort_many_slots(struct slot **slots, size_t count)
 static size_t store_sort_slots(struct slot **slots, size_t count)
 {
     enum { MANY = 1000 };
+    size_t ascending = 1;
+    while (ascending < count && slots[ascending - 1] < slots[ascending])
+        ascending++;
+    if (ascending >= count)
+        return count;
     count = store_drop_repeated(slots, count);
     if (count > MANY)
         return store_sort_many_slots(slots, count);
