@@ -13,8 +13,8 @@
 #include "server/request/pause.h"
 
 #include "common/number.h"
+#include "common/random.h"
 #include <stdatomic.h>
-#include <sys/random.h>
 
 static void scan_dbsize(struct call *call)
 {
@@ -328,18 +328,6 @@ static void scan_clusterscan(struct call *call)
  * large, more tries are needed. */
 static _Atomic uint32_t largest_slot_keys;
 
-static uint64_t scan_random(uint64_t *state)
-{
-    *state = *state * UINT64_C(6364136223846793005) + UINT64_C(1442695040888963407);
-    return (*state ^ *state >> 32) * UINT64_C(0x9e3779b97f4a7c15);
-}
-
-/* Returns true with the probability part / all. */
-static bool scan_random_chance(uint64_t *state, uint64_t part, uint64_t all)
-{
-    return (uint64_t)((unsigned __int128)scan_random(state) * all >> 64) < part;
-}
-
 static uint32_t scan_count_keys(struct call *call, unsigned number)
 {
     struct slot *slot = store_slot(call->store, call->database, number);
@@ -349,22 +337,24 @@ static uint32_t scan_count_keys(struct call *call, unsigned number)
     return count;
 }
 
-static bool scan_choose_slot_by_chance(struct call *call, uint64_t *state, unsigned *number)
+static bool scan_choose_slot_by_chance(struct call *call, unsigned *number)
 {
     enum { TRIES = 256 };
     for (int i = 0; i < TRIES; i++) {
         uint32_t most = atomic_load(&largest_slot_keys);
-        *number = (unsigned)(scan_random(state) % SLOT_COUNT);
+        *number = (unsigned)(random_next() % SLOT_COUNT);
+        if (!store_is_filled(call->store, call->database, *number))
+            continue;
         uint32_t count = scan_count_keys(call, *number);
         if (count > most && most > 0)
             atomic_store(&largest_slot_keys, count);
-        if (most > 0 && scan_random_chance(state, count, most))
+        if (most > 0 && random_below(most) < count)
             return true;
     }
     return false;
 }
 
-static bool scan_choose_slot_by_count(struct call *call, uint64_t *state, unsigned *number)
+static bool scan_choose_slot_by_count(struct call *call, unsigned *number)
 {
     uint64_t total = 0;
     uint32_t most = 0;
@@ -372,7 +362,7 @@ static bool scan_choose_slot_by_count(struct call *call, uint64_t *state, unsign
         uint32_t count = scan_count_keys(call, i);
         total += count;
         most = count > most ? count : most;
-        if (count > 0 && scan_random_chance(state, count, total))
+        if (count > 0 && random_below(total) < count)
             *number = i;
     }
     atomic_store(&largest_slot_keys, most);
@@ -380,11 +370,11 @@ static bool scan_choose_slot_by_count(struct call *call, uint64_t *state, unsign
 }
 
 /* Replies with a random key of the slot. False: the slot is empty, or that key has expired. */
-static bool scan_reply_random_key(struct call *call, unsigned number, uint64_t random)
+static bool scan_reply_random_key(struct call *call, unsigned number)
 {
     struct slot *slot = store_slot(call->store, call->database, number);
     call_lock_slot(call, slot);
-    struct entry *entry = store_random(slot, random);
+    struct entry *entry = store_random(slot, random_next());
     bool live = entry && !scan_drops_expired(call, slot, entry);
     if (live)
         reply_bulk(call->reply, entry_key(entry));
@@ -420,15 +410,12 @@ static bool scan_reply_any_key(struct call *call)
 static void scan_randomkey(struct call *call)
 {
     enum { TRIES = 16 };
-    uint64_t state;
     unsigned number = 0;
-    if (getrandom(&state, sizeof(state), 0) != sizeof(state))
-        state = (uint64_t)call->now;
     bool empty = store_visible_key_count(call->store, call->database) <= 0;
     for (int i = 0; i < TRIES && !empty; i++) {
-        empty = !scan_choose_slot_by_chance(call, &state, &number) &&
-                !scan_choose_slot_by_count(call, &state, &number);
-        if (!empty && scan_reply_random_key(call, number, scan_random(&state)))
+        empty =
+            !scan_choose_slot_by_chance(call, &number) && !scan_choose_slot_by_count(call, &number);
+        if (!empty && scan_reply_random_key(call, number))
             return;
     }
     if (empty || !scan_reply_any_key(call))

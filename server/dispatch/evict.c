@@ -222,7 +222,7 @@ static void evict_visit_slot(struct sample *sample, uint64_t mean, size_t wanted
     if (evictor->skip < weight) {
         size_t before = sample->fit;
         sample->seen = 0;
-        evict_sample_slot(sample, wanted);
+        evict_sample_slot(sample, wanted < before + weight ? wanted : before + weight);
         /* The more keys were taken here, the more are skipped. */
         size_t got = sample->fit > before ? sample->fit - before : 1;
         evictor->skip += (mean + evict_random(evictor) % mean) * got;
@@ -232,6 +232,16 @@ static void evict_visit_slot(struct sample *sample, uint64_t mean, size_t wanted
         return;
     evictor->skip -= weight;
     evictor->slot++;
+}
+
+/* Moves the walk past the slots without candidates, and returns their number. */
+static unsigned evict_skip_slots(struct evictor *evictor, const struct store *store, int64_t policy)
+{
+    unsigned from = evictor->slot;
+    evictor->slot = policy & CONFIG_EVICT_VOLATILE
+                        ? store_next_expiring(store, evictor->database, from)
+                        : store_next_filled(store, evictor->database, from);
+    return evictor->slot - from;
 }
 
 /* Adds candidates to the pool. False: a long search has found none. */
@@ -248,9 +258,12 @@ static bool evict_sample(struct evictor *evictor, struct executor *executor, int
     for (unsigned looks = 0; looks < LOOKS && sample.fit < wanted && count > 0; looks++) {
         if (looks > LOOKS_FEW && sample.fit > 0)
             break; /* there are few candidates: the ones that were found will do */
-        sample.database = evictor->database;
-        sample.slot = store_slot(store, evictor->database, evictor->slot);
-        evict_visit_slot(&sample, count / SLOT_COUNT + 1, wanted);
+        looks += evict_skip_slots(evictor, store, policy);
+        if (evictor->slot < SLOT_COUNT) {
+            sample.database = evictor->database;
+            sample.slot = store_slot(store, evictor->database, evictor->slot);
+            evict_visit_slot(&sample, count / SLOT_COUNT + 1, wanted);
+        }
         if (evictor->slot == SLOT_COUNT) {
             evictor->slot = 0;
             evictor->database = (evictor->database + 1) % store_databases(store);

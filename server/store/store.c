@@ -17,7 +17,7 @@ _Static_assert(sizeof(struct slot) == 64, "a slot is one cache line");
 
 enum {
     TALLIES = 16,
-    FILLED_WORDS = SLOT_COUNT / 64, /* of each database in `filled` */
+    FILLED_WORDS = SLOT_COUNT / 64, /* of each database in `filled` and `expiring` */
 };
 
 /* Counts of keys. Each thread adds to one of several tallies, so that workers do not contend for
@@ -35,7 +35,8 @@ struct store {
     uint32_t *timed_hashes;    /* for each slot, under its lock: entries with ENTRY_COUNTED_TIMED */
     struct store_tally *tallies; /* databases * TALLIES */
     /* A bit for each slot, which is set while the slot has keys. Written under the slot's lock. */
-    _Atomic uint64_t *filled; /* databases * FILLED_WORDS */
+    _Atomic uint64_t *filled;   /* databases * FILLED_WORDS */
+    _Atomic uint64_t *expiring; /* the same for keys with an expiry, also hidden ones */
     /* For each database: perhaps a hash has fields that expire. See store_has_expiries. */
     atomic_bool *members_expire;
     /* For each database, see store_snapshot_origin. Guarded by the locks of its slots: a writer
@@ -77,14 +78,28 @@ static void store_count_timed(struct store *store, const struct slot *slot, int6
     atomic_fetch_add_explicit(&tally->timed_hashes, change, memory_order_relaxed);
 }
 
+static void store_set_bit(_Atomic uint64_t *bits, size_t number, bool value)
+{
+    uint64_t bit = UINT64_C(1) << number % 64;
+    if (value)
+        atomic_fetch_or(&bits[number / 64], bit);
+    else
+        atomic_fetch_and(&bits[number / 64], ~bit);
+}
+
 static void store_set_filled(struct store *store, const struct slot *slot, bool filled)
 {
-    size_t number = (size_t)(slot - store->slots);
-    uint64_t bit = UINT64_C(1) << number % 64;
-    if (filled && !slot->hidden)
-        atomic_fetch_or(&store->filled[number / 64], bit);
-    else
-        atomic_fetch_and(&store->filled[number / 64], ~bit);
+    store_set_bit(store->filled, (size_t)(slot - store->slots), filled && !slot->hidden);
+}
+
+static inline void store_change_expires(struct store *store, struct slot *slot, int64_t change)
+{
+    if (change == 0)
+        return;
+    bool had_none = slot->expires == 0;
+    slot->expires += (uint32_t)change;
+    if (had_none || slot->expires == 0)
+        store_set_bit(store->expiring, (size_t)(slot - store->slots), had_none);
 }
 
 void store_set_hidden(struct store *store, struct slot *slot, bool hidden)
@@ -95,16 +110,31 @@ void store_set_hidden(struct store *store, struct slot *slot, bool hidden)
     store_set_filled(store, slot, slot->table.used > 0);
 }
 
-unsigned store_next_filled(const struct store *store, unsigned database, unsigned slot)
+static unsigned store_next_bit(const _Atomic uint64_t *bits, unsigned database, unsigned slot)
 {
     while (slot < SLOT_COUNT) {
-        uint64_t word = atomic_load(&store->filled[database * FILLED_WORDS + slot / 64]);
+        uint64_t word = atomic_load(&bits[database * FILLED_WORDS + slot / 64]);
         word >>= slot % 64;
         if (word)
             return slot + (unsigned)__builtin_ctzll(word);
         slot = (slot / 64 + 1) * 64;
     }
     return SLOT_COUNT;
+}
+
+unsigned store_next_filled(const struct store *store, unsigned database, unsigned slot)
+{
+    return store_next_bit(store->filled, database, slot);
+}
+
+unsigned store_next_expiring(const struct store *store, unsigned database, unsigned slot)
+{
+    return store_next_bit(store->expiring, database, slot);
+}
+
+bool store_is_filled(const struct store *store, unsigned database, unsigned slot)
+{
+    return atomic_load(&store->filled[database * FILLED_WORDS + slot / 64]) >> slot % 64 & 1;
 }
 
 static void store_reset_origins(struct store *store)
@@ -136,6 +166,8 @@ struct store *store_create(unsigned databases)
         memory_exhausted(size);
     memset(store->tallies, 0, size);
     store->filled = memory_alloc_zeroed((size_t)databases * FILLED_WORDS, sizeof(*store->filled));
+    store->expiring =
+        memory_alloc_zeroed((size_t)databases * FILLED_WORDS, sizeof(*store->expiring));
     store->members_expire = memory_alloc_zeroed(databases, sizeof(*store->members_expire));
     store->origins = memory_alloc(databases * sizeof(*store->origins));
     store_reset_origins(store);
@@ -157,6 +189,7 @@ void store_destroy(struct store *store)
         store->timed_hashes, (size_t)store->databases * SLOT_COUNT * sizeof(*store->timed_hashes));
     free(store->tallies);
     free(store->filled);
+    free(store->expiring);
     free(store->members_expire);
     free(store->origins);
     free(store);
@@ -490,7 +523,7 @@ table_cell *store_insert(struct store *store, struct slot *slot, uint64_t hash, 
     if (__builtin_expect(slot->exported == SLOT_EXPORT_COPYING, 0))
         slot_export_will_create(store, slot, entry_key(entry));
     entry->generation = store_generation(store);
-    slot->expires += (uint32_t)store_entry_expires(entry);
+    store_change_expires(store, slot, store_entry_expires(entry));
     store_count_change(store, slot, 1, store_entry_expires(entry));
     store_expect_entry(store, slot, entry);
     if (slot->table.used == 0)
@@ -506,7 +539,7 @@ void store_replace(struct store *store, struct slot *slot, table_cell *cell, str
     table_replace(cell, entry);
     store_uncount_hash(store, slot, old);
     int change = store_entry_expires(entry) - store_entry_expires(old);
-    slot->expires += (uint32_t)change;
+    store_change_expires(store, slot, change);
     store_count_change(store, slot, 0, change);
     store_expect_entry(store, slot, entry);
     lazy_free_entry(old);
@@ -518,7 +551,7 @@ void store_remove(struct store *store, struct slot *slot, uint64_t hash, table_c
     store_will_change(store, slot, old);
     table_remove(&slot->table, hash, cell, store_rehash_key, store);
     store_uncount_hash(store, slot, old);
-    slot->expires -= (uint32_t)store_entry_expires(old);
+    store_change_expires(store, slot, -store_entry_expires(old));
     store_count_change(store, slot, -1, -store_entry_expires(old));
     if (slot->table.used == 0)
         store_set_filled(store, slot, false);
@@ -533,7 +566,7 @@ void store_set_expiry(struct store *store, struct slot *slot, table_cell *cell, 
     store_uncount_hash(store, slot, old);
     struct entry *entry = entry_with_expiry(old, expiry);
     int change = store_entry_expires(entry) - before;
-    slot->expires += (uint32_t)change;
+    store_change_expires(store, slot, change);
     store_count_change(store, slot, 0, change);
     store_expect_entry(store, slot, entry);
     if (entry != old) {
@@ -552,7 +585,7 @@ struct table store_take_table(struct store *store, struct slot *slot)
     if (table.used > 0)
         store_set_filled(store, slot, false);
     memset(&slot->table, 0, sizeof(slot->table));
-    slot->expires = 0;
+    store_change_expires(store, slot, -(int64_t)slot->expires);
     slot->members_expire = false;
     if (table.used > 0 && store->timed_hashes[slot - store->slots] > 0)
         store_count_timed(store, slot, -(int64_t)store->timed_hashes[slot - store->slots]);
@@ -582,6 +615,16 @@ static void store_swap_counts(_Atomic int64_t *one, _Atomic int64_t *other)
     atomic_store_explicit(other, count, memory_order_relaxed);
 }
 
+static void store_swap_bits(_Atomic uint64_t *bits, unsigned one, unsigned other)
+{
+    for (unsigned i = 0; i < FILLED_WORDS; i++) {
+        _Atomic uint64_t *left = &bits[one * FILLED_WORDS + i];
+        _Atomic uint64_t *right = &bits[other * FILLED_WORDS + i];
+        uint64_t word = atomic_exchange(left, atomic_load(right));
+        atomic_store(right, word);
+    }
+}
+
 /* Tables, their counts and `walked`, which is about the entries, are exchanged. Locks, watched keys
  * and blocked clients stay with their slots. No other thread changes the tallies of these databases
  * now, since that needs the lock of a slot. */
@@ -600,12 +643,8 @@ void store_swap_databases(struct store *store, unsigned one, unsigned other)
         store_expect_expiry(store, left, 0);
         store_expect_expiry(store, right, 0);
     }
-    for (unsigned i = 0; i < FILLED_WORDS; i++) {
-        _Atomic uint64_t *left = &store->filled[one * FILLED_WORDS + i];
-        _Atomic uint64_t *right = &store->filled[other * FILLED_WORDS + i];
-        uint64_t word = atomic_exchange(left, atomic_load(right));
-        atomic_store(right, word);
-    }
+    store_swap_bits(store->filled, one, other);
+    store_swap_bits(store->expiring, one, other);
     for (unsigned i = 0; i < TALLIES; i++) {
         struct store_tally *left = &store->tallies[one * TALLIES + i];
         struct store_tally *right = &store->tallies[other * TALLIES + i];

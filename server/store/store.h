@@ -142,6 +142,10 @@ static inline uint32_t store_visible_keys(const struct slot *slot)
 /* The first slot from this one on that has visible keys; SLOT_COUNT: none. Needs no lock; a slot that has
  * keys all the time is never left out. */
 unsigned store_next_filled(const struct store *store, unsigned database, unsigned slot);
+/* The same for keys with an expiry, which may be hidden. */
+unsigned store_next_expiring(const struct store *store, unsigned database, unsigned slot);
+/* Whether the slot has visible keys. Needs no lock. */
+bool store_is_filled(const struct store *store, unsigned database, unsigned slot);
 
 /* --- Snapshots: the state at one moment, while writes go on. ---
  *

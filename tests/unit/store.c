@@ -122,6 +122,27 @@ Test(store, finds_the_slots_with_keys)
     cr_assert_eq(store_next_filled(store, 2, 1), 63);
 }
 
+Test(store, finds_the_slots_with_keys_that_expire)
+{
+    slot = store_slot(store, 1, 70);
+    insert_key(1, ENTRY_NO_EXPIRY);
+    cr_assert(store_is_filled(store, 1, 70) && !store_is_filled(store, 1, 71));
+    cr_assert_eq(store_next_expiring(store, 1, 0), SLOT_COUNT);
+    insert_key(2, 1000);
+    insert_key(3, 1000);
+    remove_key(2);
+    cr_assert_eq(store_next_expiring(store, 1, 0), 70);
+    remove_key(3);
+    cr_assert_eq(store_next_expiring(store, 1, 0), SLOT_COUNT);
+    insert_key(2, 1000);
+    store_swap_databases(store, 1, 2);
+    cr_assert_eq(store_next_expiring(store, 1, 0), SLOT_COUNT);
+    cr_assert_eq(store_next_expiring(store, 2, 0), 70);
+    struct table table = store_take_table(store, store_slot(store, 2, 70));
+    table_free(&table);
+    cr_assert_eq(store_next_expiring(store, 2, 0), SLOT_COUNT);
+}
+
 Test(store, take_table_leaves_an_empty_slot)
 {
     for (int i = 0; i < MANY; i++)
