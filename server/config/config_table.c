@@ -510,7 +510,7 @@ const struct directive config_directives[] = {
     NUMBER("rdma-completion-vector", NULL, RDMA_COMPLETION_VECTOR, IGNORED, -1, 1024, "-1"),
     NUMBER("rdma-port", NULL, RDMA_PORT, IGNORED, 0, 65535, "0"),
     NUMBER("rdma-rx-size", NULL, RDMA_RX_SIZE, IGNORED, 65536, 16777216, "1048576"),
-    SIZE("repl-backlog-size", NULL, REPL_BACKLOG_SIZE, HOOK, 1, ANY, "1mb"),
+    SIZE("repl-backlog-size", NULL, REPL_BACKLOG_SIZE, HOOK, 1, ANY, "10mb"),
     NUMBER("repl-backlog-ttl", NULL, REPL_BACKLOG_TTL, 0, 0, ANY, "3600"),
     BOOL("repl-disable-tcp-nodelay", NULL, REPL_DISABLE_TCP_NODELAY, 0, "no"),
     CHOICE("repl-diskless-load", REPL_DISKLESS_LOAD, IGNORED | DIRECTIVE_NOT_LOADING, "disabled",

@@ -235,7 +235,7 @@ Test(eviction, lowered_maxmemory_evicts_without_a_command)
 
 Test(eviction, replicas_evict_only_what_their_primary_evicts)
 {
-    struct node *primary = node_start("");
+    struct node *primary = node_start("repl-backlog-size 1mb\n"); /* it counts toward the limit */
     struct node *replica = node_start("");
     node_expect(replica, "OK", "REPLICAOF 127.0.0.1 %d", node_port(primary));
     const char *value = scratch_printf("%*s", VALUE, "v");

@@ -78,6 +78,19 @@ Test(replication, replica_continues_from_the_backlog)
     cr_expect(node_same_data(primary, replica));
 }
 
+Test(replication, the_default_backlog_holds_5_mb)
+{
+    struct node *primary = node_start("");
+    struct node *replica = node_start_replica(primary, "");
+    wait_until(20000, node_in_sync(replica, primary));
+    node_pause(replica);
+    node_expect(primary, "1", "CLIENT KILL TYPE replica");
+    write_keys_of_size(primary, "k", 50, 100000);
+    node_resume(replica);
+    wait_until(20000, node_in_sync(replica, primary));
+    cr_expect_eq(full_syncs(primary), 1);
+}
+
 /* By its address, or by its type. */
 Test(replication, the_connection_to_the_primary_can_be_killed)
 {
