@@ -12,6 +12,7 @@ struct lazy_job {
     struct lazy_job *next;
     struct entry *entry; /* NULL: the table is freed */
     struct table table;
+    ptrdiff_t exempt; /* the entry's bytes: no keys are evicted for them meanwhile */
 };
 
 /* The queue and its thread. `mutex` guards all of these. */
@@ -45,8 +46,8 @@ static void *lazy_run_thread(void *arg)
             entry_free(chore->entry);
         else
             table_free(&chore->table);
+        memory_usage_exempt(-chore->exempt);
         free(chore);
-        memory_usage_note();
         lazy_add_freed(count);
         pthread_mutex_lock(&mutex);
     }
@@ -57,6 +58,9 @@ static void lazy_queue_job(struct entry *entry, struct table table)
 {
     struct lazy_job *chore = memory_alloc(sizeof(*chore));
     *chore = (struct lazy_job){ .entry = entry, .table = table };
+    if (entry)
+        chore->exempt = (ptrdiff_t)memory_usage_of_allocation(entry_memory(entry));
+    memory_usage_exempt(chore->exempt);
     pthread_mutex_lock(&mutex);
     if (!started) {
         pthread_t thread;

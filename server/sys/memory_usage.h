@@ -35,7 +35,8 @@ static inline size_t memory_usage_of_allocation(size_t size)
     return (size + step - 1) & ~(step - 1);
 }
 /* Adds to the part of `used` that does not count for maxmemory, because requests need it only while
- * they run. Negative: the calling thread has freed that much of it. Any thread. */
+ * they run, or it is about to be freed. Negative: the calling thread has freed that much of it. Any
+ * thread. */
 void memory_usage_exempt(ptrdiff_t bytes);
 size_t memory_usage_exempted(void);
 /* Returns unused pages to the kernel; and appends the allocator's statistics as text (false if it

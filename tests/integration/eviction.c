@@ -220,6 +220,22 @@ Test(eviction, keys_are_evicted_from_one_slot_and_from_few_keys)
     cr_expect(left > 5 && left < 40, "%lld large keys are left", (long long)left);
 }
 
+/* The memory of an evicted value is not free yet when the next commands run. */
+Test(eviction, no_keys_are_evicted_for_values_that_are_being_freed)
+{
+    enum { VALUES = 5, SIZE = 9000000, READS = 20 };
+    struct node *node = node_start("io-threads 1\nmaxmemory-policy allkeys-random\n");
+    for (int i = 0; i < VALUES; i++)
+        node_integer(node, "SETRANGE k%d %d x", i, SIZE);
+    int64_t limit = node_info_number(node, "used_memory") - SIZE / 2;
+    client_queue(node_client(node), "CONFIG SET maxmemory %lld", (long long)limit);
+    for (int i = 0; i < READS; i++)
+        client_queue(node_client(node), "STRLEN k0");
+    client_expect_success(node_client(node), 1 + READS);
+    wait_until(10000, node_info_number(node, "lazyfreed_objects") > 0);
+    node_expect(node, "4", "DBSIZE");
+}
+
 Test(eviction, lowered_maxmemory_evicts_without_a_command)
 {
     struct node *node = node_start("maxmemory-policy allkeys-random\n");
