@@ -1,7 +1,8 @@
 /* `make bench-commands`: measures the CPU time of each request of tests/bench/commands.txt with
  * slotd and with Valkey, at two sizes, and lists those that cost slotd more or grow faster. The
  * time is that of all threads of the server, with the kernel's share. ONLY=text measures the
- * requests that contain the text. */
+ * requests that contain the text. BENCH_ELEMENTS=N sets the smaller size; the other is ten times
+ * that. */
 #include "common/buffer.h"
 #include "common/resp.h"
 #include "tests/support/node.h"
@@ -11,12 +12,11 @@
 #include <string.h>
 #include <time.h>
 
-TestSuite(bench_commands, .init = nodes_begin, .fini = nodes_end);
+TestSuite(bench_commands, .init = nodes_begin, .fini = nodes_end, .timeout = 3600);
 
 enum {
-    SMALL = 100,
-    LARGE = 1000,
-    ROUNDS = 3,          /* the cheapest one counts */
+    ELEMENTS = 100,
+    ROUNDS = 9,          /* the cheapest one counts */
     ROUND_NS = 5000000,  /* a round has as many requests as Valkey executes in this time, */
     REQUESTS_MAX = 1024, /* but no more than this, */
     COPIES_MAX = 64,     /* or than this if each needs a copy of a key */
@@ -178,11 +178,19 @@ static struct server bench_start(const char *program)
     return server;
 }
 
-/* Runs the commands and frees them. Returns the server's CPU time in nanoseconds. */
-static double bench_run(struct server *server, struct commands *commands, const char *request)
+/* In nanoseconds. The kernel adds a thread's time only at a tick or when it stops running, so this
+ * gives the server a moment to go to sleep. */
+static double bench_cpu_time(const struct server *server)
 {
-    struct timespec before, after;
-    clock_gettime(server->cpu, &before);
+    struct timespec time;
+    nanosleep(&(struct timespec){ .tv_nsec = 300000 }, NULL);
+    clock_gettime(server->cpu, &time);
+    return (double)time.tv_sec * 1e9 + (double)time.tv_nsec;
+}
+
+/* Runs the commands and frees them. */
+static void bench_run(struct server *server, struct commands *commands, const char *request)
+{
     redisAppendFormattedCommand(server->connection, commands->bytes.data, commands->bytes.len);
     for (size_t i = 0; i < commands->count; i++) {
         redisReply *reply;
@@ -190,10 +198,8 @@ static double bench_run(struct server *server, struct commands *commands, const 
         cr_assert_neq(reply->type, REDIS_REPLY_ERROR, "%s: %s", request, reply->str);
         freeReplyObject(reply);
     }
-    clock_gettime(server->cpu, &after);
     buffer_free(&commands->bytes);
     commands->count = 0;
-    return (double)(after.tv_sec - before.tv_sec) * 1e9 + (double)(after.tv_nsec - before.tv_nsec);
 }
 
 static bool bench_names_key(const char *request, char sign, const char *name)
@@ -229,14 +235,14 @@ static double bench_measure(struct server *server, const char *request, int size
     bench_prepare(server, request, size, count);
     if (strncmp(request, "@keys ", 6) == 0)
         request += 6;
-    double ns = 0;
+    double before = bench_cpu_time(server);
     struct commands commands = { 0 };
     for (int serial = 0; serial < count; serial++) {
         bench_add_request(&commands, server->node, request, size, serial);
         if (serial % PIPELINE == PIPELINE - 1 || serial == count - 1)
-            ns += bench_run(server, &commands, request);
+            bench_run(server, &commands, request);
     }
-    return ns / count;
+    return (bench_cpu_time(server) - before) / count;
 }
 
 struct costs {
@@ -247,10 +253,10 @@ static struct costs bench_compare(
     struct server *slotd, struct server *valkey, const char *request, int size)
 {
     int most = strchr(request, '!') ? COPIES_MAX : REQUESTS_MAX;
-    double fit = ROUND_NS / bench_measure(valkey, request, size, 4);
-    int count = fit < 2 ? 2 : fit > most ? most : (int)fit;
     struct costs least = { 1e18, 1e18 };
     for (int round = 0; round < ROUNDS; round++) {
+        double fit = ROUND_NS / least.valkey;
+        int count = fit < 2 ? 2 : fit > most ? most : (int)fit;
         double ours = bench_measure(slotd, request, size, count);
         double theirs = bench_measure(valkey, request, size, count);
         least.slotd = ours < least.slotd ? ours : least.slotd;
@@ -262,10 +268,13 @@ static struct costs bench_compare(
 Test(bench_commands, beside_valkey)
 {
     struct server slotd = bench_start(NULL), valkey = bench_start(node_find_peer("valkey"));
-    const char *only = getenv("ONLY");
+    const char *only = getenv("ONLY"), *elements = getenv("BENCH_ELEMENTS");
+    int size = elements ? atoi(elements) : ELEMENTS;
+    cr_assert_geq(size, 10, "BENCH_ELEMENTS must be at least 10");
     FILE *file = fopen("tests/bench/commands.txt", "r");
     cr_assert(file, "tests/bench/commands.txt is missing: run this in the top folder");
-    printf("Microseconds of CPU time per request, with %d and with %d elements\n\n", SMALL, LARGE);
+    printf(
+        "Microseconds of CPU time per request, with %d and with %d elements\n\n", size, 10 * size);
     printf("%-50s %8s %8s %5s   %8s %8s %5s\n", "", "slotd", "Valkey", "ratio", "slotd", "Valkey",
         "ratio");
     struct buffer worse = { 0 };
@@ -277,8 +286,8 @@ Test(bench_commands, beside_valkey)
             *reason = '\0';
         if (line[0] == '#' || line[0] == '\0' || (only && !strstr(line, only)))
             continue;
-        struct costs small = bench_compare(&slotd, &valkey, line, SMALL);
-        struct costs large = bench_compare(&slotd, &valkey, line, LARGE);
+        struct costs small = bench_compare(&slotd, &valkey, line, size);
+        struct costs large = bench_compare(&slotd, &valkey, line, 10 * size);
         double low = small.slotd / small.valkey, high = large.slotd / large.valkey;
         bool grows = high > GROWTH_COST && high > GROWTH_FACTOR * low;
         for (char *tab; (tab = strchr(line, '\t'));)
