@@ -138,7 +138,7 @@ static int main_run_dashboard(const struct cli_options *options)
 }
 
 /* slotctl replay FILE in a terminal. In a script it prints what happened. */
-static int main_replay(struct cli_options *options, const char *path)
+static int main_replay(struct cli_options *options, char *path)
 {
     struct error error;
     char next[SAVED_NAME_MAX];
@@ -153,7 +153,7 @@ static int main_replay(struct cli_options *options, const char *path)
                            .no_mouse = options->no_mouse },
             next);
     else
-        main_usage(error.text);
+        cli_fail_start(1, &path, code, error.text);
     client_free(client);
     recording_free(recording);
     return code;
@@ -255,8 +255,8 @@ int main(int argc, char **argv)
         }
         int taken = cli_options_take(&options, argc, argv, &at, &error);
         if (taken == CLI_OPTION_UNKNOWN) {
-            error_set(
-                &error, "unknown option \"%.60s\"; slotctl --help lists all options", argv[at]);
+            error_set(&error, "unknown option \"%s\"; slotctl --help lists all options",
+                cli_options_name(argv[at]).text);
         }
         if (taken < 0)
             return cli_fail_start(argc, argv, CLI_USAGE, error.text);
@@ -277,5 +277,5 @@ int main(int argc, char **argv)
     }
     if (main_is_replay(&options, argc - at, argv + at))
         return main_replay(&options, argv[at + 1]);
-    return at < argc ? cli_run(&options, argc - at, argv + at) : main_run_dashboard(&options);
+    return at < argc ? cli_run(&options, argc, argv, at) : main_run_dashboard(&options);
 }

@@ -2,6 +2,7 @@
 #include "console/cli/batch.h"
 #include "common/memory.h"
 #include "common/words.h"
+#include "console/operation/secret_words.h"
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -57,6 +58,7 @@ static int batch_run_words(struct cli *cli, const struct words *words)
         return batch_fail_zero(cli);
     char **argv = batch_copy_words(words);
     int code = cli_run_words(cli, (int)words->count, argv);
+    secret_words_hide(cli->error, words->items, words->count);
     batch_free_words(argv, words->count);
     return code;
 }

@@ -7,6 +7,7 @@
 #include "console/cli/cli_json.h"
 #include "console/client/node.h"
 #include "console/client/read_only.h"
+#include "console/operation/secret_words.h"
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -121,9 +122,21 @@ static void cli_print_document(json_t *document, const char *error, int code, bo
     json_decref(document);
 }
 
-int cli_fail_start(int argc, char **argv, int code, const char *error)
+static void cli_hide_secrets(char *error, int argc, char **argv)
 {
+    struct bytes *words = memory_alloc((size_t)argc * sizeof *words);
+    for (int i = 0; i < argc; i++)
+        words[i] = bytes_of(argv[i]);
+    secret_words_hide(error, words, (size_t)argc);
+    free(words);
+}
+
+int cli_fail_start(int argc, char **argv, int code, const char *message)
+{
+    char error[sizeof(struct error)];
     bool json = false;
+    snprintf(error, sizeof error, "%s", message);
+    cli_hide_secrets(error, argc, argv);
     for (int i = 1; i < argc; i++)
         json |= strcmp(argv[i], "--json") == 0;
     if (!json) {
@@ -134,12 +147,13 @@ int cli_fail_start(int argc, char **argv, int code, const char *error)
     return cli_close_output(code);
 }
 
-int cli_run(const struct cli_options *options, int argc, char **argv)
+int cli_run(const struct cli_options *options, int argc, char **argv, int first)
 {
     struct cli cli = { .options = *options, .document = json_object(), .harmless = json_object() };
     cli.color = !options->no_color && isatty(STDOUT_FILENO);
-    int code = cli_run_words(&cli, argc, argv);
-    const struct cli_command *command = cli_command_named(argv[0]);
+    int code = cli_run_words(&cli, argc - first, argv + first);
+    const struct cli_command *command = cli_command_named(argv[first]);
+    cli_hide_secrets(cli.error, argc, argv);
     bool lines = cli.lines || (command != NULL && command->lines);
     if (cli.options.json && !cli.options.help) {
         if (!lines || code != CLI_DONE)

@@ -18,13 +18,13 @@ enum cli_exit {
     CLI_WARNING = 5, /* the cluster has a warning, and no problem */
 };
 
-/* Runs the command argv[0] with its arguments; returns the exit code. Results go to standard
+/* Runs the command argv[first] with its arguments; returns the exit code. Results go to standard
  * output, errors and questions to standard error. */
-int cli_run(const struct cli_options *options, int argc, char **argv);
+int cli_run(const struct cli_options *options, int argc, char **argv, int first);
 
 /* Prints an error in slotctl's own options, before a command runs: as JSON if --json is among the
  * arguments. Returns code. */
-int cli_fail_start(int argc, char **argv, int code, const char *error);
+int cli_fail_start(int argc, char **argv, int code, const char *message);
 
 /* Runs one command line within a run, as batch does. Returns the exit code. */
 int cli_run_words(struct cli *cli, int argc, char **argv);

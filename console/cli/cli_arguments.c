@@ -36,8 +36,8 @@ static int cli_arguments_take_option(
         return cli_fail(cli, CLI_USAGE,
             "%s has no such option; if this is a password, put -- before it", command->name);
     if (found == CLI_OPTION_UNKNOWN) {
-        return cli_fail(cli, CLI_USAGE, "%s has no option \"%.60s\"; see slotctl %s --help",
-            command->name, word, command->name);
+        return cli_fail(cli, CLI_USAGE, "%s has no option \"%s\"; see slotctl %s --help",
+            command->name, cli_options_name(word).text, command->name);
     }
     if (value == NULL) {
         return cli_fail(cli, CLI_USAGE, "%s must be followed by %s; see slotctl %s --help", word,

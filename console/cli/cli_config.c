@@ -28,8 +28,9 @@ static bool cli_config_set(void *context, const char *name, const char *value, s
     const struct cli_option *option = cli_global_options;
     while (option->name != NULL && (option->setting == NULL || strcmp(option->setting, name) != 0))
         option++;
-    if (option->name == NULL)
-        return error_set(error, "there is no setting \"%.60s\"; see man slotctl", name);
+    if (option->name == NULL) /* further words may be a password with an equals sign */
+        return error_set(error, "there is no setting \"%.*s\"; see man slotctl",
+            (int)strcspn(name, " \t:"), name);
     if (value[0] == '\0')
         return error_set(error, "%s has no value", name);
     if (option->value != NULL)

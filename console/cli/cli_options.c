@@ -28,7 +28,8 @@ static bool cli_options_port(struct cli_options *options, const char *value, str
 {
     uint64_t port;
     if (!number_parse_unsigned(bytes_of(value), &port) || port == 0 || port > 65535)
-        return error_set(error, "-p must be a port from 1 to 65535, not \"%.40s\"", value);
+        return error_set(
+            error, "-p must be a port from 1 to 65535; the option for a password is -a");
     options->port = (uint16_t)port;
     return true;
 }
@@ -320,6 +321,14 @@ int cli_options_find(
         return i;
     }
     return CLI_OPTION_UNKNOWN;
+}
+
+struct cli_option_name cli_options_name(const char *word)
+{
+    struct cli_option_name name;
+    int len = (int)strcspn(word, "= ");
+    snprintf(name.text, sizeof name.text, "%.*s%s", len, word, word[len] != '\0' ? "=..." : "");
+    return name;
 }
 
 static bool cli_options_has_word(const char *text, const char *word)

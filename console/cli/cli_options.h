@@ -58,4 +58,10 @@ int cli_options_find(
 int cli_options_take(
     struct cli_options *options, int argc, char **argv, int *at, struct error *error);
 
+struct cli_option_name {
+    char text[64];
+};
+/* An unknown option as errors show it: without its value, which may be a password. */
+struct cli_option_name cli_options_name(const char *word);
+
 #endif

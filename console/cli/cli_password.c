@@ -1,4 +1,5 @@
-/* A password is one line without its end. */
+/* A password is one line without its end. Errors don't quote the command, or a bare name that is no
+ * file: the user may have written the password there. */
 #include "console/cli/cli_password.h"
 
 #include "console/client/client.h"
@@ -26,6 +27,8 @@ bool cli_password_read(const char *path, char *password, size_t size, struct err
 {
     struct stat info;
     FILE *file = fopen(path, "re");
+    if (file == NULL && strchr(path, '/') == NULL)
+        return error_set(error, "can't read the password file: %s", strerror(errno));
     if (file == NULL)
         return error_set(error, "can't read the password file %.300s: %s", path, strerror(errno));
     bool open = fstat(fileno(file), &info) != 0 || (info.st_mode & 077) != 0;
@@ -45,7 +48,6 @@ bool cli_password_run(const char *command, char *password, size_t size, struct e
         return error_set(error, "can't run the password command: %s", strerror(errno));
     const char *wrong = cli_password_take_line(output, password, size);
     if (pclose(output) != 0)
-        return error_set(error, "the password command failed: %.200s", command);
-    return wrong == NULL ||
-           error_set(error, "the first line of the password command %s: %.200s", wrong, command);
+        return error_set(error, "the password command failed");
+    return wrong == NULL || error_set(error, "the first line of the password command %s", wrong);
 }

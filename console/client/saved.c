@@ -66,8 +66,8 @@ static bool saved_take_line(char *line,
     void *context, struct error *error)
 {
     char *equals = strchr(line, '=');
-    if (equals == NULL)
-        return error_set(error, "\"%.60s\" is neither [NAME] nor SETTING = VALUE", line);
+    if (equals == NULL) /* it isn't quoted, because it may be a password */
+        return error_set(error, "the line is neither [NAME] nor SETTING = VALUE");
     *equals = '\0';
     return take(context, saved_trim(line), saved_trim(equals + 1), error);
 }

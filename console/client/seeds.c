@@ -1,6 +1,7 @@
 /* Reading the list of seeds, and finding one that answers. */
 #include "console/client/seeds.h"
 
+#include "common/number.h"
 #include "console/client/client.h"
 #include "console/client/node.h"
 #include "console/client/resolve.h"
@@ -45,10 +46,25 @@ bool seeds_parse_node(struct bytes text, struct address *node, struct error *err
     return true;
 }
 
+/* Whether it is a URI, or has an @ without a bus port behind it. It may contain a password then, so
+ * no error must quote it. */
+static bool seeds_have_login(struct bytes text)
+{
+    const char *at = text.len > 0 ? memrchr(text.data, '@', text.len) : NULL;
+    uint64_t port;
+    if (at == NULL)
+        return text.len > 0 && memmem(text.data, text.len, "://", 3) != NULL;
+    struct bytes rest = { at + 1, text.len - (size_t)(at + 1 - text.data) };
+    return !number_parse_unsigned(bytes_cut(&rest, ','), &port);
+}
+
 bool seeds_parse(struct bytes text, struct seeds *seeds, struct error *error)
 {
     size_t names = 0;
     *seeds = (struct seeds){ 0 };
+    if (seeds_have_login(text))
+        return error_set(error, "a node address has the form HOST or HOST:PORT; use -u for a URI "
+                                "of the form redis://[user:password@]host[:port]");
     for (;;) {
         const char *comma = text.len > 0 ? memchr(text.data, ',', text.len) : NULL;
         struct bytes one = { text.data, comma != NULL ? (size_t)(comma - text.data) : text.len };

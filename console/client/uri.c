@@ -1,6 +1,6 @@
 /* redis://[user[:password]@]host[:port], or rediss:// for TLS. The user ends at the last @, because
  * a password may contain one. Without a colon, the part before the @ is the password, as in
- * redis-cli. */
+ * redis-cli. Errors quote nothing: in a wrong URI, any part may be the password. */
 #include "console/client/uri.h"
 
 #include "common/number.h"
@@ -41,10 +41,8 @@ bool uri_parse(
     static const char plain[] = "redis://", tls[] = "rediss://";
     bool has_tls = strncasecmp(text, tls, sizeof tls - 1) == 0;
     if (!has_tls && strncasecmp(text, plain, sizeof plain - 1) != 0) {
-        return error_set(error,
-            "\"%.100s\" is not a URI of the form redis://[user:password@]host[:port] or "
-            "rediss://...",
-            strchr(text, '@') != NULL ? "*" : text); /* it may have a password */
+        return error_set(
+            error, "a URI must have the form redis://[user:password@]host[:port] or rediss://...");
     }
     options->tls.on |= has_tls;
     struct bytes rest = bytes_of(text + (has_tls ? sizeof tls : sizeof plain) - 1);
@@ -52,10 +50,8 @@ bool uri_parse(
     const char *at = memrchr(rest.data, '@', rest.len);
     if (slash != NULL && (at == NULL || slash > at)) {
         struct bytes path = bytes_of(slash + 1);
-        if (path.len > 0 && !bytes_is(path, "0")) {
-            return error_set(error,
-                "the URI selects database \"%.20s\"; leave it out, or use 0", path.data);
-        }
+        if (path.len > 0 && !bytes_is(path, "0"))
+            return error_set(error, "the URI has a path other than /0; leave the database out");
         rest.len = (size_t)(slash - rest.data);
     }
     if (at != NULL) {

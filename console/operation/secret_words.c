@@ -1,5 +1,6 @@
 #include "console/operation/secret_words.h"
 
+#include "common/number.h"
 #include "console/model/settings.h"
 #include <ctype.h>
 #include <strings.h>
@@ -45,4 +46,79 @@ bool secret_words_has(const struct bytes *words, size_t at)
                                   secret_words_is(words[at - 2], "AUTH2"));
     return is_uri || is_rule || has_user || secret_words_follows_directive(words, at) ||
            (at > 0 && secret_words_is_name(words[at - 1]));
+}
+
+/* --- error messages --- */
+
+/* Messages cut long words, but no path or name is cut before this many bytes. */
+enum { SHOWN_LEAST = 60 };
+
+/* A URI, or user:password@host. The @ of an address is followed by its bus port. */
+static bool secret_words_is_login(struct bytes word)
+{
+    const char *at = memrchr(word.data, '@', word.len);
+    uint64_t port;
+    if (memmem(word.data, word.len, "://", 3) != NULL)
+        return true;
+    return at != NULL && memchr(word.data, ':', (size_t)(at - word.data)) != NULL &&
+           !number_parse_unsigned(
+               (struct bytes){ at + 1, word.len - (size_t)(at + 1 - word.data) }, &port);
+}
+
+/* A name and its password in one word: -aword, SLOTCTL_AUTH=word, "masterauth word". */
+static bool secret_words_is_joined(struct bytes word)
+{
+    size_t len = 0;
+    while (len < word.len && strchr("= ", word.data[len]) == NULL)
+        len++;
+    return (word.len > 2 && bytes_start_with(word, BYTES("-a"))) ||
+           (len < word.len && secret_words_is_name((struct bytes){ word.data, len }));
+}
+
+/* The length of the piece of the word at `text`, in front of the quote that ends it; 0: there is
+ * none. A list is quoted in pieces, and a long word is cut. */
+static size_t secret_words_find_quoted(const char *text, char quote, struct bytes word)
+{
+    size_t found = 0;
+    for (const char *end = strchr(text, quote);
+         end != NULL && memmem(word.data, word.len, text, (size_t)(end - text)) != NULL;
+         end = strchr(end + 1, quote))
+        found = (size_t)(end - text);
+    return found;
+}
+
+/* The same without quotes, as messages name files. The @ of a saved cluster is left out there. */
+static size_t secret_words_find_bare(const char *text, struct bytes word)
+{
+    size_t start = word.data[0] == '@', len = 0;
+    while (start + len < word.len && text[len] != '\0' && text[len] == word.data[start + len])
+        len++;
+    return start + len == word.len || len >= SHOWN_LEAST ? len : 0;
+}
+
+/* A plain password is only hidden in quotes, because it may be a word of the sentence as well. */
+static void secret_words_hide_word(char *message, struct bytes word, bool is_login)
+{
+    for (char *at = message; *at != '\0'; at++) {
+        size_t len = at > message && strchr("\"'", at[-1]) != NULL
+                         ? secret_words_find_quoted(at, at[-1], word)
+                         : 0;
+        if (len == 0 && is_login)
+            len = secret_words_find_bare(at, word);
+        if (len > 0) {
+            *at = '*';
+            memmove(at + 1, at + len, strlen(at + len) + 1);
+        }
+    }
+}
+
+void secret_words_hide(char *message, const struct bytes *words, size_t count)
+{
+    for (size_t i = 0; message[0] != '\0' && i < count; i++) {
+        bool is_login = secret_words_is_login(words[i]);
+        bool lacks_quotes = i > 1 && bytes_is(words[i - 2], "-a"); /* -a two words */
+        if (is_login || lacks_quotes || secret_words_is_joined(words[i]) ||
+            secret_words_has(words, i))
+            secret_words_hide_word(message, words[i], is_login);
+    }
 }

@@ -8,6 +8,7 @@
 
 #include "common/memory.h"
 #include "common/words.h"
+#include "console/operation/secret_words.h"
 #include "console/tui/app.h"
 #include "console/tui/page.h"
 #include "console/tui/program.h"
@@ -353,6 +354,7 @@ void prompt_line_run(struct tui *tui, const char *text)
             command->run(tui, words->items + 1, words->count - 1);
         else
             tui_show_message(tui, MODEL_BAD, "usage: %s %s", command->name, command->usage);
+        secret_words_hide(tui->message, words->items, words->count);
     }
     prompt_line_free(&line);
 }

@@ -376,7 +376,7 @@ Test(console_connect, named_clusters)
     cr_expect_eq(slotctl("@bad status"), 2);
     cr_expect(slotctl_printed("config:15: there is no setting \"colour\""), "%s", slotctl_output);
     cr_expect_eq(slotctl("@worse status"), 2);
-    cr_expect(slotctl_printed("config:17: \"hello\" is neither"), "%s", slotctl_output);
+    cr_expect(slotctl_printed("config:17: the line is neither"), "%s", slotctl_output);
     cr_expect_eq(slotctl("@fails status"), 2);
     cr_expect(slotctl_printed("the password command failed"), "%s", slotctl_output);
     cr_expect_eq(slotctl("@none status"), 2);
@@ -441,6 +441,60 @@ Test(console_connect, other_users_see_no_passwords)
         waitpid(pid, NULL, 0);
     }
     node_resume(node);
+}
+
+static void expect_error_without_password(const char *line, const char *error)
+{
+    cr_expect_neq(slotctl("%s", line), 0, "%s", line);
+    cr_expect(slotctl_printed(error) && !slotctl_printed("s3c"), "%s: %s", line, slotctl_output);
+}
+
+/* Errors end up in logs and in the mail of cron. */
+Test(console_connect, errors_repeat_no_passwords)
+{
+    static const char *const rows[][2] = {
+        { "redis://ann:s3cr3t@host:1 status", "unknown command" },
+        { "--json ann:s3cr3t@host", "unknown command" },
+        { "SLOTCTL_AUTH=s3cr3t status", "unknown command" },
+        { "-a two s3cr3t status", "unknown command" },
+        { "-h redis://ann:s3c,r3t@host status", "use -u" },
+        { "-h ann:s3cr3t@host status", "use -u" },
+        { "-p s3cr3t status", "must be a port" },
+        { "-as3cr3t status", "unknown option" },
+        { "--pw=s3cr3t status", "unknown option \"--pw=...\"" },
+        { "status --password=s3cr3t", "no option \"--password=...\"" },
+        { "status redis://:s3cr3t$(printf %099d 0)@host", "too many arguments" },
+        { "-u s3cr3t status", "a URI must" },
+        { "-u redis://ann:s3cr3t status", "invalid address" },
+        { "-u redis://ann:x/s3cr3t status", "has a path" },
+        { "-u 'redis://host:1?password=s3cr3t' status", "not a valid node address" },
+        { "--map redis://:s3cr3t@host status", "not a valid mapping" },
+        { "--password-file s3cr3t status", "can't read" },
+        { "--password-command 'echo s3cr3t; false' status", "failed" },
+        { "add redis://:s3cr3t@host:1", "not an address" },
+        { "failover redis://:s3cr3t@host:1", "no node of the cluster" },
+        { "import ann:s3cr3t@host:1", "use -u" },
+        { "batch redis://:s3cr3t@host:1", "No such file" },
+        { "@redis://:s3cr3t@host:1 status", "has no cluster" },
+        { "config set masterauth=s3cr3t yes", "no directive" },
+        { "--yes exec ACL SETUSER ann '#s3cr3t'", "modifier" },
+    };
+    const char *port = scratch_printf("-p %d", node_port(node_start_owner("")));
+    const char *batch = scratch_printf("%s/batch", scratch_folder());
+    config_write("");
+    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++)
+        expect_error_without_password(scratch_printf("%s %s", port, rows[i][0]), rows[i][1]);
+    file_write_text(batch, "add redis://:s3cr3t@host:1\n");
+    expect_error_without_password(
+        scratch_printf("%s --json batch %s", port, batch), "not an address");
+    setenv("SLOTCTL_NODES", "redis://:s3cr3t@host", 1);
+    expect_error_without_password("status", "use -u");
+    config_write("requirepass s3cr3t\n");
+    expect_error_without_password("status", "config:1");
+    config_write("requirepass s3cr3t==\n");
+    expect_error_without_password("status", "no setting \"requirepass\"");
+    config_write("nodes = redis://:s3cr3t@host\n");
+    expect_error_without_password("status", "use -u");
 }
 
 /* Whoever can change the file could have any command run. */

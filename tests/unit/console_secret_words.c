@@ -36,3 +36,23 @@ Test(console_secret_words, passwords_are_found)
         words_free(&words);
     }
 }
+
+Test(console_secret_words, messages_lose_only_what_may_be_a_password)
+{
+    static const char *const rows[][3] = {
+        { "-a node status", "no node answers", "no node answers" },
+        { "add a:1@10001", "\"a:1@10001\" is wrong", "\"a:1@10001\" is wrong" },
+        { "-a 'a\"b' 'a\"b'", "unknown command \"a\"b\"; see \"help\"",
+            "unknown command \"*\"; see \"help\"" },
+        { "--at redis://:a,b@c", "no \"redis://:a\" or \"b@c\"", "no \"*\" or \"*\"" },
+    };
+    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+        struct words words;
+        char message[100];
+        cr_assert(words_split(bytes_of(rows[i][0]), &words));
+        strcpy(message, rows[i][1]);
+        secret_words_hide(message, words.items, words.count);
+        cr_expect_str_eq(message, rows[i][2]);
+        words_free(&words);
+    }
+}
