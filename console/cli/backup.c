@@ -11,6 +11,7 @@
 #include "console/client/client.h"
 #include "console/client/full_sync.h"
 #include "console/model/format.h"
+#include "console/model/recovery.h"
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -61,23 +62,25 @@ struct backup {
 
 /* --- what is copied from where --- */
 
-static int backup_choose_source(const struct model *model, const struct model_node *primary)
+/* A replica that is connected may still lack keys, or follow an earlier process of its primary. */
+static int backup_choose_source(const struct model *model, int primary)
 {
-    int best = model_best_replica(model, primary);
-    if (best == MODEL_NOBODY)
-        return model_find_id(model, &primary->id);
-    const struct model_node *replica = model->nodes[best];
+    struct recovery recovery = recovery_find(model, primary, MODEL_NOBODY);
+    if (recovery.copy != RECOVERY_FULL_COPY)
+        return primary;
+    const struct model_node *replica = model->nodes[recovery.replica];
     bool synced = replica->health == MODEL_UP && replica->figures.link_up && !replica->syncs &&
+                  strcmp(replica->figures.replid, model->nodes[primary]->figures.replid) == 0 &&
                   replica->lag >= 0 && replica->lag < BEHIND_MAX &&
-                  !model_node_lacks_json(replica, primary);
-    return synced ? best : model_find_id(model, &primary->id);
+                  !model_node_lacks_json(replica, model->nodes[primary]);
+    return synced ? recovery.replica : primary;
 }
 
 static void backup_add_shard(struct backup *backup, const struct model *model, int index)
 {
     const struct model_shard *shard = &model->shards[index];
     const struct model_node *primary = model->nodes[shard->primary];
-    int source = backup_choose_source(model, primary);
+    int source = backup_choose_source(model, shard->primary);
     struct backup_shard *copy = &backup->shards[backup->count++];
     *copy = (struct backup_shard){ .backup = backup,
         .primary = primary->id,

@@ -97,6 +97,37 @@ static void all_types_come_back(void)
 
 TEST_BOTH(console_backup, all_types_come_back)
 
+/* The first replica has lost keys, the second has never synchronized, and the third has lost its
+ * connection. */
+static void incomplete_replicas_are_no_source(void)
+{
+    enum { KEYS = 600 };
+    struct cluster *cluster = cluster_start(3, 1, "%s", at_once);
+    struct node *replicas[3];
+    cluster_fill(cluster, "key:", KEYS);
+    for (int i = 0; i < 3; i++) {
+        replicas[i] = cluster_replica_of(cluster, cluster->nodes[i]);
+        wait_until(20000, node_in_sync(replicas[i], cluster->nodes[i]));
+    }
+    node_expect(replicas[0], "OK", "CONFIG SET replica-read-only no");
+    node_expect(replicas[0], "OK", "FLUSHALL");
+    node_kill(replicas[1]);
+    node_add_config(replicas[1], "masteruser nobody\nmasterauth wrong\ndbfilename none.rdb\n");
+    node_restart(replicas[1]);
+    node_expect(replicas[2], "OK", "CONFIG SET masteruser nobody masterauth wrong");
+    node_expect(cluster->nodes[2], "*", "CLIENT KILL TYPE replica");
+    wait_until(20000, node_info_is(replicas[2], "master_link_status", "down"));
+    json_t *backup = slotctl_json(0, "-p %d backup %s", cluster_first_port(cluster), folder("b"));
+    cr_expect_eq(number(backup, "keys"), KEYS);
+    for (size_t i = 0; i < 3; i++)
+        cr_expect(json_is_false(json_object_get(
+                      json_array_get(json_object_get(backup, "shards"), i), "from_replica")),
+            "%s", slotctl_output);
+    json_decref(backup);
+}
+
+TEST_BOTH(console_backup, incomplete_replicas_are_no_source)
+
 static void existing_keys_are_not_overwritten(void)
 {
     struct cluster *cluster = cluster_start(3, 0, "%s", at_once);
