@@ -1,7 +1,8 @@
 /* failover: makes a replica the primary of its shard. */
 #include "console/cli/cli_plan.h"
+#include "console/operation/plan_failover.h"
 
-enum { FAILOVER_FORCE, FAILOVER_TAKEOVER };
+enum { FAILOVER_FORCE, FAILOVER_TAKEOVER, FAILOVER_ACCEPT_LOSS };
 
 static int failover_run(struct cli *cli, const struct cli_arguments *arguments)
 {
@@ -17,14 +18,16 @@ static int failover_run(struct cli *cli, const struct cli_arguments *arguments)
     enum plan_failover_mode mode = takeover ? PLAN_FAILOVER_TAKEOVER
                                    : force  ? PLAN_FAILOVER_FORCE
                                             : PLAN_FAILOVER_PLAIN;
-    return plan_failover(cli->model, node, mode, &plan, &error)
-               ? cli_plan_run(cli, &plan)
-               : cli_fail(cli, CLI_PROBLEM, "%s", error.text);
+    bool possible =
+        arguments->values[FAILOVER_ACCEPT_LOSS] != NULL
+            ? plan_failover_lossy(cli->model, node, mode, RECOVERY_OLD_COPY, &plan, &error)
+            : plan_failover(cli->model, node, mode, &plan, &error);
+    return possible ? cli_plan_run(cli, &plan) : cli_fail(cli, CLI_PROBLEM, "%s", error.text);
 }
 
 const struct cli_command failover_command = {
     .name = "failover",
-    .usage = "NODE [--force|--takeover]",
+    .usage = "NODE [--force|--takeover] [--accept-loss]",
     .summary = "make a replica the primary of its shard",
     .description = "NODE is the replica to promote, or a primary, in which case its most "
                    "up-to-date replica is promoted. Without options, the replica first receives "
@@ -34,7 +37,9 @@ const struct cli_command failover_command = {
                    "down: there is no vote, so two nodes may claim the same slots for a while.",
     .options = { [FAILOVER_FORCE] = { "--force", NULL, "don't wait for the primary" },
         [FAILOVER_TAKEOVER] = { "--takeover", NULL,
-            "don't wait for a vote of the other primaries either" } },
+            "don't wait for a vote of the other primaries either" },
+        [FAILOVER_ACCEPT_LOSS] = { "--accept-loss", NULL,
+            "take over although a replica that is down may have more keys" } },
     .examples = { { "slotctl -p 7001 failover 7001",
                       "Promotes a replica of the node on port 7001." },
         { "slotctl -p 7002 failover 7004 --force",

@@ -199,13 +199,20 @@ static bool guard_check_take_over(
         return error_set(error, "%s: choose %s. %s", loss.text,
             finding_node_name(model, best.replica).text,
             recovery_describe_copy(model, primary, &best).text);
-    if (recovery.copy >= request->copy)
-        return true;
-    return recovery.copy == RECOVERY_NO_COPY
-               ? error_set(error,
-                     "%s. To accept the loss: slotctl fix slots-not-served --accept-loss all",
-                     loss.text)
-               : error_set(error, "%s, which is more than the plan showed", loss.text);
+    if (recovery.copy < request->copy)
+        return recovery.copy == RECOVERY_NO_COPY
+                   ? error_set(error,
+                         "%s. To accept the loss: slotctl fix slots-not-served --accept-loss all",
+                         loss.text)
+                   : error_set(error, "%s, which is more than the plan showed", loss.text);
+    /* Beside a primary that answers, the node may be the last copy, which must not wait. */
+    return !recovery.lost_has_more || request->accepts_loss ||
+           !model_node_is_lost(model->nodes[primary]) ||
+           error_set(error,
+               "%s. Start that replica first, or accept the loss: slotctl failover %s --%s "
+               "--accept-loss",
+               loss.text, finding_node_name(model, request->node).text,
+               recovery.has_votes ? "force" : "takeover");
 }
 
 bool guard_permits(

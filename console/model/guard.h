@@ -16,10 +16,10 @@ enum guard_action {
 struct guard_request {
     enum guard_action action;
     int node, peer; /* indexes in model->nodes; GUARD_DISCARD has no peer */
-    /* Of GUARD_TAKE_OVER, what the user agrees to: the least that the node must have, and whether
-     * the peer has to be lost. */
+    /* Of GUARD_TAKE_OVER, what the user agrees to: the least that the node must have, whether the
+     * peer has to be lost, and whether a replica that is down may have more than the node. */
     enum recovery_copy copy;
-    bool peer_lost;
+    bool peer_lost, accepts_loss;
 };
 
 /* Decides from the model as it is, so the caller refreshes it first. If it returns false, the error

@@ -201,6 +201,23 @@ static bool recovery_is_rival(const struct model *model, int primary, int other,
                recovery_has_more(model, primary, other, replica));
 }
 
+/* What a node that doesn't answer had when this console, or an earlier one, last saw it. */
+static struct model_last_seen recovery_last_known(const struct model_node *node)
+{
+    if (node->figures_at == 0)
+        return node->last_seen;
+    struct model_last_seen known = { .keys = node->figures.keys, .offset = node->figures.offset };
+    memcpy(known.replid, node->figures.replid, sizeof known.replid);
+    return known;
+}
+
+static bool recovery_was_ahead(const struct model_node *lost, const struct model_node *replica)
+{
+    struct model_last_seen known = recovery_last_known(lost);
+    return known.replid[0] != '\0' && strcmp(known.replid, replica->figures.replid) == 0 &&
+           known.offset > replica->figures.offset;
+}
+
 struct recovery recovery_find(const struct model *model, int primary, int replica)
 {
     const struct model_node *node = model->nodes[primary];
@@ -218,9 +235,9 @@ struct recovery recovery_find(const struct model *model, int primary, int replic
     for (unsigned r = 0; r < count; r++) {
         const struct model_node *other = model->nodes[replicas[r]];
         if (model_node_is_lost(other) && recovery_may_have_data(model, other) &&
-            other->figures.offset > most) {
+            recovery_last_known(other).offset > most) {
             recovery.lost_replica = replicas[r];
-            most = other->figures.offset;
+            most = recovery_last_known(other).offset;
         }
     }
     if (recovery.replica != MODEL_NOBODY)
@@ -232,12 +249,16 @@ struct recovery recovery_find(const struct model *model, int primary, int replic
     for (unsigned r = 0; r < count && recovery.copy == RECOVERY_OLD_COPY; r++)
         if (recovery_is_rival(model, primary, replicas[r], recovery.replica))
             recovery.rival = replicas[r];
+    recovery.lost_has_more = recovery.lost_replica != MODEL_NOBODY &&
+                             (recovery.copy != RECOVERY_FULL_COPY ||
+                                 recovery_was_ahead(model->nodes[recovery.lost_replica],
+                                     model->nodes[recovery.replica]));
     recovery.takes_over = recovery.copy != RECOVERY_NO_COPY && recovery.disk != RECOVERY_DISK_FULL;
     recovery.is_harmless =
         recovery.takes_over && recovery.has_ended && recovery.rival == MODEL_NOBODY &&
-        (recovery.copy == RECOVERY_FULL_COPY
-                ? recovery.disk < RECOVERY_DISK_UNKNOWN
-                : recovery.disk == RECOVERY_DISK_EMPTY && recovery.lost_replica == MODEL_NOBODY);
+        !recovery.lost_has_more &&
+        (recovery.copy == RECOVERY_FULL_COPY ? recovery.disk < RECOVERY_DISK_UNKNOWN
+                                             : recovery.disk == RECOVERY_DISK_EMPTY);
     return recovery;
 }
 
@@ -282,6 +303,17 @@ struct finding_text recovery_describe_copy(
     return text;
 }
 
+/* " (replica 7004 may have more ...)", with what it had if that is known. */
+static void recovery_describe_lost_replica(
+    const struct model *model, int replica, char *text, size_t size)
+{
+    int64_t keys = recovery_last_known(model->nodes[replica]).keys;
+    struct format count;
+    text_print(text, size, " (replica %s may have more%s%s: copy its files before you start it)",
+        finding_node_name(model, replica).text, keys > 0 ? ", and last had " : "",
+        keys > 0 ? format_keys(&count, keys) : "");
+}
+
 struct finding_text recovery_describe_loss(
     const struct model *model, int primary, const struct recovery *recovery)
 {
@@ -297,10 +329,9 @@ struct finding_text recovery_describe_loss(
     text_print(text.text, sizeof text.text, "%s; %s", copy.text,
         recovery->is_harmless ? "no other node has more" : loss);
     size_t len = strlen(text.text);
-    if (recovery->copy != RECOVERY_FULL_COPY && recovery->lost_replica != MODEL_NOBODY)
-        text_print(text.text + len, sizeof text.text - len,
-            " (replica %s may have more: copy its files before you start it)",
-            finding_node_name(model, recovery->lost_replica).text);
+    if (recovery->lost_has_more)
+        recovery_describe_lost_replica(
+            model, recovery->lost_replica, text.text + len, sizeof text.text - len);
     return text;
 }
 
@@ -426,8 +457,7 @@ void recovery_advise(const struct model *model, int primary, const struct recove
 {
     if (recovery->replica == MODEL_NOBODY || recovery->copy == RECOVERY_NO_COPY)
         recovery_advise_start(model, primary, recovery, text, size);
-    else if (recovery->copy == RECOVERY_OLD_COPY && recovery->lost_replica != MODEL_NOBODY &&
-             recovery->disk != RECOVERY_DISK_FULL)
+    else if (recovery->lost_has_more && recovery->disk != RECOVERY_DISK_FULL)
         text_print(text, size,
             "first %s%s: this replica may have more keys than %s. Then run slotctl check again",
             model->nodes[primary]->address.port == 0 ? "copy the replica's files, and " : "",

@@ -24,6 +24,8 @@ struct recovery {
     int replica; /* that is to take over; MODEL_NOBODY: none answers */
     /* Of the replicas that don't answer, the one that may have most on its disk; MODEL_NOBODY. */
     int lost_replica;
+    /* It may have keys that `replica` lacks: that one has no full copy, or a lower offset. */
+    bool lost_has_more;
     /* Another replica that answers, and may have keys that `replica` lacks; MODEL_NOBODY. */
     int rival;
     enum recovery_copy copy;

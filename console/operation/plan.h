@@ -86,10 +86,10 @@ struct plan_step {
     bool resumed;                  /* the move began in an earlier run */
     bool left_behind;              /* only keys move: node owns the slots already */
     char directive[32], value[64]; /* of PLAN_SET */
-    /* Of a forced failover, what the user was shown: the enum recovery_copy of node, and whether
-     * peer was lost. */
+    /* Of a forced failover, what the user was shown: the enum recovery_copy of node, whether peer
+     * was lost, and whether a replica that was down may have had more. */
     int copy;
-    bool peer_lost;
+    bool peer_lost, accepts_loss;
 };
 
 struct plan {

@@ -49,9 +49,10 @@ static bool plan_failover_check(
     return guard_permits(model, request, error);
 }
 
-/* least: what the replica must have if it takes over without its primary. */
+/* least: what the replica must have if it takes over without its primary. accepts_loss: a replica
+ * that is down may have more. */
 static bool plan_failover_make(const struct model *model, int node, enum plan_failover_mode mode,
-    enum recovery_copy least, struct plan *plan, struct error *error)
+    enum recovery_copy least, bool accepts_loss, struct plan *plan, struct error *error)
 {
     char name[64];
     *plan = (struct plan){ .kind = PLAN_FAILOVER, .mode = mode, .seconds = -1 };
@@ -67,7 +68,7 @@ static bool plan_failover_make(const struct model *model, int node, enum plan_fa
     primary = model_find_id(model, &model->nodes[replica]->primary);
     struct guard_request request = { mode == PLAN_FAILOVER_PLAIN ? GUARD_HAND_OVER
                                                                  : GUARD_TAKE_OVER,
-        replica, primary, .copy = least };
+        replica, primary, .copy = least, .accepts_loss = accepts_loss };
     if (!plan_failover_check(model, &request, error))
         return false;
     int to = plan_add_node(plan, model, replica), from = plan_add_node(plan, model, primary);
@@ -84,6 +85,7 @@ static bool plan_failover_make(const struct model *model, int node, enum plan_fa
     } else {
         struct recovery recovery = recovery_find(model, primary, replica);
         plan->steps[0].copy = (int)recovery.copy;
+        plan->steps[0].accepts_loss = accepts_loss && recovery.lost_has_more;
         plan->steps[0].peer_lost = model->nodes[primary]->contact >= MODEL_NO_ANSWER;
         if (!recovery.is_harmless && model_node_is_lost(model->nodes[primary]))
             plan_note(plan, "%s", recovery_describe_alternative(model, primary, &recovery).text);
@@ -107,13 +109,13 @@ static bool plan_failover_make(const struct model *model, int node, enum plan_fa
 bool plan_failover(const struct model *model, int node, enum plan_failover_mode mode,
     struct plan *plan, struct error *error)
 {
-    return plan_failover_make(model, node, mode, RECOVERY_OLD_COPY, plan, error);
+    return plan_failover_make(model, node, mode, RECOVERY_OLD_COPY, false, plan, error);
 }
 
 bool plan_failover_lossy(const struct model *model, int node, enum plan_failover_mode mode,
-    struct plan *plan, struct error *error)
+    enum recovery_copy least, struct plan *plan, struct error *error)
 {
-    return plan_failover_make(model, node, mode, RECOVERY_NO_COPY, plan, error);
+    return plan_failover_make(model, node, mode, least, true, plan, error);
 }
 
 /* --- texts --- */
@@ -133,8 +135,8 @@ static void plan_failover_write_summary(const struct plan *plan, struct buffer *
 static void plan_failover_write_command(const struct plan *plan, struct buffer *out)
 {
     static const char *const options[] = { "", " --force", " --takeover" };
-    buffer_printf(
-        out, "failover %s%s", plan->nodes[plan->steps[0].node].id.text, options[plan->mode]);
+    buffer_printf(out, "failover %s%s%s", plan->nodes[plan->steps[0].node].id.text,
+        options[plan->mode], plan->steps[0].accepts_loss ? " --accept-loss" : "");
 }
 
 const struct plan_texts plan_failover_texts = { "failover", plan_failover_write_summary,

@@ -2,14 +2,15 @@
 #ifndef CONSOLE_OPERATION_PLAN_FAILOVER_H
 #define CONSOLE_OPERATION_PLAN_FAILOVER_H
 
-#include "console/model/finding.h"
+#include "console/model/recovery.h"
 #include "console/operation/plan.h"
 
 /* What to do so that this replica's primary comes back, or is replaced. A forced failover is named
  * only where a replica should have been elected already. */
 struct finding_text plan_failover_advice(const struct model *model, int replica);
-/* plan_failover where the user has accepted that the replica lacks keys. */
+/* plan_failover where the user has accepted that a replica that is down may have more keys. least:
+ * what the replica that takes over must have all the same. */
 bool plan_failover_lossy(const struct model *model, int node, enum plan_failover_mode mode,
-    struct plan *plan, struct error *error);
+    enum recovery_copy least, struct plan *plan, struct error *error);
 
 #endif

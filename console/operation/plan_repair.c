@@ -432,7 +432,7 @@ static bool plan_repair_failover(const struct repair *repair)
     bool possible = plan_failover_lossy(model, replica,
         recovery.has_votes && recovery.copy != RECOVERY_NO_COPY ? PLAN_FAILOVER_FORCE
                                                                 : PLAN_FAILOVER_TAKEOVER,
-        repair->plan, repair->error);
+        RECOVERY_NO_COPY, repair->plan, repair->error);
     repair->plan->loses_keys = loses;
     return possible;
 }

@@ -63,7 +63,8 @@ static bool step_guard_permits(const struct operation *operation, struct error *
         .node = step_guard_find(operation, step->node),
         .peer = step_guard_find(operation, step->peer),
         .copy = (enum recovery_copy)step->copy,
-        .peer_lost = step->peer_lost };
+        .peer_lost = step->peer_lost,
+        .accepts_loss = step->accepts_loss };
     if (request.action == GUARD_TAKE_OVER && operation->plan.mode == PLAN_FAILOVER_PLAIN)
         request.action = GUARD_HAND_OVER;
     if (request.node == MODEL_NOBODY ||

@@ -5,6 +5,7 @@
 #include "common/memory.h"
 #include "console/model/format.h"
 #include "console/model/takeover.h"
+#include "console/operation/plan_failover.h"
 #include "console/tui/app.h"
 #include "console/tui/choice_dialog.h"
 #include "console/tui/node_text.h"
@@ -17,7 +18,19 @@ struct candidate {
     struct node_id id;
 };
 
-static void action_failover_start(struct tui *tui, void *context, int mode)
+/* The answer of a row is an enum plan_failover_mode, perhaps with this bit. */
+enum { ACCEPTS_LOSS = 0x100 };
+
+static bool action_failover_plan(
+    const struct model *model, int node, int answer, struct plan *plan, struct error *error)
+{
+    enum plan_failover_mode mode = (enum plan_failover_mode)(answer & ~ACCEPTS_LOSS);
+    return answer & ACCEPTS_LOSS
+               ? plan_failover_lossy(model, node, mode, RECOVERY_OLD_COPY, plan, error)
+               : plan_failover(model, node, mode, plan, error);
+}
+
+static void action_failover_start(struct tui *tui, void *context, int answer)
 {
     const struct candidate *candidate = context;
     int node = model_find_id(tui->model, &candidate->id);
@@ -27,7 +40,7 @@ static void action_failover_start(struct tui *tui, void *context, int mode)
         tui_show_message(tui, MODEL_BAD, "that node is no longer a member of the cluster");
         return;
     }
-    if (!plan_failover(tui->model, node, (enum plan_failover_mode)mode, &plan, &error)) {
+    if (!action_failover_plan(tui->model, node, answer, &plan, &error)) {
         tui_show_message(tui, MODEL_BAD, "%s", error.text);
         return;
     }
@@ -35,25 +48,10 @@ static void action_failover_start(struct tui *tui, void *context, int mode)
     plan_free(&plan);
 }
 
-/* Adds the summary and the notes of the plan to the dialog. False: there is no plan in that
- * mode. */
-static bool action_failover_describe(struct tui *tui, struct choice_dialog *dialog, int node,
+/* Adds the summary and the notes of the plan to the dialog, and the row that starts it. False:
+ * there is no plan in that mode. */
+static bool action_failover_offer(struct tui *tui, struct choice_dialog *dialog, int node,
     enum plan_failover_mode mode, struct error *error)
-{
-    struct plan plan = { 0 };
-    if (!plan_failover(tui->model, node, mode, &plan, error))
-        return false;
-    struct buffer summary = { 0 };
-    plan_write_summary(&plan, &summary);
-    buffer_terminate(&summary);
-    choice_dialog_add_text(dialog, "%s", summary.data);
-    choice_dialog_add_text(dialog, "%s", plan.notes);
-    buffer_free(&summary);
-    plan_free(&plan);
-    return true;
-}
-
-static void action_failover_confirm(struct tui *tui, int node, const enum plan_failover_mode *only)
 {
     static const char *const mode_texts[] = {
         [PLAN_FAILOVER_PLAIN] = "Fail over: the primary hands over, no write is lost",
@@ -61,27 +59,37 @@ static void action_failover_confirm(struct tui *tui, int node, const enum plan_f
         [PLAN_FAILOVER_TAKEOVER] =
             "Take over without a vote: can't be undone; only if most primaries are down",
     };
+    struct plan plan = { 0 };
+    if (!action_failover_plan(tui->model, node, (int)mode | ACCEPTS_LOSS, &plan, error))
+        return false;
+    struct buffer summary = { 0 };
+    plan_write_summary(&plan, &summary);
+    buffer_terminate(&summary);
+    choice_dialog_add_text(dialog, "%s", summary.data);
+    choice_dialog_add_text(dialog, "%s", plan.notes);
+    if (plan.steps[0].accepts_loss)
+        choice_dialog_add_row(dialog, (int)mode | ACCEPTS_LOSS, -1,
+            "Accept the loss: take over although a replica that is down may have more keys");
+    else
+        choice_dialog_add_row(dialog, (int)mode, -1, "%s", mode_texts[mode]);
+    buffer_free(&summary);
+    plan_free(&plan);
+    return true;
+}
+
+static void action_failover_confirm(struct tui *tui, int node, const enum plan_failover_mode *only)
+{
     const struct model *model = tui->model;
     struct choice_dialog *dialog = choice_dialog_new("Confirm the failover");
-    struct error error, forced;
+    struct error error;
     int primary = model_find_id(model, &model->nodes[node]->primary);
     bool may_force = primary != MODEL_NOBODY && takeover_is_overdue(model, model->nodes[primary]);
     choice_dialog_add_row(dialog, CHOICE_NOTHING, -1, "Don't change anything");
-    if (only != NULL) {
-        if (action_failover_describe(tui, dialog, node, *only, &error))
-            choice_dialog_add_row(dialog, (int)*only, -1, "%s", mode_texts[*only]);
-        else
-            choice_dialog_add_text(dialog, "%s", error.text);
-    } else if (action_failover_describe(tui, dialog, node, PLAN_FAILOVER_PLAIN, &error)) {
-        choice_dialog_add_row(
-            dialog, PLAN_FAILOVER_PLAIN, -1, "%s", mode_texts[PLAN_FAILOVER_PLAIN]);
-    } else {
+    if (!action_failover_offer(
+            tui, dialog, node, only != NULL ? *only : PLAN_FAILOVER_PLAIN, &error))
         choice_dialog_add_text(dialog, "%s", error.text);
-    }
-    if (only == NULL && may_force &&
-        action_failover_describe(tui, dialog, node, PLAN_FAILOVER_FORCE, &forced))
-        choice_dialog_add_row(
-            dialog, PLAN_FAILOVER_FORCE, -1, "%s", mode_texts[PLAN_FAILOVER_FORCE]);
+    if (only == NULL && may_force)
+        action_failover_offer(tui, dialog, node, PLAN_FAILOVER_FORCE, &error);
     struct candidate *candidate = memory_alloc_zeroed(1, sizeof *candidate);
     candidate->id = model->nodes[node]->id;
     choice_dialog_open(tui, dialog, action_failover_start, candidate);

@@ -376,6 +376,39 @@ Test(console_recovery, a_plan_is_checked_again_when_it_runs)
     cr_expect(node_has_role(replica, "slave"));
 }
 
+/* The replica that was in sync has failed with its primary. */
+Test(console_recovery, an_outdated_replica_takes_over_only_if_the_loss_is_accepted)
+{
+    cluster = cluster_start(
+        1, 2, "cluster-node-timeout 1000\nappendonly yes\nrepl-diskless-sync-delay 0\n");
+    struct node *primary = cluster->nodes[0], *behind = cluster->nodes[1],
+                *ahead = cluster->nodes[2];
+    int port = node_port(behind);
+    cluster_fill(cluster, "first:", KEYS);
+    wait_until(20000, node_in_sync(behind, primary));
+    node_expect(behind, "OK", "CONFIG SET masteruser nobody masterauth wrong");
+    node_expect(behind, "1", "CLIENT KILL TYPE master");
+    cluster_fill(cluster, "second:", MORE_KEYS);
+    wait_until(20000, node_in_sync(ahead, primary));
+    slotctl("-p %d status", port);
+    node_kill(ahead);
+    node_kill(primary);
+    const char *failover = scratch_printf("failover %d --takeover", port);
+    cr_assert_eq(slotctl("-p %d --yes %s", port, failover), 1, "%s", slotctl_output);
+    cr_expect(slotctl_printed("has 900 of") && slotctl_printed("last had 1,500 keys") &&
+                  slotctl_printed(scratch_printf("%s --accept-loss", failover)),
+        "%s", slotctl_output);
+
+    struct terminal *terminal = terminal_start(160, 24, "", "%s -p %d", console_path(), port);
+    terminal_wait(terminal, SHOW_MS, "was last seen");
+    press(terminal, ":", ":");
+    enter(terminal, failover, "Accept the loss");
+    terminal_end(terminal);
+
+    cr_expect_eq(slotctl("-p %d --yes %s --accept-loss", port, failover), 0, "%s", slotctl_output);
+    cr_expect(node_has_role(behind, "master"));
+}
+
 Test(console_recovery, the_only_node_gets_its_slots_back)
 {
     struct node *node = node_start_owner("%s", "");

@@ -5,7 +5,7 @@
 #include "console/model/build.h"
 #include "console/model/guard.h"
 #include "console/model/lost_keys.h"
-#include "console/operation/plan.h"
+#include "console/operation/plan_failover.h"
 #include "tests/support/expect_plan.h"
 #include "tests/support/fake_cluster.h"
 #include "tests/support/scratch.h"
@@ -389,6 +389,50 @@ Test(console_recovery, a_takeover_names_the_replica_that_is_down_and_may_have_mo
     say(7005, "role:slave\r\nmaster_link_status:up\r\n");
     model->nodes[primary]->figures.keys = 0;
     cr_expect_eq(recovery_find(model, primary, MODEL_NOBODY).copy, RECOVERY_OLD_COPY);
+}
+
+/* 7005 has an old copy, or lost its connection a moment before the end. */
+Test(console_recovery, a_takeover_past_a_replica_with_more_keys_needs_consent)
+{
+    for (int i = 0; i < 4; i++) {
+        bool is_old = i % 2 == 0, watched = i < 2;
+        struct plan plan;
+        struct error error;
+        teardown();
+        setup();
+        int replica = fake_cluster_find(model, 7005);
+        struct model_node *lost = model->nodes[fake_cluster_find(model, 7004)];
+        set_saving(7001, "", "no");
+        say(7001, "db0:keys=3000,expires=0\r\n");
+        say(7004, "role:slave\r\nmaster_replid:a\r\nslave_repl_offset:500\r\n"
+                  "db0:keys=5461,expires=0\r\n");
+        if (!watched) {
+            lost->figures = (struct model_figures){ 0 };
+            lost->figures_at = 0;
+            lost->last_seen = (struct model_last_seen){ .keys = ALL, .replid = "a", .offset = 500 };
+        }
+        fake_cluster_silence(model, 7004);
+        fake_cluster_silence(model, 7002);
+        fake_cluster_silence(model, 7001);
+        set_replica(OLD, scratch_printf("master_replid:a\r\nmaster_link_down_since_seconds:%d",
+                             is_old ? 900 : 20));
+        findings_update(model, model->merged_at, model->merged_wall);
+        const struct finding *finding = fake_cluster_finding(model, "slots-not-served");
+        cr_expect_not_null(strstr(finding->advice, "first start 7004"), "%s", finding->advice);
+        cr_expect_not(plan_repair(model, finding, NULL, &plan, &error), "%d", i);
+        cr_assert_not(plan_failover(model, replica, PLAN_FAILOVER_TAKEOVER, &plan, &error));
+        cr_expect(strstr(error.text, "7005 has 3,000") != NULL &&
+                      strstr(error.text, "7004 may have more, and last had 5,461 keys") != NULL &&
+                      strstr(error.text, "failover 7005 --takeover --accept-loss") != NULL,
+            "%s", error.text);
+        cr_assert(plan_failover_lossy(
+            model, replica, PLAN_FAILOVER_TAKEOVER, RECOVERY_OLD_COPY, &plan, &error));
+        cr_expect(plan.steps[0].accepts_loss);
+        plan_free(&plan);
+        cr_assert(plan_repair(model, finding, finding->slots, &plan, &error), "%s", error.text);
+        cr_expect(plan.steps[0].accepts_loss);
+        plan_free(&plan);
+    }
 }
 
 /* --- lost keys --- */
