@@ -7,6 +7,7 @@
  * report is final. */
 #include "console/operation/step_move.h"
 #include "common/memory.h"
+#include "common/text.h"
 #include "console/client/client.h"
 #include "console/client/reply.h"
 #include "console/model/format.h"
@@ -91,7 +92,12 @@ static void step_move_finish(struct operation *operation)
     step_move_log_conflicts(operation);
     if (move->failing) {
         step_move_write_state(operation);
-        step_write_resume(operation, move->failed_at == move->target ? move->source : move->target);
+        int entry = move->failed_at == move->target ? move->source : move->target;
+        if (move->count.are_lost && operation->slots_done == operation->slots_total)
+            text_print(operation->report.resume, sizeof operation->report.resume, "%s check",
+                step_command_line(operation, entry).text); /* nothing is left to resume */
+        else
+            step_write_resume(operation, entry);
         step_end(operation, OPERATION_FAILED, "%s", move->failure);
     } else if (operation->cancelling) {
         step_write_resume(operation, move->target);

@@ -106,6 +106,7 @@ struct move_count {
     unsigned next;         /* slot */
     unsigned waiting;      /* for answers */
     int64_t missing;       /* keys */
+    bool are_lost;         /* nothing explains that they are missing */
     struct slot_set fewer; /* slots that lack keys */
     int64_t vanished;      /* keys that expired or were evicted meanwhile, at both nodes */
     int64_t calls;         /* of commands that can delete keys */

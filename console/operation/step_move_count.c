@@ -83,7 +83,7 @@ static void step_count_end(struct operation *operation)
             "explain the difference",
             format_count(&keys, count->missing), count->missing == 1 ? "" : "s",
             format_slots(&count->fewer).text, count->missing == 1 ? "is" : "are", source, target);
-        move->failing = true;
+        move->failing = count->are_lost = true;
         move->failed_at = move->target;
     }
     step_move_begin(operation);

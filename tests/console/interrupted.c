@@ -228,6 +228,7 @@ static void lose_keys_in_a_reshard(const char *config, int database)
     /* The target may have lost more slots than these. */
     cr_expect(slotctl_printed(" lost: ") && slotctl_printed(scratch_printf("%u", first)), "%s",
         slotctl_output);
+    cr_expect(slotctl_printed(" check\n") && !slotctl_printed(" resume "), "%s", slotctl_output);
 }
 
 Test(console_interrupted, a_reshard_that_has_lost_keys_does_not_succeed)
