@@ -47,8 +47,9 @@ static void findings_find_last_copy(
             finding_advise(finding,
                 "the primary was restarted without data, and has taken writes since. Before you "
                 "repair the connection, run SAVE on %s, and add the keys of its RDB file: %s "
-                "restore FILE --missing",
-                finding->name, finding_command(model, primary).text);
+                "restore FILE --missing. Then restart %s, so that slotctl no longer protects its "
+                "keys",
+                finding->name, finding_command(model, primary).text, finding->name);
             continue;
         }
         struct finding_text save = { "" };

@@ -3,6 +3,7 @@
 #include "common/memory.h"
 #include "common/text.h"
 #include "console/model/format.h"
+#include "console/model/recovery.h"
 #include <string.h>
 
 enum {
@@ -33,6 +34,16 @@ static struct model_shard_keys *lost_keys_of(struct model *model, unsigned numbe
     return &model->shard_keys[number];
 }
 
+/* How many of the keys another process can have at most. If it has started empty, all its keys are
+ * new ones. */
+static int64_t lost_keys_count_kept(
+    const struct model_shard_keys *had, const struct model_node *primary)
+{
+    return node_id_equal(&had->primary, &primary->id) && recovery_started_empty(primary)
+               ? 0
+               : primary->figures.keys;
+}
+
 /* Keys with an expiry may have expired meanwhile. A replica that has followed the old primary
  * beyond its last answer has deleted what clients have deleted there. */
 static bool lost_keys_lacks(const struct model_shard_keys *had, const struct model_node *primary)
@@ -41,7 +52,7 @@ static bool lost_keys_lacks(const struct model_shard_keys *had, const struct mod
         primary->figures.offset > had->offset)
         return false;
     int64_t few = had->keys / FEW_OF > FEW ? had->keys / FEW_OF : FEW;
-    return had->keys - had->expires - primary->figures.keys > few;
+    return had->keys - had->expires - lost_keys_count_kept(had, primary) > few;
 }
 
 struct model_event lost_keys_event(int64_t wall, bool certain)
@@ -59,8 +70,8 @@ static void lost_keys_log(struct model *model, const struct model_shard *shard,
     struct format lost, all;
     struct model_event event = lost_keys_event(wall, true);
     text_print(event.text, sizeof event.text, "shard %s has lost %s of %s: %s %s", shard->letter,
-        format_count(&lost, had->keys - primary->figures.keys), format_keys(&all, had->keys),
-        finding_node_name(model, shard->primary).text,
+        format_count(&lost, had->keys - lost_keys_count_kept(had, primary)),
+        format_keys(&all, had->keys), finding_node_name(model, shard->primary).text,
         node_id_equal(&had->primary, &primary->id) ? "was restarted without them"
                                                    : "took over without them");
     model_log_copy(&model->log, &event);

@@ -98,42 +98,50 @@ static bool recovery_was_restarted(
 }
 
 /* Keys that come from the commands in an append-only file aren't counted as loaded. */
+bool recovery_started_empty(const struct model_node *node)
+{
+    enum model_saving saving = setting_saving(&node->settings);
+    return node->figures.loaded_keys == 0 &&
+           (saving == MODEL_SAVES_NOTHING || saving == MODEL_SAVES_RDB);
+}
+
 bool recovery_came_back_empty(const struct model_node *primary, const struct model_node *replica)
 {
     const struct model_figures *its = &primary->figures;
-    enum model_saving saving = setting_saving(&primary->settings);
     return recovery_was_restarted(its, &replica->figures) &&
            strcmp(its->replid2, replica->figures.replid) != 0 &&
-           (its->keys == 0 || (its->loaded_keys == 0 &&
-                                  (saving == MODEL_SAVES_NOTHING || saving == MODEL_SAVES_RDB)));
+           (its->keys == 0 || recovery_started_empty(primary));
 }
 
 /* Whether the primary has been restarted without writes that it had sent to the replica. A replica
- * of slotd says so. Otherwise, an RDB file has told the primary where in the stream it ends. */
+ * of slotd says so. Otherwise, an RDB file has told the primary where in the stream it ends. The
+ * rest of the stream may be only PINGs, so the file must also have had fewer keys. */
 static bool recovery_has_gone_back(
     const struct model_figures *primary, const struct model_figures *replica)
 {
+    bool had_fewer =
+        (primary->loaded_keys >= 0 && primary->loaded_keys < replica->keys - replica->expires) ||
+        (primary->keys < replica->keys &&
+            primary->keys - primary->expires < replica->keys - replica->expires);
     return strstr(replica->link_failure, "the primary has restarted without writes") != NULL ||
            (strcmp(primary->replid2, replica->replid) == 0 && primary->second_offset > 0 &&
                primary->second_offset <= replica->offset &&
-               recovery_was_restarted(primary, replica));
+               recovery_was_restarted(primary, replica) && had_fewer);
 }
 
 /* A primary with the same replication ID has deleted its keys because clients told it to. Keys with
- * an expiry may have expired there, unless it has come back empty. */
+ * an expiry may have expired there, unless it has come back empty. Keys that it has got since its
+ * restart don't replace the old ones, however many they are. */
 bool recovery_is_last_copy(const struct model *model, int replica)
 {
     const struct model_node *node = model->nodes[replica];
     int index = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
     if (index == MODEL_NOBODY || !finding_has_figures(node) ||
-        !finding_has_figures(model->nodes[index]))
+        !finding_has_figures(model->nodes[index]) || node->figures.keys <= 0)
         return false;
     const struct model_figures *own = &node->figures, *its = &model->nodes[index]->figures;
-    int64_t lasting = own->keys - own->expires;
-    bool lacks = lasting > 2 * its->keys ||
-                 (lasting > its->keys - its->expires && own->keys > its->keys &&
-                     recovery_has_gone_back(its, own)) ||
-                 (own->keys > its->keys && recovery_came_back_empty(model->nodes[index], node));
+    bool lacks = own->keys - own->expires > 2 * its->keys || recovery_has_gone_back(its, own) ||
+                 recovery_came_back_empty(model->nodes[index], node);
     return !own->link_up && !node->syncs && !own->loading && !its->loading && !its->replica &&
            model->nodes[index]->slot_count > 0 && lacks && strcmp(own->replid, its->replid) != 0 &&
            !model_has_other_data(model, node);
@@ -153,11 +161,13 @@ struct finding_text recovery_describe_last_copy(const struct model *model, int r
     int primary = model_find_id(model, &model->nodes[replica]->primary);
     struct finding_text text;
     struct format own, its;
-    text_print(text.text, sizeof text.text, "replica %s has %s, but its primary %s has only %s",
-        finding_node_name(model, replica).text,
-        format_keys(&own, model->nodes[replica]->figures.keys),
+    int64_t keys = model->nodes[replica]->figures.keys,
+            others = model->nodes[primary]->figures.keys;
+    text_print(text.text, sizeof text.text, "replica %s has %s, but its primary %s %s %s",
+        finding_node_name(model, replica).text, format_keys(&own, keys),
         finding_node_name(model, primary).text,
-        format_count(&its, model->nodes[primary]->figures.keys));
+        others < keys ? "has only" : "has lost writes in a restart, although it now has",
+        format_count(&its, others));
     return text;
 }
 

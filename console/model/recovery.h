@@ -58,8 +58,11 @@ struct finding_text recovery_describe_alternative(
 void recovery_advise(const struct model *model, int primary, const struct recovery *recovery,
     const char *command, char *text, size_t size);
 /* Whether the replica isn't connected to its primary, which answers but lacks most of the replica's
- * keys, or has fewer and was restarted with older data: a synchronization would delete them, as would a reset. */
+ * keys, or was restarted with older data or none: a synchronization would delete them, as would a
+ * reset. */
 bool recovery_is_last_copy(const struct model *model, int replica);
+/* Whether the node is known to have loaded no keys since its start, from a file or a primary. */
+bool recovery_started_empty(const struct model_node *node);
 /* Whether the primary has been restarted without any data since the replica lost its connection. All
  * keys that it has are then newer than those of the replica. */
 bool recovery_came_back_empty(const struct model_node *primary, const struct model_node *replica);

@@ -272,6 +272,33 @@ Test(console_recovery, a_replica_with_the_last_copy_is_not_repaired)
     cr_expect_eq(cluster_count_wrong(cluster, "k", KEYS), 0);
 }
 
+/* The same, but clients have written more keys to the primary than it had. */
+Test(console_recovery, the_last_copy_is_added_to_a_primary_with_new_keys, LONG_TEST)
+{
+    setenv("SERVER", "redis-server", 1);
+    cluster = cluster_start(1, 1, "cluster-node-timeout 60000\nrepl-diskless-sync-delay 0\n");
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[1];
+    int port = node_port(replica);
+    cluster_fill(cluster, "old", MORE_KEYS);
+    wait_until(20000, node_in_sync(replica, primary));
+    node_expect(replica, "OK", "CONFIG SET masterauth new");
+    node_kill(primary);
+    unlink(node_path(primary, "dump.rdb"));
+    node_restart(primary);
+    wait_until(20000, strstr(node_text(primary, "CLUSTER INFO"), "cluster_state:ok") != NULL);
+    cluster_fill(cluster, "new", KEYS);
+    slotctl("-p %d --yes fix", port);
+    expect_found(port, "last-copy", "problem", "has lost writes in a restart");
+    cr_assert(slotctl_printed("restore FILE --missing. Then restart"), "%s", slotctl_output);
+    node_expect(replica, "OK", "SAVE");
+    cr_expect_eq(slotctl("-p %d --yes restore %s --missing", port, node_path(replica, "dump.rdb")),
+        0, "%s", slotctl_output);
+    node_kill(replica);
+    node_restart(replica);
+    wait_until(20000, node_in_sync(replica, primary));
+    cr_expect_eq(node_integer(replica, "DBSIZE"), KEYS + MORE_KEYS);
+}
+
 /* Replicas of Redis copy a primary that has come back without its data. */
 Test(console_recovery, lost_keys_are_reported)
 {

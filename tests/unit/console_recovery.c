@@ -258,6 +258,21 @@ Test(console_recovery, a_replica_with_writes_that_its_restarted_primary_lacks_is
     cr_expect(recovery_is_last_copy(model, replica), "a truncated append-only file");
 }
 
+Test(console_recovery, new_keys_dont_hide_that_a_primary_has_loaded_an_old_file)
+{
+    static const char *const back = "master_replid:new\r\nmaster_replid2:old\r\n"
+                                    "second_repl_offset:50\r\nuptime_in_seconds:15\r\n"
+                                    "rdb_last_load_keys_loaded:%d\r\ndb0:keys=9000,expires=0\r\n";
+    int replica = fake_cluster_find(model, 7005);
+    set_replica(ALL, "master_replid:old\r\nmaster_link_down_since_seconds:20");
+    say(7001, scratch_printf(back, FILE_KEYS));
+    cr_expect(recovery_is_last_copy(model, replica));
+    say(7001, scratch_printf(back, ALL));
+    cr_expect_not(recovery_is_last_copy(model, replica), "the file may lack only PINGs");
+    set_replica(ALL, "master_link_failure:the primary has restarted without writes");
+    cr_expect(recovery_is_last_copy(model, replica));
+}
+
 /* --- the guard --- */
 
 /* refusal: a part of the error; NULL: the guard permits it. */
@@ -354,6 +369,11 @@ Test(console_recovery, expiry_times_and_new_keys_dont_hide_that_a_primary_came_b
     expect_guard(login, "has only 0");
     say(7001, scratch_printf(back, 15, FILE_KEYS));
     expect_guard(login, "has only 4,000");
+    say(7001, scratch_printf(back, 15, 2 * ALL));
+    expect_guard(login, "7001 has lost writes in a restart, although it now has 10,922");
+    say(7001, scratch_printf(back, 900, 2 * ALL));
+    expect_guard(login, NULL); /* it hasn't been restarted since they were connected */
+    say(7001, scratch_printf(back, 15, FILE_KEYS));
     set_saving(7001, "", "yes");
     expect_guard(login, NULL);
 }
@@ -472,6 +492,19 @@ Test(console_recovery, a_shard_that_came_back_empty_stays_a_problem)
     lost_keys_dismiss(model, 1700000090000);
     merge_at(91000);
     cr_expect_null(fake_cluster_finding(model, "keys-lost"));
+}
+
+Test(console_recovery, a_shard_that_is_refilled_at_once_has_lost_its_keys)
+{
+    set_saving(7001, "", "no");
+    say(7001, "run_id:a\r\ndb0:keys=5461,expires=0\r\n");
+    merge_at(40000);
+    say(7001, "run_id:b\r\nrdb_last_load_keys_loaded:0\r\ndb0:keys=9000,expires=0\r\n");
+    merge_at(41000);
+    merge_at(47000);
+    const struct finding *finding = fake_cluster_finding(model, "keys-lost");
+    cr_assert_not_null(finding);
+    cr_expect_not_null(strstr(finding->text, "has lost 5,461 of 5,461"), "%s", finding->text);
 }
 
 /* The replica takes over before anybody has asked the primary again. */
