@@ -9,6 +9,7 @@
 #include <stdint.h>
 
 enum { ADDRESS_IP_MAX = 46, ADDRESS_HOST_MAX = 256, ADDRESS_TEXT_MAX = 400 };
+enum { ADDRESS_BUS_PORT_OFFSET = 10000 }; /* bus port = client port + this, unless configured */
 
 struct address {
     /* IPv4 or IPv6 as text, no brackets; or a host name that a user typed */

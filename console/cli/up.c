@@ -16,8 +16,7 @@ enum {
     DEFAULT_NODES = 6,
     DEFAULT_PORT = 7001,
     DEFAULT_REPLICAS = 1,
-    BUS_OFFSET = 10000,
-    LAST_PORT = 65535 - BUS_OFFSET
+    LAST_PORT = 65535 - ADDRESS_BUS_PORT_OFFSET
 };
 
 struct up {
@@ -74,7 +73,7 @@ static int up_read(struct up *up, const struct cli_arguments *arguments)
         return cli_fail(cli, CLI_USAGE,
             "--port: the last node would have port %lld, but the maximum is %d, because the "
             "cluster bus port is %d higher",
-            last, LAST_PORT, BUS_OFFSET);
+            last, LAST_PORT, ADDRESS_BUS_PORT_OFFSET);
     }
     if (up->count < least) {
         return cli_fail(cli, CLI_USAGE,

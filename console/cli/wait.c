@@ -289,7 +289,7 @@ static const struct address *wait_find_starting(const struct wait_start *start)
         int index = model_find_address(start->model, &start->nodes[i]);
         const struct model_node *node = index != MODEL_NOBODY ? start->model->nodes[index] : NULL;
         if (node != NULL &&
-            (node->contact == MODEL_NO_CONNECTION ||
+            (node->contact >= MODEL_NO_CONNECTION ||
                 (node->contact == MODEL_ANSWERED &&
                     (!node->has_view || node->figures_at == 0 || node->figures.loading))))
             return &start->nodes[i];

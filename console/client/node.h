@@ -43,6 +43,7 @@ struct client_answer {
                           own error; NULL: none */
     int64_t took_us;   /* from sending to the answer */
     bool connected;    /* the node took the last connection, even if it didn't answer */
+    bool port_closed;  /* the last connection ended with ECONNREFUSED */
 };
 
 /* The error message without the node's address, which connection errors begin with. */

@@ -67,9 +67,11 @@ void node_write_address(const struct client_node *node, char *out)
 void node_finish_request(struct client_node *node, struct client_request *request,
     enum client_result result, redisReply *reply, const char *error)
 {
-    struct client_answer answer = {
-        .result = result, .reply = reply, .error = error, .connected = node->connected
-    };
+    struct client_answer answer = { .result = result,
+        .reply = reply,
+        .error = error,
+        .connected = node->connected,
+        .port_closed = node->port_closed };
     if (request->sent_us != 0)
         answer.took_us = node_now_us() - request->sent_us;
     if (reply_is_error(reply))
@@ -463,6 +465,7 @@ static void node_on_event(struct bufferevent *stream, short what, void *context)
     struct client_node *node = context;
     int error = EVUTIL_SOCKET_ERROR();
     node_enter(node);
+    node->port_closed = (what & BEV_EVENT_ERROR) && error == ECONNREFUSED;
     if (what & BEV_EVENT_CONNECTED)
         node_on_connected(node);
     else if (what & BEV_EVENT_ERROR)
@@ -490,7 +493,7 @@ void node_connect(struct client_node *node)
     socklen_t len;
     const char *error = NULL;
     node->state = CONNECTING;
-    node->connected = false;
+    node->connected = node->port_closed = false;
     if (node->unsent_result != CLIENT_REFUSED)
         node->error[0] = '\0'; /* why the last connection was refused; this one may not be */
     node->unsent_result = CLIENT_REFUSED;

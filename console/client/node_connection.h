@@ -25,6 +25,7 @@ struct client_node {
     size_t unanswered_bytes;    /* fed to the reader since the last whole answer */
     bool answered;              /* this connection has brought an answer */
     bool connected;             /* the node took the last connection */
+    bool port_closed;           /* it ended with ECONNREFUSED */
     int64_t certificate_end;    /* seconds since 1970; 0: none */
     struct event *timer;
     int64_t timer_at; /* when the timer fires; 0: not set */

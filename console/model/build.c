@@ -125,7 +125,7 @@ static bool build_set_id(struct model *model, int index, const struct node_id *i
     char text[sizeof node->trouble];
     if (node_id_is_set(&node->id) && model_build_is_known_to_others(model, index)) {
         snprintf(text, sizeof text, "another node (%.8s) answers at its address", id->text);
-        model_build_trouble(model, index, MODEL_NO_CONNECTION, text, now);
+        model_build_trouble(model, index, MODEL_OTHER_NODE, text, now);
         return false;
     }
     node->id = *id;

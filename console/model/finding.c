@@ -246,7 +246,7 @@ struct finding_text finding_node_state(const struct model_node *node)
         words = "doesn't answer commands, although other nodes can reach it";
     else if (node->health == MODEL_HIDDEN)
         words = "can't be reached from here, although other nodes can reach it";
-    else if (node->unnoticed && node->contact == MODEL_NO_CONNECTION)
+    else if (node->unnoticed && node->contact >= MODEL_NO_CONNECTION)
         words = "can't be reached from here";
     else if (node->contact == MODEL_NO_ANSWER)
         words = "accepts connections, but doesn't answer";

@@ -19,7 +19,6 @@
 #include "console/model/shards.h"
 #include "console/model/slots.h"
 #include "console/model/verdict.h"
-#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -235,14 +234,11 @@ static bool merge_has_lost_replicas(const struct model *model, int index, int64_
  * refuse them only for us, so that counts only if the port isn't the usual one for its bus port. */
 static bool merge_has_wrong_port(const struct model *model, const struct model_node *node)
 {
-    enum { BUS_PORT_OFFSET = 10000 };
-    bool refused = strstr(node->trouble, strerror(ECONNREFUSED)) != NULL &&
-                   node->announced.port + BUS_PORT_OFFSET != node->announced.bus_port;
-    if ((!refused && strstr(node->trouble, "answers at its address") == NULL) ||
-        strstr(node->trouble, "(mapped to") != NULL ||
-        !address_equal(&node->announced, &node->address))
-        return false;
-    return model_reaches_announced_address(model);
+    bool refused = node->contact == MODEL_PORT_CLOSED &&
+                   node->announced.port + ADDRESS_BUS_PORT_OFFSET != node->announced.bus_port;
+    return (refused || node->contact == MODEL_OTHER_NODE) &&
+           address_equal(&node->announced, &node->address) &&
+           model_reaches_announced_address(model);
 }
 
 /* Whether other nodes go on getting pongs from a node that has stopped answering us, or that has
@@ -257,7 +253,7 @@ static bool merge_is_hidden(const struct model *model, int index, int64_t wall)
     bool hidden =
         node->address.port != 0 && /* else the pongs were from the process that has it now */
         (newest - node->last_pong > HIDDEN_MS || (ms > 0 && newest - (wall - ms) > HIDDEN_MS));
-    node->misplaced = hidden && node->contact == MODEL_NO_CONNECTION &&
+    node->misplaced = hidden && node->contact >= MODEL_NO_CONNECTION &&
                       (lost_replicas || merge_has_wrong_port(model, node));
     return hidden;
 }
@@ -280,7 +276,7 @@ static bool merge_is_still_heard(
 static bool merge_only_sends(const struct model *model, int index)
 {
     unsigned viewers = 0, hearing = 0;
-    if (model->nodes[index]->contact != MODEL_NO_CONNECTION ||
+    if (model->nodes[index]->contact < MODEL_NO_CONNECTION ||
         model->nodes[index]->address.port == 0)
         return false;
     for (int i = 0; i < (int)model->node_count; i++) {

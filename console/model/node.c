@@ -60,7 +60,7 @@ bool model_node_is_serving(const struct model_node *node)
      * isn't. */
     bool answers =
         !model_node_is_lost(node) ||
-        (node->health == MODEL_HIDDEN && node->contact == MODEL_NO_CONNECTION && !node->misplaced);
+        (node->health == MODEL_HIDDEN && node->contact >= MODEL_NO_CONNECTION && !node->misplaced);
     return answers && !node->figures.loading && node->contact != MODEL_SCRIPT_RUNS;
 }
 

@@ -24,7 +24,9 @@ enum model_contact {
     MODEL_TLS_REFUSED,     /* one side refuses the other's certificate, or speaks no TLS */
     MODEL_SCRIPT_RUNS,     /* a script or function runs for so long that it answers BUSY */
     MODEL_NO_ANSWER,       /* it takes connections, but doesn't answer within the limit */
-    MODEL_NO_CONNECTION,
+    MODEL_NO_CONNECTION,   /* for another reason than the following */
+    MODEL_PORT_CLOSED,     /* its host refuses connections; not said of a mapped address */
+    MODEL_OTHER_NODE,      /* another node answers at its address */
 };
 
 /* How a node is, worst last. */

@@ -19,7 +19,6 @@
 #include "console/model/recording.h"
 #include "console/model/refusals.h"
 #include "console/model/shards.h"
-#include <errno.h>
 #include <event2/event.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -220,7 +219,8 @@ static void probe_finish(struct model_probe *probe)
     probe->probing->finished(probe->probing);
 }
 
-static enum model_contact probe_contact(const struct client_answer *answer)
+static enum model_contact probe_contact(
+    const struct model_probe *probe, const struct client_answer *answer)
 {
     if (answer->result == CLIENT_NO_SOCKET)
         return MODEL_NOT_ASKED;
@@ -235,6 +235,10 @@ static enum model_contact probe_contact(const struct client_answer *answer)
         return MODEL_SCRIPT_RUNS;
     if (answer->result == CLIENT_ANSWERED)
         return MODEL_COMMAND_REFUSED;
+    const struct address *address = &probe->node->address;
+    struct address target = address_map_find(&client_options(probe->probing->client)->map, address);
+    if (answer->port_closed && address_equal(&target, address))
+        return MODEL_PORT_CLOSED;
     return answer->result == CLIENT_TIMEOUT && answer->connected ? MODEL_NO_ANSWER
                                                                  : MODEL_NO_CONNECTION;
 }
@@ -260,8 +264,8 @@ static struct bytes probe_take_text(struct model_probe *probe, const struct clie
         probe_record(probe, RECORDING_CONTACT, BYTES(""));
     } else if (answer->error != NULL || !reply_text(answer->reply, &text)) {
         const char *why = probe_trouble(answer);
-        model_build_trouble(model, index, probe_contact(answer), why, client_now());
-        probe_record_number(probe, RECORDING_TROUBLE, probe_contact(answer), why);
+        model_build_trouble(model, index, probe_contact(probe, answer), why, client_now());
+        probe_record_number(probe, RECORDING_TROUBLE, probe_contact(probe, answer), why);
     }
     return text;
 }
@@ -297,9 +301,7 @@ static void probe_take_announced(void *context, struct client_answer *answer)
 {
     struct model_probe *probe = context;
     if (answer->result != CLIENT_TIMEOUT) /* that says nothing, as the limit is short */
-        probe->node->announced_refuses = answer->result != CLIENT_ANSWERED &&
-                                         answer->error != NULL &&
-                                         strstr(answer->error, strerror(ECONNREFUSED)) != NULL;
+        probe->node->announced_refuses = answer->port_closed;
     probe_record_number(probe, RECORDING_ANNOUNCED, probe->node->announced_refuses, "");
     client_node_free(probe->announced);
     probe->announced = NULL;

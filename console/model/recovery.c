@@ -3,7 +3,6 @@
 #include "common/text.h"
 #include "console/model/format.h"
 #include "console/model/takeover.h"
-#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -80,14 +79,6 @@ static enum recovery_copy recovery_copy_of(
         return RECOVERY_NO_COPY;
     bool lacks = primary->figures_at != 0 && model_missing_between(&primary->figures, figures) > 0;
     return to_the_end && !lacks ? RECOVERY_FULL_COPY : RECOVERY_OLD_COPY;
-}
-
-/* Whether the process has ended: its host refuses connections. One that can't be reached may go on
- * taking writes. */
-static bool recovery_has_ended(const struct model_node *node)
-{
-    return node->contact == MODEL_NO_CONNECTION &&
-           strstr(node->trouble, strerror(ECONNREFUSED)) != NULL;
 }
 
 static bool recovery_was_restarted(
@@ -239,7 +230,7 @@ struct recovery recovery_find(const struct model *model, int primary, int replic
         .lost_replica = MODEL_NOBODY,
         .rival = MODEL_NOBODY,
         .disk = recovery_disk_of(node),
-        .has_ended = recovery_has_ended(node),
+        .has_ended = node->contact == MODEL_PORT_CLOSED,
         .has_votes = takeover_can_be_elected(model, node) };
     int64_t most = -1;
     for (unsigned r = 0; r < count; r++) {

@@ -119,7 +119,7 @@ static void replay_take_from_node(
     case RECORDING_TROUBLE:
         contact = replay_number(entry->text, &rest);
         snprintf(why, sizeof why, "%.*s", BYTES_SHOWN(rest, sizeof why - 1));
-        if (contact >= MODEL_CLIENTS_FULL && contact <= MODEL_NO_CONNECTION)
+        if (contact >= MODEL_CLIENTS_FULL && contact <= MODEL_OTHER_NODE)
             model_build_trouble(model, node, (enum model_contact)contact, why, entry->wall);
         break;
     default:

@@ -25,8 +25,6 @@
 
 struct cluster;
 
-enum { CLUSTER_BUS_PORT_OFFSET = 10000 }; /* bus port = client port + this, unless configured */
-
 /* The cluster-* directives, and where this node listens. */
 struct cluster_config {
     int64_t node_timeout;  /* ms, at least 1 */

@@ -35,7 +35,7 @@ bool cluster_meet(struct cluster *cluster, struct bytes ip, int64_t port, int64_
     struct address address = { 0 };
     cluster_begin_input(cluster, now);
     if (bus_port < 0)
-        bus_port = port + CLUSTER_BUS_PORT_OFFSET;
+        bus_port = port + ADDRESS_BUS_PORT_OFFSET;
     if (!cluster_normalize_ip(ip, address.ip) || !cluster_is_port(port) ||
         !cluster_is_port(bus_port))
         return error_set(

@@ -42,7 +42,7 @@ static uint16_t cluster_settings_configured_bus_port(void)
 {
     int64_t port = config_number(CONFIG_CLUSTER_PORT);
     enum config_id base = config_port_id(config_is(CONFIG_TLS_CLUSTER));
-    return (uint16_t)(port ? port : config_number(base) + CLUSTER_BUS_PORT_OFFSET);
+    return (uint16_t)(port ? port : config_number(base) + ADDRESS_BUS_PORT_OFFSET);
 }
 
 /* The bus stays where it is when `port` is changed later. */

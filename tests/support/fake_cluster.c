@@ -61,7 +61,7 @@ const struct finding *fake_cluster_finding(const struct model *model, const char
 
 void fake_cluster_silence(struct model *model, int port)
 {
-    model_build_trouble(model, fake_cluster_find(model, port), MODEL_NO_CONNECTION,
+    model_build_trouble(model, fake_cluster_find(model, port), MODEL_PORT_CLOSED,
         "127.0.0.1: Connection refused", 1000);
     fake_cluster_update(model);
 }

@@ -364,12 +364,9 @@ Test(console_findings, a_node_that_only_we_cannot_reach_is_not_down)
 Test(console_findings, a_refused_port_that_does_not_fit_the_bus_port_is_a_problem)
 {
     static const struct {
-        const char *trouble;
+        enum model_contact contact;
         unsigned problems;
-    } cases[] = { { "127.0.0.1:7002: Connection refused", 1 },
-        { "another node (aaaaaaaa) answers at its address", 1 },
-        { "127.0.0.1:7002 (mapped to 127.0.0.1:1): Connection refused", 0 },
-        { "127.0.0.1:7002: No route to host", 0 } };
+    } cases[] = { { MODEL_PORT_CLOSED, 1 }, { MODEL_OTHER_NODE, 1 }, { MODEL_NO_CONNECTION, 0 } };
     fake_cluster_create(model, "0-5460", "10923-16383");
     fake_cluster_silence(model, 7002);
     struct model_node *node = model->nodes[fake_cluster_find(model, 7002)];
@@ -381,9 +378,9 @@ Test(console_findings, a_refused_port_that_does_not_fit_the_bus_port_is_a_proble
                 ((struct model_view_node *)line->node)->address.bus_port = 17999;
         }
     for (size_t c = 0; c < sizeof cases / sizeof *cases; c++) {
-        snprintf(node->trouble, sizeof node->trouble, "%s", cases[c].trouble);
+        node->contact = cases[c].contact;
         fake_cluster_update(model);
-        cr_expect_eq(model->findings.problems, cases[c].problems, "%s", cases[c].trouble);
+        cr_expect_eq(model->findings.problems, cases[c].problems, "case %zu", c);
     }
 }
 
