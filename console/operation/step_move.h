@@ -112,6 +112,9 @@ struct move_count {
     int64_t calls;         /* of commands that can delete keys */
 };
 
+/* Where a batch has failed, if it has. */
+enum atomic_failure { ATOMIC_AT_SOURCE, ATOMIC_AT_TARGET, ATOMIC_NOT_BEGUN };
+
 /* A move with CLUSTER MIGRATESLOTS, see step_move_atomic.c. */
 struct move_atomic {
     bool on;               /* false: keys move with MIGRATE */
@@ -121,6 +124,7 @@ struct move_atomic {
     int64_t begun_at;      /* client_now() */
     bool succeeded;        /* the source says that all of them have */
     char reason[320];      /* why they may not have */
+    enum atomic_failure failure;
 };
 
 /* Nodes are indexes in the plan. */

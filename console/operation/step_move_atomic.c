@@ -64,15 +64,21 @@ bool step_atomic_is_possible(const struct operation *operation)
 
 /* --- the end of a batch --- */
 
-/* A job that the target has refused, or that could not reach it, has not begun. */
-static bool step_atomic_has_not_begun(const char *reason)
+/* For the error reply of a node, or the message of a job: the protocol has no codes. A job that the
+ * target has refused, or that could not reach it, has not begun. */
+static enum atomic_failure step_atomic_read_failure(struct bytes text)
 {
-    static const char *const signs[] = { "unknown subcommand", "NOPERM", "handshake", "AUTH",
-        "manually", "Unable to connect" };
-    for (size_t i = 0; i < sizeof signs / sizeof *signs; i++)
-        if (strstr(reason, signs[i]) != NULL)
-            return true;
-    return false;
+    static const struct {
+        const char *part;
+        enum atomic_failure failure;
+    } signs[] = { { "unknown subcommand", ATOMIC_NOT_BEGUN }, { "NOPERM", ATOMIC_NOT_BEGUN },
+        { "handshake", ATOMIC_NOT_BEGUN }, { "AUTH", ATOMIC_NOT_BEGUN },
+        { "manually", ATOMIC_NOT_BEGUN }, { "Unable to connect", ATOMIC_NOT_BEGUN },
+        { "target", ATOMIC_AT_TARGET }, { "Target", ATOMIC_AT_TARGET } };
+    for (size_t i = 0; text.len > 0 && i < sizeof signs / sizeof *signs; i++)
+        if (memmem(text.data, text.len, signs[i].part, strlen(signs[i].part)) != NULL)
+            return signs[i].failure;
+    return ATOMIC_AT_SOURCE;
 }
 
 static void step_atomic_fail(struct operation *operation)
@@ -80,7 +86,7 @@ static void step_atomic_fail(struct operation *operation)
     struct step_move *move = operation->move;
     struct move_atomic *atomic = &move->atomic;
     const char *source = step_node_name(operation, move->source);
-    if (step_atomic_has_not_begun(atomic->reason)) {
+    if (atomic->failure == ATOMIC_NOT_BEGUN) {
         step_log(operation, "moving the keys with MIGRATE, because %s can't migrate atomically: %s",
             source, atomic->reason);
         atomic->on = false;
@@ -89,7 +95,7 @@ static void step_atomic_fail(struct operation *operation)
             format_slots(&atomic->batch).text, source,
             atomic->reason[0] != '\0' ? atomic->reason : "it was cancelled at the source");
         move->failing = true;
-        move->failed_at = strstr(atomic->reason, "arget") != NULL ? move->target : move->source;
+        move->failed_at = atomic->failure == ATOMIC_AT_TARGET ? move->target : move->source;
     }
 }
 
@@ -136,11 +142,13 @@ static void step_atomic_on_owned(
 }
 
 /* reason: why the slots may not have moved. */
-static void step_atomic_end_batch(struct operation *operation, struct bytes reason)
+static void step_atomic_end_batch(
+    struct operation *operation, enum atomic_failure failure, struct bytes reason)
 {
     struct move_atomic *atomic = &operation->move->atomic;
     unsigned first = 0, last = 0, lowest = 0;
     char from[MOVE_SLOT_DIGITS], to[MOVE_SLOT_DIGITS];
+    atomic->failure = failure;
     text_print(atomic->reason, sizeof atomic->reason, "%.*s", BYTES_SHOWN(reason, 300));
     slot_set_next_range(&atomic->batch, &lowest, &last);
     while (slot_set_next_range(&atomic->batch, &first, &last)) {
@@ -228,14 +236,15 @@ static void step_atomic_on_polled(
     int64_t wait_ms = (client_now() - atomic->begun_at) / 8 + POLL_MIN_MS;
     step_move_repeat_name(operation);
     if (error != NULL) {
-        step_atomic_end_batch(operation, bytes_of(error));
+        step_atomic_end_batch(operation, ATOMIC_AT_SOURCE, bytes_of(error));
     } else if (!step_atomic_find_job(reply, &atomic->batch, false, &job, &running)) {
-        step_atomic_end_batch(operation, BYTES("the source no longer lists the migration"));
+        step_atomic_end_batch(
+            operation, ATOMIC_AT_SOURCE, BYTES("the source no longer lists the migration"));
     } else if (!job.runs) {
         atomic->succeeded = bytes_is(job.state, "success") &&
                             step_atomic_is_for_target(operation, &job) &&
                             memcmp(&job.slots, &atomic->batch, sizeof job.slots) == 0;
-        step_atomic_end_batch(operation, job.message);
+        step_atomic_end_batch(operation, step_atomic_read_failure(job.message), job.message);
     } else if (operation->cancelling && running == 1) {
         step_ask_words(operation, node, step_atomic_on_cancelled, NULL, "CLUSTER",
             "CANCELSLOTMIGRATIONS", NULL);
@@ -258,7 +267,8 @@ static void step_atomic_on_begun(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context)
 {
     if (reply_is_error(reply))
-        step_atomic_end_batch(operation, bytes_of(error));
+        step_atomic_end_batch(
+            operation, step_atomic_read_failure(bytes_of(error)), bytes_of(error));
     else
         step_later(operation, POLL_MIN_MS, step_atomic_poll);
 }
@@ -293,7 +303,9 @@ static void step_atomic_on_listed(
     struct atomic_job job;
     unsigned running;
     if (error != NULL) {
-        step_atomic_end_batch(operation, bytes_of(error));
+        step_atomic_end_batch(operation,
+            reply_is_error(reply) ? step_atomic_read_failure(bytes_of(error)) : ATOMIC_AT_SOURCE,
+            bytes_of(error));
         return;
     }
     if (!step_atomic_find_job(reply, &move->left, true, &job, &running)) {
@@ -305,8 +317,9 @@ static void step_atomic_on_listed(
     if (step_atomic_is_for_target(operation, &job))
         step_atomic_poll(operation);
     else
-        step_atomic_end_batch(operation, BYTES("they are being migrated to another node. Wait "
-                                               "until that migration has ended"));
+        step_atomic_end_batch(operation, ATOMIC_AT_SOURCE,
+            BYTES("they are being migrated to another node. Wait "
+                  "until that migration has ended"));
 }
 
 /* A job runs at full speed. So under a rate limit, it gets about the keys of half a second. */
