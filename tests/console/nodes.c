@@ -333,25 +333,31 @@ static void rolling_ends_where_a_replica_cannot_connect(void)
 
 TEST_BOTH(console_nodes, rolling_ends_where_a_replica_cannot_connect)
 
-/* The command stops a node until another console has noticed that, and for as long as a finding
- * would need to count. */
+/* The command stops its node until another console has noticed that. Then it disconnects
+ * another replica. When that has become a finding, the stopped node would have been one, too. */
 static void rolling_warns_no_other_console(void)
 {
     struct cluster *cluster = cluster_start(3, 1, "cluster-node-timeout 20000\n");
     struct node *replica = cluster_replica_of(cluster, cluster->nodes[1]);
     int port = cluster_first_port(cluster), status;
+    int other = node_port(cluster_replica_of(cluster, cluster->nodes[0]));
     const char *output = scratch_printf("%s/watch.out", scratch_folder());
     slotctl_wait_clean(cluster);
     pid_t watch = slotctl_start(output, scratch_printf("-p %d watch --json", port));
     wait_until(20000, file_size(output) > 0);
-    const char *restart = scratch_printf("kill -STOP %d; until grep -q \"is unreachable\" %s; do "
-                                         "sleep 0.1; done; sleep 3; kill -CONT %d",
-        (int)node_pid(replica), output, (int)node_pid(replica));
+    const char *restart = scratch_printf(
+        "await() { until grep -q \"$1\" %s; do sleep 0.1; done; }; other=\"redis-cli -p %d\"; "
+        "kill -STOP %d; await \"is unreachable\"; "
+        "$other config set masteruser nobody masterauth wrong; $other client kill type master; "
+        "await replica-not-connected; "
+        "$other config set masteruser \"\" masterauth \"\"; kill -CONT %d",
+        output, other, (int)node_pid(replica), (int)node_pid(replica));
     cr_expect_eq(
         slotctl("-p %d --yes rolling --at %d sh -c '%s'", port, node_port(replica), restart), 0,
         "%s", slotctl_output);
-    cr_expect_null(
-        strstr(file_read(output, NULL), "\"kind\":\"finding\""), "%s", file_read(output, NULL));
+    cr_expect_eq(shell_run(SLOTCTL_LIMIT_MS, NULL,
+                     "grep '\"kind\":\"finding\"' %s | grep -vw -e %d -e %d", output, port, other),
+        1, "%s", file_read(output, NULL));
 
     /* The same without an operation. */
     node_pause(replica);
