@@ -118,6 +118,7 @@ static void moves_in_a_ring_lose_nothing(void)
 }
 
 TEST_BOTH(console_at_once, moves_in_a_ring_lose_nothing)
+TEST_PEERS(console_at_once, moves_in_a_ring_lose_nothing)
 
 static void run_pair(const struct at_once *pair, int hosts)
 {

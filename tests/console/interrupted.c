@@ -7,6 +7,7 @@
 #include "tests/support/wait.h"
 #include <signal.h>
 #include <stdio.h>
+#include <sys/inotify.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -196,6 +197,47 @@ Test(console_interrupted, damaged_files_are_set_aside_and_others_are_still_locke
     cr_expect(slotctl_printed("operation 7 is damaged"), "%s", slotctl_output);
     cr_expect(slotctl_printed("operations/7.damaged"), "%s", slotctl_output);
     cr_expect_eq(shell_run(SLOTCTL_LIMIT_MS, NULL, "test -e %s/7.damaged", state), 0);
+}
+
+/* A kill -9 must not leave an empty file under the number of an operation. */
+Test(console_interrupted, files_get_their_number_only_when_they_are_complete)
+{
+    struct cluster *cluster = cluster_start(2, 0, "");
+    const char *folder = scratch_printf("%s/slotctl/operations", getenv("XDG_STATE_HOME"));
+    _Alignas(struct inotify_event) char events[4096];
+    int watcher = inotify_init1(IN_NONBLOCK | IN_CLOEXEC), port = node_port(cluster->nodes[1]);
+    uint32_t seen = 0;
+    cr_assert_eq(shell_run(SLOTCTL_LIMIT_MS, NULL, "mkdir -p %s", folder), 0);
+    cr_assert_geq(inotify_add_watch(watcher, folder, IN_CREATE | IN_MOVED_TO), 0);
+    cr_assert_eq(
+        slotctl("-p %d reshard --to %d --range 0 --yes", port, port), 0, "%s", slotctl_output);
+    for (ssize_t at = 0, len = read(watcher, events, sizeof events); at < len;) {
+        const struct inotify_event *event = (const struct inotify_event *)(events + at);
+        seen |= event->len > 0 && strcmp(event->name, "1") == 0 ? event->mask : 0;
+        at += (ssize_t)(sizeof *event + event->len);
+    }
+    close(watcher);
+    cr_expect_eq(seen, IN_MOVED_TO);
+}
+
+Test(console_interrupted, keys_that_clients_delete_during_a_reshard_are_no_loss)
+{
+    setenv("SERVER", "redis-server", 1);
+    struct cluster *cluster = cluster_start(3, 0, "");
+    int first = 0;
+    cluster_fill(cluster, "key:", KEYS);
+    while (slot_of_key(bytes_of(scratch_printf("key:%d", first))) >= 30)
+        first++;
+    const char *key = scratch_printf("key:%d", first);
+    start_reshard(cluster);
+    wait_until(30000, strcmp(node_text(cluster->nodes[2], "EXISTS %s", key), "1") == 0);
+    kill(pid, SIGSTOP);
+    node_expect(cluster->nodes[2], "1", "DEL %s", key);
+    bool in_time = cluster_owner_of_slot(cluster, 999) == cluster->nodes[0];
+    kill(pid, SIGCONT);
+    cr_expect_eq(finish(), 0, "%s", slotctl_output);
+    cr_expect(!in_time || slotctl_printed("has 1 key fewer than"), "%s", slotctl_output);
+    cr_expect_eq(cluster_count_keys(cluster), KEYS - 1);
 }
 
 /* As when another tool moves slots to the source at the same time: the source claims a slot that

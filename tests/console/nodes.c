@@ -523,6 +523,18 @@ static void import_copies_all_keys(void)
 
 TEST_BOTH(console_nodes, import_copies_all_keys)
 
+/* Ten keys expire in every millisecond, so some are read in their last one. */
+Test(console_nodes, import_makes_no_key_permanent)
+{
+    struct node *old = node_start_program("redis-server", ""), *node = node_start_owner("");
+    node_expect(old, "*", "EVAL %s 0",
+        "for i = 1, 10000 do redis.call('SET', i, 'x', 'PX', 1 + math.floor(i / 10)) end "
+        "redis.call('SET', 'permanent', 'x')");
+    cr_assert_eq(slotctl("-p %d --yes import %s", node_port(node), node_address(old)), 0, "%s",
+        slotctl_output);
+    wait_until(20000, node_integer(node, "DBSIZE") == 1);
+}
+
 /* The first slot of a new primary of the source is still being moved. */
 Test(console_nodes, import_reads_primaries_without_slots)
 {

@@ -143,17 +143,21 @@ static void import_keys(void)
     node_expect(older, "200", "DBSIZE");
 }
 
-/* With a hash whose fields expire, which older servers don't have. */
+/* With a hash whose fields expire, which older servers don't have, and a stream, which
+ * Redis 8.6 saves in a new format. */
 static void restore_all_keys(void)
 {
     const char *folder = scratch_printf("%s/backup", scratch_folder());
     expect_done("-p %d --yes config set repl-diskless-sync-delay 0", port);
     expect_done("-p %d exec HSET hash a 1 b 2", port);
     expect_done("-p %d exec HEXPIRE hash 1000 FIELDS 1 a", port);
+    expect_done("-p %d exec XADD stream 7-1 field value", port);
     expect_done("-p %d wait synced", port);
     expect_done("-p %d backup %s", port, folder);
     expect_done("-p %d --yes call --at primaries FLUSHALL", port);
     expect_done("-p %d --yes restore %s", port, folder);
+    expect_done("-p %d exec XRANGE stream - +", port);
+    cr_expect(slotctl_printed("7-1"), "%s", slotctl_output);
     expect_done("-p %d exec HTTL hash FIELDS 1 a", port);
     cr_expect_gt(atoi(strpbrk(slotctl_output, "0123456789")), 1, "%s", slotctl_output);
     cr_expect_eq(cluster_count_wrong(cluster, "key:", KEYS), 0);
