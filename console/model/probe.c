@@ -561,6 +561,15 @@ static void probe_take_users(void *context, struct client_answer *answer)
     probe_count_answer(probe);
 }
 
+/* A restart may have changed them, and what the node has loaded is judged by them. */
+static bool probe_has_old_settings(const struct model_probe *probe)
+{
+    const struct model_node *node = probe->node;
+    int64_t earliest_start = node->figures_at - (node->figures.uptime + 1) * 1000;
+    return probe->settings_at == 0 || probe->started - probe->settings_at >= SETTINGS_MS ||
+           (node->figures.uptime >= 0 && earliest_start > probe->settings_at);
+}
+
 static void probe_ask_directives(struct model_probe *probe, int64_t limit)
 {
     probe->settings_at = probe->started;
@@ -638,7 +647,7 @@ static void probe_begin(struct model_probe *probe)
     int64_t limit = probe->probing->limit_ms;
     probe->started = client_now();
     probe->waiting = 4;
-    bool settings = probe->settings_at == 0 || probe->started - probe->settings_at >= SETTINGS_MS;
+    bool settings = probe_has_old_settings(probe);
     probe_choose_kept(probe, settings);
     client_node_set_address(probe->connection, &probe->node->address);
     client_node_measure(probe->connection, limit, probe_take_ping, probe);
