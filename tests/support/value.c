@@ -65,7 +65,8 @@ static void value_write_scored(struct buffer *out, const redisReply *reply)
 {
     for (size_t i = 0; i + 1 < reply->elements; i += 2) {
         value_write_reply(out, reply->element[i]);
-        buffer_printf(out, "%.17g ", strtod(reply->element[i + 1]->str, NULL));
+        /* The sum turns -0 into 0, as all servers do when they convert a set to a listpack. */
+        buffer_printf(out, "%.17g ", strtod(reply->element[i + 1]->str, NULL) + 0.0);
     }
 }
 
