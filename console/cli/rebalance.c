@@ -211,7 +211,8 @@ const struct cli_command rebalance_command = {
         "it runs until it is stopped or a move fails, and moves slots whenever two measurements in "
         "a row are uneven. With --json, it then prints one line for each plan and each change of "
         "state.",
-    .options = { [REBALANCE_BY] = { "--by", "MEASURE", "slots (the default), keys, bytes or load" },
+    .options = { [REBALANCE_BY] = { "--by", "slots|keys|bytes|load",
+                     "what to balance (default slots)" },
         [REBALANCE_WEIGHT] = { "--weight", "NODE=W,...",
             "the node's weight (default 1); 0 moves all its slots away" },
         [REBALANCE_THRESHOLD] = { "--threshold", "PERCENT",
