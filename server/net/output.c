@@ -5,6 +5,7 @@
 
 #include "server/config/config.h"
 #include "server/dispatch/admission.h"
+#include "server/dispatch/exec_reply.h"
 #include "server/journal/aof.h"
 #include "server/journal/gate.h"
 #include "server/net/socket_batch.h"
@@ -85,7 +86,7 @@ static size_t output_sent_size(const struct connection *connection)
 {
     size_t size = connection->sent + connection->blob_sent;
     for (size_t i = 0; i < connection->blobs_sent; i++)
-        size += connection->session.reply.blobs[i].blob->len;
+        size += exec_reply_outside(&connection->session)->blobs[i].blob->len;
     return size;
 }
 

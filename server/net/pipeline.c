@@ -261,6 +261,8 @@ static void pipeline_add_request(struct worker *worker, struct pipeline *pipelin
     bool stranger = admission_needs_password(request->session);
     if (pipeline->count == PIPELINE_MAX || request->argv == reader->argv || stranger)
         pipeline_run(worker, pipeline);
+    if (stranger)
+        pipeline_end_group(pipeline); /* during a group, session->reply is only a part */
     if (stranger && !connection->closing)
         output_enforce_limit(connection);
 }

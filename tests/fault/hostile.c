@@ -481,3 +481,24 @@ Test(hostile, bus_messages_of_unknown_nodes_change_nothing)
     node_expect(node, "PONG", "PING");
     assert_for(500, strcmp(node_text(node, "CLUSTER NODES"), view) == 0);
 }
+
+/* Large values are sent by reference, and some of them have been sent when the client logs out.
+ * Inline requests are executed one by one, so the last one is parsed as that of a stranger. */
+Test(hostile, a_client_may_log_out_with_unread_replies)
+{
+    enum { ROUNDS = 200, SMALL = 20 };
+    struct node *node = node_start("user u on >q +get ~*\n");
+    node_expect(node, "20000", "SETRANGE large 19999 x");
+    node_expect(node, "10000", "SETRANGE small 9999 x");
+    node_expect(node, "OK", "CONFIG SET requirepass p");
+    struct raw *raw = raw_open(node_port(node));
+    raw_send_text(raw, "AUTH u q\r\n");
+    for (int i = 0; i < ROUNDS * (1 + SMALL); i++)
+        raw_send_text(raw, i % (1 + SMALL) == 0 ? "GET large\r\n" : "GET small\r\n");
+    wait_until(20000, node_info_number(node, "keyspace_hits") == ROUNDS * (1 + SMALL));
+    for (int i = 0; i < 500; i++)
+        cr_assert_gt(raw_read_reply(raw, 20000).len, 0);
+    raw_send_text(raw, "RESET\r\nCLUSTER LINKS\r\n");
+    wait_until(20000, node_info_is(node, "connected_clients", "1")); /* too much for a stranger */
+    raw_close(raw);
+}
