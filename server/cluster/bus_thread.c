@@ -116,14 +116,13 @@ static void bus_thread_try_to_pause(void)
     cluster_writes_paused(bus_thread.cluster, true, bus_thread_now());
 }
 
-/* Workers compare the lease with the wall clock, which they read anyway. When the cluster is down,
- * writes are refused and need not wait. */
+/* Workers compare the lease with the wall clock, which they read anyway. */
 static void bus_thread_report_lease(void)
 {
     int64_t end = cluster_lease_end(bus_thread.cluster);
     if (end != INT64_MAX)
         end += clock_unix_ms() - bus_thread_now();
-    bus_thread.hooks->lease(cluster_is_ok(bus_thread.cluster) ? end : INT64_MAX);
+    bus_thread.hooks->lease(end, !cluster_is_ok(bus_thread.cluster));
 }
 
 /* Has to come before a view that says "ok": a client that has read that must be served. */

@@ -21,7 +21,8 @@ struct cluster_hooks {
     void (*unpause)(void);
     bool (*is_replica)(void); /* also after `lead`, until a full resynchronization is loaded */
     void (*state)(bool ok, bool is_primary); /* the cluster is ok now, or down; this node's role */
-    void (*lease)(int64_t end_ms); /* clients may write until this Unix time; INT64_MAX: no limit */
+    /* Clients may write until this Unix time; INT64_MAX: no limit. is_down: the cluster is down. */
+    void (*lease)(int64_t end_ms, bool is_down);
     /* Slots that a long script holds are added to `busy`, and keep their keys for now. */
     void (*delete_keys)(const struct slot_set *slots, struct slot_set *busy);
     /* A long script keeps slots from being served as the newest view wants it, or no longer. Called

@@ -13,12 +13,17 @@ static atomic_uint losses;
 
 /* Keeps the condition and the end in agreement. */
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
+static bool is_over_while_down; /* guarded by the mutex */
 
-void write_lease_set(int64_t end)
+void write_lease_set(int64_t end, bool is_down)
 {
     pthread_mutex_lock(&mutex);
     int64_t now = clock_unix_ms();
-    if (end == INT64_MAX && now - GRACE_MS > write_lease_end)
+    bool was_over = is_over_while_down;
+    is_over_while_down = is_down && now - GRACE_MS > end;
+    if (is_down)
+        end = INT64_MAX;
+    if ((end == INT64_MAX && now - GRACE_MS > write_lease_end) || (is_over_while_down && !was_over))
         losses++;
     write_lease_end = end;
     if (now < end && condition_all() & CONDITION_NO_LEASE)

@@ -16,8 +16,8 @@
  * anyway). Written by write_lease_set() only. */
 extern _Atomic int64_t write_lease_end;
 
-/* In the bus thread. */
-void write_lease_set(int64_t end);
+/* In the bus thread. While the cluster is down, writes are refused and need not wait. */
+void write_lease_set(int64_t end, bool is_down);
 
 /* Before a worker runs requests: makes writes wait if the lease is over. Any thread. */
 void write_lease_stop_writes(int64_t now);
@@ -28,7 +28,7 @@ static inline void write_lease_check(int64_t now)
 }
 
 /* A number that changes when this node loses its slots, or finds the cluster down, after its lease
- * was over. Any thread. */
+ * was over, and when the lease ends while the cluster is down. Any thread. */
 unsigned write_lease_losses(void);
 /* Whether writes that began when the number was `losses` may have run after the end of the lease,
  * so that they must not be acknowledged: another node may have been the primary by then. Any
