@@ -20,7 +20,7 @@ struct script {
     bool read_only;
     bool may_cross;      /* may use keys of several slots */
     bool may_use_memory; /* may run commands that need memory when maxmemory is reached */
-    /* The slots in command_run.extra from this index on were locked after a wait that ended at late_ms,
+    /* The slots in command_run.extra from this index on were locked after its first wait, which ended at late_ms,
      * a Unix time; 0: it has not waited. Their keys expire by that time. */
     size_t late_index;
     int64_t late_ms;

@@ -304,9 +304,10 @@ static bool script_slots_lock(struct script *script, struct slot *slot, const ch
         return script_restart(script);
     }
     if (script_slots_wait(script, slot)) {
-        if (script->late_ms == 0)
+        if (script->late_ms == 0) { /* only once, because the time of a slot must not change */
             script->late_index = call->executor->run.extra_count - 1;
-        script->late_ms = clock_unix_ms();
+            script->late_ms = clock_unix_ms();
+        }
         return true;
     }
     if (!script_must_end(&script->run))
@@ -428,7 +429,7 @@ static void script_slots_set_time(const struct script *script, struct call *nest
 {
     const struct command_run *run = &nested->executor->run;
     for (size_t i = script->late_index; script->late_ms != 0 && i < run->extra_count; i++)
-        if (run->extra[i] == nested->slot)
+        if (run->extra[i] == nested->slot && nested->one_slot)
             nested->now = script->late_ms;
 }
 
