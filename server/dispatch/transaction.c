@@ -330,6 +330,26 @@ static const struct acl_user *transaction_find_user(
     return may_replace && session->account ? acl_session_user(session) : NULL;
 }
 
+/* A command that reads data is not postponed past one that changes what it would read, unless it
+ * has to see the deletions of an earlier MIGRATE. */
+static bool transaction_must_postpone(const struct session *session, size_t number)
+{
+    const struct transaction *transaction = session->transaction;
+    unsigned flags = transaction->queue[number].entry->command->flags;
+    if (!exec_reply_must_postpone(session, flags))
+        return false;
+    for (size_t i = 0; flags & CMD_READONLY && i < number; i++)
+        if (transaction->queue[i].entry->command->flags & CMD_MOVES_KEYS)
+            return true;
+    for (size_t i = number + 1; flags & CMD_READONLY && i < transaction->count; i++) {
+        const struct command *later = transaction->queue[i].entry->command;
+        if (later->flags & CMD_WRITE || later->runs_script ||
+            later->database_use == DATABASE_SELECTED)
+            return false;
+    }
+    return true;
+}
+
 /* If an ACL rule has denied a SELECT, the commands after it would use another database than the one
  * whose slots are locked. A client's SELECT of a database that doesn't exist changes nothing, as in
  * Redis; but a primary or a file has that database, and its writes don't belong into another. */
@@ -345,7 +365,7 @@ static void transaction_run_commands(struct call *exec, struct acl_rights *right
         const struct acl_user *user = transaction_find_user(session, queued);
         if (select_failed)
             reply_error(exec->reply, "not executed, because a SELECT in this transaction failed");
-        else if (exec_reply_must_postpone(session, queued->entry->command->flags))
+        else if (transaction_must_postpone(session, i))
             exec_reply_postpone(session, i, transaction_run_postponed);
         else
             transaction_run_command(session, rights, i, exec->now, may_park);

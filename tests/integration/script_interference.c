@@ -439,3 +439,18 @@ Test(script_interference, a_script_in_an_empty_database_holds_up_no_full_sync)
     client_expect_next(script, "-ERR Script killed*");
     wait_until(20000, node_in_sync(replica, primary));
 }
+
+/* The reply of CLIENT KILL comes from other threads, after the transaction. */
+Test(script_interference, dbsize_does_not_see_the_later_commands_of_its_transaction)
+{
+    struct node *node = node_start("");
+    node_expect(node, "OK", "SET k v");
+    for (int i = 0; i < 2; i++) {
+        node_expect(node, "OK", "SELECT 0");
+        node_expect(node, "OK", "MULTI");
+        node_expect(node, "QUEUED", "CLIENT KILL TYPE pubsub");
+        node_expect(node, "QUEUED", "DBSIZE");
+        node_expect(node, "QUEUED", i == 0 ? "SELECT 1" : "FLUSHDB");
+        node_expect(node, "[0, 1, OK]", "EXEC");
+    }
+}
