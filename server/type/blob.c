@@ -63,8 +63,8 @@ static void *blob_value_share(void *value, enum encoding encoding)
 static size_t blob_value_effort(const void *value, enum encoding encoding)
 {
     enum { BYTES_PER_EFFORT = 128 * 1024 };
-    const struct blob *blob = value;
-    return 1 + blob->capacity / BYTES_PER_EFFORT;
+    struct blob *blob = (struct blob *)value;
+    return blob_is_shared(blob) ? 1 : 1 + blob->capacity / BYTES_PER_EFFORT;
 }
 
 /* Nothing to do here: commands that change a string call blob_make_writable. */
