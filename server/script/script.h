@@ -20,14 +20,10 @@ struct script {
     bool read_only;
     bool may_cross;      /* may use keys of several slots */
     bool may_use_memory; /* may run commands that need memory when maxmemory is reached */
-    /* The slots in command_run.extra from this index on were locked after its first wait, which ended at late_ms,
-     * a Unix time; 0: it has not waited. Their keys expire by that time. */
-    size_t late_index;
-    int64_t late_ms;
-    int64_t yielded_us; /* for how long it has let others run */
-    bool slow;          /* listed as busy, and its slots are marked */
-    bool reported;      /* busy-reply-threshold is over: other clients get -BUSY */
-    bool has_sent;      /* has sent a message, which cannot be undone */
+    int64_t yielded_us;  /* for how long it has let others run */
+    bool slow;           /* listed as busy, and its slots are marked */
+    bool reported;       /* busy-reply-threshold is over: other clients get -BUSY */
+    bool has_sent;       /* has sent a message, which cannot be undone */
     /* The last push that stays if the script restarts: see push_mark. */
     const struct queued_push *kept_push;
     unsigned slot; /* the only slot that it may use; SCRIPT_NO_SLOT: not known yet */

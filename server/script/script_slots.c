@@ -303,13 +303,8 @@ static bool script_slots_lock(struct script *script, struct slot *slot, const ch
             call->wants = uses_undeclared ? ALL_SLOTS : UNDECLARED_SLOTS;
         return script_restart(script);
     }
-    if (script_slots_wait(script, slot)) {
-        if (script->late_ms == 0) { /* only once, because the time of a slot must not change */
-            script->late_index = call->executor->run.extra_count - 1;
-            script->late_ms = clock_unix_ms();
-        }
+    if (script_slots_wait(script, slot))
         return true;
-    }
     if (!script_must_end(&script->run))
         *error = "Script attempted to access an undeclared key whose slot is busy";
     return false;
@@ -424,15 +419,6 @@ static bool script_slots_lock_other_database(
            script_slots_lock(script, slot, error);
 }
 
-/* Otherwise a key that it sets with a short expiry after a long wait would have expired at once. */
-static void script_slots_set_time(const struct script *script, struct call *nested)
-{
-    const struct command_run *run = &nested->executor->run;
-    for (size_t i = script->late_index; script->late_ms != 0 && i < run->extra_count; i++)
-        if (run->extra[i] == nested->slot && nested->one_slot)
-            nested->now = script->late_ms;
-}
-
 bool script_slots_enter(struct script *script, struct call *nested, const char **error)
 {
     const struct command *command = nested->entry->command;
@@ -449,6 +435,5 @@ bool script_slots_enter(struct script *script, struct call *nested, const char *
               (script_slots_lock_keys(script, nested, &keys, error) &&
                   script_slots_lock_other_database(script, nested, error));
     command_keys_free(&keys);
-    script_slots_set_time(script, nested);
     return ok;
 }

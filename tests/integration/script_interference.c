@@ -415,20 +415,6 @@ Test(script_interference, a_node_is_not_empty_while_a_script_writes)
     node_expect(node, "v", "GET k");
 }
 
-Test(script_interference, a_key_expires_from_the_end_of_the_wait_for_its_slot)
-{
-    struct node *node = node_start("%s", config);
-    struct client *holder = start_script(node, "it holds", "lock", "", UNTIL_SUBSCRIBED);
-    struct client *waiter = start_script(node, "it waits", "n", "redis.call('incr', 'n')",
-        "redis.call('set', 'lock', 'me', 'px', 600000) return redis.call('pexpiretime', 'lock')");
-    int64_t before = node_integer(node, "EVAL %s 0",
-        "local function ms() local t = redis.call('time') return t[1] * 1000 + t[2] / 1000 end "
-        "local start = ms() repeat until ms() > start + 25 return start + 20");
-    let_scripts_go_on(node);
-    client_expect_next(holder, "(nil)");
-    cr_expect_geq(client_next_reply(waiter)->integer, before + 600000);
-}
-
 Test(script_interference, a_script_in_an_empty_database_holds_up_no_full_sync)
 {
     struct node *primary = node_start("repl-diskless-sync-delay 0\n"),
