@@ -244,6 +244,8 @@ static enum applier_result primary_link_follow_stream(
         primary_link_set_unapplied((int64_t)input->len);
         if (input->len == 0 && input->capacity > INPUT_KEPT)
             buffer_free(input); /* it has grown for a large value */
+        if (result == APPLY_WAIT)
+            primary_link_set_held_up();
         if (result == APPLY_OK && !has_more)
             primary_link_set_behind(false);
         if (link->applier.wants_ack || primary_link_has_fsynced(link) ||
@@ -267,7 +269,7 @@ static enum applier_result primary_link_follow_stream(
         case PRIMARY_NOTHING:
             if (clock_monotonic_ms() - link->received_ms > timeout) {
                 error_set(error, "no data received from the primary within repl-timeout");
-                return APPLY_OK;
+                return result == APPLY_WAIT ? primary_link_apply_rest(link, error) : APPLY_OK;
             }
         }
     }

@@ -12,7 +12,7 @@ static struct primary_link_status current;
 static bool given_up;
 
 static _Atomic uint64_t bytes_received;
-static _Atomic bool is_behind;
+static _Atomic bool is_behind, is_held_up;
 static _Atomic int64_t unapplied;
 
 struct primary_link_status primary_link_status(void)
@@ -51,6 +51,11 @@ bool primary_link_is_behind(void)
     return atomic_load_explicit(&is_behind, memory_order_relaxed);
 }
 
+bool primary_link_is_held_up(void)
+{
+    return atomic_load(&is_held_up);
+}
+
 int64_t primary_link_unapplied(void)
 {
     return atomic_load_explicit(&unapplied, memory_order_relaxed);
@@ -64,6 +69,13 @@ void primary_link_set_unapplied(int64_t bytes)
 void primary_link_set_behind(bool behind)
 {
     atomic_store_explicit(&is_behind, behind, memory_order_relaxed);
+    if (!behind)
+        atomic_store_explicit(&is_held_up, false, memory_order_relaxed);
+}
+
+void primary_link_set_held_up(void)
+{
+    atomic_store(&is_held_up, true);
 }
 
 /* Begins a status for a newer target. Returns whether the status is about the generation now. The

@@ -25,6 +25,8 @@ uint64_t primary_link_bytes_received(void);
 void primary_link_reset_stats(void); /* CONFIG RESETSTAT: makes it 0 */
 /* Whether there are bytes of the stream, also in the socket, that are not applied yet. */
 bool primary_link_is_behind(void);
+/* Whether it is behind because a client's script has kept it waiting, now or until recently. */
+bool primary_link_is_held_up(void);
 /* Bytes of the stream that this node has received but not applied yet. */
 int64_t primary_link_unapplied(void);
 
@@ -42,6 +44,7 @@ void primary_link_set_lost_data(uint64_t generation, bool lost);
 void primary_link_set_failure(uint64_t generation, const char *text, bool given_up);
 void primary_link_count_bytes(size_t received);
 void primary_link_set_behind(bool behind);
+void primary_link_set_held_up(void); /* until it is no longer behind */
 void primary_link_set_unapplied(int64_t bytes);
 void primary_link_set_sync_progress(int64_t total, int64_t read);
 

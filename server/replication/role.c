@@ -4,6 +4,7 @@
 #include "server/replication/role.h"
 
 #include "server/config/config.h"
+#include "server/dispatch/busy_scripts.h"
 #include "server/dispatch/redirect.h"
 #include "server/journal/gate.h"
 #include "server/persistence/aof_switch.h"
@@ -14,11 +15,13 @@
 #include "server/replication/replicas.h"
 #include "server/request/condition.h"
 #include "server/store/turn.h"
+#include "server/sys/clock.h"
 #include "server/sys/log.h"
 #include "server/sys/oom_score.h"
 #include "server/sys/thread_pool.h"
 #include <pthread.h>
 #include <stdio.h>
+#include <unistd.h>
 
 static struct journal *journal; /* set by role_open */
 
@@ -161,14 +164,36 @@ bool role_try_follow(const char *host, int port, enum primary_data data)
     return role_request(&next, false);
 }
 
+/* A promotion drops what has been received but not applied, and this may be the only copy of
+ * acknowledged writes. So scripts that hold it up are ended first. *since_ms: when the wait began,
+ * or 0. */
+static bool role_awaits_stream(int64_t *since_ms)
+{
+    enum { LIMIT_MS = 5000 };
+    int64_t now = clock_monotonic_ms();
+    if (!primary_link_is_held_up() || (*since_ms != 0 && now - *since_ms > LIMIT_MS)) {
+        *since_ms = 0;
+        return false;
+    }
+    if (*since_ms == 0)
+        *since_ms = now;
+    busy_script_end_readers();
+    return true;
+}
+
 void role_lead(void)
 {
+    enum { POLL_US = 1000 };
+    for (int64_t since_ms = 0; role_awaits_stream(&since_ms);)
+        usleep(POLL_US);
     role_request(&(struct primary_target){ .port = 0 }, true);
 }
 
 bool role_try_lead(void)
 {
-    return role_request(&(struct primary_target){ .port = 0 }, false);
+    static int64_t since_ms; /* used by the bus thread */
+    return !role_awaits_stream(&since_ms) &&
+           role_request(&(struct primary_target){ .port = 0 }, false);
 }
 
 void role_close(void)

@@ -604,7 +604,7 @@ Test(long_scripts, a_script_holds_up_no_full_sync)
 }
 
 /* A client's script keeps the stream of the primary from being applied, which nobody else has. */
-Test(long_scripts, a_replica_applies_what_it_has_before_it_takes_over)
+static void check_takeover(bool by_command)
 {
     enum { KEYS = 500 };
     struct cluster *cluster = cluster_start(3, 1, "io-threads 1\n");
@@ -621,10 +621,25 @@ Test(long_scripts, a_replica_applies_what_it_has_before_it_takes_over)
         node_expect(primary, "OK", "SET {%s}%d v", key, i);
     int64_t offset = node_info_number(primary, "master_repl_offset");
     wait_until(10000, node_info_number(replica, "slave_read_repl_offset") >= offset);
-    node_kill(primary);
+    if (by_command) {
+        node_pause(primary);
+        node_expect(replica, "OK", "CLUSTER FAILOVER TAKEOVER");
+    } else {
+        node_kill(primary);
+    }
     wait_until(30000, node_has_role(replica, "master"));
     node_expect(replica, scratch_printf("%d", KEYS + 1), "DBSIZE");
     client_close(reader);
+}
+
+Test(long_scripts, a_replica_applies_what_it_has_before_it_takes_over)
+{
+    check_takeover(false);
+}
+
+Test(long_scripts, a_replica_applies_what_it_has_before_it_is_promoted)
+{
+    check_takeover(true);
 }
 
 /* The bus has a thread of its own, so the other nodes would not notice that a worker compares
