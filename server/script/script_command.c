@@ -65,6 +65,10 @@ static const char *script_command_refuse(
     if (conditions & CONDITION_STALE && !(command->flags & CMD_STALE) &&
         !config_is(CONFIG_REPLICA_SERVE_STALE_DATA))
         return "Can not execute the command on a stale replica";
+    /* It has begun before a full resynchronization, and has held no slot since. */
+    if (condition_all() & CONDITION_LOADING && call_from_client(script->call) &&
+        command->flags & (CMD_READONLY | CMD_WRITE))
+        return "-LOADING Redis is loading the dataset in memory";
     if (script->read_only && command->flags & (CMD_WRITE | CMD_MAY_REPLICATE))
         return "Write commands are not allowed from read-only scripts.";
     return NULL;

@@ -440,3 +440,20 @@ Test(script_interference, dbsize_does_not_see_the_later_commands_of_its_transact
         node_expect(node, "[0, 1, OK]", "EXEC");
     }
 }
+
+Test(script_interference, a_script_reads_no_data_that_is_being_loaded)
+{
+    struct node *primary = node_start("%srepl-diskless-sync-delay 0\n", config);
+    struct node *replica = node_start("%skey-load-delay 100000\n", config);
+    node_expect(primary, "OK", "DEBUG POPULATE 1000");
+    struct client *script = client_open(node_port(replica));
+    cr_assert(client_queue(script, "EVAL %s 0",
+                  "redis.log(redis.LOG_WARNING, 'it waits') "
+                  "repeat until redis.call('info', 'persistence'):find('\\nloading:1') return "
+                  "redis.call('get', 'key:1')") &&
+              client_flush(script));
+    wait_until(20000, node_log_has(replica, "it waits"));
+    node_expect(replica, "OK", "REPLICAOF 127.0.0.1 %d", node_port(primary));
+    client_expect_next(script, "-LOADING *");
+    node_expect(replica, "OK", "CONFIG SET key-load-delay 0");
+}
