@@ -162,27 +162,60 @@ static bool step_failover_read_slots(const struct operation *operation, const re
     return true;
 }
 
+static void step_failover_on_queued(
+    struct operation *operation, int node, redisReply *reply, const char *error, void *context)
+{
+}
+
+static void step_failover_on_restored(
+    struct operation *operation, int node, redisReply *reply, const char *error, void *context)
+{
+    step_failover_ask_role(operation);
+}
+
+/* If somebody else has promoted the node meanwhile, the slot was its own, and it gets it back. */
 static void step_failover_on_refreshed(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context)
 {
+    char slot[12];
+    if (error != NULL || reply->type != REDIS_REPLY_ARRAY || reply->elements != 2) {
+        step_failover_begin(operation);
+        return;
+    }
+    redisReply *order = reply->element[1];
+    const char *refusal = reply_is_error(order) ? order->str : NULL;
+    snprintf(slot, sizeof slot, "%u", (unsigned)(uintptr_t)context);
+    if (reply_is_ok(reply->element[0]) && refusal != NULL &&
+        strstr(refusal, "to a replica") != NULL)
+        step_ask_words(
+            operation, node, step_failover_on_restored, NULL, "CLUSTER", "ADDSLOTS", slot, NULL);
+    else
+        step_failover_on_ordered(operation, node, order, refusal, NULL);
 }
 
 /* If two messages of its primary overtake each other during a reshard, a replica marks a slot as no
  * longer claimed. Some versions of Redis keep that mark when they take over, give the slot to the
  * old primary at its next message, and delete the keys. They clear all marks when a message differs
  * from what they know. So the replica forgets one slot. The primary's answer to the request for a
- * failover, which is sent right after this, restores it before the election. */
-static void step_failover_refresh_claims(struct operation *operation, const struct slot_set *known)
+ * failover restores it before the election. The transaction runs both commands, or neither if the
+ * user may not run one of them. */
+static void step_failover_refresh_claims(struct operation *operation, unsigned number)
 {
-    int replica = step_current(operation)->node;
-    unsigned first = 0, last;
+    enum { COMMANDS = 4 };
     char slot[12];
-    if (!operation->plan.nodes[replica].keeps_unclaimed_slots ||
-        !slot_set_next_range(known, &first, &last))
-        return;
-    snprintf(slot, sizeof slot, "%u", first);
-    step_ask(operation, replica, 1, operation->options.request_ms, step_failover_on_refreshed, NULL,
-        (struct bytes[]){ BYTES("CLUSTER"), BYTES("DELSLOTS"), bytes_of(slot) }, 3);
+    snprintf(slot, sizeof slot, "%u", number);
+    const struct {
+        size_t argc;
+        struct bytes argv[3];
+    } commands[COMMANDS] = { { 1, { BYTES("MULTI") } },
+        { 3, { BYTES("CLUSTER"), BYTES("DELSLOTS"), bytes_of(slot) } },
+        { 2, { BYTES("CLUSTER"), BYTES("FAILOVER") } }, { 1, { BYTES("EXEC") } } };
+    operation->step_started = client_now();
+    operation->waiting = 1;
+    for (int i = 0; i < COMMANDS; i++)
+        step_ask(operation, step_current(operation)->node, 1, operation->options.request_ms,
+            i + 1 < COMMANDS ? step_failover_on_queued : step_failover_on_refreshed,
+            (void *)(uintptr_t)number, commands[i].argv, commands[i].argc);
 }
 
 static void step_failover_on_known_slots(
@@ -200,9 +233,12 @@ static void step_failover_on_known_slots(
         step_failover_wait_for_slots(operation);
         return;
     }
-    if (reachable)
-        step_failover_refresh_claims(operation, &known);
-    step_failover_begin(operation);
+    unsigned first = 0, last;
+    if (reachable && operation->plan.nodes[node].keeps_unclaimed_slots &&
+        slot_set_next_range(&known, &first, &last))
+        step_failover_refresh_claims(operation, first);
+    else
+        step_failover_begin(operation);
 }
 
 /* A primary that slotctl can't reach can still hand over to its replica. */

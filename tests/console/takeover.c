@@ -292,3 +292,16 @@ Test(console_takeover, redis_replica_keeps_a_slot_that_its_primary_once_did_not_
     cr_assert_eq(slotctl("-p %d wait ok --timeout 20", port), 0, "%s", slotctl_output);
     node_expect(replica, "v", "GET k");
 }
+
+Test(console_takeover, redis_replica_forgets_no_slot_if_the_failover_is_not_allowed)
+{
+    setenv("SERVER", "redis-server", 1);
+    struct cluster *cluster = cluster_start(3, 1, "repl-diskless-sync-delay 0\n");
+    struct node *replica = cluster_replica_of(cluster, cluster->nodes[0]);
+    slotctl_wait_clean(cluster);
+    node_expect(replica, "OK", "ACL SETUSER default -cluster|failover");
+    cr_expect_eq(
+        slotctl("-p %d --yes failover %d", cluster_first_port(cluster), node_port(replica)), 1,
+        "%s", slotctl_output);
+    cr_expect_null(strstr(node_text(replica, "INFO commandstats"), "cluster|delslots:calls=1"));
+}
