@@ -22,6 +22,7 @@ enum {
     SILENCE_MS = 60000,            /* a node that sends nothing for so long is given up */
     SYNC_BYTES = 32 * 1024 * 1024, /* written between two syncs to the disk */
     BEHIND_MAX = 1 << 20,          /* bytes that a replica in sync may be behind its primary */
+    CATCH_UP_MS = 2000, /* how long replicas get to reach the offsets of their primaries */
     ATTEMPTS = 3,
     CHECK_KEYS = 1000, /* read between two looks at the clock */
 };
@@ -52,6 +53,7 @@ struct backup {
     struct backup_folder folder;
     struct backup_shard *shards; /* owned */
     size_t count, waiting;       /* shards; those that are being copied */
+    json_t *offsets;             /* owned; of the primaries when the backup began, by their IDs */
     struct slot_set covered;
     time_t begun;
     int64_t started; /* client_now(): of the copy */
@@ -62,8 +64,39 @@ struct backup {
 
 /* --- what is copied from where --- */
 
+/* Whether the replica has all that its primary had written when the backup began. */
+static bool backup_has_caught_up(const struct backup *backup, const struct model_node *replica)
+{
+    const json_t *offset = json_object_get(backup->offsets, replica->primary.text);
+    return offset != NULL && replica->figures.offset >= json_integer_value(offset);
+}
+
+static bool backup_have_all_caught_up(void *context)
+{
+    const struct backup *backup = context;
+    const struct model *model = backup->cli->model;
+    for (size_t i = 0; i < model->node_count; i++) {
+        const struct model_node *node = model->nodes[i];
+        if (node->replica && node->health == MODEL_UP && node->figures.link_up &&
+            !backup_has_caught_up(backup, node))
+            return false;
+    }
+    return true;
+}
+
+static void backup_wait_for_replicas(struct backup *backup)
+{
+    const struct model *model = backup->cli->model;
+    backup->offsets = json_object();
+    for (size_t i = 0; i < model->node_count; i++)
+        if (!model->nodes[i]->replica)
+            json_object_set_new(backup->offsets, model->nodes[i]->id.text,
+                json_integer(model->nodes[i]->figures.offset));
+    client_run_until(backup->cli->client, backup_have_all_caught_up, backup, CATCH_UP_MS);
+}
+
 /* A replica that is connected may still lack keys, or follow an earlier process of its primary. */
-static int backup_choose_source(const struct model *model, int primary)
+static int backup_choose_source(const struct backup *backup, const struct model *model, int primary)
 {
     struct recovery recovery = recovery_find(model, primary, MODEL_NOBODY);
     if (recovery.copy != RECOVERY_FULL_COPY)
@@ -72,6 +105,7 @@ static int backup_choose_source(const struct model *model, int primary)
     bool synced = replica->health == MODEL_UP && replica->figures.link_up && !replica->syncs &&
                   strcmp(replica->figures.replid, model->nodes[primary]->figures.replid) == 0 &&
                   replica->lag >= 0 && replica->lag < BEHIND_MAX &&
+                  backup_has_caught_up(backup, replica) &&
                   !model_node_lacks_json(replica, model->nodes[primary]);
     return synced ? recovery.replica : primary;
 }
@@ -80,7 +114,7 @@ static void backup_add_shard(struct backup *backup, const struct model *model, i
 {
     const struct model_shard *shard = &model->shards[index];
     const struct model_node *primary = model->nodes[shard->primary];
-    int source = backup_choose_source(model, shard->primary);
+    int source = backup_choose_source(backup, model, shard->primary);
     struct backup_shard *copy = &backup->shards[backup->count++];
     *copy = (struct backup_shard){ .backup = backup,
         .primary = primary->id,
@@ -429,6 +463,7 @@ static int backup_run(struct cli *cli, const struct cli_arguments *arguments)
     if (cli_model(cli) == NULL)
         return CLI_NO_CONNECTION;
     int code = CLI_DONE;
+    backup_wait_for_replicas(&backup);
     if (backup_choose(&backup)) {
         backup_print_plan(&backup);
         code = cli->options.dry_run ? CLI_DONE : backup_do(&backup, path);
@@ -436,6 +471,7 @@ static int backup_run(struct cli *cli, const struct cli_arguments *arguments)
         code = cli_fail(cli, CLI_PROBLEM, "%s", backup.error.text);
     }
     free(backup.shards);
+    json_decref(backup.offsets);
     return code;
 }
 

@@ -128,6 +128,24 @@ static void incomplete_replicas_are_no_source(void)
 
 TEST_BOTH(console_backup, incomplete_replicas_are_no_source)
 
+/* It is connected, has all keys, and is only a few bytes behind. */
+Test(console_backup, a_stalled_replica_is_no_source)
+{
+    struct cluster *cluster = cluster_start(3, 1, "%s", at_once);
+    struct node *primary = cluster->nodes[0], *replica = cluster_replica_of(cluster, primary);
+    const char *key = cluster_find_key(cluster, primary);
+    node_expect(primary, "OK", "SET %s old", key);
+    wait_until(20000, node_in_sync(replica, primary));
+    node_expect(replica, "OK", "CLIENT PAUSE 600000 WRITE");
+    node_expect(primary, "OK", "SET %s new", key);
+    json_t *backup = slotctl_json(0, "-p %d backup %s", cluster_first_port(cluster), folder("b"));
+    cr_expect(json_is_false(json_object_get(
+                  json_array_get(json_object_get(backup, "shards"), 0), "from_replica")),
+        "%s", slotctl_output);
+    json_decref(backup);
+    node_expect(replica, "OK", "CLIENT UNPAUSE");
+}
+
 static void existing_keys_are_not_overwritten(void)
 {
     struct cluster *cluster = cluster_start(3, 0, "%s", at_once);
