@@ -202,7 +202,8 @@ static bool guard_check_take_over(
     if (recovery.copy < request->copy)
         return recovery.copy == RECOVERY_NO_COPY
                    ? error_set(error,
-                         "%s. To accept the loss: slotctl fix slots-not-served --accept-loss all",
+                         "%s. slotctl fix slots-not-served shows how to accept the loss of these "
+                         "slots",
                          loss.text)
                    : error_set(error, "%s, which is more than the plan showed", loss.text);
     /* Beside a primary that answers, the node may be the last copy, which must not wait. */
