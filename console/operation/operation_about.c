@@ -110,6 +110,15 @@ static void operation_about_add_work(json_t *about, const struct plan *plan)
 
 /* --- the commands --- */
 
+static json_t *operation_about_reshard(
+    const struct plan *plan, int to, const struct slot_set *slots)
+{
+    struct buffer line = { 0 };
+    buffer_printf(&line, "reshard --to %s --range ", plan->nodes[to].id.text);
+    format_ranges(slots, 0, &line);
+    return operation_about_buffer(&line);
+}
+
 /* Brings back a replica that has left the cluster in order to copy its data again. */
 static json_t *operation_about_return_replica(const struct plan *plan)
 {
@@ -121,11 +130,19 @@ static json_t *operation_about_return_replica(const struct plan *plan)
     return operation_about_buffer(&line);
 }
 
-/* A rebalance is refused while slots are open. */
+/* A rebalance is refused while slots are open. One by load would measure again and choose other slots,
+ * so its moves are repeated instead. */
 static json_t *operation_about_continue(const struct plan *plan)
 {
     json_t *lines = json_array();
     struct buffer line = { 0 };
+    if (plan->by == PLAN_BY_LOAD) {
+        for (size_t i = 0; i < plan->step_count; i++)
+            if (plan->steps[i].kind == PLAN_MOVE)
+                json_array_append_new(lines,
+                    operation_about_reshard(plan, plan->steps[i].node, plan->steps[i].slots));
+        return lines;
+    }
     if (plan->kind == PLAN_REBALANCE)
         json_array_append_new(lines, json_string("fix slots-open"));
     if (plan->kind == PLAN_REPAIR && plan->steps[0].kind == PLAN_RESET)
@@ -139,7 +156,6 @@ static json_t *operation_about_continue(const struct plan *plan)
 static void operation_about_return_slots(const struct plan *plan, int source, json_t *lines)
 {
     struct slot_set slots = { { 0 } };
-    struct buffer line = { 0 };
     for (size_t i = 0; i < plan->step_count; i++) {
         const struct plan_step *step = &plan->steps[i];
         for (unsigned b = 0; step->kind == PLAN_MOVE && step->peer == source &&
@@ -147,11 +163,8 @@ static void operation_about_return_slots(const struct plan *plan, int source, js
              b++)
             slots.bits[b] |= step->slots->bits[b];
     }
-    if (slot_set_is_empty(&slots))
-        return;
-    buffer_printf(&line, "reshard --to %s --range ", plan->nodes[source].id.text);
-    format_ranges(&slots, 0, &line);
-    json_array_append_new(lines, operation_about_buffer(&line));
+    if (!slot_set_is_empty(&slots))
+        json_array_append_new(lines, operation_about_reshard(plan, source, &slots));
 }
 
 /* The primary in whose shard a removed replica was. */
