@@ -210,7 +210,8 @@ const struct cli_command rebalance_command = {
         "as possible to balance it. All primaries need cluster-slot-stats-enabled. With --watch, "
         "it runs until it is stopped or a move fails, and moves slots whenever two measurements in "
         "a row are uneven. With --json, it then prints one line for each plan and each change of "
-        "state.",
+        "state. Stop it before you empty a node, or it gives that node slots again. Redis and "
+        "Valkey don't report the load of scripts without a #!lua line.",
     .options = { [REBALANCE_BY] = { "--by", "slots|keys|bytes|load",
                      "what to balance (default slots)" },
         [REBALANCE_WEIGHT] = { "--weight", "NODE=W,...",

@@ -57,7 +57,9 @@ static bool plan_rebalance_read_cpu(const struct model *model, int64_t *loads, s
             return error_set(error,
                 "slot %u has moved during the measurement, or %s has reset its counters", s, name);
         return error_set(error,
-            "%s doesn't answer CLUSTER SLOT-STATS, which needs slotd, Valkey 8 or Redis 8.2", name);
+            "%s did not report the load of slot %u: either the slot has just changed its owner, or "
+            "the node lacks CLUSTER SLOT-STATS (slotd, Valkey 8, Redis 8.2)",
+            name, s);
     }
     return true;
 }
@@ -68,6 +70,19 @@ static bool plan_rebalance_is_idle(const struct balance *balance)
         if (balance->nodes[i].has >= IDLE_LOAD)
             return false;
     return true;
+}
+
+static void plan_rebalance_note_scripts(const struct model *model, struct plan *plan)
+{
+    for (size_t i = 0; plan->by == PLAN_BY_LOAD && i < model->node_count; i++) {
+        const struct model_node *node = model->nodes[i];
+        if (node->slot_count > 0 && node->figures.version[0] != '\0' &&
+            strncmp(node->figures.version, "slotd", 5) != 0) {
+            plan_note(plan, "Redis and Valkey don't report the load of scripts without a #!lua "
+                            "line, so it is left out");
+            return;
+        }
+    }
 }
 
 /* Keys, bytes or CPU time of each slot. Without any, the slots themselves are spread. */
@@ -213,13 +228,14 @@ static void plan_rebalance_with(
     bool idle = plan->by == PLAN_BY_LOAD && plan_rebalance_is_idle(balance);
     if (idle) {
         plan->distance = 0;
-        plan_note(plan, "the commands of each primary use less than 1 %% of a CPU");
+        plan_note(plan, "the slots of each primary account for less than 1 %% of a CPU");
     } else if (plan->distance > plan->threshold && plan->by == PLAN_BY_LOAD)
         balance_run_heaviest(balance, plan->threshold / 2, most_moves);
     else if (plan->distance > plan->threshold)
         balance_run(balance, plan->by == PLAN_BY_SLOTS ? 0 : plan->threshold / 2);
     plan_add_members(plan, model, true);
     plan_rebalance_add_moves(model, balance, plan);
+    plan_rebalance_note_scripts(model, plan);
     if (!idle)
         plan_rebalance_note_large_slots(model, balance, plan);
     plan_finish_moves(plan, model);
