@@ -69,6 +69,13 @@ bool uri_parse(
             return false;
         rest = (struct bytes){ at + 1, rest.len - (size_t)(at + 1 - rest.data) };
     }
+    for (struct bytes list = rest; list.len > 0;) {
+        struct bytes node = bytes_cut(&list, ',');
+        if (node.len > 0 && node.data[0] != '[' &&
+            memchr(node.data, ':', node.len) != memrchr(node.data, ':', node.len))
+            return error_set(error,
+                "the URI needs an @ after the password, and brackets around an IPv6 address");
+    }
     *nodes = rest;
     return true;
 }

@@ -466,6 +466,7 @@ Test(console_connect, errors_repeat_no_passwords)
         { "status redis://:s3cr3t$(printf %099d 0)@host", "too many arguments" },
         { "-u s3cr3t status", "a URI must" },
         { "-u redis://ann:s3cr3t status", "invalid address" },
+        { "-u redis://:s3cr3t127.0.0.1:1 status", "needs an @" },
         { "-u redis://ann:x/s3cr3t status", "has a path" },
         { "-u 'redis://host:1?password=s3cr3t' status", "not a valid node address" },
         { "--map redis://:s3cr3t@host status", "not a valid mapping" },
