@@ -330,24 +330,20 @@ static const struct acl_user *transaction_find_user(
     return may_replace && session->account ? acl_session_user(session) : NULL;
 }
 
-/* A command that reads data is not postponed past one that changes what it would read, unless it
- * has to see the deletions of an earlier MIGRATE. */
-static bool transaction_must_postpone(const struct session *session, size_t number)
+/* The index from which on a command that reads data may be postponed: behind the last one that changes
+ * what it would read, or behind a MIGRATE, whose deletions it has to see. */
+static size_t transaction_find_last_change(const struct transaction *transaction)
 {
-    const struct transaction *transaction = session->transaction;
-    unsigned flags = transaction->queue[number].entry->command->flags;
-    if (!exec_reply_must_postpone(session, flags))
-        return false;
-    for (size_t i = 0; flags & CMD_READONLY && i < number; i++)
-        if (transaction->queue[i].entry->command->flags & CMD_MOVES_KEYS)
-            return true;
-    for (size_t i = number + 1; flags & CMD_READONLY && i < transaction->count; i++) {
-        const struct command *later = transaction->queue[i].entry->command;
-        if (later->flags & CMD_WRITE || later->runs_script ||
-            later->database_use == DATABASE_SELECTED)
-            return false;
+    size_t last = 0;
+    for (size_t i = 0; transaction->flags & CMD_PARKS && i < transaction->count; i++) {
+        const struct command *command = transaction->queue[i].entry->command;
+        if (command->flags & CMD_MOVES_KEYS)
+            return i;
+        if (command->flags & CMD_WRITE || command->runs_script ||
+            command->database_use == DATABASE_SELECTED)
+            last = i;
     }
-    return true;
+    return last;
 }
 
 /* If an ACL rule has denied a SELECT, the commands after it would use another database than the one
@@ -359,18 +355,21 @@ static void transaction_run_commands(struct call *exec, struct acl_rights *right
     const struct transaction *transaction = session->transaction;
     unsigned database = session->database;
     bool select_failed = false;
+    size_t last_change = transaction_find_last_change(transaction);
     for (size_t i = 0; i < transaction->count; i++) {
         const struct queued *queued = &transaction->queue[i];
+        unsigned flags = queued->entry->command->flags;
         uint32_t errors = exec->reply->errors;
         const struct acl_user *user = transaction_find_user(session, queued);
         if (select_failed)
             reply_error(exec->reply, "not executed, because a SELECT in this transaction failed");
-        else if (transaction_must_postpone(session, i))
+        else if ((i >= last_change || !(flags & CMD_READONLY)) &&
+                 exec_reply_must_postpone(session, flags))
             exec_reply_postpone(session, i, transaction_run_postponed);
         else
             transaction_run_command(session, rights, i, exec->now, may_park);
         /* It has subscribed with the permissions that it had before its scripts ran. */
-        if (transaction->uses_scripts && queued->entry->command->flags & CMD_PUBSUB &&
+        if (transaction->uses_scripts && flags & CMD_PUBSUB &&
             session->flags & SESSION_SUBSCRIBED && acl_session_must_close(session))
             exec->executor->close(session);
         /* Its own ACL SETUSER or AUTH counts at once. */
