@@ -164,7 +164,8 @@ static bool applier_write_journal(
         (long long)after, (long long)applier->offset);
 }
 
-enum applier_result applier_run(
+/* Moves the start of `input`, which is only a view, behind what has been applied. */
+static enum applier_result applier_run_turns(
     struct applier *applier, struct buffer *input, uint64_t generation, struct error *error)
 {
     enum applier_result result = APPLY_OK;
@@ -188,11 +189,22 @@ enum applier_result applier_run(
         journal_wake(applier->executor->journal);
         bool more = applier->parsed > parsed;
         if (applied > 0) {
-            buffer_consume(input, applied);
+            input->data += applied;
+            input->len -= applied;
             applier->parsed -= applied;
         }
         if (!more)
             break;
     } while (result == APPLY_OK);
+    return result;
+}
+
+enum applier_result applier_run(
+    struct applier *applier, struct buffer *input, uint64_t generation, struct error *error)
+{
+    struct buffer rest = *input;
+    enum applier_result result = applier_run_turns(applier, &rest, generation, error);
+    if (rest.len < input->len)
+        buffer_consume(input, input->len - rest.len);
     return result;
 }
