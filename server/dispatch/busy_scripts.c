@@ -112,7 +112,8 @@ void busy_script_end_readers(void)
         if (!script->from_primary && !script->must_finish &&
             atomic_compare_exchange_strong(&script->state, &running, SCRIPT_KILLED))
             log_write(LOG_NOTICE,
-                "Killing the script %s, because a shutdown or a change of role cannot wait for it",
+                "Killing the script %s, because replication, a change of role or a shutdown cannot "
+                "wait for it",
                 script->name);
     }
     pthread_mutex_unlock(&mutex);

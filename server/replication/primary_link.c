@@ -56,7 +56,7 @@ enum {
     RECEIVE = 256 * 1024,
     RECEIVE_MAX = 16 * 1024 * 1024, /* for a large argument */
     INPUT_KEPT = 4 * RECEIVE,
-    PAUSED_INPUT_MAX = 64 * 1024 * 1024, /* then the primary keeps the rest */
+    PAUSED_INPUT_MAX = 64 * 1024 * 1024, /* then the primary keeps the rest, or scripts are ended */
 };
 
 /* Set by primary_link_open. */
@@ -252,7 +252,7 @@ static enum applier_result primary_link_follow_stream(
             clock_monotonic_ms() >= primary_link_ack_due(link))
             primary_link_queue_ack(link);
         primary_link_flush_acks(link);
-        if (result == APPLY_WAIT && primary_link_has_failed())
+        if (result == APPLY_WAIT && (input->len > PAUSED_INPUT_MAX || primary_link_has_failed()))
             busy_script_end_readers();
         if (result == APPLY_PAUSED && input->len > PAUSED_INPUT_MAX) {
             primary_link_sleep(link->target.generation, PAUSED_MS);
