@@ -276,6 +276,20 @@ static void block_wake_postponed(struct slot_waiter *waiter)
     postponed->executor->post(postponed->executor, block_serve_postponed, postponed);
 }
 
+/* If one of the marks has the same key, it takes the place of `mark`, whose key is freed. */
+static bool block_merge_mark(struct block_mark *marks, size_t count, const struct block_mark *mark)
+{
+    for (struct block_mark *same = marks; count > 0; same++, count--) {
+        if (same->slot == mark->slot && same->key_len == mark->key_len &&
+            memcmp(same->key, mark->key, mark->key_len) == 0) {
+            same->after = mark->after < same->after ? mark->after : same->after;
+            free(mark->key);
+            return true;
+        }
+    }
+    return false;
+}
+
 static void block_postpone(
     struct executor *executor, const struct block_mark *mark, struct slot *busy)
 {
@@ -286,15 +300,8 @@ static void block_postpone(
         postponed->waiter.wake = block_wake_postponed;
     }
     slot_queue_join(&postponed->waiter, &busy->lock);
-    for (size_t i = 0; i < postponed->count; i++) {
-        struct block_mark *same = &postponed->marks[i];
-        if (same->slot == mark->slot && same->key_len == mark->key_len &&
-            memcmp(same->key, mark->key, mark->key_len) == 0) {
-            same->after = mark->after < same->after ? mark->after : same->after;
-            free(mark->key);
-            return;
-        }
-    }
+    if (block_merge_mark(postponed->marks, postponed->count, mark))
+        return;
     MEMORY_RESERVE(postponed->marks, postponed->capacity, postponed->count + 1);
     postponed->marks[postponed->count++] = *mark;
 }
@@ -310,8 +317,8 @@ void block_serve_marked_rest(struct executor *executor)
             free(item.key);
         else if (executor->post)
             block_postpone(executor, &item, busy);
-        else /* the stream of a primary: tried again after its next command */
-            executor->run.marked[kept++] = item;
+        else if (!block_merge_mark(executor->run.marked, kept, &item))
+            executor->run.marked[kept++] = item; /* tried after the primary's next command */
     }
     executor->run.marked_count = kept;
 }
