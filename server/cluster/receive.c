@@ -112,7 +112,6 @@ static void receive_update_slots(struct cluster *cluster, const struct incoming 
     const struct message *message = in->message;
     struct cluster_node *owner = node_is_primary(sender) ? sender : sender->primary;
     struct slot_set known;
-    ownership_read_release(cluster, sender, message->config_epoch, message->slots);
     if (owner == NULL)
         return;
     ownership_get_claims(cluster, owner, &known);
@@ -201,6 +200,8 @@ static void receive_state(struct cluster *cluster, struct incoming *in)
     epoch_claim_received(cluster, sender, message);
     node_role_received(cluster, sender, message);
     receive_update_slots(cluster, in);
+    /* After the claims: a new epoch of this node would outrank those for slots that it is giving. */
+    ownership_read_release(cluster, sender, message->config_epoch, message->slots);
     epoch_resolve_collision(cluster, sender, message);
     lease_ping_answered(
         cluster, sender, ping_sent, (message->message_flags & MESSAGE_NO_ELECTION) != 0);

@@ -153,3 +153,28 @@ Test(crossing_moves, lose_no_keys, SHORTENED_TEST, .timeout = 300)
         sim_free(sim);
     }
 }
+
+/* Tells only the target that the slot has moved, and runs until the source knows its new epoch. */
+static void move_one_slot(struct sim *sim, struct mover mover)
+{
+    mover_set_slot(sim, &mover, mover.target, CLUSTER_SETSLOT_IMPORTING);
+    mover_set_slot(sim, &mover, mover.source, CLUSTER_SETSLOT_MIGRATING);
+    mover_set_slot(sim, &mover, mover.target, CLUSTER_SETSLOT_NODE);
+    uint64_t epoch = sim_cluster(sim, mover.target)->myself->config_epoch;
+    for (int ms = 0;
+         ms < 10000 && sim_node_seen_by(sim, mover.source, mover.target)->config_epoch < epoch;
+         ms++)
+        sim_run(sim, 1);
+}
+
+/* One message releases the first slot and claims the second. If the source of the second raised its
+ * epoch before it accepted that claim, it would take the slot back, and Redis would delete the keys. */
+Test(crossing_moves, a_slot_may_move_right_after_one_in_the_other_direction)
+{
+    struct sim *sim = sim_create_formed(PRIMARIES, PRIMARIES, 1);
+    move_one_slot(
+        sim, (struct mover){ .source = 1, .target = 0, .slot = SLOT_COUNT / PRIMARIES + 1 });
+    move_one_slot(sim, (struct mover){ .source = 0, .target = 1, .slot = 1 });
+    cr_expect_eq(sim_cluster(sim, 0)->slots.owner[1], sim_node_seen_by(sim, 0, 1));
+    sim_free(sim);
+}
