@@ -454,8 +454,12 @@ static void reshard_whose_nodes_both_die(void)
     struct node *successor = cluster_replica_of(cluster, target);
     int other = node_port(cluster->nodes[1]);
     pid_t pid = begin_reshard(cluster, other);
+    /* If only the source's replica had heard of a slot's new owner, neither replica would claim it. */
+    kill(pid, SIGSTOP);
+    wait_until(30000, cluster_agrees_on_owners(cluster));
     node_kill(target);
     node_kill(source);
+    kill(pid, SIGCONT);
     end_reshard(pid);
     const char *command = continuation();
     wait_until(60000, slotctl("-p %d wait ok --timeout 20", other) == 0);
