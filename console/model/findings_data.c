@@ -96,7 +96,7 @@ static void findings_find_last_seen(
 
 static bool findings_is_slotd(const struct model_node *node)
 {
-    return strncmp(node->figures.version, "slotd", 5) == 0;
+    return model_node_is_slotd(node);
 }
 
 /* A replica of slotd takes the place of a primary that comes back without its data. In Redis and

@@ -64,10 +64,15 @@ bool model_node_is_serving(const struct model_node *node)
     return answers && !node->figures.loading && node->contact != MODEL_SCRIPT_RUNS;
 }
 
+bool model_node_is_slotd(const struct model_node *node)
+{
+    return strncmp(node->figures.version, "slotd ", 6) == 0;
+}
+
 bool model_node_lacks_json(const struct model_node *node, const struct model_node *other)
 {
     return other->figures.json_used && node->figures.version[0] != '\0' &&
-           strncmp(node->figures.version, "slotd", 5) != 0 && !node->figures.json_module;
+           !model_node_is_slotd(node) && !node->figures.json_module;
 }
 
 bool model_node_reads(const struct model_node *node, const struct model_node *other)

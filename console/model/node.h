@@ -243,6 +243,8 @@ bool model_node_is_lost(const struct model_node *node);
 bool model_node_fail(const struct model_node *node, struct error *error);
 /* Whether clients can use the node's slots, as far as the console can know. */
 bool model_node_is_serving(const struct model_node *node);
+/* Whether the node is known to be slotd. */
+bool model_node_is_slotd(const struct model_node *node);
 /* Whether the node can read the data that the other one sends. It may be unable to if it is older,
  * if one is Redis and the other Valkey, or if it lacks JSON. */
 bool model_node_reads(const struct model_node *node, const struct model_node *other);

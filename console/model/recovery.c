@@ -41,7 +41,7 @@ static bool recovery_may_have_data(const struct model *model, const struct model
 {
     return !model_has_other_data(model, replica) &&
            (!recovery_saves_nothing(replica) || recovery_has_rdb(replica) ||
-               strncmp(replica->figures.version, "slotd", 5) != 0);
+               !model_node_is_slotd(replica));
 }
 
 /* For how many milliseconds the primary has been lost. If this console has never had an answer from

@@ -77,7 +77,7 @@ static void plan_rebalance_note_scripts(const struct model *model, struct plan *
     for (size_t i = 0; plan->by == PLAN_BY_LOAD && i < model->node_count; i++) {
         const struct model_node *node = model->nodes[i];
         if (node->slot_count > 0 && node->figures.version[0] != '\0' &&
-            strncmp(node->figures.version, "slotd", 5) != 0) {
+            !model_node_is_slotd(node)) {
             plan_note(plan, "Redis and Valkey don't report the load of scripts without a #!lua "
                             "line, so it is left out");
             return;

@@ -29,11 +29,6 @@ enum {
 
 /* --- whether the nodes can do it --- */
 
-static bool step_atomic_is_safe_with(const struct model_node *node)
-{
-    return strncmp(node->figures.version, "slotd ", 6) == 0;
-}
-
 /* A replica that does not answer has no version, and is no obstacle. */
 static bool step_atomic_suits_shard(const struct model *model, const struct node_id *primary)
 {
@@ -43,7 +38,7 @@ static bool step_atomic_suits_shard(const struct model *model, const struct node
         bool is_primary = node_id_equal(&node->id, primary);
         bool is_replica = node->replica && node_id_equal(&node->primary, primary) &&
                           node->figures.version[0] != '\0';
-        if ((is_primary || is_replica) && !step_atomic_is_safe_with(node))
+        if ((is_primary || is_replica) && !model_node_is_slotd(node))
             return false;
         if (is_primary && node->stray_count > 0) /* a target refuses slots in which it has keys */
             return false;
