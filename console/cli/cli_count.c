@@ -7,7 +7,7 @@
 enum {
     COUNT_MS = 60000,
     FRESH_MS = 5000,
-    IN_VAIN_MS = 1000, /* of a measurement of loads that the nodes don't count */
+    IN_VAIN_MS = 1000, /* the shortened wait if the nodes don't measure their load */
     TRIES = 3          /* a node that was too busy to answer may do so now */
 };
 

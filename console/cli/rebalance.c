@@ -217,11 +217,13 @@ const struct cli_command rebalance_command = {
         [REBALANCE_WEIGHT] = { "--weight", "NODE=W,...",
             "the node's weight (default 1); 0 moves all its slots away" },
         [REBALANCE_THRESHOLD] = { "--threshold", "PERCENT",
-            "do nothing if all nodes are this close to their share (default 2; by load 10)" },
+            "do nothing if all nodes are this close to their share (default 2, or 10 with --by "
+            "load)" },
         [REBALANCE_MEASURE] = { "--measure", "SECONDS",
             "how long the load is measured (default 10)" },
         [REBALANCE_MAX_MOVES] = { "--max-moves", "SLOTS",
-            "move at most this many slots by load; with --watch, per hour (default 100)" },
+            "with --by load, the most slots to move (default: no limit, or 100 per hour with "
+            "--watch)" },
         [REBALANCE_WATCH] = { "--watch", NULL, "keep the load balanced" } },
     .examples = { { "slotctl -p 7001 rebalance --weight 7004=0",
                       "Moves all slots away from the node on port 7004, which can then be "

@@ -58,7 +58,8 @@ static bool plan_rebalance_read_cpu(const struct model *model, int64_t *loads, s
                 "slot %u has moved during the measurement, or %s has reset its counters", s, name);
         return error_set(error,
             "%s did not report the load of slot %u: either the slot has just changed its owner, or "
-            "the node lacks CLUSTER SLOT-STATS (slotd, Valkey 8, Redis 8.2)",
+            "the node doesn't support CLUSTER SLOT-STATS, which requires slotd, Valkey 8 or Redis "
+            "8.2",
             name, s);
     }
     return true;

@@ -19,8 +19,8 @@
 
 enum { PAUSE_MS = 15000 }; /* it goes on, but the source is told again what moves */
 enum {
-    RATE_CREDIT_MS = 1000, /* of a time without moves, no more than this is made up for */
-    RATE_LOOK_MS = 100,    /* a move that waits for the rate limit notices a cancellation so soon */
+    RATE_CREDIT_MS = 1000, /* the most idle time that a move may make up for */
+    RATE_LOOK_MS = 100,    /* how often a throttled move checks for a cancellation */
 };
 enum { GOSSIP_MS = 500 };
 

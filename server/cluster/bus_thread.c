@@ -86,8 +86,8 @@ static void bus_thread_set_slots(const struct cluster_view *view, bool gained)
 /* Has to come before slots become this node's: it would refuse writes to them as a replica. False:
  * it can't be done yet.
  *
- * After CLUSTER RESET, the keys are deleted here. Only a primary takes nothing more from the
- * replication stream, and writes the deletions to the AOF. */
+ * After CLUSTER RESET, the keys are deleted here, once the node is a primary. A replica would
+ * go on applying the replication stream, and would not write the deletions to the AOF. */
 static bool bus_thread_lead(void)
 {
     bus_thread.must_follow = false;

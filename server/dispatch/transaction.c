@@ -330,8 +330,8 @@ static const struct acl_user *transaction_find_user(
     return may_replace && session->account ? acl_session_user(session) : NULL;
 }
 
-/* The index from which on a command that reads data may be postponed: behind the last one that changes
- * what it would read, or behind a MIGRATE, whose deletions it has to see. */
+/* Returns the first index at which a command that reads data may be postponed: that of the last
+ * command that changes what it would read, or that of a MIGRATE, whose deletions it has to see. */
 static size_t transaction_find_last_change(const struct transaction *transaction)
 {
     size_t last = 0;
@@ -368,7 +368,7 @@ static void transaction_run_commands(struct call *exec, struct acl_rights *right
             exec_reply_postpone(session, i, transaction_run_postponed);
         else
             transaction_run_command(session, rights, i, exec->now, may_park);
-        /* It has subscribed with the permissions that it had before its scripts ran. */
+        /* The channel may have been revoked while a script of this transaction was running. */
         if (transaction->uses_scripts && flags & CMD_PUBSUB &&
             session->flags & SESSION_SUBSCRIBED && acl_session_must_close(session))
             exec->executor->close(session);
@@ -497,7 +497,8 @@ static bool transaction_must_be_admitted_again(struct call *call)
     }
     if (transaction->flags == before || !call_from_client(call))
         return false;
-    call_wait_for(call, &call->executor->scripts_full);
+    call_wait_for(
+        call, &call->executor->scripts_full); /* normally free, so the retry is immediate */
     return true;
 }
 

@@ -223,7 +223,7 @@ static void connection_leave_index(struct connection *connection)
 static void connection_leave(struct connection *connection)
 {
     struct session *session = &connection->session;
-    if (connection->stream) /* while its socket is still open; or again, after a late REPLCONF */
+    if (connection->stream) /* before the socket is closed; a suspended EXEC may set it again */
         connection->stream->closed(session);
     connection->stream = NULL;
     if (!(session->flags & SESSION_GONE)) {
