@@ -94,18 +94,13 @@ static void findings_find_last_seen(
     }
 }
 
-static bool findings_is_slotd(const struct model_node *node)
-{
-    return model_node_is_slotd(node);
-}
-
 /* A replica of slotd takes the place of a primary that comes back without its data. In Redis and
  * Valkey, it deletes its own data, too. */
 static bool findings_has_keeper(const struct model *model, int primary)
 {
     struct recovery recovery = recovery_find(model, primary, MODEL_NOBODY);
     return recovery.replica != MODEL_NOBODY && recovery.copy == RECOVERY_FULL_COPY &&
-           findings_is_slotd(model->nodes[recovery.replica]);
+           model_node_is_slotd(model->nodes[recovery.replica]);
 }
 
 /* Where keys may be evicted, whoever uses them can do without them. */
@@ -129,7 +124,7 @@ static void findings_find_unsaved(
             "disabled",
             finding_node_name(model, i).text, format_keys(&keys, node->figures.keys));
         finding_advise(finding, "%s%s config set appendonly yes --rewrite",
-            findings_is_slotd(node) ? ""
+            model_node_is_slotd(node) ? ""
                                     : "if its directory has an old append-only file, copy it "
                                       "first, because this command deletes it: ",
             finding_command(model, node).text);
