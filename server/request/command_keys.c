@@ -163,6 +163,11 @@ static void command_keys_fill(struct command_keys *keys, const struct command *c
 {
     const struct key_search search = { .command = command, .routed = slotted };
     keys->positions = keys->few;
+    if (command_has_one_key(command) && command->keys->index < argc) {
+        keys->few[0] = command->keys->index;
+        keys->count = 1;
+        return;
+    }
     keys->count = command_keys_list_all(&search, argv, argc, keys->few, COMMAND_KEYS_FEW);
     if (keys->count <= COMMAND_KEYS_FEW)
         return;

@@ -65,12 +65,18 @@ void script_cache_reset_evicted(void)
     atomic_store(&evicted, 0);
 }
 
+/* The value of a hexadecimal digit. Other characters give some value up to 15, too. */
+static size_t script_cache_digit(char digit)
+{
+    return (size_t)(digit + (digit > '9' ? 9 : 0)) & 15;
+}
+
 /* Eight digits of the SHA1 are enough for a hash. */
 static size_t script_cache_hash(const char *sha)
 {
     size_t hash = 0;
     for (int i = 0; i < 8; i++)
-        hash = hash << 4 | (size_t)((sha[i] & 15) + (sha[i] > '9' ? 9 : 0));
+        hash = hash << 4 | script_cache_digit(sha[i]);
     return hash;
 }
 
@@ -255,23 +261,56 @@ void script_cache_flush(void)
  *
  * Its registry has functions by SHA1, a note by function, and for each row of `evictables` the
  * SHA1 that the state has last compiled with a ticket of that row. A note is a number that has the
- * script's ticket and flags. */
+ * script's ticket and flags.
+ *
+ * To search the registry takes a twentieth of the time of a short script. So the state remembers
+ * what it has found last, in one row of `recent` for each first digit of the SHA1. */
 
-static bool script_cache_push_compiled(lua_State *L, const char *sha, unsigned *flags)
+static struct vm_recent_script *script_cache_recent(struct vm *vm, const char *sha)
 {
+    return &vm->recent[script_cache_digit(sha[0])];
+}
+
+/* Notes that the script is used. False: the note is outdated. */
+static bool script_cache_use_note(uint64_t note, unsigned *flags)
+{
+    uint64_t ticket = note >> FLAG_BITS;
+    *flags = note & ((1u << FLAG_BITS) - 1);
+    return ticket == 0 || script_cache_touch(ticket);
+}
+
+/* Copies the script from the registry to its row of `recent`. False: it is not there. */
+static bool script_cache_make_recent(struct vm *vm, const char *sha)
+{
+    lua_State *L = vm->L;
+    struct vm_recent_script *recent = script_cache_recent(vm, sha);
     lua_pushlstring(L, sha, SHA1_HEX);
     lua_rawget(L, LUA_REGISTRYINDEX);
-    if (lua_isfunction(L, -1)) {
-        lua_pushvalue(L, -1);
-        lua_rawget(L, LUA_REGISTRYINDEX);
-        uint64_t note = (uint64_t)lua_tonumber(L, -1), ticket = note >> FLAG_BITS;
+    if (!lua_isfunction(L, -1)) {
         lua_pop(L, 1);
-        *flags = note & ((1u << FLAG_BITS) - 1);
-        if (ticket == 0 || script_cache_touch(ticket))
-            return true;
+        return false;
     }
+    lua_pushvalue(L, -1);
+    lua_rawget(L, LUA_REGISTRYINDEX);
+    recent->note = (uint64_t)lua_tonumber(L, -1);
     lua_pop(L, 1);
-    return false;
+    memcpy(recent->sha, sha, SHA1_HEX);
+    if (recent->ref)
+        lua_rawseti(L, LUA_REGISTRYINDEX, recent->ref);
+    else
+        recent->ref = luaL_ref(L, LUA_REGISTRYINDEX);
+    return true;
+}
+
+static bool script_cache_push_compiled(struct vm *vm, const char *sha, unsigned *flags)
+{
+    const struct vm_recent_script *recent = script_cache_recent(vm, sha);
+    bool found = (recent->ref && memcmp(recent->sha, sha, SHA1_HEX) == 0 &&
+                     script_cache_use_note(recent->note, flags)) ||
+                 (script_cache_make_recent(vm, sha) && script_cache_use_note(recent->note, flags));
+    if (found)
+        lua_rawgeti(vm->L, LUA_REGISTRYINDEX, recent->ref);
+    return found;
 }
 
 /* Pops a SHA1, or nil, and removes its function and note from the registry. */
@@ -331,7 +370,7 @@ bool script_cache_push(struct vm *vm, const char sha[SHA1_HEX + 1], struct bytes
     unsigned *flags, struct error *error)
 {
     error->text[0] = '\0';
-    if (script_cache_push_compiled(vm->L, sha, flags))
+    if (script_cache_push_compiled(vm, sha, flags))
         return true;
     if (body.data)
         return script_cache_compile(vm, sha, body, CACHE_EVAL, flags, error);
@@ -345,7 +384,7 @@ bool script_cache_load(
     struct vm *vm, const char sha[SHA1_HEX + 1], struct bytes body, struct error *error)
 {
     unsigned flags;
-    if (script_cache_push_compiled(vm->L, sha, &flags))
+    if (script_cache_push_compiled(vm, sha, &flags))
         script_cache_add(sha, body, CACHE_LOAD);
     else if (!script_cache_compile(vm, sha, body, CACHE_LOAD, &flags, error))
         return false;

@@ -31,7 +31,7 @@ void script_cache_flush(void);
 /* A number that grows with every flush. */
 uint64_t script_cache_generation(void);
 size_t script_cache_count(void);
-size_t script_cache_memory(void); /* bytes */
+size_t script_cache_memory(void);    /* bytes */
 uint64_t script_cache_evicted(void); /* scripts, since the start or the last reset */
 void script_cache_reset_evicted(void);
 

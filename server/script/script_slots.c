@@ -33,6 +33,8 @@
 #include <pthread.h>
 #include <stdlib.h>
 #include <unistd.h>
+#define XXH_INLINE_ALL
+#include <xxhash.h>
 
 enum {
     TRIES = 200,           /* a normal command needs a slot for about a microsecond */
@@ -48,7 +50,8 @@ static _Atomic uint8_t needs[SLOT_COUNT];
 
 static _Atomic uint8_t *script_slots_need(const struct script *script)
 {
-    return &needs[slot_of_key(bytes_of(script->run.script.name))];
+    const char *name = script->run.script.name;
+    return &needs[XXH3_64bits(name, strlen(name)) % SLOT_COUNT];
 }
 
 static void script_slots_note_need(const struct script *script, uint8_t need)
@@ -424,11 +427,11 @@ bool script_slots_enter(struct script *script, struct call *nested, const char *
     const struct command *command = nested->entry->command;
     if (command->flags & CMD_ALL_SLOTS)
         return script_slots_lock_all(script, error);
+    if (!command->keys)
+        return true;
     if (!dispatch_is_cluster() && command_keys_has_patterns(command, nested->argv, nested->argc) &&
         !script_slots_lock_all(script, error))
         return false;
-    if (!command->keys)
-        return true;
     struct command_keys keys;
     command_keys_find(&keys, command, nested->argv, nested->argc);
     bool ok = keys.count < 1 || /* wrong arguments: the command replies the error */

@@ -317,10 +317,10 @@ void vm_set_arguments(struct vm *vm, const struct bytes *keys, size_t key_count,
 {
     lua_State *L = vm->L;
     lua_rawgeti(L, LUA_REGISTRYINDEX, vm->ref_globals);
-    lua_pushliteral(L, "KEYS");
+    lua_rawgeti(L, LUA_REGISTRYINDEX, vm->ref_keys);
     vm_push_array(vm, keys, key_count);
     lua_rawset(L, -3);
-    lua_pushliteral(L, "ARGV");
+    lua_rawgeti(L, LUA_REGISTRYINDEX, vm->ref_argv);
     vm_push_array(vm, args, arg_count);
     lua_rawset(L, -3);
     lua_pop(L, 1);
@@ -398,7 +398,12 @@ struct vm *vm_create(enum vm_kind kind)
     lua_pushvalue(L, LUA_GLOBALSINDEX); /* read-only */
     lua_setfield(L, -2, "_G");
     lua_pop(L, 1);
-    if (kind == VM_FUNCTIONS) {
+    if (kind == VM_EVAL) {
+        lua_pushliteral(L, "KEYS");
+        vm->ref_keys = luaL_ref(L, LUA_REGISTRYINDEX);
+        lua_pushliteral(L, "ARGV");
+        vm->ref_argv = luaL_ref(L, LUA_REGISTRYINDEX);
+    } else {
         lua_newtable(L);
         redis_api_push_loading(L);
         vm_set_api(L);

@@ -7,11 +7,19 @@
 #include "common/error.h"
 #include "server/script/lib.h"
 #include "server/script/script_host.h"
+#include "server/script/sha1.h"
 #include <lua5.1/lua.h>
 
 enum vm_kind { VM_EVAL, VM_FUNCTIONS, VM_KINDS };
 
 struct library;
+
+/* A script that the state has run lately: see script_cache.c. */
+struct vm_recent_script {
+    char sha[SHA1_HEX];
+    int ref; /* of its function in Lua's registry; 0: none */
+    uint64_t note;
+};
 
 struct vm {
     lua_State *L;
@@ -20,6 +28,7 @@ struct vm {
     int ref_handler;         /* the error handler */
     int ref_globals;         /* the globals of running scripts and functions */
     int ref_library_globals; /* for VM_FUNCTIONS: the globals while a library is loaded */
+    int ref_keys, ref_argv;  /* the strings "KEYS" and "ARGV" */
     struct lib_random random;
     struct script_run *run;   /* the script that runs or is compiled, or NULL */
     struct library *loading;  /* the library that is being loaded, or NULL */
@@ -33,6 +42,7 @@ struct vm {
     uint64_t generation;       /* of the script cache or the libraries that this state has loaded */
     struct buffer json_text;   /* belongs to the library cjson, and all its instances */
     void *libraries;           /* belongs to libraries.c */
+    struct vm_recent_script recent[16]; /* belongs to script_cache.c */
 };
 
 struct vm *vm_create(enum vm_kind kind);
