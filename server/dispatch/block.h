@@ -9,7 +9,7 @@
  *
  * Without a cluster, the keys of a waiter may be in several slots. Such a waiter, and those
  * behind it, are served after the locks have been released, with all slots of the waiter locked
- * in order. */
+ * in order. While a script holds one of these slots, they go on waiting, and may time out. */
 #ifndef SERVER_DISPATCH_BLOCK_H
 #define SERVER_DISPATCH_BLOCK_H
 

@@ -318,7 +318,7 @@ void block_serve_marked_rest(struct executor *executor)
         else if (executor->post)
             block_postpone(executor, &item, busy);
         else if (!block_merge_mark(executor->run.marked, kept, &item))
-            executor->run.marked[kept++] = item; /* tried after the primary's next command */
+            executor->run.marked[kept++] = item; /* the applier tries again */
     }
     executor->run.marked_count = kept;
 }

@@ -10,9 +10,11 @@
 
 #include "common/error.h"
 #include "server/config/config.h"
+#include "server/dispatch/block.h"
 #include "server/dispatch/dispatch.h"
 #include "server/dispatch/transaction.h"
 #include "server/journal/journal.h"
+#include "server/pubsub/push.h"
 #include "server/replication/role.h"
 #include "server/request/call.h"
 #include "server/request/pause.h"
@@ -199,9 +201,24 @@ static enum applier_result applier_run_turns(
     return result;
 }
 
+bool applier_has_unserved_clients(const struct applier *applier)
+{
+    return applier->executor->run.marked_count > 0;
+}
+
+static void applier_serve_clients(struct applier *applier)
+{
+    turn_begin(applier->executor->turn);
+    block_serve_rest(applier->executor);
+    turn_end(applier->executor->turn);
+    push_flush(applier->executor);
+}
+
 enum applier_result applier_run(
     struct applier *applier, struct buffer *input, uint64_t generation, struct error *error)
 {
+    if (applier_has_unserved_clients(applier))
+        applier_serve_clients(applier);
     struct buffer rest = *input;
     enum applier_result result = applier_run_turns(applier, &rest, generation, error);
     if (rest.len < input->len)

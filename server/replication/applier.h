@@ -38,6 +38,9 @@ void applier_reset(struct applier *applier, int database);
  * exactly the commands before the one that caused it have been applied and written. */
 enum applier_result applier_run(
     struct applier *applier, struct buffer *input, uint64_t generation, struct error *error);
+/* Whether a script holds a slot that is needed to serve blocked clients with what has been applied.
+ * Each call of applier_run tries again, also without new input. */
+bool applier_has_unserved_clients(const struct applier *applier);
 
 /* The database that is selected in the stream at journal_offset(). Any thread, while all turns are
  * stopped. */

@@ -48,7 +48,7 @@ enum {
     RETRY_SOON_MS = 100, /* the same within SOON_MS after a connection was lost */
     SOON_MS = 5000,
     RETRY_MAX_MS = 60 * 1000,
-    KEY_MIGRATES_MS = 2,      /* until a command is tried again whose key is being migrated */
+    SLOT_BUSY_MS = 2,         /* until what waits for a script or MIGRATE is tried again */
     PAUSED_MS = 20,           /* the same while writes are paused */
     TAKE_OVER_MS = 60 * 1000, /* for a primary that has lost its data */
     JUST_NOW_MS = 2000,
@@ -176,8 +176,8 @@ static int64_t primary_link_ack_due(const struct primary_link *link)
 static int primary_link_receive_timeout(const struct primary_link *link, enum applier_result last)
 {
     int64_t left = primary_link_ack_due(link) - clock_monotonic_ms();
-    if (last == APPLY_WAIT)
-        return KEY_MIGRATES_MS;
+    if (last == APPLY_WAIT || applier_has_unserved_clients(&link->applier))
+        return SLOT_BUSY_MS;
     if (last == APPLY_PAUSED)
         return PAUSED_MS;
     if (link->fsync_wanted > 0 && left > FSYNC_MS)
