@@ -21,7 +21,13 @@ struct change {
     struct async_reply *reply;       /* NULL: the client has its reply already */
     char host[REPLICATION_HOST_MAX]; /* empty: become a primary */
     int port;
+    struct change *next;
 };
+
+/* Changes wait for scripts that have written. One job makes them all, in the order of asking, so
+ * that the other threads of the pool stay free. */
+static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;          /* guards the queue */
+static struct change *first_change, **last_change = &first_change; /* the first is being made */
 
 static void replicaof_answer(struct session *session, void *arg)
 {
@@ -29,13 +35,9 @@ static void replicaof_answer(struct session *session, void *arg)
         reply_ok(&session->reply);
 }
 
-static void replicaof_change_role(void *arg)
+static void replicaof_change_role(const struct change *change)
 {
-    /* Held for both changes, so that role and directive agree. */
-    static pthread_mutex_t one_at_a_time = PTHREAD_MUTEX_INITIALIZER;
-    struct change *change = arg;
     char text[REPLICATION_HOST_MAX + 16] = "";
-    pthread_mutex_lock(&one_at_a_time);
     if (change->host[0]) {
         role_follow(change->host, change->port, false, PRIMARY_DATA_SAME);
         snprintf(text, sizeof(text), "%s %d", change->host, change->port);
@@ -43,10 +45,33 @@ static void replicaof_change_role(void *arg)
         role_lead();
     }
     config_set_text(CONFIG_REPLICAOF, text);
-    pthread_mutex_unlock(&one_at_a_time);
     if (change->reply)
         async_reply_finish(change->reply, replicaof_answer, NULL);
-    free(change);
+}
+
+static void replicaof_make_changes(void *first)
+{
+    for (struct change *change = first, *next; change; change = next) {
+        replicaof_change_role(change);
+        pthread_mutex_lock(&mutex);
+        first_change = next = change->next;
+        if (!next)
+            last_change = &first_change;
+        pthread_mutex_unlock(&mutex);
+        free(change);
+    }
+}
+
+/* Takes over the change. */
+static void replicaof_queue_change(struct change *change)
+{
+    pthread_mutex_lock(&mutex);
+    bool is_first = !first_change;
+    *last_change = change;
+    last_change = &change->next;
+    pthread_mutex_unlock(&mutex);
+    if (is_first)
+        thread_pool_run(0, replicaof_make_changes, change);
 }
 
 static bool replicaof_parse(struct call *call, struct change *change)
@@ -104,5 +129,5 @@ void replicaof_run(struct call *call)
         change.reply = async_reply_begin(call);
     else
         reply_ok(call->reply);
-    thread_pool_run(0, replicaof_change_role, memory_copy(&change, sizeof(change)));
+    replicaof_queue_change(memory_copy(&change, sizeof(change)));
 }
