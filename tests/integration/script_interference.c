@@ -457,3 +457,71 @@ Test(script_interference, a_script_reads_no_data_that_is_being_loaded)
     client_expect_next(script, "-LOADING *");
     node_expect(replica, "OK", "CONFIG SET key-load-delay 0");
 }
+
+/* The primary sends nothing after its write, so the end of the script must wake the client. */
+Test(script_interference, a_blocked_client_of_a_replica_is_served_when_a_script_ends)
+{
+    struct node *primary = node_start("repl-diskless-sync-delay 0\nrepl-ping-replica-period 600\n");
+    struct node *replica = node_start("%sreplicaof 127.0.0.1 %d\n", config, node_port(primary));
+    wait_until(20000, node_in_sync(replica, primary));
+    struct client *reader = client_open(node_port(replica));
+    cr_assert(client_queue(reader, "XREAD BLOCK 0 STREAMS a b 0 0") && client_flush(reader));
+    wait_until(20000, node_info_is(replica, "blocked_clients", "1"));
+    struct client *script = start_script(replica, "it runs", "b", "", UNTIL_SUBSCRIBED);
+    node_expect(primary, "1-1", "XADD a 1-1 field value");
+    wait_until(20000, node_in_sync(replica, primary));
+    let_scripts_go_on(replica);
+    client_expect_next(script, "(nil)");
+    client_expect_next(reader, "[[a, [[1-1, [field, value]]]]]");
+}
+
+/* There are more of them than threads in the pool, which ACL SETUSER needs, too. */
+Test(script_interference, changes_of_role_wait_for_a_script_in_order_and_hold_up_nothing)
+{
+    enum { CHANGES = 8 };
+    struct node *node = node_start("%s", config);
+    struct client *clients[CHANGES];
+    start_script(node, "it runs", "k", "redis.call('set', 'k', 'v')", UNTIL_SUBSCRIBED);
+    for (int i = 0; i < CHANGES; i++) {
+        clients[i] = client_open(node_port(node));
+        cr_assert(
+            client_queue(clients[i], "REPLICAOF 127.0.0.%d 1", i + 1) && client_flush(clients[i]));
+        wait_until(20000, node_log_has(node, scratch_printf("REPLICAOF 127.0.0.%d,", i + 1)));
+    }
+    node_expect(node, "OK", "ACL SETUSER somebody");
+    let_scripts_go_on(node);
+    for (int i = 0; i < CHANGES; i++)
+        client_expect_next(clients[i], "OK");
+    cr_expect(node_info_is(node, "master_host", scratch_printf("127.0.0.%d", CHANGES)));
+}
+
+Test(script_interference, a_script_is_killed_when_64_mb_of_the_replication_stream_wait_for_it)
+{
+    struct node *primary = node_start("repl-diskless-sync-delay 0\n");
+    struct node *replica = node_start("%sreplicaof 127.0.0.1 %d\n", config, node_port(primary));
+    wait_until(20000, node_in_sync(replica, primary));
+    struct client *script = start_script(replica, "it runs", "k", "", "while true do end");
+    for (int i = 0; i < 70; i++)
+        node_expect(primary, "OK", "EVAL %s 1 k",
+            "local kb = string.rep('x', 1024) return redis.call('set', 'k', kb:rep(1024))");
+    client_expect_next(script, "-ERR Script killed*");
+    wait_until(20000, node_in_sync(replica, primary));
+    cr_expect_eq(node_info_number(primary, "sync_full"), 1);
+}
+
+/* The other primaries don't answer, so a replica may have been elected without this node's
+ * knowledge. The script outlasts the 100 ms after the lease in which that is impossible. */
+Test(script_interference, a_script_that_ends_while_the_cluster_is_down_is_not_acknowledged)
+{
+    struct cluster *cluster = cluster_start(3, 0, "%scluster-node-timeout 500\n", config);
+    struct node *primary = cluster_owner_of_key(cluster, "k");
+    struct client *script = start_script(primary, "it runs", "k", "redis.call('set', 'k', 'v')",
+        UNTIL_SUBSCRIBED "local function s() return tonumber(redis.call('time')[1]) end "
+                         "local start = s() repeat until s() > start + 1");
+    for (int i = 0; i < 3; i++)
+        if (cluster->nodes[i] != primary)
+            node_pause(cluster->nodes[i]);
+    wait_until(20000, node_log_has(primary, "Cluster state changed: fail"));
+    let_scripts_go_on(primary);
+    cr_expect_null(client_next_reply(script));
+}
