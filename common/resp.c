@@ -337,3 +337,11 @@ void resp_write_command(struct buffer *out, const struct bytes *argv, size_t arg
     for (size_t i = 0; i < argc; i++)
         resp_write_bulk(out, argv[i]);
 }
+
+char *resp_hide_arguments(char *line)
+{
+    char *arguments = strstr(line, ", with args beginning with");
+    if (arguments)
+        *arguments = '\0';
+    return line;
+}

@@ -56,4 +56,8 @@ void resp_write_command(struct buffer *out, const struct bytes *argv, size_t arg
 void resp_write_array(struct buffer *out, size_t count);
 void resp_write_bulk(struct buffer *out, struct bytes value);
 
+/* The error for an unknown command quotes its arguments, which may be passwords. Cuts them off a
+ * reply line, in place, and returns the line. */
+char *resp_hide_arguments(char *line);
+
 #endif

@@ -125,8 +125,8 @@ static void findings_find_unsaved(
             finding_node_name(model, i).text, format_keys(&keys, node->figures.keys));
         finding_advise(finding, "%s%s config set appendonly yes --rewrite",
             model_node_is_slotd(node) ? ""
-                                    : "if its directory has an old append-only file, copy it "
-                                      "first, because this command deletes it: ",
+                                      : "if its directory has an old append-only file, copy it "
+                                        "first, because this command deletes it: ",
             finding_command(model, node).text);
         if (findings_is_cache(node))
             finding->severity = FINDING_NOTE;

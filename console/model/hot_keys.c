@@ -27,12 +27,12 @@ struct hot_keys {
     struct event *timer;
     void (*done)(void *context, const struct hot_keys_result *result);
     void *context;
-    redisReply *before; /* owned; the first of the two replies */
+    redisReply *before;  /* owned; the first of the two replies */
     redisReply *clients; /* owned; CLIENT LIST before the first measurement, or NULL */
     double bytes;        /* the node's traffic during the first measurement */
-    bool is_own;        /* the session was started here */
-    bool has_keys;      /* the first measurement is in `result` */
-    bool wants_slot;    /* the second one is to follow */
+    bool is_own;         /* the session was started here */
+    bool has_keys;       /* the first measurement is in `result` */
+    bool wants_slot;     /* the second one is to follow */
     struct hot_keys_result result;
 };
 

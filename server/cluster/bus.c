@@ -38,8 +38,8 @@ struct link {
     bool connecting, inbound;
     bool tls;      /* it uses TLS, or will when it has connected */
     bool answered; /* it is outgoing, and a message has come */
-    bool dirty;   /* in the list bus->dirty */
-    bool closing; /* to be freed when everything is sent */
+    bool dirty;    /* in the list bus->dirty */
+    bool closing;  /* to be freed when everything is sent */
     struct event *readable, *writable;
     struct buffer in, out;
     struct link *next_dirty;
@@ -54,9 +54,9 @@ struct bus {
     struct link *dirty, **dirty_end;
     struct event *listeners[LISTENERS_MAX];
     unsigned listener_count;
-    struct event *resume;       /* timer: listen again after a pause */
-    unsigned inbound;           /* links */
-    bool tls, accepts_both;     /* see bus_set_tls */
+    struct event *resume;   /* timer: listen again after a pause */
+    unsigned inbound;       /* links */
+    bool tls, accepts_both; /* see bus_set_tls */
     struct tls_acceptor *acceptor;
     _Atomic uint64_t overflows; /* read by any thread */
 };

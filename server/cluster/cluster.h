@@ -42,11 +42,11 @@ struct cluster_config {
     /* tls-cluster. If set, listen.port and the `address` of every node have the TLS port, and
      * other_port is the plain one. Otherwise it is the other way round. */
     bool tls;
-    bool tls_replication; /* a replica connects to the TLS port of its primary */
-    char announce_ip[ADDRESS_IP_MAX];         /* empty: learned from the first MEET */
-    uint16_t announce_port;                   /* 0: listen.port */
-    uint16_t announce_other_port;             /* 0: other_port */
-    uint16_t announce_bus_port;               /* 0: listen.bus_port */
+    bool tls_replication;             /* a replica connects to the TLS port of its primary */
+    char announce_ip[ADDRESS_IP_MAX]; /* empty: learned from the first MEET */
+    uint16_t announce_port;           /* 0: listen.port */
+    uint16_t announce_other_port;     /* 0: other_port */
+    uint16_t announce_bus_port;       /* 0: listen.bus_port */
     char announce_hostname[ADDRESS_HOST_MAX]; /* empty: none */
 };
 

@@ -12,7 +12,7 @@ enum { CLUSTER_NO_NODE = 0xffff };
 struct cluster_view_node {
     struct node_id id;
     struct node_id shard_id;
-    struct address address; /* ip is empty where this node does not know its own yet */
+    struct address address;        /* ip is empty where this node does not know its own yet */
     uint16_t plain_port, tls_port; /* for clients; 0: it has none. One of them is address.port. */
     char hostname[ADDRESS_HOST_MAX];
     unsigned flags;        /* of enum node_flag */

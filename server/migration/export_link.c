@@ -155,7 +155,7 @@ static bool export_link_ask(struct export_link *link, const char *failure)
         migrate_connection_read_line(link->connection, line, export_link_timeout_ms(link));
     if (status != MIGRATE_CONNECTION_OK)
         return export_link_report(link, status);
-    return line[0] == '+' || slot_job_fail(link->job, "%s: %s", failure, line);
+    return line[0] == '+' || slot_job_fail(link->job, "%s: %s", failure, resp_hide_arguments(line));
 }
 
 static bool export_link_authenticate(struct export_link *link)

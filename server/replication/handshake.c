@@ -70,7 +70,7 @@ static bool handshake_authenticate(struct talk *talk, struct bytes user, struct 
         return false;
     return talk->line[0] == '+' ||
            error_set(talk->error, "Unable to AUTH to MASTER, check masteruser and masterauth: %s",
-               talk->line);
+               resp_hide_arguments(talk->line));
 }
 
 static bool handshake_log_in(struct talk *talk)

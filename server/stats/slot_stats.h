@@ -26,6 +26,6 @@ void slot_stats_init(void);
 void slot_stats_note(const struct call *call, uint64_t ticks, size_t reply_bytes);
 struct slot_stats slot_stats_get(unsigned number); /* any thread */
 void slot_stats_reset(unsigned number);            /* the slot is locked in database 0 */
-void slot_stats_reset_all(struct call *call); /* locks one slot after the other */
+void slot_stats_reset_all(struct call *call);      /* locks one slot after the other */
 
 #endif

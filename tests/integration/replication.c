@@ -556,6 +556,14 @@ Test(replication, replica_needs_the_password_of_its_primary)
     node_expect(replica, "v", "GET k");
 }
 
+Test(replication, replica_repeats_no_password_that_its_primary_quotes)
+{
+    struct node *primary = node_start("rename-command AUTH \"\"\n");
+    struct node *replica = node_start_replica(primary, "masterauth s3cr3t\n");
+    wait_until(10000, node_log_has(replica, "unknown command 'AUTH'"));
+    cr_expect_not(node_log_has(replica, "s3cr3t"));
+}
+
 Test(replication, failover_command_swaps_the_roles)
 {
     struct node *primary = node_start("");
