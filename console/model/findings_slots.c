@@ -117,16 +117,36 @@ static void findings_advise_nameless(struct finding *finding, const struct model
             finding_command(model, entry).text, finding->name, otherwise);
 }
 
+static void findings_advise_successor(
+    struct finding *finding, const struct model *model, int primary, int successor)
+{
+    char command[sizeof finding->advice];
+    struct format keys;
+    struct finding_text name = finding_node_name(model, successor);
+    int64_t count = model_node_count_strays(model->nodes[successor], finding->slots);
+    finding_set_repair(finding, model, REPAIR_ASSIGN_SLOTS, MODEL_NOBODY);
+    memcpy(command, finding->advice, sizeof command);
+    finding_advise(finding,
+        "%s has taken over from %s without these slots, but has their data%s%s%s. Assign them to "
+        "%s before you start %s again: %s",
+        name.text, finding_node_name(model, primary).text, count > 0 ? " (" : "",
+        count > 0 ? format_keys(&keys, count) : "", count > 0 ? ")" : "", name.text,
+        finding_node_name(model, primary).text, command);
+}
+
 /* What can be done about a primary that is lost. */
 static void findings_advise_takeover(struct finding *finding, const struct model *model, int index)
 {
     const struct model_node *primary = model->nodes[index];
     struct recovery recovery = recovery_find(model, index, MODEL_NOBODY);
     int stuck = findings_stuck_node(model, primary);
+    int successor = recovery_find_successor(model, index);
     if (primary->health == MODEL_HIDDEN)
         return;
     if (finding_has_just_returned(primary))
         finding_advise(finding, "wait: the other nodes will soon mark it as reachable");
+    else if (successor != MODEL_NOBODY)
+        findings_advise_successor(finding, model, index, successor);
     else if (primary->address.port == 0)
         findings_advise_nameless(finding, model, index, &recovery);
     else if (primary->contact < MODEL_NO_ANSWER)
@@ -152,7 +172,8 @@ static void findings_find_not_served(
         if (node->slot_count == 0 || model_node_is_serving(node))
             continue;
         bool alone = model_node_is_lost(node) && node->health != MODEL_HIDDEN &&
-                     model_best_replica(model, node) == MODEL_NOBODY;
+                     model_best_replica(model, node) == MODEL_NOBODY &&
+                     recovery_find_successor(model, i) == MODEL_NOBODY;
         struct finding *finding = finding_add(findings, row, model, i, "%s %s not served: %s %s%s",
             format_slots(&node->slots).text, findings_is(&node->slots),
             finding_node_name(model, i).text, finding_node_state(node).text,
@@ -187,6 +208,7 @@ static void findings_find_disputed(
             "nodes disagree about who owns %s: it should be %s", format_slots(&set).text,
             finding_node_name(model, i).text);
         finding_set_slots(finding, &set);
+        finding->cause = finding_explaining(findings, &model->nodes[i]->id);
         finding_set_repair(finding, model, REPAIR_EPOCH, i);
     }
 }
@@ -378,7 +400,8 @@ static void findings_find_stray_keys(
             unsigned slot = node->strays[k].slot;
             const struct model_slot *state = &model->slots[slot];
             if (state->owner == i || state->owner == MODEL_NOBODY || state->denied ||
-                state->second_owner == i || open_slots_has(model, slot))
+                state->second_owner == i || open_slots_has(model, slot) ||
+                (!state->served && recovery_find_successor(model, state->owner) == i))
                 continue; /* they come with the repair of that */
             slot_set_add(&set, slot);
             keys += node->strays[k].keys;

@@ -117,3 +117,11 @@ const char *model_health_text(enum model_health health)
     };
     return texts[health];
 }
+
+int64_t model_node_count_strays(const struct model_node *node, const struct slot_set *slots)
+{
+    int64_t keys = 0;
+    for (size_t i = 0; i < node->stray_count; i++)
+        keys += slot_set_has(slots, node->strays[i].slot) ? node->strays[i].keys : 0;
+    return keys;
+}

@@ -254,6 +254,8 @@ bool model_node_lacks_json(const struct model_node *node, const struct model_nod
 /* Whether it is Redis 7.0.12 to 7.2.1. Once the owner of a slot has not claimed it in a message,
  * these versions accept any node's claim to it, even after they have taken over the slot. */
 bool model_node_keeps_unclaimed_slots(const struct model_node *node);
+/* How many keys the node had in those of these slots that it doesn't own, when last counted. */
+int64_t model_node_count_strays(const struct model_node *node, const struct slot_set *slots);
 /* Whether the node has keys in other databases than 0. */
 bool model_node_has_databases(const struct model_node *node);
 /* "up", "loading", "refusing", "suspected", "hidden", "silent", "failed", "not asked" */

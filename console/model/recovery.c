@@ -263,6 +263,64 @@ struct recovery recovery_find(const struct model *model, int primary, int replic
     return recovery;
 }
 
+/* Whether the node was promoted from a replica, and knows the lost primary as one without slots. */
+static bool recovery_may_be_successor(const struct model *model, int primary, int index)
+{
+    const struct model_node *node = model->nodes[index];
+    if (!finding_has_figures(node) || model_node_is_lost(node) || node->replica ||
+        node->slot_count == 0 || node->figures.second_offset <= 0)
+        return false;
+    const struct model_view_line *line = model_find_line(model, index, primary);
+    return line != NULL && line->node->range_count == 0;
+}
+
+static bool recovery_knows_owner(const struct model_view *view, unsigned slot)
+{
+    for (size_t i = 0; i < view->line_count; i++) {
+        const struct model_view_node *node = view->lines[i].node;
+        for (size_t r = 0; r < node->range_count; r++)
+            if (node->ranges[r].first <= slot && slot <= node->ranges[r].last)
+                return true;
+    }
+    return false;
+}
+
+/* Redis 7.0 doesn't remember whose replica a node was. It shows in the replication ID that was last
+ * seen, in the keys, or in the one slot that step_failover.c has made the replica forget. */
+static bool recovery_was_replica_of(const struct model_node *node, const struct model_node *lost)
+{
+    enum { EMPTY_MAX = 8 }; /* slots that a reshard moves at the same time */
+    struct model_last_seen known = recovery_last_known(lost);
+    unsigned with_keys = 0, first = 0, last;
+    for (size_t i = 0; i < node->stray_count; i++)
+        with_keys += slot_set_has(&lost->slots, node->strays[i].slot);
+    return (known.replid[0] != '\0' && strcmp(known.replid, node->figures.replid2) == 0) ||
+           (with_keys > 0 && lost->slot_count - with_keys <= EMPTY_MAX) ||
+           (lost->slot_count == 1 && slot_set_next_range(&lost->slots, &first, &last) &&
+               !recovery_knows_owner(&node->view, first));
+}
+
+int recovery_find_successor(const struct model *model, int primary)
+{
+    const struct model_node *lost = model->nodes[primary];
+    int successor = MODEL_NOBODY;
+    int64_t most = -1;
+    if ((lost->contact < MODEL_NO_ANSWER && lost->address.port != 0) ||
+        lost->health == MODEL_HIDDEN || model_best_replica(model, lost) != MODEL_NOBODY)
+        return MODEL_NOBODY;
+    for (int i = 0; i < (int)model->node_count; i++) {
+        if (!recovery_may_be_successor(model, primary, i) ||
+            !recovery_was_replica_of(model->nodes[i], lost))
+            continue;
+        int64_t keys = model_node_count_strays(model->nodes[i], &lost->slots);
+        if (keys > most) {
+            successor = i;
+            most = keys;
+        }
+    }
+    return successor;
+}
+
 bool recovery_is_automatic(const struct model *model, int primary, const struct recovery *recovery)
 {
     return recovery->has_votes && recovery->replica != MODEL_NOBODY &&

@@ -41,6 +41,10 @@ struct recovery {
 
 /* replica: that is to take over, or MODEL_NOBODY for the best one. */
 struct recovery recovery_find(const struct model *model, int primary, int replica);
+/* A replica of Redis or Valkey takes over only the slots that it knows as its primary's. The others
+ * stay with the lost primary, although their keys are on its successor. Returns that successor, or
+ * MODEL_NOBODY if the primary's slots aren't such a remainder. Uses the counted strays. */
+int recovery_find_successor(const struct model *model, int primary);
 /* Whether replica `a` has more of the primary's data than replica `b`. Two full copies are equal. */
 bool recovery_has_more(const struct model *model, int primary, int a, int b);
 /* Whether the other primaries will elect a replica soon, without anybody's help. */

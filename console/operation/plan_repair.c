@@ -165,14 +165,6 @@ static bool plan_repair_knows_all_keys(const struct repair *repair)
     return plan_repair_may_lose(repair, why);
 }
 
-static int64_t plan_repair_count_keys(const struct model_node *node, const struct slot_set *slots)
-{
-    int64_t keys = 0;
-    for (size_t i = 0; i < node->stray_count; i++)
-        keys += slot_set_has(slots, node->strays[i].slot) ? node->strays[i].keys : 0;
-    return keys;
-}
-
 /* Whether the known nodes hold a plausible number of keys in these slots, compared with the other
  * slots. If not, the keys may be on a running node that was removed with CLUSTER FORGET. No other
  * node lists it, and it would delete the keys once the slots had another owner. */
@@ -189,7 +181,7 @@ static bool plan_repair_finds_keys(const struct repair *repair)
             continue;
         if (repair->uncounted && !plan_repair_has_all(repair, &node->counted))
             return true; /* checked again once the keys have been counted */
-        int64_t keys = plan_repair_count_keys(node, slots);
+        int64_t keys = model_node_count_strays(node, slots);
         found += keys;
         if (node->slot_count > 0 && node->figures.keys > keys) {
             others += node->figures.keys - keys;
@@ -297,24 +289,33 @@ static void plan_repair_note_loss(const struct repair *repair)
                 finding_node_name(model, i).text);
 }
 
+static void plan_repair_add_claim(
+    const struct repair *repair, int owner, const struct slot_set *slots)
+{
+    int node = plan_add_node(repair->plan, repair->model, owner);
+    struct plan_step *step = plan_add_step(repair->plan, PLAN_CLAIM, node, PLAN_NO_NODE);
+    step->slots = memory_copy(slots, sizeof *slots);
+    step->keys = model_node_count_strays(repair->model->nodes[owner], slots);
+    repair->plan->nodes[node].slots_after += slot_set_count(slots);
+}
+
 static bool plan_repair_assign(const struct repair *repair)
 {
     const struct model *model = repair->model;
-    struct plan *plan = repair->plan;
+    int lost = model_find_id(model, &repair->finding->node);
+    int successor = lost != MODEL_NOBODY ? recovery_find_successor(model, lost) : MODEL_NOBODY;
+    if (successor != MODEL_NOBODY) {
+        plan_repair_add_claim(repair, successor, repair->finding->slots);
+        return true;
+    }
     if (!plan_repair_knows_all_keys(repair) || !plan_repair_finds_keys(repair))
         return false;
     struct shares shares = { memory_alloc_zeroed(model->node_count, sizeof *shares.sets),
         memory_alloc_zeroed(model->node_count, sizeof *shares.counts) };
     bool possible = plan_repair_choose_owners(repair, &shares);
-    for (int i = 0; possible && i < (int)model->node_count; i++) {
-        if (shares.counts[i] == 0)
-            continue;
-        int node = plan_add_node(plan, model, i);
-        struct plan_step *step = plan_add_step(plan, PLAN_CLAIM, node, PLAN_NO_NODE);
-        step->slots = memory_copy(&shares.sets[i], sizeof shares.sets[i]);
-        step->keys = plan_repair_count_keys(model->nodes[i], &shares.sets[i]);
-        plan->nodes[node].slots_after += shares.counts[i];
-    }
+    for (int i = 0; possible && i < (int)model->node_count; i++)
+        if (shares.counts[i] > 0)
+            plan_repair_add_claim(repair, i, &shares.sets[i]);
     free(shares.sets);
     free(shares.counts);
     plan_repair_note_loss(repair);
@@ -347,7 +348,7 @@ static bool plan_repair_move_keys(const struct repair *repair)
                 "again",
                 finding->name);
         struct plan_step *step = plan_repair_add_keys(repair, to, from, &set);
-        step->keys = plan_repair_count_keys(model->nodes[from], &set);
+        step->keys = model_node_count_strays(model->nodes[from], &set);
         step->bytes = -1;
     }
     return true;
@@ -376,7 +377,7 @@ static bool plan_repair_second_owner(const struct repair *repair)
     struct plan_step *step =
         plan_add_step(plan, PLAN_GIVE_UP, node, plan_add_node(plan, model, to));
     step->slots = memory_copy(finding->slots, sizeof *finding->slots);
-    int64_t keys = step->keys = plan_repair_count_keys(model->nodes[from], finding->slots);
+    int64_t keys = step->keys = model_node_count_strays(model->nodes[from], finding->slots);
     step->bytes = -1;
     plan->replace = plan_repair_accepts_all(repair);
     if (!plan_repair_can_move_keys(model->nodes[from], model->nodes[to])) {

@@ -293,6 +293,74 @@ Test(console_takeover, redis_replica_keeps_a_slot_that_its_primary_once_did_not_
     node_expect(replica, "v", "GET k");
 }
 
+/* The primary dies, and its replica takes over without the slot. */
+static void take_over_without_slot(struct node *primary, struct node *replica, int slot)
+{
+    wait_until(20000, node_in_sync(replica, primary));
+    node_kill(primary);
+    node_expect(replica, "OK", "CLUSTER DELSLOTS %d", slot);
+    node_expect(replica, "OK", "CLUSTER FAILOVER TAKEOVER");
+}
+
+static void expect_slot_is_given_to(struct cluster *cluster, struct node *successor, int slot)
+{
+    int port = node_port(successor);
+    slotctl("-p %d check", port);
+    cr_expect(slotctl_printed(scratch_printf("repair: %d has taken over from", port)) &&
+                  slotctl_printed("without these slots, but has their data"),
+        "%s", slotctl_output);
+    slotctl("-p %d fix slots-not-served --yes", port);
+    cr_assert_eq(cluster_owner_of_slot(cluster, (unsigned)slot), successor, "%s", slotctl_output);
+    cr_assert(cluster_agrees_on_owners(cluster), "%s", slotctl_output);
+}
+
+/* The primary dies after step_failover_refresh_claims, before it has answered. */
+Test(console_takeover, redis_replica_gets_the_slot_that_it_had_forgotten, LONG_TEST)
+{
+    setenv("SERVER", "redis-server", 1);
+    struct cluster *cluster = cluster_start(3, 1, "repl-diskless-sync-delay 0\n");
+    struct node *primary = cluster_owner_of_key(cluster, "k");
+    struct node *replica = cluster_replica_of(cluster, primary);
+    int slot = (int)node_integer(primary, "CLUSTER KEYSLOT k");
+    node_expect(primary, "OK", "SET k v");
+    take_over_without_slot(primary, replica, slot);
+    expect_slot_is_given_to(cluster, replica, slot);
+    node_restart(primary);
+    wait_until(20000, node_has_role(primary, "slave"));
+    wait_until(20000, strcmp(node_text(replica, "GET k"), "v") == 0);
+}
+
+/* Source and target of a move die when only the source's replica has heard of the new owner. */
+Test(console_takeover, slot_that_neither_redis_replica_took_goes_to_its_keys, LONG_TEST)
+{
+    setenv("SERVER", "redis-server", 1);
+    struct cluster *cluster =
+        cluster_start(3, 1, "repl-diskless-sync-delay 0\ncluster-replica-no-failover yes\n");
+    struct node *source = cluster->nodes[1], *target = cluster->nodes[2];
+    struct node *other = cluster->nodes[0], *successor = cluster_replica_of(cluster, target);
+    struct node *source_replica = cluster_replica_of(cluster, source);
+    const char *source_id = node_id(source);
+    int slot = (int)node_integer(source, "CLUSTER KEYSLOT k");
+    node_expect(source, "OK", "SET k v");
+    cr_assert_eq(slotctl("-p %d reshard --to %d --range %d --yes", node_port(other),
+                     node_port(target), slot),
+        0, "%s", slotctl_output);
+    node_kill(source);
+    take_over_without_slot(target, successor, slot);
+    node_expect(source_replica, "OK", "CLUSTER FAILOVER TAKEOVER");
+    wait_until(20000, cluster_sees(other, source_replica, "master") &&
+                          cluster_sees(successor, source_replica, "master") &&
+                          cluster_sees(other, successor, "master"));
+    node_expect(other, "OK", "CLUSTER SETSLOT %d NODE %s", slot, source_id);
+    node_expect(successor, "OK", "CLUSTER SETSLOT %d NODE %s", slot, source_id);
+    setenv("XDG_STATE_HOME", scratch_printf("%s/second-machine", scratch_folder()), 1);
+    expect_slot_is_given_to(cluster, successor, slot);
+    node_restart(source);
+    node_restart(target);
+    wait_until(20000, node_has_role(source, "slave") && node_has_role(target, "slave"));
+    wait_until(20000, strcmp(node_text(successor, "GET k"), "v") == 0);
+}
+
 Test(console_takeover, redis_replica_forgets_no_slot_if_the_failover_is_not_allowed)
 {
     setenv("SERVER", "redis-server", 1);
