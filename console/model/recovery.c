@@ -321,6 +321,19 @@ int recovery_find_successor(const struct model *model, int primary)
     return successor;
 }
 
+bool recovery_has_candidate(const struct model *model, int primary)
+{
+    const struct model_node *lost = model->nodes[primary];
+    for (size_t i = 0; i < model->node_count; i++) {
+        const struct model_node *node = model->nodes[i];
+        if (node->replica && node_id_equal(&node->primary, &lost->id) &&
+            !model_node_is_lost(node) && !node->no_failover &&
+            recovery_copy_of(model, lost, node) != RECOVERY_NO_COPY)
+            return true;
+    }
+    return false;
+}
+
 bool recovery_is_automatic(const struct model *model, int primary, const struct recovery *recovery)
 {
     return recovery->has_votes && recovery->replica != MODEL_NOBODY &&

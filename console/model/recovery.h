@@ -47,6 +47,8 @@ struct recovery recovery_find(const struct model *model, int primary, int replic
 int recovery_find_successor(const struct model *model, int primary);
 /* Whether replica `a` has more of the primary's data than replica `b`. Two full copies are equal. */
 bool recovery_has_more(const struct model *model, int primary, int a, int b);
+/* Whether any replica of the primary answers, has data, and may start an election by itself. */
+bool recovery_has_candidate(const struct model *model, int primary);
 /* Whether the other primaries will elect a replica soon, without anybody's help. */
 bool recovery_is_automatic(const struct model *model, int primary, const struct recovery *recovery);
 /* What the replica has: "7004 has 6,663 of 6,663 keys". */

@@ -23,7 +23,8 @@ struct finding_text plan_failover_advice(const struct model *model, int replica)
         text_print(advice.text, sizeof advice.text,
             "%s is running: make it reachable from here and from the other nodes",
             primary_name.text);
-    else if (left_ms > 0 && takeover_can_be_elected(model, primary))
+    else if (left_ms > 0 && takeover_can_be_elected(model, primary) &&
+             recovery_has_candidate(model, index))
         text_print(advice.text, sizeof advice.text,
             "if %s stays down, the other primaries will elect a replica within %s",
             primary_name.text, format_duration(&left, left_ms));

@@ -336,6 +336,9 @@ Test(console_plan, failover_leaves_a_dead_primary_to_the_election)
     fake_cluster_silence(model, 7001);
     expect_plan_refused(plan_failover(model, node_at(7004), PLAN_FAILOVER_PLAIN, &plan, &error),
         &error, "if 7001 stays down, the other primaries will elect a replica within 10 s");
+    model->nodes[node_at(7004)]->no_failover = model->nodes[node_at(7005)]->no_failover = true;
+    expect_plan_refused(plan_failover(model, node_at(7004), PLAN_FAILOVER_PLAIN, &plan, &error),
+        &error, "slotctl check explains how to recover it");
     cr_assert(
         plan_failover(model, node_at(7004), PLAN_FAILOVER_FORCE, &plan, &error), "%s", error.text);
     expect_plan_command(&plan, "failover %s --force", fake_cluster_id(3));
