@@ -1,6 +1,7 @@
 #include "server/command/migration.h"
 
 #include "server/dispatch/async_reply.h"
+#include "server/dispatch/expire_cycle.h"
 #include "server/dispatch/migrating_keys.h"
 #include "server/dispatch/slot_locks.h"
 #include "server/dispatch/watch.h"
@@ -35,6 +36,7 @@ struct migration {
     struct async_reply *async_reply; /* NULL: it has not begun */
     struct migrate_target target;
     bool copy;
+    bool in_exec; /* of a transaction or script: no DEL may get between its commands */
     unsigned database;
     char history[JOURNAL_ID_LEN + 1];  /* replication ID of the node when the migration began */
     uint64_t swaps;                    /* store_swap_count then */
@@ -82,8 +84,12 @@ static void migration_copy_key(
     struct executor *executor = migration->executor;
     struct migration_piece *piece = &migration->piece;
     table_cell *cell = store_find(slot, hash, name);
-    const struct entry *entry = cell ? table_cell_entry(cell) : NULL;
+    struct entry *entry = cell ? table_cell_entry(cell) : NULL;
     bool there = entry && !entry_is_expired(entry, executor->now);
+    /* Otherwise GETKEYSINSLOT would list it again, and the slot could not be given away. */
+    if (entry && !there && !migration->in_exec && !(condition_all() & CONDITION_REPLICA) &&
+        !pause_is_on())
+        expire_cycle_remove(executor, migration->database, slot, entry);
     counter_add(there ? &executor->counters.keyspace_hits : &executor->counters.keyspace_misses, 1);
     if (there)
         piece->items[piece->count++] = (struct migrate_item){
@@ -136,6 +142,7 @@ struct migration *migration_create(const struct call *call, int first, int count
     migration->executor = call->executor;
     migration->database = call->database;
     migration->copy = copy;
+    migration->in_exec = call->in_exec;
     /* Requests with many keys have taken long already: the first piece comes later. */
     migration->names = &call->argv[first];
     migration->name_count = (size_t)count;
