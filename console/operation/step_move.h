@@ -108,8 +108,8 @@ struct move_count {
     int64_t missing;       /* keys */
     bool are_lost;         /* nothing explains that they are missing */
     struct slot_set fewer; /* slots that lack keys */
-    int64_t vanished;      /* keys that expired or were evicted meanwhile, at both nodes */
-    int64_t calls;         /* of commands that can delete keys */
+    int64_t vanished;      /* keys that can have expired or gone one by one, at both nodes */
+    int64_t emptied;       /* slots in which a command can have deleted any number of keys */
 };
 
 /* Where a batch has failed, if it has. */

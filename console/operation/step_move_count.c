@@ -4,8 +4,10 @@
  * lost, and the operation doesn't succeed. That happens if the target lost a slot for a moment, as
  * two moves that cross can cause it in Redis (step_move_crossing.c).
  *
- * A command deletes keys of one slot only, except FLUSHALL and FLUSHDB. So a few commands don't
- * explain that many slots lack keys. */
+ * Most commands delete at most one key, DEL and UNLINK keys of one slot, and only FLUSHALL and the
+ * like more. So a few commands don't explain that many keys or slots are missing. Nodes count
+ * commands for all slots together: on a node where clients delete many keys, a loss can hide behind
+ * them. */
 #include "common/memory.h"
 #include "common/text.h"
 #include "console/client/reply.h"
@@ -17,10 +19,18 @@
 
 enum { WINDOW = 64, LIMIT_MS = 60000 };
 
-/* Parts of the names of commands that can delete a key. */
+/* Parts of the names of commands that can delete a key. The commands that a script runs are counted
+ * under their own names. */
 static const char *const step_count_deleting[] = { "del", "unlink", "pop", "rem", "move", "rename",
-    "flush", "trim", "expire", "eval", "fcall", "getex", "interstore", "unionstore", "diffstore",
-    "rangestore", "searchstore", "sort", "bitop" };
+    "flush", "trim", "expire", "getex", "hsetex", "interstore", "unionstore", "diffstore",
+    "rangestore", "searchstore", "georadius", "sort", "bitop", "json.forget", "json.merge" };
+
+/* Those that can delete several keys, and in how many slots. */
+static const struct {
+    const char *name;
+    int slots;
+} step_count_deleting_many[] = { { "del", 1 }, { "unlink", 1 }, { "cluster|flushslot", 1 },
+    { "flushall", SLOT_COUNT }, { "flushdb", SLOT_COUNT }, { "sflush", SLOT_COUNT } };
 
 void step_count_free(struct move_count *count)
 {
@@ -43,23 +53,33 @@ static int64_t step_count_field(const char *info, const char *name)
     return at != NULL ? strtoll(at + strlen(name), NULL, 10) : 0;
 }
 
-/* In how many slots commands can have deleted keys, from lines like cmdstat_del:calls=3,... */
-static int64_t step_count_calls(const char *info)
+static void step_count_add_command(struct move_count *count, struct bytes name, int64_t calls)
 {
-    int64_t calls = 0;
-    for (const char *at = info; (at = strstr(at, "\ncmdstat_")) != NULL;) {
-        const char *name = at + strlen("\ncmdstat_"), *end = strstr(name, "calls=");
-        bool deletes = false;
-        if (end == NULL)
-            break;
-        for (size_t i = 0; i < sizeof step_count_deleting / sizeof *step_count_deleting; i++)
-            deletes |= memmem(name, (size_t)(end - name), step_count_deleting[i],
-                           strlen(step_count_deleting[i])) != NULL;
-        int64_t slots = strncmp(name, "flush", 5) == 0 ? SLOT_COUNT : 1;
-        calls += deletes ? slots * strtoll(end + strlen("calls="), NULL, 10) : 0;
-        at = end;
+    for (size_t i = 0; i < sizeof step_count_deleting_many / sizeof *step_count_deleting_many;
+         i++) {
+        if (bytes_is(name, step_count_deleting_many[i].name)) {
+            count->emptied += step_count_deleting_many[i].slots * calls;
+            return;
+        }
     }
-    return calls;
+    for (size_t i = 0; i < sizeof step_count_deleting / sizeof *step_count_deleting; i++) {
+        if (memmem(name.data, name.len, step_count_deleting[i], strlen(step_count_deleting[i]))) {
+            count->vanished += calls;
+            return;
+        }
+    }
+}
+
+/* Adds or subtracts the lines like cmdstat_del:calls=3,... */
+static void step_count_add_commands(struct move_count *count, const char *info, int sign)
+{
+    for (const char *at = info; (at = strstr(at, "\ncmdstat_")) != NULL;) {
+        const char *name = at + strlen("\ncmdstat_");
+        if ((at = strstr(name, ":calls=")) == NULL)
+            break;
+        step_count_add_command(count, (struct bytes){ name, (size_t)(at - name) },
+            sign * strtoll(at + strlen(":calls="), NULL, 10));
+    }
 }
 
 static void step_count_end(struct operation *operation)
@@ -71,12 +91,14 @@ static void step_count_end(struct operation *operation)
                *target = step_node_name(operation, move->target);
     bool explained =
         count->vanished >= count->missing ||
-        (count->calls > 0 && count->calls + count->vanished >= slot_set_count(&count->fewer));
+        (count->emptied > 0 && count->emptied + count->vanished >= slot_set_count(&count->fewer));
     count->done = true;
     if (count->missing > 0 && explained) {
         step_log(operation,
-            "%s has %s key%s fewer than %s sent: they expired or were deleted by clients", target,
-            format_count(&keys, count->missing), count->missing == 1 ? "" : "s", source);
+            "%s has %s key%s fewer than %s sent, in %s: keys expired or were deleted by clients "
+            "during the move",
+            target, format_count(&keys, count->missing), count->missing == 1 ? "" : "s", source,
+            format_slots(&count->fewer).text);
     } else if (count->missing > 0) {
         text_print(move->failure, sizeof move->failure,
             "%s key%s of %s %s lost: %s sent more than %s has, and deletions by clients don't "
@@ -96,11 +118,15 @@ static void step_count_on_info(
     int sign = context != NULL ? 1 : -1;
     struct bytes info;
     if (error == NULL && reply_text(reply, &info)) {
-        count->vanished += sign * (step_count_field(info.data, "\nexpired_keys:") +
+        /* A key that expires within a MIGRATE stays at the source, and may be listed again. */
+        int times = node == operation->move->source ? 2 : 1;
+        count->vanished += sign * (times * step_count_field(info.data, "\nexpired_keys:") +
+                                      step_count_field(info.data, "\nexpired_subkeys:") +
+                                      step_count_field(info.data, "\nexpired_fields:") +
                                       step_count_field(info.data, "\nevicted_keys:"));
-        count->calls += sign * step_count_calls(info.data);
+        step_count_add_commands(count, info.data, sign);
     } else {
-        count->calls += SLOT_COUNT; /* it can't be known */
+        count->emptied += SLOT_COUNT; /* it can't be known */
     }
     if (sign > 0 && --count->waiting == 0)
         step_count_end(operation);

@@ -220,25 +220,61 @@ Test(console_interrupted, files_get_their_number_only_when_they_are_complete)
     cr_expect_eq(seen, IN_MOVED_TO);
 }
 
-Test(console_interrupted, keys_that_clients_delete_during_a_reshard_are_no_loss)
+/* One key is deleted by a script, and one expires after it has arrived. */
+static void keys_that_clients_delete_during_a_reshard_are_no_loss(void)
 {
-    setenv("SERVER", "redis-server", 1);
     struct cluster *cluster = cluster_start(3, 0, "");
     int first = 0;
     cluster_fill(cluster, "key:", KEYS);
+    node_expect(cluster->nodes[0], "OK", "SET {06S}expires value");
     while (slot_of_key(bytes_of(scratch_printf("key:%d", first))) >= 30)
         first++;
     const char *key = scratch_printf("key:%d", first);
     start_reshard(cluster);
+    wait_until(30000, strcmp(node_text(cluster->nodes[2], "EXISTS {06S}expires"), "1") == 0);
     wait_until(30000, strcmp(node_text(cluster->nodes[2], "EXISTS %s", key), "1") == 0);
     kill(pid, SIGSTOP);
-    node_expect(cluster->nodes[2], "1", "DEL %s", key);
+    node_expect(cluster->nodes[2], "1", "EVAL %s 1 %s", "return redis.call('del', KEYS[1])", key);
+    node_expect(cluster->nodes[2], "OK", "SET {06S}expires value PX 1");
+    wait_until(10000, node_integer(cluster->nodes[2], "EXISTS {06S}expires") == 0);
     bool in_time = cluster_owner_of_slot(cluster, 999) == cluster->nodes[0];
     kill(pid, SIGCONT);
     cr_expect_eq(finish(), 0, "%s", slotctl_output);
-    cr_expect(!in_time || slotctl_printed("has 1 key fewer than"), "%s", slotctl_output);
+    cr_expect(!in_time || slotctl_printed("has 2 keys fewer than"), "%s", slotctl_output);
     cr_expect_eq(cluster_count_keys(cluster), KEYS - 1);
 }
+
+TEST_BOTH(console_interrupted, keys_that_clients_delete_during_a_reshard_are_no_loss)
+
+static int64_t count_keys_in_slot(struct node *node, const char *key)
+{
+    return node_integer(node, "CLUSTER COUNTKEYSINSLOT %u", slot_of_key(bytes_of(key)));
+}
+
+/* Some keys have expired at the source, which has not removed them yet. */
+static void keys_that_expire_during_a_reshard_are_no_loss(void)
+{
+    struct cluster *cluster = cluster_start(2, 0, "enable-debug-command yes\n");
+    struct node *source = cluster->nodes[0], *target = cluster->nodes[1];
+    node_expect(source, "OK", "DEBUG SET-ACTIVE-EXPIRE 0");
+    for (int i = 0; i < 3; i++)
+        node_expect(source, "OK", "SET {06S}expired:%d value PX 1", i);
+    node_expect(source, "OK", "SET {06S}stays value EX 1000");
+    node_expect(source, "OK", "SET {06S}clock value PX 2");
+    wait_until(10000, node_integer(source, "EXISTS {06S}clock") == 0);
+    cr_assert_eq(count_keys_in_slot(source, "{06S}"), 4);
+    cr_expect_eq(
+        slotctl("-p %d reshard --to %d --range 0 --yes", node_port(source), node_port(target)), 0,
+        "%s", slotctl_output);
+    cr_expect(
+        slotctl_printed("has 3 keys fewer than") && slotctl_printed("in slot 0: keys expired"),
+        "%s", slotctl_output);
+    cr_expect_eq(count_keys_in_slot(source, "{06S}"), 0);
+    cr_expect_eq(count_keys_in_slot(target, "{06S}"), 1);
+    cr_expect_gt(node_integer(target, "TTL {06S}stays"), 0);
+}
+
+TEST_BOTH(console_interrupted, keys_that_expire_during_a_reshard_are_no_loss)
 
 /* As when another tool moves slots to the source at the same time: the source claims a slot that
  * has gone, with a newer epoch. */
@@ -265,6 +301,8 @@ static void lose_keys_in_a_reshard(const char *config, int database)
         wait_until(10000, node_integer(target, "CLUSTER COUNTKEYSINSLOT %u", slot) == 0);
     }
     node_expect(target, "0", "DEL {a}"); /* one command explains no loss in two slots */
+    for (int i = 0; i < 100; i++)        /* nor do scripts that delete nothing */
+        node_expect(target, "1", "EVAL %s 0", "return 1");
     kill(pid, SIGCONT);
     cr_expect_eq(finish(), 1, "%s", slotctl_output);
     /* The target may have lost more slots than these. */
