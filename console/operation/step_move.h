@@ -224,6 +224,10 @@ bool step_move_replicas_have_all(struct operation *operation);
 /* Whether roles.replaced is up to date. If not, the nodes are asked; then step_move_slot_send is
  * called, and step_move_slot_take for the slots that have set awaits_roles. */
 bool step_roles_are_known(struct operation *operation);
+/* Whether source or target has a replica, and none is known to have taken over. */
+bool step_roles_can_change(const struct operation *operation);
+/* Looks for a takeover in a reply to CLUSTER NODES, and sets roles.replaced. Ignores an error. */
+void step_roles_check_reply(struct operation *operation, redisReply *reply, const char *error);
 
 /* --- step_move_conflict.c --- */
 

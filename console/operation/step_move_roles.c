@@ -9,7 +9,8 @@
  * epoch with the next slot, and so win all slots back from the replica that has the keys.
  *
  * The other end of the move has heard of a failover. So both ends are asked before keys are sent
- * and before a slot gets its new owner, unless their last replies are recent. */
+ * and before a slot gets its new owner, unless their last replies are recent. The target is always
+ * asked immediately before it takes a slot, because that is the step that deletes keys. */
 #include "common/text.h"
 #include "console/client/client.h"
 #include "console/client/reply.h"
@@ -88,8 +89,7 @@ static void step_roles_continue(struct operation *operation)
 }
 
 /* If a node doesn't answer, the commands of the move itself fail. */
-static void step_roles_on_nodes(
-    struct operation *operation, int node, redisReply *reply, const char *error, void *context)
+void step_roles_check_reply(struct operation *operation, redisReply *reply, const char *error)
 {
     struct step_move *move = operation->move;
     struct model_view view;
@@ -100,6 +100,12 @@ static void step_roles_on_nodes(
         step_roles_check(operation, &view, move->target);
         model_view_free(&view);
     }
+}
+
+static void step_roles_on_nodes(
+    struct operation *operation, int node, redisReply *reply, const char *error, void *context)
+{
+    step_roles_check_reply(operation, reply, error);
     step_roles_answered(operation);
 }
 
@@ -135,13 +141,18 @@ static void step_roles_ask(struct operation *operation)
         argv, 2);
 }
 
-bool step_roles_are_known(struct operation *operation)
+bool step_roles_can_change(const struct operation *operation)
 {
     const struct step_move *move = operation->move;
     const struct plan_node *nodes = operation->plan.nodes;
-    if (move->roles.replaced || client_now() - move->roles.known_at < FRESH_MS ||
-        (!node_id_is_set(&nodes[move->source].replicas[0]) &&
-            !node_id_is_set(&nodes[move->target].replicas[0])))
+    return !move->roles.replaced && (node_id_is_set(&nodes[move->source].replicas[0]) ||
+                                        node_id_is_set(&nodes[move->target].replicas[0]));
+}
+
+bool step_roles_are_known(struct operation *operation)
+{
+    const struct step_move *move = operation->move;
+    if (!step_roles_can_change(operation) || client_now() - move->roles.known_at < FRESH_MS)
         return true;
     if (move->roles.unanswered == 0)
         step_roles_ask(operation);

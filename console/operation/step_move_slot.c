@@ -574,18 +574,40 @@ static void step_slot_on_taken(
         step_move_slot_failed(slot, node, "SETSLOT NODE", error);
 }
 
-void step_move_slot_take(struct moving_slot *slot)
+static void step_slot_take_unless_replaced(struct moving_slot *slot)
 {
     const struct step_move *move = slot->operation->move;
-    if (!step_roles_are_known(slot->operation))
-        slot->awaits_roles = true;
-    else if (move->roles.replaced)
+    if (move->roles.replaced)
         step_move_slot_failed(slot, move->target, "SETSLOT NODE", "a replica has taken over");
-    else if (move->roles.target_volatile && move->roles.target_silent)
-        step_slot_take_later(slot, "it doesn't answer");
     else
         step_slot_set_owner(
             slot, move->target, move->roles.target_volatile ? 1 : STEP_TRIES, step_slot_on_taken);
+}
+
+static void step_slot_on_target_view(
+    struct operation *operation, int node, redisReply *reply, const char *error, void *context)
+{
+    step_roles_check_reply(operation, reply, error);
+    if (reply != NULL) {
+        step_slot_take_unless_replaced(context);
+        return;
+    }
+    operation->move->roles.known_at = 0;
+    step_slot_take_later(context, error);
+}
+
+void step_move_slot_take(struct moving_slot *slot)
+{
+    static const struct bytes nodes[] = { { "CLUSTER", 7 }, { "NODES", 5 } };
+    const struct step_move *move = slot->operation->move;
+    if (!step_roles_are_known(slot->operation))
+        slot->awaits_roles = true;
+    else if (!step_roles_can_change(slot->operation))
+        step_slot_take_unless_replaced(slot);
+    else if (move->roles.target_volatile && move->roles.target_silent)
+        step_slot_take_later(slot, "it doesn't answer");
+    else
+        step_move_slot_ask(slot, move->target, step_slot_on_target_view, nodes, 2);
 }
 
 void step_move_slot_close(struct moving_slot *slot)

@@ -515,12 +515,6 @@ static void reshard_whose_target_hangs(void)
 
 TEST_BOTH(console_change, reshard_whose_target_hangs, LONG_TEST)
 
-static int64_t count_polls(struct node *node)
-{
-    const char *calls = strstr(node_text(node, "INFO commandstats"), "cmdstat_cluster|info:");
-    return calls != NULL ? atoll(strchr(calls, '=') + 1) : 0;
-}
-
 /* The source hangs in a MIGRATE, is replaced, and then completes it with an outdated value. */
 Test(console_change, reshard_whose_source_is_replaced, LONG_TEST)
 {
@@ -541,9 +535,6 @@ Test(console_change, reshard_whose_source_is_replaced, LONG_TEST)
     node_expect(successor, "OK", "CLUSTER FAILOVER TAKEOVER");
     wait_until(30000, cluster_sees(target, successor, "master"));
     wait_until(30000, strcmp(node_text(successor, "SET %s new", key), "OK") == 0);
-    /* slotctl relies on the roles that it has seen for 250 ms, and polls every 200 ms. */
-    int64_t polls = count_polls(successor);
-    wait_until(30000, count_polls(successor) >= polls + 3);
     node_resume(source);
     cr_expect_eq(end_reshard(pid), 1, "%s", slotctl_output);
     node_expect(successor, "new", "GET %s", key);
