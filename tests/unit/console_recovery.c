@@ -654,3 +654,50 @@ Test(console_recovery, keys_that_nobody_saves_are_a_warning)
     fake_cluster_update(model);
     cr_expect_null(fake_cluster_finding(model, "nothing-saved"));
 }
+
+/* --- slots that a successor has missed --- */
+
+/* 7003 is down and has no replica. It has these slots for all nodes but 7002, which was promoted
+ * from a replica once, and for which 7001 has `slots_7001`. */
+static void lose_with_slots(const char *slots_7003, const char *slots_7001)
+{
+    teardown();
+    model = model_build_new();
+    fake_cluster_create(model, "0-5460", slots_7003);
+    const char *view =
+        scratch_printf("%s 127.0.0.1:7001@17001 master - 0 0 1 connected %s\n"
+                       "%s 127.0.0.1:7002@17002 myself,master - 0 0 2 connected 5461-10922\n"
+                       "%s 127.0.0.1:7003@17003 master,fail - 0 0 3 disconnected\n",
+            fake_cluster_id(0), slots_7001, fake_cluster_id(1), fake_cluster_id(2));
+    cr_assert(model_build_view(
+        model, fake_cluster_find(model, 7002), bytes_of(view), 1000, 1700000000000));
+    say(7002, "master_replid:b\r\nmaster_replid2:a\r\nsecond_repl_offset:50\r\n");
+    fake_cluster_silence(model, 7003);
+}
+
+static bool has_successor(void)
+{
+    return recovery_find_successor(model, fake_cluster_find(model, 7003)) != MODEL_NOBODY;
+}
+
+Test(console_recovery, a_successor_is_named_only_with_evidence)
+{
+    lose_with_slots("16383", "0-5460");
+    cr_expect(has_successor(), "it has forgotten one slot");
+    say(7002, "master_replid:b\r\nsecond_repl_offset:-1\r\n");
+    cr_expect_not(has_successor(), "it has never been a replica");
+
+    lose_with_slots("16383", "0-5460 16383");
+    cr_expect_not(has_successor(), "it may just have missed a move to 7003");
+    fake_cluster_say_keys(model, 7002, 16383, 1);
+    cr_expect(has_successor(), "it has the keys");
+
+    lose_with_slots("16383", "0-5460 16383");
+    say(7003, "master_replid:a\r\n");
+    fake_cluster_silence(model, 7003);
+    cr_expect(has_successor(), "it continues the replication history of 7003");
+
+    lose_with_slots("10923-16383", "0-5460");
+    fake_cluster_say_keys(model, 7002, 16383, 1);
+    cr_expect_not(has_successor(), "one stray key is no copy of a shard");
+}
