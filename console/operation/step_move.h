@@ -102,6 +102,7 @@ struct move_roles {
 /* Keys that were sent, and that have arrived, see step_move_count.c. */
 struct move_count {
     uint32_t *sent;        /* owned; by slot. NULL: none yet */
+    bool all_databases;    /* they were counted with SLOT-STATS */
     bool begun, done;      /* the count at the end */
     unsigned next;         /* slot */
     unsigned waiting;      /* for answers */
@@ -242,6 +243,9 @@ void step_move_log_conflicts(struct operation *operation);
 /* To be called before the first key moves. */
 void step_count_begin(struct operation *operation);
 void step_count_sent(struct moving_slot *slot, size_t keys);
+/* For an atomic migration: the source has so many keys of the slot, in all databases. 0 takes that
+ * back. */
+void step_count_set(struct move_count *count, unsigned slot, int64_t keys);
 /* Compares both, when all slots have moved. False: it isn't done yet, and calls step_move_begin
  * later. If keys are lost, the step is failing then. */
 bool step_count_is_done(struct operation *operation);

@@ -85,6 +85,9 @@ static void step_atomic_fail(struct operation *operation)
         step_log(operation, "moving the keys with MIGRATE, because %s can't migrate atomically: %s",
             source, atomic->reason);
         atomic->on = false;
+        for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
+            if (slot_set_has(&atomic->batch, slot))
+                step_count_set(&move->count, slot, 0);
     } else if (!operation->cancelling) {
         text_print(move->failure, sizeof move->failure, "the migration of %s from %s failed: %s",
             format_slots(&atomic->batch).text, source,
@@ -109,19 +112,43 @@ static void step_atomic_note_moved(struct operation *operation, unsigned slot, i
     step_move_replicas_note(operation); /* the target doesn't wait for every replica */
 }
 
-/* The reply to SLOT-STATS has the slots that the target owns: [[slot, ["key-count", keys]], ...]. */
-static void step_atomic_on_owned(
-    struct operation *operation, int node, redisReply *reply, const char *error, void *context)
+/* Asks the node for the keys in those slots of the batch that it owns. */
+static void step_atomic_ask_keys(struct operation *operation, int node, step_on_reply *on_reply)
 {
-    struct move_atomic *atomic = &operation->move->atomic;
-    for (size_t i = 0; error == NULL && i < reply->elements; i++) {
+    const struct slot_set *batch = &operation->move->atomic.batch;
+    unsigned first = 0, last = 0, lowest = 0;
+    char from[MOVE_SLOT_DIGITS], to[MOVE_SLOT_DIGITS];
+    slot_set_next_range(batch, &lowest, &last);
+    while (slot_set_next_range(batch, &first, &last)) {
+        snprintf(to, sizeof to, "%u", last);
+        first = last + 1;
+    }
+    snprintf(from, sizeof from, "%u", lowest);
+    step_ask_words(
+        operation, node, on_reply, NULL, "CLUSTER", "SLOT-STATS", "SLOTSRANGE", from, to, NULL);
+}
+
+/* Calls `take` for the slots of the batch in that reply: [[slot, ["key-count", keys]], ...]. */
+static void step_atomic_read_keys(struct operation *operation, const redisReply *reply,
+    void (*take)(struct operation *operation, unsigned slot, int64_t keys))
+{
+    for (size_t i = 0; i < reply->elements; i++) {
         const redisReply *row = reply->element[i];
         if (row->elements < 2 || row->element[1]->elements < 2)
             continue;
         long long slot = row->element[0]->integer;
-        if (slot >= 0 && slot < SLOT_COUNT)
-            step_atomic_note_moved(operation, (unsigned)slot, row->element[1]->element[1]->integer);
+        if (slot >= 0 && slot < SLOT_COUNT &&
+            slot_set_has(&operation->move->atomic.batch, (unsigned)slot))
+            take(operation, (unsigned)slot, row->element[1]->element[1]->integer);
     }
+}
+
+static void step_atomic_on_owned(
+    struct operation *operation, int node, redisReply *reply, const char *error, void *context)
+{
+    struct move_atomic *atomic = &operation->move->atomic;
+    if (error == NULL)
+        step_atomic_read_keys(operation, reply, step_atomic_note_moved);
     for (unsigned slot = 0; atomic->succeeded && slot < SLOT_COUNT; slot++)
         step_atomic_note_moved(operation, slot, 0);
     if (!slot_set_is_empty(&atomic->batch))
@@ -141,18 +168,9 @@ static void step_atomic_end_batch(
     struct operation *operation, enum atomic_failure failure, struct bytes reason)
 {
     struct move_atomic *atomic = &operation->move->atomic;
-    unsigned first = 0, last = 0, lowest = 0;
-    char from[MOVE_SLOT_DIGITS], to[MOVE_SLOT_DIGITS];
     atomic->failure = failure;
     text_print(atomic->reason, sizeof atomic->reason, "%.*s", BYTES_SHOWN(reason, 300));
-    slot_set_next_range(&atomic->batch, &lowest, &last);
-    while (slot_set_next_range(&atomic->batch, &first, &last)) {
-        snprintf(to, sizeof to, "%u", last);
-        first = last + 1;
-    }
-    snprintf(from, sizeof from, "%u", lowest);
-    step_ask_words(operation, operation->move->target, step_atomic_on_owned, NULL, "CLUSTER",
-        "SLOT-STATS", "SLOTSRANGE", from, to, NULL);
+    step_atomic_ask_keys(operation, operation->move->target, step_atomic_on_owned);
 }
 
 /* --- following a job --- */
@@ -289,6 +307,19 @@ static void step_atomic_send_batch(struct operation *operation)
     free(argv);
 }
 
+static void step_atomic_note_keys(struct operation *operation, unsigned slot, int64_t keys)
+{
+    step_count_set(&operation->move->count, slot, keys);
+}
+
+static void step_atomic_on_counted(
+    struct operation *operation, int node, redisReply *reply, const char *error, void *context)
+{
+    if (error == NULL)
+        step_atomic_read_keys(operation, reply, step_atomic_note_keys);
+    step_atomic_send_batch(operation);
+}
+
 /* A job that is moving some of the slots to the target already becomes the batch. */
 static void step_atomic_on_listed(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context)
@@ -304,7 +335,7 @@ static void step_atomic_on_listed(
         return;
     }
     if (!step_atomic_find_job(reply, &move->left, true, &job, &running)) {
-        step_atomic_send_batch(operation);
+        step_atomic_ask_keys(operation, move->source, step_atomic_on_counted);
         return;
     }
     for (size_t i = 0; i < SLOT_BITMAP_SIZE; i++)

@@ -37,12 +37,22 @@ void step_count_free(struct move_count *count)
     free(count->sent);
 }
 
-void step_count_sent(struct moving_slot *slot, size_t keys)
+static uint32_t *step_count_slots(struct move_count *count)
 {
-    struct move_count *count = &slot->operation->move->count;
     if (count->sent == NULL)
         count->sent = memory_alloc_zeroed(SLOT_COUNT, sizeof *count->sent);
-    count->sent[slot->number] += (uint32_t)keys;
+    return count->sent;
+}
+
+void step_count_sent(struct moving_slot *slot, size_t keys)
+{
+    step_count_slots(&slot->operation->move->count)[slot->number] += (uint32_t)keys;
+}
+
+void step_count_set(struct move_count *count, unsigned slot, int64_t keys)
+{
+    step_count_slots(count)[slot] = (uint32_t)keys;
+    count->all_databases |= keys > 0;
 }
 
 /* --- what else can have made keys vanish --- */
@@ -193,10 +203,10 @@ static void step_count_ask(struct operation *operation)
         struct bytes argv[] = { BYTES("CLUSTER"), BYTES("COUNTKEYSINSLOT"), bytes_of(number) };
         struct bytes stats[] = { BYTES("CLUSTER"), BYTES("SLOT-STATS"), BYTES("SLOTSRANGE"),
             argv[2], argv[2] };
+        bool all = move->selects || count->all_databases;
         count->waiting++;
         step_ask_on(operation, move->target, STEP_NAMED_CONNECTION, STEP_TRIES, LIMIT_MS,
-            step_count_on_keys, (void *)(uintptr_t)count->next, move->selects ? stats : argv,
-            move->selects ? 5 : 3);
+            step_count_on_keys, (void *)(uintptr_t)count->next, all ? stats : argv, all ? 5 : 3);
     }
     if (count->waiting > 0)
         return;

@@ -56,6 +56,41 @@ Test(atomic_moves, reshard_and_rebalance)
         cr_expect(has_job(nodes[i], "success") && !has_used_migrate(nodes[i]));
 }
 
+/* Keys that have expired before the move are no loss. One that has vanished unexplained is. */
+Test(atomic_moves, keys_are_counted)
+{
+    struct cluster *cluster =
+        cluster_start(2, 0, "%senable-debug-command yes\ncluster-databases 2\n", config);
+    struct node *source = cluster->nodes[0], *target = cluster->nodes[1];
+    const char *reshard = scratch_printf(
+        "-p %d --rate 1 reshard --to %d --yes --range", node_port(source), node_port(target));
+    node_expect(source, "OK", "DEBUG SET-ACTIVE-EXPIRE 0");
+    node_expect(source, "OK", "SET {06S}expired value PX 1");
+    node_expect(source, "OK", "SET {06S}other value");
+    node_expect(source, "1", "MOVE {06S}other 1");
+    node_expect(source, "OK", "SET {06S}clock value PX 2");
+    wait_until(LIMIT, node_integer(source, "EXISTS {06S}clock") == 0);
+    cr_expect_eq(slotctl("%s 0", reshard), 0, "%s", slotctl_output);
+
+    cluster_fill(cluster, "{f}", 3); /* slot 3168; the rate delays the next one by seconds */
+    cluster_fill(cluster, "{b}", 1); /* slot 3300 */
+    const char *path = scratch_printf("%s/reshard.out", scratch_folder());
+    pid_t pid = slotctl_start(path, scratch_printf("%s 3168,3300", reshard));
+    wait_until(LIMIT, node_integer(target, "CLUSTER COUNTKEYSINSLOT 3168") == 3);
+    kill(pid, SIGSTOP);
+    bool in_time = node_integer(source, "CLUSTER COUNTKEYSINSLOT 3300") == 1;
+    node_expect(target, "1", "DEL {f}0");
+    node_expect(target, "OK", "CONFIG RESETSTAT");
+    kill(pid, SIGCONT);
+    int status;
+    waitpid(pid, &status, 0);
+    const char *output = file_read(path, NULL);
+    cr_expect(
+        !in_time || (WEXITSTATUS(status) == 1 && strstr(output, "1 key of slot 3168 is lost")),
+        "%s", output);
+    cr_expect_not(has_used_migrate(source));
+}
+
 /* A busy machine can only make it slower. */
 Test(atomic_moves, rate_limits_both_methods)
 {
