@@ -2,10 +2,10 @@
 #include "common/memory.h"
 #include "console/cli/cli_command.h"
 #include "console/cli/cli_config.h"
+#include "console/client/secret_words.h"
 #include "console/model/model.h"
 #include "console/model/poll.h"
 #include "console/model/recording.h"
-#include "console/operation/secret_words.h"
 #include "console/operation/shard_letters.h"
 #include "console/tui/tui.h"
 #include <nss.h>

@@ -2,7 +2,7 @@
 #include "console/cli/batch.h"
 #include "common/memory.h"
 #include "common/words.h"
-#include "console/operation/secret_words.h"
+#include "console/client/secret_words.h"
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -7,7 +7,7 @@
 #include "console/cli/cli_json.h"
 #include "console/client/node.h"
 #include "console/client/read_only.h"
-#include "console/operation/secret_words.h"
+#include "console/client/secret_words.h"
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -3,7 +3,7 @@
 #include "console/cli/cli_arguments.h"
 
 #include "common/memory.h"
-#include "console/operation/secret_words.h"
+#include "console/client/secret_words.h"
 #include <ctype.h>
 #include <stdlib.h>
 

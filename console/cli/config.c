@@ -8,6 +8,7 @@
 #include "console/client/client.h"
 #include "console/client/read_only.h"
 #include "console/client/reply.h"
+#include "console/client/secret_words.h"
 #include "console/model/settings.h"
 #include "console/operation/config_change.h"
 #include "console/operation/operation_about.h"
@@ -127,7 +128,7 @@ static void config_write_names(
 static void config_write_values(
     struct buffer *out, const struct cli_nodes *nodes, const char *name, json_t *values)
 {
-    bool secret = setting_name_is_secret(name), differs = config_differs(values);
+    bool secret = secret_words_is_directive(name), differs = config_differs(values);
     json_t *shown = json_object();
     const char *id;
     json_t *value;
@@ -180,7 +181,7 @@ static int config_show(
             continue;
         }
         config_write_values(&out, nodes, name, values);
-        if (setting_name_is_secret(name))
+        if (secret_words_is_directive(name))
             config_hide(values);
     }
     size_t count = json_object_size(directives);
@@ -256,7 +257,7 @@ static void config_announce(
     out.len--; /* the last end of a line */
     cli_announce(cli, "%.*s", (int)out.len, out.data);
     buffer_free(&out);
-    if (setting_name_is_secret(request->directive)) {
+    if (secret_words_is_directive(request->directive)) {
         config_hide(from);
         config_hide(to);
     }
@@ -283,7 +284,7 @@ static json_t *config_about(const struct config_request *request)
         request->rewrite ? " --rewrite" : "");
     words_quote(&line, bytes_of(value));
     buffer_printf(&back, "config undo %s%s", request->directive, at.data);
-    if (!setting_name_is_secret(request->directive)) {
+    if (!secret_words_is_directive(request->directive)) {
         json_array_append_new(lines, json_stringn(line.data, line.len));
         json_array_append_new(backs, json_stringn(back.data, back.len));
     }

@@ -74,6 +74,7 @@ void node_finish_request(struct client_node *node, struct client_request *reques
         .port_closed = node->port_closed };
     if (request->sent_us != 0)
         answer.took_us = node_now_us() - request->sent_us;
+    request_hide_secrets(request, reply);
     if (reply_is_error(reply))
         answer.error = reply->str;
     if (request->done != NULL && !node->dying) {
@@ -299,7 +300,6 @@ static void node_authenticate(struct client_node *node)
         argc = 2;
     }
     struct client_request *request = request_new(argv, argc);
-    snprintf(request->what, sizeof request->what, "AUTH");
     request->done = node_on_authenticated;
     request->context = node;
     request->limit_ms = client_options(node->client)->connect_ms;

@@ -1,6 +1,8 @@
 #include "console/client/request.h"
 
 #include "common/memory.h"
+#include "console/client/reply.h"
+#include "console/client/secret_words.h"
 #include <hiredis/hiredis.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -14,7 +16,7 @@ struct client_request *request_new(const struct bytes *argv, size_t argc)
     for (size_t i = 0; i < argc; i++) {
         data[i] = argv[i].data != NULL ? argv[i].data : "";
         lens[i] = argv[i].len;
-        if (i < 2) {
+        if (i < 2 && !secret_words_has(argv, i)) {
             what += (size_t)snprintf(request->what + what, REQUEST_WHAT_MAX - what, "%s%.*s",
                 i > 0 ? " " : "", (int)(argv[i].len < 18 ? argv[i].len : 18), data[i]);
         }
@@ -23,15 +25,25 @@ struct client_request *request_new(const struct bytes *argv, size_t argc)
     if (len < 0)
         abort();
     request->len = (size_t)len;
+    secret_words_collect(argv, argc, &request->secrets);
     free(data);
     free(lens);
     return request;
+}
+
+void request_hide_secrets(const struct client_request *request, redisReply *reply)
+{
+    if (!reply_is_error(reply) || request->secrets.len == 0)
+        return;
+    secret_words_hide_collected(reply->str, buffer_bytes(&request->secrets));
+    reply->len = strlen(reply->str);
 }
 
 void request_free(struct client_request *request)
 {
     if (request->bytes != NULL)
         redisFreeCommand(request->bytes);
+    buffer_free(&request->secrets);
     free(request);
 }
 

@@ -6,6 +6,7 @@
 #include "common/text.h"
 #include "common/words.h"
 #include "console/client/reply.h"
+#include "console/client/secret_words.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -31,13 +32,6 @@ static const char *const setting_names[] = {
 bool setting_is_secret(enum setting setting)
 {
     return setting >= SETTING_PASSWORD;
-}
-
-bool setting_name_is_secret(const char *directive)
-{
-    size_t len = strlen(directive);
-    return strstr(directive, "pass") != NULL ||
-           (len >= 4 && strcmp(directive + len - 4, "auth") == 0); /* also Valkey's primaryauth */
 }
 
 /* FNV-1a. An empty value stays empty. */
@@ -116,7 +110,7 @@ static bool setting_is_other(const char *name)
     for (unsigned s = 0; s < SETTING_COUNT; s++)
         if (strcmp(name, setting_names[s]) == 0)
             return false;
-    return strpbrk(name, " \n") == NULL && !setting_name_is_secret(name) &&
+    return strpbrk(name, " \n") == NULL && !secret_words_is_directive(name) &&
            !setting_usual_name(name, usual, sizeof usual) && strcmp(name, "replicaof") != 0;
 }
 

@@ -38,8 +38,6 @@ const char *setting_name(enum setting setting);
 bool setting_usual_name(const char *name, char *usual, size_t size);
 /* Whether its value must not be shown. */
 bool setting_is_secret(enum setting setting);
-/* Whether any directive holds a password, which is neither shown nor kept. */
-bool setting_name_is_secret(const char *directive);
 /* Keeps the value of a directive; others than those above are left out. */
 void setting_keep(struct model_settings *settings, struct bytes name, struct bytes value);
 /* Writes lines "NAME VALUE" of those that are known. Of secrets, only 8 bits of the checksum are

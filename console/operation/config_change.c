@@ -8,6 +8,7 @@
 #include "console/client/client.h"
 #include "console/client/node.h"
 #include "console/client/read_only.h"
+#include "console/client/secret_words.h"
 #include "console/model/model.h"
 #include "console/model/poll.h"
 #include "console/operation/state_file.h"
@@ -86,7 +87,7 @@ json_t *config_change_last_of(
         return NULL;
     }
     const char *name = json_string_value(json_object_get(kept, "name"));
-    if (setting_name_is_secret(name)) {
+    if (secret_words_is_directive(name)) {
         error_set(error,
             "%.60s was changed last, but slotctl doesn't store passwords: set the old one "
             "yourself. config undo NAME undoes the last change to another directive",
@@ -111,7 +112,7 @@ static json_t *config_change_old_values(const struct config_change *change)
     {
         if (json_object_get(change->to, id) != NULL)
             json_object_set_new(values, id,
-                setting_name_is_secret(change->directive) ? json_null() : json_incref(old));
+                secret_words_is_directive(change->directive) ? json_null() : json_incref(old));
     }
     return values;
 }

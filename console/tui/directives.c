@@ -2,6 +2,7 @@
 
 #include "common/memory.h"
 #include "console/client/reply.h"
+#include "console/client/secret_words.h"
 #include "console/model/settings.h"
 #include "console/operation/config_change.h"
 #include <stdio.h>
@@ -73,7 +74,7 @@ static struct directive directives_make(const struct directive_pair *pairs, size
         .value = pairs->value,
         .nodes = (int)count,
         .own = config_change_is_own(pairs->name),
-        .secret = setting_name_is_secret(pairs->name) };
+        .secret = secret_words_is_directive(pairs->name) };
     int most = directives_count_value(pairs, count, pairs->value);
     for (size_t i = 1; i < count && most <= (int)count / 2; i++) {
         int same = directives_count_value(pairs, count, pairs[i].value);

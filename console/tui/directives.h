@@ -14,7 +14,7 @@ struct directive {
     int nodes;          /* that have the directive */
     int others;         /* that have it with another value than the first */
     bool second;        /* there is a usual name for the same directive */
-    bool own, secret;   /* see config_change_is_own and setting_name_is_secret */
+    bool own, secret;   /* see config_change_is_own and secret_words_is_directive */
 };
 
 struct directives {

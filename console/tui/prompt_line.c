@@ -8,7 +8,7 @@
 
 #include "common/memory.h"
 #include "common/words.h"
-#include "console/operation/secret_words.h"
+#include "console/client/secret_words.h"
 #include "console/tui/app.h"
 #include "console/tui/page.h"
 #include "console/tui/program.h"

@@ -498,6 +498,36 @@ Test(console_connect, errors_repeat_no_passwords)
     expect_error_without_password("status", "use -u");
 }
 
+/* Each server words its errors differently. With a renamed command, they quote all arguments. */
+static void errors_of_servers_repeat_no_passwords(void)
+{
+    const char *const rows[][2] = {
+        { "call ACL SETUSER ann '#s3cr3t'", "modifier" },
+        { "--json call ACL SETUSER ann '<s3cr3t'", "modifier" },
+        { "--json exec ACL SETUSER ann '#s3cr3t'", "modifier" },
+        { "exec ACL SETUSER ann '#s3cr3t'$(printf %02000d 0)", "modifier" },
+        { "call CONFG SET masterauth 's3c\nr3t'", "unknown command" },
+        { "--json exec CONFIG SET masterauth two s3cr3t x", "Unknown option" },
+        { "--json exec MIGRATE host 1 key 0 9 AUTH2 ann s3cr3t", "unknown command" },
+        { "-a s3cr3t status", "unknown command" },
+        { "-a s3cr3t --json check", "unknown command" },
+    };
+    int port = node_port(node_start_owner("rename-command AUTH ''\nrename-command MIGRATE ''\n"));
+    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++)
+        expect_error_without_password(
+            scratch_printf("-p %d --yes %s", port, rows[i][0]), rows[i][1]);
+
+    /* This password isn't on the command line. */
+    const char *file = scratch_printf("%s/a.rec", scratch_folder());
+    setenv("SLOTCTL_AUTH", "s3cr3t", 1);
+    expect_error_without_password(scratch_printf("-p %d exec PING", port), "unknown command");
+    expect_error_without_password(
+        scratch_printf("-p %d record %s --timeout 1", port, file), "unknown command");
+}
+
+TEST_BOTH(console_connect, errors_of_servers_repeat_no_passwords)
+TEST_PEERS(console_connect, errors_of_servers_repeat_no_passwords)
+
 /* Whoever can change the file could have any command run. */
 Test(console_connect, files_that_others_can_change_are_refused)
 {

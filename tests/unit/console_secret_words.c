@@ -1,6 +1,6 @@
 /* Which words of a command line are passwords. */
 #include "common/words.h"
-#include "console/operation/secret_words.h"
+#include "console/client/secret_words.h"
 #include <criterion/criterion.h>
 
 Test(console_secret_words, passwords_are_found)

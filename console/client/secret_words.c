@@ -1,9 +1,14 @@
-#include "console/operation/secret_words.h"
+#include "console/client/secret_words.h"
 
 #include "common/number.h"
-#include "console/model/settings.h"
 #include <ctype.h>
-#include <strings.h>
+
+bool secret_words_is_directive(const char *directive)
+{
+    size_t len = strlen(directive);
+    return strstr(directive, "pass") != NULL ||
+           (len >= 4 && strcmp(directive + len - 4, "auth") == 0); /* also Valkey's primaryauth */
+}
 
 /* Whether a password follows. The names of options that begin with --password don't count: a file or
  * a command follows them. */
@@ -15,12 +20,7 @@ static bool secret_words_is_name(struct bytes word)
     for (size_t i = 0; i < word.len; i++)
         name[i] = (char)tolower((unsigned char)word.data[i]);
     name[word.len] = '\0';
-    return setting_name_is_secret(name);
-}
-
-static bool secret_words_is(struct bytes word, const char *text)
-{
-    return word.len == strlen(text) && strncasecmp(word.data, text, word.len) == 0;
+    return secret_words_is_directive(name);
 }
 
 /* Any word after the name may be a part of the password, because options can stand in between, and
@@ -31,7 +31,7 @@ static bool secret_words_follows_directive(const struct bytes *words, size_t at)
     for (size_t i = 0; i < at; i++) {
         if (is_config && !bytes_is(words[i], "-a") && secret_words_is_name(words[i]))
             return !bytes_is(words[at], "--rewrite");
-        is_config |= secret_words_is(words[i], "config");
+        is_config |= bytes_is(words[i], "config");
     }
     return false;
 }
@@ -39,11 +39,11 @@ static bool secret_words_follows_directive(const struct bytes *words, size_t at)
 bool secret_words_has(const struct bytes *words, size_t at)
 {
     struct bytes word = words[at];
-    bool is_uri =
-        memmem(word.data, word.len, "://", 3) != NULL && memchr(word.data, '@', word.len) != NULL;
-    bool is_rule = word.len > 1 && strchr("><#!", word.data[0]) != NULL; /* ACL SETUSER ann >word */
-    bool has_user = at > 1 && (secret_words_is(words[at - 2], "AUTH") ||
-                                  secret_words_is(words[at - 2], "AUTH2"));
+    bool is_uri = word.len > 0 && memmem(word.data, word.len, "://", 3) != NULL &&
+                  memchr(word.data, '@', word.len) != NULL;
+    bool is_rule =
+        word.len > 1 && memchr("><#!", word.data[0], 4) != NULL; /* ACL SETUSER ann >word */
+    bool has_user = at > 1 && (bytes_is(words[at - 2], "AUTH") || bytes_is(words[at - 2], "AUTH2"));
     return is_uri || is_rule || has_user || secret_words_follows_directive(words, at) ||
            (at > 0 && secret_words_is_name(words[at - 1]));
 }
@@ -76,10 +76,12 @@ static bool secret_words_is_joined(struct bytes word)
 }
 
 /* The length of the piece of the word at `text`, in front of the quote that ends it; 0: there is
- * none. A list is quoted in pieces, and a long word is cut. */
+ * none. A list is quoted in pieces, and a long word is cut, perhaps together with that quote. */
 static size_t secret_words_find_quoted(const char *text, char quote, struct bytes word)
 {
     size_t found = 0;
+    if (bytes_start_with(word, bytes_of(text)))
+        return strlen(text);
     for (const char *end = strchr(text, quote);
          end != NULL && memmem(word.data, word.len, text, (size_t)(end - text)) != NULL;
          end = strchr(end + 1, quote))
@@ -100,7 +102,7 @@ static size_t secret_words_find_bare(const char *text, struct bytes word)
 static void secret_words_hide_word(char *message, struct bytes word, bool is_login)
 {
     for (char *at = message; *at != '\0'; at++) {
-        size_t len = at > message && strchr("\"'", at[-1]) != NULL
+        size_t len = at > message && strchr("\"'`", at[-1]) != NULL
                          ? secret_words_find_quoted(at, at[-1], word)
                          : 0;
         if (len == 0 && is_login)
@@ -120,5 +122,33 @@ void secret_words_hide(char *message, const struct bytes *words, size_t count)
         if (is_login || lacks_quotes || secret_words_is_joined(words[i]) ||
             secret_words_has(words, i))
             secret_words_hide_word(message, words[i], is_login);
+    }
+}
+
+/* --- requests --- */
+
+/* Beyond these limits, requests have only keys and values, and searching them would slow down an
+ * import or a reshard. */
+enum { REQUEST_WORDS_MAX = 256, REQUEST_WORD_MAX = 16384 };
+
+void secret_words_collect(const struct bytes *words, size_t count, struct buffer *secrets)
+{
+    for (size_t i = 0; i < count && i < REQUEST_WORDS_MAX; i++) {
+        if (words[i].len > REQUEST_WORD_MAX || !secret_words_has(words, i))
+            continue;
+        for (size_t at = 0; at < words[i].len; at++) { /* an error is one line */
+            char c = words[i].data[at];
+            buffer_append_char(secrets, (char)(c == '\r' || c == '\n' ? ' ' : c));
+        }
+        buffer_append_char(secrets, '\0');
+    }
+}
+
+void secret_words_hide_collected(char *message, struct bytes secrets)
+{
+    while (secrets.len > 0) {
+        struct bytes word = bytes_cut(&secrets, '\0');
+        if (word.len > 0)
+            secret_words_hide_word(message, word, false);
     }
 }

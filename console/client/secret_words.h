@@ -1,0 +1,22 @@
+/* Passwords in command lines, which others can see: in ps, in lists of what runs, and in logs;
+ * and passwords in requests, which servers quote in their errors. */
+#ifndef CONSOLE_CLIENT_SECRET_WORDS_H
+#define CONSOLE_CLIENT_SECRET_WORDS_H
+
+#include "common/buffer.h"
+
+/* Whether this directive holds a password, which is neither shown nor kept. */
+bool secret_words_is_directive(const char *directive);
+/* Whether words[at] is or contains a password: after a slotctl option or the name of a directive,
+ * or in AUTH, ACL SETUSER or a URI. */
+bool secret_words_has(const struct bytes *words, size_t at);
+/* Replaces by * what an error message repeats of those words that may be or contain a password. The
+ * user may have given it in the wrong place, so this hides more than secret_words_has. */
+void secret_words_hide(char *message, const struct bytes *words, size_t count);
+
+/* Appends the passwords among the words of a request to `secrets`, each with a NUL behind it. */
+void secret_words_collect(const struct bytes *words, size_t count, struct buffer *secrets);
+/* Replaces by * what a server's error quotes of these. The message never gets longer. */
+void secret_words_hide_collected(char *message, struct bytes secrets);
+
+#endif
