@@ -44,21 +44,41 @@ static bool changes_may_explain(const struct finding *finding)
            node_id_is_set(&finding->node);
 }
 
-bool changes_are_wanted(const struct model *model, const struct model_node *node, int64_t now)
+/* Whether an announcement could explain a finding about this node; NULL: about any. */
+static bool changes_are_in_question(
+    const struct model *model, const struct model_node *node, int64_t now)
 {
-    bool wanted = false;
     for (size_t i = 0; i < model->findings.total; i++) {
         const struct finding *finding = model->findings.items[i];
-        wanted |=
-            changes_may_explain(finding) && (finding->under_way || now - finding->since < NEW_MS);
+        if (changes_may_explain(finding) && (finding->under_way || now - finding->since < NEW_MS) &&
+            (node == NULL || node_id_equal(&node->id, &finding->node)))
+            return true;
     }
+    return false;
+}
+
+/* Whether `one` is to be asked rather than `other`. A console that has restarted a node may not be
+ * connected to it again yet, so nodes with findings come last. */
+static bool changes_prefer(const struct model *model, const struct model_node *one,
+    const struct model_node *other, int64_t now)
+{
+    bool in_question = changes_are_in_question(model, other, now);
+    if (in_question != changes_are_in_question(model, one, now))
+        return in_question;
+    return one->figures.clients != other->figures.clients
+               ? one->figures.clients < other->figures.clients
+               : one->place < other->place;
+}
+
+bool changes_are_wanted(const struct model *model, const struct model_node *node, int64_t now)
+{
+    bool wanted = node->contact == MODEL_ANSWERED && changes_are_in_question(model, NULL, now);
     for (size_t i = 0; wanted && i < model->node_count; i++) {
         const struct model_node *other = model->nodes[i];
         wanted = other == node || other->contact != MODEL_ANSWERED ||
-                 other->figures.clients > node->figures.clients ||
-                 (other->figures.clients == node->figures.clients && other->place > node->place);
+                 changes_prefer(model, node, other, now);
     }
-    return wanted && node->contact == MODEL_ANSWERED;
+    return wanted;
 }
 
 /* The addresses "IP:PORT,IP:PORT" behind the third colon of a name. */
@@ -105,7 +125,10 @@ bool changes_explain(const struct model *model, const struct finding *finding, i
     int node = model_find_id(model, &finding->node);
     if (!changes_may_explain(finding) || node == MODEL_NOBODY)
         return false;
+    /* Only a reply ends an announcement: the node that is asked may hang. */
     int64_t changed_at = model->nodes[node]->changed_at;
-    return (changed_at != 0 && now - changed_at < CHANGED_MS) ||
+    int64_t known_at = model->changes_known_at < now ? model->changes_known_at : now;
+    return (changed_at != 0 && known_at - changed_at < CHANGED_MS &&
+               now - changed_at < CHANGED_MS + ANSWER_MS) ||
            (model->changes_known_at < finding->since && now - finding->since < ANSWER_MS);
 }

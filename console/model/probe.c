@@ -447,7 +447,8 @@ static void probe_take_client_list(void *context, struct client_answer *answer)
     if (answer->error == NULL)
         reply_text(answer->reply, &list);
     permission_keep(probe->node, PERMISSION_CLIENTS, reply_error_is(answer->reply, "NOPERM"));
-    changes_take(probe->probing->model, list, probe->started);
+    if (answer->result == CLIENT_ANSWERED && !reply_error_is(answer->reply, "BUSY"))
+        changes_take(probe->probing->model, list, probe->started);
     probe_count_answer(probe);
 }
 

@@ -332,6 +332,43 @@ Test(console_findings, a_restart_by_another_console_is_no_finding)
     cr_expect_not_null(fake_cluster_finding(model, "node-restarted"));
 }
 
+/* The node that was asked for the announcements of other consoles hangs, so none arrive. */
+Test(console_findings, an_announcement_lasts_until_a_node_has_been_asked_again)
+{
+    enum { HANG_MS = 7000, LATER_MS = 100000 };
+    static const char other[] = "id=7 name=slotctl-changes:host:1:127.0.0.1:7004 cmd=ping\n";
+    fake_cluster_create(model, "0-5460", "10923-16383");
+    fake_cluster_silence(model, 7004);
+    struct finding finding = *fake_cluster_finding(model, "node-down");
+    finding.since = client_now() - LATER_MS;
+    changes_take(model, BYTES(other), client_now());
+    cr_expect(changes_explain(model, &finding, client_now() + HANG_MS));
+    cr_expect_not(changes_explain(model, &finding, client_now() + LATER_MS));
+    changes_take(model, BYTES(""), client_now() + HANG_MS);
+    cr_expect_not(changes_explain(model, &finding, client_now() + HANG_MS));
+}
+
+/* A node that was just restarted has the fewest clients, and rolling isn't among them yet. */
+Test(console_findings, a_node_is_not_asked_for_announcements_about_itself)
+{
+    fake_cluster_create(model, "0-5460", "10923-16383");
+    struct model_node *restarted = model->nodes[fake_cluster_find(model, 7004)];
+    unsigned asked = 0;
+    for (size_t i = 0; i < model->node_count; i++) {
+        model->nodes[i]->figures_at = client_now();
+        model->nodes[i]->figures.uptime = 10000;
+        model->nodes[i]->figures.clients = 20;
+    }
+    restarted->figures.uptime = 5;
+    restarted->figures.clients = 1;
+    fake_cluster_update(model);
+    int64_t now = fake_cluster_finding(model, "node-restarted")->since;
+    for (size_t i = 0; i < model->node_count; i++)
+        asked += changes_are_wanted(model, model->nodes[i], now);
+    cr_expect_eq(asked, 1);
+    cr_expect_not(changes_are_wanted(model, restarted, now));
+}
+
 /* 7001 has got slot 100 since its keys were counted. When the slot moves on, they move, too. */
 Test(console_findings, keys_are_not_elsewhere_after_their_node_has_got_and_lost_the_slot)
 {
