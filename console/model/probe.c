@@ -8,15 +8,14 @@
 #include "console/client/client.h"
 #include "console/client/node.h"
 #include "console/client/reply.h"
-#include "console/model/acl_users.h"
 #include "console/model/build.h"
 #include "console/model/changes.h"
 #include "console/model/permission.h"
-#include "console/model/probe_certificate.h"
-#include "console/model/probe_commands.h"
 #include "console/model/probe_letters.h"
+#include "console/model/probe_record.h"
+#include "console/model/probe_settings.h"
 #include "console/model/probe_shards.h"
-#include "console/model/recording.h"
+#include "console/model/probe_state.h"
 #include "console/model/refusals.h"
 #include "console/model/shards.h"
 #include <event2/event.h>
@@ -29,36 +28,6 @@ enum {
     OUTDATED_MS = 250, /* at least, between two polls of a node of which others say something new */
     REFUSAL_MS = 250,  /* see probe_try_announced */
     LETTERS_CLIENTS_MAX = 1000, /* see probe_ask_letters */
-    SETTINGS_MS = 30000,        /* between two questions for a node's directives */
-    SETTINGS_KEPT_MS = 120000,  /* between two answers to these that are recorded, see replay.c */
-};
-
-/* A question about a slot that the node is migrating. The answer doesn't name the slot. */
-struct probe_migration {
-    struct model_probe *probe;
-    unsigned slot;
-};
-
-struct model_probe {
-    struct probing *probing;
-    struct model_node *node;
-    struct client_node *connection;
-    struct client_node *announced; /* see probe_try_announced; NULL: it isn't being tried */
-    struct address tried;          /* the last one that was */
-    struct probe_certificate certificate;
-    struct probe_commands commands;                      /* of a replica */
-    struct probe_migration migrations[MODEL_MIGRATIONS]; /* of the present poll */
-    struct event *timer;                                 /* begins the next poll, at `due` */
-    int64_t due;                                         /* client_now() */
-    int64_t started;                                     /* client_now() when the last poll began */
-    int64_t finished;    /* client_now() when the last poll that is finished began */
-    int64_t settings_at; /* client_now() when the node was last asked for its directives */
-    unsigned waiting;    /* answers that the present poll still waits for */
-    bool named;          /* the connection has the usual name, see client_node_name */
-    unsigned letters;    /* model_shards_used if the name has the letters; otherwise 0 */
-    bool again;          /* the next poll begins as soon as this one is finished */
-    bool kept;           /* the present poll is recorded */
-    int64_t kept_at, settings_kept_at; /* client_now() of the last such, and with the directives */
 };
 
 int64_t probing_interval(const struct probing *probing)
@@ -82,110 +51,6 @@ static int probe_node_index(const struct model *model, const struct model_node *
         if (model->nodes[i] == node)
             return (int)i;
     return MODEL_NOBODY;
-}
-
-/* --- Recording --- */
-
-/* Decides whether the poll that begins is recorded. All are while there is room for an hour of
- * them; but what changes the cluster always is, see probe_is_recorded. */
-static void probe_choose_kept(struct model_probe *probe, bool settings)
-{
-    const struct probing *probing = probe->probing;
-    int64_t now = probe->started;
-    if (probing->recording == NULL)
-        return;
-    int64_t spacing = recording_spacing(probing->recording, probing->model->node_count);
-    bool directives = settings && (spacing == 0 || probe->settings_kept_at == 0 ||
-                                      now - probe->settings_kept_at >= SETTINGS_KEPT_MS);
-    probe->kept = directives || probe->kept_at == 0 || now - probe->kept_at >= spacing;
-    if (probe->kept)
-        probe->kept_at = now;
-    if (directives)
-        probe->settings_kept_at = now;
-}
-
-static bool probe_is_recorded(const struct model_probe *probe)
-{
-    return probe->probing->recording != NULL &&
-           (probe->kept || probe->probing->model->cluster_changed);
-}
-
-static void probe_record(
-    const struct model_probe *probe, enum recording_kind kind, struct bytes text)
-{
-    char address[ADDRESS_TEXT_MAX];
-    if (!probe_is_recorded(probe))
-        return;
-    address_format(address, &probe->node->address);
-    recording_add(probe->probing->recording, kind, address, client_wall_clock(), text);
-}
-
-/* The same with a number before the text. */
-static void probe_record_number(
-    const struct model_probe *probe, enum recording_kind kind, int64_t number, const char *text)
-{
-    char all[500];
-    snprintf(all, sizeof all, "%lld%s%.400s", (long long)number, text[0] != '\0' ? " " : "", text);
-    probe_record(probe, kind, bytes_of(all));
-}
-
-static bool probe_has_lost_node(const struct model *model)
-{
-    for (size_t i = 0; i < model->node_count; i++)
-        if (model->nodes[i]->contact >= MODEL_NO_ANSWER)
-            return true;
-    return false;
-}
-
-/* The times of pongs tell something only about nodes that don't answer. Where there are none, and
- * room is short, they are made equal, so that what all nodes say can be compressed. */
-static void probe_record_view(struct model_probe *probe, struct bytes text)
-{
-    const struct probing *probing = probe->probing;
-    struct buffer even = { 0 };
-    if (!probe_is_recorded(probe))
-        return;
-    if (recording_spacing(probing->recording, probing->model->node_count) > 0 &&
-        !probe_has_lost_node(probing->model)) {
-        model_view_even_times(text, client_wall_clock(), &even);
-        text = buffer_bytes(&even);
-    }
-    probe_record(probe, RECORDING_CLUSTER_NODES, text);
-    buffer_free(&even);
-}
-
-/* Where room is short, only what the model reads is kept. */
-static void probe_record_info(const struct model_probe *probe, struct bytes text)
-{
-    const struct probing *probing = probe->probing;
-    struct buffer cut = { 0 };
-    if (!probe_is_recorded(probe))
-        return;
-    if (recording_spacing(probing->recording, probing->model->node_count) > 0) {
-        model_build_cut_info(text, &cut);
-        text = buffer_bytes(&cut);
-    }
-    probe_record(probe, RECORDING_INFO, text);
-    buffer_free(&cut);
-}
-
-static void probe_record_settings(const struct model_probe *probe)
-{
-    struct buffer text = { 0 };
-    setting_write_all(&probe->node->settings, &text);
-    probe_record(probe, RECORDING_SETTINGS, buffer_bytes(&text));
-    if (probe->node->other_settings.len > 0)
-        probe_record(probe, RECORDING_OTHER_SETTINGS, buffer_bytes(&probe->node->other_settings));
-    if (probe->node->users.len > 0)
-        probe_record(probe, RECORDING_USERS, buffer_bytes(&probe->node->users));
-    buffer_free(&text);
-}
-
-/* A change of a directive is recorded at once, however short room is. */
-static void probe_keep_settings(struct model_probe *probe)
-{
-    probe->kept = true;
-    probe->settings_kept_at = probe->started;
 }
 
 /* --- One poll --- */
@@ -270,7 +135,7 @@ static struct bytes probe_take_text(struct model_probe *probe, const struct clie
     return text;
 }
 
-static void probe_count_answer(struct model_probe *probe)
+void probe_count_answer(struct model_probe *probe)
 {
     if (--probe->waiting == 0)
         probe_finish(probe);
@@ -513,80 +378,6 @@ static void probe_ask_acl_log(struct model_probe *probe, int64_t limit)
     probe->node->own_requests++;
     client_node_send_words(
         probe->connection, limit, probe_take_acl_log, probe, "ACL", "LOG", "10", NULL);
-}
-
-/* A user without the permission for CONFIG gets an error, and the values stay unknown. */
-static void probe_take_setting(void *context, struct client_answer *answer)
-{
-    struct model_probe *probe = context;
-    const redisReply *reply = answer->reply;
-    struct model_settings before = probe->node->settings;
-    struct bytes name, value;
-    if (answer->error == NULL && reply != NULL && reply->elements == 2 &&
-        reply_text(reply->element[0], &name) && reply_text(reply->element[1], &value))
-        setting_keep(&probe->node->settings, name, value);
-    if (memcmp(&before, &probe->node->settings, sizeof before) != 0)
-        probe_keep_settings(probe);
-    permission_keep(probe->node, PERMISSION_CONFIG, reply_error_is(reply, "NOPERM"));
-    probe_count_answer(probe);
-}
-
-/* Takes over `text`, which replaces `kept` unless it is empty. */
-static void probe_keep_text(struct model_probe *probe, struct buffer *kept, struct buffer text)
-{
-    if (text.len > 0 && !bytes_equal(buffer_bytes(&text), buffer_bytes(kept))) {
-        buffer_free(kept);
-        *kept = text;
-        probe_keep_settings(probe);
-    } else {
-        buffer_free(&text);
-    }
-}
-
-static void probe_take_other_settings(void *context, struct client_answer *answer)
-{
-    struct model_probe *probe = context;
-    struct buffer text = { 0 };
-    if (answer->error == NULL)
-        setting_write_others(answer->reply, &text);
-    probe_keep_text(probe, &probe->node->other_settings, text);
-    probe_count_answer(probe);
-}
-
-static void probe_take_users(void *context, struct client_answer *answer)
-{
-    struct model_probe *probe = context;
-    struct buffer text = { 0 };
-    acl_users_write(answer->reply, &text);
-    probe_keep_text(probe, &probe->node->users, text);
-    probe_count_answer(probe);
-}
-
-/* A restart may have changed them, and what the node has loaded is judged by them. */
-static bool probe_has_old_settings(const struct model_probe *probe)
-{
-    const struct model_node *node = probe->node;
-    int64_t earliest_start = node->figures_at - (node->figures.uptime + 1) * 1000;
-    return probe->settings_at == 0 || probe->started - probe->settings_at >= SETTINGS_MS ||
-           (node->figures.uptime >= 0 && earliest_start > probe->settings_at);
-}
-
-static void probe_ask_directives(struct model_probe *probe, int64_t limit)
-{
-    probe->settings_at = probe->started;
-    probe->waiting += SETTING_COUNT;
-    probe->node->own_requests += SETTING_COUNT;
-    for (unsigned s = 0; s < SETTING_COUNT; s++) {
-        client_node_send_words(probe->connection, limit, probe_take_setting, probe, "CONFIG", "GET",
-            setting_name(s), NULL);
-    }
-    if (probe->probing->recording == NULL)
-        return;
-    probe->waiting += 2;
-    probe->node->own_requests += 2;
-    client_node_send_words(
-        probe->connection, limit, probe_take_other_settings, probe, "CONFIG", "GET", "*", NULL);
-    client_node_send_words(probe->connection, limit, probe_take_users, probe, "ACL", "LIST", NULL);
 }
 
 static void probe_take_shards(void *context, struct client_answer *answer)

@@ -34,6 +34,8 @@ void probe_soon(struct model_probe *probe, int64_t wait);
 bool probe_has_finished(const struct model_probe *probe, int64_t since);
 /* The next poll also asks for the directives (settings.h). */
 void probe_ask_settings(struct model_probe *probe);
+/* Each request of a poll ends with this, also without an answer. The last one finishes the poll. */
+void probe_count_answer(struct model_probe *probe);
 /* Stays the probe's. */
 struct client_node *probe_connection(const struct model_probe *probe);
 

@@ -1,0 +1,84 @@
+#include "console/model/probe_settings.h"
+
+#include "console/client/node.h"
+#include "console/client/reply.h"
+#include "console/model/acl_users.h"
+#include "console/model/permission.h"
+#include "console/model/probe_record.h"
+#include "console/model/probe_state.h"
+#include <string.h>
+
+enum { SETTINGS_MS = 30000 /* between two questions for a node's directives */ };
+
+/* A user without the permission for CONFIG gets an error, and the values stay unknown. */
+static void probe_take_setting(void *context, struct client_answer *answer)
+{
+    struct model_probe *probe = context;
+    const redisReply *reply = answer->reply;
+    struct model_settings before = probe->node->settings;
+    struct bytes name, value;
+    if (answer->error == NULL && reply != NULL && reply->elements == 2 &&
+        reply_text(reply->element[0], &name) && reply_text(reply->element[1], &value))
+        setting_keep(&probe->node->settings, name, value);
+    if (memcmp(&before, &probe->node->settings, sizeof before) != 0)
+        probe_keep_settings(probe);
+    permission_keep(probe->node, PERMISSION_CONFIG, reply_error_is(reply, "NOPERM"));
+    probe_count_answer(probe);
+}
+
+/* Takes over `text`, which replaces `kept` unless it is empty. */
+static void probe_keep_text(struct model_probe *probe, struct buffer *kept, struct buffer text)
+{
+    if (text.len > 0 && !bytes_equal(buffer_bytes(&text), buffer_bytes(kept))) {
+        buffer_free(kept);
+        *kept = text;
+        probe_keep_settings(probe);
+    } else {
+        buffer_free(&text);
+    }
+}
+
+static void probe_take_other_settings(void *context, struct client_answer *answer)
+{
+    struct model_probe *probe = context;
+    struct buffer text = { 0 };
+    if (answer->error == NULL)
+        setting_write_others(answer->reply, &text);
+    probe_keep_text(probe, &probe->node->other_settings, text);
+    probe_count_answer(probe);
+}
+
+static void probe_take_users(void *context, struct client_answer *answer)
+{
+    struct model_probe *probe = context;
+    struct buffer text = { 0 };
+    acl_users_write(answer->reply, &text);
+    probe_keep_text(probe, &probe->node->users, text);
+    probe_count_answer(probe);
+}
+
+bool probe_has_old_settings(const struct model_probe *probe)
+{
+    const struct model_node *node = probe->node;
+    int64_t earliest_start = node->figures_at - (node->figures.uptime + 1) * 1000;
+    return probe->settings_at == 0 || probe->started - probe->settings_at >= SETTINGS_MS ||
+           (node->figures.uptime >= 0 && earliest_start > probe->settings_at);
+}
+
+void probe_ask_directives(struct model_probe *probe, int64_t limit)
+{
+    probe->settings_at = probe->started;
+    probe->waiting += SETTING_COUNT;
+    probe->node->own_requests += SETTING_COUNT;
+    for (unsigned s = 0; s < SETTING_COUNT; s++) {
+        client_node_send_words(probe->connection, limit, probe_take_setting, probe, "CONFIG", "GET",
+            setting_name(s), NULL);
+    }
+    if (probe->probing->recording == NULL)
+        return;
+    probe->waiting += 2;
+    probe->node->own_requests += 2;
+    client_node_send_words(
+        probe->connection, limit, probe_take_other_settings, probe, "CONFIG", "GET", "*", NULL);
+    client_node_send_words(probe->connection, limit, probe_take_users, probe, "ACL", "LIST", NULL);
+}

@@ -1,0 +1,38 @@
+/* The state of a probe, which probe.c shares with probe_record.c and probe_settings.c. It belongs
+ * to the thread of the client's event loop. */
+#ifndef CONSOLE_MODEL_PROBE_STATE_H
+#define CONSOLE_MODEL_PROBE_STATE_H
+
+#include "console/model/probe.h"
+#include "console/model/probe_certificate.h"
+#include "console/model/probe_commands.h"
+
+/* A question about a slot that the node is migrating. The answer doesn't name the slot. */
+struct probe_migration {
+    struct model_probe *probe;
+    unsigned slot;
+};
+
+struct model_probe {
+    struct probing *probing;
+    struct model_node *node;
+    struct client_node *connection;
+    struct client_node *announced; /* see probe_try_announced; NULL: it isn't being tried */
+    struct address tried;          /* the last one that was */
+    struct probe_certificate certificate;
+    struct probe_commands commands;                      /* of a replica */
+    struct probe_migration migrations[MODEL_MIGRATIONS]; /* of the present poll */
+    struct event *timer;                                 /* begins the next poll, at `due` */
+    int64_t due;                                         /* client_now() */
+    int64_t started;                                     /* client_now() when the last poll began */
+    int64_t finished;    /* client_now() when the last poll that is finished began */
+    int64_t settings_at; /* client_now() when the node was last asked for its directives */
+    unsigned waiting;    /* answers that the present poll still waits for */
+    bool named;          /* the connection has the usual name, see client_node_name */
+    unsigned letters;    /* model_shards_used if the name has the letters; otherwise 0 */
+    bool again;          /* the next poll begins as soon as this one is finished */
+    bool kept;           /* the present poll is recorded */
+    int64_t kept_at, settings_kept_at; /* client_now() of the last such, and with the directives */
+};
+
+#endif
