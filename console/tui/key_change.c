@@ -14,48 +14,18 @@
 #include "common/words.h"
 #include "console/client/node.h"
 #include "console/client/reply.h"
-#include "console/model/format.h"
 #include "console/tui/app.h"
-#include "console/tui/choice_dialog.h"
 #include "console/tui/document.h"
 #include "console/tui/editor.h"
+#include "console/tui/key_change_command.h"
+#include "console/tui/key_change_question.h"
 #include "console/tui/past.h"
 #include "console/tui/prompt.h"
 #include <stdio.h>
 #include <stdlib.h>
 
-enum {
-    DO_IT = 1,
-    LINE_MAX_BYTES = 400, /* of a value that is edited in the last line */
-    SHOWN_MAX = 2000      /* bytes of a text in a question */
-};
+enum { LINE_MAX_BYTES = 400 /* of a value that is edited in the last line */ };
 #define EDIT_MAX "4194304" /* bytes that can be edited in an editor; an argument of GETRANGE */
-
-struct key_change {
-    struct tui *tui;
-    enum key_change_kind kind;
-    char *key; /* owned */
-    size_t len;
-    char name[200];              /* the key as it is shown */
-    const struct key_type *type; /* of the value, if one of its elements is changed; else NULL */
-    char *element, *shown;       /* owned; the element, and the text that the user has seen of it */
-    size_t element_len, shown_len;
-    char element_name[200];
-    int dialogs;              /* that were open at the start */
-    struct client_node *node; /* NULL: it has ended, and is kept only for its text */
-    struct buffer text;       /* new name, expiry in milliseconds or "", or value; terminated */
-    struct buffer before;     /* the value that is edited */
-    struct buffer expiry;     /* of the element, milliseconds since 1970; empty: it has none */
-    bool written;             /* `text` was written in the editor, and isn't saved yet */
-    bool quoted;              /* the text is typed in quotes, because it was no text before */
-    struct key_change *last;  /* owned; an earlier change that is kept for its text; may be NULL */
-    char refused[200];        /* why a command failed before EXEC; "": none did */
-    /* Of a JSON value: `text` without spaces, and the commands, which refer to that. */
-    struct buffer compact;
-    struct document_changes commands;
-    key_change_done *done;
-    void *context;
-};
 
 void key_change_free(struct key_change *change)
 {
@@ -88,38 +58,11 @@ void key_change_end(struct tui *tui)
     tui->key_change = last;
 }
 
-/* The change that the user is being asked about; NULL: there is none any more. */
-static struct key_change *key_change_current(const struct tui *tui)
-{
-    return tui->key_change != NULL && tui->key_change->node != NULL ? tui->key_change : NULL;
-}
-
-/* Whether the earlier change was one of the same text. */
-static bool key_change_goes_on(const struct key_change *change)
-{
-    const struct key_change *last = change->last;
-    struct bytes key = { change->key, change->len },
-                 element = { change->element, change->element_len };
-    return last != NULL && change->kind == KEY_EDIT && last->type == change->type &&
-           bytes_equal(key, (struct bytes){ last->key, last->len }) &&
-           bytes_equal(element, (struct bytes){ last->element, last->element_len });
-}
-
 static void key_change_set_text(struct key_change *change, struct bytes text)
 {
     change->text.len = 0;
     buffer_append(&change->text, text.data, text.len);
     buffer_terminate(&change->text);
-}
-
-static struct bytes key_change_key(const struct key_change *change)
-{
-    return (struct bytes){ change->key, change->len };
-}
-
-static bool key_change_is_json(const struct key_change *change)
-{
-    return change->type != NULL && strcmp(change->type->name, DOCUMENT_TYPE) == 0;
 }
 
 /* Writes the beginning of a key or an element as it is shown. */
@@ -129,239 +72,6 @@ static void key_change_write_name(struct bytes name, char *out, size_t size)
     words_quote(&quoted, name);
     text_print(out, size, "%.*s", (int)quoted.len, quoted.data);
     buffer_free(&quoted);
-}
-
-/* "user:1", or "field name of user:1". */
-static void key_change_describe(const struct key_change *change, char *out, size_t size)
-{
-    if (change->type != NULL && change->kind != KEY_ADD)
-        snprintf(
-            out, size, "%s %s of %s", change->type->element, change->element_name, change->name);
-    else
-        snprintf(out, size, "%s", change->name);
-}
-
-/* --- The command --- */
-
-/* Why EXEC has not done what was asked; NULL: it has. */
-static const char *key_change_find_error(
-    const struct key_change *change, const struct client_answer *answer)
-{
-    const redisReply *reply = answer->reply;
-    if (change->refused[0] != '\0')
-        return change->refused;
-    if (answer->error != NULL)
-        return answer->error;
-    if (reply->type != REDIS_REPLY_ARRAY)
-        return "nothing was done, because a client has changed the key in the meantime";
-    if (reply->elements == 0)
-        return "the node's reply to EXEC is empty, so the result is unknown";
-    for (size_t i = 0; i < reply->elements; i++)
-        if (reply_is_error(reply->element[i]))
-            return reply->element[i]->str;
-    const redisReply *last = reply->element[reply->elements - 1];
-    if (last->type == REDIS_REPLY_ARRAY && last->elements == 1 && last->element[0]->integer == 2)
-        return "this element has expired in the meantime"; /* so says HPEXPIREAT */
-    if (last->type == REDIS_REPLY_NIL)
-        return "nothing was done, because this key no longer exists";
-    bool none = reply->elements == 1 && reply->element[0]->type == REDIS_REPLY_INTEGER &&
-                reply->element[0]->integer == 0;
-    if (change->kind == KEY_RENAME && none)
-        return "nothing was done, because a key with the new name already exists";
-    if (change->kind == KEY_ADD && none)
-        return "nothing was done, because it already exists";
-    return NULL;
-}
-
-static void key_change_on_exec(void *context, struct client_answer *answer)
-{
-    struct key_change *change = context;
-    struct tui *tui = change->tui;
-    const char *error = key_change_find_error(change, answer);
-    char what[sizeof change->name + sizeof change->element_name + 30];
-    if (error != NULL) {
-        tui_show_message(tui, MODEL_BAD, "%s: %s%s", change->name, error,
-            change->written ? "; e reopens your text" : "");
-    } else {
-        if (key_change_goes_on(change)) {
-            key_change_free(change->last);
-            change->last = NULL;
-        }
-        change->written = false;
-        key_change_describe(change, what, sizeof what);
-        tui_show_message(tui, MODEL_GOOD, "%s %s",
-            change->kind == KEY_DELETE ? "deleted"
-            : change->kind == KEY_ADD  ? "added to"
-                                       : "changed",
-            what);
-        change->done(
-            change->context, change->kind, key_change_key(change), buffer_bytes(&change->text));
-    }
-    key_change_end(tui);
-}
-
-/* The answers to MULTI and to the commands, which say only that they were queued. Errors make EXEC
- * fail. */
-static void key_change_on_queued(void *context, struct client_answer *answer)
-{
-    struct key_change *change = context;
-    if (answer->error != NULL && change->refused[0] == '\0')
-        text_print(change->refused, sizeof change->refused, "%s", answer->error);
-}
-
-static void key_change_send(struct key_change *change, const struct key_command *command,
-    void (*done)(void *context, struct client_answer *answer))
-{
-    struct words added = { 0 };
-    struct key_values values = { .key = key_change_key(change),
-        .element = { change->element, change->element_len },
-        .text = buffer_bytes(&change->text),
-        .expiry = buffer_bytes(&change->expiry) };
-    if (change->kind == KEY_ADD && words_split(values.text, &added)) {
-        values.added = added.items;
-        values.added_count = added.count;
-    }
-    struct bytes argv[KEY_ARGUMENTS];
-    size_t argc = key_command_fill(command, &values, argv);
-    if (argc > 0)
-        client_node_send(change->node, argv, argc, 0, done, change);
-    words_free(&added);
-}
-
-static void key_change_send_json(struct key_change *change, const struct document_change *command)
-{
-    struct bytes argv[5] = { bytes_of(command->command), key_change_key(change),
-        buffer_bytes(&command->path) };
-    size_t argc = 3;
-    if (command->index[0] != '\0')
-        argv[argc++] = bytes_of(command->index);
-    if (command->value.len > 0)
-        argv[argc++] = command->value;
-    client_node_send(change->node, argv, argc, 0, key_change_on_queued, change);
-}
-
-static void key_change_run(struct tui *tui, void *context, int answer)
-{
-    static const struct key_command commands[] = {
-        [KEY_DELETE] = { { "UNLINK", "KEY" } },
-        [KEY_RENAME] = { { "RENAMENX", "KEY", "TEXT" } },
-        [KEY_EXPIRE] = { { "PEXPIRE", "KEY", "TEXT" } },
-        [KEY_EDIT] = { { "SET", "KEY", "TEXT", "XX", "KEEPTTL" } },
-    };
-    static const struct key_command persist = { { "PERSIST", "KEY" } };
-    struct key_change *change = key_change_current(tui);
-    if (change == NULL)
-        return;
-    const struct key_type *type = change->type;
-    bool never = change->kind == KEY_EXPIRE && change->text.len == 0;
-    client_node_send_words(change->node, 0, key_change_on_queued, change, "MULTI", NULL);
-    if (type == NULL)
-        key_change_send(change, never ? &persist : &commands[change->kind], key_change_on_queued);
-    if (change->kind == KEY_ADD)
-        key_change_send(change, &type->add, key_change_on_queued);
-    for (int i = 0; type != NULL && change->kind != KEY_ADD && i < KEY_COMMANDS; i++)
-        key_change_send(change, change->kind == KEY_DELETE ? &type->remove[i] : &type->change[i],
-            key_change_on_queued);
-    for (size_t i = 0; i < change->commands.count; i++)
-        key_change_send_json(change, &change->commands.items[i]);
-    client_node_send_words(change->node, 0, key_change_on_exec, change, "EXEC", NULL);
-}
-
-/* --- Questions --- */
-
-/* A text as it is shown in a question, which needn't have all of a long one. */
-static struct buffer key_change_show(struct bytes text, bool quoted)
-{
-    struct buffer shown = { 0 };
-    struct bytes part = { text.data, text.len < SHOWN_MAX ? text.len : SHOWN_MAX };
-    struct format bytes;
-    if (quoted)
-        words_quote(&shown, part);
-    else
-        buffer_append(&shown, part.data, part.len);
-    if (part.len < text.len)
-        buffer_printf(&shown, "... (%s bytes)", format_count(&bytes, (int64_t)text.len));
-    buffer_terminate(&shown);
-    return shown;
-}
-
-static void key_change_list_commands(const struct key_change *change, struct choice_dialog *dialog)
-{
-    enum { LISTED = 6, PART = 60 };
-    char line[4 * PART];
-    choice_dialog_add_text(dialog, "%s will be changed with:", change->name);
-    for (size_t i = 0; i < change->commands.count && i < LISTED; i++) {
-        const struct document_change *command = &change->commands.items[i];
-        text_print(line, sizeof line, "%s %.*s %s%s%.*s%s", command->command,
-            BYTES_SHOWN(buffer_bytes(&command->path), PART), command->index,
-            command->index[0] != '\0' ? " " : "", BYTES_SHOWN(command->value, PART),
-            command->value.len > PART ? "..." : "");
-        choice_dialog_add_text(dialog, "%s", line);
-    }
-    if (change->commands.count > LISTED)
-        choice_dialog_add_text(dialog, "and %zu more", change->commands.count - LISTED);
-}
-
-static void key_change_describe_text(const struct key_change *change, struct choice_dialog *dialog,
-    const char *what, const char *text)
-{
-    const char *kind = change->type != NULL ? change->type->text : "value";
-    struct format new, old;
-    if (key_change_is_json(change)) {
-        key_change_list_commands(change, dialog);
-    } else if (!change->written) {
-        choice_dialog_add_text(dialog, "%s gets this %s:", what, kind);
-        choice_dialog_add_text(dialog, "%s", text);
-    } else {
-        choice_dialog_add_text(dialog, "%s gets the %s from your editor: %s bytes, instead of %s.",
-            what, kind, format_count(&new, (int64_t)change->text.len),
-            format_count(&old, (int64_t)change->before.len));
-    }
-    if (change->written && key_change_goes_on(change) &&
-        !bytes_equal(buffer_bytes(&change->before), buffer_bytes(&change->last->before)))
-        choice_dialog_add_text(
-            dialog, "A client has changed it since you started editing. That change will be lost.");
-}
-
-static void key_change_ask(struct tui *tui)
-{
-    const struct key_change *change = tui->key_change;
-    struct choice_dialog *dialog = choice_dialog_new("Change a key");
-    struct format ttl;
-    int64_t ms;
-    char what[sizeof change->name + sizeof change->element_name + 30];
-    struct buffer text = key_change_show(buffer_bytes(&change->text), change->quoted);
-    key_change_describe(change, what, sizeof what);
-    switch (change->kind) {
-    case KEY_DELETE:
-        choice_dialog_add_text(dialog, "%s will be deleted. This can't be undone.", what);
-        break;
-    case KEY_RENAME:
-        choice_dialog_add_text(dialog, "%s will be renamed to %s.", change->name, text.data);
-        break;
-    case KEY_EXPIRE:
-        if (change->text.len == 0)
-            choice_dialog_add_text(dialog, "%s will never expire.", change->name);
-        else if (number_parse(buffer_bytes(&change->text), &ms))
-            choice_dialog_add_text(
-                dialog, "%s will expire in %s.", change->name, format_duration(&ttl, ms));
-        break;
-    case KEY_EDIT:
-        key_change_describe_text(change, dialog, what, text.data);
-        break;
-    case KEY_ADD:
-        choice_dialog_add_text(dialog, "%s gets a new %s:", what, change->type->element);
-        choice_dialog_add_text(dialog, "%s", text.data);
-        break;
-    }
-    buffer_free(&text);
-    choice_dialog_add_row(dialog, CHOICE_NOTHING, -1, "Leave it as it is%s",
-        change->written ? "; e reopens your text" : "");
-    choice_dialog_add_row(dialog, DO_IT, -1, "%s",
-        change->kind == KEY_DELETE ? "Delete"
-        : change->kind == KEY_ADD  ? "Add"
-                                   : "Change");
-    choice_dialog_open(tui, dialog, key_change_run, NULL);
 }
 
 /* "" or a number with a unit: "90", "90s", "15m", "2h", "7d". Writes milliseconds. */

@@ -1,0 +1,129 @@
+#include "console/tui/key_change_command.h"
+
+#include "common/text.h"
+#include "common/words.h"
+#include "console/client/node.h"
+#include "console/client/reply.h"
+#include "console/tui/app.h"
+
+/* Why EXEC has not done what was asked; NULL: it has. */
+static const char *key_change_find_error(
+    const struct key_change *change, const struct client_answer *answer)
+{
+    const redisReply *reply = answer->reply;
+    if (change->refused[0] != '\0')
+        return change->refused;
+    if (answer->error != NULL)
+        return answer->error;
+    if (reply->type != REDIS_REPLY_ARRAY)
+        return "nothing was done, because a client has changed the key in the meantime";
+    if (reply->elements == 0)
+        return "the node's reply to EXEC is empty, so the result is unknown";
+    for (size_t i = 0; i < reply->elements; i++)
+        if (reply_is_error(reply->element[i]))
+            return reply->element[i]->str;
+    const redisReply *last = reply->element[reply->elements - 1];
+    if (last->type == REDIS_REPLY_ARRAY && last->elements == 1 && last->element[0]->integer == 2)
+        return "this element has expired in the meantime"; /* so says HPEXPIREAT */
+    if (last->type == REDIS_REPLY_NIL)
+        return "nothing was done, because this key no longer exists";
+    bool none = reply->elements == 1 && reply->element[0]->type == REDIS_REPLY_INTEGER &&
+                reply->element[0]->integer == 0;
+    if (change->kind == KEY_RENAME && none)
+        return "nothing was done, because a key with the new name already exists";
+    if (change->kind == KEY_ADD && none)
+        return "nothing was done, because it already exists";
+    return NULL;
+}
+
+static void key_change_on_exec(void *context, struct client_answer *answer)
+{
+    struct key_change *change = context;
+    struct tui *tui = change->tui;
+    const char *error = key_change_find_error(change, answer);
+    char what[sizeof change->name + sizeof change->element_name + 30];
+    if (error != NULL) {
+        tui_show_message(tui, MODEL_BAD, "%s: %s%s", change->name, error,
+            change->written ? "; e reopens your text" : "");
+    } else {
+        if (key_change_goes_on(change)) {
+            key_change_free(change->last);
+            change->last = NULL;
+        }
+        change->written = false;
+        key_change_describe(change, what, sizeof what);
+        tui_show_message(tui, MODEL_GOOD, "%s %s",
+            change->kind == KEY_DELETE ? "deleted"
+            : change->kind == KEY_ADD  ? "added to"
+                                       : "changed",
+            what);
+        change->done(
+            change->context, change->kind, key_change_key(change), buffer_bytes(&change->text));
+    }
+    key_change_end(tui);
+}
+
+void key_change_on_queued(void *context, struct client_answer *answer)
+{
+    struct key_change *change = context;
+    if (answer->error != NULL && change->refused[0] == '\0')
+        text_print(change->refused, sizeof change->refused, "%s", answer->error);
+}
+
+void key_change_send(struct key_change *change, const struct key_command *command,
+    void (*done)(void *context, struct client_answer *answer))
+{
+    struct words added = { 0 };
+    struct key_values values = { .key = key_change_key(change),
+        .element = { change->element, change->element_len },
+        .text = buffer_bytes(&change->text),
+        .expiry = buffer_bytes(&change->expiry) };
+    if (change->kind == KEY_ADD && words_split(values.text, &added)) {
+        values.added = added.items;
+        values.added_count = added.count;
+    }
+    struct bytes argv[KEY_ARGUMENTS];
+    size_t argc = key_command_fill(command, &values, argv);
+    if (argc > 0)
+        client_node_send(change->node, argv, argc, 0, done, change);
+    words_free(&added);
+}
+
+static void key_change_send_json(struct key_change *change, const struct document_change *command)
+{
+    struct bytes argv[5] = { bytes_of(command->command), key_change_key(change),
+        buffer_bytes(&command->path) };
+    size_t argc = 3;
+    if (command->index[0] != '\0')
+        argv[argc++] = bytes_of(command->index);
+    if (command->value.len > 0)
+        argv[argc++] = command->value;
+    client_node_send(change->node, argv, argc, 0, key_change_on_queued, change);
+}
+
+void key_change_run(struct tui *tui, void *context, int answer)
+{
+    static const struct key_command commands[] = {
+        [KEY_DELETE] = { { "UNLINK", "KEY" } },
+        [KEY_RENAME] = { { "RENAMENX", "KEY", "TEXT" } },
+        [KEY_EXPIRE] = { { "PEXPIRE", "KEY", "TEXT" } },
+        [KEY_EDIT] = { { "SET", "KEY", "TEXT", "XX", "KEEPTTL" } },
+    };
+    static const struct key_command persist = { { "PERSIST", "KEY" } };
+    struct key_change *change = key_change_current(tui);
+    if (change == NULL)
+        return;
+    const struct key_type *type = change->type;
+    bool never = change->kind == KEY_EXPIRE && change->text.len == 0;
+    client_node_send_words(change->node, 0, key_change_on_queued, change, "MULTI", NULL);
+    if (type == NULL)
+        key_change_send(change, never ? &persist : &commands[change->kind], key_change_on_queued);
+    if (change->kind == KEY_ADD)
+        key_change_send(change, &type->add, key_change_on_queued);
+    for (int i = 0; type != NULL && change->kind != KEY_ADD && i < KEY_COMMANDS; i++)
+        key_change_send(change, change->kind == KEY_DELETE ? &type->remove[i] : &type->change[i],
+            key_change_on_queued);
+    for (size_t i = 0; i < change->commands.count; i++)
+        key_change_send_json(change, &change->commands.items[i]);
+    client_node_send_words(change->node, 0, key_change_on_exec, change, "EXEC", NULL);
+}

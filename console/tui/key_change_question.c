@@ -1,0 +1,109 @@
+#include "console/tui/key_change_question.h"
+
+#include "common/number.h"
+#include "common/text.h"
+#include "common/words.h"
+#include "console/model/format.h"
+#include "console/tui/app.h"
+#include "console/tui/choice_dialog.h"
+#include "console/tui/key_change_command.h"
+
+enum {
+    DO_IT = 1,
+    SHOWN_MAX = 2000 /* bytes of a text in a question */
+};
+
+/* A text as it is shown in a question, which needn't have all of a long one. */
+static struct buffer key_change_show(struct bytes text, bool quoted)
+{
+    struct buffer shown = { 0 };
+    struct bytes part = { text.data, text.len < SHOWN_MAX ? text.len : SHOWN_MAX };
+    struct format bytes;
+    if (quoted)
+        words_quote(&shown, part);
+    else
+        buffer_append(&shown, part.data, part.len);
+    if (part.len < text.len)
+        buffer_printf(&shown, "... (%s bytes)", format_count(&bytes, (int64_t)text.len));
+    buffer_terminate(&shown);
+    return shown;
+}
+
+static void key_change_list_commands(const struct key_change *change, struct choice_dialog *dialog)
+{
+    enum { LISTED = 6, PART = 60 };
+    char line[4 * PART];
+    choice_dialog_add_text(dialog, "%s will be changed with:", change->name);
+    for (size_t i = 0; i < change->commands.count && i < LISTED; i++) {
+        const struct document_change *command = &change->commands.items[i];
+        text_print(line, sizeof line, "%s %.*s %s%s%.*s%s", command->command,
+            BYTES_SHOWN(buffer_bytes(&command->path), PART), command->index,
+            command->index[0] != '\0' ? " " : "", BYTES_SHOWN(command->value, PART),
+            command->value.len > PART ? "..." : "");
+        choice_dialog_add_text(dialog, "%s", line);
+    }
+    if (change->commands.count > LISTED)
+        choice_dialog_add_text(dialog, "and %zu more", change->commands.count - LISTED);
+}
+
+static void key_change_describe_text(const struct key_change *change, struct choice_dialog *dialog,
+    const char *what, const char *text)
+{
+    const char *kind = change->type != NULL ? change->type->text : "value";
+    struct format new, old;
+    if (key_change_is_json(change)) {
+        key_change_list_commands(change, dialog);
+    } else if (!change->written) {
+        choice_dialog_add_text(dialog, "%s gets this %s:", what, kind);
+        choice_dialog_add_text(dialog, "%s", text);
+    } else {
+        choice_dialog_add_text(dialog, "%s gets the %s from your editor: %s bytes, instead of %s.",
+            what, kind, format_count(&new, (int64_t)change->text.len),
+            format_count(&old, (int64_t)change->before.len));
+    }
+    if (change->written && key_change_goes_on(change) &&
+        !bytes_equal(buffer_bytes(&change->before), buffer_bytes(&change->last->before)))
+        choice_dialog_add_text(
+            dialog, "A client has changed it since you started editing. That change will be lost.");
+}
+
+void key_change_ask(struct tui *tui)
+{
+    const struct key_change *change = tui->key_change;
+    struct choice_dialog *dialog = choice_dialog_new("Change a key");
+    struct format ttl;
+    int64_t ms;
+    char what[sizeof change->name + sizeof change->element_name + 30];
+    struct buffer text = key_change_show(buffer_bytes(&change->text), change->quoted);
+    key_change_describe(change, what, sizeof what);
+    switch (change->kind) {
+    case KEY_DELETE:
+        choice_dialog_add_text(dialog, "%s will be deleted. This can't be undone.", what);
+        break;
+    case KEY_RENAME:
+        choice_dialog_add_text(dialog, "%s will be renamed to %s.", change->name, text.data);
+        break;
+    case KEY_EXPIRE:
+        if (change->text.len == 0)
+            choice_dialog_add_text(dialog, "%s will never expire.", change->name);
+        else if (number_parse(buffer_bytes(&change->text), &ms))
+            choice_dialog_add_text(
+                dialog, "%s will expire in %s.", change->name, format_duration(&ttl, ms));
+        break;
+    case KEY_EDIT:
+        key_change_describe_text(change, dialog, what, text.data);
+        break;
+    case KEY_ADD:
+        choice_dialog_add_text(dialog, "%s gets a new %s:", what, change->type->element);
+        choice_dialog_add_text(dialog, "%s", text.data);
+        break;
+    }
+    buffer_free(&text);
+    choice_dialog_add_row(dialog, CHOICE_NOTHING, -1, "Leave it as it is%s",
+        change->written ? "; e reopens your text" : "");
+    choice_dialog_add_row(dialog, DO_IT, -1, "%s",
+        change->kind == KEY_DELETE ? "Delete"
+        : change->kind == KEY_ADD  ? "Add"
+                                   : "Change");
+    choice_dialog_open(tui, dialog, key_change_run, NULL);
+}
