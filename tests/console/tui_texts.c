@@ -89,6 +89,7 @@ Test(tui_texts, commands_have_the_options_of_the_dashboard)
     enter(terminal, "CONFG SET masterauth sesame", "exit code 1"); /* the error quotes it */
     press(terminal, "Escape 8", "Enter shows the error");
     cr_expect_not(terminal_shows(terminal, "sesame"), "%s", terminal_screen(terminal));
+    cr_expect(terminal_shows(terminal, "config set masterauth *"), "%s", terminal_screen(terminal));
     terminal_end(terminal);
 }
 
@@ -217,8 +218,8 @@ Test(tui_texts, a_long_directive_is_set_whole)
     for (int i = 2; i < 100; i++)
         sprintf(value + strlen(value), " %d %d", 10000 + i, i);
     press(terminal, "7 /", "shows only rows that contain this");
-    enter(terminal, "save", "save");
-    press(terminal, "g Down Down Down e", "new value:");
+    enter(terminal, "save", "stop-writes-on-bgsave-error"); /* the last row, right after save */
+    press(terminal, "G Up e", "new value:");
     enter(terminal, value, "Change a directive");
     press(terminal, "Down Enter", "changed; u undoes it");
     node_expect(cluster->nodes[1], scratch_printf("[save, %s]", value), "CONFIG GET save");
