@@ -160,6 +160,18 @@ Test(console_config, nodes_of_valkey_may_be_in_different_zones, LONG_TEST)
         slotctl("-p %d config diff", cluster_first_port(cluster)), 0, "%s", slotctl_output);
 }
 
+/* Valkey can announce another port to clients than to nodes. */
+Test(console_config, nodes_of_valkey_keep_their_own_client_ports, LONG_TEST)
+{
+    setenv("SERVER", node_find_peer("valkey"), 1);
+    struct cluster *cluster = cluster_start(2, 0, "");
+    cr_expect_eq(slotctl("-p %d --yes config set cluster-announce-client-port %d",
+                     cluster_first_port(cluster), port_reserve()),
+        2, "%s", slotctl_output);
+    node_expect(cluster->nodes[0], "[cluster-announce-client-port, 0]",
+        "CONFIG GET cluster-announce-client-port");
+}
+
 /* Valkey has a second name for masterauth. */
 Test(console_config, primaryauth_of_valkey_is_a_password, LONG_TEST)
 {

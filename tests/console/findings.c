@@ -89,6 +89,7 @@ static void says_what_the_user_may_not_see(void)
 }
 
 TEST_BOTH(console_findings, says_what_the_user_may_not_see)
+TEST_PEERS(console_findings, says_what_the_user_may_not_see)
 
 Test(console_findings, finds_a_primary_with_most_data)
 {

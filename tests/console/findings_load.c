@@ -351,7 +351,7 @@ Test(console_findings_load, finds_heavy_load, LONG_TEST)
 }
 
 /* No other finding makes check wait here. */
-Test(console_findings_load, finds_the_hot_key_of_a_single_node)
+static void expect_hot_key_of_a_single_node(void)
 {
     struct node *node = node_start_owner("");
     port = node_port(node);
@@ -371,6 +371,18 @@ Test(console_findings_load, finds_the_hot_key_of_a_single_node)
         cr_expect_not(has_run_monitor(node));
     }
     node_end_load(load);
+}
+
+Test(console_findings_load, finds_the_hot_key_of_a_single_node)
+{
+    expect_hot_key_of_a_single_node();
+}
+
+/* Of the other servers, only this one has HOTKEYS. */
+Test(console_findings_load, finds_the_hot_key_of_redis_8_6, LONG_TEST)
+{
+    setenv("SERVER", node_find_peer("redis-8.6"), 1);
+    expect_hot_key_of_a_single_node();
 }
 
 Test(console_findings_load, finds_bad_hosts, LONG_TEST)

@@ -213,6 +213,7 @@ static void letters_survive_nodes_that_leave(void)
 }
 
 TEST_BOTH(console_takeover, letters_survive_nodes_that_leave)
+TEST_PEERS(console_takeover, letters_survive_nodes_that_leave)
 
 /* The first of three shards is dissolved while a dashboard runs. Other machines never saw it. */
 Test(console_takeover, other_machines_get_the_letters_from_a_dashboard)
