@@ -513,8 +513,9 @@ Test(script_interference, a_script_is_killed_when_64_mb_of_the_replication_strea
  * knowledge. The script outlasts the 100 ms after the lease in which that is impossible. */
 Test(script_interference, a_script_that_ends_while_the_cluster_is_down_is_not_acknowledged)
 {
-    struct cluster *cluster = cluster_start(3, 0, "%scluster-node-timeout 500\n", config);
+    struct cluster *cluster = cluster_start(3, 1, "%scluster-node-timeout 1000\n", config);
     struct node *primary = cluster_owner_of_key(cluster, "k");
+    wait_until(20000, node_in_sync(cluster_replica_of(cluster, primary), primary));
     struct client *script = start_script(primary, "it runs", "k", "redis.call('set', 'k', 'v')",
         UNTIL_SUBSCRIBED "local function s() return tonumber(redis.call('time')[1]) end "
                          "local start = s() repeat until s() > start + 1");
