@@ -270,6 +270,7 @@ uint64_t table_scan(
     if (!table->buckets)
         return TABLE_SCAN_END;
     size_t count = 0;
+    uint64_t old = position * table->old_count >> 32; /* the next old bucket */
     while (position < TABLE_SCAN_END) {
         uint64_t index = position * table->bucket_count >> 32;
         uint64_t end = table_position_after(index, table->bucket_count);
@@ -277,9 +278,7 @@ uint64_t table_scan(
         if (table->old_buckets) {
             /* Visit each old bucket that shares a hash with the new one, as a whole. `end` stays
              * the end of the new bucket, so no entry is skipped. */
-            uint64_t first = position * table->old_count >> 32;
-            uint64_t last = (end - 1) * table->old_count >> 32;
-            for (uint64_t old = first; old <= last; old++)
+            for (uint64_t last = (end - 1) * table->old_count >> 32; old <= last; old++)
                 count += table_chain_visit(&table->old_buckets[old], visit, arg);
         }
         position = end;

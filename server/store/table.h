@@ -81,8 +81,8 @@ void table_prefetch_entry(const struct table *table, uint64_t hash);
 /* Calls visit for the entries whose hash is at or after the position (the upper half of a hash):
  * one bucket at least, and more until `enough` entries were visited. Returns the position to
  * continue at, or TABLE_SCAN_END. An entry that is in the table during a whole scan is visited at
- * least once; more often while the table is resized. visit may change the entry, but must not
- * insert or remove. */
+ * least once; while the table is resized, also by further calls, but never twice by one call. visit
+ * may change the entry, but must not insert or remove. */
 #define TABLE_SCAN_END (UINT64_C(1) << 32)
 typedef void table_visit_fn(void *arg, table_cell *cell);
 uint64_t table_scan(

@@ -398,6 +398,16 @@ Test(operation, keys_expire_soon_however_many_databases_there_are)
     wait_until(20000, node_integer(node, "DBSIZE") == 0);
 }
 
+/* The table of the slot is resized again and again meanwhile. */
+Test(operation, many_keys_and_fields_of_one_slot_expire_together)
+{
+    struct node *node = node_start("");
+    node_expect(node, "(nil)", "EVAL %s 0",
+        "for i = 1, 5000 do redis.call('SET', '{a}' .. i, 'v', 'PX', 1) "
+        "redis.call('HSETEX', '{b}' .. i, 'PX', 1, 'FIELDS', 1, 'f', 'v') end");
+    wait_until(20000, node_integer(node, "DBSIZE") == 0);
+}
+
 /* ---- aof-timestamp-enabled ---- */
 
 Test(operation, aof_has_timestamps)

@@ -234,6 +234,18 @@ Test(table, scan_finds_all_keys_of_a_shrinking_table)
     scan_while_changing(30000, 300, 300, 10);
 }
 
+/* The expire cycle gathers entries, and then frees each of them. */
+Test(table, one_call_of_scan_finds_no_key_twice_during_a_resize)
+{
+    int count = 0;
+    while (count < 1000 || !table.old_buckets)
+        insert_key(count++);
+    memset(found, 0, sizeof(found));
+    table_scan(&table, 0, SIZE_MAX, count_found, NULL);
+    for (int i = 0; i < count; i++)
+        cr_assert_eq(found[i], 1, "key %d", i);
+}
+
 Test(table, scan_finds_each_key_once_if_nothing_changes)
 {
     scan_while_changing(1000, 1000, 0, 1);
