@@ -285,17 +285,19 @@ static bool recovery_knows_owner(const struct model_view *view, unsigned slot)
     return false;
 }
 
-/* Redis 7.0 doesn't remember whose replica a node was. It shows in the replication ID that was last
- * seen, in the keys, or in the one slot that step_failover.c has made the replica forget. */
-static bool recovery_was_replica_of(const struct model_node *node, const struct model_node *lost)
+/* Whether the node has the data of the lost primary's slots: it has keys in each of them, or this is
+ * the one slot that step_failover.c has made it forget. To have been its replica proves nothing: it
+ * may have been down while the primary got these slots. */
+static bool recovery_has_remainder(const struct model_node *node, const struct model_node *lost)
 {
-    enum { EMPTY_MAX = 8 }; /* slots that a reshard moves at the same time */
     struct model_last_seen known = recovery_last_known(lost);
     unsigned with_keys = 0, first = 0, last;
+    if (known.replid[0] != '\0' && strcmp(known.replid, node->figures.replid2) == 0 &&
+        known.offset >= node->figures.second_offset)
+        return false; /* the primary was seen with writes that this node never got */
     for (size_t i = 0; i < node->stray_count; i++)
         with_keys += slot_set_has(&lost->slots, node->strays[i].slot);
-    return (known.replid[0] != '\0' && strcmp(known.replid, node->figures.replid2) == 0) ||
-           (with_keys > 0 && lost->slot_count - with_keys <= EMPTY_MAX) ||
+    return (with_keys > 0 && with_keys == lost->slot_count) ||
            (lost->slot_count == 1 && slot_set_next_range(&lost->slots, &first, &last) &&
                !recovery_knows_owner(&node->view, first));
 }
@@ -310,7 +312,7 @@ int recovery_find_successor(const struct model *model, int primary)
         return MODEL_NOBODY;
     for (int i = 0; i < (int)model->node_count; i++) {
         if (!recovery_may_be_successor(model, primary, i) ||
-            !recovery_was_replica_of(model->nodes[i], lost))
+            !recovery_has_remainder(model->nodes[i], lost))
             continue;
         int64_t keys = model_node_count_strays(model->nodes[i], &lost->slots);
         if (keys > most) {

@@ -695,7 +695,16 @@ Test(console_recovery, a_successor_is_named_only_with_evidence)
     lose_with_slots("16383", "0-5460 16383");
     say(7003, "master_replid:a\r\n");
     fake_cluster_silence(model, 7003);
-    cr_expect(has_successor(), "it continues the replication history of 7003");
+    cr_expect_not(has_successor(), "it may have been down while 7003 got the slot");
+    fake_cluster_say_keys(model, 7002, 16383, 1);
+    cr_expect(has_successor(), "it has the keys");
+    say(7003, "master_replid:a\r\nmaster_repl_offset:50\r\n");
+    fake_cluster_silence(model, 7003);
+    cr_expect_not(has_successor(), "7003 was seen with later writes");
+
+    lose_with_slots("16382-16383", "0-5460");
+    fake_cluster_say_keys(model, 7002, 16383, 1);
+    cr_expect_not(has_successor(), "it may have missed the keys of the other slot");
 
     lose_with_slots("10923-16383", "0-5460");
     fake_cluster_say_keys(model, 7002, 16383, 1);
