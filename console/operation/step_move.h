@@ -111,6 +111,8 @@ struct move_count {
     struct slot_set fewer; /* slots that lack keys */
     int64_t vanished;      /* keys that can have expired or gone one by one, at both nodes */
     int64_t emptied;       /* slots in which a command can have deleted any number of keys */
+    int64_t commands[2];   /* total_commands_processed of target and source */
+    bool is_unknown;       /* their statistics are missing, or were reset */
 };
 
 /* Where a batch has failed, if it has. */

@@ -100,6 +100,7 @@ static void step_count_end(struct operation *operation)
     const char *source = step_node_name(operation, move->source),
                *target = step_node_name(operation, move->target);
     bool explained =
+        count->is_unknown || count->vanished < 0 || count->emptied < 0 ||
         count->vanished >= count->missing ||
         (count->emptied > 0 && count->emptied + count->vanished >= slot_set_count(&count->fewer));
     count->done = true;
@@ -135,8 +136,12 @@ static void step_count_on_info(
                                       step_count_field(info.data, "\nexpired_fields:") +
                                       step_count_field(info.data, "\nevicted_keys:"));
         step_count_add_commands(count, info.data, sign);
+        int64_t *commands = &count->commands[node == operation->move->source];
+        int64_t before = *commands;
+        *commands = step_count_field(info.data, "\ntotal_commands_processed:");
+        count->is_unknown |= *commands < before; /* CONFIG RESETSTAT, or a restart */
     } else {
-        count->emptied += SLOT_COUNT; /* it can't be known */
+        count->is_unknown = true;
     }
     if (sign > 0 && --count->waiting == 0)
         step_count_end(operation);
