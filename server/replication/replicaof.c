@@ -45,8 +45,6 @@ static void replicaof_change_role(const struct change *change)
         role_lead();
     }
     config_set_text(CONFIG_REPLICAOF, text);
-    if (change->reply)
-        async_reply_finish(change->reply, replicaof_answer, NULL);
 }
 
 static void replicaof_make_changes(void *first)
@@ -58,8 +56,18 @@ static void replicaof_make_changes(void *first)
         if (!next)
             last_change = &first_change;
         pthread_mutex_unlock(&mutex);
+        if (change->reply)
+            async_reply_finish(change->reply, replicaof_answer, NULL);
         free(change);
     }
+}
+
+static bool replicaof_is_changing(void)
+{
+    pthread_mutex_lock(&mutex);
+    bool is_changing = first_change != NULL;
+    pthread_mutex_unlock(&mutex);
+    return is_changing;
 }
 
 /* Takes over the change. */
@@ -117,9 +125,10 @@ void replicaof_run(struct call *call)
     }
     if (!replicaof_parse(call, &change))
         return;
+    bool is_changing = replicaof_is_changing();
     struct primary_target now = role_target();
-    if (change.host[0] && strcasecmp(now.host, change.host) == 0 && now.port == change.port &&
-        !primary_link_has_given_up()) {
+    if (!is_changing && change.host[0] && strcasecmp(now.host, change.host) == 0 &&
+        now.port == change.port && !primary_link_has_given_up()) {
         reply_simple(call->reply, "OK Already connected to specified master");
         return;
     }

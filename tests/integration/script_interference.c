@@ -526,3 +526,22 @@ Test(script_interference, a_script_that_ends_while_the_cluster_is_down_is_not_ac
     let_scripts_go_on(primary);
     cr_expect_null(client_next_reply(script));
 }
+
+Test(script_interference, a_later_replicaof_wins_over_one_that_waits_for_a_script)
+{
+    struct node *primary = node_start("repl-diskless-sync-delay 0\n");
+    struct node *replica =
+        node_start("%sreplica-read-only no\nreplicaof 127.0.0.1 %d\n", config, node_port(primary));
+    wait_until(20000, node_in_sync(replica, primary));
+    start_script(replica, "it runs", "k", "redis.call('set', 'k', 'v')", UNTIL_SUBSCRIBED);
+    struct client *first = client_open(node_port(replica)),
+                  *second = client_open(node_port(replica));
+    cr_assert(client_queue(first, "REPLICAOF NO ONE") && client_flush(first));
+    wait_until(20000, node_log_has(replica, "REPLICAOF NO ONE"));
+    cr_assert(
+        client_queue(second, "REPLICAOF 127.0.0.1 %d", node_port(primary)) && client_flush(second));
+    wait_until(20000, node_log_has(replica, "REPLICAOF 127.0.0.1,"));
+    let_scripts_go_on(replica);
+    client_expect_next(second, "OK");
+    cr_expect(node_has_role(replica, "slave"));
+}
