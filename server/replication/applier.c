@@ -182,6 +182,7 @@ static enum applier_result applier_run_turns(
         }
         if (pause_is_on()) {
             turn_end(applier->executor->turn);
+            session_leave_queues(&applier->session, false);
             return APPLY_PAUSED;
         }
         result = applier_run_turn(applier, input, &applied, error);
