@@ -33,6 +33,19 @@ static bool function_read_key_count(struct call *call, int *keys)
     return false;
 }
 
+/* A transaction may have deleted the function, and be about to load it again. So the request runs
+ * once more, with the lock that keeps such transactions out (slot_locks_begin_undeclared). */
+static void function_refuse_unknown(struct call *call)
+{
+    const struct command_run *run = &call->executor->run;
+    if (run->uses_undeclared || call->in_exec || !call_from_client(call))
+        script_refuse(call, "Function not found");
+    else if (run->holds_all_slots)
+        call_wait_for(call, &slot_queue_all);
+    else
+        call->wants = UNDECLARED_SLOTS;
+}
+
 /* name: as it was registered. */
 static void function_run(struct call *call, const char *name, int keys, bool read_only)
 {
@@ -45,7 +58,7 @@ static void function_run(struct call *call, const char *name, int keys, bool rea
         vm_push_array(start.vm, words + keys, (size_t)(call->argc - 3 - keys));
         script_run(&start);
     } else {
-        script_refuse(call, "Function not found");
+        function_refuse_unknown(call);
     }
     script_end(start.run);
 }
@@ -56,7 +69,7 @@ static void function_call(struct call *call, bool read_only)
     const struct library_function *function;
     struct library *library = libraries_find_function(call->argv[1], &function);
     if (!library) {
-        script_refuse(call, "Function not found");
+        function_refuse_unknown(call);
         return;
     }
     if (function_read_key_count(call, &keys))
