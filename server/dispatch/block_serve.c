@@ -14,9 +14,12 @@
 #include "server/journal/journal.h"
 #include "server/pubsub/push.h"
 #include "server/request/condition.h"
+#include "server/request/pause.h"
 #include "server/request/write_lease.h"
 #include "server/sys/latency_events.h"
 #include <stdlib.h>
+
+enum { PAUSED_MS = 10 }; /* between tries while writes are paused */
 
 /* Slots whose locks the caller has, in ascending order. */
 struct held {
@@ -251,11 +254,17 @@ static void block_serve_postponed(void *arg)
 {
     struct block_postponed *postponed = arg;
     struct executor *executor = postponed->executor;
+    turn_begin(executor->turn);
+    if (pause_is_on()) { /* it has begun since the keys were written */
+        turn_end(executor->turn);
+        slot_queue_leave(&postponed->waiter);
+        executor->post_after(executor, PAUSED_MS, block_serve_postponed, postponed);
+        return;
+    }
     struct block_mark *marks = postponed->marks;
     size_t count = postponed->count;
     postponed->marks = NULL;
     postponed->count = postponed->capacity = 0;
-    turn_begin(executor->turn);
     for (size_t i = 0; i < count; i++) {
         MEMORY_RESERVE(
             executor->run.marked, executor->run.marked_capacity, executor->run.marked_count + 1);
