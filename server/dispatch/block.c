@@ -17,8 +17,6 @@
 #include <math.h>
 #include <stdlib.h>
 
-enum { RETRY_MS = 10 }; /* until slots that a long script holds are tried again */
-
 size_t block_limited(void)
 {
     return block_waiter_timeout_count();
@@ -200,32 +198,13 @@ void block_alarm(struct executor *executor)
     while (waiters && waiters->count > 0 && waiters->deadlines[0]->deadline <= now) {
         struct block_waiter *waiter = waiters->deadlines[0];
         block_waiter_remove_deadline(waiters, waiter);
-        if (!block_waiter_end(waiter, BLOCK_TIMED_OUT)) {
-            waiter->deadline = now + RETRY_MS;
-            block_waiter_add_deadline(waiters, waiter);
-        }
+        block_waiter_end(waiter, BLOCK_TIMED_OUT);
     }
     if (waiters)
         block_waiter_set_alarm(executor);
 }
 
 /* ---- Ending to wait ---- */
-
-/* In the waiter's thread, so the waiter cannot be freed before this runs. Its state is
- * BLOCK_LEAVING: from then on nobody serves it, also while a long script keeps it from leaving its
- * queues. */
-static void block_finish_unblock(void *arg)
-{
-    struct block_waiter *waiter = arg;
-    if (!block_waiter_lock_slots(waiter)) {
-        waiter->home->post_after(waiter->home, RETRY_MS, block_finish_unblock, waiter);
-        return;
-    }
-    atomic_store(&waiter->state, BLOCK_OVER);
-    block_waiter_leave_queues(waiter);
-    block_waiter_unlock_slots(waiter);
-    block_waiter_reply(waiter);
-}
 
 void block_abandon(struct session *session)
 {
@@ -235,7 +214,7 @@ void block_abandon(struct session *session)
         return;
     async_reply_drop(waiter->async_reply);
     waiter->async_reply = NULL;
-    block_finish_unblock(waiter);
+    block_waiter_leave(waiter);
 }
 
 size_t block_memory(const struct session *session)
@@ -254,7 +233,7 @@ void block_also(bool (*unblock)(uint64_t session_id, bool with_error))
 bool block_unblock(uint64_t session_id, bool with_error)
 {
     enum block_outcome outcome = with_error ? BLOCK_UNBLOCKED : BLOCK_TIMED_OUT;
-    return block_waiter_unblock(session_id, outcome, block_finish_unblock) ||
+    return block_waiter_unblock(session_id, outcome) ||
            (block_unblock_other && block_unblock_other(session_id, with_error));
 }
 

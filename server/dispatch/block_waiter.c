@@ -91,15 +91,21 @@ void block_waiter_set_alarm(struct executor *executor)
 
 /* ---- Slots and queues ---- */
 
-bool block_waiter_lock_slots(struct block_waiter *waiter)
+/* Locks all its slots, or returns one that a long script holds. */
+static struct slot *block_waiter_try_slots(struct block_waiter *waiter)
 {
     if (waiter->slot_count == 1)
-        return slot_lock_acquire_unless_long(&waiter->slots[0]->lock);
+        return slot_lock_acquire_unless_long(&waiter->slots[0]->lock) ? NULL : waiter->slots[0];
     struct slot **slots = memory_copy(waiter->slots, waiter->slot_count * sizeof(*slots));
     size_t count = waiter->slot_count;
-    bool entered = !store_lock_many_unless_long(slots, &count);
+    struct slot *busy = store_lock_many_unless_long(slots, &count);
     free(slots);
-    return entered;
+    return busy;
+}
+
+bool block_waiter_lock_slots(struct block_waiter *waiter)
+{
+    return !block_waiter_try_slots(waiter);
 }
 
 void block_waiter_unlock_slots(struct block_waiter *waiter)
@@ -125,19 +131,37 @@ bool block_waiter_claim(struct block_waiter *waiter, int to)
     }
 }
 
-bool block_waiter_end(struct block_waiter *waiter, enum block_outcome outcome)
+static void block_waiter_wake(struct slot_waiter *queued)
 {
-    if (!block_waiter_lock_slots(waiter))
-        return false;
-    bool mine = block_waiter_claim(waiter, BLOCK_OVER);
-    if (mine) {
-        waiter->outcome = outcome;
-        block_waiter_leave_queues(waiter);
+    struct block_waiter *waiter =
+        (struct block_waiter *)((char *)queued - offsetof(struct block_waiter, queued));
+    waiter->home->post(waiter->home, block_waiter_leave, waiter);
+}
+
+void block_waiter_leave(void *arg)
+{
+    struct block_waiter *waiter = arg;
+    struct slot *busy = block_waiter_try_slots(waiter);
+    if (busy) {
+        if (!waiter->queued.wake)
+            waiter->queued.wake = block_waiter_wake;
+        slot_queue_join(&waiter->queued, &busy->lock);
+        return;
     }
+    atomic_store(&waiter->state, BLOCK_OVER);
+    block_waiter_leave_queues(waiter);
     block_waiter_unlock_slots(waiter);
-    if (mine)
-        block_waiter_reply(waiter);
-    return true;
+    if (waiter->queued.wake)
+        slot_queue_leave(&waiter->queued);
+    block_waiter_reply(waiter);
+}
+
+void block_waiter_end(struct block_waiter *waiter, enum block_outcome outcome)
+{
+    if (!block_waiter_claim(waiter, BLOCK_LEAVING))
+        return;
+    waiter->outcome = outcome;
+    block_waiter_leave(waiter);
 }
 
 /* ---- The reply ---- */
@@ -247,8 +271,7 @@ void block_waiter_register(struct block_waiter *waiter)
     }
 }
 
-bool block_waiter_unblock(
-    uint64_t session_id, enum block_outcome outcome, void (*run)(void *waiter))
+bool block_waiter_unblock(uint64_t session_id, enum block_outcome outcome)
 {
     bool found = false;
     pthread_mutex_lock(&block_waiter_mutex);
@@ -257,7 +280,7 @@ bool block_waiter_unblock(
         waiter = waiter->next_by_id;
     if (waiter && block_waiter_claim(waiter, BLOCK_LEAVING)) {
         waiter->outcome = outcome;
-        waiter->home->post(waiter->home, run, waiter);
+        waiter->home->post(waiter->home, block_waiter_leave, waiter);
         found = true;
     }
     pthread_mutex_unlock(&block_waiter_mutex);

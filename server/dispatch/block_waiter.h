@@ -13,7 +13,7 @@
 enum block_state {
     BLOCK_WAITING,
     BLOCK_SERVING, /* its command is being tried; then WAITING or OVER */
-    BLOCK_LEAVING, /* CLIENT UNBLOCK, or the client has gone: its thread will end the wait */
+    BLOCK_LEAVING, /* timed out, unblocked, or the client has gone: see block_waiter_leave */
     BLOCK_OVER,    /* in no queue any more, and the reply is on its way */
 };
 
@@ -42,6 +42,7 @@ struct block_waiter {
     size_t heap_at;    /* 1 + its place among the deadlines of its thread; 0: none */
     struct block_waiter *next, **previous;             /* all waiters of its thread */
     struct block_waiter *next_by_id, **previous_by_id; /* in the index by session ID */
+    struct slot_waiter queued;                         /* for block_waiter_leave */
     struct bytes tried;  /* the key for which the command is being tried */
     struct slot **slots; /* of all keys: each once, in the order of store_lock_many; constant */
     size_t slot_count;
@@ -76,13 +77,15 @@ void block_waiter_leave_queues(struct block_waiter *waiter);
 /* Moves the state on from BLOCK_WAITING; waits while the command is being tried. False: another
  * thread has ended the wait. */
 bool block_waiter_claim(struct block_waiter *waiter, int to);
-/* Ends the wait, unless another thread has. In the waiter's thread, without locks. False: its slots
- * could not be locked; try again later. */
-bool block_waiter_end(struct block_waiter *waiter, enum block_outcome outcome);
-/* For CLIENT UNBLOCK: claims the waiter of this session, and has run(waiter) called in its thread.
- * False: the session does not wait. Any thread, whatever it has locked. */
-bool block_waiter_unblock(
-    uint64_t session_id, enum block_outcome outcome, void (*run)(void *waiter));
+/* Takes a waiter in BLOCK_LEAVING, which nobody serves any more, out of its queues, and replies. If
+ * a long script holds one of its slots, that happens when its turn has come. Once, in the waiter's
+ * thread, without locks. */
+void block_waiter_leave(void *waiter);
+/* Ends the wait in this way, unless another thread has ended it. */
+void block_waiter_end(struct block_waiter *waiter, enum block_outcome outcome);
+/* The same for CLIENT UNBLOCK. False: the session does not wait. Any thread, whatever it has
+ * locked. */
+bool block_waiter_unblock(uint64_t session_id, enum block_outcome outcome);
 
 /* Sends the reply, if there is still a client, and frees the waiter. `outcome` is set, and the
  * caller has moved the state to OVER. */
