@@ -446,10 +446,8 @@ static enum dispatch_result dispatch_run_in_slots(struct call *call)
         result = dispatch_run_one_key(call);
     else
         result = dispatch_run_many_keys(call);
-    if (__builtin_expect(executor->run.extra_count > 0, 0)) {
-        push_enqueue_deferred(executor);
-        executor_release_extra(executor);
-    }
+    if (__builtin_expect(executor->run.extra_count > 0, 0))
+        slot_locks_release_extra(executor);
     return result;
 }
 

@@ -83,13 +83,29 @@ void slot_locks_release(struct executor *executor, struct slot_locks *locks)
         free(locks->slots);
 }
 
+void slot_locks_release_extra(struct executor *executor)
+{
+    struct command_run *run = &executor->run;
+    if (run->marked_count > 0)
+        store_sort_slots(run->extra, run->extra_count);
+    slot_locks_finish(executor, run->extra, run->extra_count);
+    store_unlock_many(run->extra, run->extra_count);
+    run->extra_count = 0;
+    if (run->extra_is_all)
+        run->extra_is_all = run->holds_all_slots = false;
+}
+
 /* Held for the one script that may wait for slots of undeclared keys. */
 static struct slot_lock undeclared;
 
 bool slot_locks_begin_undeclared(struct call *call)
 {
+    if (call_waits_behind(call, &undeclared))
+        return false;
     bool begun = slot_lock_acquire_unless_long(&undeclared);
-    if (!begun)
+    if (begun)
+        session_leave_queue(call->session, &undeclared);
+    else
         call_wait_for(call, &undeclared);
     return call->executor->run.uses_undeclared = begun;
 }
@@ -118,6 +134,8 @@ bool slot_locks_must_wait(struct call *call)
         call->retry = true;
     else if (session_must_wait(call->session, executor->run.held, count))
         call->retry = call->queued = true;
+    else if (executor->run.holds_all_slots)
+        call_waits_behind(call, NULL);
     return call->retry;
 }
 

@@ -30,10 +30,14 @@ static inline void slot_locks_finish(struct executor *executor, struct slot **sl
     push_enqueue_deferred(executor);
 }
 
+/* Finishes and unlocks the slots, at least one, that a script has locked beyond those of its keys.
+ * Its effects are journaled. */
+void slot_locks_release_extra(struct executor *executor);
+
 /* A script that uses keys which it has not declared waits for their slots while it holds others.
  * Two of these could wait for each other for ever. So only one may do that at a time: the executor
  * calls this before it locks any slot for the script, and the other function after it has unlocked
- * all. False: another one does it, and takes long; the call waits for its end.
+ * all. False: another one does it and takes long, or has asked earlier; the call waits for its end.
  *
  * Transactions with scripts do the same, whatever their keys. So commands that change scripts or
  * functions keep out of them by doing it, too. */

@@ -479,7 +479,8 @@ static void transaction_lock_and_exec(
         watch_remove_all_locked(call->session);
     slot_locks_finish(executor, all->slots, locked);
     store_unlock_many(all->slots, locked);
-    executor_release_extra(executor);
+    if (executor->run.extra_count > 0)
+        slot_locks_release_extra(executor);
 }
 
 /* A function may have been replaced by one that writes since its FCALL was queued. Then EXEC has been

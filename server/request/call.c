@@ -247,6 +247,13 @@ void call_wait_for(struct call *call, struct slot_lock *lock)
     call->retry = call->queued = true;
 }
 
+bool call_waits_behind(struct call *call, struct slot_lock *lock)
+{
+    if (!call_from_client(call) || !session_waits_behind(call->session, lock))
+        return false;
+    return call->retry = call->queued = true;
+}
+
 bool call_lock_slots(struct call *call, struct slot **slots, size_t *count)
 {
     struct slot *busy = NULL;

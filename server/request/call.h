@@ -77,6 +77,9 @@ void call_unlock_slot(struct call *call, struct slot *slot);
 /* The command can't begin because a script holds this lock for long: it is to be tried again
  * (call->retry) when its turn in the queue of the lock has come. */
 void call_wait_for(struct call *call, struct slot_lock *lock);
+/* The same for a client's request, if somebody has asked earlier for the lock, or for any if it is
+ * NULL. Returns whether it waits. */
+bool call_waits_behind(struct call *call, struct slot_lock *lock);
 /* Locks several slots for a command, see store_lock_many. False: a script holds one of them for
  * long. Then nothing is locked, and the command waits for that slot: see call_wait_for. What is
  * loaded from a file waits here instead. */

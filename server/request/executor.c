@@ -56,16 +56,6 @@ void executor_lock_slot(struct executor *executor, struct slot *slot)
         suspension_wait_for(executor, &slot->lock);
 }
 
-void executor_release_extra(struct executor *executor)
-{
-    if (executor->run.extra_count == 0)
-        return;
-    store_unlock_many(executor->run.extra, executor->run.extra_count);
-    executor->run.extra_count = 0;
-    if (executor->run.extra_is_all)
-        executor->run.extra_is_all = executor->run.holds_all_slots = false;
-}
-
 static void executor_retry(void *arg)
 {
     struct executor *executor = arg;

@@ -204,9 +204,6 @@ void executor_read_clock(struct executor *executor);
 /* Locks a slot in the middle of a command. If a script holds it for long, the command is suspended
  * until then. */
 void executor_lock_slot(struct executor *executor, struct slot *slot);
-/* Unlocks the slots that a script has locked beyond those of its keys. Its effects are
- * journaled. */
-void executor_release_extra(struct executor *executor);
 
 /* Executors are never freed; the process ends if it needs more than EXECUTORS_MAX. */
 enum { EXECUTORS_MAX = 64 };

@@ -138,12 +138,21 @@ bool session_must_wait(struct session *session, struct slot *const *slots, size_
     return slot_queue_any() && slot_queue_must_wait(session_slot_waiter(session), slots, count);
 }
 
+bool session_waits_behind(struct session *session, struct slot_lock *lock)
+{
+    return slot_queue_any() && slot_queue_join_behind(session_slot_waiter(session), lock);
+}
+
+void session_leave_queue(struct session *session, const struct slot_lock *lock)
+{
+    if (session->queued)
+        slot_queue_leave_one(&session->queued->waiter, lock);
+}
+
 void session_begins_script(struct session *session)
 {
-    if (!session->queued)
-        return;
-    slot_queue_leave_one(&session->queued->waiter, &slot_queue_all);
-    slot_queue_leave_one(&session->queued->waiter, &session->executor->scripts_full);
+    session_leave_queue(session, &slot_queue_all);
+    session_leave_queue(session, &session->executor->scripts_full);
 }
 
 void session_leave_queues(struct session *session, bool for_good)

@@ -90,11 +90,14 @@ void session_came(struct session *session);
 void session_gone(struct session *session);
 /* The session's request can't run because a script holds this lock for long: it waits in the queue
  * of the lock (store/slot_queue.h), and is tried again when its turn has come. In its worker, as
- * the next two. */
+ * the next four. */
 void session_wait_for(struct session *session, struct slot_lock *lock);
 /* Before the session begins a script: whether somebody else has asked earlier for one of these
  * slots. If so, it waits in their queues. */
 bool session_must_wait(struct session *session, struct slot *const *slots, size_t count);
+/* The same for one lock, or for any if it is NULL. */
+bool session_waits_behind(struct session *session, struct slot_lock *lock);
+void session_leave_queue(struct session *session, const struct slot_lock *lock);
 /* A script of the session begins: it may do so beside others that wait for slot_queue_all. */
 void session_begins_script(struct session *session);
 /* Leaves the queues. For good: its request has been served, or given up. Else the request keeps its

@@ -18,12 +18,13 @@ struct script {
     struct call *call;
     struct acl_rights rights; /* of its client; in EXEC, borrowed from the transaction */
     bool read_only;
-    bool may_cross;      /* may use keys of several slots */
-    bool may_use_memory; /* may run commands that need memory when maxmemory is reached */
-    int64_t yielded_us;  /* for how long it has let others run */
-    bool slow;           /* listed as busy, and its slots are marked */
-    bool reported;       /* busy-reply-threshold is over: other clients get -BUSY */
-    bool has_sent;       /* has sent a message, which cannot be undone */
+    bool may_cross;        /* may use keys of several slots */
+    bool may_use_memory;   /* may run commands that need memory when maxmemory is reached */
+    int64_t yielded_us;    /* for how long it has let others run */
+    unsigned polite_turns; /* in which it has left a free slot to those who waited for it */
+    bool slow;             /* listed as busy, and its slots are marked */
+    bool reported;         /* busy-reply-threshold is over: other clients get -BUSY */
+    bool has_sent;         /* has sent a message, which cannot be undone */
     /* The last push that stays if the script restarts: see push_mark. */
     const struct queued_push *kept_push;
     unsigned slot; /* the only slot that it may use; SCRIPT_NO_SLOT: not known yet */

@@ -40,31 +40,39 @@ enum {
     TRIES = 200,           /* a normal command needs a slot for about a microsecond */
     WAIT_US = 1000 * 1000, /* until a script that waits looks for a deadlock */
     POLL_US = 50,
-    EAGER_US = 2000, /* how long a script that waits tries again in every turn */
-    SLEEP_MS = 1,    /* how often a script tries again after that */
+    EAGER_US = 2000,   /* how long a script that waits tries again in every turn */
+    SLEEP_MS = 1,      /* how often a script tries again after that */
+    POLITE_TURNS = 20, /* how often a script sleeps so long to let others have a free slot */
 };
 
-/* What scripts have needed so far: a value of call->wants, by a hash of their names. Where two
- * share a place, one of them may only be slower. Any thread. */
-static _Atomic uint8_t needs[SLOT_COUNT];
+/* What scripts have needed lately: the hash of a name, with a value of call->wants in its lowest
+ * bits. A script that another one has displaced finds out again. Any thread. */
+enum { NEEDS = 4096, NEED_MASK = 3 };
+static _Atomic uint64_t needs[NEEDS];
 
-static _Atomic uint8_t *script_slots_need(const struct script *script)
+static uint64_t script_slots_hash(const struct script *script)
 {
     const char *name = script->run.script.name;
-    return &needs[XXH3_64bits(name, strlen(name)) % SLOT_COUNT];
+    return XXH3_64bits(name, strlen(name)) & ~(uint64_t)NEED_MASK;
+}
+
+static uint8_t script_slots_need(uint64_t hash)
+{
+    uint64_t known = atomic_load_explicit(&needs[(hash >> 32) % NEEDS], memory_order_relaxed);
+    return (known & ~(uint64_t)NEED_MASK) == hash ? known & NEED_MASK : DECLARED_SLOTS;
 }
 
 static void script_slots_note_need(const struct script *script, uint8_t need)
 {
-    _Atomic uint8_t *known = script_slots_need(script);
-    if (atomic_load_explicit(known, memory_order_relaxed) < need)
-        atomic_store_explicit(known, need, memory_order_relaxed);
+    uint64_t hash = script_slots_hash(script);
+    if (script_slots_need(hash) < need)
+        atomic_store_explicit(&needs[(hash >> 32) % NEEDS], hash | need, memory_order_relaxed);
 }
 
 bool script_slots_must_restart(const struct script *script)
 {
     struct call *call = script->call;
-    uint8_t need = atomic_load_explicit(script_slots_need(script), memory_order_relaxed);
+    uint8_t need = script_slots_need(script_slots_hash(script));
     if (need == DECLARED_SLOTS || call->in_exec || call->executor->run.holds_all_slots ||
         !call_from_client(call) ||
         (need == UNDECLARED_SLOTS && call->executor->run.uses_undeclared))
@@ -286,6 +294,23 @@ static bool script_slots_wait(struct script *script, struct slot *slot)
 
 /* ---- Locking ---- */
 
+/* Those who have waited for the slot during an earlier script get it first. False: the script
+ * restarts behind them. One that can't restart waits only briefly, since they may need its slots,
+ * too. */
+static bool script_slots_let_others_go_first(struct script *script, struct slot *slot)
+{
+    struct executor *executor = script->call->executor;
+    if (script_is_untouched(script))
+        return !call_waits_behind(script->call, &slot->lock) || script_restart(script);
+    while (script->polite_turns < POLITE_TURNS && suspension_is_possible(executor) &&
+           !slot_lock_is_long(&slot->lock) && slot_queue_is_awaited(&slot->lock)) {
+        script->polite_turns++;
+        script_become_slow(script);
+        suspension_sleep_for(executor, SLEEP_MS);
+    }
+    return true;
+}
+
 /* Locks a slot that is not locked yet. False: the script restarts, or *error has the reason. */
 static bool script_slots_lock(struct script *script, struct slot *slot, const char **error)
 {
@@ -293,6 +318,8 @@ static bool script_slots_lock(struct script *script, struct slot *slot, const ch
     bool uses_undeclared = call->executor->run.uses_undeclared;
     enum slot_answer answer = SLOT_BUSY;
     script_slots_note_need(script, UNDECLARED_SLOTS);
+    if (slot_queue_any() && !script_slots_let_others_go_first(script, slot))
+        return false;
     for (int i = 0; i < TRIES && answer == SLOT_BUSY; i++) {
         answer = script_slots_try(script, slot);
         __builtin_ia32_pause();

@@ -59,7 +59,7 @@ static void slot_queue_wake_first(const struct slot_lock *lock)
 static void slot_queue_let_others_pass(const struct slot_waiter *waiter)
 {
     for (struct slot_place *place = waiter->places; place; place = place->next_of_waiter)
-        if (place->lock != &slot_queue_all && !slot_lock_is_long(place->lock))
+        if (!place->needs_all && !slot_lock_is_long(place->lock))
             slot_queue_wake_from(place->next, place->lock);
 }
 
@@ -147,6 +147,41 @@ bool slot_queue_must_wait(struct slot_waiter *waiter, struct slot *const *slots,
     }
     pthread_mutex_unlock(&mutex);
     return waits;
+}
+
+/* The lock that somebody has asked for before the waiter, other than slot_queue_all; or NULL. */
+static struct slot_lock *slot_queue_find_earlier(const struct slot_waiter *waiter)
+{
+    uint64_t ticket = waiter->ticket ? waiter->ticket : UINT64_MAX;
+    for (size_t i = 0; i < CHAINS; i++)
+        for (const struct slot_place *place = chains[i].first;
+             place && place->waiter->ticket < ticket; place = place->next)
+            if (place->lock != &slot_queue_all)
+                return place->lock;
+    return NULL;
+}
+
+bool slot_queue_join_behind(struct slot_waiter *waiter, struct slot_lock *lock)
+{
+    pthread_mutex_lock(&mutex);
+    if (!lock)
+        lock = slot_queue_find_earlier(waiter);
+    bool waits = lock && slot_queue_has_earlier(waiter, lock);
+    if (waits) {
+        waiter->woken = false;
+        slot_queue_add_place(waiter, lock, false);
+        slot_queue_let_others_pass(waiter);
+    }
+    pthread_mutex_unlock(&mutex);
+    return waits;
+}
+
+bool slot_queue_is_awaited(const struct slot_lock *lock)
+{
+    pthread_mutex_lock(&mutex);
+    bool is_awaited = slot_queue_has_earlier(&(struct slot_waiter){ 0 }, lock);
+    pthread_mutex_unlock(&mutex);
+    return is_awaited;
 }
 
 /* `only`: the lock whose queue it leaves; NULL: all. */

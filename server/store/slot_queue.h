@@ -38,6 +38,10 @@ void slot_queue_join(struct slot_waiter *waiter, struct slot_lock *lock);
 /* For a script, before it begins: whether somebody who has asked earlier waits for one of these
  * slots or for all. If so, the waiter has joined the queues, and will be woken. */
 bool slot_queue_must_wait(struct slot_waiter *waiter, struct slot *const *slots, size_t count);
+/* The same for one lock, or for any if it is NULL. */
+bool slot_queue_join_behind(struct slot_waiter *waiter, struct slot_lock *lock);
+/* Whether anybody waits for the lock. */
+bool slot_queue_is_awaited(const struct slot_lock *lock);
 /* Leaves all queues, or only that of this lock, and wakes those who are the first now. The waiter
  * keeps its ticket: if it joins a queue again, it is where it was. */
 void slot_queue_leave(struct slot_waiter *waiter);

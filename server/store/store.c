@@ -261,7 +261,7 @@ static size_t store_sort_many_slots(struct slot **slots, size_t count)
 }
 
 /* Sorts the slots in ascending order and removes duplicates; returns how many are left. */
-static size_t store_sort_slots(struct slot **slots, size_t count)
+size_t store_sort_slots(struct slot **slots, size_t count)
 {
     enum { MANY = 1000 };
     size_t ascending = 1;

@@ -57,6 +57,8 @@ unsigned store_slot_number(const struct store *store, const struct slot *slot);
 /* The hash of a key, with a random seed for each process. */
 uint64_t store_hash(const struct store *store, struct bytes key);
 
+/* Sorts slots of one store in ascending order, and removes duplicates; returns the new count. */
+size_t store_sort_slots(struct slot **slots, size_t count);
 /* Takes the locks of several slots of one store in ascending order. Sorts the array and removes
  * duplicates; returns the new count. The only way to hold more than one slot lock. */
 size_t store_lock_many(struct slot **slots, size_t count);
