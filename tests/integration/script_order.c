@@ -1,0 +1,194 @@
+/* Who gets a slot, an element or a function when a script or its transaction ends. */
+#include "tests/support/choice.h"
+#include "tests/support/node.h"
+#include "tests/support/scratch.h"
+#include "tests/support/wait.h"
+
+TestSuite(script_order, .init = nodes_begin, .fini = nodes_end, .timeout = 90);
+
+static const char config[] = "io-threads 1\nbusy-reply-threshold 0\n";
+
+/* Lua code that writes ARGV[1] to the log, and runs until that channel has a subscriber. */
+#define HOLD                                                                                       \
+    " redis.log(redis.LOG_WARNING, ARGV[1] .. ' runs') "                                           \
+    "repeat until redis.call('pubsub', 'numsub', ARGV[1])[2] > 0 "
+
+/* Sends a command and does not wait for the reply. */
+#define send(client, ...) cr_assert(client_queue((client), __VA_ARGS__) && client_flush(client))
+
+static void await_script(struct node *node, const char *name)
+{
+    wait_until(20000, node_log_has(node, scratch_printf("%s runs", name)));
+}
+
+static void end_script(struct node *node, const char *name)
+{
+    client_expect(client_open(node_port(node)), "[subscribe, *", "SUBSCRIBE %s", name);
+}
+
+/* A connection whose next request the only worker reads no later than a PING after it. */
+static struct client *open_client(struct node *node)
+{
+    struct client *client = client_open(node_port(node));
+    client_expect(client, "PONG", "PING");
+    return client;
+}
+
+static void await_requests(struct node *node)
+{
+    for (int i = 0; i < 2; i++)
+        node_expect(node, "PONG", "PING");
+}
+
+/* The second script of the connection would hold the slot until the end of the test. */
+static void check_waiter_goes_first(const char *script, const char *request, const char *reply)
+{
+    struct node *node = node_start("%s", config);
+    struct client *scripts = open_client(node), *waiter = open_client(node);
+    cr_assert(client_queue(scripts, "EVAL %s 1 own warm-up", script));
+    cr_assert(client_queue(scripts, "EVAL %s 1 own first", script));
+    send(scripts, "EVAL %s 1 own second", script);
+    end_script(node, "warm-up"); /* now the node knows which slots the script needs */
+    await_script(node, "first");
+    send(waiter, request);
+    await_requests(node);
+    end_script(node, "first");
+    client_expect_next(waiter, reply);
+    end_script(node, "second");
+}
+
+Test(script_order, a_waiting_command_gets_an_undeclared_slot_before_the_next_script)
+{
+    check_waiter_goes_first("redis.call('get', 'k')" HOLD, "GET k", "(nil)");
+}
+
+Test(script_order, a_waiting_command_gets_its_slot_before_a_script_that_has_written)
+{
+    check_waiter_goes_first(
+        "redis.call('incr', 'own') redis.call('get', 'k')" HOLD, "GET k", "(nil)");
+}
+
+Test(script_order, a_waiting_command_gets_its_slot_before_a_script_that_needs_all)
+{
+    check_waiter_goes_first("redis.call('keys', '*')" HOLD, "GET k", "(nil)");
+}
+
+Test(script_order, a_waiting_function_flush_comes_before_the_next_script_with_undeclared_keys)
+{
+    check_waiter_goes_first("redis.call('get', 'k')" HOLD, "FUNCTION FLUSH", "OK");
+}
+
+Test(script_order, a_blocked_client_is_unblocked_before_the_next_script)
+{
+    struct node *node = node_start("%s", config);
+    struct client *scripts = open_client(node), *waiter = open_client(node);
+    int64_t id = client_integer(waiter, "CLIENT ID");
+    send(waiter, "BLPOP k 0");
+    wait_until(20000, node_info_is(node, "blocked_clients", "1"));
+    cr_assert(client_queue(scripts, "EVAL %s 1 k first", HOLD));
+    send(scripts, "EVAL %s 1 k second", HOLD);
+    await_script(node, "first");
+    node_expect(node, "1", "CLIENT UNBLOCK %lld", (long long)id);
+    await_requests(node);
+    end_script(node, "first");
+    client_expect_next(waiter, "(nil)");
+    end_script(node, "second");
+}
+
+Test(script_order, a_script_that_waits_for_its_slot_behind_keys_holds_up_no_other)
+{
+    struct node *node = node_start("%s", config);
+    struct client *writer = open_client(node), *saver = open_client(node);
+    struct client *first = open_client(node), *second = open_client(node),
+                  *other = open_client(node);
+    send(writer, "EVAL %s 1 w writer", "redis.call('set', 'w', 1)" HOLD);
+    await_script(node, "writer");
+    send(saver, "KEYS *");
+    await_requests(node);
+    send(first, "EVAL %s 1 x first", HOLD);
+    await_requests(node);
+    send(second, "EVAL %s 1 x", "return 2");
+    await_requests(node);
+    send(other, "EVAL %s 1 z", "return 3");
+    await_requests(node);
+    end_script(node, "writer");
+    client_expect_next(other, "3");
+    end_script(node, "first");
+    client_expect_next(second, "2");
+}
+
+/* Another worker could take the element as soon as the slot is unlocked. */
+Test(script_order, a_blocked_client_gets_what_a_script_pushes_to_an_undeclared_key)
+{
+    enum { ROUNDS = 20 };
+    struct node *node = node_start("io-threads 3\n");
+    struct client *script = open_client(node), *waiter = open_client(node);
+    struct client *later = open_client(node);
+    for (int i = 0; i < ROUNDS; i++) {
+        const char *name = scratch_printf("pusher%d", i);
+        send(waiter, "BLPOP k 0");
+        wait_until(20000, node_info_is(node, "blocked_clients", "1"));
+        send(script, "EVAL %s 0 %s", "redis.call('rpush', 'k', 'job')" HOLD, name);
+        await_script(node, name);
+        send(later, "LPOP k");
+        end_script(node, name);
+        client_expect_next(later, "(nil)");
+        client_expect_next(waiter, "[k, job]");
+        client_expect_next(script, "(nil)");
+    }
+}
+
+/* A replica that is promoted during the pause would still have the element. */
+Test(script_order, a_blocked_client_pops_nothing_if_a_pause_has_begun_during_the_script)
+{
+    struct node *node = node_start("%s", config);
+    struct client *script = open_client(node), *waiter = open_client(node);
+    send(waiter, "BLPOP a b 0");
+    wait_until(20000, node_info_is(node, "blocked_clients", "1"));
+    send(script, "EVAL_RO %s 1 b reader", HOLD);
+    await_script(node, "reader");
+    node_expect(node, "1", "RPUSH a job");
+    node_expect(node, "OK", "CLIENT PAUSE 600000 WRITE");
+    end_script(node, "reader");
+    client_expect_next(script, "(nil)");
+    await_requests(node);
+    node_expect(node, "1", "LLEN a");
+    node_expect(node, "OK", "CLIENT UNPAUSE");
+    client_expect_next(waiter, "[a, job]");
+}
+
+Test(script_order, a_function_is_found_while_a_transaction_replaces_it)
+{
+    static const char library[] =
+        "#!lua name=l\nredis.register_function('f', function() return %d end)";
+    struct node *node = node_start("%s", config);
+    struct client *deployer = open_client(node), *caller = open_client(node);
+    node_expect(node, "l", "FUNCTION LOAD %s", scratch_printf(library, 1));
+    client_expect(deployer, "OK", "MULTI");
+    client_expect(deployer, "QUEUED", "FUNCTION FLUSH");
+    client_expect(deployer, "QUEUED", "EVAL %s 0 between", HOLD);
+    client_expect(deployer, "QUEUED", "FUNCTION LOAD %s", scratch_printf(library, 2));
+    send(deployer, "EXEC");
+    await_script(node, "between");
+    send(caller, "FCALL f 0");
+    await_requests(node);
+    end_script(node, "between");
+    client_expect_next(caller, "2");
+    client_expect(caller, "-ERR Function not found", "FCALL g 0");
+}
+
+Test(script_order, scripts_with_undeclared_keys_leave_no_mark_on_others, LONG_TEST)
+{
+    enum { BATCH = 1000, BATCHES = 40 };
+    struct node *node = node_start("%s", config);
+    struct client *client = open_client(node);
+    for (int i = 0; i < BATCHES * BATCH; i++) {
+        cr_assert(client_queue(client, "EVAL %s 0", scratch_printf("redis.call('get', '%d')", i)));
+        if (i % BATCH == BATCH - 1)
+            client_expect_success(client, BATCH);
+    }
+    send(client, "EVAL %s 1 a holder", HOLD);
+    await_script(node, "holder");
+    node_expect(node, "1", "EVAL %s 1 b", "return 1");
+    end_script(node, "holder");
+}
