@@ -124,6 +124,26 @@ bool json_edit_allows(struct json_edit *edit, size_t bytes, unsigned depth)
                edit->search->error, "the document would be larger than %d MB", JSON_SIZE_MAX >> 20);
 }
 
+/* Removes the members that are null in the patch. */
+static void json_merge_remove(struct json *object, struct json patch)
+{
+    size_t first = SIZE_MAX;
+    for (uint32_t i = 0; i < json_count(patch); i++) {
+        if (!json_is(*json_child(patch, i), JSON_NULL))
+            continue;
+        int64_t position = json_find(*object, json_text(json_name(patch, i)));
+        if (position < 0)
+            continue;
+        struct json *child = json_open_child(object, (size_t)position);
+        json_release(*child);
+        *child = JSON_NONE;
+        json_close_child(*object, (size_t)position);
+        first = (size_t)position < first ? (size_t)position : first;
+    }
+    if (first != SIZE_MAX)
+        json_sweep(object, first);
+}
+
 void json_merge(struct json *value, struct json patch)
 {
     if (json_tag(patch) != JSON_TAG_OBJECT) {
@@ -135,23 +155,16 @@ void json_merge(struct json *value, struct json patch)
         json_release(*value);
         *value = json_make_object(json_count(patch));
     }
-    size_t first_removed = SIZE_MAX;
+    json_merge_remove(value, patch); /* first, so that new members stay at the end */
     for (uint32_t i = 0; i < json_count(patch); i++) {
         struct json change = *json_child(patch, i), added = JSON_NONE;
+        if (json_is(change, JSON_NULL))
+            continue;
         int64_t position = json_find(*value, json_text(json_name(patch, i)));
-        struct json *child = position < 0 ? &added : json_open_child(value, (size_t)position);
-        if (!json_is(change, JSON_NULL)) {
-            json_merge(child, change);
-        } else if (position >= 0) {
-            json_release(*child);
-            *child = JSON_NONE;
-            first_removed = (size_t)position < first_removed ? (size_t)position : first_removed;
-        }
+        json_merge(position < 0 ? &added : json_open_child(value, (size_t)position), change);
         if (position >= 0)
             json_close_child(*value, (size_t)position);
-        else if (!json_is(added, JSON_NONE))
+        else
             json_put(value, json_hold(*json_name(patch, i)), added);
     }
-    if (first_removed != SIZE_MAX)
-        json_sweep(value, first_removed);
 }

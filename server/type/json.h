@@ -198,7 +198,8 @@ void json_put(struct json *object, struct json name, struct json value);
  * remove the child, release it, store JSON_NONE, and call json_sweep after the last one. */
 struct json *json_open_child(struct json *container, size_t position);
 void json_close_child(struct json container, size_t position);
-/* Removes the children that are JSON_NONE. `first` is the position of the first one. */
+/* Removes the children that are JSON_NONE. `first` is the position of the first one. Elements keep
+ * their order; in an object, the last member fills each gap. */
 void json_sweep(struct json *container, size_t first);
 
 /* --- For json.c. --- */

@@ -61,12 +61,17 @@ static void json_index_rebuild(struct json container)
         json_index_add(index, container, i);
 }
 
-/* To be called before the members after the position move up. */
+static size_t json_index_cell(struct json_index index, struct json object, size_t position)
+{
+    size_t cell = json_index_home(index, object, position);
+    while (index.cells[cell] != position + 1)
+        cell = (cell + 1) & index.mask;
+    return cell;
+}
+
 static void json_index_remove(struct json_index index, struct json object, size_t position)
 {
-    size_t gap = json_index_home(index, object, position);
-    while (index.cells[gap] != position + 1)
-        gap = (gap + 1) & index.mask;
+    size_t gap = json_index_cell(index, object, position);
     for (size_t cell = (gap + 1) & index.mask; index.cells[cell]; cell = (cell + 1) & index.mask) {
         size_t home = json_index_home(index, object, index.cells[cell] - 1);
         if (((cell - home) & index.mask) >= ((cell - gap) & index.mask)) {
@@ -75,8 +80,6 @@ static void json_index_remove(struct json_index index, struct json object, size_
         }
     }
     index.cells[gap] = 0;
-    for (size_t cell = 0; cell <= index.mask; cell++)
-        index.cells[cell] -= index.cells[cell] > (uint32_t)position;
 }
 
 int64_t json_find(struct json object, struct bytes name)
@@ -245,26 +248,44 @@ void json_close_child(struct json container, size_t position)
     node->size += (uint32_t)json_size(*json_child(container, position));
 }
 
+/* The last member takes the place of a removed one. RedisJSON does the same, and tests of its
+ * clients expect that order. */
+static void json_sweep_object(struct json object, size_t position)
+{
+    struct json_container *node = json_node(object);
+    struct json_index index = json_index_of(object);
+    while (position < node->count) {
+        struct json *member = node->items + 2 * position;
+        if (!json_is(member[1], JSON_NONE)) {
+            position++;
+            continue;
+        }
+        size_t last = node->count - 1;
+        if (index.cells)
+            json_index_remove(index, object, position);
+        if (index.cells && position != last)
+            index.cells[json_index_cell(index, object, last)] = (uint32_t)position + 1;
+        node->size -= (uint32_t)json_size(member[0]) + 1;
+        json_release(member[0]);
+        memmove(member, node->items + 2 * last, 2 * sizeof(*member));
+        json_set_count(node, last);
+    }
+}
+
+static void json_sweep_array(struct json_container *node, size_t first)
+{
+    size_t kept = first;
+    for (size_t i = first; i < node->count; i++)
+        if (!json_is(node->items[i], JSON_NONE))
+            node->items[kept++] = node->items[i];
+    json_set_count(node, kept);
+}
+
 void json_sweep(struct json *container, size_t first)
 {
-    struct json_container *node = json_node(*container);
-    struct json_index index = json_index_of(*container);
-    size_t words = json_words_per_child(*container), kept = first;
-    if (index.cells) /* enough if it is the only one, and much faster than a rebuild */
-        json_index_remove(index, *container, first);
-    for (size_t i = first; i < node->count; i++) {
-        const struct json *item = node->items + i * words;
-        if (!json_is(item[words - 1], JSON_NONE)) {
-            node->items[kept * words] = item[0];
-            node->items[kept++ * words + words - 1] = item[words - 1];
-        } else if (words == 2) {
-            node->size -= (uint32_t)json_size(item[0]) + 1;
-            json_release(item[0]);
-        }
-    }
-    bool several = node->count - kept > 1;
-    json_set_count(node, kept);
-    if (several)
-        json_index_rebuild(*container);
-    json_fit(container, kept);
+    if (json_tag(*container) == JSON_TAG_OBJECT)
+        json_sweep_object(*container, first);
+    else
+        json_sweep_array(json_node(*container), first);
+    json_fit(container, json_count(*container));
 }

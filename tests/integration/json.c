@@ -81,6 +81,9 @@ static const char *const commands[][2] = {
     { "JSON.MSET e $ {} d $.a 7 e $.k [1,[2],3]", "OK" },
     { "JSON.DEL e $..[0,0,-1]", "3" },
     { "JSON.GET e", "{'k':[[]]}" },
+    { "JSON.SET e $ {'a':1,'b':2,'c':3,'d':4,'e':5,'f':6}", "OK" },
+    { "JSON.DEL e $['a','c','f']", "3" },
+    { "JSON.GET e", "{'e':5,'b':2,'d':4}" }, /* the last member fills a gap, as in RedisJSON */
     { "JSON.CLEAR c $..*", "3" },
     { "JSON.GET c", "{'a':0,'o':{},'t':true,'n':0}" },
     { "JSON.FORGET c", "1" },

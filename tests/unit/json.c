@@ -142,7 +142,7 @@ static struct json name_of(int number)
     return json_make_name(bytes_of(scratch_printf("member %d", number)));
 }
 
-Test(json, large_objects_keep_their_order_and_index)
+Test(json, large_objects_keep_their_index)
 {
     enum { COUNT = 200 };
     struct json object = json_make_object(0);
@@ -150,16 +150,21 @@ Test(json, large_objects_keep_their_order_and_index)
         json_put(&object, name_of(i), json_make_integer(i));
     struct json shared = json_hold(object);
     const char *before = text_of(shared);
-    for (unsigned round = 0; json_count(object) > 1; round++) {
+    for (unsigned round = 0, left = COUNT; left > 1; round++) {
         size_t first = round * 37 % (json_count(object) - 1);
         for (size_t position = first; position <= first + (round % 5 == 0); position++) {
             *json_open_child(&object, position) = JSON_NONE;
             json_close_child(object, position);
         }
         json_sweep(&object, first);
+        left -= 1 + (round % 5 == 0);
+        cr_assert_eq(json_count(object), left);
         for (uint32_t i = 0; i < json_count(object); i++) {
+            int64_t number;
             cr_assert_eq(json_find(object, json_text(json_name(object, i))), i);
-            cr_assert(i == 0 || json_child(object, i - 1)->bits < json_child(object, i)->bits);
+            cr_assert(json_get_integer(*json_child(object, i), &number));
+            cr_assert(bytes_is(
+                json_text(json_name(object, i)), scratch_printf("member %d", (int)number)));
         }
     }
     struct json again = parse(text_of(object));
