@@ -14,6 +14,7 @@ struct batch {
     const char *name; /* of the file */
     unsigned line;
     bool keep_going;
+    bool invalid;         /* a line has failed the check, which ends the run even with keep_going */
     unsigned run, failed; /* commands */
     int code;             /* of the first failure */
     char error[1024];     /* the same */
@@ -63,6 +64,17 @@ static int batch_run_words(struct cli *cli, const struct words *words)
     return code;
 }
 
+/* Later lines may depend on an invalid one, as FLUSHDB does on SELECT, so --keep-going must tell it
+ * from one that fails when it runs. */
+static int batch_check_words(struct batch *batch, const struct words *words)
+{
+    batch->cli->only_check = true;
+    int code = batch_run_words(batch->cli, words);
+    batch->cli->only_check = false;
+    batch->invalid = code != CLI_DONE;
+    return code;
+}
+
 /* Runs one command. It gets a JSON document of its own, which joins the results. */
 static int batch_run_command(struct batch *batch, const struct words *words)
 {
@@ -70,7 +82,9 @@ static int batch_run_command(struct batch *batch, const struct words *words)
     json_t *outer = cli->document;
     cli->document = json_object();
     cli->error[0] = '\0';
-    int code = batch_run_words(cli, words);
+    int code = batch->keep_going ? batch_check_words(batch, words) : CLI_DONE;
+    if (code == CLI_DONE)
+        code = batch_run_words(cli, words);
     cli_set(cli, "line", json_integer(batch->line));
     cli_set(cli, "exit_code", json_integer(code));
     if (cli->error[0] != '\0')
@@ -115,8 +129,10 @@ static bool batch_run_line(struct batch *batch, struct bytes line)
     if (batch_is_comment(line))
         return true;
     if (memchr(line.data, '\0', line.len) != NULL) { /* would end it */
+        batch->invalid = true;
         code = batch_fail_zero(batch->cli);
     } else if (!words_split(line, &words)) {
+        batch->invalid = true;
         code = cli_fail(batch->cli, CLI_USAGE,
             "a quoted argument must have a closing quote, followed by a space");
     } else {
@@ -126,7 +142,7 @@ static bool batch_run_line(struct batch *batch, struct bytes line)
     batch->run++;
     if (code != CLI_DONE)
         batch_note_failure(batch, code);
-    return code == CLI_DONE || batch->keep_going;
+    return code == CLI_DONE || (batch->keep_going && !batch->invalid);
 }
 
 static int batch_report(struct batch *batch)
@@ -138,7 +154,8 @@ static int batch_report(struct batch *batch)
     if (batch->code == CLI_DONE)
         return CLI_DONE;
     return batch->keep_going && !cli->options.json
-               ? cli_fail(cli, batch->code, "%u of %u commands failed", batch->failed, batch->run)
+               ? cli_fail(cli, batch->code, "%u of %u commands failed%s", batch->failed, batch->run,
+                     batch->invalid ? "; no line after the invalid one was run" : "")
                : cli_fail(cli, batch->code, "%s", batch->error);
 }
 
@@ -172,7 +189,7 @@ static int batch_run_file(struct batch *batch, FILE *file)
     return read_error;
 }
 
-/* Finds a line with a wrong command, option or number of arguments before the first one runs. What
+/* Finds an invalid line before the first one runs. What
  * comes through a pipe can't be read twice, and may have no end. */
 static void batch_check_file(struct batch *batch, FILE *file)
 {
@@ -181,22 +198,30 @@ static void batch_check_file(struct batch *batch, FILE *file)
     if (start < 0)
         return;
     check.results = json_array();
+    check.keep_going = false;
     check.cli->only_check = true;
     batch_run_file(&check, file);
     check.cli->only_check = false;
     json_decref(check.results);
     fseeko(file, start, SEEK_SET);
     batch->code = check.code;
-    if (check.code != CLI_DONE)
+    if (check.code != CLI_DONE) {
+        batch->keep_going = false;
         snprintf(batch->error, sizeof batch->error, "%.900s; no line was run", check.error);
+    }
+}
+
+static int batch_check(struct cli *cli, const struct cli_arguments *arguments)
+{
+    if (cli->in_file)
+        return cli_fail(cli, CLI_USAGE, "a batch file can't run another batch file");
+    return CLI_DONE;
 }
 
 static int batch_run(struct cli *cli, const struct cli_arguments *arguments)
 {
     const char *name = arguments->words[0];
     bool standard = strcmp(name, "-") == 0;
-    if (cli->in_file)
-        return cli_fail(cli, CLI_USAGE, "a batch file can't run another batch file");
     FILE *file = standard ? stdin : fopen(name, "re");
     if (file == NULL)
         return cli_fail(cli, CLI_USAGE, "%.200s: %s", name, strerror(errno));
@@ -205,8 +230,7 @@ static int batch_run(struct cli *cli, const struct cli_arguments *arguments)
         .keep_going = arguments->values[BATCH_KEEP_GOING] != NULL,
         .results = json_array() };
     cli->in_file = true;
-    if (!batch.keep_going)
-        batch_check_file(&batch, file);
+    batch_check_file(&batch, file);
     int read_error = batch.code == CLI_DONE ? batch_run_file(&batch, file) : 0;
     cli->in_file = false;
     if (!standard)
@@ -234,8 +258,17 @@ const struct cli_command batch_command = {
         "that begin with # are skipped; \"-\" reads standard input. All commands share one "
         "connection, so -h, -p, -a, --user and -u must come before batch. The run stops at the "
         "first command that fails, unless --keep-going is given; the exit code is that of the "
-        "first failure. If any line of a file has an invalid command or option, nothing is run.",
-    .options = { [BATCH_KEEP_GOING] = { "--keep-going", NULL, "continue after a failure" } },
+        "first failure.\n"
+        "All lines of a file are checked first, and if one is invalid, nothing is run, even with "
+        "--keep-going. The check covers quotes, slotctl's commands, options, keywords, numbers and "
+        "slot ranges, and the Redis commands that exec and call refuse, such as SELECT and MULTI. "
+        "Nodes, addresses, weights, times, files, directives and other Redis commands are checked "
+        "only "
+        "when their line runs. Lines from a pipe are checked one at a time, and an invalid one "
+        "always "
+        "ends the run.",
+    .options = { [BATCH_KEEP_GOING] = { "--keep-going", NULL,
+                     "continue after a valid command fails" } },
     .examples = { { "slotctl -p 7001 --yes batch changes.txt",
         "Runs the commands in changes.txt without asking for confirmation." } },
     .words_min = 1,
@@ -243,5 +276,6 @@ const struct cli_command batch_command = {
     .completion = "@files",
     .fields = batch_fields,
     .reads = true,
+    .check = batch_check,
     .run = batch_run,
 };

@@ -421,20 +421,33 @@ static int config_undo(struct cli *cli, struct cli_nodes *nodes, const char *nam
 
 /* --- the command --- */
 
-static int config_run(struct cli *cli, const struct cli_arguments *arguments)
+enum config_verb { GET, DIFF, SET, UNDO, VERBS };
+
+/* VERBS: there is no such verb, or it takes another number of words. */
+static enum config_verb config_find_verb(const struct cli_arguments *arguments)
 {
     static const struct {
         const char *name;
         int least, most; /* words */
     } verbs[] = { { "get", 2, 2 }, { "diff", 1, 1 }, { "set", 3, 3 }, { "undo", 1, 2 } };
-    enum { GET, DIFF, SET, UNDO, VERBS };
-    struct cli_nodes nodes;
-    int verb = 0;
-    while (verb < VERBS && strcmp(arguments->words[0], verbs[verb].name) != 0)
-        verb++;
-    if (verb == VERBS || arguments->count < verbs[verb].least ||
-        arguments->count > verbs[verb].most)
+    for (int verb = 0; verb < VERBS; verb++)
+        if (strcmp(arguments->words[0], verbs[verb].name) == 0 &&
+            arguments->count >= verbs[verb].least && arguments->count <= verbs[verb].most)
+            return (enum config_verb)verb;
+    return VERBS;
+}
+
+static int config_check(struct cli *cli, const struct cli_arguments *arguments)
+{
+    if (config_find_verb(arguments) == VERBS)
         return cli_fail(cli, CLI_USAGE, "usage: slotctl config %s", cli->command->usage);
+    return CLI_DONE;
+}
+
+static int config_run(struct cli *cli, const struct cli_arguments *arguments)
+{
+    enum config_verb verb = config_find_verb(arguments);
+    struct cli_nodes nodes;
     struct error error;
     if ((verb == SET || verb == UNDO) && !cli->options.dry_run &&
         !read_only_permits(&cli->options.client, &error))
@@ -480,5 +493,6 @@ const struct cli_command config_command = {
     .completion = "get|diff|set|undo",
     .fields = config_fields,
     .reads = true,
+    .check = config_check,
     .run = config_run,
 };

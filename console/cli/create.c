@@ -48,11 +48,23 @@ int create_cluster(
 
 enum { CREATE_REPLICAS };
 
+static bool create_read_replicas(
+    struct cli *cli, const struct cli_arguments *arguments, int64_t *replicas)
+{
+    const char *text = arguments->values[CREATE_REPLICAS];
+    return text == NULL || cli_read_number(cli, "--replicas", text, 0, 100, replicas);
+}
+
+static int create_check(struct cli *cli, const struct cli_arguments *arguments)
+{
+    int64_t replicas;
+    return create_read_replicas(cli, arguments, &replicas) ? CLI_DONE : CLI_USAGE;
+}
+
 static int create_run(struct cli *cli, const struct cli_arguments *arguments)
 {
     int64_t replicas = 0;
-    const char *text = arguments->values[CREATE_REPLICAS];
-    if (text != NULL && !cli_read_number(cli, "--replicas", text, 0, 100, &replicas))
+    if (!create_read_replicas(cli, arguments, &replicas))
         return CLI_USAGE;
     struct address *addresses = memory_alloc((size_t)arguments->count * sizeof *addresses);
     int code = cli_read_addresses(cli, arguments, addresses);
@@ -77,5 +89,6 @@ const struct cli_command create_command = {
     .words_max = -1,
     .own_nodes = true,
     .plans = true,
+    .check = create_check,
     .run = create_run,
 };

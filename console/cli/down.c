@@ -5,6 +5,14 @@
 
 enum { DOWN_DIR };
 
+static int down_check(struct cli *cli, const struct cli_arguments *arguments)
+{
+    if (arguments->values[DOWN_DIR] == NULL)
+        return cli_fail(
+            cli, CLI_USAGE, "down needs --dir DIR: the directory that was passed to up");
+    return CLI_DONE;
+}
+
 static int down_run(struct cli *cli, const struct cli_arguments *arguments)
 {
     const char *dir = arguments->values[DOWN_DIR];
@@ -12,9 +20,6 @@ static int down_run(struct cli *cli, const struct cli_arguments *arguments)
     size_t count;
     unsigned stopped = 0;
     struct error error;
-    if (dir == NULL)
-        return cli_fail(
-            cli, CLI_USAGE, "down needs --dir DIR: the directory that was passed to up");
     if (!local_list(dir, ports, &count, &error))
         return cli_fail(cli, CLI_USAGE, "%s", error.text);
     cli_announce(cli, "stop %zu node%s in %s", count, count == 1 ? "" : "s", dir);
@@ -52,5 +57,6 @@ const struct cli_command down_command = {
     .whole_timeout = true,
     .own_nodes = true,
     .fields = down_fields,
+    .check = down_check,
     .run = down_run,
 };

@@ -4,14 +4,19 @@
 
 enum { FAILOVER_FORCE, FAILOVER_TAKEOVER, FAILOVER_ACCEPT_LOSS };
 
+static int failover_check(struct cli *cli, const struct cli_arguments *arguments)
+{
+    if (arguments->values[FAILOVER_FORCE] != NULL && arguments->values[FAILOVER_TAKEOVER] != NULL)
+        return cli_fail(cli, CLI_USAGE, "--force and --takeover can't be used together");
+    return CLI_DONE;
+}
+
 static int failover_run(struct cli *cli, const struct cli_arguments *arguments)
 {
     bool force = arguments->values[FAILOVER_FORCE] != NULL;
     bool takeover = arguments->values[FAILOVER_TAKEOVER] != NULL;
     struct plan plan;
     struct error error;
-    if (force && takeover)
-        return cli_fail(cli, CLI_USAGE, "--force and --takeover can't be used together");
     int node, code = cli_read_node(cli, arguments, &node);
     if (code != CLI_DONE)
         return code;
@@ -47,5 +52,6 @@ const struct cli_command failover_command = {
     .words_min = 1,
     .words_max = 1,
     .plans = true,
+    .check = failover_check,
     .run = failover_run,
 };

@@ -301,11 +301,19 @@ static void fix_print_end(const struct fix *fix)
                       : "");
 }
 
+static int fix_check(struct cli *cli, const struct cli_arguments *arguments)
+{
+    struct fix fix = { .cli = cli };
+    return fix_check_names(cli, arguments) &&
+                   fix_read_lossy(&fix, arguments->values[FIX_ACCEPT_LOSS])
+               ? CLI_DONE
+               : CLI_USAGE;
+}
+
 static int fix_run(struct cli *cli, const struct cli_arguments *arguments)
 {
     struct fix fix = { .cli = cli, .arguments = arguments };
-    if (!fix_check_names(cli, arguments) ||
-        !fix_read_lossy(&fix, arguments->values[FIX_ACCEPT_LOSS]))
+    if (!fix_read_lossy(&fix, arguments->values[FIX_ACCEPT_LOSS]))
         return CLI_USAGE;
     if (cli_find_all(cli, fix_needs_monitor(arguments)) == NULL)
         return CLI_NO_CONNECTION;
@@ -356,5 +364,6 @@ const struct cli_command fix_command = {
     .plans = true,
     .reports_losses = true,
     .words_max = -1,
+    .check = fix_check,
     .run = fix_run,
 };

@@ -605,6 +605,13 @@ static int import_announce(struct import *import)
     return cli_databases_check(&import->databases, cli);
 }
 
+static int import_check(struct cli *cli, const struct cli_arguments *arguments)
+{
+    struct cli_databases databases;
+    return cli_databases_init(&databases, cli, arguments->values[IMPORT_DATABASE]) ? CLI_DONE
+                                                                                   : CLI_USAGE;
+}
+
 static int import_run(struct cli *cli, const struct cli_arguments *arguments)
 {
     struct import *import = memory_alloc_zeroed(1, sizeof *import);
@@ -676,5 +683,6 @@ const struct cli_command import_command = {
     .words_min = 1,
     .words_max = 1,
     .fields = import_fields,
+    .check = import_check,
     .run = import_run,
 };

@@ -173,6 +173,20 @@ static bool rebalance_read_load_options(struct rebalance *rebalance, const char 
     return true;
 }
 
+static int rebalance_check(struct cli *cli, const struct cli_arguments *arguments)
+{
+    const char *const *values = arguments->values;
+    struct rebalance rebalance = { .cli = cli };
+    struct error error;
+    rebalance.request =
+        plan_rebalance_read(NULL, values[REBALANCE_BY], NULL, values[REBALANCE_THRESHOLD], &error);
+    if (rebalance.request == NULL)
+        return cli_fail(cli, CLI_USAGE, "%s", error.text);
+    bool valid = rebalance_read_load_options(&rebalance, values);
+    free(rebalance.request);
+    return valid ? CLI_DONE : CLI_USAGE;
+}
+
 static int rebalance_run(struct cli *cli, const struct cli_arguments *arguments)
 {
     const char *const *values = arguments->values;
@@ -233,5 +247,6 @@ const struct cli_command rebalance_command = {
         { "slotctl -p 7001 --rate 5000 rebalance --by load --watch --yes",
             "Keeps the load balanced, and moves at most 5000 keys per second." } },
     .plans = true,
+    .check = rebalance_check,
     .run = rebalance_run,
 };

@@ -33,10 +33,6 @@ static bool reshard_read(struct cli *cli, const char *const *values, const struc
     struct plan_reshard_request *request, struct slot_set *ranges, int *sources)
 {
     struct error error;
-    if (values[RESHARD_TO] == NULL) {
-        cli_fail(cli, CLI_USAGE, "reshard needs --to NODE: the node that receives the slots");
-        return false;
-    }
     if (!reshard_read_slots(cli, values, request, ranges))
         return false;
     request->to = model_find_node(model, bytes_of(values[RESHARD_TO]), &error);
@@ -48,6 +44,16 @@ static bool reshard_read(struct cli *cli, const char *const *values, const struc
     request->replace = values[RESHARD_REPLACE] != NULL;
     return values[RESHARD_FROM] == NULL || cli_read_nodes(cli, model, "--from",
                                                values[RESHARD_FROM], sources, &request->from_count);
+}
+
+static int reshard_check(struct cli *cli, const struct cli_arguments *arguments)
+{
+    struct slot_set ranges = { { 0 } };
+    struct plan_reshard_request request = { 0 };
+    if (arguments->values[RESHARD_TO] == NULL)
+        return cli_fail(
+            cli, CLI_USAGE, "reshard needs --to NODE: the node that receives the slots");
+    return reshard_read_slots(cli, arguments->values, &request, &ranges) ? CLI_DONE : CLI_USAGE;
 }
 
 static int reshard_run(struct cli *cli, const struct cli_arguments *arguments)
@@ -91,5 +97,6 @@ const struct cli_command reshard_command = {
         { "slotctl -p 7001 reshard --to 7003 --range 0-99 --dry-run",
             "Shows what moving slots 0 to 99 would do." } },
     .plans = true,
+    .check = reshard_check,
     .run = reshard_run,
 };

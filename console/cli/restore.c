@@ -269,6 +269,15 @@ static int restore_do(struct restore *restore)
                : CLI_NOT_CONFIRMED;
 }
 
+static int restore_check_options(struct cli *cli, const struct cli_arguments *arguments)
+{
+    struct cli_databases databases;
+    if (arguments->values[RESTORE_REPLACE] != NULL && arguments->values[RESTORE_MISSING] != NULL)
+        return cli_fail(cli, CLI_USAGE, "--replace and --missing can't be used together");
+    return cli_databases_init(&databases, cli, arguments->values[RESTORE_DATABASE]) ? CLI_DONE
+                                                                                    : CLI_USAGE;
+}
+
 static int restore_run(struct cli *cli, const struct cli_arguments *arguments)
 {
     struct restore *restore = memory_alloc_zeroed(1, sizeof *restore);
@@ -282,9 +291,7 @@ static int restore_run(struct cli *cli, const struct cli_arguments *arguments)
     restore->replace = arguments->values[RESTORE_REPLACE] != NULL;
     restore->missing = arguments->values[RESTORE_MISSING] != NULL;
     restore->partial = arguments->values[RESTORE_PARTIAL] != NULL;
-    if (restore->replace && restore->missing)
-        code = cli_fail(cli, CLI_USAGE, "--replace and --missing can't be used together");
-    else if (!cli_databases_init(&restore->databases, cli, arguments->values[RESTORE_DATABASE]))
+    if (!cli_databases_init(&restore->databases, cli, arguments->values[RESTORE_DATABASE]))
         code = CLI_USAGE;
     else if (!restore_source_find(&restore->source, restore->path, &error))
         code = cli_fail(cli, CLI_USAGE, "%s", error.text);
@@ -352,5 +359,6 @@ const struct cli_command restore_command = {
     .words_max = 1,
     .completion = "@files",
     .fields = restore_fields,
+    .check = restore_check_options,
     .run = restore_run,
 };

@@ -135,13 +135,19 @@ static int resume_run_lines(struct cli *cli, const struct operation_entry *entry
     return code;
 }
 
+static bool resume_read_number(
+    struct cli *cli, const struct cli_arguments *arguments, int64_t *number)
+{
+    return cli_read_number(cli, "the operation number", arguments->words[0], 1, INT32_MAX, number);
+}
+
 static int resume_one(
     struct cli *cli, const struct cli_arguments *arguments, const struct operation_entries *entries)
 {
     const struct operation_entry *entry = NULL;
     int64_t number;
     struct error error;
-    if (!cli_read_number(cli, "the operation number", arguments->words[0], 1, INT32_MAX, &number))
+    if (!resume_read_number(cli, arguments, &number))
         return CLI_USAGE;
     for (size_t i = 0; i < entries->count; i++)
         if (entries->items[i].number == number)
@@ -164,9 +170,9 @@ static int resume_one(
                : cli_fail(cli, CLI_PROBLEM, "%s", error.text);
 }
 
-static int resume_run(struct cli *cli, const struct cli_arguments *arguments)
+static int resume_check(struct cli *cli, const struct cli_arguments *arguments)
 {
-    struct operation_entries entries;
+    int64_t number;
     bool all = arguments->values[RESUME_ALL] != NULL;
     bool forget = arguments->values[RESUME_FORGET] != NULL;
     if (arguments->values[RESUME_BACK] != NULL && forget)
@@ -176,6 +182,14 @@ static int resume_run(struct cli *cli, const struct cli_arguments *arguments)
     if (all && arguments->count > 0 && !forget)
         return cli_fail(
             cli, CLI_USAGE, "--all can only be used to list operations, or with --forget");
+    return arguments->count == 0 || resume_read_number(cli, arguments, &number) ? CLI_DONE
+                                                                                : CLI_USAGE;
+}
+
+static int resume_run(struct cli *cli, const struct cli_arguments *arguments)
+{
+    struct operation_entries entries;
+    bool all = arguments->values[RESUME_ALL] != NULL;
     if (all) {
         operation_file_read_all(&entries);
     } else {
@@ -223,5 +237,6 @@ const struct cli_command resume_command = {
     .words_max = 1,
     .fields = resume_fields,
     .reads = true,
+    .check = resume_check,
     .run = resume_run,
 };

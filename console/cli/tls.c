@@ -63,23 +63,29 @@ static int tls_read_node(
     return CLI_DONE;
 }
 
+static bool tls_read_offset(struct cli *cli, const struct cli_arguments *arguments, int64_t *offset)
+{
+    const char *text = arguments->values[TLS_PORT_OFFSET];
+    return text == NULL ||
+           cli_read_number(cli, "--port-offset", text, -UINT16_MAX, UINT16_MAX, offset);
+}
+
 static int tls_check(struct cli *cli, const struct cli_arguments *arguments)
 {
     const char *word = arguments->words[0];
-    return strcmp(word, "on") == 0 || strcmp(word, "off") == 0
-               ? CLI_DONE
-               : cli_fail(cli, CLI_USAGE, "tls needs \"on\" or \"off\", not \"%.40s\"", word);
+    int64_t offset;
+    if (strcmp(word, "on") != 0 && strcmp(word, "off") != 0)
+        return cli_fail(cli, CLI_USAGE, "tls needs \"on\" or \"off\", not \"%.40s\"", word);
+    return tls_read_offset(cli, arguments, &offset) ? CLI_DONE : CLI_USAGE;
 }
 
 static int tls_run(struct cli *cli, const struct cli_arguments *arguments)
 {
     const struct bytes get[] = { BYTES("CONFIG"), BYTES("GET"), BYTES("port"), BYTES("tls-*"),
         BYTES("cluster-announce-*") };
-    const char *given = arguments->values[TLS_PORT_OFFSET];
     bool on = strcmp(arguments->words[0], "on") == 0;
     int64_t offset = PLAN_PORT_OFFSET;
-    if (given != NULL &&
-        !cli_read_number(cli, "--port-offset", given, -UINT16_MAX, UINT16_MAX, &offset))
+    if (!tls_read_offset(cli, arguments, &offset))
         return CLI_USAGE;
     struct cli_nodes nodes = { 0 };
     int code = cli_nodes_choose(cli, "", NULL, &nodes);

@@ -55,11 +55,10 @@ static void up_read_folder(struct up *up, const char *const *values)
     up->replicas = count < DEFAULT_NODES ? 0 : DEFAULT_REPLICAS;
 }
 
-static int up_read(struct up *up, const struct cli_arguments *arguments)
+static int up_read_options(struct up *up, const struct cli_arguments *arguments)
 {
     struct cli *cli = up->cli;
     const char *const *values = arguments->values;
-    struct error error;
     up->dir = values[UP_DIR];
     if (up->dir == NULL || up->dir[0] == '\0')
         return cli_fail(cli, CLI_USAGE, "up needs --dir DIR: the directory for the nodes' files");
@@ -82,6 +81,15 @@ static int up_read(struct up *up, const struct cli_arguments *arguments)
             (long long)up->count, (long long)up->replicas, up->replicas == 1 ? "" : "s", least,
             up->count >= 3 ? ", or fewer --replicas" : "");
     }
+    return CLI_DONE;
+}
+
+static int up_read(struct up *up, const struct cli_arguments *arguments)
+{
+    struct error error;
+    int code = up_read_options(up, arguments);
+    if (code != CLI_DONE)
+        return code;
     struct buffer dir = { 0 };
     words_quote(&dir, bytes_of(up->dir));
     snprintf(up->down, sizeof up->down, "slotctl down --dir %.*s",
@@ -89,9 +97,9 @@ static int up_read(struct up *up, const struct cli_arguments *arguments)
     buffer_free(&dir);
     for (int64_t i = 0; i < up->count; i++)
         up->nodes[i] = (struct address){ .ip = "127.0.0.1", .port = (uint16_t)(up->port + i) };
-    return local_find_server(up->dir, values[UP_SERVER], up->server, &error)
+    return local_find_server(up->dir, arguments->values[UP_SERVER], up->server, &error)
                ? CLI_DONE
-               : cli_fail(cli, CLI_PROBLEM, "%s", error.text);
+               : cli_fail(up->cli, CLI_PROBLEM, "%s", error.text);
 }
 
 int up_connect(struct cli *cli, const char *dir)
@@ -279,6 +287,12 @@ static void up_name_started(struct up *up, int code)
             why, count, count == 1 ? " was" : "s were", count == 1 ? "s" : "", up->down);
 }
 
+static int up_check(struct cli *cli, const struct cli_arguments *arguments)
+{
+    struct up up = { .cli = cli };
+    return up_read_options(&up, arguments);
+}
+
 static int up_run(struct cli *cli, const struct cli_arguments *arguments)
 {
     struct up up = { .cli = cli };
@@ -332,5 +346,6 @@ const struct cli_command up_command = {
     .own_nodes = true,
     .fields = up_fields,
     .plans = true,
+    .check = up_check,
     .run = up_run,
 };

@@ -318,13 +318,26 @@ bool wait_until_nodes_have_started(
     return model_poll_refresh(cli->model, error);
 }
 
+/* WAIT_STATES: there is none of this name. */
+static enum wait_state wait_find_state(const char *name)
+{
+    int state = 0;
+    while (state < WAIT_STATES && strcmp(name, wait_names[state]) != 0)
+        state++;
+    return (enum wait_state)state;
+}
+
+static int wait_check(struct cli *cli, const struct cli_arguments *arguments)
+{
+    if (wait_find_state(arguments->words[0]) == WAIT_STATES)
+        return cli_fail(
+            cli, CLI_USAGE, "wait takes ok, agreed or synced, not \"%.60s\"", arguments->words[0]);
+    return CLI_DONE;
+}
+
 static int wait_run(struct cli *cli, const struct cli_arguments *arguments)
 {
-    for (int state = 0; state < WAIT_STATES; state++)
-        if (strcmp(arguments->words[0], wait_names[state]) == 0)
-            return wait_until_cluster_is(cli, (enum wait_state)state, cli_whole_ms(cli));
-    return cli_fail(
-        cli, CLI_USAGE, "wait takes ok, agreed or synced, not \"%.60s\"", arguments->words[0]);
+    return wait_until_cluster_is(cli, wait_find_state(arguments->words[0]), cli_whole_ms(cli));
 }
 
 static const struct cli_field wait_fields[] = {
@@ -351,5 +364,6 @@ const struct cli_command wait_command = {
     .completion = "ok|agreed|synced",
     .whole_timeout = true,
     .reads = true,
+    .check = wait_check,
     .run = wait_run,
 };

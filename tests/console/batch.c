@@ -346,10 +346,17 @@ Test(console_batch, batch_files)
     cr_expect(slotctl_printed("script:4: "), "the quote of line 4: %s", slotctl_output);
     cr_expect_eq(slotctl("-p %d exec EXISTS greeting", port), 0);
     cr_expect_str_eq(slotctl_output, "0\n", "no line runs if one is wrong");
-    cr_expect_eq(slotctl("-p %d batch --keep-going %s", port, good), 2, "%s", slotctl_output);
+    cr_expect_eq(shell_run(SLOTCTL_LIMIT_MS, &slotctl_output, "cat %s | '%s' -p %d batch -", good,
+                     console_path(), port),
+        2, "%s", slotctl_output);
     cr_expect_eq(slotctl("-p %d exec GET greeting", port), 0);
     cr_expect_str_eq(slotctl_output, "hello \"you\"\n");
-    static const char *const typos[] = { "statsu", "reshard --too 1", "failover" };
+    static const char *const typos[] = { "statsu", "reshard --too 1", "failover", "config sett a b",
+        "config set a", "reshard --slots 1", "reshard --to 1 --slots x",
+        "reshard --to 1 --range 9-x", "rebalance --by x", "rebalance --watch", "wait okay", "fix x",
+        "fix --accept-loss x", "failover 1 --force --takeover", "resume x", "resume --back",
+        "create a:1 --replicas x", "tls on --port-offset x", "up --dir a --nodes x", "down",
+        "restore a --replace --missing", "import a:1 --from-database x", "batch a" };
     for (size_t i = 0; i < sizeof typos / sizeof *typos; i++) {
         const char *script = write_script(scratch_printf("exec DEL greeting\n%s\n", typos[i]));
         cr_expect_eq(slotctl("-p %d --yes batch %s", port, script), 2, "%s", slotctl_output);
@@ -364,11 +371,10 @@ Test(console_batch, batch_files)
     cr_expect(slotctl_printed("script:2: "), "%s", slotctl_output);
     cr_expect_eq(slotctl("-p %d exec EXISTS b", port), 0);
     cr_expect_str_eq(slotctl_output, "0\n", "it stopped at the first failure");
-    const char *worse = write_script("exec INCR greeting\nexec SET b 2\nexec GET b\nstatsu\n");
+    const char *worse = write_script("exec INCR greeting\nexec SET b 2\nexec GET b\nexec NOSUCH\n");
     cr_expect_eq(slotctl("-p %d batch --keep-going %s", port, worse), 1,
         "the first failure's code: %s", slotctl_output);
-    cr_expect(slotctl_printed("script:4: unknown command \"statsu\"; did you mean \"status\"?"),
-        "%s", slotctl_output);
+    cr_expect(slotctl_printed("script:4: "), "%s", slotctl_output);
     cr_expect(slotctl_printed("2 of 4 commands failed"), "%s", slotctl_output);
     cr_expect_eq(slotctl("-p %d exec GET b", port), 0);
     cr_expect_str_eq(slotctl_output, "2\n");
@@ -426,6 +432,27 @@ Test(console_batch, commands_for_a_connection_are_refused)
         cr_expect(slotctl_printed("no line was run"), "%s: %s", lines[i], slotctl_output);
         cr_expect(slotctl_printed("redis-cli"), "%s: %s", lines[i], slotctl_output);
     }
+}
+
+Test(console_batch, keep_going_stops_at_an_invalid_line)
+{
+    static const char *const lines[] = { "exec SELECT 1", "exec MULTI", "exec 'MULTI", "statsu" };
+    struct node *node = node_start_owner("");
+    for (size_t i = 0; i < sizeof lines / sizeof *lines; i++) {
+        node_expect(node, "OK", "SET a 1");
+        const char *script =
+            write_script(scratch_printf("exec INCR a\n%s\nexec FLUSHDB\n", lines[i]));
+        const char *batch = scratch_printf("-p %d --yes batch --keep-going", node_port(node));
+        cr_expect_eq(slotctl("%s %s", batch, script), 2, "%s", slotctl_output);
+        cr_expect(slotctl_printed("no line was run"), "%s", slotctl_output);
+        node_expect(node, "1", "GET a");
+        cr_expect_eq(shell_run(SLOTCTL_LIMIT_MS, &slotctl_output, "cat %s | '%s' %s -", script,
+                         console_path(), batch),
+            2, "%s", slotctl_output);
+        node_expect(node, "2", "GET a");
+    }
+    cr_expect(slotctl_printed("unknown command \"statsu\"; did you mean \"status\"?"), "%s",
+        slotctl_output);
 }
 
 /* Commands that may change more than the keys that they name run only if somebody confirms them: in
