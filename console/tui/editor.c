@@ -26,7 +26,8 @@ struct editor {
     pid_t pid;
     int process; /* becomes readable when the editor ends; -1: it isn't watched */
     struct event *ended;
-    bool ends_line; /* the text had a newline at its end before */
+    char last;     /* the last byte of the text before; 0: it was empty */
+    bool has_crlf; /* it had a line that ended with CR LF */
     void (*done)(struct tui *tui, void *context, struct bytes text);
     void *context;
 };
@@ -131,7 +132,21 @@ static bool editor_spawn(struct editor *editor)
     return editor->process >= 0;
 }
 
-/* The new text, without the newline that editors add at the end of a file. */
+/* Removes the line end that editors add to a last line without one. They add CR LF if the other lines
+ * end so, but a CR with which the text ended before is part of it. */
+static void editor_drop_line_end(const struct editor *editor, struct buffer *text)
+{
+    size_t own = editor->last == '\r', returns = 0;
+    if (editor->last == '\n' || text->len == 0 || text->data[text->len - 1] != '\n')
+        return;
+    text->len--;
+    while (returns <= own && returns < text->len && text->data[text->len - 1 - returns] == '\r')
+        returns++;
+    if (editor->has_crlf && returns > own)
+        text->len--;
+}
+
+/* The new text; it has no data if there is none. */
 static struct bytes editor_take_text(struct editor *editor, int status, struct buffer *out)
 {
     struct tui *tui = editor->tui;
@@ -145,8 +160,7 @@ static struct bytes editor_take_text(struct editor *editor, int status, struct b
         tui_show_message(tui, MODEL_BAD, "nothing was changed: the edited text can't be read: %s",
             strerror(errno));
     } else {
-        if (!editor->ends_line && out->len > 0 && out->data[out->len - 1] == '\n')
-            out->len--;
+        editor_drop_line_end(editor, out);
         buffer_terminate(out);
         return buffer_bytes(out);
     }
@@ -197,7 +211,10 @@ bool editor_start(struct tui *tui, struct bytes text,
     editor->done = done;
     editor->context = context;
     editor->process = -1;
-    editor->ends_line = text.len > 0 && text.data[text.len - 1] == '\n';
+    if (text.len > 0) {
+        editor->last = text.data[text.len - 1];
+        editor->has_crlf = memmem(text.data, text.len, "\r\n", 2) != NULL;
+    }
     if (!editor_make_file(editor, text) || !editor_spawn(editor)) {
         int why = errno;
         editor_free(editor);

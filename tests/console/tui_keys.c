@@ -205,3 +205,27 @@ Test(tui_keys, nothing_changes_with_read_only)
                      scratch_folder(), scratch_folder()),
         2, "nothing is left to be taken back or finished");
 }
+
+/* Like vim, the editor ends the last line as the other lines end. */
+Test(tui_keys, an_editor_adds_no_line_end)
+{
+    static const struct {
+        const char *before, *saved, *after;
+    } rows[] = { { "a\r\nb", "X\r\nb\r\n", "X\r\nb" }, { "a\r\nb\r", "X\r\nb\r\r\n", "X\r\nb\r" },
+        { "a\r\nb\r", "X\r\nb\r\n", "X\r\nb\r" }, { "a\r\nb\r\n", "X\r\nb\r\n", "X\r\nb\r\n" } };
+    struct node *node = node_start_owner("");
+    const char *saved = scratch_printf("%s/saved", scratch_folder());
+    node_expect(node, "OK", "SET text 1");
+    struct terminal *terminal = terminal_start(100, 24, scratch_printf("VISUAL='cp %s'", saved),
+        "%s -p %d", console_path(), node_port(node));
+    terminal_wait(terminal, SHOW_MS, "16384");
+    press(terminal, "4", "1 found");
+    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+        node_expect(node, "OK", "SET text %s", rows[i].before);
+        file_write_text(saved, rows[i].saved);
+        press(terminal, "e", "Leave it as it is");
+        press(terminal, "Down Enter", "changed text");
+        node_expect(node, rows[i].after, "GET text");
+    }
+    quit(terminal);
+}
