@@ -35,9 +35,9 @@ static bool cli_config_set(void *context, const char *name, const char *value, s
         return error_set(error, "%s has no value", name);
     if (option->value != NULL)
         return cli_config_give(options, option, value, error);
-    if (strcmp(value, "yes") == 0)
-        return option->take(options, "", error);
-    return strcmp(value, "no") == 0 || error_set(error, "%s must be yes or no", name);
+    if (strcmp(value, "yes") != 0 && strcmp(value, "no") != 0)
+        return error_set(error, "%s must be yes or no", name);
+    return option->take(options, value, error);
 }
 
 bool cli_config_take(struct cli_options *options, const char *cluster, struct error *error)

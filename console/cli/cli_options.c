@@ -19,6 +19,11 @@ static bool cli_options_copy(
     return true;
 }
 
+static bool cli_options_is_on(const char *value, bool given)
+{
+    return given || strcmp(value, "no") != 0;
+}
+
 static bool cli_options_host(struct cli_options *options, const char *value, struct error *error)
 {
     return seeds_parse(bytes_of(value), &options->seeds, error);
@@ -71,8 +76,10 @@ static bool cli_options_uri(struct cli_options *options, const char *value, stru
         options->password_file[0] = options->password_command[0] = '\0';
     if (!uri_parse(value, &nodes, &options->client, error))
         return false;
-    if (strncasecmp(value, "rediss:", 7) == 0)
+    if (strncasecmp(value, "rediss:", 7) == 0) {
         cli_options_remember(options, "--tls", NULL);
+        options->given.tls = true;
+    }
     if (options->client.user[0] != '\0')
         cli_options_remember(options, "--user", options->client.user);
     return nodes.len == 0 || seeds_parse(nodes, &options->seeds, error);
@@ -86,7 +93,8 @@ static bool cli_options_map(struct cli_options *options, const char *value, stru
 static bool cli_options_read_only(
     struct cli_options *options, const char *value, struct error *error)
 {
-    return options->client.read_only = true;
+    options->client.read_only = cli_options_is_on(value, options->given.read_only);
+    return true;
 }
 
 static bool cli_options_move_method(
@@ -106,7 +114,8 @@ static bool cli_options_rate(struct cli_options *options, const char *value, str
 
 static bool cli_options_tls(struct cli_options *options, const char *value, struct error *error)
 {
-    return options->client.tls.on = true;
+    options->client.tls.on = cli_options_is_on(value, options->given.tls);
+    return true;
 }
 
 static bool cli_options_cacert(struct cli_options *options, const char *value, struct error *error)
@@ -140,7 +149,10 @@ static bool cli_options_sni(struct cli_options *options, const char *value, stru
 static bool cli_options_insecure(
     struct cli_options *options, const char *value, struct error *error)
 {
-    return options->client.tls.on = options->client.tls.insecure = true;
+    struct tls_options *tls = &options->client.tls;
+    tls->insecure = cli_options_is_on(value, options->given.insecure);
+    tls->on |= strcmp(value, "no") != 0;
+    return true;
 }
 
 static bool cli_options_timeout(struct cli_options *options, const char *value, struct error *error)
@@ -183,7 +195,8 @@ static bool cli_options_theme(struct cli_options *options, const char *value, st
 static bool cli_options_no_mouse(
     struct cli_options *options, const char *value, struct error *error)
 {
-    return options->no_mouse = true;
+    options->no_mouse = cli_options_is_on(value, options->given.no_mouse);
+    return true;
 }
 
 static bool cli_options_version(struct cli_options *options, const char *value, struct error *error)
@@ -362,6 +375,19 @@ void cli_options_remember(struct cli_options *options, const char *word, const c
     buffer_free(&text);
 }
 
+/* Notes the switches that this option of the command line turns on, also those that it implies. */
+static void cli_options_note_given(
+    struct cli_options *options, const struct cli_option *option, const char *value)
+{
+    struct cli_options alone = { 0 };
+    struct error error;
+    option->take(&alone, value, &error);
+    options->given.tls |= alone.client.tls.on;
+    options->given.insecure |= alone.client.tls.insecure;
+    options->given.read_only |= alone.client.read_only;
+    options->given.no_mouse |= alone.no_mouse;
+}
+
 int cli_options_take(
     struct cli_options *options, int argc, char **argv, int *at, struct error *error)
 {
@@ -373,6 +399,8 @@ int cli_options_take(
     bool taken = value != NULL ? option->take(options, value, error)
                                : error_set(error, "%s must be followed by %s; see slotctl --help",
                                      argv[*at - 1], option->value);
+    if (taken && (option->connects || option->value == NULL))
+        cli_options_note_given(options, option, value);
     if (taken && option->connects)
         cli_options_remember(options, option->name, option->value != NULL ? value : NULL);
     return taken ? found : CLI_OPTION_WRONG;

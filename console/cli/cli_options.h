@@ -21,6 +21,10 @@ struct cli_options {
     char password_file[1024], password_command[1024];
     bool json, yes, dry_run, no_color;
     bool help, version;
+    /* The switches that the command line has turned on: "no" in the user's file leaves them on. */
+    struct {
+        bool tls, insecure, read_only, no_mouse;
+    } given;
 };
 
 /* A row that describes an option. Tables of them end with an empty row. */
@@ -31,7 +35,8 @@ struct cli_option {
     const char *other_name; /* "-y"; NULL: none */
     const char *setting;    /* its name in the user's file, see cli_config.h; NULL: none */
     bool connects;          /* global options only: a suggested command needs it, too */
-    /* Global options only: stores the value. False and an error where it is wrong. */
+    /* Global options only: stores the value. False and an error where it is wrong. A switch
+     * gets "" from the command line, and "yes" or "no" from the user's file. */
     bool (*take)(struct cli_options *options, const char *value, struct error *error);
 };
 

@@ -580,3 +580,26 @@ Test(console_connect, read_only_changes_nothing)
     cr_expect_eq(slotctl("@prod backup %s/backup", scratch_folder()), 0, "%s", slotctl_output);
     cr_expect_eq(slotctl("-p %d exec SET a 1", port), 0, "%s", slotctl_output);
 }
+
+Test(console_connect, insecure_no_verifies_certificates_again)
+{
+    certificates_begin();
+    int port = port_reserve();
+    start_tls_node(port, "tls-auth-clients no\n");
+    config_write("insecure = yes\n[a]\ninsecure = no\n");
+    cr_expect_eq(slotctl("-p %d exec PING", port), 0, "%s", slotctl_output);
+    expect_refusal("unknown CA", "@a -p %d exec PING", port);
+}
+
+Test(console_connect, no_overrides_the_top_of_the_file_but_no_option)
+{
+    int port = node_port(node_start_owner(""));
+    config_write(
+        scratch_printf("nodes = 127.0.0.1:%d\nread-only = yes\ntls = yes\ntimeout = 0.3\n"
+                       "[a]\nread-only = no\ntls = no\ntimeout = 20\n[b]\nread-only = no\n",
+            port));
+    cr_expect_eq(slotctl("@a exec SET a 1"), 0, "%s", slotctl_output);
+    cr_expect_eq(slotctl("--read-only @a exec SET a 1"), 4, "%s", slotctl_output);
+    cr_expect_eq(slotctl("--sni x @a --timeout 0.3 exec PING"), 3, "%s", slotctl_output);
+    cr_expect_eq(slotctl("@b exec PING"), 3, "%s", slotctl_output);
+}
