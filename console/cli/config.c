@@ -391,6 +391,17 @@ static void config_find_nodes(struct cli *cli, struct cli_nodes *nodes, const js
     }
 }
 
+/* Leaves the nodes that a change has values for. The others needn't answer: an earlier change may have
+ * made them unreachable. None of them may have a reply yet. */
+static void config_keep_changed(struct cli_nodes *nodes, const json_t *values)
+{
+    size_t kept = 0;
+    for (size_t i = 0; i < nodes->count; i++)
+        if (json_object_get(values, nodes->items[i].id.text) != NULL)
+            nodes->items[kept++] = nodes->items[i];
+    nodes->count = kept;
+}
+
 /* name NULL: the last change of any directive. */
 static int config_undo(struct cli *cli, struct cli_nodes *nodes, const char *name, bool rewrite)
 {
@@ -405,6 +416,7 @@ static int config_undo(struct cli *cli, struct cli_nodes *nodes, const char *nam
         return cli_fail(cli, CLI_PROBLEM, "%s", error.text);
     name = json_string_value(json_object_get(kept, "name"));
     rewrite |= json_is_true(json_object_get(kept, "rewritten"));
+    config_keep_changed(nodes, json_object_get(kept, "values"));
     config_find_nodes(cli, nodes, json_object_get(kept, "addresses"));
     json_t *directives = config_ask(cli, nodes, name), *to = json_object_get(kept, "values");
     int code = CLI_PROBLEM;

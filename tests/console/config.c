@@ -185,3 +185,20 @@ Test(console_config, primaryauth_of_valkey_is_a_password, LONG_TEST)
     cr_expect_eq(slotctl("-p %d --yes config undo", port), 1, "%s", slotctl_output);
     node_expect(node, "[maxmemory, 104857600]", "CONFIG GET maxmemory");
 }
+
+Test(console_config, wrong_addresses_of_two_nodes_are_undone)
+{
+    struct cluster *cluster = cluster_start(3, 0, "");
+    const char *config = scratch_printf("-p %d --yes config", cluster_first_port(cluster));
+    int ports[] = { 0, port_reserve(), port_reserve() };
+    for (int i = 1; i < 3; i++)
+        cr_assert_eq(slotctl("%s set cluster-announce-port %d --at %s", config, ports[i],
+                         node_id(cluster->nodes[i])),
+            0, "%s", slotctl_output);
+    wait_until(20000, is_announced(cluster, ports[1]) && is_announced(cluster, ports[2]));
+    for (int i = 2; i > 0; i--) {
+        cr_assert_eq(slotctl("%s undo", config), 0, "%s", slotctl_output);
+        node_expect(
+            cluster->nodes[i], "[cluster-announce-port, 0]", "CONFIG GET cluster-announce-port");
+    }
+}
