@@ -145,16 +145,37 @@ static bool config_change_keep(const struct config_change *change, struct error 
     return kept;
 }
 
-/* Forgets a change that was taken back, or has failed. */
+/* Whether each of these values is among the kept ones. */
+static bool config_change_has_values(const json_t *kept, json_t *values)
+{
+    const char *id;
+    json_t *value;
+    json_object_foreach(values, id, value)
+    {
+        if (!json_equal(json_object_get(json_object_get(kept, "values"), id), value))
+            return false;
+    }
+    return true;
+}
+
+/* Forgets a change that was taken back, or has failed. It is kept for the nodes that were left
+ * out. */
 static void config_change_forget(const struct config_change *change)
 {
     struct error error;
     json_t *all = state_file_read(config_change_file, &error);
     for (size_t i = json_array_size(all); i-- > 0;) {
-        const json_t *kept = json_array_get(all, i);
+        json_t *kept = json_array_get(all, i), *values = json_object_get(kept, "values"), *value;
+        const char *id;
         if (config_change_is_of(kept, change->nodes, change->count, change->directive) &&
-            json_equal(json_object_get(kept, "values"), change->undone)) {
-            json_array_remove(all, i);
+            config_change_has_values(kept, change->undone)) {
+            json_object_foreach(change->undone, id, value)
+            {
+                json_object_del(values, id);
+                json_object_del(json_object_get(kept, "addresses"), id);
+            }
+            if (json_object_size(values) == 0)
+                json_array_remove(all, i);
             state_file_write(config_change_file, all, &error);
             break;
         }

@@ -202,3 +202,18 @@ Test(console_config, wrong_addresses_of_two_nodes_are_undone)
             cluster->nodes[i], "[cluster-announce-port, 0]", "CONFIG GET cluster-announce-port");
     }
 }
+
+Test(console_config, undo_goes_back_step_by_step_on_one_node)
+{
+    struct cluster *cluster = cluster_start(2, 0, "");
+    const char *config = scratch_printf("-p %d --yes config", cluster_first_port(cluster));
+    for (int i = 1; i <= 2; i++)
+        cr_assert_eq(slotctl("%s set timeout %d", config, i * 900), 0, "%s", slotctl_output);
+    for (int i = 0; i < 2; i++)
+        cr_assert_eq(slotctl("%s undo --at %s", config, node_id(cluster->nodes[1])), 0, "%s",
+            slotctl_output);
+    node_expect(cluster->nodes[1], "[timeout, 0]", "CONFIG GET timeout");
+    cr_assert_eq(slotctl("%s undo", config), 0, "%s", slotctl_output);
+    node_expect(cluster->nodes[0], "[timeout, 900]", "CONFIG GET timeout");
+    node_expect(cluster->nodes[1], "[timeout, 0]", "CONFIG GET timeout");
+}
