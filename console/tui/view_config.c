@@ -237,6 +237,7 @@ static json_t *view_config_last_change(struct view_config *view, struct error *e
     return last;
 }
 
+/* context: the change that the user has confirmed, as JSON text. */
 static void view_config_undo(struct tui *tui, void *context, int answer)
 {
     struct view_config *view = tui->views[VIEW_CONFIG].state;
@@ -244,6 +245,15 @@ static void view_config_undo(struct tui *tui, void *context, int answer)
     json_t *last = view_config_last_change(view, &error);
     if (last == NULL) {
         tui_show_message(tui, MODEL_BAD, "%s", error.text);
+        return;
+    }
+    json_t *confirmed = json_loads(context, 0, NULL);
+    bool same = json_equal(last, confirmed);
+    json_decref(confirmed);
+    if (!same) {
+        tui_show_message(tui, MODEL_BAD,
+            "nothing was undone: this is no longer the last change; u shows which is");
+        json_decref(last);
         return;
     }
     const char *name = json_string_value(json_object_get(last, "name"));
@@ -307,7 +317,7 @@ static void view_config_ask_to_undo(struct tui *tui, void *state)
         !same              ? ""
         : first[0] != '\0' ? first
                            : "\"\"");
-    choice_dialog_open(tui, dialog, view_config_undo, NULL);
+    choice_dialog_open(tui, dialog, view_config_undo, json_dumps(last, 0));
     json_decref(last);
 }
 

@@ -217,3 +217,20 @@ Test(console_config, undo_goes_back_step_by_step_on_one_node)
     node_expect(cluster->nodes[0], "[timeout, 900]", "CONFIG GET timeout");
     node_expect(cluster->nodes[1], "[timeout, 0]", "CONFIG GET timeout");
 }
+
+Test(console_config, the_dashboard_undoes_only_the_confirmed_change)
+{
+    struct node *node = node_start_owner("");
+    const char *config = scratch_printf("-p %d --yes config", node_port(node));
+    cr_assert_eq(slotctl("%s set timeout 900", config), 0, "%s", slotctl_output);
+    struct terminal *terminal =
+        terminal_start(100, 24, "", "%s -p %d", console_path(), node_port(node));
+    terminal_wait(terminal, SHOW_MS, "16384");
+    press(terminal, "7", "acl-pubsub-default");
+    press(terminal, "u", "timeout was changed");
+    cr_assert_eq(slotctl("%s set maxmemory 100mb", config), 0, "%s", slotctl_output);
+    press(terminal, "Down Enter", "nothing was undone");
+    node_expect(node, "[maxmemory, 104857600]", "CONFIG GET maxmemory");
+    node_expect(node, "[timeout, 900]", "CONFIG GET timeout");
+    quit(terminal);
+}
