@@ -38,6 +38,7 @@ struct program {
     struct tui *tui;
     char title[PROGRAM_TITLE];
     bool has_secret;        /* among its arguments */
+    bool prints_secret;     /* its output may have a password, or the hash of one */
     pid_t pid;              /* 0: it has ended */
     int terminal;           /* our end of it; -1: closed */
     struct event *ready;    /* there is output */
@@ -384,6 +385,8 @@ void program_describe(const struct tui *tui, int index, struct program_facts *fa
         .status = program->status };
     if (program->has_secret && program->status != 0) /* a node's error may quote the arguments */
         text_print(facts->last_row, sizeof facts->last_row, "Enter shows the error");
+    else if (program->prints_secret)
+        text_print(facts->last_row, sizeof facts->last_row, "Enter shows the output");
     for (int row = program->output.row_count; row-- > 0 && facts->last_row[0] == '\0';) {
         const char *text = output_row(&program->output, row);
         text_print(facts->last_row, sizeof facts->last_row, "%s", text + strspn(text, " "));
@@ -411,6 +414,18 @@ void program_show_last(struct tui *tui)
         tui_show_message(tui, MODEL_NEUTRAL, "no command has been run yet");
     else
         program_show_page(tui, 0);
+}
+
+/* Any CONFIG GET counts, because a pattern may match a password. */
+static bool program_prints_secret(const struct bytes *words, size_t count)
+{
+    static const char *const commands[][2] = { { "CONFIG", "GET" }, { "ACL", "GENPASS" },
+        { "ACL", "GETUSER" }, { "ACL", "LIST" } };
+    for (size_t i = 1; i + 1 < count; i++) /* slotctl's own config get hides passwords */
+        for (size_t c = 0; c < sizeof commands / sizeof *commands; c++)
+            if (bytes_is(words[i], commands[c][0]) && bytes_is(words[i + 1], commands[c][1]))
+                return true;
+    return false;
 }
 
 static void program_write_title(const struct bytes *words, size_t count, char *title)
@@ -463,6 +478,7 @@ bool program_run(struct tui *tui, const struct bytes *words, size_t count)
     program_write_title(words, count, program->title);
     for (size_t i = 0; i < count; i++)
         program->has_secret |= secret_words_has(words, i);
+    program->prints_secret = program_prints_secret(words, count);
     int file = program_write_file(tui, words, count);
     bool started = file >= 0 && program_spawn(program, file);
     int why = errno;

@@ -2,6 +2,7 @@
  * back: operation/config_change.h. */
 #include "common/memory.h"
 #include "console/client/read_only.h"
+#include "console/client/secret_words.h"
 #include "console/model/format.h"
 #include "console/model/poll.h"
 #include "console/operation/config_change.h"
@@ -187,7 +188,10 @@ static void view_config_ask(struct tui *tui, void *context, const char *text)
     struct choice_dialog *dialog = choice_dialog_new("Change a directive");
     wish->directive = strcpy(texts, directive);
     wish->value = strcpy(texts + name, text);
-    choice_dialog_add_text(dialog, "%s %s", directive, text[0] != '\0' ? text : "\"\"");
+    choice_dialog_add_text(dialog, "%s %s", directive,
+        text[0] == '\0'                        ? "\"\""
+        : secret_words_is_directive(directive) ? "(not shown)"
+                                               : text);
     choice_dialog_add_row(dialog, CHOICE_NOTHING, -1, "Don't change anything");
     choice_dialog_add_row(dialog, EVERYWHERE, -1, "Set it on all %zu nodes", count);
     choice_dialog_add_row(

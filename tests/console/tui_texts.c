@@ -264,3 +264,26 @@ Test(tui_texts, groups_with_long_names_open)
     quit(terminal);
     free(group);
 }
+
+Test(tui_texts, passwords_are_in_no_list_and_no_question)
+{
+    static const char *const lines[] = { "CONFIG GET masterauth", "call config get masterau*" };
+    struct node *node = node_start_owner("masterauth sesame\n");
+    struct terminal *terminal =
+        terminal_start(160, 24, "", "%s -p %d", console_path(), node_port(node));
+    terminal_wait(terminal, SHOW_MS, "16384");
+    for (int i = 0; i < 2; i++) {
+        press(terminal, ":", ":");
+        enter(terminal, lines[i], "sesame");
+        press_away(terminal, "Escape", "sesame");
+    }
+    press(terminal, "8", "Enter shows the output");
+    cr_expect_not(terminal_shows(terminal, "sesame"), "%s", terminal_screen(terminal));
+    press(terminal, "7", "acl-pubsub-default");
+    press(terminal, "/", "shows only rows that contain this");
+    enter(terminal, "masterauth", "(not shown)");
+    press(terminal, "e", "new value:");
+    enter(terminal, "simsim", "Change a directive");
+    cr_expect_not(terminal_shows(terminal, "simsim"), "%s", terminal_screen(terminal));
+    terminal_end(terminal);
+}
