@@ -20,7 +20,8 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
-enum { DELETE = 127, BACKSPACE = 8, CTRL_Z = 26, MOUSE_EVENTS_MAX = 16, DOUBLE_CLICK_MS = 400 };
+enum { DELETE = 127, BACKSPACE = 8, CTRL_C = 3, CTRL_Z = 26, CTRL_BACKSLASH = 28 };
+enum { MOUSE_EVENTS_MAX = 16, DOUBLE_CLICK_MS = 400, PASTE_STALLED_MS = 1000 };
 
 static bool input_run_binding(struct tui *tui, const struct binding *bindings, int key, void *state)
 {
@@ -214,6 +215,10 @@ static void input_take_key(struct tui *tui, int key)
         input_read_mouse(tui);
         return;
     }
+    if (key == CTRL_C || key == CTRL_BACKSLASH) {
+        kill(0, key == CTRL_C ? SIGINT : SIGQUIT); /* the whole job, as a terminal does */
+        return;
+    }
     if (key == CTRL_Z) {
         raise(SIGTSTP); /* tui_signal_came handles it */
         return;
@@ -240,24 +245,47 @@ static void input_take_key(struct tui *tui, int key)
     }
 }
 
-/* Pasted text isn't taken for keys, but goes into the open line. As in an editor, a newline at its
- * end is that of the last line, and no text. Returns whether all of it is there. */
+/* Most terminals send each pasted LF as CR, so a CR is taken for an LF, unless an LF in the text shows
+ * that this terminal doesn't. As in an editor, a line end after the last line is no text. Returns what
+ * the user must know about the result, or NULL. */
+static const char *input_convert_paste(struct buffer *text)
+{
+    if (text->len == 0 || text->len > PROMPT_MAX) /* its end is missing, so it must stay too long */
+        return NULL;
+    bool exact = memchr(text->data, '\n', text->len) != NULL, guessed = false;
+    char last = text->data[text->len - 1];
+    bool dropped = last == (exact ? '\n' : '\r');
+    text->len -= dropped;
+    text->len -= dropped && exact && text->len > 0 && text->data[text->len - 1] == '\r';
+    for (size_t i = 0; i < text->len && !exact; i++) {
+        if (text->data[i] == '\r') {
+            text->data[i] = '\n';
+            guessed = true;
+        }
+    }
+    if (guessed)
+        return dropped ? "line ends pasted as LF, the last dropped" : "line ends pasted as LF";
+    return dropped ? "last line end dropped" : NULL;
+}
+
+/* Pasted text isn't taken for keys, but goes into the open line. Returns whether all of it is there. */
 static bool input_take_paste(struct tui *tui)
 {
     struct buffer *text = &tui->pasted;
-    size_t len = 0;
-    if (!terminal_read_paste(text, PROMPT_MAX))
+    size_t before = text->len;
+    if (!terminal_read_paste(text, PROMPT_MAX)) {
+        /* The end may never come. A Ctrl-C that comes alone, after a pause, was typed. */
+        if (text->len == before + 1 && text->data[before] == CTRL_C &&
+            client_now() - tui->input_drawn_at > PASTE_STALLED_MS && before > 0) {
+            buffer_free(text);
+            tui->pasting = false;
+            input_take_key(tui, CTRL_C);
+        }
         return false;
-    for (size_t i = 0; i < text->len; i++) {
-        bool is_return = text->data[i] == '\r'; /* what the Enter key sends */
-        text->data[len++] = is_return ? '\n' : text->data[i];
-        i += is_return && i + 1 < text->len && text->data[i + 1] == '\n';
     }
-    len -= len > 0 && text->data[len - 1] == '\n';
-    if (text->len > PROMPT_MAX) /* its end is missing, so it must stay too long */
-        len = text->len;
+    const char *note = input_convert_paste(text);
     if (prompt_is_open(tui->prompt))
-        prompt_paste(tui->prompt, tui, (struct bytes){ text->data, len });
+        prompt_paste(tui->prompt, tui, buffer_bytes(text), note);
     else if (!tui->dialog_opened)
         tui_show_message(tui, MODEL_NEUTRAL, "text can be pasted only at a prompt: press / or :");
     buffer_free(text);

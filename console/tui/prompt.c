@@ -20,6 +20,7 @@ struct prompt {
     struct buffer text;             /* terminated */
     size_t at;                      /* the cursor, in bytes */
     const char *refused;            /* why a part of the text isn't there; NULL: it is complete */
+    const char *note;               /* how pasted text was changed; NULL: it wasn't */
     struct {
         const struct prompt_kind *kind;
         char *text;                /* owned */
@@ -54,7 +55,7 @@ static void prompt_set(struct prompt *prompt, const char *text)
     buffer_append_text(&prompt->text, text);
     buffer_terminate(&prompt->text);
     prompt->at = prompt->text.len;
-    prompt->refused = NULL;
+    prompt->refused = prompt->note = NULL;
 }
 
 void prompt_open(
@@ -228,8 +229,10 @@ void prompt_key(struct prompt *prompt, struct tui *tui, int key)
     }
 }
 
-void prompt_paste(struct prompt *prompt, struct tui *tui, struct bytes text)
+void prompt_paste(struct prompt *prompt, struct tui *tui, struct bytes text, const char *note)
 {
+    if (note != NULL && prompt->kind->lines)
+        prompt->note = note;
     prompt_insert(prompt, text);
     prompt_tell(prompt, tui);
 }
@@ -272,6 +275,13 @@ void prompt_draw(struct prompt *prompt, struct tui *tui, struct area line)
         draw_shortened(place, 0, 0, place.cols, theme_style(ROLE_BAD_TEXT), prompt->refused);
         move(place.y, place.x);
         return;
+    }
+    if (prompt->note != NULL) {
+        int cols = draw_text_width(prompt->note);
+        cols = cols < place.cols * 2 / 3 ? cols : place.cols * 2 / 3;
+        draw_shortened(
+            place, 0, place.cols - cols, cols, theme_style(ROLE_WARN_TEXT), prompt->note);
+        place.cols -= cols + 1;
     }
     int at = prompt_cut_visible(prompt, place.cols, &visible);
     int end = draw_text(place, 0, 0, theme_style(ROLE_STRONG), visible.data);

@@ -37,8 +37,9 @@ void prompt_open(
 void prompt_close(struct prompt *prompt);
 /* Gets all keys while the prompt is open. A character comes byte by byte. */
 void prompt_key(struct prompt *prompt, struct tui *tui, int key);
-/* Inserts text that was pasted, with '\n' between its lines. */
-void prompt_paste(struct prompt *prompt, struct tui *tui, struct bytes text);
+/* Inserts text that was pasted, with '\n' between its lines. A prompt that takes several lines shows the note, a constant string or NULL,
+ * beside the text. */
+void prompt_paste(struct prompt *prompt, struct tui *tui, struct bytes text, const char *note);
 /* Draws the prompt and moves the terminal's cursor into it. */
 void prompt_draw(struct prompt *prompt, struct tui *tui, struct area line);
 

@@ -201,14 +201,16 @@ static void terminal_define_keys(void)
         define_key(keys[i].sequence, keys[i].key);
 }
 
-/* Ctrl-Z comes as a key. As a signal, it would stop the processes of the job in any order, and the
- * shell would take the terminal while it still shows the dashboard. */
-static void terminal_take_suspend_key(void)
+/* Ctrl-C, Ctrl-Z, Ctrl-S and the like come as keys, because pasted text may contain them. As a
+ * signal, Ctrl-Z would also stop the processes of the job in any order, and the shell would take the
+ * terminal while it still shows the dashboard. */
+static void terminal_take_control_keys(void)
 {
     struct termios modes;
     if (tcgetattr(STDIN_FILENO, &modes) != 0)
         return;
-    modes.c_cc[VSUSP] = _POSIX_VDISABLE;
+    modes.c_lflag &= ~(tcflag_t)(ISIG | IEXTEN);
+    modes.c_iflag &= ~(tcflag_t)(IXON | ICRNL);
     tcsetattr(STDIN_FILENO, TCSANOW, &modes);
     def_prog_mode();
 }
@@ -247,7 +249,7 @@ bool terminal_open(bool mouse, struct error *error)
     keypad(stdscr, TRUE);
     terminal_define_keys();
     intrflush(stdscr, FALSE);
-    terminal_take_suspend_key();
+    terminal_take_control_keys();
     set_escdelay(ESCAPE_WAIT_MS);
     curs_set(0);
     if (mouse)

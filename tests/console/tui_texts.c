@@ -287,3 +287,38 @@ Test(tui_texts, passwords_are_in_no_list_and_no_question)
     cr_expect_not(terminal_shows(terminal, "simsim"), "%s", terminal_screen(terminal));
     terminal_end(terminal);
 }
+
+/* What is typed between these marks arrives as it is, whereas terminal_paste turns LF into CR. */
+static void paste_exactly(struct terminal *terminal, const char *text)
+{
+    terminal_type(terminal, scratch_printf("\033[200~%s\033[201~", text));
+}
+
+Test(tui_texts, pasted_bytes_are_kept_or_the_prompt_says_so)
+{
+    static const struct {
+        const char *sent, *shown, *value;
+    } rows[] = { { "a\023\021\003\032\034b-end", "-end", "a\023\021\003\032\034b-end" },
+        { "a\r\nb\rc-end", "-end", "a\r\nb\rc-end" }, { "a\rb", "line ends pasted as LF", "a\nb" },
+        { "a\r\n", "last line end dropped", "a" } };
+    struct node *node = node_start_owner("");
+    node_expect(node, "OK", "SET text 1");
+    struct terminal *terminal =
+        terminal_start(100, 24, "", "%s -p %d", console_path(), node_port(node));
+    terminal_wait(terminal, SHOW_MS, "16384");
+    press(terminal, "4", "1 found");
+    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+        node_expect(node, "OK", "SET text 1");
+        press(terminal, "e", "new value: 1");
+        press_away(terminal, "C-u", "new value: 1");
+        paste_exactly(terminal, rows[i].sent);
+        terminal_wait(terminal, SHOW_MS, rows[i].shown);
+        press(terminal, "Enter", "Leave it as it is");
+        press(terminal, "Down Enter", "changed text");
+        node_expect(node, rows[i].value, "GET text");
+    }
+    pid_t pid = terminal_process(terminal);
+    terminal_press(terminal, "C-c");
+    wait_until(SHOW_MS, terminal_process(terminal) != pid);
+    terminal_end(terminal);
+}
