@@ -603,3 +603,43 @@ Test(console_connect, no_overrides_the_top_of_the_file_but_no_option)
     cr_expect_eq(slotctl("--sni x @a --timeout 0.3 exec PING"), 3, "%s", slotctl_output);
     cr_expect_eq(slotctl("@b exec PING"), 3, "%s", slotctl_output);
 }
+
+/* Adds a line for each command with this flag in the reply to COMMAND, and for each subcommand. */
+static void list_commands(const json_t *rows, const char *flag, FILE *file)
+{
+    enum { NAME = 0, FLAGS = 2, SUBCOMMANDS = 9 };
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        const json_t *row = json_array_get(rows, i), *flags = json_array_get(row, FLAGS);
+        char *name = scratch_printf("%s", json_string_value(json_array_get(row, NAME)));
+        if (strchr(name, '|') != NULL)
+            *strchr(name, '|') = ' ';
+        for (size_t f = 0; f < json_array_size(flags); f++)
+            if (strcmp(json_string_value(json_array_get(flags, f)), flag) == 0)
+                fprintf(file, "exec %s\n", name);
+        list_commands(json_array_get(row, SUBCOMMANDS), flag, file);
+    }
+}
+
+Test(console_connect, read_only_agrees_with_the_flags_of_commands)
+{
+    int port = node_port(node_start_owner(""));
+    const char *path = scratch_printf("%s/script", scratch_folder());
+    json_t *commands = slotctl_json(0, "-p %d exec COMMAND", port);
+    for (int writes = 0; writes < 2; writes++) {
+        FILE *file = fopen(path, "w");
+        cr_assert_not_null(file);
+        list_commands(json_object_get(commands, "reply"), writes ? "write" : "readonly", file);
+        cr_assert_eq(fclose(file), 0);
+        slotctl("-p %d --read-only --json batch --keep-going %s", port, path);
+        json_t *batch = json_loads(slotctl_output, 0, NULL),
+               *results = json_object_get(batch, "results");
+        cr_assert_gt(json_array_size(results), 50, "%s", slotctl_output);
+        for (size_t i = 0; i < json_array_size(results); i++) {
+            const json_t *code = json_object_get(json_array_get(results, i), "exit_code");
+            cr_expect_eq(json_integer_value(code) == 4, writes, "line %zu of:\n%s", i + 1,
+                file_read(path, NULL));
+        }
+        json_decref(batch);
+    }
+    json_decref(commands);
+}
