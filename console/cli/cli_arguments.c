@@ -89,6 +89,10 @@ int cli_arguments_take(struct cli *cli, int argc, char **argv, struct cli_argume
     struct error error;
     if (cli->options.help)
         return CLI_DONE;
+    if (cli->in_file && cli->options.password_command[0] != '\0')
+        return cli_fail(cli, CLI_USAGE,
+            "a line of a batch file can't run a password command: put --password-command before "
+            "batch");
     if (!cli_options_finish(&cli->options, &error))
         return cli_fail(cli, CLI_USAGE, "%s", error.text);
     return cli_arguments_check(cli, argc, argv, arguments);

@@ -2,11 +2,11 @@
  * where each user has one, new files are writable for it. */
 #include "console/client/trusted_file.h"
 
-#include "common/memory.h"
 #include <errno.h>
 #include <grp.h>
+#include <limits.h>
 #include <pwd.h>
-#include <stdlib.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -19,13 +19,19 @@ static bool trusted_file_is_own_group(gid_t id)
            strcmp(user->pw_name, group->gr_name) == 0;
 }
 
+static bool trusted_file_check_owner(const char *path, const struct stat *info, struct error *error)
+{
+    return info->st_uid == 0 || info->st_uid == geteuid() ||
+           error_set(error, "%.300s belongs to another user, who could change it", path);
+}
+
 static bool trusted_file_check_one(const char *path, struct error *error)
 {
     struct stat info;
     if (stat(path, &info) != 0)
         return error_set(error, "%.300s: %s", path, strerror(errno));
-    if (info.st_uid != 0 && info.st_uid != geteuid())
-        return error_set(error, "%.300s belongs to another user, who could change it", path);
+    if (!trusted_file_check_owner(path, &info, error))
+        return false;
     /* In a folder with the sticky bit, others can't replace what isn't theirs. */
     if ((S_ISDIR(info.st_mode) && (info.st_mode & S_ISVTX) != 0) ||
         ((info.st_mode & S_IWOTH) == 0 &&
@@ -34,15 +40,30 @@ static bool trusted_file_check_one(const char *path, struct error *error)
     return error_set(error, "other users can change %.200s; run: chmod go-w %.200s", path, path);
 }
 
-bool trusted_file_check(const char *path, struct error *error)
+/* Checks the directory of the path. If the path is a symbolic link, it does the same for its target. */
+static bool trusted_file_check_folders(const char *path, int links_left, struct error *error)
 {
     const char *slash = strrchr(path, '/');
-    if (access(path, F_OK) != 0)
+    int len = slash != NULL ? (int)(slash + 1 - path) : 0;
+    char target[PATH_MAX], next[2 * PATH_MAX];
+    struct stat info;
+    snprintf(next, sizeof next, "%.*s", len > 1 ? len - 1 : 1, len > 0 ? path : ".");
+    if (!trusted_file_check_one(next, error))
+        return false;
+    if (lstat(path, &info) != 0 || !S_ISLNK(info.st_mode))
         return true;
-    char *folder =
-        slash != NULL ? memory_copy_as_text(path, (size_t)(slash - path)) : memory_copy_text(".");
-    bool trusted = trusted_file_check_one(path, error) &&
-                   trusted_file_check_one(folder[0] != '\0' ? folder : "/", error);
-    free(folder);
-    return trusted;
+    if (!trusted_file_check_owner(path, &info, error))
+        return false;
+    ssize_t got = readlink(path, target, sizeof target);
+    if (got <= 0 || links_left == 0)
+        return error_set(error, "%.300s: %s", path, strerror(got < 0 ? errno : ELOOP));
+    snprintf(next, sizeof next, "%.*s%.*s", target[0] == '/' ? 0 : len, path, (int)got, target);
+    return trusted_file_check_folders(next, links_left - 1, error);
+}
+
+bool trusted_file_check(const char *path, struct error *error)
+{
+    enum { LINKS_MAX = 16 };
+    return access(path, F_OK) != 0 || (trusted_file_check_one(path, error) &&
+                                          trusted_file_check_folders(path, LINKS_MAX, error));
 }

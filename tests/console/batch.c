@@ -403,6 +403,16 @@ Test(console_batch, batch_files)
     cr_expect_eq(slotctl("-p %d batch /no/such/file", port), 2, "%s", slotctl_output);
 }
 
+Test(console_batch, lines_run_no_password_command)
+{
+    const char *mark = scratch_printf("%s/ran", scratch_folder());
+    const char *script =
+        write_script(scratch_printf("status --password-command 'touch %s; echo x'\n", mark));
+    cr_expect_eq(slotctl("-p %d --read-only --dry-run batch %s", port_reserve(), script), 2, "%s",
+        slotctl_output);
+    cr_expect_neq(access(mark, F_OK), 0);
+}
+
 /* The rest of a line with a zero byte would be missing, so the command could be about another key. */
 Test(console_batch, lines_with_zero_bytes_do_not_run)
 {

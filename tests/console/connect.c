@@ -643,3 +643,17 @@ Test(console_connect, read_only_agrees_with_the_flags_of_commands)
     }
     json_decref(commands);
 }
+
+Test(console_connect, a_link_into_a_folder_that_others_can_change_is_refused)
+{
+    config_write(scratch_printf("[a]\nnodes = 127.0.0.1:%d\n", node_port(node_start_owner(""))));
+    cr_assert_eq(shell_run(SLOTCTL_LIMIT_MS, NULL,
+                     "cd %s && mkdir -m 755 open && mv slotctl/config open && ln -s ../open/config "
+                     "slotctl/link && ln -s $PWD/slotctl/link slotctl/config",
+                     scratch_folder()),
+        0);
+    cr_expect_eq(slotctl("@a exec PING"), 0, "%s", slotctl_output);
+    cr_assert_eq(chmod(scratch_printf("%s/open", scratch_folder()), 0777), 0);
+    cr_expect_eq(slotctl("@a exec PING"), 2, "%s", slotctl_output);
+    cr_expect(slotctl_printed("chmod go-w"), "%s", slotctl_output);
+}
