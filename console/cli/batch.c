@@ -189,8 +189,8 @@ static int batch_run_file(struct batch *batch, FILE *file)
     return read_error;
 }
 
-/* Finds an invalid line before the first one runs. What
- * comes through a pipe can't be read twice, and may have no end. */
+/* Finds an invalid line before the first one runs. What comes through a pipe can't be read twice,
+ * and may have no end. */
 static void batch_check_file(struct batch *batch, FILE *file)
 {
     struct batch check = *batch;
@@ -263,10 +263,8 @@ const struct cli_command batch_command = {
         "--keep-going. The check covers quotes, slotctl's commands, options, keywords, numbers and "
         "slot ranges, and the Redis commands that exec and call refuse, such as SELECT and MULTI. "
         "Nodes, addresses, weights, times, files, directives and other Redis commands are checked "
-        "only "
-        "when their line runs. Lines from a pipe are checked one at a time, and an invalid one "
-        "always "
-        "ends the run.",
+        "only when their line runs. Lines from a pipe are checked one at a time, and an invalid "
+        "one always ends the run.",
     .options = { [BATCH_KEEP_GOING] = { "--keep-going", NULL,
                      "continue after a valid command fails" } },
     .examples = { { "slotctl -p 7001 --yes batch changes.txt",
