@@ -230,7 +230,9 @@ static void script_run_tick(struct script_run *run)
     struct script *script = script_of_run(run);
     struct executor *executor = script->call->executor;
     int64_t now = clock_monotonic_us();
-    if (now - executor->run.scripts_since_us < BUSY_SLOW_US)
+    /* One that restarts may have joined a queue, and would miss its turn while it is suspended. */
+    if (now - executor->run.scripts_since_us < BUSY_SLOW_US ||
+        script_state(run) == SCRIPT_RESTARTING)
         return;
     script_become_slow(script);
     atomic_store(&run->script.run_us, now - run->script.start_us - script->yielded_us);
