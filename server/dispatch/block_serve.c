@@ -242,38 +242,39 @@ static struct slot *block_serve_key(struct executor *executor, struct block_mark
     return busy;
 }
 
-/* Keys whose waiters can't be served until a script has ended. Used by the executor's thread. */
+/* A key whose waiters can't be served until a script has ended. Used by the executor's thread. */
 struct block_postponed {
-    struct slot_waiter waiter; /* must be first: waits in the queues of the scripts' slots */
+    struct slot_waiter waiter; /* must be first: waits in the queue of the script's slot */
     struct executor *executor;
-    struct block_mark *marks; /* owned, with their keys */
-    size_t count, capacity;
+    struct block_mark mark; /* owns its key */
+    struct block_postponed *next, **previous;
 };
+
+static void block_free_postponed(struct block_postponed *postponed)
+{
+    *postponed->previous = postponed->next;
+    if (postponed->next)
+        postponed->next->previous = postponed->previous;
+    free(postponed->mark.key);
+    free(postponed);
+}
 
 static void block_serve_postponed(void *arg)
 {
     struct block_postponed *postponed = arg;
     struct executor *executor = postponed->executor;
     turn_begin(executor->turn);
-    if (pause_is_on()) { /* it has begun since the keys were written */
-        turn_end(executor->turn);
-        slot_queue_leave(&postponed->waiter);
+    executor_read_clock(executor);
+    bool is_paused = pause_is_on(); /* it has begun since the key was written */
+    struct slot *busy = is_paused ? NULL : block_serve_key(executor, &postponed->mark);
+    slot_queue_leave(&postponed->waiter);
+    if (is_paused)
         executor->post_after(executor, PAUSED_MS, block_serve_postponed, postponed);
-        return;
-    }
-    struct block_mark *marks = postponed->marks;
-    size_t count = postponed->count;
-    postponed->marks = NULL;
-    postponed->count = postponed->capacity = 0;
-    for (size_t i = 0; i < count; i++) {
-        MEMORY_RESERVE(
-            executor->run.marked, executor->run.marked_capacity, executor->run.marked_count + 1);
-        executor->run.marked[executor->run.marked_count++] = marks[i];
-    }
-    free(marks);
+    else if (busy)
+        slot_queue_join(&postponed->waiter, &busy->lock);
+    else
+        block_free_postponed(postponed);
     block_serve_rest(executor);
-    if (postponed->count == 0)
-        slot_queue_leave(&postponed->waiter);
     turn_end(executor->turn);
     push_flush(executor);
     journal_wake(executor->journal);
@@ -303,16 +304,19 @@ static void block_postpone(
     struct executor *executor, const struct block_mark *mark, struct slot *busy)
 {
     struct block_postponed *postponed = executor->postponed;
-    if (!postponed) {
-        executor->postponed = postponed = memory_alloc_zeroed(1, sizeof(*postponed));
-        postponed->executor = executor;
-        postponed->waiter.wake = block_wake_postponed;
-    }
+    for (; postponed; postponed = postponed->next)
+        if (block_merge_mark(&postponed->mark, 1, mark))
+            return;
+    postponed = memory_alloc(sizeof(*postponed));
+    *postponed = (struct block_postponed){ .waiter.wake = block_wake_postponed,
+        .executor = executor,
+        .mark = *mark,
+        .next = executor->postponed,
+        .previous = &executor->postponed };
+    if (postponed->next)
+        postponed->next->previous = &postponed->next;
+    executor->postponed = postponed;
     slot_queue_join(&postponed->waiter, &busy->lock);
-    if (block_merge_mark(postponed->marks, postponed->count, mark))
-        return;
-    MEMORY_RESERVE(postponed->marks, postponed->capacity, postponed->count + 1);
-    postponed->marks[postponed->count++] = *mark;
 }
 
 void block_serve_marked_rest(struct executor *executor)
