@@ -88,16 +88,21 @@ static void worker_do_nothing(void *arg)
 {
 }
 
-/* Lets a suspended request go on for a moment. */
+/* Lets a suspended request go on for a moment. A queue of requests that have waited for a slot
+ * advances by one per turn, so scripts stand back for some milliseconds while one is advancing. */
 static void worker_go_on(struct worker *worker)
 {
+    enum { STAND_BACK_US = 3000 };
     struct executor *executor = worker->executor;
-    if (__builtin_expect(!suspension_any_ready(executor), 1))
+    bool is_advancing = session_wakes_are_pending();
+    if (__builtin_expect(!suspension_any_ready(executor), 1) ||
+        (is_advancing && clock_monotonic_us() - worker->went_on_us < STAND_BACK_US))
         return;
     executor_read_clock(executor);
     turn_begin(executor->turn);
     suspension_go_on(executor);
     turn_end(executor->turn);
+    worker->went_on_us = clock_monotonic_us();
 }
 
 static void worker_run_turn(struct worker *worker)

@@ -261,9 +261,11 @@ bool call_lock_slots(struct call *call, struct slot **slots, size_t *count)
         *count = store_lock_many(slots, *count);
     else
         busy = store_lock_many_unless_long(slots, count);
-    if (busy)
-        call_wait_for(call, &busy->lock);
-    return !busy;
+    if (!busy)
+        return true;
+    session_reserve(call->session, slots, *count);
+    call_wait_for(call, &busy->lock);
+    return false;
 }
 
 /* ---- Errors and arguments ---- */

@@ -101,9 +101,21 @@ struct queued_session {
     uint64_t id;
 };
 
+static atomic_uint session_wakes; /* sessions that were woken, until the end of their next turn */
+static _Thread_local unsigned session_wakes_here; /* those of them that are in this thread's turn */
+
+bool session_wakes_are_pending(void)
+{
+    if (__builtin_expect(session_wakes_here > 0, 0))
+        atomic_fetch_sub(&session_wakes, session_wakes_here);
+    session_wakes_here = 0;
+    return atomic_load_explicit(&session_wakes, memory_order_relaxed) > 0;
+}
+
 /* In the session's worker. */
 static void session_try_again(void *id)
 {
+    session_wakes_here++;
     struct executor *executor = session_where((uintptr_t)id);
     struct session *session = executor ? executor->find_session(executor, (uintptr_t)id) : NULL;
     if (session)
@@ -113,6 +125,7 @@ static void session_try_again(void *id)
 static void session_wake(struct slot_waiter *waiter)
 {
     const struct queued_session *queued = (const struct queued_session *)waiter;
+    atomic_fetch_add(&session_wakes, 1);
     queued->executor->post(queued->executor, session_try_again, (void *)(uintptr_t)queued->id);
 }
 
@@ -131,6 +144,11 @@ static struct slot_waiter *session_slot_waiter(struct session *session)
 void session_wait_for(struct session *session, struct slot_lock *lock)
 {
     slot_queue_join(session_slot_waiter(session), lock);
+}
+
+void session_reserve(struct session *session, struct slot *const *slots, size_t count)
+{
+    slot_queue_reserve(session_slot_waiter(session), slots, count);
 }
 
 bool session_must_wait(struct session *session, struct slot *const *slots, size_t count)

@@ -90,8 +90,13 @@ void session_came(struct session *session);
 void session_gone(struct session *session);
 /* The session's request can't run because a script holds this lock for long: it waits in the queue
  * of the lock (store/slot_queue.h), and is tried again when its turn has come. In its worker, as
- * the next four. */
+ * the next six. */
 void session_wait_for(struct session *session, struct slot_lock *lock);
+/* Keeps later scripts from these slots meanwhile. */
+void session_reserve(struct session *session, struct slot *const *slots, size_t count);
+/* Whether a session of any worker has been woken, and not been tried yet. Each worker calls this
+ * once per turn, after its requests have run. */
+bool session_wakes_are_pending(void);
 /* Before the session begins a script: whether somebody else has asked earlier for one of these
  * slots. If so, it waits in their queues. */
 bool session_must_wait(struct session *session, struct slot *const *slots, size_t count);

@@ -34,44 +34,43 @@ static struct chain *slot_queue_chain(const struct slot_lock *lock)
     return &chains[(uintptr_t)lock / sizeof(struct slot) % CHAINS];
 }
 
-/* Wakes the first who waits for the lock, from this place in its chain on. */
-static void slot_queue_wake_from(struct slot_place *place, const struct slot_lock *lock)
+/* Whether scripts that ask later have to wait behind this place. */
+static bool slot_queue_holds_back(const struct slot_place *place)
 {
-    for (; place; place = place->next) {
+    return place->lock != &slot_queue_all || place->needs_all;
+}
+
+/* Wakes the first who can use the lock now. Those who wait for something else are passed over, and
+ * so are the scripts behind them. */
+static void slot_queue_wake_next(const struct slot_lock *lock)
+{
+    bool is_held_back = false;
+    if (slot_lock_is_long(lock))
+        return; /* its release will do it */
+    for (struct slot_place *place = slot_queue_chain(lock)->first; place; place = place->next) {
         struct slot_waiter *waiter = place->waiter;
-        if (place->lock != lock || !waiter->wake)
+        if (place->lock != lock)
             continue;
-        if (!waiter->woken) {
-            waiter->woken = true;
-            waiter->wake(waiter);
+        if (waiter->wake && waiter->awaited == lock && !(waiter->is_script && is_held_back)) {
+            if (!waiter->woken) {
+                waiter->woken = true;
+                waiter->wake(waiter);
+            }
+            return;
         }
-        return;
+        is_held_back |= slot_queue_holds_back(place);
     }
-}
-
-static void slot_queue_wake_first(const struct slot_lock *lock)
-{
-    slot_queue_wake_from(slot_queue_chain(lock)->first, lock);
-}
-
-/* Someone who waits for several locks does not keep the others from those that are free: only
- * scripts have to wait behind it. */
-static void slot_queue_let_others_pass(const struct slot_waiter *waiter)
-{
-    for (struct slot_place *place = waiter->places; place; place = place->next_of_waiter)
-        if (!place->needs_all && !slot_lock_is_long(place->lock))
-            slot_queue_wake_from(place->next, place->lock);
 }
 
 /* `place` is the last one in the lock's chain whose ticket is not above the waiter's. The waiter's own
  * list is not searched, because it can have a place for each slot. */
-static bool slot_queue_has_place(
-    const struct slot_waiter *waiter, const struct slot_lock *lock, const struct slot_place *place)
+static struct slot_place *slot_queue_find_place(
+    const struct slot_waiter *waiter, const struct slot_lock *lock, struct slot_place *place)
 {
     for (; place && place->waiter->ticket == waiter->ticket; place = place->previous)
         if (place->waiter == waiter && place->lock == lock)
-            return true;
-    return false;
+            return place;
+    return NULL;
 }
 
 /* Adds a place, usually at the end. */
@@ -83,9 +82,12 @@ static void slot_queue_add_place(struct slot_waiter *waiter, struct slot_lock *l
     struct slot_place *before = chain->last;
     while (before && before->waiter->ticket > waiter->ticket)
         before = before->previous;
-    if (slot_queue_has_place(waiter, lock, before))
+    struct slot_place *place = slot_queue_find_place(waiter, lock, before);
+    if (place) {
+        place->needs_all |= needs_all;
         return;
-    struct slot_place *place = memory_alloc(sizeof(*place));
+    }
+    place = memory_alloc(sizeof(*place));
     *place = (struct slot_place){ .waiter = waiter,
         .lock = lock,
         .needs_all = needs_all,
@@ -106,15 +108,37 @@ static void slot_queue_remove_place(const struct slot_place *place)
     atomic_fetch_sub(&slot_queue_places, 1);
 }
 
+/* From now on the waiter is woken through the queue of this lock, in which it has a place. If it has
+ * been woken through another one, it passes that turn on. */
+static void slot_queue_await(struct slot_waiter *waiter, struct slot_lock *lock, bool is_script)
+{
+    const struct slot_lock *before = waiter->awaited;
+    waiter->awaited = lock;
+    waiter->is_script = is_script;
+    waiter->woken = false;
+    if (before && (before != lock || is_script))
+        slot_queue_wake_next(before);
+}
+
 void slot_queue_join(struct slot_waiter *waiter, struct slot_lock *lock)
 {
     pthread_mutex_lock(&mutex);
-    waiter->woken = false;
     slot_queue_add_place(waiter, lock, lock == &slot_queue_all);
+    slot_queue_await(waiter, lock, false);
     /* Whoever releases the lock from now on finds the place. */
-    if (lock == &slot_queue_all ? !slot_lock_any_is_long() : !slot_lock_is_long(lock))
-        slot_queue_wake_first(lock);
-    slot_queue_let_others_pass(waiter);
+    if (lock != &slot_queue_all || !slot_lock_any_is_long())
+        slot_queue_wake_next(lock);
+    pthread_mutex_unlock(&mutex);
+}
+
+void slot_queue_reserve(struct slot_waiter *waiter, struct slot *const *slots, size_t count)
+{
+    enum { MANY = 1024 };
+    pthread_mutex_lock(&mutex);
+    if (count > MANY)
+        slot_queue_add_place(waiter, &slot_queue_all, true);
+    for (size_t i = 0; count <= MANY && i < count; i++)
+        slot_queue_add_place(waiter, &slots[i]->lock, false);
     pthread_mutex_unlock(&mutex);
 }
 
@@ -124,9 +148,19 @@ static bool slot_queue_has_earlier(const struct slot_waiter *waiter, const struc
     uint64_t ticket = waiter->ticket ? waiter->ticket : UINT64_MAX;
     const struct slot_place *place = slot_queue_chain(lock)->first;
     while (place && place->waiter->ticket < ticket &&
-           (place->lock != lock || (lock == &slot_queue_all && !place->needs_all)))
+           (place->lock != lock || !slot_queue_holds_back(place)))
         place = place->next;
     return place && place->waiter->ticket < ticket;
+}
+
+/* Lets a script wait behind those who have asked for the lock earlier. False: nobody has. */
+static bool slot_queue_await_earlier(struct slot_waiter *waiter, struct slot_lock *lock)
+{
+    if (!slot_queue_has_earlier(waiter, lock))
+        return false;
+    slot_queue_add_place(waiter, lock, false);
+    slot_queue_await(waiter, lock, true);
+    return true;
 }
 
 bool slot_queue_must_wait(struct slot_waiter *waiter, struct slot *const *slots, size_t count)
@@ -134,17 +168,11 @@ bool slot_queue_must_wait(struct slot_waiter *waiter, struct slot *const *slots,
     if (!slot_queue_any())
         return false;
     pthread_mutex_lock(&mutex);
-    bool behind_all = slot_queue_has_earlier(waiter, &slot_queue_all), waits = behind_all;
+    bool waits = slot_queue_await_earlier(waiter, &slot_queue_all);
     for (size_t i = 0; i < count && !waits; i++)
-        waits = slot_queue_has_earlier(waiter, &slots[i]->lock);
-    if (waits) {
-        waiter->woken = false;
-        if (behind_all)
-            slot_queue_add_place(waiter, &slot_queue_all, false);
-        for (size_t i = 0; i < count; i++)
-            slot_queue_add_place(waiter, &slots[i]->lock, false);
-        slot_queue_let_others_pass(waiter);
-    }
+        waits = slot_queue_await_earlier(waiter, &slots[i]->lock);
+    for (size_t i = 0; i < count && waits; i++)
+        slot_queue_add_place(waiter, &slots[i]->lock, false);
     pthread_mutex_unlock(&mutex);
     return waits;
 }
@@ -166,12 +194,7 @@ bool slot_queue_join_behind(struct slot_waiter *waiter, struct slot_lock *lock)
     pthread_mutex_lock(&mutex);
     if (!lock)
         lock = slot_queue_find_earlier(waiter);
-    bool waits = lock && slot_queue_has_earlier(waiter, lock);
-    if (waits) {
-        waiter->woken = false;
-        slot_queue_add_place(waiter, lock, false);
-        slot_queue_let_others_pass(waiter);
-    }
+    bool waits = lock && slot_queue_await_earlier(waiter, lock);
     pthread_mutex_unlock(&mutex);
     return waits;
 }
@@ -196,7 +219,9 @@ static void slot_queue_remove_places(struct slot_waiter *waiter, const struct sl
         }
         *link = place->next_of_waiter;
         slot_queue_remove_place(place);
-        slot_queue_wake_first(place->lock);
+        if (waiter->awaited == place->lock)
+            waiter->awaited = NULL;
+        slot_queue_wake_next(place->lock);
         free(place);
     }
     pthread_mutex_unlock(&mutex);
@@ -215,8 +240,8 @@ void slot_queue_leave_one(struct slot_waiter *waiter, const struct slot_lock *lo
 void slot_queue_released(struct slot_lock *lock)
 {
     pthread_mutex_lock(&mutex);
-    slot_queue_wake_first(lock);
-    slot_queue_wake_first(&slot_queue_all);
+    slot_queue_wake_next(lock);
+    slot_queue_wake_next(&slot_queue_all);
     pthread_mutex_unlock(&mutex);
 }
 

@@ -7,6 +7,9 @@
  * earlier for one of its slots (slot_queue_must_wait). Other commands are too quick for that to
  * matter.
  *
+ * A waiter can have places in several queues, but is woken only through the one that has last kept
+ * it from running. Its other places just hold back later scripts.
+ *
  * Any thread may call these functions, whatever it has locked. */
 #ifndef SERVER_STORE_SLOT_QUEUE_H
 #define SERVER_STORE_SLOT_QUEUE_H
@@ -22,8 +25,10 @@ struct slot_waiter {
     /* Has the owner try again, once. Called with the mutex held, so it must not call the functions
      * of this file. NULL: the owner tries again regularly. */
     void (*wake)(struct slot_waiter *waiter);
-    uint64_t ticket; /* the order of asking; 0: it has not asked yet */
-    bool woken;      /* since it has last joined a queue */
+    uint64_t ticket;                 /* the order of asking; 0: it has not asked yet */
+    const struct slot_lock *awaited; /* through whose queue it is woken; NULL: none */
+    bool is_script; /* it waits there for those who have asked earlier, not only for the lock */
+    bool woken;     /* since it has last joined a queue */
     struct slot_place *places;
 };
 
@@ -32,9 +37,10 @@ struct slot_waiter {
  * lock. */
 extern struct slot_lock slot_queue_all;
 
-/* Waits for this lock, too. The waiter is woken at once if nobody holds the lock for long any more.
- * */
+/* Waits for this lock. The waiter is woken at once if nobody holds the lock for long any more. */
 void slot_queue_join(struct slot_waiter *waiter, struct slot_lock *lock);
+/* Keeps later scripts from these slots, which the waiter will need, too. */
+void slot_queue_reserve(struct slot_waiter *waiter, struct slot *const *slots, size_t count);
 /* For a script, before it begins: whether somebody who has asked earlier waits for one of these
  * slots or for all. If so, the waiter has joined the queues, and will be woken. */
 bool slot_queue_must_wait(struct slot_waiter *waiter, struct slot *const *slots, size_t count);

@@ -117,6 +117,41 @@ Test(script_order, a_script_that_waits_for_its_slot_behind_keys_holds_up_no_othe
     client_expect_next(second, "2");
 }
 
+Test(script_order, a_later_script_takes_no_slot_that_a_waiting_command_needs)
+{
+    struct node *node = node_start("%s", config);
+    struct client *first = open_client(node), *reader = open_client(node),
+                  *later = open_client(node);
+    send(first, "EVAL %s 1 a first", HOLD);
+    await_script(node, "first");
+    send(reader, "MGET a b");
+    await_requests(node);
+    send(later, "EVAL %s 1 b later", HOLD);
+    await_requests(node);
+    end_script(node, "first");
+    client_expect_next(reader, "[(nil), (nil)]");
+    end_script(node, "later");
+}
+
+Test(script_order, a_blocked_client_that_waits_for_a_script_holds_up_no_other_slot)
+{
+    struct node *node = node_start("%s", config);
+    struct client *waiters[] = { open_client(node), open_client(node) };
+    for (int i = 0; i < 2; i++) {
+        const char *name = scratch_printf("script%d", i);
+        send(waiters[i], "BLPOP queue%d key%d 0", i, i);
+        await_requests(node);
+        struct client *script = open_client(node);
+        send(script, "EVAL %s 1 key%d %s", HOLD, i, name);
+        await_script(node, name);
+        node_expect(node, "1", "RPUSH queue%d job", i);
+    }
+    end_script(node, "script0");
+    client_expect_next(waiters[0], "[queue0, job]");
+    node_expect(node, "1", "EVAL %s 1 key0", "return 1");
+    end_script(node, "script1");
+}
+
 /* Another worker could take the element as soon as the slot is unlocked. */
 Test(script_order, a_blocked_client_gets_what_a_script_pushes_to_an_undeclared_key)
 {

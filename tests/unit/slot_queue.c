@@ -114,6 +114,26 @@ Test(slot_queue, no_script_begins_before_those_who_need_all_slots)
     slot_queue_leave(&script);
 }
 
+/* Otherwise each command that leaves would wake all of them again. */
+Test(slot_queue, those_who_wait_for_something_else_are_passed_over)
+{
+    struct slot *slots[] = { &a };
+    struct slot_waiter both = WAITER, script = WAITER, reader = WAITER;
+    hold_long(&b);
+    slot_queue_reserve(&both, (struct slot *[]){ &a, &b }, 2);
+    slot_queue_join(&both, &b.lock);
+    cr_assert(slot_queue_must_wait(&script, slots, 1), "the slot is reserved");
+    slot_queue_join(&reader, &a.lock);
+    cr_assert(woken_count == 1 && woken[0] == &reader);
+    slot_queue_leave(&reader);
+    cr_assert_eq(woken_count, 1);
+    slot_lock_release(&b.lock);
+    cr_assert(woken_count == 2 && woken[1] == &both);
+    slot_queue_leave(&both);
+    cr_assert(woken_count == 3 && woken[2] == &script);
+    slot_queue_leave(&script);
+}
+
 static void *take_lock(void *arg)
 {
     slot_lock_acquire(arg);
