@@ -1,7 +1,10 @@
 /* Ten times per second every worker continues through its share of the slots. It looks at the keys of
  * those slots in which one may have expired, or a field of a hash, and removes what has. As long as
  * it finds much it goes on, up to a share of its time. So many expired keys are removed quickly, and
- * a store whose keys expire much later costs little. */
+ * a store whose keys expire much later costs little.
+ *
+ * A slot that scripts keep busy may never be free at these moments. So the cycle joins its queue, and
+ * gets its turn between two scripts. */
 #include "server/dispatch/expire_cycle.h"
 
 #include "server/config/config.h"
@@ -62,6 +65,7 @@ struct finding {
     struct store *store;
     struct slot *slot;
     int64_t now;
+    bool is_busy;   /* a long script holds the slot */
     bool only_here; /* this is a replica: only what its own clients have written */
     size_t seen, timed, over, hash_count;
     struct entry *entries[SCAN * 2], *hashes[SCAN * 2];
@@ -209,8 +213,9 @@ static bool expire_cycle_scan_slot(
 {
     struct store *store = executor->store;
     struct slot *slot = store_slot(store, round->database, round->slot);
-    if (!expire_cycle_is_allowed() || !slot_lock_acquire_unless_long(&slot->lock)) {
-        /* Writes are paused, say, or a long script holds the slot: nothing expires for that. */
+    bool is_allowed = expire_cycle_is_allowed();
+    finding->is_busy = is_allowed && !slot_lock_acquire_unless_long(&slot->lock);
+    if (!is_allowed || finding->is_busy) {
         store_expect_expiry(store, slot, 0);
         return false;
     }
@@ -282,6 +287,84 @@ static void expire_cycle_count(struct executor_counters *counters, const struct 
     counter_add(&counters->expire_expired, finding->over);
 }
 
+/* Scans the next part of the round's slot. Returns whether there is more of it. */
+static bool expire_cycle_step(
+    struct executor *executor, struct round *round, struct finding *finding)
+{
+    *finding = (struct finding){ .store = executor->store,
+        .slot = store_slot(executor->store, round->database, round->slot),
+        .now = executor->now };
+    turn_begin(
+        executor->turn); /* a short turn each time: threads that stop all turns wait for it */
+    bool more = expire_cycle_scan_slot(executor, round, finding);
+    turn_end(executor->turn);
+    push_flush(executor);
+    expire_cycle_count(&executor->counters, finding);
+    return more;
+}
+
+/* ---- Slots that scripts hold ---- */
+
+/* Used by the thread of its executor. */
+struct busy_slot {
+    struct slot_waiter waiter; /* must be first */
+    struct executor *executor;
+    struct round round; /* where the scan of the slot goes on */
+    bool is_queued;
+};
+
+enum { BUSY_SLOTS = 16 }; /* that a worker waits for at once */
+static struct busy_slot busy_slots[EXECUTORS_MAX][BUSY_SLOTS];
+
+static void expire_cycle_take_turn(void *arg)
+{
+    struct busy_slot *busy = arg;
+    struct executor *executor = busy->executor;
+    struct finding finding;
+    int64_t start = clock_monotonic_us(), end = start + expire_cycle_effort().budget_us;
+    bool more;
+    executor_read_clock(executor);
+    do
+        more = expire_cycle_step(executor, &busy->round, &finding);
+    while (more && clock_monotonic_us() < end);
+    if (more)
+        store_expect_expiry(executor->store, finding.slot, 0);
+    else if (!finding.is_busy)
+        busy->round.position = 0;
+    slot_queue_leave(&busy->waiter);
+    busy->is_queued = false;
+    counter_add(&executor->counters.expire_us, (uint64_t)(clock_monotonic_us() - start));
+    journal_wake(executor->journal);
+}
+
+static void expire_cycle_wake(struct slot_waiter *waiter)
+{
+    struct busy_slot *busy = (struct busy_slot *)waiter;
+    busy->executor->post(busy->executor, expire_cycle_take_turn, busy);
+}
+
+static void expire_cycle_await_slot(struct executor *executor, const struct round *round)
+{
+    struct busy_slot *busy = NULL;
+    bool is_known = false;
+    for (int i = 0; i < BUSY_SLOTS && !is_known; i++) {
+        struct busy_slot *other = &busy_slots[executor->index][i];
+        is_known = other->round.database == round->database && other->round.slot == round->slot;
+        if (is_known || (!other->is_queued && (!busy || busy->round.position > 0)))
+            busy = other;
+    }
+    if (!busy || busy->is_queued)
+        return;
+    *busy = (struct busy_slot){ .waiter.wake = expire_cycle_wake,
+        .executor = executor,
+        .round = is_known ? busy->round : *round,
+        .is_queued = true };
+    slot_queue_join(
+        &busy->waiter, &store_slot(executor->store, round->database, round->slot)->lock);
+}
+
+/* ---- The regular task ---- */
+
 static void expire_cycle_tick(struct executor *executor, unsigned worker, unsigned workers)
 {
     static _Thread_local struct round round;
@@ -303,13 +386,10 @@ static void expire_cycle_tick(struct executor *executor, unsigned worker, unsign
             slots++;
             continue;
         }
-        struct finding finding = { .store = executor->store, .slot = slot, .now = executor->now };
-        turn_begin(
-            executor->turn); /* a short turn each time: threads that stop all turns wait for it */
-        bool more = expire_cycle_scan_slot(executor, &round, &finding);
-        turn_end(executor->turn);
-        push_flush(executor);
-        expire_cycle_count(&executor->counters, &finding);
+        struct finding finding;
+        bool more = expire_cycle_step(executor, &round, &finding);
+        if (finding.is_busy)
+            expire_cycle_await_slot(executor, &round);
         if (!more) {
             expire_cycle_next_slot(executor->store, &round, worker, workers);
             /* A slot with many expired keys is not counted, so there will be more. */

@@ -152,6 +152,22 @@ Test(script_order, a_blocked_client_that_waits_for_a_script_holds_up_no_other_sl
     end_script(node, "script1");
 }
 
+/* The pipeline leaves the slot free at no moment at which the worker looks for expired keys. */
+Test(script_order, keys_expire_between_the_scripts_of_their_slot)
+{
+    enum { SCRIPTS = 300 };
+    struct node *node = node_start("%s", config);
+    struct client *client = open_client(node);
+    cr_assert(client_queue(client, "SET {k}1 v PX 100"));
+    for (int i = 0; i < SCRIPTS; i++)
+        cr_assert(client_queue(client, "EVAL %s 1 k",
+            "local function ms() local t = redis.call('time') return t[1] * 1000 + t[2] / 1000 end "
+            "local e = ms() + 300 repeat until ms() > e or redis.call('dbsize') == 0"));
+    cr_assert(client_flush(client));
+    wait_until(5000, node_info_is(node, "expired_keys", "1"));
+    client_expect_success(client, 1 + SCRIPTS);
+}
+
 /* Another worker could take the element as soon as the slot is unlocked. */
 Test(script_order, a_blocked_client_gets_what_a_script_pushes_to_an_undeclared_key)
 {
