@@ -156,6 +156,7 @@ struct script_wait {
     const struct slot *slot;                 /* whose holder is in the way */
     struct slot *const *held, *const *extra; /* as in struct command_run; constant meanwhile */
     size_t held_count, extra_count;
+    bool has_written;
     struct script_wait *next;
 };
 
@@ -197,17 +198,21 @@ static const struct script_wait *script_slots_find_holder(const struct slot *slo
 }
 
 /* Whether the script waits for others that wait for it. Then it must give up, and the others no
- * longer find a deadlock. */
+ * longer find a deadlock. One that has written leaves that to one that has not. */
 static bool script_slots_break_deadlock(struct script_wait *wait)
 {
     pthread_mutex_lock(&wait_mutex);
     const struct script_wait *holder = script_slots_find_holder(wait->slot);
-    for (size_t i = 0; i < wait_count && holder && holder != wait; i++)
+    bool is_spared = false;
+    for (size_t i = 0; i < wait_count && holder && holder != wait; i++) {
+        is_spared |= wait->has_written && !holder->has_written;
         holder = script_slots_find_holder(holder->slot);
-    if (holder == wait)
+    }
+    bool gives_up = holder == wait && !is_spared;
+    if (gives_up)
         wait->slot = NULL;
     pthread_mutex_unlock(&wait_mutex);
-    return holder == wait;
+    return gives_up;
 }
 
 /* Tries the slot once more. An outdated one counts as busy while another script holds it in another
@@ -274,7 +279,8 @@ static bool script_slots_wait(struct script *script, struct slot *slot)
     struct script_wait wait = { .slot = slot,
         .held = run->held,
         .held_count = run->held_count,
-        .extra_count = run->extra_count };
+        .extra_count = run->extra_count,
+        .has_written = script_state(&script->run) == SCRIPT_WRITING };
     /* A copy, because the list may move when the slot is added to it. */
     struct slot **extra =
         run->extra_count > 0 ? memory_copy(run->extra, run->extra_count * sizeof(*extra)) : NULL;
@@ -394,7 +400,11 @@ static bool script_slots_are_served(
     if (redirect_counts_missing(nested->slot))
         redirect_add_keys(&redirect, nested->store, nested->database, nested->now, command,
             nested->argv, nested->argc);
-    if (!redirect_is_served(nested->session, nested->reply, &redirect)) {
+    /* A replica has taken over since the script began to write. It must not stop halfway: this node
+     * keeps its data until a full resynchronization, and may even be promoted again. */
+    bool finishes = nested->slot->serving == SLOT_REPLICA &&
+                    script_state(&script->run) == SCRIPT_WRITING && redirect_is_deposed();
+    if (!finishes && !redirect_is_served(nested->session, nested->reply, &redirect)) {
         *error = script_slots_redirect_error(script->context);
         return false;
     }

@@ -545,3 +545,37 @@ Test(script_interference, a_later_replicaof_wins_over_one_that_waits_for_a_scrip
     client_expect_next(second, "OK");
     cr_expect(node_has_role(replica, "slave"));
 }
+
+/* The reader can't restart in its transaction, and the writer has waited for longer. */
+Test(script_interference, a_script_that_has_not_written_gives_up_in_a_deadlock)
+{
+    struct node *node = node_start("%s", config);
+    struct client *reader = client_open(node_port(node));
+    client_expect(reader, "OK", "MULTI");
+    client_expect(reader, "QUEUED", "EVAL %s 1 to",
+        "redis.log(redis.LOG_WARNING, 'it reads') " UNTIL_SUBSCRIBED
+        "return redis.call('get', 'from')");
+    cr_assert(client_queue(reader, "EXEC") && client_flush(reader));
+    wait_until(20000, node_log_has(node, "it reads"));
+    struct client *writer = start_script(
+        node, "it writes", "from", "redis.call('decr', 'from')", "return redis.call('incr', 'to')");
+    let_scripts_go_on(node);
+    client_expect_next(writer, "1");
+    client_expect_next(reader, "[-ERR Script attempted to access an undeclared key*");
+}
+
+Test(script_interference, a_replaced_primary_lets_its_script_finish_in_undeclared_slots)
+{
+    struct cluster *cluster = cluster_start(3, 1, "%s", config);
+    struct node *primary = cluster_owner_of_key(cluster, "b");
+    struct node *replica = cluster_replica_of(cluster, primary);
+    wait_until(20000, node_in_sync(replica, primary));
+    start_script(primary, "it runs", "b", "redis.call('set', 'b', 1)",
+        UNTIL_SUBSCRIBED "redis.log(redis.LOG_WARNING, 'it ends: ' .. "
+                         "(redis.pcall('set', 'f', 2).ok or 'halfway'))");
+    node_expect(replica, "OK", "CLUSTER FAILOVER TAKEOVER");
+    wait_until(20000, cluster_sees(primary, primary, "slave"));
+    let_scripts_go_on(primary);
+    wait_until(20000, node_log_has(primary, "it ends"));
+    cr_expect(node_log_has(primary, "it ends: OK"));
+}
