@@ -311,29 +311,35 @@ struct busy_slot {
     struct executor *executor;
     struct round round; /* where the scan of the slot goes on */
     bool is_queued;
+    bool has_removed; /* keys in its last turn: then it gets another one at the next tick */
 };
 
 enum { BUSY_SLOTS = 16 }; /* that a worker waits for at once */
 static struct busy_slot busy_slots[EXECUTORS_MAX][BUSY_SLOTS];
+static _Thread_local int64_t busy_budget_us; /* that is left for them until the next tick */
 
 static void expire_cycle_take_turn(void *arg)
 {
     struct busy_slot *busy = arg;
     struct executor *executor = busy->executor;
     struct finding finding;
-    int64_t start = clock_monotonic_us(), end = start + expire_cycle_effort().budget_us;
+    int64_t start = clock_monotonic_us(), end = start + busy_budget_us;
     bool more;
     executor_read_clock(executor);
-    do
+    busy->has_removed = false;
+    do {
         more = expire_cycle_step(executor, &busy->round, &finding);
-    while (more && clock_monotonic_us() < end);
+        busy->has_removed |= finding.over + finding.hash_count > 0;
+    } while (more && clock_monotonic_us() < end);
     if (more)
         store_expect_expiry(executor->store, finding.slot, 0);
     else if (!finding.is_busy)
         busy->round.position = 0;
     slot_queue_leave(&busy->waiter);
     busy->is_queued = false;
-    counter_add(&executor->counters.expire_us, (uint64_t)(clock_monotonic_us() - start));
+    int64_t took = clock_monotonic_us() - start;
+    busy_budget_us -= took;
+    counter_add(&executor->counters.expire_us, (uint64_t)took);
     journal_wake(executor->journal);
 }
 
@@ -378,6 +384,10 @@ static void expire_cycle_tick(struct executor *executor, unsigned worker, unsign
     if (!expire_cycle_choose_database(executor->store, &round, round.database, worker))
         return;
     const struct effort effort = expire_cycle_effort();
+    busy_budget_us = effort.budget_us;
+    for (int i = 0; i < BUSY_SLOTS; i++)
+        if (busy_slots[executor->index][i].has_removed)
+            expire_cycle_await_slot(executor, &busy_slots[executor->index][i].round);
     int64_t start = clock_monotonic_us();
     for (unsigned slots = 0; slots < effort.slots;) {
         struct slot *slot = store_slot(executor->store, round.database, round.slot);
