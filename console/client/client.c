@@ -97,6 +97,14 @@ struct tls *client_tls(const struct client *client)
     return client->tls;
 }
 
+bool client_name_is_slotctl(struct bytes name)
+{
+    return bytes_equal(name, BYTES(CLIENT_NAME)) ||
+           bytes_start_with(name, BYTES(CLIENT_NAME ":")) ||
+           bytes_start_with(name, BYTES(CLIENT_NAME "-letters:")) ||
+           bytes_start_with(name, BYTES(CLIENT_NAME "-changes:"));
+}
+
 bool client_gives_names(const struct client *client)
 {
     return !client->nameless;

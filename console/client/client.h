@@ -3,6 +3,7 @@
 #ifndef CONSOLE_CLIENT_CLIENT_H
 #define CONSOLE_CLIENT_CLIENT_H
 
+#include "common/bytes.h"
 #include "console/client/address_map.h"
 #include "console/client/tls.h"
 #include <stdbool.h>
@@ -15,6 +16,8 @@ struct client;
 /* The name of connections in CLIENT LIST. Some have a suffix; see model/changes.h and
  * operation/step_move_others.c. */
 #define CLIENT_NAME "slotctl"
+/* Whether a name in CLIENT LIST is one that this or another slotctl gives to its connections. */
+bool client_name_is_slotctl(struct bytes name);
 
 enum {
     CLIENT_CONNECT_MS = 2000, /* default limits */

@@ -42,7 +42,7 @@ static bool busiest_client_read_line(struct bytes line, struct client_traffic *c
                     return false;
         }
     }
-    return client->id != 0 && !bytes_start_with(client->name, BYTES(CLIENT_NAME));
+    return client->id != 0 && !client_name_is_slotctl(client->name);
 }
 
 static struct client_traffics busiest_client_read_list(struct bytes list)

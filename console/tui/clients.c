@@ -49,12 +49,6 @@ static void clients_read_field(struct client_row *client, struct bytes name, str
     }
 }
 
-/* Of this slotctl or another one. */
-static bool clients_is_slotctl(const struct client_row *client)
-{
-    return bytes_start_with(client->name, BYTES(CLIENT_NAME));
-}
-
 /* Moves the connections of slotctl, several for each node, behind all others. */
 static void clients_put_slotctl_last(struct clients *clients)
 {
@@ -63,7 +57,7 @@ static void clients_put_slotctl_last(struct clients *clients)
     int count = 0;
     for (int last = 0; last < 2; last++)
         for (int i = 0; i < clients->count; i++)
-            if (clients_is_slotctl(&all[i]) == (last == 1))
+            if (client_name_is_slotctl(all[i].name) == (last == 1))
                 clients->items[count++] = all[i];
     free(all);
 }
@@ -81,7 +75,7 @@ static void clients_measure(struct client_row *client, const struct client_row *
     if (ms == 0) { /* the same answer */
         client->ops = before->ops;
         client->traffic = before->traffic;
-    } else if (ms > 0 && client->commands >= 0 && !clients_is_slotctl(client)) {
+    } else if (ms > 0 && client->commands >= 0 && !client_name_is_slotctl(client->name)) {
         int64_t bytes = client->received - before->received + client->sent - before->sent;
         client->ops = (double)(client->commands - before->commands) * 1000 / (double)ms;
         client->traffic = (double)bytes * 1000 / (double)ms;
@@ -239,7 +233,7 @@ static void clients_write_name(const void *items, int item, struct list_cell *ce
 {
     const struct client_row *client = clients_at(items, item);
     clients_write_bytes(cell, client->name);
-    if (clients_is_slotctl(client))
+    if (client_name_is_slotctl(client->name))
         cell->style = theme_style(ROLE_DIM);
 }
 
@@ -254,11 +248,11 @@ static void clients_write_command(const void *items, int item, struct list_cell 
     const struct client_row *client = clients_at(items, item);
     bool replica = client->flags.len > 0 && memchr(client->flags.data, 'S', client->flags.len);
     bool primary = client->flags.len > 0 && memchr(client->flags.data, 'M', client->flags.len);
-    clients_write_bytes(cell, replica                      ? BYTES("(replica)")
-                              : primary                    ? BYTES("(primary)")
-                              : clients_is_slotctl(client) ? BYTES("(slotctl)")
-                                                           : client->command);
-    if (clients_is_slotctl(client))
+    clients_write_bytes(cell, replica                                ? BYTES("(replica)")
+                              : primary                              ? BYTES("(primary)")
+                              : client_name_is_slotctl(client->name) ? BYTES("(slotctl)")
+                                                                     : client->command);
+    if (client_name_is_slotctl(client->name))
         cell->style = theme_style(ROLE_DIM);
 }
 

@@ -24,6 +24,14 @@ Test(busiest_client, connections_of_a_pool_count_together)
     cr_expect_eq(load.client_percent, 60);
 }
 
+Test(busiest_client, a_name_that_only_begins_like_that_of_slotctl_counts)
+{
+    struct model_load load = { 0 };
+    busiest_client_find(BYTES(LINE(3, "10.0.0.2:1", "slotctl-exporter", "N", 0, 0)),
+        BYTES(LINE(3, "10.0.0.2:1", "slotctl-exporter", "N", 500, 500)), 1000, &load);
+    cr_expect_eq(load.client_percent, 100);
+}
+
 Test(busiest_client, nobody_is_named_if_the_traffic_came_from_closed_connections)
 {
     struct model_load load = { 0 };
