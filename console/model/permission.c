@@ -11,6 +11,7 @@ const struct permission_row permissions[PERMISSION_COUNT] = {
     [PERMISSION_STATE] = { "CLUSTER INFO", "the state of the cluster" },
     [PERMISSION_SHARDS] = { "CLUSTER SHARDS", "the shards of unreachable nodes" },
     [PERMISSION_SLOT_STATS] = { "CLUSTER SLOT-STATS", "the load of slots" },
+    [PERMISSION_NAME] = { "CLIENT SETNAME", "what other consoles announce" },
 };
 
 void permission_keep(struct model_node *node, enum permission permission, bool refused)

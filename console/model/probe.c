@@ -264,6 +264,7 @@ static void probe_take_info(void *context, struct client_answer *answer)
         probe_record_info(probe, text);
         probe_ask_letters(probe);
     }
+    permission_keep(probe->node, PERMISSION_NAME, !client_gives_names(probe->probing->client));
     permission_keep(probe->node, PERMISSION_INFO, reply_error_is(answer->reply, "NOPERM"));
     probe_count_answer(probe);
 }

@@ -84,6 +84,8 @@ static void says_what_the_user_may_not_see(void)
     node_expect(cluster->nodes[1], "OK", "ACL SETUSER default -cluster|info");
     slotctl("-p %d status", node_port(cluster->nodes[1]));
     cr_expect(slotctl_printed("CLUSTER INFO, CLUSTER SHARDS"), "%s", slotctl_output);
+    node_expect(cluster->nodes[1], "OK", "ACL SETUSER default +@all -client");
+    expect_found(node_port(cluster->nodes[1]), "permission-missing", "note", "CLIENT SETNAME");
     node_expect(cluster->nodes[1], "OK", "ACL SETUSER default +@all");
     expect_over(port, "permission-missing");
 }
