@@ -26,10 +26,10 @@ static int check_run(struct cli *cli, const struct cli_arguments *arguments)
 {
     if (arguments->values[CHECK_DISMISS] != NULL)
         lost_keys_dismiss(cli_model_unasked(cli), client_wall_clock());
-    struct model *model = cli_find_all(cli, arguments->values[CHECK_HOT_KEYS] != NULL);
+    bool quiet = arguments->values[CHECK_QUIET] != NULL;
+    struct model *model = cli_find_all(cli, arguments->values[CHECK_HOT_KEYS] != NULL, quiet);
     if (model == NULL)
         return CLI_NO_CONNECTION;
-    bool quiet = arguments->values[CHECK_QUIET] != NULL;
     int code = cli_findings_exit(cli, quiet);
     if (quiet && code == CLI_DONE)
         return code;

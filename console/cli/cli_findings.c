@@ -65,7 +65,7 @@ static void cli_findings_merge_again(struct cli *cli, struct model *model)
     client_run_until(cli->client, cli_findings_are_merged, &merging, LIMIT_MS);
 }
 
-struct model *cli_find_all(struct cli *cli, bool monitor)
+struct model *cli_find_all(struct cli *cli, bool monitor, bool quiet)
 {
     model_poll_ask_settings(cli_model_unasked(cli)); /* `fix` may have changed some */
     struct model *model = cli_model(cli);
@@ -74,10 +74,10 @@ struct model *cli_find_all(struct cli *cli, bool monitor)
     if (model == NULL)
         return NULL;
     model_poll_sample_load(model);
-    if (monitor) {
+    if (monitor && !quiet)
         cli_announce(cli, "%s", model_poll_monitor_notice);
+    if (monitor)
         model_poll_monitor(model);
-    }
     cli_findings_count_keys(cli);
     cli_findings_merge_again(cli, model);
     client_run_until(

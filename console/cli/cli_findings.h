@@ -6,8 +6,9 @@
 
 /* Polls all nodes, counts the keys of all slots to find misplaced ones, and waits until every
  * finding has lasted long enough to count. The model's list is then ready to be shown. Returns NULL
- * and stores the error if no node answers. `monitor` enables the checks that need MONITOR. */
-struct model *cli_find_all(struct cli *cli, bool monitor);
+ * and stores the error if no node answers. `monitor` enables the checks that need MONITOR,
+ * which is announced unless `quiet`. */
+struct model *cli_find_all(struct cli *cli, bool monitor, bool quiet);
 /* Returns the exit code for the verdict. With `quiet` and CLI_DONE, nothing will be printed, and
  * the command must return. */
 int cli_findings_exit(struct cli *cli, bool quiet);

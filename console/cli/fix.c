@@ -234,7 +234,7 @@ static int fix_all(struct fix *fix)
             return code;
         if (fix->done == done || cli->options.dry_run)
             continue;
-        if (cli_find_all(cli, false) == NULL)
+        if (cli_find_all(cli, false, false) == NULL)
             return CLI_NO_CONNECTION;
         client_run_until(cli->client, fix_is_over, fix, OVER_MS);
         at = 0;
@@ -315,7 +315,7 @@ static int fix_run(struct cli *cli, const struct cli_arguments *arguments)
     struct fix fix = { .cli = cli, .arguments = arguments };
     if (!fix_read_lossy(&fix, arguments->values[FIX_ACCEPT_LOSS]))
         return CLI_USAGE;
-    if (cli_find_all(cli, fix_needs_monitor(arguments)) == NULL)
+    if (cli_find_all(cli, fix_needs_monitor(arguments), false) == NULL)
         return CLI_NO_CONNECTION;
     fix_wait_for_named(&fix);
     fix.repairs = json_array();

@@ -341,7 +341,7 @@ static bool status_never(void *context)
 /* Waits for another look where the first ones don't tell how much a replica has to do. */
 static struct model *status_find_rates(struct cli *cli)
 {
-    struct model *model = cli_find_all(cli, false);
+    struct model *model = cli_find_all(cli, false, false);
     bool known = true;
     for (size_t i = 0; model != NULL && i < model->node_count; i++)
         known &= model->nodes[i]->ops >= 0 || model->nodes[i]->client_commands < 0;

@@ -65,6 +65,8 @@ Test(console_findings, status_and_check_agree)
     const char *key = cluster_find_key(cluster, owner);
     int port = node_port(owner);
     cr_expect(wait_for(FINDING_LIMIT_MS, have_verdict(port, 0, "")), "%s", slotctl_output);
+    cr_expect_eq(slotctl("-p %d check --quiet --hot-keys", port), 0, "%s", slotctl_output);
+    cr_expect_str_empty(slotctl_output);
     cr_expect_eq(slotctl("-p %d status --quiet --watch", port), 2, "%s", slotctl_output);
     leave_key(other, owner, key, "value");
     cr_expect(wait_for(FINDING_LIMIT_MS, have_verdict(port, 5, "warning")), "%s", slotctl_output);
