@@ -6,8 +6,9 @@
 #include <string.h>
 
 enum {
-    SUSPECTED_MS = 2000, /* a pfail that passes by itself is none */
-    GOSSIP_MS = 5000,    /* new nodes need some time until all know each other */
+    SUSPECTED_MS = 2000,    /* a pfail that passes by itself is none */
+    GOSSIP_MS = 5000,       /* new nodes need some time until all know each other */
+    GOSSIP_SLACK_MS = 1000, /* gossip tells the time of a pong in whole seconds */
 };
 
 const char findings_announce_advice[] =
@@ -24,6 +25,29 @@ static const struct finding *findings_slot_problem(const struct findings *findin
     return NULL;
 }
 
+/* Like model_opinion. But Redis 8 shows a link as connected during each attempt to connect, so a link
+ * counts only if it has carried a pong within the node timeout. */
+static enum model_opinion findings_link_opinion(const struct model *model, int from, int about)
+{
+    const struct model_node *viewer = model->nodes[from];
+    int64_t age, limit = setting_number(&viewer->settings, SETTING_NODE_TIMEOUT, 0);
+    enum model_opinion opinion = model_opinion(model, from, about, &age);
+    bool knows_age = age > 0 && viewer->figures_at != 0; /* they tell the time of its clock */
+    return opinion == MODEL_THINKS_OK && knows_age && limit > 0 &&
+                   age + viewer->clock_ahead > limit + GOSSIP_SLACK_MS
+               ? MODEL_THINKS_NO_LINK
+               : opinion;
+}
+
+/* Whether the viewer still uses a link to the bus port that the node announced earlier. */
+static bool findings_has_old_link(const struct model *model, int from, int about)
+{
+    const struct model_node *node = model->nodes[about];
+    return node->has_view && findings_link_opinion(model, from, about) == MODEL_THINKS_OK &&
+           model_find_line(model, from, about)->node->address.bus_port !=
+               model_view_own(&node->view)->address.bus_port;
+}
+
 /* Whether the node answers us and reaches the others, while none of them has a bus link to it. */
 static bool findings_is_unreachable(const struct model *model, int index)
 {
@@ -32,9 +56,10 @@ static bool findings_is_unreachable(const struct model *model, int index)
     if (!model->nodes[index]->member || model->nodes[index]->contact != MODEL_ANSWERED)
         return false;
     for (int i = 0; i < (int)model->node_count; i++) {
-        if (i == index || !model->nodes[i]->member || model->nodes[i]->contact != MODEL_ANSWERED)
+        if (i == index || !model->nodes[i]->member || model->nodes[i]->contact != MODEL_ANSWERED ||
+            findings_has_old_link(model, i, index))
             continue;
-        enum model_opinion opinion = model_opinion(model, i, index, &age);
+        enum model_opinion opinion = findings_link_opinion(model, i, index);
         if ((opinion != MODEL_THINKS_NO_LINK && opinion != MODEL_THINKS_PFAIL) ||
             model_opinion(model, index, i, &age) != MODEL_THINKS_OK)
             return false;
@@ -46,7 +71,7 @@ static bool findings_is_unreachable(const struct model *model, int index)
 /* Whether we reach other nodes at the addresses that they announce, but not this one. */
 static bool findings_has_wrong_port(const struct model *model, const struct model_node *node)
 {
-    if (!node->announced_refuses || node->contact != MODEL_ANSWERED ||
+    if (node->at_announced == MODEL_ANNOUNCED_NO_FAULT || node->contact != MODEL_ANSWERED ||
         address_equal(&node->announced, &node->address))
         return false;
     return model_reaches_announced_address(model);
@@ -57,8 +82,10 @@ static void findings_add_wrong_port(
 {
     const struct model_node *node = model->nodes[index];
     struct finding *finding = finding_add(findings, row, model, index,
-        "%s answers, but the address that it announces, %s:%u, refuses connections",
-        finding_node_name(model, index).text, node->announced.ip, node->announced.port);
+        "%s answers, but the address that it announces, %s:%u, %s",
+        finding_node_name(model, index).text, node->announced.ip, node->announced.port,
+        node->at_announced == MODEL_ANNOUNCED_REFUSES ? "refuses connections"
+                                                      : "belongs to another node");
     finding->explains = true;
     if (node->slot_count > 0)
         finding->severity = FINDING_PROBLEM;
@@ -88,6 +115,39 @@ static void findings_find_wrong_addresses(
             "set cluster-announce-ip and cluster-announce-bus-port on this node to an address that "
             "the other nodes can reach, or open its bus port in the firewall");
     }
+}
+
+/* A node that prefers host names redirects to "?" where it knows none. Whether names resolve isn't
+ * checked: clients may have other resolvers than this host. */
+static void findings_find_missing_hostnames(
+    const struct finding_row *row, const struct model *model, struct findings *findings)
+{
+    int prefers = MODEL_NOBODY, first = MODEL_NOBODY;
+    unsigned count = 0;
+    for (int i = 0; i < (int)model->node_count; i++) {
+        const struct model_node *node = model->nodes[i];
+        if (!node->member || !node->has_view || node->contact != MODEL_ANSWERED)
+            continue;
+        if (prefers == MODEL_NOBODY &&
+            strcmp(node->settings.values[SETTING_ENDPOINT_TYPE], "hostname") == 0)
+            prefers = i;
+        if (node->view.hostname[0] != '\0')
+            continue;
+        if (count++ == 0 || (node->slot_count > 0 && model->nodes[first]->slot_count == 0))
+            first = i;
+    }
+    if (prefers == MODEL_NOBODY || count == 0)
+        return;
+    struct finding *finding = finding_add(findings, row, model, first,
+        "%u node%s no host name, including %s, but %s has cluster-preferred-endpoint-type "
+        "hostname: it gives clients the address ?:%u",
+        count, count == 1 ? " announces" : "s announce", finding_node_name(model, first).text,
+        finding_node_name(model, prefers).text,
+        model_view_own(&model->nodes[first]->view)->address.port);
+    if (model->nodes[first]->slot_count > 0)
+        finding->severity = FINDING_PROBLEM;
+    finding_advise(finding, "set cluster-announce-hostname on each node, or: slotctl config set "
+                            "cluster-preferred-endpoint-type ip");
 }
 
 static void findings_find_suspected(
@@ -178,8 +238,7 @@ static struct findings_links findings_count_links(
 {
     struct findings_links links = { 0, 0, MODEL_NOBODY, MODEL_NOBODY };
     for (int about = 0; about < (int)model->node_count; about++) {
-        int64_t age;
-        enum model_opinion opinion = model_opinion(model, from, about, &age);
+        enum model_opinion opinion = findings_link_opinion(model, from, about);
         if (!model->nodes[about]->member || model_node_is_lost(model->nodes[about]) ||
             model_is_forgotten(model, about))
             continue;
@@ -242,6 +301,8 @@ static void findings_find_equal_epochs(
 const struct finding_row findings_of_gossip[] = {
     { "wrong-address", FINDING_WARNING, GOSSIP_MS, findings_find_wrong_addresses,
         "redirects to this node fail, unless only its bus port is wrong", FINDING_IN_GOSSIP },
+    { "no-hostname", FINDING_WARNING, 0, findings_find_missing_hostnames,
+        "redirects to these nodes fail", FINDING_AT_NODE },
     { "node-suspected", FINDING_WARNING, SUSPECTED_MS, findings_find_suspected,
         "nothing yet; if most primaries can't reach it, a replica takes over", FINDING_IN_GOSSIP },
     { "cluster-state-fail", FINDING_PROBLEM, GOSSIP_MS, findings_find_refusing_state,

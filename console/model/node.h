@@ -29,6 +29,14 @@ enum model_contact {
     MODEL_OTHER_NODE,      /* another node answers at its address */
 };
 
+/* What was found at the address that a node announces, if it is polled at another one. Recordings
+ * have these numbers. */
+enum model_announced {
+    MODEL_ANNOUNCED_NO_FAULT,
+    MODEL_ANNOUNCED_REFUSES,    /* the port is closed */
+    MODEL_ANNOUNCED_OTHER_NODE, /* a node with another ID answers */
+};
+
 /* How a node is, worst last. */
 enum model_health {
     MODEL_UNKNOWN,   /* not asked, see MODEL_NOT_ASKED */
@@ -166,8 +174,7 @@ struct model_node {
     /* It is hidden, and its replicas or all other nodes can't connect to it either, or it doesn't
      * listen on the client port that it announces: that address is wrong. */
     bool misplaced;
-    /* It answers at `address`, but the other one that it announces refuses our connections. */
-    bool announced_refuses;
+    enum model_announced at_announced;
     char trouble[400];   /* why it doesn't answer; empty: it does */
     int64_t lost_at;     /* client_now() when it became silent or failed; 0: it is neither */
     int64_t heard_at;    /* client_now() of the last answer; 0: never */

@@ -162,12 +162,29 @@ static void probe_poll_outdated(const struct model *model)
     }
 }
 
+/* The answer is to CLUSTER NODES, which the user may run, unlike perhaps CLUSTER MYID. */
+static enum model_announced probe_judge_announced(
+    const struct model_node *node, const struct client_answer *answer)
+{
+    struct bytes text;
+    struct model_view view;
+    struct error error;
+    if (answer->port_closed)
+        return MODEL_ANNOUNCED_REFUSES;
+    if (answer->error != NULL || !reply_text(answer->reply, &text) ||
+        !model_view_parse(text, &view, &error))
+        return MODEL_ANNOUNCED_NO_FAULT;
+    bool same = node_id_equal(&model_view_own(&view)->id, &node->id);
+    model_view_free(&view);
+    return same ? MODEL_ANNOUNCED_NO_FAULT : MODEL_ANNOUNCED_OTHER_NODE;
+}
+
 static void probe_take_announced(void *context, struct client_answer *answer)
 {
     struct model_probe *probe = context;
     if (answer->result != CLIENT_TIMEOUT) /* that says nothing, as the limit is short */
-        probe->node->announced_refuses = answer->port_closed;
-    probe_record_number(probe, RECORDING_ANNOUNCED, probe->node->announced_refuses, "");
+        probe->node->at_announced = probe_judge_announced(probe->node, answer);
+    probe_record_number(probe, RECORDING_ANNOUNCED, probe->node->at_announced, "");
     client_node_free(probe->announced);
     probe->announced = NULL;
     probe_count_answer(probe);
@@ -185,7 +202,7 @@ static void probe_try_announced(struct model_probe *probe)
     if (announced->ip[0] == '\0' || announced->port == 0 ||
         address_equal(announced, &node->address))
         return;
-    if (address_equal(announced, &probe->tried) && !node->announced_refuses &&
+    if (address_equal(announced, &probe->tried) && node->at_announced == MODEL_ANNOUNCED_NO_FAULT &&
         probe->settings_at != probe->started)
         return; /* an address that works is tried only as often as the directives are read */
     probe->tried = *announced;
@@ -193,7 +210,7 @@ static void probe_try_announced(struct model_probe *probe)
     probe->announced = client_node_new(probe->probing->client, announced);
     client_node_connect_once(probe->announced);
     client_node_send_words(probe->announced, REFUSAL_MS + 2 * node->latency_us / 1000,
-        probe_take_announced, probe, "PING", NULL);
+        probe_take_announced, probe, "CLUSTER", "NODES", NULL);
 }
 
 static void probe_take_cluster_nodes(void *context, struct client_answer *answer)

@@ -31,7 +31,7 @@ enum recording_kind {
     RECORDING_CLIENT_COMMANDS, /* that clients have sent to a replica, see probe_commands.h */
     RECORDING_SHARDS,          /* of lost nodes, see probe_shards.h */
     RECORDING_OTHER_SETTINGS,  /* see setting_write_others */
-    RECORDING_ANNOUNCED,       /* 1 or 0: model_node.announced_refuses */
+    RECORDING_ANNOUNCED,       /* a number: model_node.at_announced */
     RECORDING_USERS,           /* see acl_users_write */
     RECORDING_KINDS
 };

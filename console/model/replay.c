@@ -97,7 +97,7 @@ static void replay_take_from_node(
         model->nodes[node]->client_commands = replay_number(entry->text, &rest);
         break;
     case RECORDING_ANNOUNCED:
-        model->nodes[node]->announced_refuses = replay_number(entry->text, &rest) != 0;
+        model->nodes[node]->at_announced = (enum model_announced)replay_number(entry->text, &rest);
         break;
     case RECORDING_SHARDS:
         model_shards_add_lost(model, entry->text);

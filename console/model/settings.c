@@ -24,6 +24,7 @@ static const char *const setting_names[] = {
     [SETTING_STOP_WRITES] = "stop-writes-on-bgsave-error",
     [SETTING_READS_WHEN_DOWN] = "cluster-allow-reads-when-down",
     [SETTING_TIMEOUT] = "timeout",
+    [SETTING_ENDPOINT_TYPE] = "cluster-preferred-endpoint-type",
     [SETTING_PASSWORD] = "requirepass",
     [SETTING_PRIMARY_PASSWORD] = "masterauth",
     [SETTING_PRIMARY_USER] = "masteruser",

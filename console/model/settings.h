@@ -19,6 +19,7 @@ enum setting {
     SETTING_STOP_WRITES,
     SETTING_READS_WHEN_DOWN,
     SETTING_TIMEOUT,
+    SETTING_ENDPOINT_TYPE,
     /* Of the values from here on, only checksums are kept. */
     SETTING_PASSWORD,         /* that the node wants */
     SETTING_PRIMARY_PASSWORD, /* that it gives its primary */

@@ -167,9 +167,20 @@ static void finds_a_wrong_port_of_the_first_node(void)
                   slotctl("-p %d --map 127.0.0.1:%d=127.0.0.1:%d check", port, wrong, port) == 0),
         "%s", slotctl_output);
     expect_wrong_port_through(cluster->nodes[1]);
+    node_expect(cluster->nodes[0], "OK", "CONFIG SET cluster-announce-port %d",
+        node_port(cluster->nodes[2]));
+    expect_found(port, "wrong-address", "problem", "belongs to another node");
 }
 
 TEST_BOTH(console_findings, finds_a_wrong_port_of_the_first_node)
+
+Test(console_findings, finds_redirects_without_a_host_name)
+{
+    struct cluster *cluster = cluster_start(3, 0, "");
+    int port = cluster_first_port(cluster);
+    node_expect(cluster->nodes[0], "OK", "CONFIG SET cluster-preferred-endpoint-type hostname");
+    expect_found(port, "no-hostname", "problem", "3 nodes announce no host name");
+}
 
 /* Valkey can announce other addresses to clients than to nodes, so replicas stay connected. */
 Test(console_findings, finds_a_wrong_client_address_of_valkey, LONG_TEST)

@@ -768,3 +768,58 @@ Test(console_findings, name_primaries_with_far_more_data)
     cr_expect_eq(uneven->severity, FINDING_NOTE);
     cr_expect_str_eq(uneven->advice, "slotctl -h 127.0.0.1 -p 7003 rebalance --by bytes");
 }
+
+static void set_directive(int port, const char *name, const char *value)
+{
+    setting_keep(
+        &model->nodes[fake_cluster_find(model, port)]->settings, bytes_of(name), bytes_of(value));
+}
+
+/* Changes what a node says about its link to 7005, whose last pong was `age` milliseconds ago. */
+static void say_link(int viewer, int bus_port, int64_t age, const char *state)
+{
+    static const char *const slots[] = { " 0-5460", " 5461-10922", " 10923-16383", "", "" };
+    const int64_t wall = 1700000000000;
+    const char *text = "";
+    for (int i = 0; i < 5; i++)
+        text = scratch_printf("%s%s 127.0.0.1:%d@%d %s%s %s 0 %lld %d %s%s\n", text,
+            fake_cluster_id(i), 7001 + i, i == 4 ? bus_port : 17001 + i,
+            7001 + i == viewer ? "myself," : "", i < 3 ? "master" : "slave",
+            i < 3 ? "-" : fake_cluster_id(0), (long long)(i == 4 ? wall - age : wall),
+            i < 3 ? i + 1 : 1, i == 4 ? state : "connected", slots[i]);
+    cr_assert(
+        model_build_view(model, fake_cluster_find(model, viewer), bytes_of(text), 1000, wall));
+    set_directive(viewer, "cluster-node-timeout", "2000");
+    fake_cluster_update(model);
+}
+
+Test(console_findings, a_wrong_bus_port_is_one_steady_finding)
+{
+    fake_cluster_create(model, "0-5460", "10923-16383");
+    say_link(7005, 19999, 0, "connected");
+    for (int port = 7001; port <= 7004; port++)
+        say_link(port, 19999, 8000, "disconnected");
+    say_link(7002, 19999, 8000, "connected"); /* Redis 8, while it tries to connect */
+    cr_expect_not_null(fake_cluster_finding(model, "wrong-address"));
+    say_link(7002, 17005, 100, "connected"); /* it still has its old link */
+    cr_expect_not_null(fake_cluster_finding(model, "wrong-address"));
+    cr_expect_null(fake_cluster_finding(model, "node-unknown"));
+    say_link(7002, 19999, 100, "connected");
+    cr_expect_null(fake_cluster_finding(model, "wrong-address"));
+}
+
+Test(console_findings, a_node_that_prefers_host_names_needs_those_of_all_nodes)
+{
+    fake_cluster_create(model, "0-5460", "10923-16383");
+    cr_expect_null(fake_cluster_finding(model, "no-hostname"));
+    set_directive(7004, "cluster-preferred-endpoint-type", "hostname");
+    for (int port = 7001; port <= 7005; port++) {
+        fake_cluster_update(model);
+        const struct finding *finding = fake_cluster_finding(model, "no-hostname");
+        cr_assert_not_null(finding);
+        cr_expect_eq(finding->severity, port <= 7003 ? FINDING_PROBLEM : FINDING_WARNING);
+        strcpy(model->nodes[fake_cluster_find(model, port)]->view.hostname, "db");
+    }
+    fake_cluster_update(model);
+    cr_expect_null(fake_cluster_finding(model, "no-hostname"));
+}
