@@ -137,6 +137,23 @@ static bool fix_leave(struct fix *fix, const struct finding *finding, const char
     return true;
 }
 
+/* Writes the arguments that accept the loss of the finding's slots. A long list is replaced by "all"
+ * if that can't apply to another finding. */
+static void fix_write_lossy(
+    const struct fix *fix, const struct finding *finding, struct buffer *out)
+{
+    enum { LIST_MAX = 200 };
+    const struct findings *findings = &fix->cli->model->findings;
+    size_t start = out->len, of_kind = 0;
+    for (size_t i = 0; i < findings->total; i++)
+        of_kind += findings->items[i]->row == finding->row;
+    format_ranges(finding->slots, 0, out);
+    if (out->len - start > LIST_MAX && of_kind == 1) {
+        out->len = start;
+        buffer_printf(out, "all %s", finding->row->name);
+    }
+}
+
 /* Leaves a finding without a plan. If only a possible loss of keys forbids the repair, says how to
  * accept that. */
 static bool fix_leave_unplanned(struct fix *fix, const struct finding *finding, const char *why)
@@ -149,7 +166,7 @@ static bool fix_leave_unplanned(struct fix *fix, const struct finding *finding, 
     plan_free(&plan);
     struct buffer text = { 0 };
     buffer_printf(&text, "%s; to proceed anyway: --accept-loss ", why);
-    format_ranges(finding->slots, 0, &text);
+    fix_write_lossy(fix, finding, &text);
     buffer_terminate(&text);
     fix_leave(fix, finding, text.data);
     buffer_free(&text);

@@ -13,11 +13,13 @@
 #include <stdio.h>
 
 enum { FOLLOW_MS = 30000 };
+enum { REPLACE_ACCEPT_LOSS };
 
 struct replacement {
     struct cli *cli;
     struct node_id old;
     struct address address; /* of the new node */
+    bool accepts_loss;      /* see plan_rejoin */
     bool keeps_keys;        /* the user has confirmed that a returning node serves its slots */
 };
 
@@ -67,7 +69,9 @@ static bool replace_is_free(void *context)
     const struct replacement *replacement = context;
     const struct model *model = replacement->cli->model;
     for (size_t i = 0; i < model->node_count; i++)
-        if (model->nodes[i]->replica && node_id_equal(&model->nodes[i]->primary, &replacement->old))
+        if (model->nodes[i]->replica &&
+            node_id_equal(&model->nodes[i]->primary, &replacement->old) &&
+            !model_node_is_lost(model->nodes[i]))
             return false;
     return true;
 }
@@ -144,7 +148,7 @@ static int replace_plan_return(struct replacement *replacement, struct plan *pla
     int old = model_find_id(model, &replacement->old);
     if (old == MODEL_NOBODY)
         return cli_fail(cli, CLI_PROBLEM, "the old node has left the cluster");
-    return plan_rejoin(model, old, &replacement->address, plan, &error)
+    return plan_rejoin(model, old, &replacement->address, replacement->accepts_loss, plan, &error)
                ? CLI_DONE
                : cli_fail(cli, CLI_PROBLEM, "%s", error.text);
 }
@@ -223,16 +227,18 @@ static int replace_announce_return(
 /* It goes on when it is given again, until the old node has gone. */
 static json_t *replace_about(const struct replacement *replacement, const char *new_name)
 {
-    char line[ADDRESS_TEXT_MAX + 60];
+    char line[ADDRESS_TEXT_MAX + 80];
     const char *old = replacement->old.text;
-    snprintf(line, sizeof line, "replace %s %s", old, new_name);
+    snprintf(line, sizeof line, "replace %s %s%s", old, new_name,
+        replacement->accepts_loss ? " --accept-loss" : "");
     return operation_about_command("replace", line, json_pack("[s]", line), json_array(),
         json_pack("[s]", old), json_pack("[{s:s,s:s}]", "step", "forget", "node", old));
 }
 
 static int replace_run(struct cli *cli, const struct cli_arguments *arguments)
 {
-    struct replacement replacement = { .cli = cli };
+    struct replacement replacement = { .cli = cli,
+        .accepts_loss = arguments->values[REPLACE_ACCEPT_LOSS] != NULL };
     struct cli_arguments second = { .words = arguments->words + 1, .count = 1 };
     char old_name[64], new_name[ADDRESS_TEXT_MAX];
     int old, code = cli_read_node(cli, arguments, &old);
@@ -278,7 +284,7 @@ static const struct cli_field replace_fields[] = {
 
 const struct cli_command replace_command = {
     .name = "replace",
-    .usage = "NODE HOST:PORT",
+    .usage = "NODE HOST:PORT [--accept-loss]",
     .summary = "replace a node with a new, empty one",
     .description =
         "The new node becomes a replica, receives all data, and takes over if NODE is a primary. "
@@ -286,11 +292,15 @@ const struct cli_command replace_command = {
         "throughout. To continue after an interruption, run the same command again.\n"
         "This command also lets a node rejoin after it was restarted without its nodes.conf: NODE "
         "is its old ID, and HOST:PORT is its address. The node serves its slots again if it has "
-        "an append-only file with at least as many keys as its replica, if its RDB file is newer "
+        "an append-only file with appendfsync always and at least as many keys as its replica, if "
+        "its RDB file is newer "
         "than the data of its replicas, or if no replica has a copy. Otherwise it becomes a "
         "replica in its shard, and its keys are replaced. If the shard has fewer keys than the "
         "node, or only an outdated replica, that is refused unless the replication IDs and "
         "offsets show that the shard has all writes of the node.",
+    .options = { [REPLACE_ACCEPT_LOSS] = { "--accept-loss", NULL,
+                     "let a node that rejoins serve its slots although a replica that doesn't "
+                     "answer may have newer keys" } },
     .examples = { { "slotctl -p 7001 replace 7003 10.0.0.9:7001",
         "Replaces the node on port 7003 with one on another host." } },
     .words_min = 2,

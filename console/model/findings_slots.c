@@ -41,6 +41,11 @@ static void findings_find_unowned(
     finding_set_slots(finding, &set);
     if (model->covered > 0)
         finding_set_repair(finding, model, REPAIR_ASSIGN_SLOTS, MODEL_NOBODY);
+    struct finding_text lone = recovery_advise_lone_node(model);
+    char command[sizeof finding->advice];
+    memcpy(command, finding->advice, sizeof command);
+    if (lone.text[0] != '\0')
+        finding_advise(finding, "%s; otherwise: %s", lone.text, command);
 }
 
 /* After CLUSTER DELSLOTS, or a crash before nodes.conf was written, the other nodes never hear that

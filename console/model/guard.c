@@ -34,6 +34,10 @@ static bool guard_check_discard(const struct model *model, int index, struct err
 {
     const struct model_node *node = model->nodes[index];
     struct finding_text name = finding_node_name(model, index);
+    int primary = guard_primary_of(model, index);
+    if (primary != MODEL_NOBODY && model->nodes[primary]->slot_count == 0 &&
+        model_node_is_lost(node))
+        return true; /* it is only forgotten, and no slot waits for its keys */
     if (node->slot_count == 0)
         return guard_check_replica(model, index, error);
     return model_node_is_lost(node)

@@ -140,9 +140,10 @@ bool plan_add(const struct model *model, const struct address *nodes, size_t cou
  * its nodes.conf. It becomes a replica in its shard, or serves its slots again if it has their newest
  * keys. That may take two plans, one after the other: a failover
  * comes before the first of these, and the replicas of `old` follow after the second. The plan has no
- * steps where nothing is left to do but plan_remove of `old`. */
+ * steps where nothing is left to do but plan_remove of `old`. accepts_loss: the node may
+ * serve its slots although a replica that doesn't answer may have newer keys. */
 bool plan_rejoin(const struct model *model, int old, const struct address *address,
-    struct plan *plan, struct error *error);
+    bool accepts_loss, struct plan *plan, struct error *error);
 
 /* Removes a node, which must have no slots and no replicas. If it answers, it is reset. */
 bool plan_remove(const struct model *model, int node, struct plan *plan, struct error *error);

@@ -14,6 +14,7 @@ struct rejoin {
     int old, node;                 /* the old ID, and the node as it is now */
     const struct model_view *view; /* of a member */
     struct slot_set taken;         /* by the node */
+    bool accepts_loss;             /* of what only a replica that doesn't answer has */
     struct plan *plan;
     struct error *error;
 };
@@ -44,9 +45,13 @@ static int plan_rejoin_find_primary(const struct rejoin *rejoin)
 {
     const struct model *model = rejoin->model;
     const struct model_node *old = model->nodes[rejoin->old];
-    struct slot_set slots = plan_rejoin_slots(rejoin->view, &old->id);
-    if (old->replica || !slot_set_is_empty(&slots))
-        return plan_primary_of(model, rejoin->old);
+    struct slot_set slots = { { 0 } };
+    int known = plan_primary_of(model, rejoin->old);
+    if (known != MODEL_NOBODY) /* one without slots may have been replaced */
+        slots = plan_rejoin_slots(rejoin->view, &model->nodes[known]->id);
+    if (!slot_set_is_empty(&slots) ||
+        (old->replica && known != MODEL_NOBODY && !model_node_is_lost(model->nodes[known])))
+        return known;
     for (int i = 0; i < (int)model->node_count; i++) {
         slots = plan_rejoin_slots(rejoin->view, &model->nodes[i]->id);
         if (slot_set_overlaps(&slots, &rejoin->taken))
@@ -175,8 +180,15 @@ static bool plan_rejoin_fail_over(const struct rejoin *rejoin, const struct reco
     const struct model *model = rejoin->model;
     struct plan *plan = rejoin->plan;
     size_t kept = 0;
-    if (!plan_rejoin_may_overwrite(rejoin, rejoin->node, recovery->replica) ||
-        !plan_failover(model, recovery->replica, PLAN_FAILOVER_FORCE, plan, rejoin->error))
+    struct finding_text replica = finding_node_name(model, recovery->replica);
+    if (!plan_rejoin_may_overwrite(rejoin, rejoin->node, recovery->replica))
+        return false;
+    if (!recovery->has_votes)
+        return error_set(rejoin->error,
+            "replica %s may have newer keys than %s, but too few primaries answer to elect it. "
+            "Start them, or run slotctl failover %s --takeover; then repeat this command",
+            replica.text, finding_node_name(model, rejoin->node).text, replica.text);
+    if (!plan_failover(model, recovery->replica, PLAN_FAILOVER_FORCE, plan, rejoin->error))
         return false;
     for (size_t i = 0; i < plan->node_count; i++) /* the steps name the first two only */
         if (!node_id_equal(&plan->nodes[i].id, &model->nodes[rejoin->node]->id))
@@ -188,36 +200,48 @@ static bool plan_rejoin_fail_over(const struct rejoin *rejoin, const struct reco
     return true;
 }
 
+/* Whether the node has every write that it has acknowledged. With another fsync policy, a power
+ * failure takes the last ones, which its replicas still have. That doesn't show: a node that has
+ * loaded an append-only file doesn't know its offset, and changed values change no key count. */
+static bool plan_rejoin_has_all_writes(const struct model_node *node)
+{
+    return strcmp(node->settings.values[SETTING_APPENDONLY], "yes") == 0 &&
+           strcmp(node->settings.values[SETTING_APPENDFSYNC], "always") == 0;
+}
+
 /* The old ID still has its slots. They go to the node that has the newest keys. */
 static bool plan_rejoin_with_slots(const struct rejoin *rejoin)
 {
     const struct model *model = rejoin->model;
     const struct model_node *node = model->nodes[rejoin->node];
+    struct finding_text name = finding_node_name(model, rejoin->node);
     struct recovery recovery = recovery_find(model, rejoin->old, MODEL_NOBODY);
     bool has_keys = node->figures.keys > 0;
-    bool has_all = strcmp(node->settings.values[SETTING_APPENDONLY], "yes") == 0;
+    bool has_all = has_keys && plan_rejoin_has_all_writes(node);
     bool has_copy = recovery.replica != MODEL_NOBODY && recovery.copy != RECOVERY_NO_COPY;
     bool is_newest = has_copy && has_keys && plan_rejoin_is_newest(rejoin);
+    bool may_lose = !has_all && recovery.lost_replica != MODEL_NOBODY;
     if (has_copy && !is_newest &&
-        !(has_keys && has_all &&
-            node->figures.keys >= model->nodes[recovery.replica]->figures.keys))
+        !(has_all && node->figures.keys >= model->nodes[recovery.replica]->figures.keys))
         return plan_rejoin_fail_over(rejoin, &recovery);
-    if (is_newest && !has_all && recovery.lost_replica != MODEL_NOBODY)
+    if (!has_keys)
         return error_set(rejoin->error,
-            "replica %s doesn't answer, and may have newer keys than %s: start it first",
-            finding_node_name(model, recovery.lost_replica).text,
-            finding_node_name(model, rejoin->node).text);
-    if (!has_keys || (!has_all && recovery.lost_replica != MODEL_NOBODY))
-        return error_set(rejoin->error,
-            "%s has %s, and no reachable replica of %s has a copy: slotctl check shows how to "
+            "%s has no keys, and no reachable replica of %s has a copy: slotctl check shows how to "
             "recover the keys",
-            finding_node_name(model, rejoin->node).text,
-            has_keys ? "no append-only file" : "no keys",
-            finding_node_name(model, rejoin->old).text);
+            name.text, finding_node_name(model, rejoin->old).text);
+    if (may_lose && !rejoin->accepts_loss)
+        return error_set(rejoin->error,
+            "replica %s doesn't answer, and may have newer keys than %s: start it first. If it is "
+            "gone, or has lost its nodes.conf too, copy what is left of its files, and repeat this "
+            "command with --accept-loss",
+            finding_node_name(model, recovery.lost_replica).text, name.text);
     plan_rejoin_as_primary(rejoin);
     if (is_newest)
         plan_note(
             rejoin->plan, "its RDB file is newer than the data of its replicas, which it replaces");
+    if (may_lose)
+        plan_note(rejoin->plan, "writes that only replica %s has are lost",
+            finding_node_name(model, recovery.lost_replica).text);
     return true;
 }
 
@@ -270,10 +294,10 @@ static bool plan_rejoin_check_node(const struct rejoin *rejoin)
 }
 
 bool plan_rejoin(const struct model *model, int old, const struct address *address,
-    struct plan *plan, struct error *error)
+    bool accepts_loss, struct plan *plan, struct error *error)
 {
-    struct rejoin rejoin = { model, old, model_find_address(model, address), .plan = plan,
-        .error = error };
+    struct rejoin rejoin = { model, old, model_find_address(model, address),
+        .accepts_loss = accepts_loss, .plan = plan, .error = error };
     *plan = (struct plan){ .kind = PLAN_ADD, .seconds = -1 };
     if (rejoin.node == MODEL_NOBODY)
         return error_set(error, "%s:%u is known under another address", address->ip, address->port);

@@ -5,13 +5,15 @@
 #include "console/operation/plan_build.h"
 #include "console/operation/plan_text.h"
 
+/* A replica without an address never returns under its ID, so it needs no primary. */
 static bool plan_remove_check(const struct model *model, int index, struct error *error)
 {
     const struct model_node *node = model->nodes[index];
     char name[64], replica[64];
     model_node_name(model, index, name, sizeof name);
     for (size_t i = 0; i < model->node_count; i++) {
-        if (model->nodes[i]->replica && node_id_equal(&model->nodes[i]->primary, &node->id)) {
+        if (model->nodes[i]->replica && node_id_equal(&model->nodes[i]->primary, &node->id) &&
+            model->nodes[i]->address.port != 0) {
             return error_set(error,
                 "%s is a replica of %s: remove it first, or give it another primary with CLUSTER "
                 "REPLICATE",

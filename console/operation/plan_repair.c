@@ -175,6 +175,9 @@ static bool plan_repair_finds_keys(const struct repair *repair)
     const struct slot_set *slots = repair->finding->slots;
     int64_t found = 0, others = 0;
     unsigned served = 0;
+    struct finding_text lone = recovery_advise_lone_node(model);
+    if (lone.text[0] != '\0') /* it took only slots with keys, so they are no measure of others */
+        return plan_repair_may_lose(repair, lone.text);
     for (size_t i = 0; i < model->node_count; i++) {
         const struct model_node *node = model->nodes[i];
         if (node->replica || model_node_is_lost(node))

@@ -317,6 +317,65 @@ static void a_primary_with_an_aof_stays_the_primary(void)
 TEST_BOTH(console_findings, a_primary_with_an_aof_stays_the_primary)
 TEST_BOTH(console_findings, a_primary_without_nodes_conf_keeps_its_keys)
 
+/* A power failure has taken the last write, which changed no key count, from the file. */
+Test(console_findings, an_aof_that_may_lack_writes_replaces_no_replica)
+{
+    struct cluster *cluster =
+        cluster_start(3, 1, "appendonly yes\ncluster-replica-no-failover yes\n");
+    struct node *primary = cluster->nodes[0], *replica = cluster_replica_of(cluster, primary);
+    const char *key = cluster_find_key(cluster, primary),
+               *folder = node_path(primary, "appendonlydir");
+    const char *id = scratch_printf("%.8s", node_id(primary));
+    const char *output;
+    node_expect(primary, "OK", "SET %s old", key);
+    node_expect(primary, "OK", "SET %s new", key);
+    wait_until(FINDING_LIMIT_MS, node_in_sync(replica, primary));
+    node_expect(primary, "*", "WAITAOF 1 0 0");
+    /* Otherwise the replica may copy the node by itself, before it learns that it is another one. */
+    node_expect(replica, "OK", "CONFIG SET masteruser nobody masterauth wrong");
+    node_kill(primary);
+    cr_assert_eq(
+        shell_run(FINDING_LIMIT_MS, &output, "sed -i 's/^new/old/' '%s'/*.incr.aof", folder), 0);
+    cr_assert_eq(unlink(node_path(primary, "nodes.conf")), 0);
+    node_launch(primary);
+    cr_assert_eq(
+        add_again(node_port(cluster->nodes[1]), "slots-not-served", "problem", id, primary), 0,
+        "%s", slotctl_output);
+    node_expect(replica, "new", "GET %s", key);
+}
+
+static void a_whole_shard_without_nodes_conf_is_added_again(void)
+{
+    enum { KEYS = 600 };
+    struct cluster *cluster = cluster_start(3, 1, "repl-diskless-sync-delay 0\n");
+    struct node *primary = cluster->nodes[0], *replica = cluster_replica_of(cluster, primary);
+    int port = node_port(cluster->nodes[1]);
+    cluster_fill(cluster, "key:", KEYS);
+    wait_until(FINDING_LIMIT_MS, node_in_sync(replica, primary));
+    save(replica);
+    save(primary);
+    const char *second = restart_without_nodes_conf(replica),
+               *first = restart_without_nodes_conf(primary);
+
+    expect_found(node_port(primary), "slots-without-owner", "problem", "have no owner");
+    cr_expect(slotctl_printed("replace OLD-ID"), "%s", slotctl_output);
+    cr_expect_eq(slotctl("-p %d --yes fix", node_port(primary)), 1, "%s", slotctl_output);
+    cr_expect(slotctl_printed("--accept-loss all slots-without-owner"), "%s", slotctl_output);
+    cr_expect_not(slotctl_printed("should have about"), "%s", slotctl_output);
+
+    cr_assert_eq(
+        add_again(port, "slots-not-served", "problem", first, primary), 1, "%s", slotctl_output);
+    cr_assert(slotctl_printed("with --accept-loss"), "%s", slotctl_output);
+    cr_assert_eq(
+        slotctl("-p %d --yes replace %s %s --accept-loss", port, first, node_address(primary)), 0,
+        "%s", slotctl_output);
+    cr_assert_eq(add_again(port, "node-down", "warning", second, replica), 0, "%s", slotctl_output);
+    expect_clean(port);
+    cr_expect_eq(cluster_count_wrong(cluster, "key:", KEYS), 0);
+}
+
+TEST_BOTH(console_findings, a_whole_shard_without_nodes_conf_is_added_again)
+
 /* Unlike the other servers, Valkey reports the old ID as failed at once, and elects its replica. */
 Test(console_findings, a_primary_of_valkey_comes_back_as_a_replica, LONG_TEST)
 {
@@ -360,7 +419,7 @@ static void an_old_replica_replaces_no_newer_keys(void)
     cr_expect(slotctl_printed("which may be newer than"), "%s", slotctl_output);
 
     /* Now the plan is to keep the keys, but the replica takes over before that is confirmed. */
-    node_expect(primary, "OK", "CONFIG SET appendonly yes");
+    node_expect(primary, "OK", "CONFIG SET appendonly yes appendfsync always");
     struct terminal *terminal = terminal_start(
         200, 24, "", "%s -p %d replace %s %s", console_path(), port, id, node_address(primary));
     terminal_wait(terminal, FINDING_LIMIT_MS, "Replace it?");
