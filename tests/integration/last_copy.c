@@ -66,6 +66,25 @@ Test(last_copy, replica_that_was_never_in_sync_only_takes_over_by_takeover)
     wait_until(20000, node_has_role(empty, "master"));
 }
 
+/* Its primary has moved to another shard, and takes it along. The offset that it has is far ahead
+ * of that shard's, but belongs to other data. */
+Test(last_copy, replica_that_follows_its_primary_to_another_shard_does_not_take_over)
+{
+    struct cluster *cluster = cluster_start(2, 1, "cluster-allow-replica-migration no\n");
+    struct node *stays = cluster->nodes[0], *moves = cluster->nodes[1],
+                *follows = cluster->nodes[3];
+    node_expect(moves, "OK", "SET %s v", cluster_find_key(cluster, moves));
+    node_expect(moves, "OK", "FLUSHALL");
+    wait_until(20000, node_in_sync(follows, moves));
+    node_expect(stays, "OK", "ACL SETUSER default -psync -sync");
+    node_expect(moves, "OK", "CLUSTER FLUSHSLOTS");
+    node_expect(moves, "OK", "CLUSTER REPLICATE %s", node_id(stays));
+    wait_until(20000, node_info_number(follows, "master_port") == node_port(stays));
+    node_expect(follows,
+        "-ERR This replica has never completed a synchronization with its master.*",
+        "CLUSTER FAILOVER FORCE");
+}
+
 /* What it has on its disk counts, also without the primary. */
 static void restart_without_primary(const char *config, bool has_data)
 {
