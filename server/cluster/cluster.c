@@ -51,6 +51,7 @@ static bool cluster_describe_myself(struct cluster *cluster)
     if (config->announce_ip[0] != '\0')
         changed |= cluster_replace_text(myself->address.ip, ADDRESS_IP_MAX, config->announce_ip);
     changed |= cluster_replace_text(myself->hostname, ADDRESS_HOST_MAX, config->announce_hostname);
+    changed |= node_set_names(myself, &config->announce_names);
     myself->address.port = cluster_choose_port(config->announce_port, config->listen.port);
     myself->address.bus_port =
         cluster_choose_port(config->announce_bus_port, config->listen.bus_port);

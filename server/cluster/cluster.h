@@ -25,6 +25,13 @@
 
 struct cluster;
 
+/* What a node announces besides its address and host name; empty: none. Not in nodes.conf. */
+struct cluster_names {
+    char nodename[ADDRESS_HOST_MAX];  /* for the log */
+    char client_ipv4[ADDRESS_IP_MAX]; /* for clients that are connected with IPv4 */
+    char client_ipv6[ADDRESS_IP_MAX];
+};
+
 /* The cluster-* directives, and where this node listens. */
 struct cluster_config {
     int64_t node_timeout;  /* ms, at least 1 */
@@ -48,6 +55,7 @@ struct cluster_config {
     uint16_t announce_other_port;     /* 0: other_port */
     uint16_t announce_bus_port;       /* 0: listen.bus_port */
     char announce_hostname[ADDRESS_HOST_MAX]; /* empty: none */
+    struct cluster_names announce_names;
 };
 
 /* The state of this node's replication. */

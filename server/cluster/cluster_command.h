@@ -71,4 +71,14 @@ bool cluster_may_set_slot(const struct cluster *cluster, struct error *error);
 bool cluster_set_slot(struct cluster *cluster, unsigned slot, enum cluster_setslot action,
     struct bytes id, int64_t now, struct error *error);
 
+/* For SETSLOT with TIMEOUT. The caller clears it before the first cluster_replicas_confirm(). */
+struct cluster_confirmation {
+    int64_t since;   /* an answer to a PING of this time or later counts */
+    unsigned needed; /* replicas that were reachable at that time */
+};
+/* Whether the replicas have received all that this node has told them about its slots before the
+ * first call. False: they have been asked; call again at the next tick. */
+bool cluster_replicas_confirm(
+    struct cluster *cluster, struct cluster_confirmation *confirmation, int64_t now);
+
 #endif

@@ -137,7 +137,8 @@ static void cluster_give_slot_away(struct cluster *cluster, struct cluster_node 
         return;
     }
     cluster_log(cluster, LOG_NOTICE,
-        "Configuration change detected. Reconfiguring myself as a replica of %s", node->id.text);
+        "Configuration change detected. Reconfiguring myself as a replica of %s",
+        node_label(node).text);
     node_role_become_replica(cluster, node);
 }
 
@@ -209,4 +210,31 @@ bool cluster_set_slot(struct cluster *cluster, unsigned slot, enum cluster_setsl
     cluster_changed_saved(cluster);
     cluster_end_input(cluster);
     return true;
+}
+
+/* The PING follows the message of slot_moves.c on the same link, so its answer confirms that
+ * message. */
+bool cluster_replicas_confirm(
+    struct cluster *cluster, struct cluster_confirmation *confirmation, int64_t now)
+{
+    cluster_begin_input(cluster, now);
+    bool is_first = confirmation->since == 0;
+    unsigned confirmed = 0;
+    if (is_first)
+        confirmation->since = cluster->now;
+    slot_moves_tell_changes(cluster);
+    for (size_t i = 0; i < cluster->nodes.count; i++) {
+        const struct cluster_node *node = cluster->nodes.items[i];
+        if (node->primary != cluster->myself)
+            continue;
+        if (!is_first && node->confirmed >= confirmation->since) {
+            confirmed++;
+        } else if (link_is_up(node) && !node_has(node, NODE_FAIL | NODE_PFAIL)) {
+            confirmation->needed += is_first;
+            if (is_first && node->link->timed_ping_sent == cluster->now)
+                confirmation->since = cluster->now + 1; /* that PING went before the message */
+            outgoing_ping(cluster, node->link, MESSAGE_PING);
+        }
+    }
+    return confirmed >= confirmation->needed || !node_is_primary(cluster->myself);
 }

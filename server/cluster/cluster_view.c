@@ -46,6 +46,7 @@ static void cluster_view_copy_node(
         .address = node->address,
         .plain_port = cluster->config.tls ? node->other_port : node->address.port,
         .tls_port = cluster->config.tls ? node->address.port : node->other_port,
+        .names = node->names,
         .flags = node->flags,
         .primary = cluster_view_index_of(cluster, node->primary),
         .config_epoch = node->config_epoch,
@@ -193,6 +194,12 @@ uint16_t cluster_view_port(const struct cluster_view_node *node, bool tls)
 {
     return node->tls_port != 0 && (tls || node->plain_port == 0) ? node->tls_port
                                                                  : node->plain_port;
+}
+
+const char *cluster_view_ip(const struct cluster_view_node *node, unsigned client)
+{
+    const char *ip = client & VIEW_CLIENT_IPV6 ? node->names.client_ipv6 : node->names.client_ipv4;
+    return ip[0] != '\0' ? ip : node->address.ip;
 }
 
 void cluster_view_slots(const struct cluster_view *view, uint16_t node, struct slot_set *slots)

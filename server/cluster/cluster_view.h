@@ -15,6 +15,7 @@ struct cluster_view_node {
     struct address address;        /* ip is empty where this node does not know its own yet */
     uint16_t plain_port, tls_port; /* for clients; 0: it has none. One of them is address.port. */
     char hostname[ADDRESS_HOST_MAX];
+    struct cluster_names names;
     unsigned flags;        /* of enum node_flag */
     uint16_t primary;      /* index; CLUSTER_NO_NODE for a primary, or where it is not known */
     uint64_t config_epoch; /* its own; a replica shows its primary's in CLUSTER NODES */
@@ -67,11 +68,17 @@ void cluster_view_slots(const struct cluster_view *view, uint16_t node, struct s
 /* The port that a client with or without TLS is told: the one of its kind, if the node has that. */
 uint16_t cluster_view_port(const struct cluster_view_node *node, bool tls);
 
-/* One line of CLUSTER NODES without its '\n'. tls: for a client that uses TLS. */
+/* How a client is connected. That decides which addresses it is told. */
+enum cluster_view_client { VIEW_CLIENT_TLS = 1, VIEW_CLIENT_IPV6 = 2 };
+/* The IP address that such a client is told; valid as long as the node. */
+const char *cluster_view_ip(const struct cluster_view_node *node, unsigned client);
+
+/* One line of CLUSTER NODES without its '\n'. client: flags of enum cluster_view_client. */
 void cluster_view_render_node(
-    const struct cluster_view *view, uint16_t node, bool tls, struct buffer *out);
+    const struct cluster_view *view, uint16_t node, unsigned client, struct buffer *out);
 /* The reply of CLUSTER NODES. */
-void cluster_view_render_nodes(const struct cluster_view *view, bool tls, struct buffer *out);
+void cluster_view_render_nodes(
+    const struct cluster_view *view, unsigned client, struct buffer *out);
 /* The reply of CLUSTER INFO; links_closed: see bus_thread_links_closed(). */
 void cluster_view_render_info(
     const struct cluster_view *view, uint64_t links_closed, struct buffer *out);

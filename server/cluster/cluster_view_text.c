@@ -3,6 +3,7 @@
 
 #include "server/cluster/saved_state.h"
 #include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 static void cluster_view_describe_moves(const struct cluster_view *view, struct topology_node *line)
@@ -36,25 +37,27 @@ static void cluster_view_describe(
         line->config_epoch = view->nodes[shown->primary].config_epoch;
     }
     cluster_view_slots(view, node, &line->slots);
-    if (node == view->myself && shown->flags & NODE_PRIMARY) /* a replica only knows them */
+    if (node == view->myself) /* a replica shows those of its primary, as in Valkey */
         cluster_view_describe_moves(view, line);
 }
 
 void cluster_view_render_node(
-    const struct cluster_view *view, uint16_t node, bool tls, struct buffer *out)
+    const struct cluster_view *view, uint16_t node, unsigned client, struct buffer *out)
 {
     struct topology_node line;
     cluster_view_describe(view, node, &line);
-    line.address.port = cluster_view_port(&view->nodes[node], tls);
+    line.address.port = cluster_view_port(&view->nodes[node], client & VIEW_CLIENT_TLS);
+    snprintf(line.address.ip, sizeof(line.address.ip), "%s",
+        cluster_view_ip(&view->nodes[node], client));
     topology_write_node(out, &line, false);
     out->len--; /* the line feed */
     free(line.moves);
 }
 
-void cluster_view_render_nodes(const struct cluster_view *view, bool tls, struct buffer *out)
+void cluster_view_render_nodes(const struct cluster_view *view, unsigned client, struct buffer *out)
 {
     for (size_t i = 0; i < view->node_count; i++) {
-        cluster_view_render_node(view, (uint16_t)i, tls, out);
+        cluster_view_render_node(view, (uint16_t)i, client, out);
         buffer_append_char(out, '\n');
     }
 }

@@ -113,8 +113,8 @@ void crash_detection_connection_refused(struct cluster *cluster, struct cluster_
     refusals->crashed = true;
     node->lease_granted = 0; /* its next process starts without a lease */
     cluster_log(cluster, LOG_NOTICE,
-        "Node %s has refused connections for %lld ms and is considered crashed", node->id.text,
-        (long long)(cluster->now - refusals->first));
+        "Node %s has refused connections for %lld ms and is considered crashed",
+        node_label(node).text, (long long)(cluster->now - refusals->first));
     failure_suspect(cluster, node);
     if (node_votes(cluster->myself))
         outgoing_ping_primaries(cluster);

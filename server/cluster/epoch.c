@@ -106,8 +106,8 @@ void epoch_resolve_collision(
         return;
     epoch_claim_new(cluster);
     cluster_log(cluster, LOG_VERBOSE,
-        "WARNING: configEpoch collision with node %s. configEpoch set to %" PRIu64, sender->id.text,
-        myself->config_epoch);
+        "WARNING: configEpoch collision with node %s. configEpoch set to %" PRIu64,
+        node_label(sender).text, myself->config_epoch);
 }
 
 void epoch_resolve_tie(
@@ -118,7 +118,7 @@ void epoch_resolve_tie(
         !slot_set_overlaps(message->node_slots, &myself->slots) || link_is_up(node))
         return;
     cluster_log(cluster, LOG_NOTICE,
-        "configEpoch collision with node %s, which has left the cluster", node->id.text);
+        "configEpoch collision with node %s, which has left the cluster", node_label(node).text);
     epoch_take_new(cluster);
     outgoing_pong_to_all_soon(cluster);
 }

@@ -58,7 +58,8 @@ static void failure_fail_if_majority(struct cluster *cluster, struct cluster_nod
     voices += node_votes(cluster->myself);
     if (voices < health_get_majority(cluster))
         return;
-    cluster_log(cluster, LOG_NOTICE, "Marking node %s as failing (quorum reached).", node->id.text);
+    cluster_log(
+        cluster, LOG_NOTICE, "Marking node %s as failing (quorum reached).", node_label(node).text);
     failure_set_fail(cluster, node);
     outgoing_fail(cluster, node);
 }
@@ -67,7 +68,7 @@ void failure_suspect(struct cluster *cluster, struct cluster_node *node)
 {
     if (node_has(node, NODE_PFAIL | NODE_FAIL))
         return;
-    cluster_log(cluster, LOG_DEBUG, "*** NODE %s possibly failing", node->id.text);
+    cluster_log(cluster, LOG_DEBUG, "*** NODE %s possibly failing", node_label(node).text);
     node->flags |= NODE_PFAIL;
     cluster_changed(cluster);
     failure_fail_if_majority(cluster, node);
@@ -108,16 +109,16 @@ static void failure_clear_fail(
     bool i_vote = node_votes(cluster->myself);
     if (!node_votes(node)) {
         cluster_log(cluster, LOG_NOTICE, "Clear FAIL state for node %s: %s is reachable again.",
-            node->id.text, node_is_replica(node) ? "replica" : "master without slots");
+            node_label(node).text, node_is_replica(node) ? "replica" : "master without slots");
     } else if ((i_vote && !vote_is_pending(cluster, node)) || (node->was_down && !pong->is_down)) {
         cluster_log(cluster, LOG_NOTICE,
             "Clear FAIL state for node %s: it is reachable again and no replica has taken over.",
-            node->id.text);
+            node_label(node).text);
     } else if (cluster->now - node->fail_time > cluster->config.node_timeout * FAIL_VALIDITY) {
         cluster_log(cluster, LOG_NOTICE,
             "Clear FAIL state for node %s: is reachable again and nobody is serving its slots "
             "after some time.",
-            node->id.text);
+            node_label(node).text);
     } else {
         return;
     }
@@ -157,14 +158,14 @@ void failure_report_received(
     if (!failing) {
         if (node_drop_report(node, reporter))
             cluster_log(cluster, LOG_VERBOSE, "Node %s reported node %s is back online.",
-                reporter->id.text, node->id.text);
+                node_label(reporter).text, node_label(node).text);
         return;
     }
     size_t before = node->report_count;
     node_add_report(node, reporter, cluster->now, failure_oldest_valid_report(cluster));
     if (node->report_count > before)
         cluster_log(cluster, LOG_VERBOSE, "Node %s reported node %s as not reachable.",
-            reporter->id.text, node->id.text);
+            node_label(reporter).text, node_label(node).text);
     failure_fail_if_majority(cluster, node);
 }
 
@@ -174,8 +175,8 @@ void failure_fail_received(
     struct cluster_node *node = nodes_find(&cluster->nodes, &message->node);
     if (node == NULL || node_is_failed(node))
         return;
-    cluster_log(cluster, LOG_NOTICE, "FAIL message received from %s about %s", sender->id.text,
-        node == cluster->myself ? "me" : node->id.text);
+    cluster_log(cluster, LOG_NOTICE, "FAIL message received from %s about %s",
+        node_label(sender).text, node == cluster->myself ? "me" : node_label(node).text);
     if (node == cluster->myself)
         lease_doubt(cluster);
     else

@@ -187,7 +187,8 @@ void handover_end(struct cluster *cluster, const struct node_id *target, int64_t
         cluster->host.count_all_keys(cluster->host.context) > 0)
         return;
     cluster_log(cluster, LOG_NOTICE,
-        "Configuration change detected. Reconfiguring myself as a replica of %s", node->id.text);
+        "Configuration change detected. Reconfiguring myself as a replica of %s",
+        node_label(node).text);
     node_role_become_replica(cluster, node);
     cluster_end_input(cluster);
 }

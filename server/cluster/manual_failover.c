@@ -64,7 +64,7 @@ bool manual_failover_invite(struct cluster *cluster)
     }
     if (best == NULL)
         return false;
-    cluster_log(cluster, LOG_NOTICE, "Asking replica %s to take over", best->id.text);
+    cluster_log(cluster, LOG_NOTICE, "Asking replica %s to take over", node_label(best).text);
     outgoing_header_only(cluster, best, MESSAGE_MFSTART, 0);
     return true;
 }
@@ -89,7 +89,8 @@ void manual_failover_requested(struct cluster *cluster, struct cluster_node *rep
         manual_failover_end(cluster);
     cluster->manual_failover.deadline = cluster->now + TIMEOUT;
     cluster->manual_failover.replica = replica;
-    cluster_log(cluster, LOG_NOTICE, "Manual failover requested by replica %s.", replica->id.text);
+    cluster_log(
+        cluster, LOG_NOTICE, "Manual failover requested by replica %s.", node_label(replica).text);
     effects_add(
         &cluster->effects, CLUSTER_EFFECT_PAUSE, cluster->now + TIMEOUT * PAUSE_FACTOR, false);
 }

@@ -69,8 +69,8 @@ void membership_update_address(struct cluster *cluster, struct cluster_node *nod
     node->other_port = message->other_port;
     node->flags &= ~(unsigned)NODE_NO_ADDRESS;
     links_close_outbound(cluster, node);
-    cluster_log(cluster, LOG_NOTICE, "Address updated for node %s, now %s:%u", node->id.text,
-        address.ip, (unsigned)address.port);
+    cluster_log(cluster, LOG_NOTICE, "Address updated for node %s, now %s:%u",
+        node_label(node).text, address.ip, (unsigned)address.port);
     cluster_changed_saved(cluster);
 }
 

@@ -51,8 +51,11 @@ enum update_offset {
 
 enum extension_type {
     EXTENSION_HOSTNAME = 0,
+    EXTENSION_NODENAME = 1,
     EXTENSION_FORGOTTEN = 2,
     EXTENSION_SHARD_ID = 3,
+    EXTENSION_CLIENT_IPV4 = 4,
+    EXTENSION_CLIENT_IPV6 = 5,
 };
 
 enum {
@@ -123,6 +126,16 @@ static bool message_get_ip(const char *at, char *ip)
     return message_get_text(at, ADDRESS_IP_MAX, ".:-_%", ip, ADDRESS_IP_MAX);
 }
 
+/* Leaves `ip` empty unless the field is such an address: Redis 8 uses the number of Valkey's
+ * extension for a secret. */
+static void message_get_client_ip(const char *at, size_t size, int family, char *ip)
+{
+    struct in6_addr address;
+    if (!message_get_text(at, size, ".:", ip, ADDRESS_IP_MAX) ||
+        inet_pton(family, ip, &address) != 1)
+        memset(ip, 0, ADDRESS_IP_MAX);
+}
+
 enum message_frame message_frame(const void *data, size_t available, size_t *len)
 {
     const char *bytes = data;
@@ -142,12 +155,23 @@ static void message_read_extension(const char *at, size_t len, struct message *m
     const char *data = at + EXTENSION_HEADER;
     size_t size = len - EXTENSION_HEADER;
     char name[ADDRESS_HOST_MAX];
+    struct cluster_names *names = &message->names;
     switch (message_get16(at + 4)) {
     case EXTENSION_HOSTNAME:
         /* Zero-terminated within the extension, so it can be used as a C string. */
         if (memchr(data, '\0', size) != NULL &&
             message_get_text(data, size, ".-_", name, sizeof(name)))
             message->hostname = data;
+        break;
+    case EXTENSION_NODENAME:
+        message_get_text(
+            data, size, "!#$%&()*+-./:;<>?@[]^_{|}~", names->nodename, sizeof(names->nodename));
+        break;
+    case EXTENSION_CLIENT_IPV4:
+        message_get_client_ip(data, size, AF_INET, names->client_ipv4);
+        break;
+    case EXTENSION_CLIENT_IPV6:
+        message_get_client_ip(data, size, AF_INET6, names->client_ipv6);
         break;
     case EXTENSION_SHARD_ID:
         if (size >= NODE_ID_LEN && !message_get_id(data, &message->received_shard_id))
@@ -409,9 +433,18 @@ static void message_write_extension(
     buffer_append(out, zeroes, padded - len);
 }
 
+static void message_write_name(struct buffer *out, enum extension_type type, const char *name)
+{
+    if (name[0] != '\0')
+        message_write_extension(out, type, name, strlen(name) + 1);
+}
+
 static uint16_t message_count_extensions(const struct message *message)
 {
-    return (uint16_t)((message->hostname != NULL) + (message->shard_id != NULL));
+    const struct cluster_names *names = &message->names;
+    return (uint16_t)((message->hostname != NULL) + (message->shard_id != NULL) +
+                      (names->nodename[0] != '\0') + (names->client_ipv4[0] != '\0') +
+                      (names->client_ipv6[0] != '\0'));
 }
 
 static void message_write_gossip(const struct message *message, struct buffer *out)
@@ -423,6 +456,9 @@ static void message_write_gossip(const struct message *message, struct buffer *o
             out, EXTENSION_HOSTNAME, message->hostname, strlen(message->hostname) + 1);
     if (message->shard_id != NULL)
         message_write_extension(out, EXTENSION_SHARD_ID, message->shard_id->text, NODE_ID_LEN);
+    message_write_name(out, EXTENSION_NODENAME, message->names.nodename);
+    message_write_name(out, EXTENSION_CLIENT_IPV4, message->names.client_ipv4);
+    message_write_name(out, EXTENSION_CLIENT_IPV6, message->names.client_ipv6);
 }
 
 static void message_write_header(const struct message *message, char *at)

@@ -12,6 +12,7 @@
 #include "common/buffer.h"
 #include "common/node_id.h"
 #include "common/slot.h"
+#include "server/cluster/cluster.h"
 
 enum message_type {
     MESSAGE_PING,
@@ -82,6 +83,7 @@ struct message {
     const char *hostname;                /* zero-terminated; NULL: no such extension */
     const struct node_id *shard_id;      /* to encode; NULL: no such extension */
     struct node_id received_shard_id;    /* decoded; empty: no such extension */
+    struct cluster_names names;          /* each one that is not empty is an extension */
     uint16_t extension_count;
     struct bytes gossip_bytes, extension_bytes; /* decoded */
 

@@ -4,7 +4,27 @@
 #include "server/cluster/node.h"
 
 #include "common/memory.h"
+#include <stdio.h>
 #include <stdlib.h>
+
+bool node_set_names(struct cluster_node *node, const struct cluster_names *names)
+{
+    bool same = strcmp(node->names.nodename, names->nodename) == 0 &&
+                strcmp(node->names.client_ipv4, names->client_ipv4) == 0 &&
+                strcmp(node->names.client_ipv6, names->client_ipv6) == 0;
+    node->names = *names;
+    return !same;
+}
+
+struct node_label node_label(const struct cluster_node *node)
+{
+    struct node_label label;
+    if (node->names.nodename[0] == '\0')
+        snprintf(label.text, sizeof(label.text), "%s", node->id.text);
+    else
+        snprintf(label.text, sizeof(label.text), "%s (%s)", node->id.text, node->names.nodename);
+    return label;
+}
 
 void node_set_primary(struct cluster_node *node, struct cluster_node *primary)
 {

@@ -4,6 +4,7 @@
 #define SERVER_CLUSTER_NODE_H
 
 #include "common/topology.h"
+#include "server/cluster/cluster.h"
 #include <stdint.h>
 
 enum { NODES_MAX = SLOT_COUNT, HANDSHAKES_MAX = 1024 };
@@ -32,6 +33,7 @@ struct cluster_node {
     struct address address;
     uint16_t other_port; /* the TLS or plain client port beside address.port; or 0 */
     char hostname[ADDRESS_HOST_MAX];
+    struct cluster_names names;
     unsigned flags;               /* of enum node_flag */
     struct cluster_node *primary; /* NULL: none, or not known; changed by node_set_primary() only */
     unsigned replica_count;
@@ -108,6 +110,14 @@ static inline const struct cluster_node *node_shard_primary(const struct cluster
 /* Makes the node a replica of `primary` (NULL: of no node) and updates the replica counts. The
  * node's own flags stay as they are. */
 void node_set_primary(struct cluster_node *node, struct cluster_node *primary);
+
+/* Copies the names. True if they have changed. */
+bool node_set_names(struct cluster_node *node, const struct cluster_names *names);
+/* For the log: the node's ID, followed by its name in parentheses if it has announced one. */
+struct node_label {
+    char text[NODE_ID_LEN + ADDRESS_HOST_MAX + sizeof(" ()")];
+};
+struct node_label node_label(const struct cluster_node *node);
 
 /* Another node has told a new config epoch of this node. */
 static inline void node_set_config_epoch(struct cluster_node *node, uint64_t epoch, int64_t now)

@@ -125,8 +125,8 @@ static void node_role_leave_chain(struct cluster *cluster)
     if (primary == NULL || primary->primary == NULL || primary->primary == myself)
         return;
     cluster_log(cluster, LOG_NOTICE,
-        "I'm a sub-replica! Reconfiguring myself from %s to grandmaster %s", primary->id.text,
-        primary->primary->id.text);
+        "I'm a sub-replica! Reconfiguring myself from %s to grandmaster %s",
+        node_label(primary).text, node_label(primary->primary).text);
     node_role_become_replica(cluster, primary->primary);
 }
 

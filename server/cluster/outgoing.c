@@ -120,6 +120,9 @@ void outgoing_ping(struct cluster *cluster, struct cluster_link *link, enum mess
     message.hostname = myself->hostname[0] != '\0' ? myself->hostname : NULL;
     if (node != NULL && (node->knows_shards || node_has(node, NODE_LIGHT_HEADER)))
         message.shard_id = &myself->shard_id;
+    /* Only to Valkey and slotd. Redis 8 would take the IPv4 address for its internal secret. */
+    if (node != NULL && node_has(node, NODE_LIGHT_HEADER))
+        message.names = myself->names;
     /* The flag also says that this node understands extensions, so it is set even without any. */
     message.message_flags |= MESSAGE_HAS_EXTENSIONS;
     if (node != NULL && (type == MESSAGE_PONG ? node->promised == cluster->now

@@ -184,8 +184,10 @@ static bool ownership_follow_claimer(
      * follow it, even if they must not migrate to other shards. */
     if (!cluster->config.allow_replica_migration && claimer->slot_count != losses->lost)
         return false;
+    }
     cluster_log(cluster, LOG_NOTICE,
-        "Configuration change detected. Reconfiguring myself as a replica of %s", claimer->id.text);
+        "Configuration change detected. Reconfiguring myself as a replica of %s",
+        node_label(claimer).text);
     node_role_follow_claimer(cluster, claimer);
     return true;
 }
@@ -267,11 +269,11 @@ void ownership_apply_claims(struct cluster *cluster, struct cluster_node *claime
         cluster_log(cluster, LOG_WARNING,
             "Node %s now owns %u slots for which this node still has keys. The keys are kept, and "
             "the slots are marked as importing. Run `slotctl fix` to move the keys to the owner",
-            claimer->id.text, losses.kept);
+            node_label(claimer).text, losses.kept);
     if (ownership_follow_claimer(cluster, claimer, &losses) || !losses.any_with_keys)
         return;
     cluster_log(cluster, LOG_NOTICE, "Deleting the keys of %u slots that node %s now owns",
-        slot_set_count(&losses.with_keys), claimer->id.text);
+        slot_set_count(&losses.with_keys), node_label(claimer).text);
     effects_delete_keys(&cluster->effects, &losses.with_keys);
 }
 
@@ -299,7 +301,7 @@ void ownership_correct_sender(struct cluster *cluster, struct cluster_node *send
             return; /* the PONG that follows says it */
         cluster_log(cluster, LOG_VERBOSE,
             "Node %s has old slots configuration, sending an UPDATE message about %s",
-            sender->id.text, owner->id.text);
+            node_label(sender).text, node_label(owner).text);
         outgoing_update(cluster, link, owner);
         return;
     }

@@ -96,8 +96,10 @@ static void receive_update_description(struct cluster *cluster, const struct inc
         cluster_changed_saved(cluster);
     }
     if (!node_id_is_set(&message->received_shard_id))
-        return;
+        return; /* the sender doesn't know yet that this node understands the later extensions */
     sender->knows_shards = true;
+    if (node_set_names(sender, &message->names))
+        cluster_changed(cluster);
     if (node_id_equal(&sender->shard_id, &message->received_shard_id))
         return;
     sender->shard_id = message->received_shard_id;

@@ -88,6 +88,6 @@ void replica_migration_tick(struct cluster *cluster)
         cluster->now - orphan->orphaned_time <= DELAY || config->replica_no_failover ||
         !replica_migration_can_be_spared(cluster, orphan))
         return;
-    cluster_log(cluster, LOG_NOTICE, "Migrating to orphaned master %s", orphan->id.text);
+    cluster_log(cluster, LOG_NOTICE, "Migrating to orphaned master %s", node_label(orphan).text);
     node_role_become_replica(cluster, orphan);
 }

@@ -24,11 +24,15 @@ static enum slot_serving slot_serving_from_view(const struct cluster_view *view,
 {
     const struct cluster_view_node *me = &view->nodes[view->myself];
     uint16_t owner = view->owner[slot];
-    if (!(me->flags & NODE_PRIMARY))
-        return owner != CLUSTER_NO_NODE && owner == me->primary ? SLOT_REPLICA : SLOT_FOREIGN;
-    if (owner == view->myself)
-        return view->migrating_to[slot] != CLUSTER_NO_NODE ? SLOT_MIGRATING : SLOT_MINE;
-    return view->importing_from[slot] != CLUSTER_NO_NODE ? SLOT_IMPORTING : SLOT_FOREIGN;
+    bool migrating = view->migrating_to[slot] != CLUSTER_NO_NODE;
+    bool importing = view->importing_from[slot] != CLUSTER_NO_NODE;
+    if (me->flags & NODE_PRIMARY && owner == view->myself)
+        return migrating ? SLOT_MIGRATING : SLOT_MINE;
+    if (me->flags & NODE_PRIMARY)
+        return importing ? SLOT_IMPORTING : SLOT_FOREIGN;
+    if (owner != CLUSTER_NO_NODE && owner == me->primary)
+        return migrating ? SLOT_REPLICA_MIGRATING : SLOT_REPLICA;
+    return importing ? SLOT_REPLICA_IMPORTING : SLOT_FOREIGN;
 }
 
 bool slot_serving_is_outdated(unsigned slot, enum slot_serving serving)
@@ -42,7 +46,7 @@ bool slot_serving_is_outdated(unsigned slot, enum slot_serving serving)
 /* By this node, as the slot's owner or as the owner's replica. */
 static bool slot_serving_is_served(enum slot_serving serving)
 {
-    return store_slot_is_mine(serving) || serving == SLOT_REPLICA;
+    return store_slot_is_mine(serving) || store_slot_is_replicated(serving);
 }
 
 /* Whether subscribers of the slot's sharded channels have to go to another node: this node no
@@ -52,8 +56,8 @@ static bool slot_serving_has_left(
 {
     if (store_slot_is_mine(before))
         return !store_slot_is_mine(now);
-    return before == SLOT_REPLICA &&
-           (!slot_serving_is_served(now) || (now == SLOT_REPLICA && follows_another));
+    return store_slot_is_replicated(before) &&
+           (!slot_serving_is_served(now) || (store_slot_is_replicated(now) && follows_another));
 }
 
 static struct node_id slot_serving_primary_of(const struct cluster_view *view)

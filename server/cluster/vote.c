@@ -40,7 +40,8 @@ bool vote_is_pending(const struct cluster *cluster, const struct cluster_node *p
 static bool vote_deny(
     struct cluster *cluster, const struct cluster_node *candidate, const char *why)
 {
-    cluster_log(cluster, LOG_WARNING, "Failover auth denied to %s: %s", candidate->id.text, why);
+    cluster_log(
+        cluster, LOG_WARNING, "Failover auth denied to %s: %s", node_label(candidate).text, why);
     return false;
 }
 
@@ -107,5 +108,5 @@ void vote_requested(
         cluster, primary, candidate->link, message->slots); /* before the vote */
     outgoing_header_only(cluster, candidate, MESSAGE_AUTH_ACK, 0);
     cluster_log(cluster, LOG_NOTICE, "Failover auth granted to %s for epoch %" PRIu64,
-        candidate->id.text, cluster->current_epoch);
+        node_label(candidate).text, cluster->current_epoch);
 }

@@ -8,6 +8,7 @@
 #include "server/command/flush.h"
 #include "server/command/slot_migration.h"
 #include "server/config/config.h"
+#include "server/dispatch/redirect.h"
 #include "server/dispatch/slot_scan.h"
 #include "server/request/command_rows.h"
 #include "server/request/help.h"
@@ -43,7 +44,7 @@ static void cluster_command_nodes(struct call *call)
     if (!view)
         return;
     struct buffer text = { 0 };
-    cluster_view_render_nodes(view, call->session->tls, &text);
+    cluster_view_render_nodes(view, redirect_client_kind(call->session), &text);
     current_view_release(view);
     reply_verbatim(call->reply, "txt", buffer_bytes(&text));
     buffer_free(&text);
@@ -84,7 +85,7 @@ static void cluster_command_replicas(struct call *call)
             if (view->nodes[i].primary != primary)
                 continue;
             struct buffer line = { 0 };
-            cluster_view_render_node(view, i, call->session->tls, &line);
+            cluster_view_render_node(view, i, redirect_client_kind(call->session), &line);
             reply_bulk(call->reply, buffer_bytes(&line));
             buffer_free(&line);
             count++;
@@ -150,19 +151,20 @@ static void cluster_command_reply_slots_node(
     struct call *call, const struct cluster_view_node *node)
 {
     int64_t preferred = config_number(CONFIG_CLUSTER_PREFERRED_ENDPOINT_TYPE);
+    unsigned client = redirect_client_kind(call->session);
     bool with_ip = preferred != CONFIG_ENDPOINT_IP;
     bool with_host = preferred != CONFIG_ENDPOINT_HOSTNAME && node->hostname[0];
     reply_array(call->reply, 4);
     if (preferred == CONFIG_ENDPOINT_UNKNOWN)
         reply_null(call->reply);
     else
-        reply_bulk_text(call->reply, endpoint_preferred(node));
+        reply_bulk_text(call->reply, endpoint_preferred(node, client));
     reply_integer(call->reply, cluster_view_port(node, call->session->tls));
     reply_bulk_text(call->reply, node->id.text);
     reply_map(call->reply, (size_t)with_ip + with_host);
     if (with_ip) {
         reply_bulk_text(call->reply, "ip");
-        reply_bulk_text(call->reply, node->address.ip);
+        reply_bulk_text(call->reply, cluster_view_ip(node, client));
     }
     if (with_host) {
         reply_bulk_text(call->reply, "hostname");
@@ -224,6 +226,7 @@ static void cluster_command_reply_shard_node(
 {
     const struct cluster_view_node *node = &view->nodes[index];
     struct reply *reply = call->reply;
+    unsigned client = redirect_client_kind(call->session);
     bool has_port = node->plain_port != 0 || node->tls_port == 0;
     reply_map(reply, 6 + has_port + (node->tls_port != 0) + (node->hostname[0] != '\0'));
     reply_bulk_text(reply, "id");
@@ -237,9 +240,9 @@ static void cluster_command_reply_shard_node(
         reply_integer(reply, node->tls_port);
     }
     reply_bulk_text(reply, "ip");
-    reply_bulk_text(reply, node->address.ip);
+    reply_bulk_text(reply, cluster_view_ip(node, client));
     reply_bulk_text(reply, "endpoint");
-    reply_bulk_text(reply, endpoint_preferred(node));
+    reply_bulk_text(reply, endpoint_preferred(node, client));
     if (node->hostname[0]) {
         reply_bulk_text(reply, "hostname");
         reply_bulk_text(reply, node->hostname);
@@ -452,7 +455,8 @@ static const struct command cluster_subcommands[] = {
         .args = ARGS(ARG("config-epoch", ARG_INTEGER))),
     ROW("setslot", cluster_admin_setslot, -4, CHANGE | CMD_REPLICATED, "3.0.0", "O(1)",
         "Marks a slot as migrating, importing or stable, or assigns it to a node",
-        .args = ARGS(ARG("slot", ARG_INTEGER), CHOICE("subcommand", 0, setslot_args))),
+        .args = ARGS(ARG("slot", ARG_INTEGER), CHOICE("subcommand", 0, setslot_args),
+            OPTION("timeout", ARG_INTEGER, "TIMEOUT", NULL))),
     ROW("shards", cluster_command_shards, 2, VIEW, "7.0.0", "O(N), N nodes",
         "Returns the shards of the cluster with their slots and nodes", .tips = varies),
     ROW("slaves", cluster_command_replicas, 3, VIEW | CMD_ADMIN, "3.0.0", "O(N), N nodes",

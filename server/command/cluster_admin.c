@@ -26,7 +26,7 @@ struct cluster_admin {
     struct async_reply *async_reply;
     cluster_admin_fn *run;
     bool ok;
-    bool again;   /* a long script was in the way: run it once more */
+    bool again;   /* it has to wait for something: run it once more */
     bool deletes; /* the reply waits until the keys that the command deletes are gone */
     struct error error;
     struct reply reply; /* where ok is set; empty: +OK */
@@ -37,6 +37,9 @@ struct cluster_admin {
     size_t range_count;
     int64_t number, port, bus_port;
     int choice;
+    /* SETSLOT with TIMEOUT; in ms. Without a limit, the timeout is INT64_MAX. */
+    int64_t timeout, begun;
+    struct cluster_confirmation confirmation;
 };
 
 static void cluster_admin_free(struct cluster_admin *job)
@@ -338,6 +341,16 @@ static void cluster_admin_run_flushslots(
     job->ok = cluster_flush_slots(cluster, now, &job->error);
 }
 
+static void cluster_admin_run_confirm(
+    struct cluster_admin *job, struct cluster *cluster, int64_t now)
+{
+    if (cluster_replicas_confirm(cluster, &job->confirmation, now))
+        return;
+    job->again = now - job->begun < job->timeout;
+    if (!job->again)
+        job->ok = error_set(&job->error, "NOREPLICAS Not enough good replicas to write.");
+}
+
 static void cluster_admin_run_setslot(
     struct cluster_admin *job, struct cluster *cluster, int64_t now)
 {
@@ -352,6 +365,11 @@ static void cluster_admin_run_setslot(
     if (job->ok)
         job->ok = cluster_set_slot(cluster, (unsigned)job->number,
             (enum cluster_setslot)job->choice, job->id, now, &job->error);
+    if (job->ok && job->timeout > 0) {
+        job->begun = now;
+        job->run = cluster_admin_run_confirm;
+        job->run(job, cluster, now);
+    }
     if (job->ok || job->error.text[0] != '\0')
         return;
     const char *busy = busy_script_error();
@@ -360,7 +378,23 @@ static void cluster_admin_run_setslot(
     job->again = !busy;
 }
 
-static int cluster_admin_parse_setslot(struct call *call)
+/* Parses TIMEOUT, which is argv[at], and its value. False: the error has been replied. */
+static bool cluster_admin_parse_timeout(struct call *call, int at, struct cluster_admin *job)
+{
+    if (at + 1 == call->argc)
+        reply_error(call->reply, "Missing timeout value");
+    else if (!number_parse(call->argv[at + 1], &job->timeout))
+        reply_error(call->reply, "timeout is not an integer or out of range");
+    else if (job->timeout < 0)
+        reply_error(call->reply, "timeout is negative");
+    else if (job->timeout == 0)
+        job->timeout = INT64_MAX;
+    return job->timeout > 0;
+}
+
+/* False: the error has been replied. A wrong action is reported later, after the errors that come
+ * first in Redis. */
+static bool cluster_admin_parse_setslot(struct call *call, struct cluster_admin *job)
 {
     static const struct {
         const char *word;
@@ -372,10 +406,16 @@ static int cluster_admin_parse_setslot(struct call *call)
         { "stable", 4, CLUSTER_SETSLOT_STABLE },
         { "node", 5, CLUSTER_SETSLOT_NODE },
     };
-    for (size_t i = 0; i < sizeof(actions) / sizeof(*actions); i++)
-        if (bytes_is(call->argv[3], actions[i].word) && call->argc == actions[i].argc)
-            return (int)actions[i].action;
-    return -1;
+    job->choice = -1;
+    for (size_t i = 0; i < sizeof(actions) / sizeof(*actions); i++) {
+        int end = actions[i].argc, more = call->argc - end;
+        bool has_timeout = (more == 1 || more == 2) && bytes_is(call->argv[end], "timeout");
+        if (!bytes_is(call->argv[3], actions[i].word) || (more != 0 && !has_timeout))
+            continue;
+        job->choice = (int)actions[i].action;
+        return !has_timeout || cluster_admin_parse_timeout(call, end, job);
+    }
+    return true;
 }
 
 /* Valkey also sends this command to its replicas, so it can be in an append-only file, too. It is
@@ -391,7 +431,10 @@ void cluster_admin_setslot(struct call *call)
     unsigned slot;
     struct cluster_admin *job = cluster_admin_create(cluster_admin_run_setslot);
     job->number = slot_parse(call->argv[2], &slot) ? (int64_t)slot : -1;
-    job->choice = cluster_admin_parse_setslot(call);
+    if (!cluster_admin_parse_setslot(call, job)) {
+        cluster_admin_free(job);
+        return;
+    }
     if (call->argc > 4)
         cluster_admin_set_id(job, call->argv[4]);
     cluster_admin_send(call, job);

@@ -60,7 +60,7 @@ static bool cluster_slot_stats_measure(
     for (unsigned database = 0; ours && database < store_databases(call->store); database++) {
         struct slot *slot = store_slot(call->store, database, number);
         call_lock_slot(call, slot);
-        ours = slot->serving != SLOT_FOREIGN && slot->serving != SLOT_IMPORTING;
+        ours = slot->serving != SLOT_FOREIGN && !store_slot_is_arriving(slot->serving);
         *keys += slot->table.used;
         *memory += ours && with_memory ? cluster_slot_stats_memory(slot) : 0;
         call_unlock_slot(call, slot);

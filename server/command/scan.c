@@ -270,7 +270,7 @@ static bool scan_served_slots(struct call *call, struct scan_args *args, struct 
     if (is_served)
         scan_step(call, args, first, result);
     call_unlock_slot(call, first);
-    bool goes_on = is_served && serving != SLOT_IMPORTING; /* ASKING is for one slot */
+    bool goes_on = is_served && !store_slot_is_arriving(serving); /* ASKING is for one slot */
     while (goes_on && args->cursor.slot <= args->last && result->seen < args->count) {
         struct slot *slot = store_slot(call->store, call->database, args->cursor.slot);
         call_lock_slot(call, slot);

@@ -4,6 +4,7 @@
 #include "server/config/cores.h"
 
 #include "common/memory.h"
+#include <arpa/inet.h>
 #include <ctype.h>
 #include <errno.h>
 #include <locale.h>
@@ -44,6 +45,30 @@ static bool config_check_appenddirname(const char *text, struct error *error)
 static bool config_check_cluster_config_file(const char *text, struct error *error)
 {
     return text[0] != '\0' || error_set(error, "cluster-config-file can't be empty");
+}
+
+static bool config_check_ipv4(const char *text, struct error *error)
+{
+    struct in_addr address;
+    return text[0] == '\0' || inet_pton(AF_INET, text, &address) == 1 ||
+           error_set(error, "Invalid IPv4 address");
+}
+
+static bool config_check_ipv6(const char *text, struct error *error)
+{
+    struct in6_addr address;
+    return text[0] == '\0' || inet_pton(AF_INET6, text, &address) == 1 ||
+           error_set(error, "Invalid IPv6 address");
+}
+
+static bool config_check_nodename(const char *text, struct error *error)
+{
+    if (strlen(text) > HOSTNAME_MAX)
+        return error_set(error, "Announced human node names must be less than 256 characters");
+    for (const char *c = text; *c; c++)
+        if (!isgraph((unsigned char)*c) || strchr("\"',=\\`", *c))
+            return error_set(error, "Announced human node name contained invalid character");
+    return true;
 }
 
 static bool config_check_hostname(const char *text, struct error *error)
@@ -363,16 +388,18 @@ const struct directive config_directives[] = {
     BOOL("cluster-allow-reads-when-down", NULL, CLUSTER_ALLOW_READS_WHEN_DOWN, 0, "no"),
     BOOL("cluster-allow-replica-migration", NULL, CLUSTER_ALLOW_REPLICA_MIGRATION, 0, "yes"),
     NUMBER("cluster-announce-bus-port", NULL, CLUSTER_ANNOUNCE_BUS_PORT, 0, 0, 65535, "0"),
-    TEXT("cluster-announce-client-ipv4", NULL, CLUSTER_ANNOUNCE_CLIENT_IPV4, IGNORED, "", NULL),
-    TEXT("cluster-announce-client-ipv6", NULL, CLUSTER_ANNOUNCE_CLIENT_IPV6, IGNORED, "", NULL),
+    TEXT("cluster-announce-client-ipv4", NULL, CLUSTER_ANNOUNCE_CLIENT_IPV4, 0, "",
+        config_check_ipv4),
+    TEXT("cluster-announce-client-ipv6", NULL, CLUSTER_ANNOUNCE_CLIENT_IPV6, 0, "",
+        config_check_ipv6),
     NUMBER(
         "cluster-announce-client-port", NULL, CLUSTER_ANNOUNCE_CLIENT_PORT, IGNORED, 0, 65535, "0"),
     NUMBER("cluster-announce-client-tls-port", NULL, CLUSTER_ANNOUNCE_CLIENT_TLS_PORT, IGNORED, 0,
         65535, "0"),
     TEXT(
         "cluster-announce-hostname", NULL, CLUSTER_ANNOUNCE_HOSTNAME, 0, "", config_check_hostname),
-    TEXT("cluster-announce-human-nodename", NULL, CLUSTER_ANNOUNCE_HUMAN_NODENAME, IGNORED, "",
-        NULL),
+    TEXT("cluster-announce-human-nodename", NULL, CLUSTER_ANNOUNCE_HUMAN_NODENAME, 0, "",
+        config_check_nodename),
     TEXT("cluster-announce-ip", NULL, CLUSTER_ANNOUNCE_IP, 0, "", config_check_address),
     NUMBER("cluster-announce-port", NULL, CLUSTER_ANNOUNCE_PORT, 0, 0, 65535, "0"),
     NUMBER("cluster-announce-tls-port", NULL, CLUSTER_ANNOUNCE_TLS_PORT, 0, 0, 65535, "0"),

@@ -292,6 +292,6 @@ bool block_waiter_is_served(const struct block_waiter *waiter)
     unsigned serving = waiter->slots[0]->serving;
     if (!dispatch_is_cluster() || store_slot_is_mine(serving) || serving == SLOT_IMPORTING)
         return true;
-    return serving == SLOT_REPLICA && waiter->stand_in.flags & SESSION_READONLY &&
+    return serving != SLOT_FOREIGN && waiter->stand_in.flags & SESSION_READONLY &&
            !(waiter->entry->command->flags & CMD_WRITE);
 }

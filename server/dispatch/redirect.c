@@ -15,6 +15,12 @@
 #include "server/request/condition.h"
 #include <stdio.h>
 
+unsigned redirect_client_kind(const struct session *session)
+{
+    return (session->tls ? VIEW_CLIENT_TLS : 0u) |
+           (session->local[0] == '[' ? VIEW_CLIENT_IPV6 : 0u);
+}
+
 bool redirect_is_outdated(const struct session *session, const struct slot *slot)
 {
     return condition_all() & CONDITION_SLOTS_OUTDATED &&
@@ -86,9 +92,9 @@ void redirect_add_keys(struct redirect *redirect, struct store *store, unsigned 
 static bool redirect_is_still_here(struct session *session, struct reply *reply, unsigned slot)
 {
     char endpoint[ENDPOINT_MAX];
-    if (endpoint_of_migration_target(slot, session->tls, endpoint))
+    if (endpoint_of_migration_target(slot, redirect_client_kind(session), endpoint))
         return redirect_reply(session, reply, "ASK", true, slot, endpoint);
-    if (endpoint_of_slot_owner(slot, session->tls, endpoint))
+    if (endpoint_of_slot_owner(slot, redirect_client_kind(session), endpoint))
         return redirect_reply(session, reply, "MOVED", true, slot, endpoint);
     return true;
 }
@@ -101,24 +107,27 @@ bool redirect_is_served(
     unsigned number = store_slot_number(session->executor->store, redirect->slot);
     unsigned serving = redirect->slot->serving;
     char endpoint[ENDPOINT_MAX];
+    bool reads = session->flags & SESSION_READONLY && !(redirect->flags & (CMD_WRITE | CMD_PUBSUB));
     bool mine = store_slot_is_mine(serving);
-    bool imports = serving == SLOT_IMPORTING &&
+    bool migrates = serving == SLOT_MIGRATING || (serving == SLOT_REPLICA_MIGRATING && reads);
+    bool imports = (serving == SLOT_IMPORTING || (serving == SLOT_REPLICA_IMPORTING && reads)) &&
                    (session->flags & SESSION_ASKING || redirect->flags & CMD_ASKING);
-    bool owned = mine || imports || endpoint_of_slot_owner(number, session->tls, endpoint);
-    if (!owned && serving != SLOT_REPLICA)
+    bool owned =
+        mine || imports || endpoint_of_slot_owner(number, redirect_client_kind(session), endpoint);
+    if (!owned && !store_slot_is_replicated(serving))
         return redirect_reply(session, reply, "CLUSTERDOWN", false, number, endpoint);
     if (condition_all() & CONDITION_CLUSTER_DOWN && !redirect->goes_on &&
         !redirect_is_served_when_down(session, reply, redirect))
         return false;
-    if (redirect->moves_keys && redirect_counts_missing(redirect->slot))
+    if (redirect->moves_keys && (serving == SLOT_MIGRATING || serving == SLOT_IMPORTING))
         return true;
     /* The key's name in the other database may be at the other node. And the keys move database by
      * database, so it could be left behind in one that is done. */
-    if (redirect->between_databases && (serving == SLOT_MIGRATING || imports)) {
+    if (redirect->between_databases && (migrates || imports)) {
         reply_error(reply, "TRYAGAIN Multiple keys request during rehashing of slot");
         return false;
     }
-    if (serving == SLOT_MIGRATING && redirect->missing > 0) {
+    if (migrates && redirect->missing > 0) {
         if (redirect->missing < redirect->key_count) {
             reply_error(reply, "TRYAGAIN Multiple keys request during rehashing of slot");
             return false;
@@ -134,16 +143,29 @@ bool redirect_is_served(
         }
         return true;
     }
-    if (serving == SLOT_REPLICA &&
+    if (store_slot_is_replicated(serving) &&
         (session->flags & SESSION_READONLY || redirect->flags & CMD_PUBSUB) &&
         !(redirect->flags & CMD_WRITE))
         return true;
     return redirect_reply(session, reply, "MOVED", owned, number, endpoint);
 }
 
+bool redirect_of_write(const struct call *call, char *text)
+{
+    char endpoint[ENDPOINT_MAX];
+    if (!dispatch_is_cluster() || !call->slot)
+        return false;
+    unsigned slot = store_slot_number(call->store, call->slot);
+    if (!endpoint_of_slot_owner(slot, redirect_client_kind(call->session), endpoint))
+        return false;
+    counter_add(&call->executor->counters.redirected, 1);
+    snprintf(text, REDIRECT_TEXT_MAX, "MOVED %u %s", slot, endpoint);
+    return true;
+}
+
 /* ---- Outside a cluster ---- */
 
-static char redirect_primary_error[320]; /* written while all turns are stopped */
+static char redirect_primary_error[REDIRECT_TEXT_MAX]; /* written while all turns are stopped */
 
 void redirect_set_primary(const char *host, int port)
 {

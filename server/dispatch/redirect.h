@@ -25,6 +25,14 @@ struct redirect {
 bool redirect_is_served(
     struct session *session, struct reply *reply, const struct redirect *redirect);
 
+/* For a script that was admitted to a replica, and turns out to declare writes. Writes the error
+ * MOVED to `text`, which has REDIRECT_TEXT_MAX bytes. False: it has no keys in a cluster. */
+enum { REDIRECT_TEXT_MAX = 320 };
+bool redirect_of_write(const struct call *call, char *text);
+
+/* Which addresses the session is told: flags of enum cluster_view_client. */
+unsigned redirect_client_kind(const struct session *session);
+
 /* Whether the slot is served otherwise than the cluster wants it, because a long script holds it or
  * has held it until now. The client has to wait until it can be served or redirected. */
 bool redirect_is_outdated(const struct session *session, const struct slot *slot);
@@ -40,7 +48,7 @@ void redirect_add_keys(struct redirect *redirect, struct store *store, unsigned 
 /* Whether redirect_add_keys must be called. */
 static inline bool redirect_counts_missing(const struct slot *slot)
 {
-    return slot->serving == SLOT_MIGRATING || slot->serving == SLOT_IMPORTING;
+    return store_slot_is_leaving(slot->serving) || store_slot_is_arriving(slot->serving);
 }
 
 /* ---- Outside a cluster: a replica sends clients to its primary (CLIENT CAPA redirect). ---- */

@@ -143,8 +143,10 @@ bool script_key_count(struct call *call, int *count)
 
 /* ---- Checks before a script starts ---- */
 
-/* Returns the error if a script with these flags may not run now; otherwise NULL. */
-static const char *script_run_refuse(const struct call *call, const struct script_start *start)
+/* Returns the error if a script with these flags may not run now; otherwise NULL. It may be in
+ * `moved`, which has REDIRECT_TEXT_MAX bytes. */
+static const char *script_run_refuse(
+    const struct call *call, const struct script_start *start, char *moved)
 {
     static const char stale[] =
         "MASTERDOWN Link with MASTER is down and replica-serve-stale-data is set to 'no'.";
@@ -166,6 +168,8 @@ static const char *script_run_refuse(const struct call *call, const struct scrip
         return NULL;
     if (redirect_to_primary(call->session, CMD_WRITE))
         return redirect_to_primary(call->session, CMD_WRITE);
+    if (conditions & CONDITION_REPLICA && !start->read_only && redirect_of_write(call, moved))
+        return moved;
     if (conditions & CONDITION_REPLICA && config_is(CONFIG_REPLICA_READ_ONLY))
         return "READONLY You can't write against a read only replica.";
     if (conditions & CONDITION_RDB_FAILING && !(conditions & CONDITION_REPLICA))
@@ -356,8 +360,9 @@ void script_run(const struct script_start *start)
     struct script *script = script_of_run(start->run);
     struct call *call = script->call;
     struct executor *executor = call->executor;
+    char moved[REDIRECT_TEXT_MAX];
     const char *why =
-        script_must_end(&script->run) ? SCRIPT_KILLED_TEXT : script_run_refuse(call, start);
+        script_must_end(&script->run) ? SCRIPT_KILLED_TEXT : script_run_refuse(call, start, moved);
     if (why) {
         lua_pop(start->vm->L, start->arguments + 1);
         script_refuse(call, why);

@@ -18,6 +18,9 @@ enum slot_serving {
     SLOT_MIGRATING, /* mine; keys that are not here any more are asked for at another node (ASK) */
     SLOT_IMPORTING, /* another node's; served to clients that send ASKING */
     SLOT_REPLICA,   /* my primary's; read by clients that send READONLY */
+    /* The same as SLOT_MIGRATING and SLOT_IMPORTING for my primary, and for those clients. */
+    SLOT_REPLICA_MIGRATING,
+    SLOT_REPLICA_IMPORTING,
 };
 
 /* One cache line. What only few slots have is behind pointers, which are NULL otherwise. */
@@ -40,6 +43,23 @@ struct slot {
 static inline bool store_slot_is_mine(enum slot_serving serving)
 {
     return serving == SLOT_MINE || serving == SLOT_MIGRATING;
+}
+
+/* Whether the slot belongs to this node's primary. */
+static inline bool store_slot_is_replicated(enum slot_serving serving)
+{
+    return serving == SLOT_REPLICA || serving == SLOT_REPLICA_MIGRATING;
+}
+
+/* Whether this node or its primary is migrating the slot; importing it. */
+static inline bool store_slot_is_leaving(enum slot_serving serving)
+{
+    return serving == SLOT_MIGRATING || serving == SLOT_REPLICA_MIGRATING;
+}
+
+static inline bool store_slot_is_arriving(enum slot_serving serving)
+{
+    return serving == SLOT_IMPORTING || serving == SLOT_REPLICA_IMPORTING;
 }
 
 struct store;

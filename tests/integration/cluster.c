@@ -3,6 +3,7 @@
  * majority. */
 #include "tests/support/cluster.h"
 #include "common/slot.h"
+#include "tests/support/choice.h"
 #include "tests/support/file.h"
 #include "tests/support/raw.h"
 #include "tests/support/scratch.h"
@@ -638,4 +639,43 @@ Test(cluster, announced_address_can_be_set_and_taken_back)
     node_expect(node, "OK", "CONFIG SET port %d", port);
     wait_until(15000, strstr(node_text(cluster->nodes[0], "CLUSTER NODES"), moved));
     node_expect(cluster->nodes[0], scratch_printf("-MOVED 7629 127.0.0.1:%d", port), "GET k");
+}
+
+/* Valkey announces the same in the same way. Redis 8 has a secret in that place. */
+static void check_client_address(const char *program, bool understands)
+{
+    struct cluster *cluster = cluster_start_nodes(1, 0, "");
+    struct node *owner = cluster->nodes[0], *other = cluster_add_node(cluster, program);
+    node_expect(owner, "OK", "CLUSTER ADDSLOTSRANGE 0 16383");
+    cluster_meet_node(cluster, other);
+    node_expect(owner, "OK", "CONFIG SET cluster-announce-client-ipv4 192.0.2.1");
+    node_expect(owner, "OK", "CONFIG SET cluster-announce-hostname owner");
+    wait_until(20000, strstr(node_text(other, "CLUSTER NODES"), ",owner"));
+    const char *moved = scratch_printf(
+        "-MOVED 7629 %s:%d", understands ? "192.0.2.1" : "127.0.0.1", node_port(owner));
+    wait_until(20000, strcmp(node_text(other, "GET k"), moved) == 0);
+    cr_expect(strstr(node_text(owner, "CLUSTER SLOTS"), "192.0.2.1"));
+    cr_expect(strstr(cluster_nodes_line(owner, other), " 127.0.0.1:"));
+    if (!understands)
+        return;
+    node_expect(other, "OK", "CONFIG SET cluster-announce-human-nodename second");
+    node_expect(other, "OK", "CONFIG SET cluster-announce-client-ipv4 192.0.2.2");
+    wait_until(20000, strstr(node_text(owner, "CLUSTER NODES"), " 192.0.2.2:"));
+    node_kill(other);
+    wait_until(20000, node_log_has(owner, " (second) "));
+}
+
+Test(cluster, clients_get_the_address_that_is_announced_for_them)
+{
+    check_client_address(NULL, true);
+}
+
+Test(cluster, address_for_clients_is_exchanged_with_valkey, LONG_TEST)
+{
+    check_client_address(node_find_peer("valkey"), true);
+}
+
+Test(cluster, address_for_clients_is_not_mixed_up_with_the_secret_of_redis_8, LONG_TEST)
+{
+    check_client_address(node_find_peer("redis"), false);
 }

@@ -316,6 +316,45 @@ static void replace_during_move(
     expect_all_moved_keys(cluster);
 }
 
+/* Otherwise a client that reads from replicas would not find the keys that have moved. */
+Test(reshard, replicas_redirect_readers_like_their_primaries)
+{
+    struct cluster *cluster = start_half_moved_slot();
+    struct node *from = cluster->nodes[0], *to = cluster->nodes[1];
+    struct node *leaving = cluster->nodes[3], *arriving = cluster->nodes[4];
+    node_expect(from, "OK", "CLUSTER SETSLOT 0 MIGRATING %s TIMEOUT 0", node_id(to));
+    node_expect(to, "OK", "CLUSTER SETSLOT 0 IMPORTING %s TIMEOUT 0", node_id(from));
+    wait_until(10000, strstr(cluster_nodes_line(leaving, leaving), "[0->-") &&
+                          strstr(cluster_nodes_line(arriving, arriving), "[0-<-"));
+    node_expect(leaving, redirect("MOVED", from), "GET %s0", tag);
+    node_expect(leaving, "OK", "READONLY");
+    wait_until(10000, strcmp(node_text(leaving, "GET %s0", tag), redirect("ASK", to)) == 0);
+    node_expect(leaving, "value-1", "GET %s1", tag);
+    node_expect(leaving, "-TRYAGAIN *", "MGET %s0 %s1", tag, tag);
+    node_expect(leaving, redirect("MOVED", from), "SET %s0 x", tag);
+    node_expect(leaving, redirect("MOVED", from), "EVAL %s 1 %s1", "#!lua\nreturn 1", tag);
+    node_expect(arriving, "OK", "READONLY");
+    node_expect(arriving, redirect("MOVED", from), "GET %s0", tag);
+    wait_until(10000, node_text(arriving, "ASKING") &&
+                          strcmp(node_text(arriving, "GET %s0", tag), "value-0") == 0);
+
+    node_pause(leaving);
+    node_expect(from, "-NOREPLICAS *", "CLUSTER SETSLOT 0 STABLE TIMEOUT 1");
+    node_expect(from, "-ERR timeout is negative", "CLUSTER SETSLOT 0 STABLE TIMEOUT -1");
+    node_resume(leaving);
+    wait_until(10000, strcmp(node_text(leaving, "GET %s0", tag), "(nil)") == 0);
+}
+
+Test(reshard, target_takes_a_slot_that_its_source_has_assigned_to_it)
+{
+    struct move move = start_moving_slot_0();
+    node_expect(move.from, "OK", "MIGRATE 127.0.0.1 %d %s 0 5000 KEYS %sa %sb", node_port(move.to),
+        "", tag, tag);
+    node_expect(move.from, "OK", "CLUSTER SETSLOT 0 NODE %s", node_id(move.to));
+    wait_until(10000, strcmp(node_text(move.to, "MGET %sa %sb", tag, tag), "[1, 2]") == 0);
+    cluster_wait_ok(move.cluster, 10000);
+}
+
 Test(reshard, replica_of_the_source_goes_on)
 {
     struct cluster *cluster = start_half_moved_slot();
