@@ -2,7 +2,6 @@
  * them. */
 #include "server/cluster/cluster_command.h"
 #include "server/cluster/cluster_state.h"
-#include "server/cluster/epoch.h"
 #include "server/cluster/outgoing.h"
 
 static bool cluster_check_ranges(struct cluster *cluster, const struct cluster_range *ranges,
@@ -118,20 +117,13 @@ static bool cluster_setslot_stable(const struct setslot *set)
     return true;
 }
 
-/* This node owns the slot because an operator says so: with a new config epoch all nodes accept
- * it. */
-static void cluster_end_import(struct cluster *cluster, unsigned slot)
-{
-    if (epoch_bump(cluster))
-        cluster_log(cluster, LOG_NOTICE, "configEpoch updated after importing slot %u", slot);
-    outgoing_pong_to_all_soon(cluster);
-}
-
 /* All nodes are told at once that this node no longer claims the slot. Otherwise one that has not
  * yet heard of the new owner could send it an UPDATE that names this node. */
 static void cluster_give_slot_away(struct cluster *cluster, struct cluster_node *node)
 {
     struct cluster_node *myself = cluster->myself;
+    if (myself->slot_count == 0 && !cluster->config.allow_replica_migration)
+        node_role_log_empty(cluster, node);
     if (myself->slot_count > 0 || !cluster->config.allow_replica_migration) {
         outgoing_pong_to_all_soon(cluster);
         return;
@@ -142,11 +134,9 @@ static void cluster_give_slot_away(struct cluster *cluster, struct cluster_node 
     node_role_become_replica(cluster, node);
 }
 
-/* A new epoch counts for all slots of this node. Without a lease it may have been replaced, or have
- * restarted without its data, and would win them back from the replica that has the keys. */
 static bool cluster_may_end_import(const struct cluster *cluster, struct error *error)
 {
-    if (lease_is_held(cluster) || cluster->myself->replica_count == 0)
+    if (ownership_may_end_import(cluster))
         return true;
     if (cluster->lease.lost == 0 || !lease_is_long_lost(cluster))
         return error_set(error, "%s", "");
@@ -173,17 +163,15 @@ static bool cluster_setslot_node(const struct setslot *set)
             "ERR Can't assign hashslot %u to a different node while I still hold keys for this "
             "hash slot.",
             set->slot);
+    if (was_mine && node != myself && cluster->slots.migrating_to[set->slot] == node)
+        slot_moves_tell_target(cluster, node, set->slot);
     if (keys == 0)
         ownership_set_migrating(cluster, set->slot, NULL);
     if (node == myself && was_importing)
-        ownership_taken(cluster, cluster->slots.owner[set->slot], set->slot);
+        ownership_end_import(cluster, set->slot);
     ownership_assign(cluster, set->slot, node);
     if (was_mine && node != myself)
         cluster_give_slot_away(cluster, node);
-    if (node == myself && was_importing) {
-        ownership_set_importing(cluster, set->slot, NULL);
-        cluster_end_import(cluster, set->slot);
-    }
     return true;
 }
 

@@ -41,6 +41,14 @@ void node_role_follow_claimer(struct cluster *cluster, struct cluster_node *clai
     cluster->role.announce_time = cluster->now + ANNOUNCE_DELAY;
 }
 
+void node_role_log_empty(struct cluster *cluster, const struct cluster_node *owner)
+{
+    cluster_log(cluster, LOG_NOTICE,
+        "My last slot now belongs to %s. I am now an empty primary, because "
+        "cluster-allow-replica-migration is off",
+        node_label(owner).text);
+}
+
 void node_role_tick(struct cluster *cluster)
 {
     struct node_role *role = &cluster->role;

@@ -39,4 +39,7 @@ void node_role_received(
 void node_role_mark_primary(
     struct cluster *cluster, struct cluster_node *node, const struct slot_set *claimed);
 
+/* Logs that this node stays a primary, although `owner` has taken its last slot. */
+void node_role_log_empty(struct cluster *cluster, const struct cluster_node *owner);
+
 #endif

@@ -182,7 +182,9 @@ static bool ownership_follow_claimer(
         return false;
     /* A failover takes all slots at once, and the claimer has no others. Then the replicas have to
      * follow it, even if they must not migrate to other shards. */
-    if (!cluster->config.allow_replica_migration && claimer->slot_count != losses->lost)
+    if (!cluster->config.allow_replica_migration && claimer->slot_count != losses->lost) {
+        if (shard_primary == myself)
+            node_role_log_empty(cluster, claimer);
         return false;
     }
     cluster_log(cluster, LOG_NOTICE,
@@ -198,6 +200,23 @@ void ownership_taken(struct cluster *cluster, struct cluster_node *source, unsig
         slot_set_add(&source->taken, slot);
         source->taken_time = cluster->now;
     }
+}
+
+/* A new epoch counts for all slots of this node. Without a lease it may have been replaced, or have
+ * restarted without its data, and would win them back from the replica that has the keys. */
+bool ownership_may_end_import(const struct cluster *cluster)
+{
+    return lease_is_held(cluster) || cluster->myself->replica_count == 0;
+}
+
+void ownership_end_import(struct cluster *cluster, unsigned slot)
+{
+    ownership_taken(cluster, cluster->slots.owner[slot], slot);
+    ownership_assign(cluster, slot, cluster->myself);
+    ownership_set_importing(cluster, slot, NULL);
+    if (epoch_bump(cluster))
+        cluster_log(cluster, LOG_NOTICE, "configEpoch updated after importing slot %u", slot);
+    outgoing_pong_to_all_soon(cluster);
 }
 
 void ownership_pass_taken(const struct cluster_node *source, struct cluster_node *successor)

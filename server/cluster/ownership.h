@@ -76,4 +76,9 @@ void ownership_unclaim_all_of(struct cluster *cluster, const struct cluster_node
 /* See cluster_verify_keys() in cluster.h. */
 void ownership_verify_keys(struct cluster *cluster);
 
+/* Whether this node may take a slot that it imports now. */
+bool ownership_may_end_import(const struct cluster *cluster);
+/* Takes the slot, with a new config epoch so that all nodes accept that. */
+void ownership_end_import(struct cluster *cluster, unsigned slot);
+
 #endif

@@ -12,11 +12,18 @@
  *     7>ID,     slot 7 is migrating to node ID
  *     8<ID,     slot 8 is imported from node ID
  *     9-,       slot 9 is neither
- *     *,        (first) all slots that are not listed are neither */
+ *     *,        (first) all slots that are not listed are neither
+ *
+ * The source of a move sends one more item, to its target, if a client has ended the move there
+ * first. The target then ends its import, and nobody is redirected back and forth:
+ *
+ *     7=,       slot 7 has no keys left here, and belongs to the receiver */
 #include "server/cluster/slot_moves.h"
 
 #include "server/cluster/cluster_state.h"
 #include "server/cluster/outgoing.h"
+
+#include <stdio.h>
 
 static bool slot_moves_is_my_replica(const struct cluster *cluster, const struct cluster_node *node)
 {
@@ -71,12 +78,21 @@ void slot_moves_tell_all(struct cluster *cluster, struct cluster_node *node)
     buffer_free(&payload);
 }
 
-/* item: without its comma. Invalid items are ignored. */
-static void slot_moves_read(struct cluster *cluster, struct bytes item)
+void slot_moves_tell_target(struct cluster *cluster, struct cluster_node *target, unsigned slot)
 {
+    char item[16];
+    snprintf(item, sizeof(item), "%u=,", slot);
+    outgoing_module(cluster, target, bytes_of(item));
+}
+
+/* item: without its comma. Invalid items are ignored. */
+static void slot_moves_read(
+    struct cluster *cluster, const struct cluster_node *sender, struct bytes item)
+{
+    bool from_primary = sender == cluster->myself->primary && node_is_replica(cluster->myself);
     size_t digits = 0;
     unsigned slot;
-    if (item.len == 1 && item.data[0] == '*') {
+    if (from_primary && item.len == 1 && item.data[0] == '*') {
         ownership_end_all_moves(cluster);
         return;
     }
@@ -85,6 +101,12 @@ static void slot_moves_read(struct cluster *cluster, struct bytes item)
     if (digits == item.len || !slot_parse((struct bytes){ item.data, digits }, &slot))
         return;
     char kind = item.data[digits++];
+    if (kind == '=' && node_is_primary(cluster->myself) &&
+        cluster->slots.importing_from[slot] == sender && cluster->slots.owner[slot] == sender &&
+        ownership_may_end_import(cluster))
+        ownership_end_import(cluster, slot);
+    if (kind == '=' || !from_primary)
+        return;
     struct cluster_node *peer =
         nodes_find_text(&cluster->nodes, (struct bytes){ item.data + digits, item.len - digits });
     ownership_set_migrating(cluster, slot, kind == '>' ? peer : NULL);
@@ -96,11 +118,9 @@ void slot_moves_received(
 {
     struct bytes rest = message->module_payload;
     const char *comma;
-    if (sender != cluster->myself->primary || !node_is_replica(cluster->myself))
-        return;
     while (rest.len > 0 && (comma = memchr(rest.data, ',', rest.len)) != NULL) {
         size_t len = (size_t)(comma - rest.data);
-        slot_moves_read(cluster, (struct bytes){ rest.data, len });
+        slot_moves_read(cluster, sender, (struct bytes){ rest.data, len });
         rest = (struct bytes){ comma + 1, rest.len - len - 1 };
     }
 }

@@ -21,7 +21,10 @@ void slot_moves_changed(struct cluster *cluster, unsigned slot);
 void slot_moves_tell_changes(struct cluster *cluster);
 /* Tells a node everything if it is a replica of this one: it is new, or was out of reach. */
 void slot_moves_tell_all(struct cluster *cluster, struct cluster_node *node);
-/* This node's primary has sent one of these messages; those of other nodes are ignored. */
+/* This node has assigned a migrating slot without keys to its target. */
+void slot_moves_tell_target(struct cluster *cluster, struct cluster_node *target, unsigned slot);
+/* One of these messages has arrived. It counts only if it comes from this node's primary, or from
+ * the owner of a slot that this node imports. */
 void slot_moves_received(
     struct cluster *cluster, const struct cluster_node *sender, const struct message *message);
 /* `successor` has replaced `node`. The slots that this node was migrating to `node`, or importing
