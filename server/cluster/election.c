@@ -72,12 +72,16 @@ static bool election_is_sibling(const struct cluster *cluster, const struct clus
            !node_has(node, NODE_NO_FAILOVER);
 }
 
+/* Of two replicas with the same offset, the one with the lower ID goes first if it is reachable.
+ * Otherwise both would ask for votes at about the same time, and could split them. */
 static unsigned election_get_rank(const struct cluster *cluster, uint64_t offset)
 {
     unsigned rank = 0;
     for (size_t i = 0; i < cluster->nodes.count; i++) {
         const struct cluster_node *node = cluster->nodes.items[i];
-        rank += election_is_sibling(cluster, node) && node->offset > offset;
+        bool wins_tie = node->offset == offset && !node_has(node, NODE_FAIL | NODE_PFAIL) &&
+                        strcmp(node->id.text, cluster->myself->id.text) < 0;
+        rank += election_is_sibling(cluster, node) && (node->offset > offset || wins_tie);
     }
     return rank;
 }
