@@ -148,10 +148,15 @@ static void replicas_request_snapshots(int64_t now)
 {
     if (pause_is_for(PAUSE_SHUTDOWN))
         return;
-    for (struct replica *replica = replicas.first; replica; replica = replica->next)
-        if (replica->state == REPLICA_WAITING && replica->start_ms > 0 &&
-            now >= replica->start_ms && !replica->queue)
+    int64_t latest = now + config_number(CONFIG_REPL_DISKLESS_SYNC_DELAY) * 1000;
+    for (struct replica *replica = replicas.first; replica; replica = replica->next) {
+        if (replica->state != REPLICA_WAITING || replica->start_ms == 0 || replica->queue)
+            continue;
+        if (replica->start_ms > latest) /* the delay has been lowered */
+            replica->start_ms = latest;
+        if (now >= replica->start_ms)
             psync_request_snapshot(replica);
+    }
 }
 
 void replicas_schedule_snapshot(struct replica *replica, int64_t monotonic_ms)

@@ -295,6 +295,17 @@ Test(psync, snapshot_begins_when_enough_replicas_wait)
     raw_close(second);
 }
 
+Test(psync, snapshot_begins_when_the_delay_is_lowered)
+{
+    struct node *primary = node_start("repl-diskless-sync-delay 3600\n");
+    struct raw *raw = open_replica(primary);
+    raw_send_text(raw, "PSYNC ? -1\r\n");
+    wait_until(5000, node_info(primary, "slave0"));
+    node_expect(primary, "OK", "CONFIG SET repl-diskless-sync-delay 0");
+    parse_full_resync(read_line(raw, 10000));
+    raw_close(raw);
+}
+
 Test(psync, wrong_replconf_options_are_refused)
 {
     struct node *primary = start_primary("");
