@@ -17,8 +17,8 @@ static size_t acl_selector_bitmap_words(void)
     return command_count() / 64 + 1;
 }
 
-/* The categories of each command, by command id. Filled once, because describing a user reads them
- * many times. */
+/* The categories of each command, by command id. Filled once, because the check of databases reads
+ * them for each request. */
 static uint32_t *categories;
 static pthread_once_t categories_once = PTHREAD_ONCE_INIT;
 
@@ -110,6 +110,7 @@ void acl_selector_copy(struct acl_selector *to, const struct acl_selector *from)
 {
     *to = *from;
     to->commands = memory_copy(from->commands, acl_selector_bitmap_words() * sizeof(uint64_t));
+    acl_patterns_copy(&to->rules, &from->rules);
     acl_patterns_copy(&to->keys, &from->keys);
     acl_patterns_copy(&to->channels, &from->channels);
     if (from->databases)
@@ -139,6 +140,7 @@ static void acl_selector_remove_first_args(struct acl_selector *selector, unsign
 
 void acl_selector_free(struct acl_selector *selector)
 {
+    acl_patterns_clear(&selector->rules);
     acl_patterns_clear(&selector->keys);
     acl_patterns_clear(&selector->channels);
     acl_selector_remove_first_args(selector, command_count());
@@ -161,7 +163,7 @@ static void acl_selector_set_bit(struct acl_selector *selector, unsigned id, boo
 }
 
 /* The command table has a command's subcommands right after it. */
-void acl_selector_set_command(struct acl_selector *selector, unsigned id, bool allow)
+static void acl_selector_set_command(struct acl_selector *selector, unsigned id, bool allow)
 {
     const struct command *command = command_by_id(id)->command;
     acl_selector_remove_first_args(selector, id);
@@ -177,13 +179,14 @@ void acl_selector_set_all(struct acl_selector *selector, bool allow)
 {
     memset(selector->commands, allow ? 0xff : 0, acl_selector_bitmap_words() * sizeof(uint64_t));
     acl_selector_remove_first_args(selector, command_count());
+    acl_patterns_clear(&selector->rules);
     if (allow)
         selector->flags |= ACL_ALL_COMMANDS | ACL_FUTURE_COMMANDS;
     else
         selector->flags &= ~(unsigned)(ACL_ALL_COMMANDS | ACL_FUTURE_COMMANDS);
 }
 
-void acl_selector_set_category(struct acl_selector *selector, unsigned category, bool allow)
+static void acl_selector_set_category(struct acl_selector *selector, unsigned category, bool allow)
 {
     for (unsigned id = 0; id < command_count(); id++)
         if (acl_command_categories(id) >> category & 1)
@@ -281,6 +284,27 @@ static bool acl_selector_apply_command(
         return acl_selector_refuse_unknown(error);
     acl_selector_set_command(selector, entry->id, allow);
     return true;
+}
+
+/* Keeps a valid rule for describing the selector. It replaces those about the same category or
+ * command, and about that command's subcommands. */
+static void acl_selector_note_rule(struct acl_selector *selector, struct bytes rule)
+{
+    struct acl_patterns *rules = &selector->rules;
+    size_t kept = 0;
+    for (size_t i = 0; i < rules->count; i++) {
+        struct acl_pattern old = rules->items[i];
+        if (old.len >= rule.len && strncasecmp(old.text + 1, rule.data + 1, rule.len - 1) == 0 &&
+            (old.len == rule.len ||
+                (old.text[rule.len] == '|' && !memchr(rule.data, '|', rule.len))))
+            free(old.text);
+        else
+            rules->items[kept++] = old;
+    }
+    rules->count = kept;
+    acl_patterns_add(rules, 0, rule);
+    for (char *c = rules->items[kept].text; *c; c++)
+        *c = (char)tolower((unsigned char)*c);
 }
 
 /* ---- Keys and channels ---- */
@@ -394,7 +418,10 @@ bool acl_selector_apply(struct acl_selector *selector, struct bytes rule, struct
     switch (rule.data[0]) {
     case '+':
     case '-':
-        return acl_selector_apply_command(selector, rule, error);
+        if (!acl_selector_apply_command(selector, rule, error))
+            return false;
+        acl_selector_note_rule(selector, rule);
+        return true;
     case '~':
     case '%':
         return acl_selector_apply_key_pattern(selector, rule, error);

@@ -13,10 +13,8 @@ void acl_selector_free(struct acl_selector *selector);
  * and *error is set. */
 bool acl_selector_apply(struct acl_selector *selector, struct bytes rule, struct error *error);
 
-/* Allows or denies a command and all its subcommands. */
-void acl_selector_set_command(struct acl_selector *selector, unsigned id, bool allow);
+/* Allows or denies all commands. */
 void acl_selector_set_all(struct acl_selector *selector, bool allow);
-void acl_selector_set_category(struct acl_selector *selector, unsigned category, bool allow);
 /* Returns the categories of a command as bits. */
 uint32_t acl_command_categories(unsigned id);
 /* Whether the text has white space or zero bytes: it could not be saved in an aclfile. */

@@ -170,12 +170,6 @@ static bool acl_user_apply_password(struct acl_user *user, struct bytes rule, st
 /* ---- Rules ---- */
 
 /* The effect of a rule that is a single word: it sets and clears flags, and may do more. */
-static void acl_user_reset_to_new(struct acl_user *user)
-{
-    acl_user_reset(user);
-    user->flags = ACL_SANITIZE;
-}
-
 static const struct {
     const char *word;
     unsigned set, clear;
@@ -188,7 +182,7 @@ static const struct {
     { "sanitize-payload", ACL_SANITIZE, ACL_SKIP_SANITIZE, NULL },
     { "skip-sanitize-payload", ACL_SKIP_SANITIZE, ACL_SANITIZE, NULL },
     { "clearselectors", 0, 0, acl_user_clear_selectors },
-    { "reset", 0, 0, acl_user_reset_to_new },
+    { "reset", 0, 0, acl_user_reset },
 };
 
 static bool acl_user_apply_selector_word(

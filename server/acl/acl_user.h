@@ -32,7 +32,7 @@ enum acl_selector_flag {
 enum acl_access { ACL_READ = 1, ACL_WRITE = 2 };
 
 struct acl_pattern {
-    unsigned access; /* enum acl_access; 0 for channels */
+    unsigned access; /* enum acl_access; 0 for channels and rules */
     size_t len;
     char *text; /* owned */
 };
@@ -53,6 +53,9 @@ struct acl_selector {
     uint64_t *commands; /* owned; one bit for each command id */
     struct acl_first_arg *first_args;
     size_t first_arg_count;
+    /* The rules about commands since the last +@all or -@all, such as "-@slow" and "+get", without
+     * those that a later one has made irrelevant. */
+    struct acl_patterns rules;
     struct acl_patterns keys, channels;
     unsigned *databases; /* owned; in ascending order, each once */
     size_t database_count;

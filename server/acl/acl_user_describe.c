@@ -1,96 +1,13 @@
-/* Writes a user as ACL rules.
- *
- * A selector stores its commands only as a set of bits, so the rules are reconstructed: +@all or
- * -@all first, then the categories, the one that brings the result closest to the set first, and at
- * last single commands. Redis uses the same method, so both write the same rules. */
+/* Writes a user as ACL rules. Those about commands are written in the order in which they were
+ * given, as in Redis 7.2 and Valkey. So "+@read" stays what it is when a later version has more
+ * commands in that category. */
 #include "server/acl/acl_user.h"
-
-#include "server/acl/acl_selector.h"
-#include "server/request/category.h"
-#include "server/request/command.h"
-#include <limits.h>
-
-/* ---- Commands ---- */
-
-/* Counts the commands of a category that the selector allows and denies. */
-static void acl_describe_count_category(
-    const struct acl_selector *selector, unsigned category, unsigned *allowed, unsigned *denied)
-{
-    *allowed = *denied = 0;
-    for (unsigned id = 0; id < command_count(); id++) {
-        if (!(acl_command_categories(id) >> category & 1))
-            continue;
-        if (acl_selector_allows(selector, id))
-            ++*allowed;
-        else
-            ++*denied;
-    }
-}
-
-/* Returns the unused category that covers commands of `left` with the fewest mistakes, or -1 if
- * every remaining category would do more harm than good. */
-static int acl_describe_choose_category(const struct acl_selector *left, bool adds, uint32_t used)
-{
-    int best = -1;
-    unsigned best_wrong = UINT_MAX, best_right = 0;
-    for (unsigned category = 0; category < CATEGORY_COUNT; category++) {
-        unsigned allowed, denied;
-        if (used >> category & 1)
-            continue;
-        acl_describe_count_category(left, category, &allowed, &denied);
-        unsigned right = adds ? allowed : denied, wrong = adds ? denied : allowed;
-        if (right > wrong && (wrong < best_wrong || (wrong == best_wrong && right > best_right))) {
-            best = (int)category;
-            best_wrong = wrong;
-            best_right = right;
-        }
-    }
-    return best;
-}
-
-static void acl_describe_categories(
-    const struct acl_selector *selector, bool adds, struct acl_selector *made, struct buffer *out)
-{
-    struct acl_selector left;
-    uint32_t used = 0;
-    int best;
-    acl_selector_copy(&left, selector);
-    while ((best = acl_describe_choose_category(&left, adds, used)) >= 0) {
-        acl_selector_set_category(made, (unsigned)best, adds);
-        acl_selector_set_category(&left, (unsigned)best, !adds);
-        buffer_printf(out, " %c@%s", adds ? '+' : '-', category_name((unsigned)best));
-        used |= UINT32_C(1) << best;
-    }
-    acl_selector_free(&left);
-}
-
-static void acl_describe_first_args(
-    const struct acl_selector *selector, unsigned id, struct buffer *out)
-{
-    if (acl_selector_allows(selector, id))
-        return;
-    for (size_t i = 0; i < selector->first_arg_count; i++)
-        if (selector->first_args[i].command == id)
-            buffer_printf(out, " +%s|%s", command_by_id(id)->name, selector->first_args[i].text);
-}
 
 void acl_describe_commands(const struct acl_selector *selector, struct buffer *out)
 {
-    bool adds = !(selector->flags & ACL_FUTURE_COMMANDS);
-    struct acl_selector made;
-    acl_selector_init(&made);
-    acl_selector_set_all(&made, !adds);
-    buffer_append_text(out, adds ? "-@all" : "+@all");
-    acl_describe_categories(selector, adds, &made, out);
-    for (unsigned id = 0; id < command_count(); id++) {
-        bool allow = acl_selector_allows(selector, id);
-        if (acl_selector_allows(&made, id) != allow) {
-            buffer_printf(out, " %c%s", allow ? '+' : '-', command_by_id(id)->name);
-            acl_selector_set_command(&made, id, allow);
-        }
-        acl_describe_first_args(selector, id, out);
-    }
-    acl_selector_free(&made);
+    buffer_append_text(out, selector->flags & ACL_FUTURE_COMMANDS ? "+@all" : "-@all");
+    for (size_t i = 0; i < selector->rules.count; i++)
+        buffer_printf(out, " %s", selector->rules.items[i].text);
 }
 
 /* ---- Keys, channels and databases ---- */

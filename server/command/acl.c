@@ -311,11 +311,11 @@ static void acl_command_dryrun(struct call *call)
             buffer_printf(&text, "User %.*s has no permissions to access database %.*s",
                 BYTES_SHOWN(call->argv[2], 128), BYTES_SHOWN(argv[position], 128));
         else if (verdict == ACL_DENIED_COMMAND)
-            buffer_printf(
-                &text, "This user has no permissions to run the '%s' command", entry->name);
+            buffer_printf(&text, "User %.*s has no permissions to run the '%s' command",
+                BYTES_SHOWN(call->argv[2], 128), entry->name);
         else if (verdict != ACL_ALLOWED)
-            buffer_printf(&text, "This user has no permissions to access the '%.*s' %s",
-                (int)argv[position].len, argv[position].data,
+            buffer_printf(&text, "User %.*s has no permissions to access the '%.*s' %s",
+                BYTES_SHOWN(call->argv[2], 128), (int)argv[position].len, argv[position].data,
                 verdict == ACL_DENIED_KEY ? "key" : "channel");
         if (verdict == ACL_ALLOWED)
             reply_ok(call->reply);
@@ -433,7 +433,7 @@ static const struct command acl_subcommands[] = {
         .args = ARGS(OPTION("categoryname", ARG_STRING, NULL, NULL))),
     ROW("deluser", acl_command_deluser, -3, ADMIN | CMD_PARKS, "6.0.0",
         "O(N), N users and connections", "Deletes users and closes their connections",
-        .args = ARGS(ARG_MANY("username", ARG_STRING))),
+        .secrets = SECRETS({ .first = 2 }), .args = ARGS(ARG_MANY("username", ARG_STRING))),
     ROW("dryrun", acl_command_dryrun, -4, ADMIN | CMD_AFTER_PARKED, "7.0.0", "O(1)",
         "Checks whether a user may run a command, without running it",
         .args = ARGS(ARG("username", ARG_STRING), ARG("command", ARG_STRING),
@@ -442,7 +442,7 @@ static const struct command acl_subcommands[] = {
         .args = ARGS(OPTION("bits", ARG_INTEGER, NULL, NULL))),
     ROW("getuser", acl_command_getuser, 3, ADMIN | CMD_AFTER_PARKED, "6.0.0",
         "O(N), N rules of the user", "Returns the rules of a user",
-        .args = ARGS(ARG("username", ARG_STRING)),
+        .secrets = SECRETS({ .first = 2 }), .args = ARGS(ARG("username", ARG_STRING)),
         .history = HISTORY({ "6.2.0", "Also returns channel patterns" },
             { "7.0.0", "Also returns selectors; shows keys and channels as rules" })),
     HELP_ROW("server", "6.0.0"),

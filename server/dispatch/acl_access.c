@@ -55,9 +55,9 @@ static enum acl_verdict acl_ask(struct session *session, const struct acl_user *
 bool acl_allows_request(
     struct session *session, const struct command_entry *entry, const struct bytes *argv, int argc)
 {
-    static const char *const whats[] = { [ACL_DENIED_KEY] = "access one of the keys used as "
-                                                            "arguments",
-        [ACL_DENIED_CHANNEL] = "access one of the channels used as arguments" };
+    static const char *const whats[] = { [ACL_DENIED_DATABASE] = "database",
+        [ACL_DENIED_KEY] = "a key",
+        [ACL_DENIED_CHANNEL] = "a channel" };
     bool exec = entry->command->flags & CMD_EXEC;
     const char *begin = exec ? "EXECABORT Transaction discarded because of: " : "";
     if (acl_session_is_deleted(session)) {
@@ -71,14 +71,11 @@ bool acl_allows_request(
             argc, session->transaction ? ACL_IN_MULTI : ACL_TOPLEVEL);
     if (verdict == ACL_ALLOWED)
         return true;
-    if (verdict == ACL_DENIED_DATABASE)
-        reply_error(&session->reply, "%sNOPERM No permissions to access database", begin);
-    else if (verdict == ACL_DENIED_COMMAND)
-        reply_error(&session->reply,
-            "%sNOPERM this user has no permissions to run the '%s' command", begin, entry->name);
+    if (verdict == ACL_DENIED_COMMAND)
+        reply_error(&session->reply, "%sNOPERM User %s has no permissions to run the '%s' command",
+            begin, acl_session_user_name(session), entry->name);
     else
-        reply_error(
-            &session->reply, "%sNOPERM this user has no permissions to %s", begin, whats[verdict]);
+        reply_error(&session->reply, "%sNOPERM No permissions to access %s", begin, whats[verdict]);
     if (exec)
         transaction_discard(session);
     return false;

@@ -98,7 +98,7 @@ static const char *const commands[][2] = {
     { "COMMAND GETKEYS JSON.MGET a b $", "[a, b]" },
     { "ACL SETUSER u +@json -@write ~*", "OK" },
     { "ACL DRYRUN u JSON.GET d", "OK" },
-    { "ACL DRYRUN u JSON.DEL d", "This user has no permissions*" },
+    { "ACL DRYRUN u JSON.DEL d", "User u has no permissions*" },
     { 0 },
 };
 

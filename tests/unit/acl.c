@@ -72,7 +72,7 @@ Test(acl, descriptions_leave_out_rules_without_effect)
     expect_description("( +get ~k ) ()", "off resetchannels -@all (~k resetchannels -@all +get) "
                                          "(resetchannels -@all)");
     expect_description("+@hyperloglog", "off resetchannels -@all +@hyperloglog");
-    expect_description("on >x ~a &b +get reset", "off sanitize-payload resetchannels -@all");
+    expect_description("on >x ~a &b +get reset", "off resetchannels -@all");
 }
 
 static void expect_refused(const char *rules, const char *why)
