@@ -90,9 +90,13 @@ static bool stream_xsetid_parse(struct call *call, struct setid_args *args)
     return true;
 }
 
-/* Returns the error if the stream has entries that contradict the arguments, else NULL. */
-static const char *stream_xsetid_check(const struct stream *stream, const struct setid_args *args)
+/* Returns the error if the stream's entries contradict the arguments, else NULL. */
+static const char *stream_xsetid_check(
+    const struct call *call, const struct stream *stream, const struct setid_args *args)
 {
+    /* Redis 7.0 allows this, so its replication stream and its files may have it. */
+    if (call_from_client(call) && stream_id_compare(args->last_id, stream->max_deleted_id) < 0)
+        return "The ID specified in XSETID is smaller than current max_deleted_entry_id";
     if (stream->length > 0 && stream_id_compare(stream_edge(stream, false), args->last_id) > 0)
         return "The ID specified in XSETID is smaller than the target stream top item";
     if (stream->length > 0 && args->entries_added >= 0 &&
@@ -113,7 +117,7 @@ static void stream_xsetid(struct call *call)
             reply_error(call->reply, "no such key");
         return;
     }
-    const char *error = stream_xsetid_check(stream_from_entry(key.entry), &args);
+    const char *error = stream_xsetid_check(call, stream_from_entry(key.entry), &args);
     if (error) {
         reply_error(call->reply, "%s", error);
         return;

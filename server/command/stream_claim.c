@@ -143,6 +143,7 @@ static bool stream_claim_entry(struct call *call, struct key *key, struct stream
     struct stream_consumer *consumer = stream_ensure_consumer(call, key, group, call->argv[3]);
     struct stream_pending *pending = stream_pending_give(group, id, consumer);
     stream_pending_set_time(group, pending, args->delivered_ms);
+    consumer->active_ms = call->now;
     if (is_new)
         pending->deliveries = 1;
     if (args->deliveries >= 0)
@@ -242,6 +243,7 @@ static void stream_claim_take(struct call *call, struct key *key, struct stream_
 {
     struct stream_pending *pending = stream_pending_give(group, id, consumer);
     stream_pending_set_time(group, pending, call->now);
+    consumer->active_ms = call->now;
     if (!only_id)
         pending->deliveries++;
     stream_claim_reply(call, key, group, id, pending, only_id);

@@ -176,10 +176,12 @@ static void stream_info_reply_consumer(struct call *call, const struct stream_gr
     struct idmap_cursor cursor = idmap_seek(&consumer->pending, STREAM_ID_MIN);
     struct stream_id id;
     size_t count = stream_info_limit(consumer->pending.count, limit);
-    reply_map(call->reply, 4);
+    reply_map(call->reply, 5);
     stream_info_field(call, "name");
     reply_bulk(call->reply, stream_consumer_name(consumer));
     stream_info_integer_field(call, "seen-time", (uint64_t)consumer->seen_ms);
+    stream_info_field(call, "active-time");
+    reply_integer(call->reply, consumer->active_ms);
     stream_info_integer_field(call, "pel-count", consumer->pending.count);
     stream_info_field(call, "pending");
     reply_array(call->reply, count);
@@ -267,6 +269,13 @@ static void stream_xinfo_groups(struct call *call)
     }
 }
 
+/* The ms since a Unix time, which may be any number after RESTORE. */
+static int64_t stream_info_since(const struct call *call, int64_t time)
+{
+    int64_t since;
+    return __builtin_sub_overflow(call->now, time, &since) ? INT64_MAX : since < 0 ? 0 : since;
+}
+
 static void stream_xinfo_consumers(struct call *call)
 {
     struct key key;
@@ -281,12 +290,15 @@ static void stream_xinfo_consumers(struct call *call)
     reply_array(call->reply, group->consumer_count);
     for (size_t i = 0; i < group->consumer_count; i++) {
         const struct stream_consumer *consumer = group->consumers[i];
-        int64_t idle = call->now - consumer->seen_ms;
-        reply_map(call->reply, 3);
+        reply_map(call->reply, 4);
         stream_info_field(call, "name");
         reply_bulk(call->reply, stream_consumer_name(consumer));
         stream_info_integer_field(call, "pending", consumer->pending.count);
-        stream_info_integer_field(call, "idle", idle < 0 ? 0 : (uint64_t)idle);
+        stream_info_integer_field(
+            call, "idle", (uint64_t)stream_info_since(call, consumer->seen_ms));
+        stream_info_field(call, "inactive");
+        reply_integer(call->reply,
+            consumer->active_ms == -1 ? -1 : stream_info_since(call, consumer->active_ms));
     }
 }
 

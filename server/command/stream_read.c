@@ -224,6 +224,7 @@ static void stream_read_deliver(struct call *call, const struct key *key, struct
     struct stream_pending *pending = stream_pending_give(group, id, consumer);
     stream_pending_set_time(group, pending, call->now);
     pending->deliveries = 1;
+    consumer->active_ms = call->now;
     stream_effect_claim(call, key, group, id, stream_consumer_name(consumer), pending);
 }
 
@@ -246,6 +247,7 @@ static void stream_read_claim(struct call *call, const struct key *key, struct s
     struct stream_entry entry;
     stream_next(&cursor, &entry);
     struct stream_pending *pending = stream_pending_give(group, id, consumer);
+    consumer->active_ms = call->now;
     int64_t idle_ms;
     if (__builtin_sub_overflow(call->now, pending->delivered_ms, &idle_ms))
         idle_ms = INT64_MAX; /* RESTORE accepts any time */
@@ -322,7 +324,7 @@ static bool stream_read_has_later(const struct stream *stream, struct stream_id 
     return stream->length > 0 && stream_id_compare(stream_edge(stream, false), id) > 0;
 }
 
-/* Reads one stream for a consumer. False: there is no new entry, and nothing has been written. */
+/* Reads one stream for a consumer. False: there is no new entry, and nothing has been replied. */
 static bool stream_read_for_group(
     struct call *call, struct key *key, const struct read_args *args, int i)
 {
@@ -334,9 +336,9 @@ static bool stream_read_for_group(
     if (args->claims && !history)
         idle = stream_pending_find_idle(
             stream, group, call->now - args->min_idle_ms, args->count, &idle_count);
+    struct stream_consumer *consumer = stream_ensure_consumer(call, key, group, args->consumer);
     if (!history && !idle && !stream_read_has_later(stream, group->last_id))
         return false;
-    struct stream_consumer *consumer = stream_ensure_consumer(call, key, group, args->consumer);
     stream_read_begin_reply(call, key);
     if (history) {
         stream_read_reply_pending(call, stream, group, consumer, args->after[i], args->count);

@@ -44,8 +44,8 @@ static void rdb_stream_write_consumer(
     struct stream_id id;
     rdb_write_string(writer, stream_consumer_name(consumer));
     rdb_stream_write_ms(writer, consumer->seen_ms);
-    if (fourth_form) /* when it last got an entry, which slotd does not keep */
-        rdb_stream_write_ms(writer, consumer->seen_ms);
+    if (fourth_form)
+        rdb_stream_write_ms(writer, consumer->active_ms);
     rdb_write_length(writer, consumer->pending.count);
     while (idmap_next(&cursor, &id, NULL))
         rdb_stream_write_raw_id(writer, id);
@@ -239,6 +239,7 @@ static bool rdb_stream_read_consumer(
         !rdb_read_length(reader, &count, error))
         return false;
     consumer->seen_ms = seen_ms;
+    consumer->active_ms = third_form ? active_ms : seen_ms;
     for (; count > 0; count--) {
         struct stream_id id;
         if (!rdb_stream_read_raw_id(reader, &id, error))

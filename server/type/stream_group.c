@@ -101,6 +101,7 @@ static struct stream_consumer *stream_consumer_create(struct bytes name, uint64_
     consumer->name = stream_group_copy_name(name);
     consumer->name_len = name.len;
     consumer->number = number;
+    consumer->active_ms = -1;
     idmap_init(&consumer->pending, 0);
     return consumer;
 }
@@ -124,6 +125,7 @@ struct stream_group *stream_group_clone(const struct stream_group *group)
         struct stream_consumer *to =
             stream_consumer_create(stream_consumer_name(from), from->number);
         to->seen_ms = from->seen_ms;
+        to->active_ms = from->active_ms;
         idmap_clone(&to->pending, &from->pending);
         clone->consumers[i] = clone->by_number[to->number] = to;
     }

@@ -20,6 +20,7 @@ struct stream_consumer {
     char *name; /* owned */
     size_t name_len;
     int64_t seen_ms;      /* Unix time of the consumer's last command */
+    int64_t active_ms;    /* Unix time when an entry last became pending for it; -1: never */
     uint64_t number;      /* index in by_number */
     struct idmap pending; /* IDs only */
 };
