@@ -278,7 +278,7 @@ static void bitmap_journal_result(struct call *call, const struct entry *result)
     if (result)
         call_effect(call, (struct bytes[]){ BYTES("SET"), name, entry_string(result, scratch) }, 3);
     else
-        call_effect(call, (struct bytes[]){ BYTES("DEL"), name }, 2);
+        call_effect_delete(call, name);
 }
 
 static void bitmap_bitop(struct call *call)

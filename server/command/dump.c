@@ -190,7 +190,7 @@ static void dump_restore(struct call *call)
         if (there) {
             key_delete(call, &key);
             key_notify(call, &key, NOTIFY_GENERIC, "del");
-            call_effect(call, (struct bytes[]){ BYTES("DEL"), call->argv[1] }, 2);
+            call_effect_delete(call, call->argv[1]);
         }
     }
     reply_ok(call->reply);

@@ -373,7 +373,7 @@ static void geo_search_journal_result(struct call *call, const struct geo_search
     enum { BATCH = 64 }; /* members of one ZADD */
     char scores[BATCH][128];
     struct bytes argv[2 + 2 * BATCH] = { BYTES("ZADD"), call->argv[search->store] };
-    call_effect(call, (struct bytes[]){ BYTES("DEL"), argv[1] }, 2);
+    call_effect_delete(call, argv[1]);
     for (size_t i = 0; i < search->match_count; i++) {
         const struct geo_match *match = &search->matches[i];
         size_t at = i % BATCH;

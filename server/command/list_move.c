@@ -25,10 +25,10 @@ static struct bytes list_move_copy_element(const struct list *list, enum list_en
 
 static void list_move_effect(struct call *call, const struct list_move *move)
 {
-    struct bytes words[] = { BYTES("LEFT"), BYTES("RIGHT") };
-    struct bytes argv[] = { move->is_rpoplpush ? BYTES("RPOPLPUSH") : BYTES("LMOVE"), call->argv[1],
-        call->argv[2], words[move->from], words[move->to] };
-    call_effect(call, argv, move->is_rpoplpush ? 3 : 5);
+    struct bytes argv[5] = { move->is_rpoplpush ? BYTES("RPOPLPUSH") : BYTES("LMOVE") };
+    int argc = move->is_rpoplpush ? 3 : 5;
+    memcpy(argv + 1, call->argv + 1, (size_t)(argc - 1) * sizeof(*argv));
+    call_effect(call, argv, argc);
 }
 
 /* A move within one list. The element is pushed first, so that the list never becomes empty. */

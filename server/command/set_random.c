@@ -87,24 +87,31 @@ static void set_random_pop_one(struct call *call, struct key *key)
  * member's text is good until it is removed, so a batch is replied and journaled first. */
 static void set_random_pop_several(struct call *call, struct key *key, size_t wanted)
 {
-    enum { BATCH = 64 };
+    enum { BATCH = 1024 };
+    size_t size = wanted < BATCH ? wanted : BATCH;
+    struct bytes *argv = memory_alloc((2 + size) * sizeof(*argv));
+    struct {
+        struct set_member member;
+        char scratch[NUMBER_TEXT_MAX];
+    } *batch = memory_alloc(size * sizeof(*batch));
+    argv[0] = BYTES("SREM");
+    argv[1] = call->argv[1];
     struct set set = set_key_begin_change(call, key);
     struct set_sample drawn = set_random_draw(&set, wanted);
     reply_set(call->reply, wanted);
     for (size_t done = 0; done < wanted;) {
-        struct bytes argv[2 + BATCH] = { BYTES("SREM"), call->argv[1] };
-        struct set_member members[BATCH];
-        char scratch[BATCH][NUMBER_TEXT_MAX];
         int count = 0;
         for (; count < BATCH && done < wanted; count++, done++) {
-            members[count] = set_random_drawn_member(&drawn, done, scratch[count]);
-            argv[2 + count] = members[count].text;
-            reply_bulk(call->reply, members[count].text);
+            batch[count].member = set_random_drawn_member(&drawn, done, batch[count].scratch);
+            argv[2 + count] = batch[count].member.text;
+            reply_bulk(call->reply, argv[2 + count]);
         }
         call_effect(call, argv, 2 + count);
         for (int i = 0; i < count; i++)
-            set_remove(&set, &members[i]);
+            set_remove(&set, &batch[i].member);
     }
+    free(batch);
+    free(argv);
     set_random_free_drawn(&drawn);
     set_key_end_change(call, key, &set);
 }
@@ -122,7 +129,7 @@ static void set_random_pop_count(struct call *call, struct key *key, size_t want
     reply_set(call->reply, set_count(&set));
     set_reply_members(call->reply, &set);
     collection_delete(call, key);
-    call_effect(call, (struct bytes[]){ BYTES("DEL"), call->argv[1] }, 2);
+    call_effect_delete(call, call->argv[1]);
 }
 
 static void set_spop(struct call *call)

@@ -137,7 +137,7 @@ static struct list *sort_create_result(
 static void sort_journal_result(struct call *call, const struct key *key)
 {
     enum { WORDS = 2, ELEMENTS = 256 /* in one RPUSH */ };
-    call_effect(call, (struct bytes[]){ BYTES("DEL"), key->name }, 2);
+    call_effect_delete(call, key->name);
     if (!key->entry)
         return;
     struct bytes argv[WORDS + ELEMENTS] = { BYTES("RPUSH"), key->name };

@@ -1,5 +1,6 @@
 /* The commands on strings. A short string lies in its entry, an integer is stored as a number, and
  * a long string is a blob that replies and snapshots can share. */
+#include "server/command/expire.h"
 #include "server/command/string_args.h"
 #include "server/command/string_edit.h"
 #include "server/command/string_key.h"
@@ -30,6 +31,19 @@ static bool string_find_to_set(struct call *call, const struct string_args *args
     return true;
 }
 
+static void string_set_value(
+    struct call *call, const struct string_args *args, struct key *key, int64_t expiry)
+{
+    string_put_value(call, key, call->argv[2], args->keep_ttl ? string_expiry(key) : expiry);
+    key_notify(call, key, NOTIFY_STRING, "set");
+    if (expiry != ENTRY_NO_EXPIRY)
+        key_notify(call, key, NOTIFY_GENERIC, "expire");
+    bool has_only_pxat = call->argc == 5 && args->is_absolute && args->unit == 1;
+    if ((expiry != ENTRY_NO_EXPIRY && !has_only_pxat) || args->get ||
+        string_condition_compares(&args->condition))
+        string_effect_set(call, call->argv[1], call->argv[2], expiry, args->keep_ttl);
+}
+
 static void string_set(struct call *call)
 {
     struct key key;
@@ -45,12 +59,10 @@ static void string_set(struct call *call)
             reply_null(call->reply);
         return;
     }
-    string_put_value(call, &key, call->argv[2], args.keep_ttl ? string_expiry(&key) : expiry);
-    key_notify(call, &key, NOTIFY_STRING, "set");
-    if (expiry != ENTRY_NO_EXPIRY)
-        key_notify(call, &key, NOTIFY_GENERIC, "expire");
-    if (expiry != ENTRY_NO_EXPIRY || args.get || string_condition_compares(&args.condition))
-        string_effect_set(call, call->argv[1], call->argv[2], expiry, args.keep_ttl);
+    if (!args.is_absolute || !expire_is_past(call, expiry))
+        string_set_value(call, &args, &key, expiry);
+    else if (key.entry)
+        string_delete_key(call, &key, true);
     if (!args.get)
         reply_ok(call->reply);
 }

@@ -54,7 +54,6 @@ static const struct {
     { "import-mode", "keys also expire and are evicted during an import" },
     { "io-threads-do-reads", "each worker thread reads from its own clients and writes to them" },
     { "jemalloc-bg-thread", "the allocator is configured with MALLOC_CONF" },
-    { "lazyfree-lazy-server-del", "large values are always freed in the background" },
     { "lazyfree-lazy-user-del", "large values are always freed in the background" },
     { "loading-process-events-interval-bytes",
         "other threads serve clients while the data is being loaded" },

@@ -478,7 +478,7 @@ const struct directive config_directives[] = {
         "50 99 99.9", percentiles, config_check_percentiles),
     BOOL("lazyfree-lazy-eviction", NULL, LAZYFREE_LAZY_EVICTION, 0, "no"),
     BOOL("lazyfree-lazy-expire", NULL, LAZYFREE_LAZY_EXPIRE, 0, "no"),
-    BOOL("lazyfree-lazy-server-del", NULL, LAZYFREE_LAZY_SERVER_DEL, IGNORED, "no"),
+    BOOL("lazyfree-lazy-server-del", NULL, LAZYFREE_LAZY_SERVER_DEL, 0, "no"),
     BOOL("lazyfree-lazy-user-del", NULL, LAZYFREE_LAZY_USER_DEL, IGNORED, "no"),
     BOOL("lazyfree-lazy-user-flush", NULL, LAZYFREE_LAZY_USER_FLUSH, 0, "no"),
     NUMBER("lfu-decay-time", NULL, LFU_DECAY_TIME, 0, 0, INT, "1"),

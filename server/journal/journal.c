@@ -146,8 +146,9 @@ static void journal_add_substitute(
 }
 
 /* Appends `data`; or, if it is not NULL, the list `large` of blocks that hold the bytes already.
- * substitute: NULL if there is none; it becomes NULL if the journal keeps it. */
-static int64_t journal_append_bytes(struct journal *journal, int db, struct bytes data,
+ * multi: MULTI goes first. substitute: NULL if there is none; it becomes NULL if the journal keeps
+ * it. */
+static int64_t journal_append_bytes(struct journal *journal, int db, bool multi, struct bytes data,
     struct block *large, struct journal_substitute **substitute)
 {
     struct block *unneeded = NULL;
@@ -159,9 +160,9 @@ static int64_t journal_append_bytes(struct journal *journal, int db, struct byte
         blocks_free_list(large);
         return offset;
     }
-    bool begun = false;
+    bool begun = multi && blocks_put(journal, BYTES("*1\r\n$5\r\nMULTI\r\n"));
     if (db != journal->last_db && db != JOURNAL_NO_DB)
-        begun = journal_put_select(journal, db);
+        begun |= journal_put_select(journal, db);
     if (is_large) {
         journal_link_blocks(journal, large);
         begun = true;
@@ -195,21 +196,25 @@ int64_t journal_append_raw(struct journal *journal, int db, struct bytes request
     if (!journal_is_active(journal) || request.len == 0)
         return journal_offset(journal);
     if (__builtin_expect(request.len < LARGE, 1))
-        return journal_append_bytes(journal, db, request, NULL, NULL);
+        return journal_append_bytes(journal, db, false, request, NULL, NULL);
     return journal_append_bytes(
-        journal, db, (struct bytes){ 0 }, journal_fill_blocks(request), NULL);
+        journal, db, false, (struct bytes){ 0 }, journal_fill_blocks(request), NULL);
 }
 
-int64_t journal_append_substituted(
-    struct journal *journal, int db, struct bytes request, struct bytes file)
+int64_t journal_append_transaction(
+    struct journal *journal, int db, struct bytes rest, const struct bytes *file)
 {
-    if (!journal_is_active(journal) || request.len == 0)
+    if (!journal_is_active(journal))
         return journal_offset(journal);
-    struct journal_substitute *substitute = memory_alloc(sizeof(*substitute) + file.len);
-    *substitute = (struct journal_substitute){ .end = (int64_t)request.len, .len = file.len };
-    memcpy(substitute->text, file.data, file.len);
-    struct block *large = request.len < LARGE ? NULL : journal_fill_blocks(request);
-    int64_t offset = journal_append_bytes(journal, db, request, large, &substitute);
+    struct journal_substitute *substitute = NULL;
+    if (file) {
+        substitute = memory_alloc(sizeof(*substitute) + file->len);
+        *substitute = (struct journal_substitute){ .end = (int64_t)rest.len, .len = file->len };
+        memcpy(substitute->text, file->data, file->len);
+    }
+    struct block *large = rest.len < LARGE ? NULL : journal_fill_blocks(rest);
+    int64_t offset =
+        journal_append_bytes(journal, db, true, rest, large, file ? &substitute : NULL);
     free(substitute);
     return offset;
 }
@@ -262,8 +267,8 @@ int64_t journal_append(struct journal *journal, int db, const struct bytes *argv
     size_t bound = journal_encoded_bound(argv, argc);
     if (__builtin_expect(bound <= ENCODE_ON_STACK, 1)) {
         char text[ENCODE_ON_STACK];
-        return journal_append_bytes(
-            journal, db, (struct bytes){ text, journal_encode(text, argv, argc) }, NULL, NULL);
+        return journal_append_bytes(journal, db, false,
+            (struct bytes){ text, journal_encode(text, argv, argc) }, NULL, NULL);
     }
     char *text = memory_alloc(bound);
     int64_t offset =

@@ -64,9 +64,10 @@ int64_t journal_append_request(
     struct journal *journal, int db, struct bytes request, const struct bytes *argv, size_t argc);
 /* Appends one or several complete commands that are encoded already. */
 int64_t journal_append_raw(struct journal *journal, int db, struct bytes request);
-/* The same for commands in whose place the append-only file gets others, or none: `file`. */
-int64_t journal_append_substituted(
-    struct journal *journal, int db, struct bytes request, struct bytes file);
+/* Appends MULTI and then `rest`, the encoded commands that follow it, including EXEC. A SELECT goes
+ * between the two, as in Valkey. file: NULL, or what the AOF gets in place of `rest`. */
+int64_t journal_append_transaction(
+    struct journal *journal, int db, struct bytes rest, const struct bytes *file);
 /* For a replica: appends complete commands as its primary has sent them, including SELECT. To be
  * called when they have been applied. */
 int64_t journal_append_stream(struct journal *journal, struct bytes stream);

@@ -4,6 +4,7 @@
 #include "server/request/call.h"
 
 #include "server/cluster/current_view.h"
+#include "server/config/config.h"
 #include "server/journal/journal.h"
 #include "server/request/condition.h"
 #include "server/store/slot_export.h"
@@ -122,6 +123,12 @@ void call_effect(struct call *call, const struct bytes *argv, int argc)
         call_add_effect(call, argv, argc, call->executor->run.hide_from);
 }
 
+void call_effect_delete(struct call *call, struct bytes key)
+{
+    bool is_lazy = config_is(CONFIG_LAZYFREE_LAZY_SERVER_DEL);
+    call_effect(call, (struct bytes[]){ is_lazy ? BYTES("UNLINK") : BYTES("DEL"), key }, 2);
+}
+
 void call_no_effect(struct call *call)
 {
     call->no_effect = true;
@@ -148,17 +155,16 @@ void call_journal(struct call *call)
         call_flush_effects(executor, call->session);
 }
 
-/* Appends a transaction of the first `len` bytes of the effects, without those that are hidden from
- * these readers; then the rest, a SELECT. */
+/* Appends the first `len` bytes of the effects, without those that are hidden from these readers;
+ * then EXEC, and the rest, a SELECT. */
 static void call_wrap_effects(
     const struct executor *executor, size_t len, unsigned readers, struct buffer *out)
 {
     const struct effect_part *hidden = (const struct effect_part *)executor->run.hidden.data;
     const char *effects = executor->run.effects.data;
     size_t count = executor->run.hidden.len / sizeof(*hidden), at = 0;
-    static const char multi[] = "*1\r\n$5\r\nMULTI\r\n", exec[] = "*1\r\n$4\r\nEXEC\r\n";
-    call_reserve_effects(out, sizeof(multi) + executor->run.effects.len + sizeof(exec));
-    buffer_append_text(out, multi);
+    static const char exec[] = "*1\r\n$4\r\nEXEC\r\n";
+    call_reserve_effects(out, executor->run.effects.len + sizeof(exec));
     for (size_t i = 0; i < count; i++) {
         if (!(hidden[i].hide_from & readers))
             continue;
@@ -186,13 +192,11 @@ static int64_t call_journal_effects(struct executor *executor, size_t len)
     ptrdiff_t copies = call_exempt_size(effects.capacity) * (hidden ? 2 : 1);
     if (copies > 0)
         memory_usage_exempt(copies);
-    if (hidden) {
+    if (hidden)
         call_wrap_effects(executor, len, HIDE_FROM_AOF, &file);
-        offset = journal_append_substituted(
-            executor->journal, database, buffer_bytes(&effects), buffer_bytes(&file));
-    } else {
-        offset = journal_append_raw(executor->journal, database, buffer_bytes(&effects));
-    }
+    struct bytes for_file = buffer_bytes(&file);
+    offset = journal_append_transaction(
+        executor->journal, database, buffer_bytes(&effects), hidden ? &for_file : NULL);
     if (copies > 0)
         memory_usage_exempt(-copies);
     call_free_effects(&effects);

@@ -58,6 +58,9 @@ struct call {
  * All effects are journaled in their order, as one unit, before the slot is unlocked. */
 void call_changed(struct call *call);
 void call_effect(struct call *call, const struct bytes *argv, int argc);
+/* The effect of a command that has deleted a key among other things: DEL, or UNLINK with
+ * lazyfree-lazy-server-del, so that a Redis replica frees the value in the background. */
+void call_effect_delete(struct call *call, struct bytes key);
 void call_no_effect(struct call *call); /* the change is not journaled */
 /* An effect that goes before the request, which is journaled all the same: the DEL of an expired
  * key. */

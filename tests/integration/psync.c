@@ -150,7 +150,6 @@ Test(psync, writes_are_sent_to_replicas_before_their_replies)
     raw_close(replica);
 }
 
-/* The replica gets the stream, disconnects, and gets exactly the part that it has missed. */
 Test(psync, lazyfree_lazy_expire_sends_expired_keys_as_unlink)
 {
     struct node *primary = start_primary("lazyfree-lazy-expire yes\n");
@@ -165,6 +164,21 @@ Test(psync, lazyfree_lazy_expire_sends_expired_keys_as_unlink)
     raw_close(raw);
 }
 
+Test(psync, select_follows_multi_and_implicit_deletions_may_be_unlink)
+{
+    struct node *primary = start_primary("lazyfree-lazy-server-del yes\n");
+    struct raw *raw = open_replica(primary);
+    node_expect(primary, "1", "SADD a 1");
+    node_expect(primary, "1", "SADD b 1");
+    full_sync(primary, raw);
+    node_expect(primary, "[1]", "EVAL %s 2 a b",
+        "redis.call('spop', KEYS[1], 1) return redis.call('spop', KEYS[2], 1)");
+    expect_stream(raw, "*1\r\n$5\r\nMULTI\r\n" SELECT_0 "*2\r\n$6\r\nUNLINK\r\n$1\r\na\r\n"
+                       "*2\r\n$6\r\nUNLINK\r\n$1\r\nb\r\n*1\r\n$4\r\nEXEC\r\n");
+    raw_close(raw);
+}
+
+/* The replica gets the stream, disconnects, and gets exactly the part that it has missed. */
 Test(psync, replica_continues_after_a_break)
 {
     struct node *primary = start_primary("");

@@ -43,10 +43,13 @@ static int64_t test_aof_append_substituted(struct test_aof *test, const struct b
 {
     struct buffer file = { 0 };
     resp_write_command(&file, argv, 2);
-    struct bytes other = test->count % 2
-                             ? BYTES("PING\r\n")
-                             : BYTES("*2\r\n$4\r\nPING\r\n$20\r\n01234567890123456789\r\n");
-    int64_t offset = journal_append_substituted(test->journal, 0, other, buffer_bytes(&file));
+    resp_write_command(&file, &BYTES("EXEC"), 1);
+    struct bytes for_file = buffer_bytes(&file);
+    struct bytes other =
+        test->count % 2
+            ? BYTES("EXEC\r\n")
+            : BYTES("*2\r\n$4\r\nPING\r\n$20\r\n01234567890123456789\r\n*1\r\n$4\r\nEXEC\r\n");
+    int64_t offset = journal_append_transaction(test->journal, 0, other, &for_file);
     buffer_free(&file);
     return offset;
 }

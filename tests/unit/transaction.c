@@ -365,7 +365,7 @@ Test(transaction, is_journaled_with_the_selected_databases)
     expect(one, "SET b 2", "+QUEUED~");
     expect(one, "EXEC", "*3~+OK~+OK~+OK~");
     cr_assert_str_eq(
-        journaled(), "SELECT 0 / MULTI / SET a 1 / SELECT 2 / SET b 2 / EXEC / SELECT 0");
+        journaled(), "MULTI / SELECT 0 / SET a 1 / SELECT 2 / SET b 2 / EXEC / SELECT 0");
     expect(two, "SET c 3", "+OK~");
     cr_assert_str_eq(journaled(), "SET c 3");
     expect(one, "SET d 4", "+OK~");
