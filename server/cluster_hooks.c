@@ -137,6 +137,9 @@ static void cluster_hooks_slots_left(const struct slot_set *slots)
     if (migrating_keys_any())
         executor_retry_all();
     pubsub_unsubscribe_slots(slots);
+    for (unsigned slot = 0; slot_stats_are_on() && slot < SLOT_COUNT; slot++)
+        if (slot_set_has(slots, slot))
+            slot_stats_reset(slot);
 }
 
 static const struct cluster_hooks cluster_hooks_table = {

@@ -9,6 +9,7 @@
 #include "server/request/call.h"
 #include "server/request/command_rows.h"
 #include "server/request/help.h"
+#include "server/stats/slot_stats.h"
 
 /* ---- Subscribing ---- */
 
@@ -129,6 +130,8 @@ static void pubsub_command_publish_to(struct call *call, enum channel_kind kind)
     }
     bool later = call->in_exec || call->slot || call->reply != &call->session->reply;
     size_t count = pubsub_publish(call->executor, kind, call->argv[1], call->argv[2], later);
+    if (kind == CHANNEL_SHARD) /* "smessage" is as long as "spublish" */
+        slot_stats_note_later(call, 0, count * call_request_size(call));
     pubsub_command_forward(call, kind == CHANNEL_SHARD);
     reply_integer(call->reply, (int64_t)count);
 }

@@ -191,6 +191,7 @@ void dispatch_try_again(struct call *call)
     uint64_t ticks = clock_ticks() - start;
     counter_add(&counter->ticks, ticks);
     call_journal(call);
+    slot_stats_note_later(call, ticks, reply_size(call->reply) - reply_before);
     if (!call->still_waits)
         commandlog_note(call, ticks, reply_size(call->reply) - reply_before);
     if (call->reply->errors == call->errors)

@@ -95,6 +95,13 @@ struct command_run {
     unsigned hide_from;   /* who does not get the effects now, as a script has chosen */
     struct buffer hidden; /* the parts that not all get: struct effect_part */
 
+    /* The commands of the transaction or script so far: see stats/slot_stats.c. */
+    struct metered {
+        uint64_t script_ticks, exec_ticks;
+        const struct slot *slot; /* of the last one with keys */
+        bool several_slots;
+    } metered;
+
     /* Slot locks. */
     bool holds_all_slots; /* a transaction or script has locked every slot */
     struct slot **held; /* locked by the transaction or the request with several keys; ascending */

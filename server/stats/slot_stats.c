@@ -31,15 +31,62 @@ static void slot_stats_add(_Atomic uint64_t *counter, uint64_t value, bool is_sh
         counter_add(counter, value);
 }
 
+static struct slot_counters *slot_stats_of(const struct call *call, const struct slot *slot)
+{
+    return &slot_stats_counters[store_slot_number(call->store, slot)];
+}
+
+/* Returns the part of `ticks` that the commands of this script or transaction have not counted. */
+static uint64_t slot_stats_own_ticks(const struct call *call, uint64_t ticks)
+{
+    struct metered *metered = &call->executor->run.metered;
+    if (call->in_script) {
+        metered->script_ticks += ticks;
+        return ticks;
+    }
+    uint64_t counted = metered->script_ticks + (call->in_exec ? 0 : metered->exec_ticks);
+    metered->script_ticks = 0;
+    metered->exec_ticks += ticks;
+    return ticks > counted ? ticks - counted : 0;
+}
+
+/* The commands of a script or transaction count for their own slots. The rest of its time, such as
+ * that in Lua, counts for the slot of its declared keys, or else for the only one it has used. */
 void slot_stats_note(const struct call *call, uint64_t ticks, size_t reply_bytes)
 {
-    if (!call->slot)
+    struct metered *metered = &call->executor->run.metered;
+    const struct slot *slot = call->slot;
+    bool is_exec = call->entry->command->flags & CMD_EXEC;
+    if (slot) {
+        metered->several_slots |=
+            metered->slot && slot_stats_of(call, metered->slot) != slot_stats_of(call, slot);
+        metered->slot = slot;
+    } else if ((is_exec || call->entry->command->runs_script) && !metered->several_slots) {
+        slot = metered->slot;
+    }
+    ticks = slot_stats_own_ticks(call, ticks);
+    if (!call->in_exec)
+        *metered = (struct metered){ 0 };
+    if (!slot)
         return;
-    struct slot_counters *stats = &slot_stats_counters[store_slot_number(call->store, call->slot)];
-    bool is_shared = store_databases(call->store) > 1;
+    struct slot_counters *stats = slot_stats_of(call, slot);
+    bool is_shared = store_databases(call->store) > 1 || !call->slot;
     slot_stats_add(&stats->ticks, ticks, is_shared);
-    slot_stats_add(&stats->bytes_in, call_request_size(call), is_shared);
-    slot_stats_add(&stats->bytes_out, reply_bytes, is_shared);
+    if (call->in_script)
+        return;
+    /* EXEC stands for MULTI, too, and its reply consists of those that were counted. */
+    size_t multi = is_exec ? strlen("*1\r\n$5\r\nMULTI\r\n") : 0;
+    slot_stats_add(&stats->bytes_in, multi + call_request_size(call), is_shared);
+    slot_stats_add(&stats->bytes_out, is_exec ? 0 : reply_bytes, is_shared);
+}
+
+void slot_stats_note_later(const struct call *call, uint64_t ticks, size_t bytes_out)
+{
+    if (!slot_stats_are_on() || !call->slot)
+        return;
+    struct slot_counters *stats = slot_stats_of(call, call->slot);
+    slot_stats_add(&stats->ticks, ticks, true);
+    slot_stats_add(&stats->bytes_out, bytes_out, true);
 }
 
 struct slot_stats slot_stats_get(unsigned number)

@@ -24,8 +24,11 @@ void slot_stats_init(void);
 /* Counts a command that has run for so many ticks. If there is only one database, the slot is
  * locked. */
 void slot_stats_note(const struct call *call, uint64_t ticks, size_t reply_bytes);
+/* Counts what a command causes beyond that: serving it after it has blocked, or messages to
+ * subscribers. Does nothing while the counters are off. */
+void slot_stats_note_later(const struct call *call, uint64_t ticks, size_t bytes_out);
 struct slot_stats slot_stats_get(unsigned number); /* any thread */
-void slot_stats_reset(unsigned number);            /* the slot is locked in database 0 */
+void slot_stats_reset(unsigned number);            /* any thread */
 void slot_stats_reset_all(struct call *call);      /* locks one slot after the other */
 
 #endif

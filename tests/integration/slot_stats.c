@@ -61,6 +61,33 @@ Test(slot_stats, time_and_network_bytes_are_counted)
     cr_expect_eq(slot_number(node, A, "network-bytes-in"), 0);
 }
 
+Test(slot_stats, scripts_messages_and_blocked_clients_count_for_their_slot)
+{
+    struct node *node = node_start_owner("cluster-slot-stats-enabled yes\n");
+    node_expect(node, "1", "EVAL %s 0", "redis.call('get', 'a') for i = 1, 1e5 do end return 1");
+    const char *eval = strstr(node_info(node, "cmdstat_eval"), "usec=");
+    cr_expect_eq(slot_number(node, A, "cpu-usec"), atol(eval + strlen("usec=")));
+    cr_expect_eq(slot_number(node, A, "network-bytes-out"), 4);
+
+    struct client *client = client_open(node_port(node));
+    client_queue(client, "BLPOP b 0");
+    client_flush(client);
+    node_wait_blocked(node, 1);
+    node_expect(node, "1", "LPUSH b v");
+    client_expect_next(client, "[b, v]");
+    cr_expect_eq(slot_number(node, B, "network-bytes-out"), 4 + 18);
+
+    client_expect(client, "[ssubscribe, c, 1]", "SSUBSCRIBE c");
+    long before = slot_number(node, C, "network-bytes-out");
+    node_expect(node, "1", "SPUBLISH c v");
+    cr_expect_eq(slot_number(node, C, "network-bytes-out"), before + 4 + 32);
+    client_close(client);
+
+    node_expect(node, "OK", "CLUSTER DELSLOTS %d", A);
+    node_expect(node, "OK", "CLUSTER ADDSLOTS %d", A);
+    cr_expect_eq(slot_number(node, A, "cpu-usec"), 0);
+}
+
 Test(slot_stats, only_slots_of_this_shard_are_shown)
 {
     struct node *node = node_start_owner("io-threads 1\n");
