@@ -4,10 +4,11 @@
 
 #include <stdint.h>
 
-/* Counts one error. Any thread; takes a lock only for a new word. The first 128 different words are
- * counted separately, all others together. */
+/* Counts one error. Any thread. The first 128 different words since the last reset and the
+ * server's own are counted separately, all others together. */
 void errorstats_count(const char *word);
-/* Visits the words that were counted since the last reset, in alphabetical order. */
+/* Visits the words that were counted since the last reset, in alphabetical order. `visit` must not
+ * count errors. */
 void errorstats_each(void (*visit)(void *arg, const char *word, uint64_t count), void *arg);
 void errorstats_reset(void);
 

@@ -44,6 +44,11 @@ Test(errorstats, codes_beyond_the_limit_count_as_others)
     cr_assert(strstr(text, "ERRORSTATS_OVERFLOW=872 "), "%s", text);
     errorstats_count("E005");
     cr_assert(strstr(all_counters(), "E005=2 "));
+    errorstats_count("MOVED");
+    cr_assert(strstr(all_counters(), "MOVED=1 "), "the server's own codes always count");
+    errorstats_reset();
+    errorstats_count("E999");
+    cr_assert_str_eq(all_counters(), "E999=1 ");
 }
 
 Test(errorstats, a_long_code_is_cut)
