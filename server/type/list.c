@@ -125,7 +125,7 @@ static bool list_has_room(const struct list *list, size_t size, size_t count, si
 static bool list_fits_chunk(
     const struct list *list, const struct list_chunk *chunk, struct bytes value)
 {
-    return chunk->kind != LIST_CHUNK_PLAIN && !list_is_plain_value(value) &&
+    return chunk->kind != LIST_CHUNK_PLAIN && (!list_is_plain_value(value) || list->chunks == 1) &&
            list_has_room(list, chunk->size, chunk->count, value.len);
 }
 
@@ -199,10 +199,11 @@ static void list_edit_insert(
     const struct edit *edit, struct list_chunk *chunk, size_t index, struct parts *parts)
 {
     struct listpack_element element;
-    bool plain = list_is_plain_value(edit->value);
+    bool fits = list_fits_chunk(edit->list, chunk, edit->value);
+    bool plain = !fits && list_is_plain_value(edit->value);
     if (!plain)
         listpack_encode(&element, edit->value);
-    if (list_fits_chunk(edit->list, chunk, edit->value)) {
+    if (fits) {
         list_edit_add_part(parts, list_chunk_insert(list_chunk_own(chunk), index, &element));
         return;
     }
@@ -215,7 +216,7 @@ static void list_edit_insert(
         right = list_chunk_split(&left, index);
         bool to_left = left->size < right->size;
         struct list_chunk **side = to_left ? &left : &right;
-        if (list_fits_chunk(edit->list, *side, edit->value)) {
+        if (!plain && list_fits_chunk(edit->list, *side, edit->value)) {
             *side = to_left ? list_chunk_push_back(*side, &element)
                             : list_chunk_push_front(*side, &element);
             list_edit_add_part(parts, left);
@@ -504,7 +505,9 @@ static void list_set_first_chunk(struct list *list, struct list_chunk *chunk)
 void list_push(struct list *list, enum list_end end, struct bytes value)
 {
     if (list->count == 0) {
-        list_set_first_chunk(list, list_create_chunk(value));
+        bool fits = list_has_room(list, 0, 0, value.len);
+        list_set_first_chunk(
+            list, fits ? list_chunk_create(value, 0, false) : list_create_chunk(value));
         return;
     }
     const struct list_chunk *old = list_edge_chunk(list, end);
@@ -548,12 +551,6 @@ void list_insert(struct list *list, size_t index, bool behind, struct bytes valu
     if (behind)
         index++;
     list_edit_at(&(struct edit){ .list = list, .kind = EDIT_INSERT, .value = value }, index);
-    list_compress_around(list, index);
-}
-
-void list_replace(struct list *list, size_t index, struct bytes value)
-{
-    list_edit_at(&(struct edit){ .list = list, .kind = EDIT_REPLACE, .value = value }, index);
     list_compress_around(list, index);
 }
 
@@ -608,6 +605,14 @@ static bool list_is_half_a_pack(const struct list *list)
         return false;
     return list->fill < 0 ? list->root.chunk->size <= list_chunk_size_limit(list) / 2
                           : list->count <= (size_t)list->fill / 2;
+}
+
+void list_replace(struct list *list, size_t index, struct bytes value)
+{
+    bool was_large = !list_is_listpack(list);
+    list_edit_at(&(struct edit){ .list = list, .kind = EDIT_REPLACE, .value = value }, index);
+    list->was_large = was_large && !list_is_half_a_pack(list);
+    list_compress_around(list, index);
 }
 
 void list_remove(struct list *list, size_t index, size_t count)

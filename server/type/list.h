@@ -40,7 +40,8 @@ void list_release(struct list *list);
  * Valkey, a list that was larger counts as one only after it has shrunk to half a chunk. */
 bool list_is_listpack(const struct list *list);
 
-/* Elements of at least this size get a chunk of their own; only tests change it. */
+/* Elements of at least this size get a chunk of their own, unless the whole list fits into one
+ * chunk. Only tests change it. */
 extern _Atomic size_t list_plain_min;
 
 /* --- Changes. The list must not be shared (list_type.own). Views into it become invalid. --- */
