@@ -128,7 +128,8 @@ static void pubsub_command_publish_to(struct call *call, enum channel_kind kind)
         reply_integer(call->reply, 0);
         return;
     }
-    bool later = call->in_exec || call->slot || call->reply != &call->session->reply;
+    bool later = call->in_exec || call->slot || call->reply != &call->session->reply ||
+                 call->session->flags & SESSION_SUBSCRIBED;
     size_t count = pubsub_publish(call->executor, kind, call->argv[1], call->argv[2], later);
     if (kind == CHANNEL_SHARD) /* "smessage" is as long as "spublish" */
         slot_stats_note_later(call, 0, count * call_request_size(call));

@@ -25,7 +25,7 @@ static void scan_dbsize(struct call *call)
 struct filter {
     bool all; /* any name */
     struct bytes pattern;
-    struct bytes type; /* data is NULL for any type */
+    const struct type *type; /* NULL: any */
 };
 
 /* Whether the entry has expired. If so it is removed, where that is allowed, and not valid any
@@ -44,7 +44,7 @@ static bool scan_drops_expired(struct call *call, struct slot *slot, struct entr
 
 static bool scan_matches(const struct filter *filter, const struct entry *entry)
 {
-    if (filter->type.data && !bytes_is(filter->type, type_of(entry->type)->name))
+    if (filter->type && filter->type != type_of(entry->type))
         return false;
     return filter->all || glob_matches(filter->pattern, entry_key(entry), false);
 }
@@ -58,8 +58,8 @@ static size_t scan_reply_piece(struct call *call, struct slot *slot, uint64_t *p
 {
     *position = slot_scan_piece(call->store, slot, *position, enough, scan);
     for (size_t i = 0; i < scan->count; i++) {
-        if (!scan_drops_expired(call, slot, scan->entries[i]) &&
-            scan_matches(filter, scan->entries[i])) {
+        if (scan_matches(filter, scan->entries[i]) &&
+            !scan_drops_expired(call, slot, scan->entries[i])) {
             reply_bulk(reply, entry_key(scan->entries[i]));
             ++*found;
         }
@@ -128,6 +128,17 @@ static bool scan_parse_slot(struct call *call, struct bytes text, struct scan_ar
     return false;
 }
 
+static bool scan_parse_type(struct call *call, struct bytes name, struct filter *filter)
+{
+    for (enum type_id id = 0; id < TYPE_COUNT; id++) {
+        filter->type = type_of(id);
+        if (bytes_is(name, filter->type->name))
+            return true;
+    }
+    reply_error(call->reply, "unknown type name '%.*s'", BYTES_SHOWN(name, 64));
+    return false;
+}
+
 static bool scan_parse_options(struct call *call, struct scan_args *args)
 {
     for (int i = 2; i < call->argc; i += 2) {
@@ -147,8 +158,8 @@ static bool scan_parse_options(struct call *call, struct scan_args *args)
             args->filter.pattern = value;
             args->filter.all = scan_matches_all(value);
         } else if (has_value && bytes_is(word, "TYPE")) {
-            args->filter.type = value;
-            args->filter.type.data = value.data ? value.data : "";
+            if (!scan_parse_type(call, value, &args->filter))
+                return false;
         } else if (has_value && args->takes_slot && bytes_is(word, "SLOT")) {
             if (!scan_parse_slot(call, value, args))
                 return false;
@@ -242,15 +253,6 @@ static void scan_command(struct call *call)
  * A slot without keys may be another node's. So no slot is skipped: each is locked, and the call
  * ends at the first one that is served otherwise than the cursor's. */
 
-static bool scan_check_type(struct call *call, struct bytes name)
-{
-    for (int type = 0; type < TYPE_COUNT; type++)
-        if (!name.data || bytes_is(name, type_of(type)->name))
-            return true;
-    reply_error(call->reply, "unknown type name '%.*s'", BYTES_SHOWN(name, 64));
-    return false;
-}
-
 /* Whether the client may read the slot here, which is locked. If not, the redirect has been
  * replied, or call->retry is set. */
 static bool scan_is_served(struct call *call, struct slot *slot)
@@ -288,8 +290,7 @@ static void scan_clusterscan(struct call *call)
     struct scan_args args = {
         .count = 10, .filter = { .all = true }, .last = SLOT_COUNT - 1, .takes_slot = true
     };
-    if (!call_check_cluster(call) || !scan_parse_options(call, &args) ||
-        !scan_check_type(call, args.filter.type))
+    if (!call_check_cluster(call) || !scan_parse_options(call, &args))
         return;
     uint32_t origin = store_hash(call->store, BYTES("origin")) & 0xffffff;
     bool begins = bytes_is(call->argv[1], "0");

@@ -1,4 +1,4 @@
-/* Fields and flags are in the order of Redis 7.0. Newer fields follow at the end. */
+/* Fields and flags are in the order of Valkey 8.0. */
 #include "server/dispatch/client_info.h"
 
 #include "server/acl/acl_users.h"
@@ -56,13 +56,14 @@ void client_describe(struct buffer *out, const struct session *session, int64_t 
         (long long)(now - session->active_ms) / 1000);
     client_append_flags(out, session);
     buffer_printf(out,
-        " db=%u sub=%zu psub=%zu ssub=%zu multi=%d qbuf=%zu qbuf-free=%zu argv-mem=0 multi-mem=%zu "
+        " db=%u sub=%zu psub=%zu ssub=%zu multi=%d watch=%zu qbuf=%zu qbuf-free=%zu argv-mem=0 "
+        "multi-mem=%zu "
         "rbs=%zu rbp=%zu obl=%zu oll=%zu omem=%zu tot-mem=%zu events=%s cmd=%s user=%s redir=%lld "
         "resp=%d",
         session->database, channel_count_of(session, CHANNEL_PLAIN),
         channel_count_of(session, CHANNEL_PATTERN), channel_count_of(session, CHANNEL_SHARD),
-        session->transaction ? (int)session->transaction->count : -1, figures.input,
-        figures.input_free, transaction_memory(session), figures.output_memory,
+        session->transaction ? (int)session->transaction->count : -1, watch_count(session),
+        figures.input, figures.input_free, transaction_memory(session), figures.output_memory,
         figures.output_buffer, figures.output_buffer, figures.output_blobs,
         figures.output_buffer + figures.output_blobs > 0 ? figures.output_memory : 0,
         figures.memory, figures.is_writing ? "rw" : "r",
@@ -72,7 +73,7 @@ void client_describe(struct buffer *out, const struct session *session, int64_t 
     buffer_printf(out, " lib-name=%s lib-ver=%s",
         session->library_name ? session->library_name : "",
         session->library_version ? session->library_version : "");
-    buffer_printf(out, " capa=%s watch=%zu", client_capabilities(session), watch_count(session));
+    buffer_printf(out, " capa=%s", client_capabilities(session));
     if (session->connection)
         buffer_printf(out, " tot-net-in=%zu tot-net-out=%zu tot-cmds=%llu", figures.received,
             figures.sent, (unsigned long long)session->commands);

@@ -299,7 +299,7 @@ static void dispatch_drop_replica(struct call *call)
     buffer_free(&replica);
     if (call->entry->command->flags & (CMD_READONLY | CMD_WRITE | CMD_MAY_REPLICATE))
         log_write(LOG_WARNING,
-            "== CRITICAL == This master is sending an error to its replica: 'Replica can't "
+            "== CRITICAL == This primary is sending an error to its replica: 'Replica can't "
             "interact with the keyspace' after processing the command '%s'",
             call->entry->name);
     call->session->flags |= SESSION_CLOSE_NOW;

@@ -87,12 +87,21 @@ void transaction_discard(struct session *session)
     watch_remove_all(session);
 }
 
+/* For MULTI and WATCH. A client that sends them inside a transaction has lost track of it, so EXEC
+ * will fail, as in Valkey. */
+static bool transaction_refuses_inside(struct call *call)
+{
+    if (!call->session->transaction)
+        return false;
+    reply_error(call->reply, "Command '%s' not allowed inside a transaction", call->entry->name);
+    transaction_break(call->session);
+    return true;
+}
+
 static void transaction_multi(struct call *call)
 {
-    if (call->session->transaction) {
-        reply_error(call->reply, "MULTI calls can not be nested");
+    if (transaction_refuses_inside(call))
         return;
-    }
     call->session->transaction = memory_alloc_zeroed(1, sizeof(struct transaction));
     call->session->transaction->common_flags = ~0u;
     call->session->transaction->database = call->database;
@@ -118,10 +127,8 @@ static void transaction_unwatch(struct call *call)
 /* Dispatch has locked the slots of the keys. */
 static void transaction_watch(struct call *call)
 {
-    if (call->session->transaction) {
-        reply_error(call->reply, "WATCH inside MULTI is not allowed");
+    if (transaction_refuses_inside(call))
         return;
-    }
     for (int i = 1; i < call->argc; i++) {
         struct bytes name = call->argv[i];
         struct slot *slot = call->one_slot

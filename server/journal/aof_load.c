@@ -328,8 +328,8 @@ static bool aof_load_contents(struct input *in, struct error *error)
 static bool aof_load_report_missing(
     const struct aof_files *files, const char *name, struct error *error)
 {
-    return error_set(error, "cannot open %s/%s, which the manifest lists: %s", files->dirname, name,
-        strerror(errno));
+    return error_set(error, "%s/%s is in the manifest, but cannot be opened: %s", files->dirname,
+        name, strerror(errno));
 }
 
 static bool aof_load_file(struct input *in, struct error *error)

@@ -128,9 +128,8 @@ static struct blob *pubsub_create_text(
     return text;
 }
 
-/* The publisher itself may be a subscriber. It gets a deferred message before the reply of its
- * command if that has not begun, and otherwise right after it, even if it has unsubscribed by then.
- */
+/* The publisher itself may be a subscriber. It gets a deferred message right after the reply of its
+ * command, even if it has unsubscribed by then. */
 static void pubsub_write_to_publisher(struct executor *here, struct message *message)
 {
     struct session *client = here ? here->run.client : NULL;
@@ -138,14 +137,10 @@ static void pubsub_write_to_publisher(struct executor *here, struct message *mes
         return;
     message->publisher = client;
     message->publisher_at = here;
-    bool first = push_unreplied_client(here) != NULL;
     for (size_t i = 0; i < message->count; i++) {
         struct message_part *part = &message->parts[i];
-        bool receives = part->channel->workers & push_bit(here) &&
-                        channel_has_subscriber(client, part->channel);
-        if (receives && first)
-            push_write_before_reply(client, part->text);
-        part->for_publisher = receives && !first;
+        part->for_publisher = part->channel->workers & push_bit(here) &&
+                              channel_has_subscriber(client, part->channel);
     }
 }
 

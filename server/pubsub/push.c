@@ -250,10 +250,3 @@ void push_write_raw(struct session *session, struct blob *text)
     }
     session->executor->flush(session);
 }
-
-void push_write_before_reply(struct session *client, struct blob *text)
-{
-    push_drain(client->executor);
-    push_write(client, text);
-    client->executor->run.client_unsent = reply_size(&client->reply);
-}

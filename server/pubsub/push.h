@@ -86,8 +86,6 @@ static inline struct session *push_unreplied_client(const struct executor *here)
         client && (client->reply.begun || reply_size(&client->reply) != here->run.client_unsent);
     return answered ? NULL : client;
 }
-/* Writes a push to that client, before its reply. Slots may be locked. */
-void push_write_before_reply(struct session *client, struct blob *text);
 /* For a command that may have to run again: push_mark returns the last deferred push (NULL: there
  * is none), and push_discard_after drops all that were deferred after it. What was already sent
  * stays sent. */

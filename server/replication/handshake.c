@@ -69,7 +69,7 @@ static bool handshake_authenticate(struct talk *talk, struct bytes user, struct 
     if (!handshake_ask_bytes(talk, argv, user.len > 0 ? 3 : 2))
         return false;
     return talk->line[0] == '+' ||
-           error_set(talk->error, "Unable to AUTH to MASTER, check masteruser and masterauth: %s",
+           error_set(talk->error, "Unable to AUTH to PRIMARY, check masteruser and masterauth: %s",
                resp_hide_arguments(talk->line));
 }
 

@@ -117,7 +117,7 @@ static bool primary_socket_connect(
             break;
         case PRIMARY_NOTHING:
             error_set(
-                error, "Timeout connecting to the MASTER: no answer within %d ms", timeout_ms);
+                error, "Timeout connecting to the PRIMARY: no answer within %d ms", timeout_ms);
             break;
         case PRIMARY_GOT:
             if (getsockopt(to->transport.fd, SOL_SOCKET, SO_ERROR, &failed, &size) == 0 &&
@@ -244,7 +244,7 @@ bool primary_socket_read_line(
             return false;
         case PRIMARY_NOTHING:
             return error_set(
-                error, "Timeout connecting to the MASTER: no answer within %d ms", timeout_ms);
+                error, "Timeout connecting to the PRIMARY: no answer within %d ms", timeout_ms);
         case PRIMARY_GOT:
             break;
         }

@@ -72,7 +72,7 @@ const struct command replication_commands[] = {
         .args = ARGS({ "target", ARG_BLOCK, ARG_OPTIONAL, "TO", 0, NULL, target_args },
             OPTION("abort", ARG_PURE_TOKEN, "ABORT", NULL),
             OPTION("milliseconds", ARG_INTEGER, "TIMEOUT", NULL)) },
-    { "wait", wait_replicas, 3, CMD_NOSCRIPT,
+    { "wait", wait_replicas, 3, CMD_BLOCKING,
         .categories = "@connection",
         .group = "generic",
         .since = "3.0.0",

@@ -92,6 +92,8 @@ static void replication_info_add_replicas(struct buffer *out)
             replica->ip, replica->port, replication_info_replica_states[replica->state],
             (long long)replica->offset, (long long)(replica->lag_ms / 1000));
     }
+    /* Those between the two connections of Valkey's dual-channel sync, which slotd never offers. */
+    buffer_printf(out, "replicas_waiting_psync:0\r\n");
     free(replicas);
 }
 

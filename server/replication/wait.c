@@ -8,6 +8,7 @@
 #include "server/dispatch/async_reply.h"
 #include "server/dispatch/block.h"
 #include "server/journal/gate.h"
+#include "server/journal/journal.h"
 #include "server/net/worker.h"
 #include "server/persistence/persistence.h"
 #include "server/replication/replicas.h"
@@ -288,8 +289,11 @@ static bool wait_parse_timeout(struct call *call, int index, int64_t *timeout_ms
 }
 
 /* All that the client knows of must be safe: its writes, and what it may have read before. */
-static int64_t wait_offset(const struct session *session)
+static int64_t wait_offset(const struct call *call)
 {
+    const struct session *session = call->session;
+    if (call->in_script) /* its session is not the client's */
+        return journal_offset(call->executor->journal);
     int64_t written = (int64_t)session->write_offset, seen = session->seen_offset;
     return written > seen ? written : seen;
 }
@@ -306,7 +310,7 @@ void wait_replicas(struct call *call)
     }
     if (!call_integer(call, 1, &need) || !wait_parse_timeout(call, 2, &timeout_ms))
         return;
-    struct waiter request = { .offset = wait_offset(call->session), .need = (size_t)need };
+    struct waiter request = { .offset = wait_offset(call), .need = (size_t)need };
     size_t reached = gate_count(replicas_gate(), request.offset);
     if ((int64_t)reached >= need || !async_reply_is_possible(call))
         reply_integer(call->reply, (int64_t)reached);
@@ -342,7 +346,7 @@ void wait_aof(struct call *call)
         return;
     }
     struct waiter request = {
-        .offset = wait_offset(call->session), .need = (size_t)need, .aof = true, .need_local = local
+        .offset = wait_offset(call), .need = (size_t)need, .aof = true, .need_local = local
     };
     bool here = wait_has_fsynced(request.offset);
     size_t reached = gate_count(replicas_fsync_gate(), request.offset);

@@ -44,7 +44,7 @@ static struct bytes *redis_api_read_arguments(
     for (int i = 1; i <= argc; i++) {
         int type = lua_type(L, i);
         if (type != LUA_TSTRING && type != LUA_TNUMBER) {
-            *error = "Lua redis lib command arguments must be strings or integers";
+            *error = "Command arguments must be strings or integers";
             return NULL;
         }
         numbers += type == LUA_TNUMBER;
@@ -117,7 +117,7 @@ static int redis_api_acl_check_cmd(lua_State *L)
     struct bytes *words = redis_api_read_arguments(L, argc, &room, &error);
     int allowed = error || !run ? -1 : run->host->may_run(run, words, argc);
     if (!error && allowed < 0)
-        error = "Invalid command passed to redis.acl_check_cmd()";
+        error = "Invalid command passed to server.acl_check_cmd()";
     if (error)
         return redis_api_raise(L, error);
     lua_pushboolean(L, allowed);

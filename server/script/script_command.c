@@ -57,9 +57,9 @@ static const char *script_command_refuse(
     const struct command *command = entry ? entry->command : NULL;
     uint32_t conditions = script_conditions(script->call);
     if (!command || (!command->run && argc > 1))
-        return "Unknown Redis command called from script";
+        return "Unknown command called from script";
     if (!command->run || (command->arity > 0 && command->arity != argc) || argc < -command->arity)
-        return "Wrong number of args calling Redis command from script";
+        return "Wrong number of args calling command from script";
     if (command->flags & CMD_NOSCRIPT && !atomic_load(&script_may_call_all))
         return "This Redis command is not allowed from script";
     if (conditions & CONDITION_STALE && !(command->flags & CMD_STALE) &&
@@ -180,7 +180,7 @@ struct reply *script_command_run(
     if (nested.entry->command->flags & CMD_MAY_REPLICATE)
         script->has_sent = outer->executor->run.must_finish = true;
     if (outer->session->flags & SESSION_TRACKING && nested.entry->command->flags & CMD_READONLY)
-        tracking_remember(outer->session, outer); /* the keys that the script declares */
+        tracking_remember(outer->session, &nested);
     script_command_note_time(run, atomic_load_explicit(ticks, memory_order_relaxed) - ticks_before);
     return &session->reply;
 }

@@ -74,8 +74,7 @@ static bool oom_score_update(void)
 static bool oom_score_config_changed(enum config_id id, struct error *error)
 {
     return oom_score_update() ||
-           error_set(error, "Failed to apply new oom_score_adj configuration, check "
-                            "server logs.");
+           error_set(error, "Failed to set current oom_score_adj. Check server logs.");
 }
 
 void oom_score_init(void)

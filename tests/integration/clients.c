@@ -311,7 +311,8 @@ Test(clients, client_list_counts_commands_and_bytes)
     raw_expect(raw, "+OK\r\n", "WATCH a b a");
     raw_expect(raw, ":1\r\n", "EVAL \"return redis.call('incr','n')\" 0");
     const char *line = node_text(node, "CLIENT LIST NAME a");
-    cr_expect(strstr(line, " watch=2 tot-net-in=71 tot-net-out=14 tot-cmds=4\n"), "%s", line);
+    cr_expect(strstr(line, " multi=-1 watch=2 "), "%s", line);
+    cr_expect(strstr(line, " tot-net-in=71 tot-net-out=14 tot-cmds=4\n"), "%s", line);
     raw_close(raw);
 }
 

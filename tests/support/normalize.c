@@ -258,8 +258,34 @@ static bool normalize_skip_text(struct bytes *reply, const char *text)
     return true;
 }
 
+/* Errors of scripts in the words of Redis 7.0, and of later servers. The rest of these errors
+ * differs between slotd and Valkey, so they can only be compared with those of Redis. */
+static const char *const normalize_wordings[][2] = {
+    { "ERR Unknown Redis command called", "ERR Unknown command called" },
+    { "ERR Wrong number of args calling Redis command",
+        "ERR Wrong number of args calling command" },
+    { "ERR Lua redis lib command arguments", "ERR Command arguments" },
+    { "ERR Invalid command passed to redis.", "ERR Invalid command passed to server." },
+};
+
+/* Rewords an error of a reference. Valid until the end of the test. */
+static struct bytes normalize_reword(struct bytes reply)
+{
+    for (size_t i = 0; i < sizeof(normalize_wordings) / sizeof(*normalize_wordings); i++) {
+        struct bytes old = bytes_of(normalize_wordings[i][0]);
+        const char *at = reply.len ? memmem(reply.data, reply.len, old.data, old.len) : NULL;
+        if (at && at > reply.data && at[-1] == '-' && !memchr(reply.data, 0, reply.len))
+            reply = bytes_of(scratch_printf("%.*s%s%.*s", (int)(at - reply.data), reply.data,
+                normalize_wordings[i][1], (int)(reply.data + reply.len - at - old.len),
+                at + old.len));
+    }
+    return reply;
+}
+
 bool normalize_equal(const struct normalize *normalize, struct bytes a, struct bytes b)
 {
+    if (!bytes_equal(a, b))
+        a = normalize_reword(a);
     double left, right;
     if (normalize->kind == NORMALIZE_IGNORE)
         return true;

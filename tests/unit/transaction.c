@@ -122,8 +122,8 @@ Test(transaction, exec_fails_if_a_watched_key_was_changed)
     expect(one, "SET a 2", "+QUEUED~");
     expect(one, "EXEC", "*-1~");
     expect(one, "MULTI", "+OK~");
-    expect(one, "WATCH a", "-ERR WATCH inside MULTI is not allowed~");
-    expect(one, "EXEC", "*0~");
+    expect(one, "WATCH a", "-ERR Command 'watch' not allowed inside a transaction~");
+    expect(one, "EXEC", "-EXECABORT Transaction discarded because of previous errors.~");
     /* A flush changes no key that did not exist. Changes of the own session before MULTI count,
      * too. */
     expect(one, "WATCH none", "+OK~");
