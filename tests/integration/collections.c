@@ -415,3 +415,22 @@ Test(collections, sort_uses_other_keys_of_its_slot_in_a_cluster)
             "SORT {a}l GET %s", denied[i]);
     }
 }
+
+/* 8 bytes for the time, and less than one for the index of the hash. */
+Test(collections, only_fields_that_expire_need_memory_for_that)
+{
+    static const char each[] =
+        "for i = 1, ARGV[1] do redis.call(ARGV[2], KEYS[1], "
+        "unpack(ARGV[2] == 'HSET' and { i, i } or { 999, 'FIELDS', 1, i })) end";
+    struct node *node = node_start("");
+    if (!server_is_slotd())
+        cr_skip_test("the server under test is not slotd");
+    node_expect(node, "(nil)", "EVAL %s 1 h %d HSET", each, FIELDS);
+    int64_t before = node_integer(node, "MEMORY USAGE h SAMPLES 0");
+    for (int timed = FIELDS / 4; timed <= FIELDS; timed *= 4) {
+        node_expect(node, "(nil)", "EVAL %s 1 h %d HEXPIRE", each, timed);
+        int64_t more = node_integer(node, "MEMORY USAGE h SAMPLES 0") - before;
+        cr_expect(
+            more > 0 && more <= 8 * timed + FIELDS, "%lld bytes for %d", (long long)more, timed);
+    }
+}

@@ -166,6 +166,15 @@ Test(info, keyspace_counts_hashes_with_fields_that_expire)
     expect_timed_hashes(node, "db0", 1);
 }
 
+Test(info, counts_evicted_scripts)
+{
+    struct node *node = node_start("");
+    for (int i = 0; i < 503; i++)
+        client_queue(node_client(node), "EVAL %s 0", scratch_printf("return %d", i));
+    client_expect_success(node_client(node), 503);
+    cr_expect_eq(node_info_number(node, "evicted_scripts"), 3);
+}
+
 Test(info, has_the_memory_of_the_scripting_engine_and_the_allocator)
 {
     struct node *node = node_start("");

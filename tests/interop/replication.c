@@ -266,3 +266,16 @@ Test(replication, valkey_9_and_slotd_restore_each_others_values)
 {
     restore_newer("valkey", "rdb-format valkey\n");
 }
+
+Test(replication, vector_set_of_redis_8_is_refused_before_the_old_data_is_deleted)
+{
+    struct node *primary =
+        node_start_program(node_find_peer("redis"), "repl-diskless-sync-delay 0\n");
+    struct node *replica = node_start("");
+    node_expect(primary, "1", "VADD vectors VALUES 2 1 2 element");
+    node_expect(replica, "OK", "SET old 1");
+    node_expect(replica, "OK", "REPLICAOF 127.0.0.1 %d", node_port(primary));
+    wait_until(20000, node_log_has(replica, "key vectors (module)"));
+    cr_expect(node_log_has(replica, "the module vectorset"));
+    node_expect(replica, "1", "GET old");
+}
