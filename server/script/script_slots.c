@@ -402,7 +402,7 @@ static bool script_slots_are_served(
             nested->argv, nested->argc);
     /* A replica has taken over since the script began to write. It must not stop halfway: this node
      * keeps its data until a full resynchronization, and may even be promoted again. */
-    bool finishes = nested->slot->serving == SLOT_REPLICA &&
+    bool finishes = store_slot_is_replicated(nested->slot->serving) &&
                     script_state(&script->run) == SCRIPT_WRITING && redirect_is_deposed();
     if (!finishes && !redirect_is_served(nested->session, nested->reply, &redirect)) {
         *error = script_slots_redirect_error(script->context);
