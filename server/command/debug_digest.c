@@ -192,27 +192,32 @@ static void debug_digest_cell(void *arg, table_cell *cell)
     debug_digest_add_digest(arg, &one);
 }
 
+/* call: NULL in a background thread. */
 static void debug_digest_database(
-    struct store *store, unsigned database, bool held, struct digest *digest)
+    struct store *store, unsigned database, struct call *call, struct digest *digest)
 {
     for (unsigned number = 0; number < SLOT_COUNT; number++) {
         struct slot *slot = store_slot(store, database, number);
-        if (!held)
+        if (call)
+            call_lock_slot(call, slot);
+        else
             slot_lock_acquire(&slot->lock);
         if (slot->table.used > 0)
             store_visit(slot, debug_digest_cell, digest);
-        if (!held)
+        if (call)
+            call_unlock_slot(call, slot);
+        else
             slot_lock_release(&slot->lock);
     }
 }
 
-static void debug_digest_store(struct store *store, bool held, struct digest *digest)
+static void debug_digest_store(struct store *store, struct call *call, struct digest *digest)
 {
     for (unsigned database = 0; database < store_databases(store); database++) {
         if (store_key_count(store, database) <= 0)
             continue;
         debug_digest_mix_number(digest, database);
-        debug_digest_database(store, database, held, digest);
+        debug_digest_database(store, database, call, digest);
     }
 }
 
@@ -233,7 +238,7 @@ static void debug_digest_finish(struct session *session, void *arg)
 static void debug_digest_run(void *arg)
 {
     struct digest_job *job = arg;
-    debug_digest_store(job->store, false, &job->digest);
+    debug_digest_store(job->store, NULL, &job->digest);
     async_reply_finish(job->async_reply, debug_digest_finish, job);
 }
 
@@ -242,7 +247,7 @@ static void debug_digest(struct call *call)
 {
     if (call->in_exec || !async_reply_is_possible(call)) {
         struct digest digest = { { 0 } };
-        debug_digest_store(call->store, call->executor->run.holds_all_slots, &digest);
+        debug_digest_store(call->store, call, &digest);
         debug_digest_reply(call->reply, &digest);
         return;
     }

@@ -284,15 +284,17 @@ Test(long_scripts, sigterm_ends_a_node_under_scripts)
     close_clients(clients);
 }
 
-/* CLUSTER LINKS gets its reply from another thread, and SLOT-STATS runs after that. Then a script
- * may hold one of its slots. */
+/* CLUSTER LINKS gets its reply from another thread, and the other commands run after that. Then a
+ * script may hold one of their slots. */
 Test(long_scripts, transactions_with_late_replies_go_on)
 {
-    struct node *node = node_start_owner("io-threads 1\n");
+    struct node *node = node_start_owner("io-threads 1\nenable-debug-command yes\n");
     struct client *client = open_client(node), *other = open_client(node);
+    node_expect(node, "OK", "SET k v");
     for (int i = 0; i < 100; i++) {
         cr_assert(client_queue(client, "MULTI") && client_queue(client, "CLUSTER LINKS") &&
-                  client_queue(client, "CLUSTER SLOT-STATS SLOTSRANGE 0 16383") &&
+                  client_queue(
+                      client, i % 2 ? "DEBUG DIGEST" : "CLUSTER SLOT-STATS SLOTSRANGE 0 16383") &&
                   client_queue(client, "EXEC") && client_flush(client));
         client_expect(other, "1", "EVAL %s 1 k", TAKE(5) "return 1");
         client_expect_success(client, 4);
