@@ -24,6 +24,7 @@ struct script {
     unsigned polite_turns; /* in which it has left a free slot to those who waited for it */
     bool slow;             /* listed as busy, and its slots are marked */
     bool reported;         /* busy-reply-threshold is over: other clients get -BUSY */
+    bool lacks_slots;      /* it is known to need more than it has, and will not start */
     bool has_sent;         /* has sent a message, which cannot be undone */
     /* The last push that stays if the script restarts: see push_mark. */
     const struct queued_push *kept_push;
@@ -66,7 +67,9 @@ const char *script_take_error(struct script_context *context);
 
 /* Before the script starts: whether it must be run again because it is known to need more slots
  * than those of its keys. */
-bool script_slots_must_restart(const struct script *script);
+bool script_slots_are_too_few(const struct script *script);
+/* Has dispatch run it again, with these slots. */
+void script_slots_ask_for_more(const struct script *script);
 /* Locks the slots that the command needs and that are not locked yet. False: the command cannot
  * run; *error has the reason, unless the script restarts. */
 bool script_slots_enter(struct script *script, struct call *nested, const char **error);

@@ -322,7 +322,9 @@ struct script_run *script_begin(struct call *call, bool is_function, const char 
         .call = call,
         .rights = script_run_find_rights(call)
     };
-    session_begins_script(call->session);
+    context->script.lacks_slots = script_slots_are_too_few(&context->script);
+    if (!context->script.lacks_slots) /* otherwise it keeps its place before later scripts */
+        session_begins_script(call->session);
     if (!call->in_exec || !executor->run.scripts_since_us)
         executor->run.scripts_since_us = now;
     else
@@ -368,7 +370,8 @@ void script_run(const struct script_start *start)
         script_refuse(call, why);
         return;
     }
-    if (script_slots_must_restart(script)) {
+    if (script->lacks_slots) {
+        script_slots_ask_for_more(script);
         lua_pop(start->vm->L, start->arguments + 1);
         return;
     }

@@ -69,16 +69,18 @@ static void script_slots_note_need(const struct script *script, uint8_t need)
         atomic_store_explicit(&needs[(hash >> 32) % NEEDS], hash | need, memory_order_relaxed);
 }
 
-bool script_slots_must_restart(const struct script *script)
+bool script_slots_are_too_few(const struct script *script)
 {
-    struct call *call = script->call;
+    const struct call *call = script->call;
     uint8_t need = script_slots_need(script_slots_hash(script));
-    if (need == DECLARED_SLOTS || call->in_exec || call->executor->run.holds_all_slots ||
-        !call_from_client(call) ||
-        (need == UNDECLARED_SLOTS && call->executor->run.uses_undeclared))
-        return false;
-    call->wants = need;
-    return true;
+    return need != DECLARED_SLOTS && !call->in_exec && !call->executor->run.holds_all_slots &&
+           call_from_client(call) && (need == ALL_SLOTS || !call->executor->run.uses_undeclared);
+}
+
+void script_slots_ask_for_more(const struct script *script)
+{
+    bool needs_all = script_slots_need(script_slots_hash(script)) == ALL_SLOTS;
+    script->call->wants = needs_all ? ALL_SLOTS : UNDECLARED_SLOTS;
 }
 
 static void script_slots_add(struct script *script, struct slot *slot)
