@@ -99,17 +99,17 @@ static void step_count_end(struct operation *operation)
     struct format keys;
     const char *source = step_node_name(operation, move->source),
                *target = step_node_name(operation, move->target);
+    bool is_unknown = count->is_unknown || count->vanished < 0 || count->emptied < 0;
     bool explained =
-        count->is_unknown || count->vanished < 0 || count->emptied < 0 ||
-        count->vanished >= count->missing ||
+        is_unknown || count->vanished >= count->missing ||
         (count->emptied > 0 && count->emptied + count->vanished >= slot_set_count(&count->fewer));
     count->done = true;
     if (count->missing > 0 && explained) {
-        step_log(operation,
-            "%s has %s key%s fewer than %s sent, in %s: keys expired or were deleted by clients "
-            "during the move",
-            target, format_count(&keys, count->missing), count->missing == 1 ? "" : "s", source,
-            format_slots(&count->fewer).text);
+        step_log(operation, "%s has %s key%s fewer than %s sent, in %s: %s", target,
+            format_count(&keys, count->missing), count->missing == 1 ? "" : "s", source,
+            format_slots(&count->fewer).text,
+            is_unknown ? "the nodes' statistics are missing or were reset, so the cause is unknown"
+                       : "keys expired or were deleted by clients during the move");
     } else if (count->missing > 0) {
         text_print(move->failure, sizeof move->failure,
             "%s key%s of %s %s lost: %s sent more than %s has, and deletions by clients don't "

@@ -79,8 +79,7 @@ Test(atomic_moves, keys_are_counted)
     wait_until(LIMIT, node_integer(target, "CLUSTER COUNTKEYSINSLOT 3168") == 3);
     kill(pid, SIGSTOP);
     bool in_time = node_integer(source, "CLUSTER COUNTKEYSINSLOT 3300") == 1;
-    node_expect(target, "1", "DEL {f}0");
-    node_expect(target, "OK", "CONFIG RESETSTAT");
+    node_expect(target, "OK", "MIGRATE 127.0.0.1 %d {f}0 0 60000", node_port(node_start("")));
     kill(pid, SIGCONT);
     int status;
     waitpid(pid, &status, 0);
