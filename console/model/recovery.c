@@ -446,8 +446,8 @@ struct finding_text recovery_advise_lone_node(const struct model *model)
 {
     struct finding_text text = { "" };
     const struct model_node *node = model->node_count == 1 ? model->nodes[0] : NULL;
-    if (node != NULL && node->figures.keys > 0 && node->config_epoch == 0 && node->slot_count > 0 &&
-        node->slot_count < SLOT_COUNT)
+    if (node != NULL && node->figures.keys >= node->slot_count && node->config_epoch == 0 &&
+        node->slot_count > 0 && node->slot_count < SLOT_COUNT)
         text_print(text.text, sizeof text.text,
             "if %s was restarted without its nodes.conf, add it to its cluster again: slotctl -h "
             "OTHER replace OLD-ID %s:%u (slotctl -h OTHER check shows the ID)",

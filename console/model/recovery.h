@@ -76,8 +76,8 @@ bool recovery_came_back_empty(const struct model_node *primary, const struct mod
 int recovery_find_last_copy(const struct model *model, int primary);
 /* What such a replica has, and what its primary has, in a sentence. */
 struct finding_text recovery_describe_last_copy(const struct model *model, int replica);
-/* What to do if the only known node may have come back without its nodes.conf: it has keys, some of
- * the slots, and no config epoch. Empty otherwise. */
+/* What to do if the only known node may have come back without its nodes.conf: it has no config epoch,
+ * and some of the slots, with enough keys for each of them. Empty otherwise. */
 struct finding_text recovery_advise_lone_node(const struct model *model);
 /* Whether this node saves neither an RDB file nor an append-only file. False where that isn't
  * known. */
