@@ -4,8 +4,11 @@
 #include "common/words.h"
 #include "console/client/secret_words.h"
 #include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 enum { BATCH_KEEP_GOING };
 
@@ -218,11 +221,44 @@ static int batch_check(struct cli *cli, const struct cli_arguments *arguments)
     return CLI_DONE;
 }
 
+static bool batch_is_standard_input(int fd)
+{
+    struct stat file, input;
+    return fstat(fd, &file) == 0 && fstat(STDIN_FILENO, &input) == 0 &&
+           file.st_dev == input.st_dev && file.st_ino == input.st_ino;
+}
+
+static bool batch_empty_standard_input(void)
+{
+    int empty = open("/dev/null", O_RDONLY | O_CLOEXEC);
+    if (empty < 0)
+        return false;
+    bool done = dup2(empty, STDIN_FILENO) >= 0;
+    close(empty);
+    return done;
+}
+
+/* Opens the file; name NULL: standard input. If the lines come from there, under whatever name,
+ * standard input becomes /dev/null: a question or a child such as ssh would consume a part of them,
+ * and a line that is cut may name another key. Returns NULL with errno on failure. */
+static FILE *batch_open(const char *name)
+{
+    int fd = name == NULL ? fcntl(STDIN_FILENO, F_DUPFD_CLOEXEC, STDERR_FILENO + 1)
+                          : open(name, O_RDONLY | O_CLOEXEC);
+    if (fd < 0)
+        return NULL;
+    bool alone = fd == STDIN_FILENO || !batch_is_standard_input(fd) || batch_empty_standard_input();
+    FILE *file = alone ? fdopen(fd, "r") : NULL;
+    if (file == NULL)
+        close(fd);
+    return file;
+}
+
 static int batch_run(struct cli *cli, const struct cli_arguments *arguments)
 {
     const char *name = arguments->words[0];
     bool standard = strcmp(name, "-") == 0;
-    FILE *file = standard ? stdin : fopen(name, "re");
+    FILE *file = batch_open(standard ? NULL : name);
     if (file == NULL)
         return cli_fail(cli, CLI_USAGE, "%.200s: %s", name, strerror(errno));
     struct batch batch = { .cli = cli,
@@ -233,8 +269,7 @@ static int batch_run(struct cli *cli, const struct cli_arguments *arguments)
     batch_check_file(&batch, file);
     int read_error = batch.code == CLI_DONE ? batch_run_file(&batch, file) : 0;
     cli->in_file = false;
-    if (!standard)
-        fclose(file);
+    fclose(file);
     int code = batch_report(&batch);
     return read_error == 0
                ? code
@@ -255,7 +290,8 @@ const struct cli_command batch_command = {
     .summary = "run slotctl commands from a file, one per line",
     .description =
         "Each line is a command, written as it would follow \"slotctl\". Empty lines and lines "
-        "that begin with # are skipped; \"-\" reads standard input. All commands share one "
+        "that begin with # are skipped; \"-\" reads standard input, which the commands then "
+        "can't read, so changes need --yes. All commands share one "
         "connection, so -h, -p, -a, --user and -u must come before batch. The run stops at the "
         "first command that fails, unless --keep-going is given; the exit code is that of the "
         "first failure.\n"

@@ -2,11 +2,13 @@
  * file: the user may have written the password there. */
 #include "console/cli/cli_password.h"
 
+#include "common/buffer.h"
 #include "console/client/client.h"
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 _Static_assert(CLIENT_TEXT_MAX == 512, "an error names the limit");
 
@@ -31,6 +33,7 @@ bool cli_password_read(const char *path, char *password, size_t size, struct err
         return error_set(error, "can't read the password file: %s", strerror(errno));
     if (file == NULL)
         return error_set(error, "can't read the password file %.300s: %s", path, strerror(errno));
+    setvbuf(file, NULL, _IONBF, 0); /* in a pipe, the lines of a batch may follow */
     bool open = fstat(fileno(file), &info) != 0 || (info.st_mode & 077) != 0;
     const char *wrong = open ? NULL : cli_password_take_line(file, password, size);
     fclose(file);
@@ -43,7 +46,12 @@ bool cli_password_read(const char *path, char *password, size_t size, struct err
 
 bool cli_password_run(const char *command, char *password, size_t size, struct error *error)
 {
-    FILE *output = popen(command, "re");
+    /* The command may ask at a terminal. Any other input is for slotctl, such as a batch. */
+    struct buffer script = { 0 };
+    buffer_printf(&script, "%s%s", isatty(STDIN_FILENO) ? "" : "exec </dev/null; ", command);
+    buffer_terminate(&script);
+    FILE *output = popen(script.data, "re");
+    buffer_free(&script);
     if (output == NULL)
         return error_set(error, "can't run the password command: %s", strerror(errno));
     const char *wrong = cli_password_take_line(output, password, size);

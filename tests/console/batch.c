@@ -711,3 +711,53 @@ Test(console_batch, up_says_what_a_failure_leaves_running)
     cr_expect(slotctl_printed(scratch_printf("add 127.0.0.1:%d", port + 3)), "%s", slotctl_output);
     cr_expect_eq(slotctl("%s --yes", down), 0, "%s", slotctl_output);
 }
+
+/* The batch is longer than one read, so a program that shares the input would get a part of it. */
+Test(console_batch, nothing_else_reads_the_input_of_a_batch)
+{
+    static const char *const ways[] = { "batch -", "batch /dev/stdin",
+        "--password-command 'cat >/dev/null; echo word' batch -" };
+    struct node *node = node_start_owner(""), *source = node_start("%s", "");
+    node_expect(node, "OK", "ACL SETUSER ann on nopass ~* +@all");
+    folder_make(scratch_printf("%s/slotctl", scratch_folder()));
+    file_write_text(scratch_printf("%s/slotctl/config", scratch_folder()),
+        scratch_printf("[source]\nnodes = %s\nuser = default\n"
+                       "password-command = cat >/dev/null; echo word\n",
+            node_address(source)));
+    setenv("XDG_CONFIG_HOME", scratch_folder(), 1);
+    const char *script =
+        write_script(scratch_printf("import @source --dry-run\n#%09000d\nexec INCR runs\n", 0));
+    const char *run = "(%s; cat %s) | '%s' -p %d --user ann -a word %s";
+    for (int i = 0; i < 3; i++) {
+        cr_expect_eq(shell_run(SLOTCTL_LIMIT_MS, &slotctl_output, run, ":", script, console_path(),
+                         node_port(node), ways[i]),
+            0, "%s", slotctl_output);
+        node_expect(node, scratch_printf("%d", i + 1), "GET runs");
+    }
+    cr_expect_eq(shell_run(SLOTCTL_LIMIT_MS, &slotctl_output, run, "echo word", script,
+                     console_path(), node_port(node), "--password-file /dev/stdin batch -"),
+        0, "%s", slotctl_output);
+    node_expect(node, "4", "GET runs");
+}
+
+/* The node of `rolling` is a replica, so its command runs at once. */
+static int start_cluster_for_rolling(struct node **primary, int *replica_port)
+{
+    struct cluster *cluster = cluster_start(3, 1, "%s", "");
+    slotctl_wait_clean(cluster);
+    *primary = cluster_owner_of_key(cluster, "a");
+    *replica_port = node_port(cluster->nodes[cluster->count - 1]);
+    return cluster_first_port(cluster);
+}
+
+Test(console_batch, rolling_commands_do_not_read_the_batch)
+{
+    struct node *primary;
+    int replica, port = start_cluster_for_rolling(&primary, &replica);
+    const char *script = write_script(scratch_printf(
+        "rolling --at %d -- sh -c 'cat >/dev/null; false'\n#%09000d\nexec SET a 1\n", replica, 0));
+    cr_expect_eq(
+        slotctl("-p %d --yes batch --keep-going - <%s", port, script), 1, "%s", slotctl_output);
+    cr_expect(slotctl_printed("sh exited with code 1"), "%s", slotctl_output);
+    node_expect(primary, "1", "EXISTS a");
+}
