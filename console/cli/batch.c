@@ -2,6 +2,7 @@
 #include "console/cli/batch.h"
 #include "common/memory.h"
 #include "common/words.h"
+#include "console/cli/cli_interrupt.h"
 #include "console/client/secret_words.h"
 #include <errno.h>
 #include <fcntl.h>
@@ -17,7 +18,7 @@ struct batch {
     const char *name; /* of the file */
     unsigned line;
     bool keep_going;
-    bool invalid;         /* a line has failed the check, which ends the run even with keep_going */
+    const char *stop; /* the kind of line that has ended the run even with keep_going; NULL: none */
     unsigned run, failed; /* commands */
     int code;             /* of the first failure */
     char error[1024];     /* the same */
@@ -74,7 +75,8 @@ static int batch_check_words(struct batch *batch, const struct words *words)
     batch->cli->only_check = true;
     int code = batch_run_words(batch->cli, words);
     batch->cli->only_check = false;
-    batch->invalid = code != CLI_DONE;
+    if (code != CLI_DONE)
+        batch->stop = "invalid";
     return code;
 }
 
@@ -88,6 +90,13 @@ static int batch_run_command(struct batch *batch, const struct words *words)
     int code = batch->keep_going ? batch_check_words(batch, words) : CLI_DONE;
     if (code == CLI_DONE)
         code = batch_run_words(cli, words);
+    if (cli_interrupt_has_arrived()) {
+        batch->stop = "interrupted";
+        if (code == CLI_DONE) /* record, for example, ends that way */
+            code = cli_fail(cli, CLI_PROBLEM, "interrupted after this command was completed");
+    } else if (code == CLI_NOT_CONFIRMED && !cli->options.client.read_only) {
+        batch->stop = "unconfirmed"; /* in read-only mode, no later line can do harm */
+    }
     cli_set(cli, "line", json_integer(batch->line));
     cli_set(cli, "exit_code", json_integer(code));
     if (cli->error[0] != '\0')
@@ -132,10 +141,10 @@ static bool batch_run_line(struct batch *batch, struct bytes line)
     if (batch_is_comment(line))
         return true;
     if (memchr(line.data, '\0', line.len) != NULL) { /* would end it */
-        batch->invalid = true;
+        batch->stop = "invalid";
         code = batch_fail_zero(batch->cli);
     } else if (!words_split(line, &words)) {
-        batch->invalid = true;
+        batch->stop = "invalid";
         code = cli_fail(batch->cli, CLI_USAGE,
             "a quoted argument must have a closing quote, followed by a space");
     } else {
@@ -145,7 +154,7 @@ static bool batch_run_line(struct batch *batch, struct bytes line)
     batch->run++;
     if (code != CLI_DONE)
         batch_note_failure(batch, code);
-    return code == CLI_DONE || (batch->keep_going && !batch->invalid);
+    return code == CLI_DONE || (batch->keep_going && batch->stop == NULL);
 }
 
 static int batch_report(struct batch *batch)
@@ -156,10 +165,12 @@ static int batch_report(struct batch *batch)
     cli_set(cli, "results", batch->results);
     if (batch->code == CLI_DONE)
         return CLI_DONE;
-    return batch->keep_going && !cli->options.json
-               ? cli_fail(cli, batch->code, "%u of %u commands failed%s", batch->failed, batch->run,
-                     batch->invalid ? "; no line after the invalid one was run" : "")
-               : cli_fail(cli, batch->code, "%s", batch->error);
+    if (!batch->keep_going || cli->options.json)
+        return cli_fail(cli, batch->code, "%s", batch->error);
+    if (batch->stop == NULL)
+        return cli_fail(cli, batch->code, "%u of %u commands failed", batch->failed, batch->run);
+    return cli_fail(cli, batch->code, "%u of %u commands failed; no line after the %s one was run",
+        batch->failed, batch->run, batch->stop);
 }
 
 int batch_run_lines(struct cli *cli, const char *name, const json_t *lines)
@@ -294,7 +305,7 @@ const struct cli_command batch_command = {
         "can't read, so changes need --yes. All commands share one "
         "connection, so -h, -p, -a, --user and -u must come before batch. The run stops at the "
         "first command that fails, unless --keep-going is given; the exit code is that of the "
-        "first failure.\n"
+        "first failure. Ctrl-C, SIGTERM and a change that isn't confirmed always end the run.\n"
         "All lines of a file are checked first, and if one is invalid, nothing is run, even with "
         "--keep-going. The check covers quotes, slotctl's commands, options, keywords, numbers and "
         "slot ranges, and the Redis commands that exec and call refuse, such as SELECT and MULTI. "

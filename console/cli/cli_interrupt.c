@@ -4,6 +4,42 @@
 #include <event2/event.h>
 #include <signal.h>
 
+/* Both are written by the main thread or its signal handler only. */
+static volatile sig_atomic_t cli_interrupt_arrived;
+static void (*volatile cli_interrupt_forward)(int number); /* libevent's handler */
+
+static void cli_interrupt_note(int number)
+{
+    cli_interrupt_arrived = 1;
+    cli_interrupt_forward(number);
+}
+
+/* libevent drops a signal if its event is freed before the loop runs again, as after waiting for a
+ * child. So the signal is noted before libevent's handler gets it. */
+struct event *cli_interrupt_watch(struct cli *cli, int number,
+    void (*on_signal)(int number, short what, void *context), void *context)
+{
+    struct event *event = evsignal_new(client_base(cli->client), number, on_signal, context);
+    struct sigaction action;
+    sigset_t blocked, before;
+    sigemptyset(&blocked);
+    sigaddset(&blocked, number);
+    sigprocmask(SIG_BLOCK, &blocked, &before);
+    if (event_add(event, NULL) == 0 && sigaction(number, NULL, &action) == 0 &&
+        action.sa_handler != cli_interrupt_note) {
+        cli_interrupt_forward = action.sa_handler;
+        action.sa_handler = cli_interrupt_note;
+        sigaction(number, &action, NULL);
+    }
+    sigprocmask(SIG_SETMASK, &before, NULL);
+    return event;
+}
+
+bool cli_interrupt_has_arrived(void)
+{
+    return cli_interrupt_arrived != 0;
+}
+
 static void cli_interrupt_on_signal(evutil_socket_t number, short what, void *context)
 {
     struct cli_interrupt *interrupt = context;
@@ -15,11 +51,9 @@ void cli_interrupt_catch(struct cli_interrupt *interrupt, struct cli *cli)
 {
     static const int signals[] = { SIGINT, SIGTERM };
     *interrupt = (struct cli_interrupt){ .client = cli->client };
-    for (int i = 0; i < 2; i++) {
+    for (int i = 0; i < 2; i++)
         interrupt->events[i] =
-            evsignal_new(client_base(cli->client), signals[i], cli_interrupt_on_signal, interrupt);
-        event_add(interrupt->events[i], NULL);
-    }
+            cli_interrupt_watch(cli, signals[i], cli_interrupt_on_signal, interrupt);
 }
 
 bool cli_interrupt_look(struct cli_interrupt *interrupt)

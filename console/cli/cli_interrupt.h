@@ -18,4 +18,11 @@ bool cli_interrupt_look(struct cli_interrupt *interrupt);
 /* A signal ends the program again. */
 void cli_interrupt_release(struct cli_interrupt *interrupt);
 
+/* Calls on_signal from the loop for a signal that ends a command: SIGINT, SIGTERM or SIGHUP. The
+ * caller frees the event with event_free. */
+struct event *cli_interrupt_watch(struct cli *cli, int number,
+    void (*on_signal)(int number, short what, void *context), void *context);
+/* Whether a watched signal has ever arrived, even if the loop hasn't run since. */
+bool cli_interrupt_has_arrived(void);
+
 #endif

@@ -2,6 +2,7 @@
  * and says which; a second Ctrl-C ends the program at once. So do SIGTERM and SIGHUP. */
 #include "console/cli/cli_plan.h"
 #include "console/cli/cli_count.h"
+#include "console/cli/cli_interrupt.h"
 #include "console/cli/cli_nodes.h"
 #include "console/client/client.h"
 #include "console/client/read_only.h"
@@ -166,11 +167,8 @@ static int cli_plan_report(struct plan_run *run)
 static void cli_plan_watch_signals(struct cli *cli, struct event *signals[PLAN_SIGNALS],
     void (*on_signal)(evutil_socket_t number, short what, void *context), void *context)
 {
-    for (int i = 0; i < PLAN_SIGNALS; i++) {
-        signals[i] =
-            evsignal_new(client_base(cli->client), cli_plan_signals[i], on_signal, context);
-        event_add(signals[i], NULL);
-    }
+    for (int i = 0; i < PLAN_SIGNALS; i++)
+        signals[i] = cli_interrupt_watch(cli, cli_plan_signals[i], on_signal, context);
 }
 
 static void cli_plan_unwatch_signals(struct event *signals[PLAN_SIGNALS])

@@ -761,3 +761,47 @@ Test(console_batch, rolling_commands_do_not_read_the_batch)
     cr_expect(slotctl_printed("sh exited with code 1"), "%s", slotctl_output);
     node_expect(primary, "1", "EXISTS a");
 }
+
+/* The signal arrives while slotctl waits for the child, and so outside of its event loop. */
+Test(console_batch, an_interrupted_failure_ends_the_batch)
+{
+    struct node *primary;
+    int replica, port = start_cluster_for_rolling(&primary, &replica);
+    const char *script = write_script(
+        scratch_printf("rolling --at %d -- sh -c 'kill $PPID; false'\nexec SET a 1\n", replica));
+    cr_expect_neq(
+        slotctl("-p %d --yes batch --keep-going %s", port, script), 0, "%s", slotctl_output);
+    cr_expect(slotctl_printed("interrupted"), "%s", slotctl_output);
+    node_expect(primary, "0", "EXISTS a");
+}
+
+static bool catches_sigterm(pid_t pid)
+{
+    const char *mask;
+    shell_run(SLOTCTL_LIMIT_MS, &mask, "grep SigCgt /proc/%d/status | cut -f2", (int)pid);
+    return (strtoull(mask, NULL, 16) >> (SIGTERM - 1) & 1) != 0;
+}
+
+Test(console_batch, an_interrupted_success_ends_the_batch)
+{
+    struct node *node = node_start_owner("");
+    const char *output = scratch_printf("%s/output", scratch_folder());
+    const char *recording = scratch_printf("%s/a.rec", scratch_folder());
+    const char *script = write_script(scratch_printf("record %s\nexec SET a 1\n", recording));
+    int status;
+    pid_t pid = slotctl_start(output, scratch_printf("-p %d batch %s", node_port(node), script));
+    wait_until(10000, access(recording, F_OK) == 0 && catches_sigterm(pid));
+    kill(pid, SIGTERM);
+    cr_assert_eq(waitpid(pid, &status, 0), pid);
+    cr_expect_eq(WEXITSTATUS(status), 1, "%s", file_read(output, NULL));
+    node_expect(node, "0", "EXISTS a");
+}
+
+Test(console_batch, an_unconfirmed_change_ends_the_batch)
+{
+    struct node *node = node_start_owner("");
+    const char *script = write_script("call FLUSHALL\nexec SET a 1\n");
+    cr_expect_eq(
+        slotctl("-p %d batch --keep-going %s", node_port(node), script), 4, "%s", slotctl_output);
+    node_expect(node, "0", "EXISTS a");
+}
