@@ -231,6 +231,26 @@ static void main_avoid_modules(void)
     __nss_configure_lookup("group", "files");
 }
 
+/* Takes the settings of "@NAME" before all options, so that those override them wherever they
+ * stand. */
+static bool main_take_cluster(
+    struct cli_options *options, int argc, char **argv, struct error *error)
+{
+    const char *name = NULL, *value;
+    for (int at = 1; at < argc;) {
+        if (argv[at][0] == '@' && name != NULL)
+            return error_set(error, "only one saved cluster (@NAME) can be given");
+        if (argv[at][0] == '@')
+            name = argv[at++];
+        else if (cli_options_find(cli_global_options, argc, argv, &at, &value) < 0)
+            break;
+    }
+    if (name == NULL)
+        return true;
+    cli_options_remember(options, name, NULL);
+    return cli_config_take(options, name + 1, error);
+}
+
 int main(int argc, char **argv)
 {
     struct cli_options options;
@@ -246,11 +266,13 @@ int main(int argc, char **argv)
     if (inherits ? !main_inherit(&options, &argc, &argv, &error)
                  : !cli_options_init(&options, &error) || !cli_config_take(&options, NULL, &error))
         return cli_fail_start(argc, argv, CLI_USAGE, error.text);
+    if (!main_take_cluster(&options, argc, argv, &error))
+        return cli_fail_start(argc, argv, CLI_USAGE, error.text);
+    if (!inherits && options.cluster[0] == '\0')
+        cli_options_prefer_environment(&options);
     while (at < argc && (argv[at][0] == '-' || argv[at][0] == '@')) {
         if (argv[at][0] == '@') {
-            cli_options_remember(&options, argv[at], NULL);
-            if (!cli_config_take(&options, argv[at++] + 1, &error))
-                return cli_fail_start(argc, argv, CLI_USAGE, error.text);
+            at++;
             continue;
         }
         int taken = cli_options_take(&options, argc, argv, &at, &error);

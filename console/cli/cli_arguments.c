@@ -93,6 +93,8 @@ int cli_arguments_take(struct cli *cli, int argc, char **argv, struct cli_argume
         return cli_fail(cli, CLI_USAGE,
             "a line of a batch file can't run a password command: put --password-command before "
             "batch");
+    if (cli->in_file) /* another port is refused as a change of the connection */
+        cli->options.given.port = false;
     if (!cli_options_finish(&cli->options, &error))
         return cli_fail(cli, CLI_USAGE, "%s", error.text);
     return cli_arguments_check(cli, argc, argv, arguments);

@@ -35,6 +35,7 @@ static bool cli_options_port(struct cli_options *options, const char *value, str
     if (!number_parse_unsigned(bytes_of(value), &port) || port == 0 || port > 65535)
         return error_set(
             error, "-p must be a port from 1 to 65535; the option for a password is -a");
+    options->given.port |= port != options->port;
     options->port = (uint16_t)port;
     return true;
 }
@@ -276,6 +277,39 @@ bool cli_options_init(struct cli_options *options, struct error *error)
            error_prefix(error, "SLOTCTL_AUTH");
 }
 
+void cli_options_prefer_environment(struct cli_options *options)
+{
+    const char *nodes = getenv("SLOTCTL_NODES");
+    if (nodes != NULL && nodes[0] != '\0')
+        options->seeds = (struct seeds){ 0 };
+    if (options->client.password[0] != '\0')
+        options->password_file[0] = options->password_command[0] = '\0';
+}
+
+/* A seed with another port than that of -p may belong to another cluster. Only a list on the command
+ * line may have such seeds, and only beside one to which -p applies. */
+static bool cli_options_check_port(struct cli_options *options, struct error *error)
+{
+    const struct seeds *seeds = &options->seeds;
+    const struct address *other = NULL;
+    bool applies = false;
+    char text[ADDRESS_TEXT_MAX];
+    if (!options->given.port)
+        return true;
+    options->given.port = false;
+    for (size_t i = 0; i < seeds->count; i++)
+        if (seeds->nodes[i].port == 0 || seeds->nodes[i].port == options->port)
+            applies = true;
+        else
+            other = &seeds->nodes[i];
+    if (other == NULL || (applies && options->given.nodes))
+        return true;
+    address_format(text, other);
+    return error_set(error, "-p %u conflicts with the node %s%s", options->port, text,
+        options->given.nodes ? "; give only one port"
+                             : " in the configuration file; name the host with -h");
+}
+
 /* Gets the password once. */
 static bool cli_options_finish_password(struct cli_options *options, struct error *error)
 {
@@ -292,7 +326,7 @@ static bool cli_options_finish_password(struct cli_options *options, struct erro
 
 bool cli_options_finish(struct cli_options *options, struct error *error)
 {
-    if (!cli_options_finish_password(options, error))
+    if (!cli_options_check_port(options, error) || !cli_options_finish_password(options, error))
         return false;
     struct seeds *seeds = &options->seeds;
     /* With -p alone, the user means a node on this machine. */
@@ -375,13 +409,14 @@ void cli_options_remember(struct cli_options *options, const char *word, const c
     buffer_free(&text);
 }
 
-/* Notes the switches that this option of the command line turns on, also those that it implies. */
+/* Notes what this option of the command line sets, also the switches that it implies. */
 static void cli_options_note_given(
     struct cli_options *options, const struct cli_option *option, const char *value)
 {
     struct cli_options alone = { 0 };
     struct error error;
     option->take(&alone, value, &error);
+    options->given.nodes |= alone.seeds.count > 0;
     options->given.tls |= alone.client.tls.on;
     options->given.insecure |= alone.client.tls.insecure;
     options->given.read_only |= alone.client.read_only;
@@ -399,7 +434,7 @@ int cli_options_take(
     bool taken = value != NULL ? option->take(options, value, error)
                                : error_set(error, "%s must be followed by %s; see slotctl --help",
                                      argv[*at - 1], option->value);
-    if (taken && (option->connects || option->value == NULL))
+    if (taken)
         cli_options_note_given(options, option, value);
     if (taken && option->connects)
         cli_options_remember(options, option->name, option->value != NULL ? value : NULL);

@@ -24,6 +24,8 @@ struct cli_options {
     /* The switches that the command line has turned on: "no" in the user's file leaves them on. */
     struct {
         bool tls, insecure, read_only, no_mouse;
+        bool nodes; /* the seeds are from -h or -u */
+        bool port;  /* -p has yet to be compared with the seeds */
     } given;
 };
 
@@ -45,6 +47,9 @@ extern const struct cli_option cli_global_options[];
 
 /* Sets the defaults, and the password of SLOTCTL_AUTH. False: that is too long. */
 bool cli_options_init(struct cli_options *options, struct error *error);
+/* Drops the settings of the user's file that SLOTCTL_NODES and SLOTCTL_AUTH replace. Call it before
+ * the options of the command line are taken. */
+void cli_options_prefer_environment(struct cli_options *options);
 /* Remembers an option, or "@NAME", for the commands that slotctl suggests. value: NULL if it has
  * none. */
 void cli_options_remember(struct cli_options *options, const char *word, const char *value);

@@ -657,3 +657,32 @@ Test(console_connect, a_link_into_a_folder_that_others_can_change_is_refused)
     cr_expect_eq(slotctl("@a exec PING"), 2, "%s", slotctl_output);
     cr_expect(slotctl_printed("chmod go-w"), "%s", slotctl_output);
 }
+
+Test(console_connect, the_file_never_overrides_the_command_line)
+{
+    struct node *saved = node_start_owner(""), *meant = node_start_owner("");
+    const char *address = node_address(meant);
+    int port = node_port(meant);
+    config_write(scratch_printf("nodes = %s\n[b]\nnodes = %s\n[c]\nuser = nobody\n"
+                                "password-command = false\n",
+        node_address(saved), node_address(saved)));
+    cr_expect_eq(slotctl("-p %d exec INCR a", port), 2, "%s", slotctl_output);
+    cr_expect(slotctl_printed("in the configuration file"), "%s", slotctl_output);
+    cr_expect_eq(slotctl("@b -p %d exec INCR a", port), 2, "%s", slotctl_output);
+    cr_expect_eq(slotctl("-h %s -p %d exec INCR a", node_address(saved), port), 2);
+    cr_expect_eq(slotctl("@b @c status"), 2);
+    cr_expect(slotctl_printed("only one"), "%s", slotctl_output);
+    cr_expect_eq(slotctl("-h 127.0.0.1 -p %d exec INCR a", port), 0, "%s", slotctl_output);
+    cr_expect_eq(slotctl("-h %s @b exec INCR a", address), 0, "%s", slotctl_output);
+    cr_expect_eq(slotctl("-u redis://%s @b exec INCR a", address), 0, "%s", slotctl_output);
+    cr_expect_eq(
+        slotctl("-h %s --user default -a x @c exec INCR a", address), 0, "%s", slotctl_output);
+    setenv("SLOTCTL_NODES", address, 1);
+    cr_expect_eq(slotctl("exec INCR a"), 0, "%s", slotctl_output);
+    cr_expect_eq(slotctl("@b exec INCR b"), 0, "%s", slotctl_output);
+    config_write("user = default\npassword-command = false\n");
+    setenv("SLOTCTL_AUTH", "x", 1);
+    cr_expect_eq(slotctl("exec INCR a"), 0, "%s", slotctl_output);
+    node_expect(meant, "6", "GET a");
+    node_expect(saved, "[b]", "KEYS *");
+}
