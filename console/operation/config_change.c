@@ -160,10 +160,10 @@ static bool config_change_has_values(const json_t *kept, json_t *values)
 
 /* Forgets a change that was taken back, or has failed. It is kept for the nodes that were left
  * out. */
-static void config_change_forget(const struct config_change *change)
+static bool config_change_forget(const struct config_change *change, struct error *error)
 {
-    struct error error;
-    json_t *all = state_file_read(config_change_file, &error);
+    json_t *all = state_file_read(config_change_file, error);
+    bool done = all != NULL;
     for (size_t i = json_array_size(all); i-- > 0;) {
         json_t *kept = json_array_get(all, i), *values = json_object_get(kept, "values"), *value;
         const char *id;
@@ -176,19 +176,19 @@ static void config_change_forget(const struct config_change *change)
             }
             if (json_object_size(values) == 0)
                 json_array_remove(all, i);
-            state_file_write(config_change_file, all, &error);
+            done = state_file_write(config_change_file, all, error);
             break;
         }
     }
     json_decref(all);
+    return done;
 }
 
 /* CONFIG REWRITE has written all directives of the node, so undoing any of its changes must rewrite
  * the file, too. Otherwise, the change would be back after a restart. */
-static void config_change_mark_rewritten(const struct config_node *node)
+static bool config_change_mark_rewritten(const struct config_node *node, struct error *error)
 {
-    struct error error;
-    json_t *all = state_file_read(config_change_file, &error), *kept;
+    json_t *all = state_file_read(config_change_file, error), *kept;
     bool changed = false;
     size_t i;
     json_array_foreach(all, i, kept)
@@ -199,9 +199,9 @@ static void config_change_mark_rewritten(const struct config_node *node)
             changed = true;
         }
     }
-    if (changed)
-        state_file_write(config_change_file, all, &error);
+    bool done = all != NULL && (!changed || state_file_write(config_change_file, all, error));
     json_decref(all);
+    return done;
 }
 
 /* --- Asking the nodes --- */
@@ -212,8 +212,15 @@ static void config_change_go_on(struct config_change *change);
  * would take back the change before it. */
 static void config_change_end(struct config_change *change)
 {
-    if (change->undo ? change->phase != REVERTING : config_change_is_undone(change))
-        config_change_forget(change);
+    struct error error;
+    bool forgets = change->undo ? change->phase != REVERTING : config_change_is_undone(change);
+    if (forgets && !config_change_forget(change, &error)) {
+        char before[sizeof change->error];
+        memcpy(before, change->error, sizeof before);
+        text_print(change->error, sizeof change->error,
+            "%.200s, but the record of the change remains, so the next undo will find it again: %s",
+            before[0] != '\0' ? before : "the old values were restored", error.text);
+    }
     change->done(change->context, change->error[0] != '\0' ? change->error : NULL);
 }
 
@@ -245,13 +252,19 @@ static void config_change_refused(struct config_change *change, const char *why)
 static void config_change_on_answer(void *context, struct client_answer *answer)
 {
     struct config_change *change = context;
+    struct error error;
     change->sent = NULL;
     bool unsure = change->phase == CHANGING &&
                   (answer->result == CLIENT_TIMEOUT || answer->result == CLIENT_LOST);
     if (answer->error != NULL)
         config_change_refused(change, answer->error);
-    else if (change->phase == REWRITING)
-        config_change_mark_rewritten(&change->nodes[change->next]);
+    else if (change->phase == REWRITING &&
+             !config_change_mark_rewritten(&change->nodes[change->next], &error) &&
+             change->error[0] == '\0')
+        text_print(change->error, sizeof change->error,
+            "the value is set and written, but that can't be recorded, so config undo will need "
+            "--rewrite: %s",
+            error.text);
     if (!unsure)
         change->next += change->phase == REVERTING ? (size_t)-1 : 1;
     config_change_go_on(change);

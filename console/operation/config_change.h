@@ -37,7 +37,7 @@ struct config_request {
 bool config_change_check(const struct config_request *request, struct error *error);
 /* Starts; NULL: the change is refused, or the old values can't be kept. Nothing is changed then.
  * `done` is called once, from the loop; error: why the nodes have their old values, or one of them
- * doesn't; NULL: all is done. It may free the change. */
+ * doesn't, or why the record for undo is out of date; NULL: all is done. It may free the change. */
 struct config_change *config_change_start(struct client *client,
     const struct config_request *request, void (*done)(void *context, const char *error),
     void *context, struct error *error);

@@ -2,6 +2,7 @@
 #include "tests/support/dashboard.h"
 #include "tests/support/scratch.h"
 #include "tests/support/slotctl.h"
+#include "tests/support/small_disk.h"
 #include "tests/support/wait.h"
 #include <stdlib.h>
 #include <string.h>
@@ -233,4 +234,17 @@ Test(console_config, the_dashboard_undoes_only_the_confirmed_change)
     node_expect(node, "[maxmemory, 104857600]", "CONFIG GET maxmemory");
     node_expect(node, "[timeout, 900]", "CONFIG GET timeout");
     quit(terminal);
+}
+
+Test(console_config, undo_says_when_its_record_remains)
+{
+    const char *disk = small_disk_mount(64);
+    setenv("XDG_STATE_HOME", disk, 1);
+    struct node *node = node_start_owner("timeout 800\n");
+    int port = node_port(node);
+    cr_assert_eq(slotctl("-p %d --yes config set timeout 900", port), 0, "%s", slotctl_output);
+    small_disk_fill(disk);
+    cr_expect_eq(slotctl("-p %d --yes config undo", port), 1, "%s", slotctl_output);
+    cr_expect(slotctl_printed("the record of the change remains"), "%s", slotctl_output);
+    node_expect(node, "[timeout, 800]", "CONFIG GET timeout");
 }
