@@ -29,6 +29,24 @@ static struct buffer key_change_show(struct bytes text, bool quoted)
     return shown;
 }
 
+/* Shows the words as they will be stored, which may differ from how they were typed: name="Bob"
+ * is name=Bob. Quotes remain only around a word that needs them. */
+static void key_change_describe_added(const struct key_change *change, struct choice_dialog *dialog)
+{
+    struct words words = { 0 };
+    struct buffer line = { 0 };
+    words_split(buffer_bytes(&change->text), &words);
+    for (size_t i = 0; i < words.count; i++) {
+        buffer_append_text(&line, i > 0 ? " " : "");
+        words_quote(&line, words.items[i]);
+    }
+    struct buffer shown = key_change_show(buffer_bytes(&line), false);
+    choice_dialog_add_text(dialog, "%s", shown.data);
+    buffer_free(&shown);
+    buffer_free(&line);
+    words_free(&words);
+}
+
 static void key_change_list_commands(const struct key_change *change, struct choice_dialog *dialog)
 {
     enum { LISTED = 6, PART = 60 };
@@ -95,7 +113,7 @@ void key_change_ask(struct tui *tui)
         break;
     case KEY_ADD:
         choice_dialog_add_text(dialog, "%s gets a new %s:", what, change->type->element);
-        choice_dialog_add_text(dialog, "%s", text.data);
+        key_change_describe_added(change, dialog);
         break;
     }
     buffer_free(&text);

@@ -400,3 +400,24 @@ Test(tui_edits, members_are_never_merged)
     node_expect(node, "2", "SCARD a");
     quit(terminal);
 }
+
+static void open_only_key(const char *title)
+{
+    terminal = terminal_start(100, 24, "", "%s -p %d", console_path(), node_port(node));
+    terminal_wait(terminal, SHOW_MS, "16384");
+    press(terminal, "4", "1 found");
+    press(terminal, "Enter", title);
+}
+
+Test(tui_edits, the_question_shows_what_is_added)
+{
+    node = node_start_owner("");
+    node_expect(node, "1", "RPUSH a first");
+    open_only_key("list of 1 item");
+    press(terminal, "a", "add: ");
+    enter(terminal, "name=\"Bob\"", "a gets a new item:");
+    terminal_wait(terminal, SHOW_MS, " name=Bob ");
+    press(terminal, "Down Enter", "added to a");
+    node_expect(node, "name=Bob", "LINDEX a 1");
+    terminal_end(terminal);
+}
