@@ -1,7 +1,8 @@
 /* Changes one key after confirmation: deletes or renames it, sets its expiry or its string value,
  * or adds, changes or removes one element. The key is watched (WATCH) from the moment it is read
  * for the prompt, so nothing happens if a client changes it before the user confirms. Streams
- * aren't watched: their entries never change, and new ones may arrive at any time. */
+ * aren't watched, because new entries may arrive at any time: an entry is compared with what was
+ * shown, one round trip before it is deleted. */
 #ifndef CONSOLE_TUI_KEY_CHANGE_H
 #define CONSOLE_TUI_KEY_CHANGE_H
 

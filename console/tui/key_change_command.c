@@ -101,7 +101,7 @@ static void key_change_send_json(struct key_change *change, const struct documen
     client_node_send(change->node, argv, argc, 0, key_change_on_queued, change);
 }
 
-void key_change_run(struct tui *tui, void *context, int answer)
+static void key_change_commit(struct key_change *change)
 {
     static const struct key_command commands[] = {
         [KEY_DELETE] = { { "UNLINK", "KEY" } },
@@ -110,9 +110,6 @@ void key_change_run(struct tui *tui, void *context, int answer)
         [KEY_EDIT] = { { "SET", "KEY", "TEXT", "XX", "KEEPTTL" } },
     };
     static const struct key_command persist = { { "PERSIST", "KEY" } };
-    struct key_change *change = key_change_current(tui);
-    if (change == NULL)
-        return;
     const struct key_type *type = change->type;
     bool never = change->kind == KEY_EXPIRE && change->text.len == 0;
     client_node_send_words(change->node, 0, key_change_on_queued, change, "MULTI", NULL);
@@ -126,4 +123,37 @@ void key_change_run(struct tui *tui, void *context, int answer)
     for (size_t i = 0; i < change->commands.count; i++)
         key_change_send_json(change, &change->commands.items[i]);
     client_node_send_words(change->node, 0, key_change_on_exec, change, "EXEC", NULL);
+}
+
+/* The stream may have been replaced by one that has another entry with this ID. */
+static void key_change_on_entry(void *context, struct client_answer *answer)
+{
+    struct key_change *change = context;
+    const redisReply *reply = answer->reply;
+    const char *error = answer->error;
+    struct buffer entry = { 0 };
+    if (error == NULL && reply->type == REDIS_REPLY_ARRAY && reply->elements == 1)
+        key_type_write_entry(reply->element[0], &entry);
+    buffer_terminate(&entry);
+    if (error == NULL &&
+        !bytes_equal(buffer_bytes(&entry), (struct bytes){ change->shown, change->shown_len }))
+        error = "nothing was done, because a client has deleted or replaced this entry";
+    buffer_free(&entry);
+    if (error == NULL) {
+        key_change_commit(change);
+        return;
+    }
+    tui_show_message(change->tui, MODEL_BAD, "%s: %s", change->name, error);
+    key_change_end(change->tui);
+}
+
+void key_change_run(struct tui *tui, void *context, int answer)
+{
+    struct key_change *change = key_change_current(tui);
+    if (change == NULL)
+        return;
+    if (change->kind == KEY_DELETE && change->type != NULL && change->type->text == NULL)
+        key_change_send(change, &change->type->present, key_change_on_entry);
+    else
+        key_change_commit(change);
 }

@@ -192,16 +192,10 @@ static void key_elements_clear(struct key_elements *elements)
 static void key_elements_take_entry(const redisReply *entry, struct key_item *item)
 {
     struct buffer text = { 0 };
-    struct bytes word;
     if (entry->type != REDIS_REPLY_ARRAY || entry->elements != 2)
         return;
     reply_text(entry->element[0], &item->name);
-    const redisReply *fields = entry->element[1];
-    for (size_t i = 0; fields->type == REDIS_REPLY_ARRAY && i < fields->elements; i++) {
-        buffer_append_text(&text, i == 0 ? "" : i % 2 == 0 ? "  " : " ");
-        if (reply_text(fields->element[i], &word))
-            words_quote(&text, word);
-    }
+    key_type_write_entry(entry, &text);
     buffer_terminate(&text);
     item->own = text.data;
     item->text = buffer_bytes(&text);

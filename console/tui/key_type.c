@@ -1,5 +1,7 @@
 #include "console/tui/key_type.h"
 
+#include "common/words.h"
+#include "console/client/reply.h"
 #include "console/tui/document.h"
 
 /* An item of a list is removed by its index: it gets a text that nobody else uses, and then that is
@@ -50,6 +52,19 @@ const struct key_type *key_type_find(struct bytes name)
         if (bytes_is(name, key_types[i].name))
             return &key_types[i];
     return NULL;
+}
+
+void key_type_write_entry(const redisReply *entry, struct buffer *out)
+{
+    struct bytes word;
+    if (entry->type != REDIS_REPLY_ARRAY || entry->elements != 2)
+        return;
+    const redisReply *fields = entry->element[1];
+    for (size_t i = 0; fields->type == REDIS_REPLY_ARRAY && i < fields->elements; i++) {
+        buffer_append_text(out, i == 0 ? "" : i % 2 == 0 ? "  " : " ");
+        if (reply_text(fields->element[i], &word))
+            words_quote(out, word);
+    }
 }
 
 size_t key_command_fill(const struct key_command *command, const struct key_values *values,

@@ -4,7 +4,10 @@
 #ifndef CONSOLE_TUI_KEY_TYPE_H
 #define CONSOLE_TUI_KEY_TYPE_H
 
+#include "common/buffer.h"
 #include "common/bytes.h"
+
+struct redisReply;
 
 enum {
     KEY_WORDS = 7,
@@ -54,5 +57,8 @@ const struct key_type *key_type_find(struct bytes name);
  * left out. */
 size_t key_command_fill(const struct key_command *command, const struct key_values *values,
     struct bytes argv[KEY_ARGUMENTS]);
+/* Appends the fields and values of a stream's entry as they are shown. `entry` is an element of the
+ * reply to XRANGE; nothing is appended if it has another form. */
+void key_type_write_entry(const struct redisReply *entry, struct buffer *out);
 
 #endif

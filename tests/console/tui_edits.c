@@ -421,3 +421,16 @@ Test(tui_edits, the_question_shows_what_is_added)
     node_expect(node, "name=Bob", "LINDEX a 1");
     terminal_end(terminal);
 }
+
+Test(tui_edits, an_entry_of_a_recreated_stream_is_not_deleted)
+{
+    node = node_start_owner("");
+    node_expect(node, "1-1", "XADD a 1-1 field old");
+    open_only_key("field old");
+    press(terminal, "d", "entry 1-1 of a will be deleted");
+    node_expect(node, "1", "DEL a");
+    node_expect(node, "1-1", "XADD a 1-1 field new");
+    press(terminal, "Down Enter", "a client has deleted or replaced this entry");
+    node_expect(node, "1", "XLEN a");
+    terminal_end(terminal);
+}
