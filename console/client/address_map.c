@@ -1,4 +1,5 @@
-/* A row with a port goes before one for the whole host. */
+/* A row with a port goes before one for the whole host. Of equal rows the last one counts, so the
+ * command line overrides the user's file. */
 #include "console/client/address_map.h"
 
 #include "console/client/seeds.h"
@@ -44,14 +45,15 @@ bool address_map_add(struct address_map *map, struct bytes text, struct error *e
 struct address address_map_find(const struct address_map *map, const struct address *address)
 {
     const struct address *found = NULL;
+    bool exact = false;
     for (size_t i = 0; i < map->count; i++) {
         bool same_host = strcmp(map->from[i].ip, address->ip) == 0;
         if (same_host && map->from[i].port == address->port) {
             found = &map->to[i];
-            break;
-        }
-        if (same_host && map->from[i].port == 0)
+            exact = true;
+        } else if (same_host && map->from[i].port == 0 && !exact) {
             found = &map->to[i];
+        }
     }
     struct address to = found != NULL ? *found : *address;
     if (to.port == 0)

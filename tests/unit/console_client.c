@@ -81,7 +81,8 @@ Test(console_client, addresses_are_mapped)
 {
     struct address_map map = { 0 };
     struct address node = { "10.0.0.1", 6379, 0 }, other = { "10.0.0.1", 6380, 0 };
-    cr_assert(address_map_add(&map, BYTES("10.0.0.1=a,10.0.0.1:6380=b:7001"), &error));
+    cr_assert(address_map_add(
+        &map, BYTES("10.0.0.1:6380=old:1,10.0.0.1:6380=b:7001,10.0.0.1=a"), &error));
     node = address_map_find(&map, &node);
     cr_expect(address_equal(&node, &(struct address){ "a", 6379, 0 }), "the port stays");
     node = address_map_find(&map, &other);
