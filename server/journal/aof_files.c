@@ -17,6 +17,7 @@
 /* An RDB file of version 10 without keys: magic, end, and a checksum of zero (not checked). */
 static const char EMPTY_RDB[] = "REDIS0010\xff\0\0\0\0\0\0\0";
 enum { EMPTY_RDB_LEN = 9 + 1 + 8 };
+enum { SELECT_MAX = 33 }; /* bytes that a new increment may have before the manifest lists it */
 _Static_assert(sizeof EMPTY_RDB == EMPTY_RDB_LEN, "the literal's own zero is the last of the sum");
 
 bool aof_files_error(
@@ -207,6 +208,57 @@ static bool aof_files_check_unlisted(const struct aof_files *files, struct error
                files->dirname, name, files->filename);
 }
 
+/* The seq of a file with the name PREFIX.SEQ`suffix`; 0 for any other name. */
+static int64_t aof_files_parse_seq(
+    const struct aof_files *files, const char *name, const char *suffix)
+{
+    size_t prefix = strlen(files->filename);
+    char *end;
+    if (strncmp(name, files->filename, prefix) != 0 || name[prefix] != '.')
+        return 0;
+    int64_t seq = strtoll(name + prefix + 1, &end, 10);
+    return strcmp(end, suffix) == 0 ? seq : 0;
+}
+
+/* Whether the directory has such a file with a seq above that of `last` (NULL: with any), and with
+ * more than `size` bytes. Writes its name. */
+static bool aof_files_find_later(const struct aof_files *files, const struct aof_file *last,
+    const char *suffix, int64_t size, char name[AOF_NAME_MAX + 1])
+{
+    DIR *folder = fdopendir(openat(files->fd, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+    bool found = false;
+    for (struct dirent *entry; !found && folder && (entry = readdir(folder)) != NULL;) {
+        snprintf(name, AOF_NAME_MAX + 1, "%s", entry->d_name);
+        found = aof_files_parse_seq(files, name, suffix) > (last ? last->seq : 0) &&
+                (!last || strcmp(name, last->name) != 0) && aof_files_size(files, name) > size;
+    }
+    if (folder)
+        closedir(folder);
+    return found;
+}
+
+/* A manifest that has lost a line is still valid, but the file of that line would not be loaded,
+ * and would be replaced by a new one of the same name. A later base is what a rewrite leaves if it
+ * is killed just before it writes the manifest. A first rewrite leaves an increment with it, and no
+ * client was told that those writes are saved. */
+static bool aof_files_check_complete(
+    const struct aof_files *files, const struct aof_manifest *manifest, struct error *error)
+{
+    char name[AOF_NAME_MAX + 1];
+    const struct aof_file *base = aof_manifest_base(manifest);
+    bool has_later_base = aof_files_find_later(files, base, ".base.rdb", EMPTY_RDB_LEN, name) ||
+                          aof_files_find_later(files, base, ".base.aof", EMPTY_RDB_LEN, name);
+    bool is_complete = has_later_base
+                           ? base != NULL
+                           : !aof_files_find_later(files, aof_manifest_last_increment(manifest),
+                                 ".incr.aof", SELECT_MAX, name);
+    return is_complete ||
+           error_set(error,
+               "%s/%s contains data, but the manifest %s.manifest does not list it. Restore the "
+               "manifest, or move the file away to start without its data",
+               files->dirname, name, files->filename);
+}
+
 bool aof_files_read(struct aof_files *files, struct aof_manifest *manifest, struct error *error)
 {
     *manifest = (struct aof_manifest){ 0 };
@@ -226,6 +278,10 @@ bool aof_files_read(struct aof_files *files, struct aof_manifest *manifest, stru
             "the manifest %s/%s is damaged; restore it, or move the directory away to start "
             "without the data",
             files->dirname, name);
+    } else if (!aof_files_check_complete(files, manifest, error)) {
+        aof_manifest_free(manifest);
+        *manifest = (struct aof_manifest){ 0 };
+        good = false;
     }
     if (fd >= 0)
         close(fd);

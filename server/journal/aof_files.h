@@ -28,7 +28,8 @@ bool aof_files_enter(struct aof_files *files, bool create, struct error *error);
 /* If dir has an append-only file of a Redis before version 7: writes a manifest with that file as
  * the base, then moves it into dirname. *done: there was such a file. */
 bool aof_files_upgrade(struct aof_files *files, bool *done, struct error *error);
-/* Reads the manifest; an empty one if there is none, and no other files with data either. */
+/* Reads the manifest; an empty one if there is none, and no other files with data either. Fails
+ * if the manifest has lost the line of a file with data. */
 bool aof_files_read(struct aof_files *files, struct aof_manifest *manifest, struct error *error);
 /* Does so the first time only. */
 bool aof_files_read_once(

@@ -390,6 +390,27 @@ Test(persistence, aof_that_was_not_loaded_is_kept_when_a_new_one_begins)
     }
 }
 
+Test(persistence, manifest_that_has_lost_a_line_is_refused)
+{
+    if (!server_is_slotd())
+        cr_skip_test("redis-server starts without the data");
+    struct node *node = node_start("appendonly yes\n");
+    write_keys(node, 0, 10);
+    node_expect(node, "*", "BGREWRITEAOF");
+    node_wait_aof_rewrite(node);
+    write_keys(node, 10, 10);
+    node_stop(node);
+    const char *path = node_path(node, "appendonlydir/appendonly.aof.manifest");
+    const char *whole = file_read(path, NULL), *second = strchr(whole, '\n') + 1;
+    file_write(path, whole, (size_t)(second - whole));
+    cr_expect(strstr(node_expect_refusal(node, NULL), "2.incr.aof contains data"));
+    file_write_text(path, second);
+    cr_expect(strstr(node_expect_refusal(node, NULL), "2.base.rdb contains data"));
+    file_write_text(path, whole);
+    node_restart(node);
+    node_expect(node, "20", "DBSIZE");
+}
+
 /* Clients write during three rewrites: no write fails, and the new files have all of them. */
 Test(persistence, aof_rewrites_fail_no_write)
 {
