@@ -157,11 +157,22 @@ static bool backup_look_at_slots(struct backup *backup, const struct model *mode
                format_slots(&moving).text);
 }
 
+/* A copy of a primary that has lost its data would look like a complete backup. */
+static bool backup_look_at_replicas(struct backup *backup, const struct model *model)
+{
+    for (int i = 0; i < (int)model->node_count; i++)
+        if (recovery_is_last_copy(model, i))
+            return error_set(&backup->error,
+                "%s, so a backup would lack data: see slotctl check, and try again afterwards",
+                recovery_describe_last_copy(model, i).text);
+    return true;
+}
+
 /* From the model as it was last asked. */
 static bool backup_choose(struct backup *backup)
 {
     const struct model *model = backup->cli->model;
-    if (!backup_look_at_slots(backup, model))
+    if (!backup_look_at_slots(backup, model) || !backup_look_at_replicas(backup, model))
         return false;
     free(backup->shards);
     backup->shards = memory_alloc_zeroed(model->shard_count, sizeof *backup->shards);
@@ -199,7 +210,7 @@ static void backup_print_plan(const struct backup *backup)
     for (size_t i = 0; i < backup->count; i++) {
         const struct backup_shard *shard = &backup->shards[i];
         struct format keys;
-        cli_print(backup->cli, "  %s  %s, %s, from %s %s\n", shard->file,
+        cli_print(backup->cli, "  %s  %s, about %s, from %s %s\n", shard->file,
             format_slots(&shard->slots).text, format_keys(&keys, shard->expected),
             shard->from_replica ? "replica" : "primary", shard->source_name);
         json_array_append_new(shards, backup_shard_to_json(shard));
@@ -343,6 +354,8 @@ static bool backup_slots_are_as_before(struct backup *backup)
     const struct model *model = cli_model(backup->cli);
     if (model == NULL)
         return error_set(&backup->error, "%s", backup->cli->error);
+    if (!backup_look_at_replicas(backup, model))
+        return false;
     bool same = model->open == 0;
     for (size_t i = 0; i < backup->count; i++)
         same = same && backup_shard_is_as_before(&backup->shards[i], model);
@@ -389,6 +402,9 @@ static void backup_print_result(const struct backup *backup)
         size += backup->shards[i].bytes;
         strays += backup->shards[i].strays;
     }
+    for (size_t i = 0; i < backup->count; i++)
+        cli_print(backup->cli, "%s contains %s\n", backup->shards[i].file,
+            format_keys(&keys, backup->shards[i].keys));
     cli_print(backup->cli, "%s from %zu shards were saved in %s (%s, %s)\n",
         format_keys(&keys, sum), backup->count, backup->folder.path, format_bytes(&bytes, size),
         format_duration(&took, client_now() - backup->started));

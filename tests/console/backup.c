@@ -128,6 +128,26 @@ static void incomplete_replicas_are_no_source(void)
 
 TEST_BOTH(console_backup, incomplete_replicas_are_no_source)
 
+Test(console_backup, a_primary_that_has_lost_its_data_is_no_source)
+{
+    struct cluster *cluster = cluster_start(3, 1, "%scluster-replica-no-failover yes\n", at_once);
+    struct node *primary = cluster->nodes[0], *replica = cluster_replica_of(cluster, primary);
+    int port = node_port(cluster->nodes[1]);
+    cluster_fill(cluster, "key:", 100);
+    wait_until(20000, node_in_sync(replica, primary));
+    cr_expect_eq(slotctl("-p %d backup %s", port, folder("good")), 0, "%s", slotctl_output);
+    cr_expect(slotctl_printed(scratch_printf(
+                  ".rdb contains %lld keys", (long long)node_integer(primary, "DBSIZE"))),
+        "%s", slotctl_output);
+    node_kill(primary);
+    node_restart(primary);
+    wait_until(20000, node_log_has(replica, "does not synchronize"));
+    wait_until(20000, slotctl("-p %d backup %s --dry-run", port, folder("bad")) != 0 &&
+                          slotctl_printed("a backup would lack data"));
+    cr_expect_neq(slotctl("-p %d backup %s", port, folder("bad")), 0, "%s", slotctl_output);
+    cr_expect_not(file_exists(folder("bad/backup.json")));
+}
+
 /* It is connected, has all keys, and is only a few bytes behind. */
 Test(console_backup, a_stalled_replica_is_no_source)
 {
