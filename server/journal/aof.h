@@ -70,6 +70,7 @@ struct aof_load_result {
     int64_t commands;     /* run, including those of a RESP base */
     int64_t bytes;        /* of all files */
     int64_t stream_bytes; /* of these, in increments: about what the replication stream had */
+    int64_t last_write;   /* where in those it begins, counted from one; 0: there is none */
     time_t modified;      /* when the files were last written to */
     int64_t truncated;    /* bytes cut off the last file */
 };

@@ -202,6 +202,8 @@ static bool aof_load_apply_command(struct input *in, int64_t at, struct error *e
             error, "cannot load %s/%s at offset %lld", in->files->dirname, in->name, (long long)at);
     }
     in->result->commands++;
+    if (!bytes_is(in->reader.argv[0], "select"))
+        in->result->last_write = in->result->stream_bytes + at + 1;
     key_delay(CONFIG_KEY_LOAD_DELAY, NULL);
     aof_load_report_progress(in, false);
     return true;
@@ -407,10 +409,12 @@ static bool aof_load_all_files(struct aof *aof, const struct aof_loader *loader,
             .total = total };
         if (!aof_load_file(&in, error))
             return false;
-        if (file->type == AOF_BASE)
+        if (file->type == AOF_BASE) {
             atomic_store(&aof->base_size, in.size);
-        else
+            result->last_write = 0;
+        } else {
             result->stream_bytes += in.size;
+        }
     }
     atomic_store(&aof->other_size, result->bytes);
     return true;

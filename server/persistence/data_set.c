@@ -68,7 +68,7 @@ struct data_set_figures data_set_last_read(void)
 /* ---- Whose data this is ---- */
 
 #define WHILE_SERVING INT64_MAX
-static _Atomic int64_t synced_offset = -1, aof_offset = -1, current_ms;
+static _Atomic int64_t synced_offset = -1, aof_offset = -1, aof_last_write, current_ms;
 
 /* What the last RDB file says; of the thread that reads. */
 static struct {
@@ -101,6 +101,11 @@ void data_set_set_serving(bool serves)
 int64_t data_set_aof_offset(void)
 {
     return atomic_load(&aof_offset);
+}
+
+int64_t data_set_aof_last_write(void)
+{
+    return atomic_load(&aof_last_write);
 }
 
 void data_set_set_synced_offset(int64_t offset)
@@ -359,6 +364,7 @@ bool data_set_read_aof(struct aof *aof, bool *found, struct error *error)
     *found = ok && result.found;
     if (*found) {
         data_set_note_origin(result.stream_bytes, result.modified);
+        atomic_store(&aof_last_write, file_origin.offset + result.last_write);
         if (file_origin.has_offset || data_set_last_read().keys == 0)
             atomic_store(&aof_offset, file_origin.offset + result.stream_bytes);
         log_write(LOG_NOTICE, "DB loaded from append only file: %.3f seconds, %lld commands",

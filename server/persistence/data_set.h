@@ -43,6 +43,9 @@ void data_set_set_synced_offset(int64_t offset);
 /* Up to which offset of the replication stream the append-only file goes that was read at the start.
  * -1: none was read, or its base is from a server that doesn't say it. Any thread. */
 int64_t data_set_aof_offset(void);
+/* Where the last write of that file begins, counted from one; the offset of its base if there is no
+ * write after that. Any thread. */
+int64_t data_set_aof_last_write(void);
 
 /* The last moment, in Unix ms, at which this node is known to have had all data of its shard: when
  * it stopped being the primary, or when the files were written that were read at the start; 0:

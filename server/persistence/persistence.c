@@ -22,6 +22,7 @@
 #include "server/sys/periodic.h"
 
 #include "common/memory.h"
+#include <glob.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -31,6 +32,7 @@ enum {
     /* the AOF may be this far behind the journal before writes must wait */
     BEHIND_BYTES = 64 * 1024 * 1024,
     CAUGHT_UP_BYTES = 16 * 1024 * 1024,
+    NEWEST_COPIES = 3, /* of replaced data that are kept */
 };
 
 /* Set by persistence_open, constant afterwards. */
@@ -169,8 +171,9 @@ bool persistence_load(bool is_replica, struct error *error)
     if (ok && !has_aof)
         ok = persistence_load_dump(is_replica, &has_dump, error);
     /* Replicas compare their offsets in an election: those of the next stream must not be lower. */
-    if (ok && has_aof && data_set_synced_offset() > journal_offset(journal))
-        journal_restart(journal, NULL, data_set_synced_offset());
+    int64_t offset = data_set_count_keys() > 0 ? data_set_synced_offset() : data_set_aof_offset();
+    if (ok && has_aof && offset > journal_offset(journal))
+        journal_restart(journal, NULL, offset);
     atomic_store(&loaded_ms, clock_monotonic_ms());
     bool is_foreign = data_set_count_keys() > 0 && data_set_synced_offset() < 0;
     atomic_store(&loaded_from, is_foreign ? "other"
@@ -238,6 +241,26 @@ static void persistence_copy_ended(void *context, const struct error *error)
     pthread_mutex_unlock(&copy->mutex);
 }
 
+/* The oldest copy stays, too: if a primary keeps crashing, that one has the data from before. */
+static void persistence_remove_old_copies(const char *newest)
+{
+    struct buffer pattern = { 0 };
+    glob_t copies = { 0 };
+    for (const char *at = newest, *end = strrchr(newest, '-'); at <= end; at++)
+        buffer_printf(&pattern, "\\%c", *at);
+    buffer_printf(&pattern, "*[0-9]");
+    buffer_terminate(&pattern);
+    if (glob(pattern.data, 0, NULL, &copies) == 0) {
+        for (size_t i = 1; i + NEWEST_COPIES < copies.gl_pathc; i++)
+            if (strcmp(copies.gl_pathv[i], newest) != 0 && unlink(copies.gl_pathv[i]) == 0)
+                log_write(LOG_WARNING,
+                    "Deleted %s: only the oldest copy and the %d newest ones are kept",
+                    copies.gl_pathv[i], NEWEST_COPIES);
+    }
+    globfree(&copies);
+    buffer_free(&pattern);
+}
+
 bool persistence_save_copy(char name[PERSISTENCE_NAME_MAX], struct error *error)
 {
     struct copy copy = { PTHREAD_MUTEX_INITIALIZER, PTHREAD_COND_INITIALIZER, .error = error };
@@ -251,6 +274,8 @@ bool persistence_save_copy(char name[PERSISTENCE_NAME_MAX], struct error *error)
     while (!copy.done)
         pthread_cond_wait(&copy.ended, &copy.mutex);
     pthread_mutex_unlock(&copy.mutex);
+    if (copy.ok)
+        persistence_remove_old_copies(name);
     return copy.ok;
 }
 

@@ -28,7 +28,7 @@ bool persistence_load(bool is_replica, struct error *error);
  * turn. */
 bool persistence_load_rdb(const char *path, struct error *error);
 /* Writes the data set to a new RDB file beside the usual one, and its name to `name`. Blocks; must
- * not be called within a turn. */
+ * not be called within a turn. Of these copies, the oldest and the three newest are kept. */
 bool persistence_save_copy(char name[PERSISTENCE_NAME_MAX], struct error *error);
 /* DEBUG RELOAD and LOADAOF: called before and after it. False: the data set is being replaced
  * already. A full sync waits until the reload has ended before it replaces the data. Any thread. */

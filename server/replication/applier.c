@@ -78,7 +78,8 @@ static bool applier_is_control(struct applier *applier, const struct bytes *argv
     return false;
 }
 
-static enum applier_result applier_run_command(struct applier *applier, struct error *error)
+static enum applier_result applier_run_command(
+    struct applier *applier, size_t len, struct error *error)
 {
     const struct bytes *argv = applier->reader.argv;
     size_t argc = applier->reader.argc;
@@ -101,7 +102,7 @@ static enum applier_result applier_run_command(struct applier *applier, struct e
         return APPLY_WAIT;
     if (session->reply.errors == errors) {
         if (request.entry->command->flags & CMD_WRITE)
-            applier->written = applier->parsed + 1;
+            applier->written = applier->parsed + len;
         return APPLY_OK;
     }
     error_set(error, "the command '%.*s' of the primary failed on this replica: %s", shown,
@@ -134,7 +135,7 @@ static enum applier_result applier_run_turn(
             error_set(error, "invalid data in the replication stream: %s", applier->reader.error);
             return APPLY_FAILED;
         }
-        result = applier_run_command(applier, error);
+        result = applier_run_command(applier, used, error);
         if (result != APPLY_OK)
             break;
         applier->parsed += used;

@@ -14,7 +14,7 @@ struct applier {
     struct resp_reader reader;
     size_t parsed;  /* bytes of the input whose commands have run, or were queued by MULTI */
     int64_t offset; /* of the journal, unless clients write to this replica */
-    int64_t written_offset; /* at which the last write began, counted from one; 0: not known */
+    int64_t written_offset; /* at which the last write ended; 0: not known */
     size_t written;         /* the same in the input, until that is in the journal */
     bool wants_ack;         /* the primary has sent REPLCONF GETACK */
 };

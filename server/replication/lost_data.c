@@ -4,13 +4,9 @@
  * replica last had all its data, that depends on what it has loaded:
  *
  *   a primary's data      It has everything.
- *   an append-only file   It has everything, unless the file was not written to the end: then it ends
- *                         before the last write that this replica has.
- *   an RDB file           The file names its position in the replication stream. If the last write
- *                         that this replica has is behind it, the primary lacks that. If this
- *                         replica doesn't know the position, the number of keys decides, but only if
- *                         it was connected until shortly before the start: it can't know what has
- *                         become of the data since.
+ *   an append-only file   It lacks the writes of this replica that are behind the end of the file.
+ *   an RDB file           The same, if the file names a position in a stream that this replica knows.
+ *                         Otherwise it may lack anything.
  *   nothing, or data of   It lacks everything.
  *   another shard
  *
@@ -19,7 +15,11 @@
  * clearly less than what would be lost.) Otherwise both have data that the other one lacks: the
  * primary stays, and the replica saves a copy of its data.
  *
- * An elected primary need not have all that the node has which it replaces. It is only suspected if
+ * The replica also only saves a copy if it can't be sure. An append-only file has no replication ID, so
+ * offsets prove something only if the primary can't have begun another stream unnoticed: the replica
+ * was connected, or found it stopped, until shortly before the start.
+ *
+ * An elected primary need not have all that the node has which it replaces. It is only replaced if
  * it has no keys at all.
  *
  * After FLUSHALL the replica has no keys either, and a primary that has only been flushed has not
@@ -40,7 +40,7 @@ enum {
     YOUNG_S = 1,                 /* full seconds since a start that is "just now" */
     EMPTY_YOUNG_S = 30,          /* the same if it has loaded nothing */
     REPLACED_S = 10,             /* when its replica must have taken its place, if it can */
-    RECENT_MS = 30 * 1000, /* from the last byte of a primary to the start of its next process */
+    RECENT_MS = 30 * 1000, /* from the last news of a primary to the start of its next process */
     EMPTY_AOF = 256,       /* bytes of an append-only file without commands, at most */
     CONTROL_BYTES = 1024,  /* of the stream that may be no writes, where that is not known */
 };
@@ -120,25 +120,31 @@ static enum loaded lost_data_find_loaded(struct bytes info)
                                                                            : LOADED_NOTHING;
 }
 
-static int64_t lost_data_last_write(const struct lost_data_question *question)
+/* Whether the primary lacks writes that this node has. */
+enum lack { LACK_NO, LACK_PERHAPS, LACK_YES };
+
+/* For a primary that has this node's stream up to the offset `end`. */
+static enum lack lost_data_compare(const struct lost_data_question *question, int64_t end)
 {
-    return question->written_offset > 0 ? question->written_offset
-                                        : question->have->offset - CONTROL_BYTES;
+    if (question->written_offset > end || question->unseen_offset > end + CONTROL_BYTES)
+        return LACK_YES;
+    return question->unseen_offset > end ? LACK_PERHAPS : LACK_NO;
 }
 
-/* Whether the append-only file was not written to the end. A replica that was away itself can't
- * tell. */
-static bool lost_data_is_torn(
-    struct bytes info, const struct lost_data_question *question, int64_t started)
+/* For a primary that has started with an append-only file. */
+static enum lack lost_data_judge_aof(struct bytes info, const struct lost_data_question *question,
+    const struct lost_data_answer *answer, bool is_recent)
 {
     int64_t end = lost_data_find_number(info, "\nloaded_offset:");
-    return end >= 0 && started - question->current_ms < RECENT_MS &&
-           lost_data_last_write(question) > end + CONTROL_BYTES;
+    enum lack lack = end >= 0 ? lost_data_compare(question, end) : LACK_PERHAPS;
+    if (lack != LACK_NO && end >= 0 && answer->keys == 0)
+        return LACK_YES;
+    return lack == LACK_YES && !is_recent ? LACK_PERHAPS : lack;
 }
 
-/* Whether the RDB file with which the primary has started lacks writes that this node has. */
-static bool lost_data_is_older(
-    struct bytes info, const struct lost_data_question *question, int64_t started)
+/* For a primary that has started with an RDB file. */
+static enum lack lost_data_judge_rdb(struct bytes info, const struct lost_data_question *question,
+    const struct lost_data_answer *answer, bool is_recent)
 {
     const struct journal_history *history = question->history;
     struct bytes id = lost_data_find(info, "\nmaster_replid2:");
@@ -146,10 +152,12 @@ static bool lost_data_is_older(
     bool is_present = question->have->id[0] && bytes_is(id, question->have->id);
     bool is_past = history->second_offset >= 0 && bytes_is(id, history->second_id) &&
                    offset <= history->second_offset;
+    enum lack lack = lost_data_compare(question, offset - 1);
     if (is_present || is_past)
-        return lost_data_last_write(question) >= offset;
-    return started - question->current_ms < RECENT_MS &&
-           lost_data_is_less(lost_data_find_keys(info), CLEARLY_LESS);
+        return lack;
+    bool is_older =
+        (offset > 0 && lack == LACK_YES) || lost_data_is_less(answer->keys, CLEARLY_LESS);
+    return is_recent && is_older ? LACK_YES : LACK_PERHAPS;
 }
 
 /* When the primary's process has started, in Unix ms. Redis shows full seconds, which may be one more
@@ -162,7 +170,7 @@ static int64_t lost_data_find_start(struct bytes info, const struct lost_data_an
 }
 
 /* Whether the primary's process has started without data that this node has. */
-static bool lost_data_is_missing(struct bytes info, const struct lost_data_question *question,
+static enum lack lost_data_find_lack(struct bytes info, const struct lost_data_question *question,
     const struct lost_data_processes *processes, const struct lost_data_answer *answer)
 {
     int64_t started = lost_data_find_start(info, answer);
@@ -171,12 +179,16 @@ static bool lost_data_is_missing(struct bytes info, const struct lost_data_quest
     bool has_restarted = processes->followed[0] ? strcmp(processes->asked, processes->followed) != 0
                                                 : started >= question->current_ms;
     if (!has_restarted || is_same || answer->loaded == LOADED_ALL)
-        return false;
-    if (question->is_elected)
-        return answer->keys == 0 && answer->is_untouched;
+        return LACK_NO;
+    if (question->is_elected && answer->keys == 0 && answer->is_untouched)
+        return LACK_YES;
+    bool is_recent = started - question->current_ms < RECENT_MS;
+    enum lack lack = LACK_YES;
     if (answer->loaded == LOADED_AOF)
-        return lost_data_is_torn(info, question, started);
-    return answer->loaded == LOADED_NOTHING || lost_data_is_older(info, question, started);
+        lack = lost_data_judge_aof(info, question, answer, is_recent);
+    else if (answer->loaded == LOADED_RDB)
+        lack = lost_data_judge_rdb(info, question, answer, is_recent);
+    return lack == LACK_YES && question->is_elected ? LACK_PERHAPS : lack;
 }
 
 /* Whether this node loses less by taking the primary's place than by copying its data. After its own
@@ -205,11 +217,13 @@ static enum lost_data lost_data_judge(struct bytes info, const struct lost_data_
     snprintf(processes->asked, sizeof processes->asked, "%.*s", (int)process.len, process.data);
     bool was_shown = process.len > 0 && strcmp(processes->asked, processes->lacking) == 0;
     bool has_data = data_set_count_keys() > 0 && data_set_synced_offset() >= 0;
-    if (!has_data || process.len == 0 ||
-        (!was_shown && !lost_data_is_missing(info, question, processes, &answer))) {
+    enum lack lack = was_shown ? LACK_YES : lost_data_find_lack(info, question, processes, &answer);
+    if (!has_data || process.len == 0 || lack == LACK_NO) {
         processes->lacking[0] = '\0';
         return LOST_DATA_NONE;
     }
+    if (lack == LACK_PERHAPS)
+        return LOST_DATA_LATE;
     error_set(error,
         "the primary has restarted without writes that this replica has (keys: %llu there, %llu "
         "here)",

@@ -12,10 +12,12 @@ enum { LOST_DATA_RUN_ID = 40 };
 struct lost_data_question {
     const struct stream_position *have;    /* from where this node can continue */
     const struct journal_history *history; /* what that was called before */
-    int64_t written_offset; /* at which the last write began, counted from one; 0: not known */
-    int64_t current_ms;     /* when this node is last known to have had all data, in Unix ms */
-    bool was_loading;       /* the primary was still loading its data a moment ago */
-    bool is_elected;        /* the others have elected the primary: it need not have all of that */
+    int64_t written_offset; /* at which the last write from the stream ended; 0: there was none */
+    /* Up to here the data came from a file or from clients, so any byte may be the last write. */
+    int64_t unseen_offset;
+    int64_t current_ms; /* when this node is last known to have had all data, in Unix ms */
+    bool was_loading;   /* the primary was still loading its data a moment ago */
+    bool is_elected;    /* the others have elected the primary: it need not have all of that */
 };
 
 /* Processes of the primary, by their run_id. */
@@ -31,7 +33,7 @@ enum lost_data {
     LOST_DATA_NONE,
     LOST_DATA_SOME,   /* this node should take its place */
     LOST_DATA_SERVES, /* the same, but clients have written to the primary for some time */
-    LOST_DATA_LATE,   /* clients have used the primary for too long: only save a copy */
+    LOST_DATA_LATE,   /* the primary may have data that this node lacks, too: only save a copy */
 };
 
 /* Asks the primary, before PSYNC. If it lacks data, `error` says so. Unless the result is

@@ -33,6 +33,7 @@
 #include "server/sys/clock.h"
 #include "server/sys/log.h"
 #include "server/sys/thread.h"
+#include <errno.h>
 #include <poll.h>
 #include <pthread.h>
 #include <stdio.h>
@@ -52,7 +53,8 @@ enum {
     PAUSED_MS = 20,           /* the same while writes are paused */
     TAKE_OVER_MS = 60 * 1000, /* for a primary that has lost its data */
     JUST_NOW_MS = 2000,
-    FSYNC_MS = 10, /* between looks at the disk while the primary waits for an fsync */
+    WATCH_GAP_MS = 30 * 1000, /* between two attempts that find the primary stopped, at most */
+    FSYNC_MS = 10,            /* between looks at the disk while the primary waits for an fsync */
     RECEIVE = 256 * 1024,
     RECEIVE_MAX = 16 * 1024 * 1024, /* for a large argument */
     INPUT_KEPT = 4 * RECEIVE,
@@ -80,11 +82,13 @@ struct primary_link {
     int64_t received_ms;         /* monotonic: the last byte from the primary; 0: none yet */
     int64_t ack_ms;              /* monotonic: the last acknowledgement to it */
     bool is_first_awaited;       /* no byte of the stream has come since the full sync */
-    int64_t fsync_wanted; /* offset that the primary waits for and that is not on disk yet; or 0 */
-    int64_t connected_ms; /* monotonic: when the stream began; 0: it has not */
-    int64_t lost_ms;      /* monotonic: when the last stream ended; 0: there was none */
-    int64_t loading_ms;   /* monotonic: when the primary last answered with -LOADING; 0: never */
-    int64_t doubted_ms;   /* monotonic: since when the primary lacks data; 0: it does not */
+    int64_t fsync_wanted;  /* offset that the primary waits for and that is not on disk yet; or 0 */
+    int64_t connected_ms;  /* monotonic: when the stream began; 0: it has not */
+    int64_t lost_ms;       /* monotonic: when the last stream ended; 0: there was none */
+    int64_t loading_ms;    /* monotonic: when the primary last answered with -LOADING; 0: never */
+    int64_t doubted_ms;    /* monotonic: since when the primary lacks data; 0: it does not */
+    int64_t stopped_ms;    /* Unix: until when the primary is known to have taken no more writes */
+    int64_t unseen_offset; /* see struct lost_data_question */
     struct lost_data_processes processes; /* of this target */
     bool must_save;                       /* the primary lacks data that is here */
     bool has_followed;                    /* there has been a stream from this target */
@@ -352,6 +356,7 @@ static enum end primary_link_full_sync(
         (int)config_number(CONFIG_REPL_TIMEOUT) * 1000, &database, error)) {
     case FULL_SYNC_DONE:
         link->applier.written_offset = 0;
+        link->unseen_offset = answer->offset;
         applier_reset(&link->applier, database >= 0 ? database : 0);
         link->is_first_awaited = link->socket.input.len == 0;
         primary_link_set_connected(link);
@@ -413,19 +418,47 @@ static bool primary_link_has_waited(struct primary_link *link, int64_t now)
     return now - link->doubted_ms >= TAKE_OVER_MS;
 }
 
+/* When this node is last known to have had all data, in Unix ms. */
+static int64_t primary_link_current_ms(const struct primary_link *link)
+{
+    int64_t current = data_set_current_ms();
+    int64_t received = clock_unix_ms() - (clock_monotonic_ms() - link->received_ms);
+    if (link->received_ms && received > current)
+        current = received;
+    return link->stopped_ms > current ? link->stopped_ms : current;
+}
+
+/* The primary refuses connections, or is loading. The data here stays current as long as that lasts. */
+static void primary_link_note_stopped(struct primary_link *link)
+{
+    int64_t now = clock_unix_ms();
+    if (link->has_followed && now - primary_link_current_ms(link) < WATCH_GAP_MS)
+        link->stopped_ms = now;
+}
+
+/* The journal has moved without the stream if this node has loaded files, or was a primary. */
+static void primary_link_note_unseen(struct primary_link *link)
+{
+    int64_t offset = journal_offset(journal);
+    if (offset == link->last.offset)
+        return;
+    link->applier.written_offset = 0;
+    link->unseen_offset = offset == data_set_aof_offset() ? data_set_aof_last_write() : offset;
+}
+
 /* In a cluster a replica replaces a primary that has lost its data (election.c), or an operator
  * does it. So it keeps its data for as long as that may take, and does not synchronize. */
 static bool primary_link_may_sync(
     struct primary_link *link, const struct stream_position *have, struct error *error)
 {
-    int64_t now = clock_monotonic_ms(), current_ms = data_set_current_ms();
-    if (link->received_ms && clock_unix_ms() - (now - link->received_ms) > current_ms)
-        current_ms = clock_unix_ms() - (now - link->received_ms);
+    int64_t now = clock_monotonic_ms();
+    primary_link_note_unseen(link);
     struct journal_history history = journal_history(journal);
     struct lost_data_question question = { .have = have,
         .history = &history,
         .written_offset = link->applier.written_offset,
-        .current_ms = current_ms,
+        .unseen_offset = link->unseen_offset,
+        .current_ms = primary_link_current_ms(link),
         .was_loading = link->loading_ms && now - link->loading_ms < JUST_NOW_MS,
         .is_elected = link->target.data == PRIMARY_DATA_ELECTED && !link->has_followed };
     enum lost_data lost;
@@ -461,8 +494,10 @@ static enum end primary_link_sync(struct primary_link *link, struct error *error
     enum end end = END_RETRY;
     primary_link_set_state(link->target.generation, REPLICATION_HANDSHAKE);
     if (!handshake_begin(&link->socket, timeout_ms, error)) {
-        if (strstr(error->text, "-LOADING"))
+        if (strstr(error->text, "-LOADING")) {
             link->loading_ms = clock_monotonic_ms();
+            primary_link_note_stopped(link);
+        }
         return END_RETRY;
     }
     if (!primary_link_may_sync(link, &have, error))
@@ -504,6 +539,8 @@ static enum end primary_link_connect(struct primary_link *link, struct error *er
     if (primary_socket_open(&link->socket, target->host, target->port,
             timeout_ms < CONNECT_MS ? timeout_ms : CONNECT_MS, error))
         end = primary_link_sync(link, error);
+    else if (strstr(error->text, strerror(ECONNREFUSED)))
+        primary_link_note_stopped(link);
     primary_socket_close(&link->socket);
     primary_link_set_state(
         link->target.generation, end == END_GIVEN_UP ? REPLICATION_NONE : REPLICATION_CONNECT);
@@ -566,7 +603,7 @@ static void *primary_link_run(void *arg)
     while (!primary_link_is_stopping()) {
         link.target = role_target();
         link.failed_loads = 0;
-        link.lost_ms = link.doubted_ms = link.loading_ms = 0;
+        link.lost_ms = link.doubted_ms = link.loading_ms = link.stopped_ms = 0;
         link.has_followed = false;
         link.processes = (struct lost_data_processes){ "", "", "" };
         link.logged[0] = '\0';

@@ -6,8 +6,11 @@
 #include "tests/support/scratch.h"
 #include "tests/support/shell.h"
 #include "tests/support/wait.h"
+#include <glob.h>
 #include <stdlib.h>
+#include <time.h>
 #include <unistd.h>
+#include <utime.h>
 
 TestSuite(last_copy, .init = nodes_begin, .fini = nodes_end, .timeout = 100);
 
@@ -346,6 +349,103 @@ Test(last_copy, primary_with_half_of_its_append_only_file_is_replaced)
     wait_until(20000, node_has_role(replica, "master") && node_has_role(primary, "slave"));
     cluster_wait_ok(cluster, 30000);
     cr_expect_eq(cluster_count_wrong(cluster, "k", 10 * KEYS), 0);
+}
+
+static const char increment[] = "appendonlydir/appendonly.aof.1.incr.aof";
+
+/* Kills the primary, whose file then lacks a write that the replica has. */
+static void lose_last_write(struct node *primary, struct node *replica)
+{
+    node_expect(primary, "OK", "SET {b1}last old");
+    long size = file_size(node_path(primary, increment));
+    node_expect(primary, "OK", "SET {b1}last new");
+    wait_until(20000, node_in_sync(replica, primary));
+    node_kill(primary);
+    file_truncate(node_path(primary, increment), size);
+}
+
+static void restart_without_last_write(int down_ms)
+{
+    struct cluster *cluster =
+        cluster_start(3, 1, "%sappendonly yes\ncluster-node-timeout 90000\n", long_timeout);
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[3];
+    wait_until(20000, node_in_sync(replica, primary));
+    node_pause(cluster->nodes[1]); /* without a majority, there is no election */
+    node_pause(cluster->nodes[2]);
+    lose_last_write(primary, replica);
+    assert_for(down_ms, node_has_role(replica, "slave"));
+    node_restart(primary);
+    node_resume(cluster->nodes[1]);
+    node_resume(cluster->nodes[2]);
+    wait_until(20000, node_has_role(replica, "master"));
+    wait_until(20000, strcmp(node_text(replica, "GET {b1}last"), "new") == 0);
+}
+
+Test(last_copy, primary_without_its_last_write_is_replaced)
+{
+    restart_without_last_write(0);
+}
+
+Test(last_copy, primary_without_its_last_write_is_replaced_after_a_long_time, LONG_TEST)
+{
+    restart_without_last_write(33000);
+}
+
+static size_t count_copies(struct node *node)
+{
+    glob_t copies = { 0 };
+    glob(node_path(node, "dump.rdb.replaced-*"), 0, NULL, &copies);
+    size_t count = copies.gl_pathc;
+    globfree(&copies);
+    return count;
+}
+
+/* Both hosts were off for an hour. The first time, the file of the primary is complete. */
+Test(last_copy, restarted_replica_saves_a_write_that_its_primary_has_lost)
+{
+    static const char config[] = "appendonly yes\nrepl-diskless-sync-delay 0\n";
+    struct node *primary = node_start(config), *replica = node_start_replica(primary, config);
+    for (size_t lost = 0; lost < 2; lost++) {
+        wait_until(20000, node_in_sync(replica, primary));
+        node_wait_aof_rewrite(replica);
+        node_expect(primary, "OK", "SET key value");
+        if (lost) {
+            lose_last_write(primary, replica);
+        } else {
+            wait_until(20000, node_in_sync(replica, primary));
+            node_kill(primary);
+        }
+        node_stop(replica);
+        struct utimbuf old = { time(NULL) - 3600, time(NULL) - 3600 };
+        cr_assert_eq(utime(file_find(node_folder(replica), ".incr.aof"), &old), 0);
+        cr_assert_eq(utime(file_find(node_folder(replica), ".base.rdb"), &old), 0);
+        node_restart(primary);
+        node_restart(replica);
+        wait_until(20000, node_in_sync(replica, primary));
+        cr_expect_eq(count_copies(replica), lost, "%s", node_log(replica));
+    }
+}
+
+/* The file has all keys, and no position in the stream. The primary returns to it again and again. */
+Test(last_copy, replica_saves_values_that_are_newer_than_an_unknown_rdb_file)
+{
+    struct node *primary = node_start("repl-diskless-sync-delay 0\n");
+    node_expect(primary, "OK", "SET key old");
+    node_expect(primary, "OK", "SAVE");
+    struct node *replica = node_start_replica(primary, "");
+    wait_until(20000, node_in_sync(replica, primary));
+    const char *first = NULL;
+    for (size_t round = 1; round <= 5; round++) {
+        node_expect(primary, "OK", "SET key new");
+        wait_until(20000, node_in_sync(replica, primary));
+        node_kill(primary);
+        node_restart(primary);
+        wait_until(20000, strcmp(node_text(replica, "GET key"), "old") == 0);
+        cr_assert_eq(count_copies(replica), round < 4 ? round : 4, "%s", node_log(replica));
+        first = strstr(node_log(replica), "dump.rdb.replaced-");
+    }
+    cr_expect(
+        file_exists(node_path(replica, scratch_printf("%.*s", (int)strcspn(first, " "), first))));
 }
 
 /* The wrong folder was mounted, or a wrong backup was restored. */
