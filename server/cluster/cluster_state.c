@@ -39,7 +39,7 @@ void cluster_changed_synced(struct cluster *cluster)
     effects_save(&cluster->effects, true);
 }
 
-/* The generator splitmix64: several numbers are needed forevery message. */
+/* The generator splitmix64: several numbers are needed for every message. */
 uint64_t cluster_random_below(struct cluster *cluster, uint64_t bound)
 {
     uint64_t value = cluster->random_state += UINT64_C(0x9e3779b97f4a7c15);

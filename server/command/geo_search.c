@@ -1,7 +1,7 @@
 /* GEOSEARCH, GEOSEARCHSTORE, and the older GEORADIUS and GEORADIUSBYMEMBER.
  *
  * All of them read their arguments into one struct geo_search. The area is covered with boxes, each
- * of which is a range of scores; forevery member in such a range the distance is computed. */
+ * of which is a range of scores; for every member in such a range the distance is computed. */
 #include "server/command/geo_args.h"
 #include "server/request/command_rows.h"
 

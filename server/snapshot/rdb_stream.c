@@ -354,7 +354,7 @@ static bool rdb_stream_read_producer(
     return ok;
 }
 
-/* Redis 8.6 writes this part forevery stream. Where it says no more than the directives do, the
+/* Redis 8.6 writes this part for every stream. Where it says no more than the directives do, the
  * stream is kept without it, so that older servers can read what slotd writes. */
 static bool rdb_stream_read_idmp(
     struct rdb_reader *reader, struct stream *stream, struct error *error)

@@ -587,7 +587,7 @@ static bool sim_slot_has_two_writers(struct sim *sim, unsigned slot)
 
 static bool sim_has_two_writers(struct sim *sim)
 {
-    uint64_t taken[SLOT_COUNT / 64] = { 0 }; /* by words, because this runs forevery event */
+    uint64_t taken[SLOT_COUNT / 64] = { 0 }; /* by words, because this runs for every event */
     for (unsigned i = 0; i < sim->options.nodes; i++) {
         if (!sim_takes_writes(sim, i))
             continue;
