@@ -108,6 +108,7 @@ bool json_edit_run(struct json_edit *edit, struct json_search *search, struct js
         *root = old;
     } else {
         json_release(old);
+        json_pack(root);
     }
     if (matches != &one)
         free(matches);
@@ -167,4 +168,5 @@ void json_merge(struct json *value, struct json patch)
         else
             json_put(value, json_hold(*json_name(patch, i)), added);
     }
+    json_pack(value);
 }

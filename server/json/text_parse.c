@@ -291,6 +291,7 @@ static struct json json_parser_read_container(struct json_parser *parser, bool i
     if (!is_object && count > 0)
         json_splice(&container, 0, 0, parser->stack + base, count);
     parser->count = base;
+    json_pack(&container);
     return container;
 }
 

@@ -49,16 +49,15 @@ static inline char *json_write_value(char *out, const struct json *value)
 
 static char *json_write_container(char *out, struct json container)
 {
-    const struct json_container *node = json_node(container);
-    const struct json *item = node->items;
-    bool is_object = json_tag(container) == JSON_TAG_OBJECT;
+    struct json_children children = json_children(container);
+    bool is_object = children.names;
     *out++ = is_object ? '{' : '[';
-    for (uint32_t left = node->count; left > 0; left--) {
+    for (size_t left = children.count, at = 0; left > 0; left--, at += children.step) {
         if (is_object) {
-            out = json_write_string(out, item++);
+            out = json_write_string(out, &children.names[at]);
             *out++ = ':';
         }
-        out = json_write_value(out, item++);
+        out = json_write_value(out, &children.values[at]);
         *out = ',';
         out += left > 1;
     }

@@ -77,7 +77,7 @@ static struct json json_offer_name(struct json name, size_t cell, uint16_t mark)
     if (atomic_exchange_explicit(&json_names_seen[cell], mark, memory_order_relaxed) != mark)
         return name;
     struct json_text *node = json_node(name), *empty = NULL;
-    atomic_store_explicit(&node->refs, 0, memory_order_relaxed);
+    atomic_store_explicit(&node->refs, JSON_REFS_SHARED_NAME, memory_order_relaxed);
     if (!atomic_compare_exchange_strong(&json_names[cell], &empty, node))
         atomic_store_explicit(&node->refs, 1, memory_order_relaxed);
     return name;
@@ -181,7 +181,8 @@ size_t json_size(struct json value)
     case JSON_TAG_NUMBER:
         return json_text(&value).len;
     default:
-        return ((const struct json_container *)json_node(value))->size;
+        return json_fields(value) &
+               (json_is_packed(value) ? (1 << JSON_PACKED_SIZE_BITS) - 1 : ~JSON_PACKED);
     }
 }
 
@@ -205,18 +206,11 @@ bool json_is_equal(struct json a, struct json b, bool strict)
     return true;
 }
 
-/* The reference count of a value; NULL if it has none. Both kinds of node begin with it. */
-static _Atomic uint32_t *json_refs(struct json value)
-{
-    if (json_tag(value) < JSON_TAG_STRING)
-        return NULL;
-    _Atomic uint32_t *refs = json_node(value);
-    return atomic_load_explicit(refs, memory_order_relaxed) ? refs : NULL;
-}
-
 struct json json_hold(struct json value)
 {
     _Atomic uint32_t *refs = json_refs(value);
+    if (refs && atomic_load_explicit(refs, memory_order_relaxed) == JSON_REFS_EMBEDDED)
+        return json_copy(value);
     if (refs)
         refs_add(refs);
     return value;
@@ -226,8 +220,9 @@ struct json json_copy(struct json value)
 {
     if (!json_refs(value))
         return value;
-    return json_is_container(value) ? json_container_copy(value, json_copy)
-                                    : json_make_text(json_tag(value), json_text(&value));
+    if (!json_is_container(value))
+        return json_make_text(json_tag(value), json_text(&value));
+    return json_is_packed(value) ? json_packed_copy(value) : json_container_copy(value, json_copy);
 }
 
 void json_release(struct json value)
@@ -235,7 +230,7 @@ void json_release(struct json value)
     _Atomic uint32_t *refs = json_refs(value);
     if (!refs || !refs_drop(refs))
         return;
-    if (json_is_container(value)) {
+    if (json_is_container(value) && !json_is_packed(value)) {
         const struct json_container *node = json_node(value);
         size_t words = (size_t)node->count << (json_tag(value) == JSON_TAG_OBJECT);
         for (size_t i = 0; i < words; i++)
@@ -251,6 +246,8 @@ size_t json_memory(struct json value, size_t budget)
         return 0;
     if (!json_is_container(value))
         return sizeof(struct json_text) + json_text(&value).len;
+    if (json_is_packed(value))
+        return json_packed_bytes(value);
     size_t count = json_count(value), own = json_container_bytes(value), size = json_size(value);
     if (count == 0 || budget == 0)
         return own + (count ? size : 0);

@@ -33,7 +33,7 @@ enum json_tag {
     JSON_TAG_SHORT_NUMBER,
     JSON_TAG_STRING, /* a struct json_text */
     JSON_TAG_NUMBER,
-    JSON_TAG_ARRAY, /* a struct json_container */
+    JSON_TAG_ARRAY, /* a struct json_container, or a struct json_packed */
     JSON_TAG_OBJECT,
 };
 
@@ -53,20 +53,43 @@ enum json_kind {
     JSON_KIND_ANY = 63,
 };
 
+/* Two values of a node's `refs` are not counts. */
+#define JSON_REFS_SHARED_NAME 0       /* it is never freed */
+#define JSON_REFS_EMBEDDED UINT32_MAX /* it is part of a packed container */
+
 struct json_text {
-    _Atomic uint32_t refs; /* 0: a shared name, which is never freed */
+    _Atomic uint32_t refs;
     uint32_t len;
     char data[];
 };
 
 struct json_container {
     _Atomic uint32_t refs;
+    uint32_t size;            /* see json_size; always below JSON_PACKED */
     uint32_t count, capacity; /* elements or members */
-    uint32_t size;            /* see json_size */
     /* An array's elements, or an object's names and values in turn. A large object's hash index
      * follows them. */
     struct json items[];
 };
+
+/* A small container, followed by the texts and containers in it; see json_packed.c. */
+struct json_packed {
+    _Atomic uint32_t refs;
+    uint32_t fields;     /* from the lowest bit on: size, count, shape or 0, and JSON_PACKED */
+    struct json items[]; /* as above, but without the names if it has a shape */
+};
+
+enum { JSON_PACKED_SIZE_BITS = 12, JSON_PACKED_COUNT_BITS = 6, JSON_PACKED_SHAPE_BITS = 13 };
+#define JSON_PACKED (UINT32_C(1) << 31)
+
+/* The names of an object's members. */
+struct json_shape {
+    size_t count;
+    struct json names[];
+};
+
+/* Any thread may fill an empty cell; a cell never changes after that. */
+extern const struct json_shape *_Atomic json_shapes[1 << JSON_PACKED_SHAPE_BITS];
 
 /* The out-of-line value of an entry is the word of the document's root. */
 extern const struct type json_type;
@@ -110,7 +133,7 @@ static inline bool json_is_container(struct json value)
     return json_tag(value) >= JSON_TAG_ARRAY;
 }
 
-/* The struct json_text or struct json_container of a value that has one. */
+/* The struct json_text, json_container or json_packed of a value that has one. */
 static inline void *json_node(struct json value)
 {
     return (void *)(uintptr_t)(value.bits & ~UINT64_C(7));
@@ -127,23 +150,65 @@ static inline struct bytes json_text(const struct json *value)
     return (struct bytes){ text->data, text->len };
 }
 
+/* The second word of both kinds of container. */
+static inline uint32_t json_fields(struct json container)
+{
+    return ((const uint32_t *)json_node(container))[1];
+}
+
+static inline bool json_is_packed(struct json container)
+{
+    return json_fields(container) & JSON_PACKED;
+}
+
+static inline unsigned json_packed_shape(struct json packed)
+{
+    return (json_fields(packed) & ~JSON_PACKED) >> (JSON_PACKED_SIZE_BITS + JSON_PACKED_COUNT_BITS);
+}
+
 /* The number of elements or members of a container. */
 static inline uint32_t json_count(struct json container)
 {
+    if (json_is_packed(container))
+        return json_fields(container) >> JSON_PACKED_SIZE_BITS &
+               ((1 << JSON_PACKED_COUNT_BITS) - 1);
     return ((const struct json_container *)json_node(container))->count;
 }
 
-/* The element, or the value of the member, at a position. It stays the container's. */
-static inline struct json *json_child(struct json container, size_t position)
+/* What is in a container, however that is stored. Child i is values[i * step]. */
+struct json_children {
+    const struct json *names; /* NULL for an array */
+    const struct json *values;
+    uint32_t count, step;
+};
+
+static inline struct json_children json_children(struct json container)
 {
-    struct json_container *node = json_node(container);
-    return &node->items[json_tag(container) == JSON_TAG_OBJECT ? 2 * position + 1 : position];
+    bool is_packed = json_is_packed(container);
+    const struct json *items = is_packed ? ((struct json_packed *)json_node(container))->items
+                                         : ((struct json_container *)json_node(container))->items;
+    uint32_t count = json_count(container);
+    if (json_tag(container) == JSON_TAG_ARRAY)
+        return (struct json_children){ NULL, items, count, 1 };
+    if (!is_packed || !json_packed_shape(container))
+        return (struct json_children){ items, items + 1, count, 2 };
+    const struct json_shape *shape =
+        atomic_load_explicit(&json_shapes[json_packed_shape(container)], memory_order_acquire);
+    return (struct json_children){ shape->names, items, count, 1 };
+}
+
+/* The element, or the value of the member, at a position. It stays the container's. */
+static inline const struct json *json_child(struct json container, size_t position)
+{
+    struct json_children children = json_children(container);
+    return &children.values[position * children.step];
 }
 
 /* The name of the member at a position. It stays the object's. */
 static inline const struct json *json_name(struct json object, size_t position)
 {
-    return json_child(object, position) - 1;
+    struct json_children children = json_children(object);
+    return &children.names[position * children.step];
 }
 
 /* The position of the member with this name, in its stored form; -1: there is none. */
@@ -177,14 +242,18 @@ struct json json_make_name(struct bytes stored);
 struct json json_make_array(size_t capacity);
 struct json json_make_object(size_t capacity);
 
-/* Returns the value for one more holder, which may be another thread. */
+/* Returns the value for one more holder, which may be another thread. A part of a packed container
+ * is copied. */
 struct json json_hold(struct json value);
 /* Returns an equal value that has its own memory at all levels, except for shared names. */
 struct json json_copy(struct json value);
 void json_release(struct json value); /* also accepts JSON_NONE */
 
-/* --- Changing. A value that is shared is first replaced by a copy, which shares its children. The
- * caller keeps documents within JSON_SIZE_MAX and JSON_DEPTH_MAX. --- */
+/* --- Changing. A value that is shared or packed is first replaced by a copy, which shares its
+ * children. The caller keeps documents within JSON_SIZE_MAX and JSON_DEPTH_MAX. --- */
+
+/* Replaces a small container by its packed form; to be called when its changes are complete. */
+void json_pack(struct json *value);
 
 void json_append_text(struct json *string, struct bytes stored);
 /* Removes `removed` elements at a position, and inserts `count` values there, which it takes
@@ -194,7 +263,7 @@ void json_splice(
 /* Adds a member at the end, or replaces the value of the one with this name. Takes over both. */
 void json_put(struct json *object, struct json name, struct json value);
 
-/* Returns a child, which the caller may change or replace until it calls json_close_child. To
+/* Returns a child, which the caller may change or replace until json_close_child packs it. To
  * remove the child, release it, store JSON_NONE, and call json_sweep after the last one. */
 struct json *json_open_child(struct json *container, size_t position);
 void json_close_child(struct json container, size_t position);
@@ -202,9 +271,21 @@ void json_close_child(struct json container, size_t position);
  * their order; in an object, the last member fills each gap. */
 void json_sweep(struct json *container, size_t first);
 
-/* --- For json.c. --- */
-/* take: json_hold or json_copy, for each name and child. */
+/* --- For json*.c in this folder. --- */
+
+/* The field `refs` of a value; NULL if it has no node, or is a shared name. */
+static inline _Atomic uint32_t *json_refs(struct json value)
+{
+    if (json_tag(value) < JSON_TAG_STRING)
+        return NULL;
+    _Atomic uint32_t *refs = json_node(value);
+    return atomic_load_explicit(refs, memory_order_relaxed) == JSON_REFS_SHARED_NAME ? NULL : refs;
+}
+
+/* The copy is not packed. take: json_hold or json_copy, for each name and child. */
 struct json json_container_copy(struct json container, struct json (*take)(struct json));
-size_t json_container_bytes(struct json container); /* of its own allocation */
+size_t json_container_bytes(struct json container); /* of its own allocation; it is not packed */
+struct json json_packed_copy(struct json packed);
+size_t json_packed_bytes(struct json packed); /* with everything in it */
 
 #endif

@@ -1,4 +1,4 @@
-/* Arrays and objects. Both are vectors in one allocation. An object with room for more than
+/* Arrays and objects that are not packed. Both are vectors in one allocation. An object with room for more than
  * LINEAR_MAX members has a hash index behind them: cells with a member's position plus 1, or 0, with
  * linear probing, at most two thirds full. */
 #include "server/type/json.h"
@@ -8,11 +8,6 @@
 #include <stdlib.h>
 
 enum { LINEAR_MAX = 32 };
-
-static size_t json_words_per_child(struct json container)
-{
-    return json_tag(container) == JSON_TAG_OBJECT ? 2 : 1;
-}
 
 /* ---- The index ---- */
 
@@ -32,7 +27,8 @@ struct json_index {
 static struct json_index json_index_of(struct json container)
 {
     struct json_container *node = json_node(container);
-    size_t cells = json_index_cells(json_tag(container), node->capacity);
+    size_t cells =
+        json_is_packed(container) ? 0 : json_index_cells(json_tag(container), node->capacity);
     if (cells == 0)
         return (struct json_index){ 0 };
     return (struct json_index){ (uint32_t *)(node->items + 2 * (size_t)node->capacity), cells - 1 };
@@ -84,7 +80,7 @@ static void json_index_remove(struct json_index index, struct json object, size_
 
 int64_t json_find(struct json object, struct bytes name)
 {
-    const struct json_container *node = json_node(object);
+    struct json_children members = json_children(object);
     struct json_index index = json_index_of(object);
     if (index.cells) {
         size_t cell = dict_hash(name) & index.mask;
@@ -95,14 +91,14 @@ int64_t json_find(struct json object, struct bytes name)
     }
     if (name.len <= JSON_SHORT_MAX) {
         struct json word = json_make_string(name);
-        for (uint32_t i = 0; i < node->count; i++)
-            if (json_is(node->items[2 * i], word))
+        for (uint32_t i = 0; i < members.count; i++)
+            if (json_is(members.names[i * members.step], word))
                 return i;
         return -1;
     }
-    for (uint32_t i = 0; i < node->count; i++)
-        if (json_tag(node->items[2 * i]) == JSON_TAG_STRING &&
-            bytes_equal(json_text(&node->items[2 * i]), name))
+    for (uint32_t i = 0; i < members.count; i++)
+        if (json_tag(members.names[i * members.step]) == JSON_TAG_STRING &&
+            bytes_equal(json_text(&members.names[i * members.step]), name))
             return i;
     return -1;
 }
@@ -144,20 +140,28 @@ struct json json_make_object(size_t capacity)
 struct json json_container_copy(struct json container, struct json (*take)(struct json))
 {
     const struct json_container *old = json_node(container);
-    struct json_container *node = memory_alloc(json_container_bytes(container));
-    *node = (struct json_container){ 1, old->count, old->capacity, old->size };
-    for (size_t i = 0; i < old->count * json_words_per_child(container); i++)
-        node->items[i] = take(old->items[i]);
+    struct json_children children = json_children(container);
+    uint32_t capacity = json_is_packed(container) ? children.count : old->capacity;
+    struct json_container *node = memory_alloc(json_bytes_for(json_tag(container), capacity));
+    *node = (struct json_container){ 1, (uint32_t)json_size(container), children.count, capacity };
+    struct json *item = node->items;
+    for (size_t i = 0; i < children.count; i++) {
+        if (children.names)
+            *item++ = take(children.names[i * children.step]);
+        *item++ = take(children.values[i * children.step]);
+    }
     struct json copy = { (uintptr_t)node | json_tag(container) };
     struct json_index index = json_index_of(container);
     if (index.cells)
         memcpy(json_index_of(copy).cells, index.cells, (index.mask + 1) * sizeof(*index.cells));
+    else
+        json_index_rebuild(copy);
     return copy;
 }
 
 static struct json_container *json_own(struct json *container)
 {
-    if (refs_are_shared(&((struct json_container *)json_node(*container))->refs)) {
+    if (json_is_packed(*container) || refs_are_shared(json_refs(*container))) {
         struct json copy = json_container_copy(*container, json_hold);
         json_release(*container);
         *container = copy;
@@ -234,10 +238,17 @@ void json_put(struct json *object, struct json name, struct json value)
         json_index_add(index, *object, position);
 }
 
+/* The container is neither shared nor packed. */
+static struct json *json_own_child(struct json container, size_t position)
+{
+    struct json_container *node = json_node(container);
+    return &node->items[json_tag(container) == JSON_TAG_OBJECT ? 2 * position + 1 : position];
+}
+
 struct json *json_open_child(struct json *container, size_t position)
 {
     struct json_container *node = json_own(container);
-    struct json *child = json_child(*container, position);
+    struct json *child = json_own_child(*container, position);
     node->size -= (uint32_t)json_size(*child);
     return child;
 }
@@ -245,7 +256,9 @@ struct json *json_open_child(struct json *container, size_t position)
 void json_close_child(struct json container, size_t position)
 {
     struct json_container *node = json_node(container);
-    node->size += (uint32_t)json_size(*json_child(container, position));
+    struct json *child = json_own_child(container, position);
+    json_pack(child);
+    node->size += (uint32_t)json_size(*child);
 }
 
 /* The last member takes the place of a removed one. RedisJSON does the same, and tests of its

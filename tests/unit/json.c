@@ -177,11 +177,13 @@ Test(json, large_objects_keep_their_index)
 
 Test(json, a_change_copies_only_the_containers_on_its_way)
 {
-    struct json root = parse("{\"a\":{\"x\":[1],\"y\":[2]},\"b\":[3]}"), shared = json_hold(root);
+    const char *large = repeat("[", "0,", 100, "0]");
+    const char *text = scratch_printf("{\"a\":{\"x\":[1],\"y\":%s},\"b\":[3]}", large);
+    struct json root = parse(text), shared = json_hold(root);
     struct json patch = parse("{\"a\":{\"x\":null,\"z\":{\"k\":null}}}");
     json_merge(&root, patch);
-    cr_expect_str_eq(text_of(root), "{\"a\":{\"y\":[2],\"z\":{}},\"b\":[3]}");
-    cr_expect_str_eq(text_of(shared), "{\"a\":{\"x\":[1],\"y\":[2]},\"b\":[3]}");
+    cr_expect_str_eq(text_of(root), scratch_printf("{\"a\":{\"y\":%s,\"z\":{}},\"b\":[3]}", large));
+    cr_expect_str_eq(text_of(shared), text);
     cr_expect(json_is(*json_child(root, 1), *json_child(shared, 1)));
     cr_expect(
         json_is(*json_child(*json_child(root, 0), 0), *json_child(*json_child(shared, 0), 1)));
@@ -198,7 +200,7 @@ static bool toggle(struct json_edit *edit, struct json *value, struct json *resu
 
 Test(json, edits_of_a_draft_copy_nothing)
 {
-    struct json root = parse("[true,true,true]"), before = root;
+    struct json root = parse(repeat("[", "true,", 100, "true]")), before = root;
     struct json_path path;
     struct json_search search;
     cr_assert(json_path_parse(&path, BYTES("$[0,1]"), &error));
@@ -207,7 +209,7 @@ Test(json, edits_of_a_draft_copy_nothing)
     cr_assert(json_search_run(&search, &path, root, JSON_FIND_PLACES));
     cr_assert(json_edit_run(&(struct json_edit){ toggle, NULL, JSON_KIND_ANY }, &search, &root));
     cr_expect(json_is(root, before));
-    cr_expect_str_eq(text_of(root), "[false,false,true]");
+    cr_expect_str_eq(text_of(root), repeat("[false,false,", "true,", 98, "true]"));
     json_search_free(&search);
     json_path_free(&path);
     json_release(root);
@@ -218,7 +220,31 @@ Test(json, frequent_names_are_shared_and_memory_is_estimated)
     struct json array = parse(repeat("[", "{\"a long name\":\"a long value\"},", 3000, "{}]"));
     cr_expect(json_is(*json_name(*json_child(array, 5), 0), *json_name(*json_child(array, 6), 0)));
     size_t exact = json_memory(array, SIZE_MAX), estimate = json_memory(array, 1024);
-    cr_expect(exact > 3000 * 60 && exact < 3000 * 61, "%zu", exact);
+    cr_expect(exact > 3000 * 48 && exact < 3000 * 49, "%zu", exact);
     cr_expect(estimate > exact * 9 / 10 && estimate < exact * 11 / 10, "%zu", estimate);
     json_release(array);
+}
+
+Test(json, small_containers_stay_packed_until_they_grow)
+{
+    const char *text = "{\"id\":1,\"description\":\"some long text\",\"tags\":[\"a\",\"b\"]}";
+    for (int i = 0; i < 2; i++)
+        json_release(parse(text)); /* names and shapes are shared once they have been seen again */
+    struct json root = parse(text);
+    cr_expect_eq(json_memory(root, SIZE_MAX), (8 + 3 * 8) + (8 + 16) + (8 + 2 * 8));
+    struct json description = json_hold(*json_child(root, 1)),
+                tags = json_hold(*json_child(root, 2));
+    for (int count = 3; count < 100; count++) {
+        json_splice(json_open_child(&root, 2), 0, 0, &JSON_NULL, 1);
+        json_close_child(root, 2);
+        json_pack(&root);
+        cr_assert_eq(json_is_packed(root), count <= 56, "%d", count);
+        cr_assert_eq(json_is_packed(*json_child(root, 2)), count <= 63, "%d", count);
+        cr_assert_eq(json_size(root), strlen(text_of(root)));
+    }
+    json_release(root);
+    cr_expect_str_eq(text_of(description), "\"some long text\"");
+    cr_expect_str_eq(text_of(tags), "[\"a\",\"b\"]");
+    json_release(description);
+    json_release(tags);
 }
