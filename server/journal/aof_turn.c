@@ -12,6 +12,7 @@
 #include "server/journal/journal_substitutes.h"
 #include "server/sys/clock.h"
 #include "server/sys/latency_events.h"
+#include "server/sys/thread.h"
 #include <errno.h>
 
 enum {
@@ -37,7 +38,7 @@ static bool aof_turn_enter(struct aof *aof)
             return false;
         if (pthread_mutex_trylock(&aof->writer_mutex) == 0)
             return true;
-        __builtin_ia32_pause();
+        thread_spin_pause();
     }
     return false;
 }

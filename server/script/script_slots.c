@@ -30,6 +30,7 @@
 #include "server/request/suspension.h"
 #include "server/store/turn.h"
 #include "server/sys/clock.h"
+#include "server/sys/thread.h"
 #include <pthread.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -330,7 +331,7 @@ static bool script_slots_lock(struct script *script, struct slot *slot, const ch
         return false;
     for (int i = 0; i < TRIES && answer == SLOT_BUSY; i++) {
         answer = script_slots_try(script, slot);
-        __builtin_ia32_pause();
+        thread_spin_pause();
     }
     if (answer == SLOT_TAKEN)
         return true;

@@ -5,6 +5,7 @@
 
 #include "server/store/slot_queue.h"
 #include "server/store/turn.h"
+#include "server/sys/thread.h"
 #include <errno.h>
 #include <linux/futex.h>
 #include <sys/syscall.h>
@@ -38,7 +39,7 @@ static bool slot_lock_wait_for(struct slot_lock *lock, const struct timespec *li
             return true;
         if (state == SLOT_LOCK_LONG)
             break;
-        __builtin_ia32_pause();
+        thread_spin_pause();
     }
     state = atomic_load_explicit(&lock->state, memory_order_relaxed);
     for (;;) {

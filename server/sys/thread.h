@@ -21,6 +21,16 @@ void thread_init(void);
  * thread that changes to work of another kind may call it again. */
 void thread_enter(const char *name, enum thread_kind kind);
 
+/* Tells the processor that the caller waits for another thread in a short loop. */
+static inline void thread_spin_pause(void)
+{
+#if defined(__x86_64__)
+    __builtin_ia32_pause();
+#elif defined(__aarch64__)
+    __asm__ volatile("yield");
+#endif
+}
+
 /* Parses "0-3,6", or with steps "0-7:2"; false if the text is not such a list. */
 bool thread_parse_cpus(const char *text, cpu_set_t *cpus);
 
