@@ -22,7 +22,7 @@ struct address {
  * @bus-port. The host may be empty, as nodes write it; port 0 is accepted only with an empty host
  * or a bus port. */
 bool address_parse(struct bytes text, struct address *address, struct error *error);
-/* Writes ip:port with a zero at its end, IPv6 without brackets as in Redis. out has
+/* Writes ip:port with a terminating zero, IPv6 without brackets as in Redis. out has
  * ADDRESS_TEXT_MAX bytes. Returns the length. */
 size_t address_format(char *out, const struct address *address);
 bool address_equal(const struct address *a, const struct address *b); /* ip and port */

@@ -13,12 +13,12 @@ struct buffer {
     size_t capacity; /* bytes allocated; 0 when data is NULL */
 };
 
-void buffer_free(struct buffer *buffer); /* frees the memory; the buffer is empty then */
+void buffer_free(struct buffer *buffer); /* frees the memory; leaves the buffer empty */
 void buffer_reserve(struct buffer *buffer, size_t more); /* makes room for `more` bytes after len */
-/* The same, but never more than that: for who calls it seldom. */
+/* The same, but allocates no spare room: for callers that seldom grow the buffer. */
 void buffer_reserve_exactly(struct buffer *buffer, size_t more);
 void buffer_append(struct buffer *buffer, const void *data, size_t len);
-void buffer_append_text(struct buffer *buffer, const char *text); /* without the zero at its end */
+void buffer_append_text(struct buffer *buffer, const char *text); /* without the terminating zero */
 void buffer_append_char(struct buffer *buffer, char c);
 void buffer_printf(struct buffer *buffer, const char *format, ...)
     __attribute__((format(printf, 2, 3)));

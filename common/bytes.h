@@ -1,4 +1,4 @@
-/* A view of bytes that somebody else owns: a key, an argument, a line. Not zero-terminated; data
+/* A view of bytes that are owned elsewhere: a key, an argument, a line. Not zero-terminated; data
  * may be NULL where len is 0. */
 #ifndef COMMON_BYTES_H
 #define COMMON_BYTES_H
@@ -56,7 +56,8 @@ static inline bool bytes_equal(struct bytes a, struct bytes b)
     return true;
 }
 
-/* Orders byte by byte, a prefix before what it begins: less than 0, 0, or greater than 0. */
+/* Orders byte by byte, with a prefix before the longer string: less than 0, 0, or greater than
+ * 0. */
 static inline int bytes_compare(struct bytes a, struct bytes b)
 {
     size_t common = a.len < b.len ? a.len : b.len;

@@ -19,7 +19,7 @@ static unsigned char glob_fold_case(const struct matcher *matcher, char c)
     return (unsigned char)(matcher->ignore_case ? tolower((unsigned char)c) : (unsigned char)c);
 }
 
-/* Whether the class whose "[" is at *at contains c. Moves *at behind the class. */
+/* Whether the class whose "[" is at *at contains c. Moves *at past the class. */
 static bool glob_class_has(const struct matcher *matcher, size_t *at, char c)
 {
     const char *data = matcher->pattern.data;
@@ -50,7 +50,7 @@ static bool glob_class_has(const struct matcher *matcher, size_t *at, char c)
     return found != negated;
 }
 
-/* Whether the element at *at, which is no star, matches c. Moves *at behind the element. */
+/* Whether the element at *at, which is not a star, matches c. Moves *at past the element. */
 static bool glob_element_matches(const struct matcher *matcher, size_t *at, char c)
 {
     const char *data = matcher->pattern.data;

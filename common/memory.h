@@ -10,7 +10,7 @@ void *memory_alloc_zeroed(size_t count, size_t size) __attribute__((malloc, retu
 void *memory_resize(void *old, size_t size) __attribute__((returns_nonnull));
 char *memory_copy_text(const char *text) __attribute__((malloc, returns_nonnull));
 void *memory_copy(const void *data, size_t len) __attribute__((malloc, returns_nonnull));
-/* Copies bytes and adds a zero at their end. */
+/* Copies bytes and adds a terminating zero. */
 char *memory_copy_as_text(const char *data, size_t len) __attribute__((malloc, returns_nonnull));
 /* Makes room for `count` items in the array `items`, which has room for `capacity` (both are
  * lvalues, and change). The capacity at least doubles, so adding one item at a time is cheap. */

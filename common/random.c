@@ -32,8 +32,8 @@ uint64_t random_next(void)
     return number;
 }
 
-/* The upper half of the product is uniform, except for a few numbers that its lower half reveals;
- * these are drawn again. */
+/* The upper half of the product is uniform, except for a few numbers, which are recognized by the
+ * lower half and drawn again. */
 uint64_t random_below(uint64_t limit)
 {
     unsigned __int128 product = (unsigned __int128)random_next() * limit;

@@ -25,7 +25,7 @@ enum {
     RDB_HEADER_LEN = 9,
     RDB_KEY_RECORD_MIN = 3,          /* bytes of a key with its value: a type and two lengths */
     RDB_KEY_MAX = 512 * 1024 * 1024, /* bytes of a key */
-    RDB_PAYLOAD_TAIL = 10, /* bytes behind the value in a payload of DUMP: version and checksum */
+    RDB_PAYLOAD_TAIL = 10, /* bytes after the value in a DUMP payload: version and checksum */
 };
 
 enum rdb_opcode {

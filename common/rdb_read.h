@@ -47,11 +47,11 @@ struct rdb_reader_options {
     struct bytes memory;
     uint64_t size; /* of the source, or RDB_SIZE_UNKNOWN; not used with memory */
     bool verify;   /* compare the checksum (rdbchecksum), unless it is 0 */
-    /* For a program that only hands values on: also read files of versions above
+    /* For a program that only passes values through: also read files of versions above
      * RDB_VERSION_READ_MAX, and skip what modules have stored outside of keys. */
     bool any_version;
-    /* Accept values that are wrong where redis-server 7.0 does not look, if it is clear how to put
-     * them right: see rdb_repair. */
+    /* Accept values with defects that redis-server 7.0 does not check for, if it is clear how to
+     * fix them: see rdb_repair. */
     bool repair;
 };
 
@@ -61,8 +61,8 @@ struct rdb_reader {
     const char *window; /* read and not yet consumed */
     size_t window_len;
     const char *summed;    /* the checksum covers all before this */
-    struct buffer *kept;   /* gets the bytes that are consumed; NULL: nobody wants them */
-    const char *kept_from; /* in the window: the first that it doesn't have yet */
+    struct buffer *kept;   /* gets the bytes that are consumed; NULL: they are not kept */
+    const char *kept_from; /* in the window: the first byte not yet copied to `kept` */
     size_t kept_max;
     char *ahead;     /* RDB_READ_AHEAD bytes; NULL for memory */
     uint64_t offset; /* bytes consumed */
@@ -102,7 +102,7 @@ void rdb_reader_free(struct rdb_reader *reader);
 bool rdb_read_header(struct rdb_reader *reader, struct error *error);
 bool rdb_read_record(struct rdb_reader *reader, struct rdb_record *record, struct error *error);
 
-/* Puts before the text of the error what it is about: key "X" (list), whose value begins at byte N.
+/* Prefixes the error with its context: key "X" (list), whose value begins at byte N.
  * Returns false. */
 bool rdb_blame_key(struct bytes name, uint8_t type, uint64_t offset, struct error *error);
 /* Sets the error for a key whose type is unknown or a module's; its value comes next. Returns
@@ -110,12 +110,12 @@ bool rdb_blame_key(struct bytes name, uint8_t type, uint64_t offset, struct erro
 bool rdb_refuse_type(struct rdb_reader *reader, const struct rdb_key *key, struct error *error);
 /* Sets the error for a value of the module type with this ID. Returns false. */
 bool rdb_refuse_module(uint64_t id, struct error *error);
-/* Sets the error for a collection without members. Its bytes have been read, so the reader can go
- * on with the next record: rdb_reader_found_empty tells that from other errors. */
+/* Sets the error for a collection without members. Its bytes have been read, so the reader can
+ * continue with the next record: rdb_reader_found_empty distinguishes this from other errors. */
 bool rdb_refuse_empty(struct rdb_reader *reader, struct error *error);
 bool rdb_reader_found_empty(const struct rdb_reader *reader);
 
-/* For a value that can be put right. With `repair`: true, and the caller must do it. Otherwise
+/* For a value that can be repaired. With `repair`: true, and the caller must do it. Otherwise
  * false, with error set. what: a constant string. */
 bool rdb_repair(struct rdb_reader *reader, const char *what, struct error *error);
 /* What was wrong with the last value that was read; NULL: nothing. */
@@ -135,11 +135,11 @@ bool rdb_read_string(struct rdb_reader *reader, struct bytes *value, struct erro
 
 bool rdb_skip_bytes(struct rdb_reader *reader, uint64_t len, struct error *error);
 bool rdb_skip_string(struct rdb_reader *reader, struct error *error); /* without expanding it */
-/* What a module has written, behind its ID. */
+/* Skips the data that a module has written after its ID. */
 bool rdb_skip_module(struct rdb_reader *reader, struct error *error);
 
 /* From now on, the bytes that are read or skipped are also appended to `kept`, as they are in the
- * source, until it has `most`. rdb_reader_keep(reader, NULL, 0) ends this; only then `kept` is
+ * source, until it has `most`. rdb_reader_keep(reader, NULL, 0) ends this; only then is `kept`
  * complete. */
 void rdb_reader_keep(struct rdb_reader *reader, struct buffer *kept, size_t most);
 

@@ -2,7 +2,7 @@
  *
  *   s  a string      l  a length       t  a score as text
  *   8  eight bytes   i  an ID of a stream as 16 bytes   m  what a module has written
- *   *(...)  a length, and then so many times what is in the brackets */
+ *   *(...)  a length, and then that many repetitions of what is in the brackets */
 #include "common/rdb_skip.h"
 
 #include "common/crc64.h"

@@ -6,12 +6,12 @@
 #include "common/rdb_read.h"
 
 /* Skips the value of the key that was read last. False: it is damaged, or of an unknown type, so
- * that nothing behind it can be read either. */
+ * that nothing after it can be read either. */
 bool rdb_skip_value(struct rdb_reader *reader, const struct rdb_key *key, struct error *error);
 
-/* Whether values of this type can be skipped. If not, all that is left is to go to the end of the
- * file, whose size the reader must know: the next record is the end then, and verifies the checksum
- * of everything. */
+/* Whether values of this type can be skipped. If not, the caller can only skip to the end of the
+ * file, whose size the reader must know: the next record is then the end record, which verifies the
+ * checksum of the whole file. */
 bool rdb_knows_type(const struct rdb_reader *reader, uint8_t type);
 bool rdb_skip_to_end(struct rdb_reader *reader, struct error *error);
 
@@ -21,8 +21,8 @@ bool rdb_skip_to_end(struct rdb_reader *reader, struct error *error);
 bool rdb_skip_to_payload(struct rdb_reader *reader, const struct rdb_key *key,
     struct buffer *payload, size_t most, uint64_t *len, struct error *error);
 
-/* Gives an answer to DUMP the lowest version that has its type. One that is damaged, or of an
- * unknown type, stays as it is. */
+/* Sets the version of a DUMP payload to the lowest that has its type. A payload that is damaged, or
+ * of an unknown type, stays as it is. */
 void rdb_lower_payload(struct buffer *payload);
 
 #endif

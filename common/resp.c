@@ -1,12 +1,12 @@
-/* The reader goes once over the bytes of a request and records where each argument is; nothing is
- * copied. If the bytes end too early it remembers its position (pos, scanned) and continues there
- * at the next call. The buffer may have moved by then, so arguments are stored as offsets, and
- * become views when the request is complete. So the work is linear in the number of bytes, however
- * they arrive.
+/* The reader makes one pass over the bytes of a request and records where each argument is; nothing
+ * is copied. If the bytes end too early it remembers its position (pos, scanned) and continues
+ * there at the next call. The buffer may have moved by then, so arguments are stored as offsets,
+ * and become views when the request is complete. So the work is linear in the number of bytes,
+ * however they arrive.
  *
  * What is accepted or refused, and the error texts, are the same as in Redis 7.0, including its
  * quirks: the byte after a carriage return and the two bytes after an argument are skipped without
- * a check, and a zero byte hides a line end behind it until the line is too long. */
+ * a check, and a zero byte hides a line end after it until the line is too long. */
 #include "common/resp.h"
 
 #include "common/memory.h"
@@ -162,7 +162,7 @@ static enum resp_status resp_read_bulk_length(
 }
 
 /* At first the array grows with the arguments that have arrived: those that are announced may never
- * come. But copying a large array takes long, so from ARGV_KEEP on it gets room for all that are
+ * come. But copying a large array is slow, so from ARGV_KEEP on it gets room for all that are
  * announced, at most ARGV_ANNOUNCED_MAX. The first size matters, too: the pipeline copies that many
  * arguments. */
 static void resp_grow_argv(struct resp_reader *reader)

@@ -5,7 +5,7 @@
 #include <stdint.h>
 #include <stdio.h>
 
-/* How many bytes follow the first one of a character; -1: it is none. */
+/* How many bytes follow the first one of a character; -1: the byte can't begin a character. */
 static int text_following(unsigned char first)
 {
     if (first < 0x80)
@@ -45,7 +45,7 @@ static size_t text_whole_len(const char *text, size_t len)
                : len;
 }
 
-/* `kept` is a control character that stays; 0: none does. */
+/* `kept` is a control character that is not replaced; 0: none. */
 static size_t text_write(char *text, size_t size, char kept, const char *format, va_list args)
 {
     int printed = vsnprintf(text, size, format, args);

@@ -35,7 +35,7 @@ enum node_flag {
 /* A slot that is being migrated. Only the line of the node itself has these. */
 struct topology_move {
     uint16_t slot;
-    bool importing; /* else migrating */
+    bool importing; /* otherwise migrating */
     struct node_id peer;
 };
 

@@ -48,8 +48,7 @@ static void main_close(struct shown *shown)
     free(shown);
 }
 
-/* Connects to the cluster that the options name. NULL, with *code and an error, where that
- * fails. */
+/* Connects to the cluster that the options name. NULL, with *code and an error, if that fails. */
 static struct shown *main_open(const struct cli_options *options, int *code, struct error *error)
 {
     struct shown *shown = memory_alloc_zeroed(1, sizeof *shown);
@@ -75,7 +74,7 @@ static struct shown *main_open(const struct cli_options *options, int *code, str
     return shown;
 }
 
-/* Opens a saved cluster. Options that protect the user or his terminal stay as they were given. */
+/* Opens a saved cluster. Options that protect the user or the terminal stay as they were given. */
 static struct shown *main_switch(
     const struct cli_options *before, const char *cluster, struct error *error)
 {
@@ -167,10 +166,10 @@ static bool main_is_replay(const struct cli_options *options, int argc, char **a
            isatty(STDIN_FILENO) && isatty(STDOUT_FILENO);
 }
 
-/* Copies the arguments, and takes passwords out of the originals, which ps shows to everybody. */
+/* Copies the arguments, and takes passwords out of the originals, which ps shows to all users. */
 static char **main_take_arguments(int argc, char **argv)
 {
-    static char **copies; /* stay until the end */
+    static char **copies; /* kept until exit */
     struct bytes *words = memory_alloc((size_t)argc * sizeof *words);
     copies = memory_alloc_zeroed((size_t)argc + 1, sizeof *copies);
     for (int i = 0; i < argc; i++) {
@@ -188,7 +187,7 @@ static char **main_take_arguments(int argc, char **argv)
 }
 
 /* Takes the options and the arguments that the dashboard has written, see TUI_COMMAND_OPTION. They
- * stay until the end. */
+ * are kept until exit. */
 static bool main_inherit(struct cli_options *options, int *argc, char ***argv, struct error *error)
 {
     static char *all, **volatile words; /* volatile: the leak sanitizer must find the pointer */
@@ -220,8 +219,8 @@ static bool main_inherit(struct cli_options *options, int *argc, char ***argv, s
     return true;
 }
 
-/* For `make static`: the NSS modules of a host crash programs that were linked with another glibc. So
- * a program without a dynamic linker uses only what it has itself. */
+/* For `make static`: a host's NSS modules crash programs that were linked with another glibc. So a
+ * program without a dynamic linker uses only the built-in ones. */
 static void main_avoid_modules(void)
 {
     if (getauxval(AT_BASE) != 0)
@@ -232,7 +231,7 @@ static void main_avoid_modules(void)
 }
 
 /* Takes the settings of "@NAME" before all options, so that those override them wherever they
- * stand. */
+ * appear. */
 static bool main_take_cluster(
     struct cli_options *options, int argc, char **argv, struct error *error)
 {
@@ -287,7 +286,7 @@ int main(int argc, char **argv)
         puts("slotctl " SLOTD_VERSION);
         return cli_close_output(CLI_DONE);
     }
-    if (at < argc && strcmp(argv[at], "help") == 0) { /* what many try first */
+    if (at < argc && strcmp(argv[at], "help") == 0) { /* what many users try first */
         options.help = true;
         at++;
     }

@@ -1,5 +1,5 @@
 /* The files are read by the server's own loaders. Each value is built and freed again, and commands
- * are not executed, so the memory that is needed is that of the largest value. */
+ * are not executed, so only enough memory for the largest value is needed. */
 #include "server/check.h"
 
 #include "common/memory.h"
@@ -162,7 +162,7 @@ static bool check_repair(const struct aof_files *files, const char *name, int fd
     char copy[AOF_NAME_MAX + 1];
     if (!check_is_in_use(fd) && !check_confirm())
         return error_set(error, "The file was not changed.");
-    if (check_is_in_use(fd)) /* also if the server was started while the question was open */
+    if (check_is_in_use(fd)) /* the server may have been started during the prompt */
         return error_set(error,
             "The file was not changed, because it is open for writing. If a running server has the "
             "data, let it write a new file with BGREWRITEAOF. Otherwise stop the server first.");

@@ -44,7 +44,7 @@ static void cluster_hooks_unpause(void)
 
 static void cluster_hooks_set_state(bool ok, bool is_primary)
 {
-    /* What a primary serves is the data of its shard from now on. */
+    /* From now on, the data that a primary serves is its shard's data set. */
     if (ok && is_primary)
         data_set_set_serving(true);
     condition_set(CONDITION_CLUSTER_DOWN, !ok);
@@ -73,7 +73,7 @@ static void cluster_hooks_invalidate_key(void *arg, table_cell *cell)
 }
 
 /* Takes the slot's hash tables of all databases out of the store, and frees them. A primary writes
- * a DEL for each key to the journal, for its replicas and the AOF. False: a long script has the
+ * a DEL for each key to the journal, for its replicas and the AOF. False: a long script holds the
  * slot. */
 static bool cluster_hooks_empty_slot(unsigned number, struct buffer *request)
 {
@@ -122,7 +122,7 @@ static void cluster_hooks_publish(bool sharded, struct bytes channel, struct byt
     pubsub_publish(NULL, sharded ? CHANNEL_SHARD : CHANNEL_PLAIN, channel, message, false);
 }
 
-/* Clients wait while a slot is served otherwise than the cluster wants it. Some of these slots may
+/* Clients wait while a slot's serving state lags behind the cluster's. Some of these slots may
  * be up to date by now. */
 static void cluster_hooks_slots_outdated(bool outdated)
 {

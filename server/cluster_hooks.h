@@ -1,4 +1,4 @@
-/* What the cluster's decisions do to keys, clients and replication: the hooks that
+/* Applies the cluster's decisions to keys, clients and replication: the hooks that
  * cluster/bus_thread.h calls. */
 #ifndef SERVER_CLUSTER_HOOKS_H
 #define SERVER_CLUSTER_HOOKS_H

@@ -188,7 +188,7 @@ static bool main_start(struct error *error)
     return true;
 }
 
-/* Closes what has data for the disk. */
+/* Closes everything that still has data to write to disk. */
 static bool main_close(void)
 {
     struct error error;
@@ -210,7 +210,7 @@ static void main_exit(int status)
 {
 #ifdef SLOTD_SANITIZE
     thread_pool_finish();
-    store_destroy(store); /* else the address sanitizer would take all keys for leaks */
+    store_destroy(store); /* or the address sanitizer would report all keys as leaks */
     while (lazy_pending() > 0)
         usleep(1000);
     exit(status);
@@ -246,13 +246,13 @@ int main(int argc, char **argv)
         return status;
     }
     workers_run();
-    signal(SIGINT, SIG_DFL); /* another one ends the process at once, as before */
+    signal(SIGINT, SIG_DFL); /* a further SIGINT ends the process at once, as before */
     int status = shutdown_after_workers();
     bool was_loaded = atomic_load(&loaded);
     if (was_loaded && !main_close())
         status = EXIT_FAILURE;
     pidfile_remove();
-    listener_close(); /* last: who finds the port free may start a server with the same files */
+    listener_close(); /* last: once the port is free, a new server may open the same files */
     restart_if_wanted();
     if (!was_loaded)
         _exit(status);

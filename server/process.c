@@ -17,7 +17,7 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
-enum { RESERVED_FILES = 64 }; /* descriptors beside those of clients */
+enum { RESERVED_FILES = 64 }; /* descriptors in addition to those of clients */
 
 static bool process_become_daemon(struct error *error)
 {

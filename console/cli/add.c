@@ -1,4 +1,4 @@
-/* add: lets empty nodes join the cluster. */
+/* add: adds empty nodes to the cluster. */
 #include "console/cli/add.h"
 #include "common/memory.h"
 #include "console/cli/cli_plan.h"
@@ -53,7 +53,7 @@ int add_plan_nodes(struct cli *cli, const struct address *addresses, size_t coun
         model_add_seed(model, &addresses[i]);
     if (!wait_until_nodes_have_started(cli, addresses, count, &error))
         return cli_fail(cli, CLI_NO_CONNECTION, "%s", error.text);
-    /* A run that was interrupted just before may have let them meet the others. */
+    /* A run that was interrupted just before may have made them meet the others. */
     struct joining joining = { model, addresses, count };
     client_run_until(cli->client, add_none_is_joining, &joining, JOIN_MS);
     if (to != NULL && (target = model_find_node(model, bytes_of(to), &error)) == MODEL_NOBODY)

@@ -1,8 +1,8 @@
-/* backup: an RDB file of each shard, and a description.
+/* backup: an RDB file of each shard, and a manifest.
  *
  * All shards are copied at the same time, each from a replica that is in sync if it has one. Then
  * the files are read back, which finds damage and counts the keys. If slots have moved in the
- * meantime, their keys may be in two files or in none, and all begins anew. */
+ * meantime, their keys may be in two files or in none, and the backup starts over. */
 #include "common/memory.h"
 #include "console/cli/backup_folder.h"
 #include "console/cli/cli_interrupt.h"
@@ -19,12 +19,12 @@
 #include <unistd.h>
 
 enum {
-    SILENCE_MS = 60000,            /* a node that sends nothing for so long is given up */
+    SILENCE_MS = 60000,            /* give up on a node that is silent for this long */
     SYNC_BYTES = 32 * 1024 * 1024, /* written between two syncs to the disk */
     BEHIND_MAX = 1 << 20,          /* bytes that a replica in sync may be behind its primary */
     CATCH_UP_MS = 2000, /* how long replicas get to reach the offsets of their primaries */
     ATTEMPTS = 3,
-    CHECK_KEYS = 1000, /* read between two looks at the clock */
+    CHECK_KEYS = 1000, /* read between two clock checks */
 };
 
 /* One shard. The model may change while it is copied, so its indexes aren't kept. */
@@ -64,7 +64,7 @@ struct backup {
 
 /* --- what is copied from where --- */
 
-/* Whether the replica has all that its primary had written when the backup began. */
+/* Whether the replica has everything that its primary had written when the backup began. */
 static bool backup_has_caught_up(const struct backup *backup, const struct model_node *replica)
 {
     const json_t *offset = json_object_get(backup->offsets, replica->primary.text);
@@ -168,7 +168,7 @@ static bool backup_look_at_replicas(struct backup *backup, const struct model *m
     return true;
 }
 
-/* From the model as it was last asked. */
+/* Uses the model as of the last poll. */
 static bool backup_choose(struct backup *backup)
 {
     const struct model *model = backup->cli->model;
@@ -246,7 +246,7 @@ static bool backup_take(void *context, struct bytes bytes, struct error *error)
         bytes = (struct bytes){ bytes.data + written, bytes.len - (size_t)written };
         shard->bytes += written;
     }
-    /* Little by little, so that no node has to wait long for us. */
+    /* Syncs incrementally, so that no node has to wait long for us. */
     if (shard->bytes - shard->synced >= SYNC_BYTES) {
         fdatasync(shard->fd);
         shard->synced = shard->bytes;
@@ -341,7 +341,7 @@ static bool backup_read_back(struct backup_shard *shard)
 
 /* --- slots that have moved --- */
 
-/* A slot that went away and came back has left a higher epoch behind. */
+/* A slot that was moved away and back leaves a higher epoch. */
 static bool backup_shard_is_as_before(const struct backup_shard *shard, const struct model *model)
 {
     int index = model_find_id(model, &shard->primary);
@@ -364,7 +364,7 @@ static bool backup_slots_are_as_before(struct backup *backup)
                                      "it was aborted, because keys could be missing");
 }
 
-/* --- the whole --- */
+/* --- the whole backup --- */
 
 static void backup_add_result(const struct backup_shard *shard, json_t *json)
 {

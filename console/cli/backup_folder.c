@@ -18,7 +18,7 @@ static bool backup_folder_fail(
     return error_set(error, "can't write %s/%s: %s", folder->path, name, strerror(errno));
 }
 
-/* Whether a backup has made the file: "shard-A.rdb", "shard-A.rdb.part" or the mark. */
+/* Whether a backup created the file: "shard-A.rdb", "shard-A.rdb.part" or the marker file. */
 static bool backup_folder_is_ours(const char *name)
 {
     const char *end = strstr(name, ".rdb");
@@ -27,7 +27,7 @@ static bool backup_folder_is_ours(const char *name)
                (strcmp(end, ".rdb") == 0 || strcmp(end, ".rdb.part") == 0));
 }
 
-/* Whether the folder can be made. */
+/* Whether the folder can be created. */
 static bool backup_folder_check_parent(const char *path, struct error *error)
 {
     char *copy = memory_copy_text(path);

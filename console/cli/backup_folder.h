@@ -9,13 +9,13 @@
 #include <limits.h>
 
 #define BACKUP_DESCRIPTION "backup.json"
-#define BACKUP_UNFINISHED "backup.json.part" /* the mark, and later the new description */
-enum { BACKUP_VERSION = 1 };                 /* of the description */
+#define BACKUP_UNFINISHED "backup.json.part" /* the marker, and later the new manifest */
+enum { BACKUP_VERSION = 1 };                 /* of the manifest */
 
 struct backup_folder {
     char path[PATH_MAX];
     int fd;   /* of the folder; -1: not begun */
-    int mark; /* of the file that marks it; locked */
+    int mark; /* of the marker file; locked */
     bool made;
 };
 

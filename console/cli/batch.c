@@ -1,4 +1,4 @@
-/* batch: runs slotctl commands from a file, one a line. */
+/* batch: runs slotctl commands from a file, one per line. */
 #include "console/cli/batch.h"
 #include "common/memory.h"
 #include "common/words.h"
@@ -21,11 +21,11 @@ struct batch {
     const char *stop; /* the kind of line that has ended the run even with keep_going; NULL: none */
     unsigned run, failed; /* commands */
     int code;             /* of the first failure */
-    char error[1024];     /* the same */
+    char error[1024];     /* of the first failure */
     json_t *results;
 };
 
-/* Copies words to zero-terminated texts, as commands take them. */
+/* Copies words to zero-terminated strings, as commands take them. */
 static char **batch_copy_words(const struct words *words)
 {
     char **argv = memory_alloc_zeroed(words->count + 1, sizeof *argv);
@@ -92,7 +92,7 @@ static int batch_run_command(struct batch *batch, const struct words *words)
         code = batch_run_words(cli, words);
     if (cli_interrupt_has_arrived()) {
         batch->stop = "interrupted";
-        if (code == CLI_DONE) /* record, for example, ends that way */
+        if (code == CLI_DONE) /* e.g. record succeeds when interrupted */
             code = cli_fail(cli, CLI_PROBLEM, "interrupted after this command was completed");
     } else if (code == CLI_NOT_CONFIRMED && !cli->options.client.read_only) {
         batch->stop = "unconfirmed"; /* in read-only mode, no later line can do harm */
@@ -132,7 +132,7 @@ static bool batch_is_comment(struct bytes line)
     return at == line.len || line.data[at] == '#';
 }
 
-/* Returns whether the next line shall run. */
+/* Returns whether the next line should run. */
 static bool batch_run_line(struct batch *batch, struct bytes line)
 {
     struct words words = { 0 };
@@ -140,7 +140,7 @@ static bool batch_run_line(struct batch *batch, struct bytes line)
     batch->line++;
     if (batch_is_comment(line))
         return true;
-    if (memchr(line.data, '\0', line.len) != NULL) { /* would end it */
+    if (memchr(line.data, '\0', line.len) != NULL) { /* would truncate the line */
         batch->stop = "invalid";
         code = batch_fail_zero(batch->cli);
     } else if (!words_split(line, &words)) {
@@ -189,7 +189,7 @@ int batch_run_lines(struct cli *cli, const char *name, const json_t *lines)
     return batch_report(&batch);
 }
 
-/* Returns errno where the file can't be read. */
+/* Returns errno if the file can't be read. */
 static int batch_run_file(struct batch *batch, FILE *file)
 {
     char *line = NULL;
@@ -203,8 +203,8 @@ static int batch_run_file(struct batch *batch, FILE *file)
     return read_error;
 }
 
-/* Finds an invalid line before the first one runs. What comes through a pipe can't be read twice,
- * and may have no end. */
+/* Finds an invalid line before the first one runs. Input from a pipe can't be read twice, and may
+ * have no end. */
 static void batch_check_file(struct batch *batch, FILE *file)
 {
     struct batch check = *batch;

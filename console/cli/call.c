@@ -8,7 +8,7 @@
 
 enum { CALL_AT };
 
-/* A reply of one line stands behind the node's name, a longer one below it. */
+/* A one-line reply is printed after the node's name, a longer one below it. */
 static void call_print(const struct cli *cli, const struct cli_node *node, int width)
 {
     struct buffer text = { 0 }, out = { 0 };
@@ -63,7 +63,7 @@ static int call_report(struct cli *cli, const struct cli_nodes *nodes)
                              failed, nodes->count);
 }
 
-/* A node answers SHUTDOWN only if it refuses; else the connection ends. */
+/* A node answers SHUTDOWN only if it refuses; otherwise the connection ends. */
 static void call_take_shutdown(struct cli_nodes *nodes)
 {
     for (size_t i = 0; i < nodes->count; i++)

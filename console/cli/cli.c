@@ -1,5 +1,5 @@
-/* Runs a command: finds its row, takes its arguments apart, calls its function, and prints what
- * went wrong, as text or within the JSON document. */
+/* Runs a command: finds its row, parses its arguments, calls its function, and prints what went
+ * wrong, as text or within the JSON document. */
 #include "console/cli/cli.h"
 #include "common/memory.h"
 #include "console/cli/cli_arguments.h"
@@ -24,8 +24,8 @@ static int cli_fail_unknown(struct cli *cli, const char *name)
         cli, CLI_USAGE, "unknown command \"%.60s\"; did you mean \"%s\"?", name, nearest->name);
 }
 
-/* All lines of a batch file share one connection. An option that sets what is set already leaves
- * the same bytes. */
+/* All lines of a batch file share one connection. Repeating an option with the same value leaves
+ * the bytes unchanged. */
 static bool cli_same_connection(const struct cli_options *a, const struct cli_options *b)
 {
     return a->port == b->port && address_equal(&a->seed, &b->seed) &&
@@ -109,7 +109,7 @@ const struct cli_field cli_common_fields[] = {
     { 0 },
 };
 
-/* Takes the document over. */
+/* Takes ownership of the document. */
 static void cli_print_document(json_t *document, const char *error, int code, bool as_line)
 {
     json_t *all = json_pack("{s:i}", "version", CLI_JSON_VERSION);

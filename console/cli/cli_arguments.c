@@ -1,4 +1,4 @@
-/* Options may stand anywhere, also behind other arguments. "--" ends them, and so does the first
+/* Options may appear anywhere, even after other arguments. "--" ends them, and so does the first
  * argument of a verbatim command. A negative number is not an option. */
 #include "console/cli/cli_arguments.h"
 

@@ -5,7 +5,8 @@
 #include "console/cli/cli_command.h"
 
 /* Reads argv, whose first word is the name of cli->command. Global options go to cli->options.
- * arguments->words has room for argc words. Returns an exit code; on failure the error is kept. */
+ * arguments->words has room for argc words. Returns an exit code; on failure the error is
+ * stored. */
 int cli_arguments_take(struct cli *cli, int argc, char **argv, struct cli_arguments *arguments);
 
 #endif

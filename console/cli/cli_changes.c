@@ -13,11 +13,12 @@ enum { CHANGES_FLAGS = 2, CHANGES_FIRST_KEY = 3 /* in a row of COMMAND INFO */ }
 static const char *const changes_streams[] = { "SUBSCRIBE", "PSUBSCRIBE", "SSUBSCRIBE", "MONITOR",
     "SYNC", "PSYNC" };
 
-/* Commands that change what those behind them do on the same connection. */
+/* Commands that change what later commands do on the same connection. */
 static const char *const changes_sessions[] = { "MULTI", "EXEC", "DISCARD", "WATCH", "UNWATCH",
     "SELECT" };
 
-/* The same, but they are of use alone: in a shell, AUTH tells whether a password is right. */
+/* The same, but these are useful on their own: in a shell, AUTH shows whether a password is
+ * correct. */
 static bool changes_is_setting(const struct cli_arguments *arguments)
 {
     static const char *const names[] = { "AUTH", "HELLO", "RESET", "READONLY", "ASKING" };
@@ -58,15 +59,15 @@ static bool changes_has_flag(const redisReply *flags, const char *flag)
     return false;
 }
 
-/* Whether the command may change more than the keys that it names, by one node's reply to COMMAND
- * INFO for the subcommand and the command; where the node doesn't tell, it may. Since Redis 7 each
- * subcommand has flags of its own ("config|set"). Scripts can do anything, whatever keys they are
- * given; they are the commands with keys that have neither the flag of writes nor that of reads.
+/* Whether the command may change more than the keys that it names, according to one node's reply to
+ * COMMAND INFO for the subcommand and the command; if the reply doesn't say, it may. Since Redis 7
+ * each subcommand has flags of its own ("config|set"). Scripts can do anything, whatever keys they
+ * are given; they are the commands with keys that have neither the write flag nor the read flag.
  * Sets *keyed if the command has keys and no subcommands. */
 static bool changes_read(const redisReply *reply, const char *subcommand, bool *keyed)
 {
     if (reply->elements != 2)
-        return !reply_error_is(reply, "NOAUTH"); /* then it can't do anything */
+        return !reply_error_is(reply, "NOAUTH"); /* with NOAUTH it can't run at all */
     bool is_subcommand = reply->element[0]->elements > 0;
     const redisReply *row = reply->element[!is_subcommand];
     if (row->elements <= CHANGES_FIRST_KEY) /* there is no such command */
@@ -74,7 +75,7 @@ static bool changes_read(const redisReply *reply, const char *subcommand, bool *
     const redisReply *flags = row->element[CHANGES_FLAGS];
     bool movable = changes_has_flag(flags, "movablekeys");
     *keyed |= !is_subcommand && row->element[CHANGES_FIRST_KEY]->integer > 0;
-    if (strcasecmp(subcommand, "script|flush") == 0) /* its flags don't tell */
+    if (strcasecmp(subcommand, "script|flush") == 0) /* its flags don't show this */
         return true;
     if (changes_has_flag(flags, "write") || changes_has_flag(flags, "admin"))
         return !movable && row->element[CHANGES_FIRST_KEY]->integer == 0;

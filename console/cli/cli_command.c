@@ -91,7 +91,7 @@ const struct cli_command *cli_command_nearest(const char *name)
 {
     const struct cli_command *nearest = NULL;
     size_t len = strlen(name);
-    unsigned best = len <= 4 ? 2 : 3; /* more mistakes than that are another word */
+    unsigned best = len <= 4 ? 2 : 3; /* with more typos, it is a different word */
     for (size_t i = 0; cli_commands[i] != NULL; i++) {
         bool is_start = len >= 2 && strncmp(cli_commands[i]->name, name, len) == 0;
         unsigned distance = is_start ? 0 : cli_command_distance(name, cli_commands[i]->name);

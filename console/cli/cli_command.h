@@ -19,7 +19,7 @@ struct operation_file;
 struct cli_arguments {
     const char *values[CLI_OPTIONS_MAX]; /* of the options, by index in the command's row; "" where
                                             an option has no value; NULL: not given */
-    char **words;                        /* all that isn't an option */
+    char **words;                        /* the non-option arguments */
     int count;
 };
 
@@ -43,24 +43,24 @@ struct cli_command {
      * NULL if there are none. */
     const struct cli_field *fields;
     bool plans;               /* it makes plans, so cli_plan_fields are among its fields */
-    bool lines;               /* with --json it prints one object a line, see cli_print_line */
-    int words_min, words_max; /* how many arguments that aren't options; max -1: any number */
+    bool lines;               /* with --json it prints one object per line, see cli_print_line */
+    int words_min, words_max; /* number of non-option arguments; max -1: any number */
     /* The completions of the first argument: "get|set"; "@files" for file names; "@findings" for
      * kinds of findings (in all arguments); or NULL. */
     const char *completion;
     bool opens_dashboard; /* in a terminal, see main.c */
-    bool reads;           /* --read-only allows it: it changes nothing, or looks at that itself */
+    bool reads;           /* --read-only allows it: it changes nothing, or checks that itself */
     bool own_nodes;       /* it names the nodes itself, and doesn't need those of -h */
     bool reports_losses;  /* its findings include keys that were lost before it was started */
     bool whole_timeout;   /* --timeout limits the whole command, and not each answer of a node */
-    bool verbatim;        /* everything behind its first argument is an argument, also "--json" */
+    bool verbatim;        /* everything after its first argument is an argument, even "--json" */
     /* Validates the arguments without contacting a node; may be NULL. Returns the exit code, as
      * `run` does. */
     int (*check)(struct cli *cli, const struct cli_arguments *arguments);
     int (*run)(struct cli *cli, const struct cli_arguments *arguments);
 };
 
-enum { CLI_JSON_VERSION = 1 }; /* grows when a member goes away or gets another meaning */
+enum { CLI_JSON_VERSION = 1 }; /* incremented when a member is removed or changes meaning */
 extern const struct cli_field cli_common_fields[], cli_plan_fields[];
 
 extern const struct cli_command *const cli_commands[];           /* ends with NULL */
@@ -77,12 +77,12 @@ struct cli {
     bool color;          /* standard output is a terminal that shows colours */
     bool in_file;        /* the running command is a line of a batch file */
     bool only_check;     /* commands only have their arguments checked, and don't run */
-    int64_t poll_ms;     /* between two polls of a node; 0: often, for commands that end soon */
+    int64_t poll_ms;     /* between polls of a node; 0: often, for commands that end soon */
     bool lines;          /* with --json: see cli_print_line */
     json_t
         *harmless; /* owned; names of Redis commands that needn't be confirmed, as far as known */
     const struct cli_command *command; /* the running one */
-    bool operating;                    /* a plan runs */
+    bool operating;                    /* a plan is running */
     struct operation_file *file;    /* of a command with several plans; NULL: each gets its own */
     struct connections connections; /* see cli_connection */
 };
@@ -117,7 +117,7 @@ int64_t cli_whole_ms(const struct cli *cli);
 /* Returns the model of the cluster that -h and -p select, after polling every node. Returns NULL
  * and stores the error if no node answers. */
 struct model *cli_model(struct cli *cli);
-/* The same model, without asking. */
+/* The same model, without polling. */
 struct model *cli_model_unasked(struct cli *cli);
 /* A connection to one node. It stays open for later lines of a batch file; cli owns it. */
 struct client_node *cli_connection(struct cli *cli, const struct address *address);
@@ -125,7 +125,7 @@ struct client_node *cli_connection(struct cli *cli, const struct address *addres
 struct client_node *cli_connection_database(
     struct cli *cli, const struct address *address, unsigned database);
 
-/* --- reading arguments: on failure the error is kept --- */
+/* --- reading arguments: on failure the error is stored --- */
 
 /* Reads a whole number from min to max. `what` names it in the error. */
 bool cli_read_number(

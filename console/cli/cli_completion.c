@@ -1,18 +1,17 @@
-/* Completion for the shells: reads the words that are typed already as a command would, and offers
- * what the rows allow next. conf/slotctl.bash-completion and conf/slotctl.zsh-completion ask for
- * it. */
+/* Shell completion: parses the words typed so far as a command would, and offers what the rows
+ * allow next. conf/slotctl.bash-completion and conf/slotctl.zsh-completion call it. */
 #include "console/cli/cli_command.h"
 #include "console/client/saved.h"
 #include <stdio.h>
 
-/* Adds a line: what can be typed, and behind a tab what it means. */
+/* Adds a line: the completion, a tab, and its description. */
 static void cli_completion_add(struct buffer *out, const char *word, const char *help)
 {
     buffer_printf(out, "%s\t%s\n", word, help);
 }
 
-/* Adds what "slots|keys|bytes" in a usage allows. Words in capitals stand for something else; that
- * of files can be completed, too. */
+/* Adds what "slots|keys|bytes" in a usage allows. Words in capitals are placeholders; the one for
+ * files can be completed, too. */
 static void cli_completion_add_values(struct buffer *out, const char *usage, const char *help)
 {
     if (strcmp(usage, "FILE") == 0 || strcmp(usage, "DIR") == 0 || strcmp(usage, "PATH") == 0)
@@ -33,7 +32,7 @@ static void cli_completion_add_findings(struct buffer *out)
         cli_completion_add(out, row->name, "a finding reported by check");
 }
 
-/* What a command takes beside its options. */
+/* What a command takes besides its options. */
 static void cli_completion_add_words(
     struct buffer *out, const struct cli_command *command, int before)
 {

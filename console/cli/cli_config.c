@@ -8,7 +8,7 @@
 
 enum { PATH_LENGTH = 4096 };
 
-/* Calls the option with the value; "~/" at the start of a path is the user's folder, as in a
+/* Calls the option with the value; "~/" at the start of a path is the home directory, as in a
  * shell. */
 static bool cli_config_give(struct cli_options *options, const struct cli_option *option,
     const char *value, struct error *error)

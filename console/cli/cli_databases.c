@@ -31,7 +31,7 @@ static bool cli_databases_are_there(struct cli *cli, uint64_t number)
     cli_nodes_ask(cli, &nodes, select, 2);
     for (size_t i = 0; i < nodes.count; i++)
         there &= nodes.items[i].reply == NULL || nodes.items[i].error[0] == '\0';
-    select[1] = BYTES("0"); /* others use these connections, too */
+    select[1] = BYTES("0"); /* these connections are shared */
     cli_nodes_ask(cli, &nodes, select, 2);
     cli_nodes_free(&nodes);
     return there;

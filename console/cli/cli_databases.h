@@ -24,7 +24,7 @@ struct cli_databases {
         "--from-database", "N", "copy only the keys of database N, into database 0"                \
     }
 
-/* only: the value of CLI_DATABASES_OPTION, or NULL. False: the error is kept. */
+/* only: the value of CLI_DATABASES_OPTION, or NULL. False: the error is stored. */
 bool cli_databases_init(struct cli_databases *databases, struct cli *cli, const char *only);
 void cli_databases_free(struct cli_databases *databases);
 

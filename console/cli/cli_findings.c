@@ -22,8 +22,8 @@ static void cli_findings_count_keys(struct cli *cli)
     cli_count_keys_elsewhere(cli);
 }
 
-/* Whether all that was found has lasted long enough, the other nodes have had time to notice the
- * nodes that don't answer us, and all busy nodes were looked at before the last merge. What needs
+/* Whether all findings have lasted long enough, the other nodes have had time to notice the nodes
+ * that don't answer us, and all busy nodes were examined before the last merge. Anything that takes
  * longer than SETTLE_MS isn't waited for. */
 static bool cli_findings_have_settled(void *context)
 {
@@ -53,7 +53,7 @@ static bool cli_findings_are_merged(void *context)
            (merging->model->change > merging->change && client_now() >= merging->patient_until);
 }
 
-/* A node that doesn't answer has shown that already, so it isn't waited for a second time. */
+/* A node that has already failed to answer isn't waited for a second time. */
 static void cli_findings_merge_again(struct cli *cli, struct model *model)
 {
     enum { PATIENCE_MS = 1000, PATIENCE_NODE_MS = 10, LIMIT_MS = 20000 };

@@ -258,7 +258,7 @@ static void cli_man_write_examples(struct buffer *out)
     }
 }
 
-/* Today, or the day that a reproducible build asks for. */
+/* The date is today, or the one that a reproducible build specifies. */
 static void cli_man_write_title(struct buffer *out)
 {
     char date[32];

@@ -15,7 +15,7 @@ void cli_interrupt_catch(struct cli_interrupt *interrupt, struct cli *cli);
 /* Checks for signals and replies without blocking, for loops that don't run the event loop. Returns
  * whether a signal has arrived. */
 bool cli_interrupt_look(struct cli_interrupt *interrupt);
-/* A signal ends the program again. */
+/* Signals terminate the program again. */
 void cli_interrupt_release(struct cli_interrupt *interrupt);
 
 /* Calls on_signal from the loop for a signal that ends a command: SIGINT, SIGTERM or SIGHUP. The

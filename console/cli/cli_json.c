@@ -2,9 +2,9 @@
 
 #include <stdio.h>
 
-/* Returns the length of the character with which the text begins if it has to be escaped: U+007F to
- * U+009F, of which U+009B begins the commands of a terminal, and the line ends U+2028 and U+2029.
- * 0: it hasn't. jansson itself escapes those below U+0020. */
+/* Returns the length of the text's first character if it must be escaped, otherwise 0. That applies
+ * to U+007F to U+009F, of which U+009B starts terminal control sequences, and to the line
+ * separators U+2028 and U+2029. jansson itself escapes characters below U+0020. */
 static size_t cli_json_find_control(const unsigned char *text, size_t len, unsigned *code)
 {
     if (text[0] == 0x7f) {
@@ -22,7 +22,7 @@ static size_t cli_json_find_control(const unsigned char *text, size_t len, unsig
     return 0;
 }
 
-/* jansson calls this with parts of the text, and never cuts a character. */
+/* jansson calls this with parts of the text, and never splits a character. */
 static int cli_json_write(const char *text, size_t len, void *context)
 {
     size_t from = 0;
@@ -37,7 +37,7 @@ static int cli_json_write(const char *text, size_t len, void *context)
         at += control > 0 ? control : 1;
     }
     fwrite(text + from, 1, len - from, stdout);
-    return 0; /* cli_close_output looks for errors */
+    return 0; /* cli_close_output checks for errors */
 }
 
 void cli_json_print(const json_t *json, bool as_line)

@@ -5,8 +5,8 @@
 #include <jansson.h>
 #include <stdbool.h>
 
-/* Prints the value to standard output: as one line, or indented. Control characters in its texts
- * are escaped, also those that JSON allows, because they may reach a terminal. */
+/* Prints the value to standard output: as one line, or indented. Control characters in its strings
+ * are escaped, even those that JSON allows, because they may reach a terminal. */
 void cli_json_print(const json_t *json, bool as_line);
 
 #endif

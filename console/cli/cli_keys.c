@@ -1,6 +1,6 @@
-/* Requests keep their arguments until the answer, as a redirect means to send them once more. Those
- * are sent one by one from outside of the event loop: there are few, while slots move or a replica
- * takes over. */
+/* Requests keep their arguments until they are answered, because a redirect means sending them
+ * again. Redirected requests are sent one by one from outside the event loop: there are few, and
+ * only while slots move or a replica takes over. */
 #include "console/cli/cli_keys.h"
 
 #include "common/memory.h"
@@ -19,7 +19,7 @@
 enum {
     WAITING_MAX = 4000,                   /* requests */
     WAITING_BYTES_MAX = 32 * 1024 * 1024, /* or one request, if it is larger */
-    ANSWER_MS = 60000,                    /* limit for an answer, and a second for each: */
+    ANSWER_MS = 60000,                    /* timeout for an answer, plus one second per: */
     BYTES_PER_SECOND = 10 * 1024 * 1024,
     SHOWN_NAME_MAX = 60,
     ARGUMENTS_MAX = 8,
@@ -307,8 +307,8 @@ static void cli_keys_note_owners(const struct cli_keys *keys, struct node_id *ow
 }
 
 /* Finds the slots whose owner has failed or become a replica since it was noted, or will when it
- * hears that another node of its shard has taken over. False: there are none. A slot that was moved
- * has taken its keys along. */
+ * hears that another node of its shard has taken over. False: there are none. A migrated slot
+ * doesn't count, because its keys moved with it. */
 static bool cli_keys_find_failovers(
     struct cli_keys *keys, const struct node_id *owners, struct slot_set *slots)
 {
@@ -354,7 +354,7 @@ bool cli_keys_write_all(
     struct cli_interrupt interrupt;
     cli_interrupt_catch(&interrupt, keys->cli);
     keys->interrupt = &interrupt;
-    keys->cli->operating = true; /* it ends in order after a signal */
+    keys->cli->operating = true; /* it stops cleanly after a signal */
     cli_keys_note_owners(keys, owners);
     write(context, keys);
     for (int i = 0; cli_keys_finish(keys) && cli_keys_find_failovers(keys, owners, &slots); i++) {

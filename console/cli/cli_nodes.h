@@ -26,7 +26,7 @@ struct cli_nodes {
  * all. Returns an exit code; free the nodes with cli_nodes_free in any case. */
 int cli_nodes_choose(
     struct cli *cli, const char *option, const char *which, struct cli_nodes *nodes);
-/* Chooses all primaries but those that are lost and have no slots. */
+/* Chooses all primaries except those that are lost and have no slots. */
 int cli_nodes_choose_primaries(struct cli *cli, struct cli_nodes *nodes);
 void cli_nodes_free(struct cli_nodes *nodes);
 

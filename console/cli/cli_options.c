@@ -286,8 +286,8 @@ void cli_options_prefer_environment(struct cli_options *options)
         options->password_file[0] = options->password_command[0] = '\0';
 }
 
-/* A seed with another port than that of -p may belong to another cluster. Only a list on the command
- * line may have such seeds, and only beside one to which -p applies. */
+/* A seed whose port differs from -p may belong to another cluster. Only a list on the command line
+ * may have such seeds, and only together with one to which -p applies. */
 static bool cli_options_check_port(struct cli_options *options, struct error *error)
 {
     const struct seeds *seeds = &options->seeds;
@@ -399,17 +399,17 @@ void cli_options_remember(struct cli_options *options, const char *word, const c
         words_quote(&text, bytes_of(value));
     }
     buffer_terminate(&text);
-    /* Given twice, an option must leave the same bytes: see cli_same_connection. */
+    /* Given twice, an option must leave the bytes unchanged: see cli_same_connection. */
     if (!cli_options_has_word(again, text.data) && strcmp(again, too_long) != 0) {
         if (before + text.len < sizeof options->client.again)
             memcpy(again + before, text.data, text.len + 1);
-        else /* a command that lacks some of them would connect in another way */
+        else /* a command that lacks some of them would connect differently */
             strcpy(again, too_long);
     }
     buffer_free(&text);
 }
 
-/* Notes what this option of the command line sets, also the switches that it implies. */
+/* Notes what this option of the command line sets, including the switches that it implies. */
 static void cli_options_note_given(
     struct cli_options *options, const struct cli_option *option, const char *value)
 {

@@ -37,7 +37,7 @@ struct cli_option {
     const char *other_name; /* "-y"; NULL: none */
     const char *setting;    /* its name in the user's file, see cli_config.h; NULL: none */
     bool connects;          /* global options only: a suggested command needs it, too */
-    /* Global options only: stores the value. False and an error where it is wrong. A switch
+    /* Global options only: stores the value. Returns false and an error if it is invalid. A switch
      * gets "" from the command line, and "yes" or "no" from the user's file. */
     bool (*take)(struct cli_options *options, const char *value, struct error *error);
 };

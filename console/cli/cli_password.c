@@ -1,5 +1,5 @@
-/* A password is one line without its end. Errors don't quote the command, or a bare name that is no
- * file: the user may have written the password there. */
+/* A password is one line, without its newline. Errors don't quote the command, or a bare name that
+ * isn't a file: the user may have put the password there. */
 #include "console/cli/cli_password.h"
 
 #include "common/buffer.h"
@@ -46,7 +46,7 @@ bool cli_password_read(const char *path, char *password, size_t size, struct err
 
 bool cli_password_run(const char *command, char *password, size_t size, struct error *error)
 {
-    /* The command may ask at a terminal. Any other input is for slotctl, such as a batch. */
+    /* The command may prompt on a terminal. Any other input is for slotctl, such as a batch. */
     struct buffer script = { 0 };
     buffer_printf(&script, "%s%s", isatty(STDIN_FILENO) ? "" : "exec </dev/null; ", command);
     buffer_terminate(&script);

@@ -1,5 +1,6 @@
-/* Runs a plan and prints its events. Ctrl-C cancels the operation, which then ends in a clear state
- * and says which; a second Ctrl-C ends the program at once. So do SIGTERM and SIGHUP. */
+/* Runs a plan and prints its events. Ctrl-C cancels the operation, which then stops in a
+ * well-defined state and reports it; a second Ctrl-C ends the program at once. So do SIGTERM and
+ * SIGHUP. */
 #include "console/cli/cli_plan.h"
 #include "console/cli/cli_count.h"
 #include "console/cli/cli_interrupt.h"
@@ -20,7 +21,7 @@
 
 enum { PLAN_SIGNALS = 3 };
 
-/* SIGHUP comes when the terminal has gone. */
+/* SIGHUP arrives when the terminal is closed. */
 static const int cli_plan_signals[PLAN_SIGNALS] = { SIGINT, SIGTERM, SIGHUP };
 
 const struct cli_field cli_plan_fields[] = {
@@ -45,7 +46,7 @@ struct plan_run {
     struct cli *cli;
     struct operation *operation;
     bool done;
-    bool progress_shown; /* the cursor is in a line of progress, which has no end yet */
+    bool progress_shown; /* the cursor is on an unterminated progress line */
     json_t *events;
 };
 
@@ -84,7 +85,7 @@ static void cli_plan_end_progress(struct plan_run *run)
     }
 }
 
-/* At a terminal, one line that is written again and again. */
+/* On a terminal, one line that is updated in place. */
 static void cli_plan_print_progress(struct plan_run *run)
 {
     struct operation_progress progress;
@@ -185,7 +186,7 @@ static int cli_plan_operate(struct cli *cli, const struct plan *plan)
     struct operation_options options = {
         .request_ms = cli_request_ms(cli), .file = cli->file, .model = model
     };
-    bool announces = model->changing[0] == '\0'; /* else a larger command has told of its nodes */
+    bool announces = model->changing[0] == '\0'; /* or an outer command has announced its nodes */
     if (announces)
         operation_about_announce(plan, model);
     run.operation = operation_start(cli->client, plan, &options, cli_plan_on_event, &run);
@@ -203,8 +204,7 @@ static int cli_plan_operate(struct cli *cli, const struct plan *plan)
     return code;
 }
 
-/* Where a command runs several plans, the document has the last one, and those before it in a
- * list. */
+/* If a command runs several plans, the document has the last one, and those before it in a list. */
 static void cli_plan_keep_earlier(struct cli *cli)
 {
     json_t *kept = json_object(), *earlier = json_object_get(cli->document, "earlier");
@@ -226,8 +226,9 @@ static void cli_plan_keep_earlier(struct cli *cli)
     json_array_append_new(earlier, kept);
 }
 
-/* Where somebody is at work on the slots or nodes of the plan, it says so before it is confirmed. A
- * slotctl on another machine is known to the nodes from which it moves slots. */
+/* If another operation is working on the plan's slots or nodes, the plan says so before it is
+ * confirmed. A slotctl on another machine is detected through the nodes from which it moves
+ * slots. */
 static void cli_plan_note_others(struct cli *cli, struct plan *plan)
 {
     const struct bytes list[] = { BYTES("CLIENT"), BYTES("LIST") };
@@ -271,7 +272,7 @@ int cli_plan_run(struct cli *cli, struct plan *plan)
 
 /* --- commands with several plans --- */
 
-/* Between its plans nothing is under way. A running operation takes the signal itself. */
+/* Nothing is in progress between the plans. A running operation handles the signal itself. */
 static void cli_plan_on_signal_between(evutil_socket_t number, short what, void *context)
 {
     const struct cli *cli = context;

@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
-enum { SHOW_EVERY_MS = 200, RATE_AFTER_MS = 1000 /* before, it says little */ };
+enum { SHOW_EVERY_MS = 200, RATE_AFTER_MS = 1000 /* any earlier, the rate is unreliable */ };
 
 static const char *cli_progress_format(
     struct format *out, enum cli_progress_unit unit, int64_t amount)

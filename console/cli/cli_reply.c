@@ -75,7 +75,7 @@ static void cli_reply_write_raw(struct buffer *out, const redisReply *reply)
     }
 }
 
-/* Bytes that are no UTF-8 have no JSON text: they become {"hex": "..."}. */
+/* Bytes that aren't valid UTF-8 can't be a JSON string: they become {"hex": "..."}. */
 static json_t *cli_reply_text_to_json(const char *data, size_t len)
 {
     json_t *text = json_stringn(data, len);

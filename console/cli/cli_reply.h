@@ -6,10 +6,10 @@
 #include "console/cli/cli_command.h"
 #include <hiredis/hiredis.h>
 
-/* Appends the reply and an end of line. */
+/* Appends the reply and a newline. */
 void cli_reply_write(struct buffer *out, const redisReply *reply);
 void cli_print_reply(const struct cli *cli, const redisReply *reply);
-/* Appends a text of a node for a terminal, as text_print does. */
+/* Appends text from a node for a terminal, as text_print does. */
 void cli_reply_write_clean(struct buffer *out, const char *text);
 /* Errors become {"error": "..."}, and strings that aren't valid UTF-8 become {"hex": "..."}. The
  * caller owns the result. */

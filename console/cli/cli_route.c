@@ -1,7 +1,7 @@
 /* A node's redirect names the address of the next one to ask. Only members of the cluster are asked:
- * they get the password, and any script can answer with a redirect. Their host names may be known
- * inside of the cluster only (cluster-preferred-endpoint-type hostname); then their IP addresses are
- * used, as by the model. */
+ * they get the password, and any script can answer with a redirect. Their host names may resolve
+ * only inside the cluster (cluster-preferred-endpoint-type hostname); then their IP addresses are
+ * used, as in the model. */
 #include "console/cli/cli_route.h"
 
 #include "common/topology.h"
@@ -29,8 +29,8 @@ static struct node_id cli_route_target(
     return target;
 }
 
-/* Finds the member that the redirect names; *address becomes its own. Without a host, the redirect
- * names a port of the host that was asked; "?" is a member without a host name. */
+/* Finds the member that the redirect names; *address is set to its address. Without a host, the
+ * redirect names a port of the host that was asked; "?" is a member without a host name. */
 static bool cli_route_find_member(
     const struct topology *topology, const struct reply_redirect *redirect, struct address *address)
 {
@@ -87,7 +87,7 @@ static bool cli_route_is_connected(const struct cli *cli, const struct address *
     return false;
 }
 
-/* Whether the name leads somewhere from here. */
+/* Whether the name can be resolved on this machine. */
 static bool cli_route_knows(const struct cli *cli, const struct address *address)
 {
     struct address to = address_map_find(&client_options(cli->client)->map, address);
@@ -95,7 +95,7 @@ static bool cli_route_knows(const struct cli *cli, const struct address *address
     return client_resolve(&to, &error);
 }
 
-/* *address: of the node that was asked; becomes that of the next. */
+/* *address: the node that was asked; set to the next one. */
 static bool cli_route_follow(struct cli *cli, struct client_node *node,
     const struct reply_redirect *redirect, int64_t limit_ms, struct address *address,
     struct error *error)

@@ -1,5 +1,5 @@
-/* config: directives of all nodes: shows them, finds those that differ, sets them, and takes that
- * back. */
+/* config: directives of all nodes: shows them, finds those that differ, sets them, and undoes
+ * changes. */
 #include "common/memory.h"
 #include "common/words.h"
 #include "console/cli/cli_nodes.h"
@@ -44,9 +44,9 @@ static char *config_lower(char *name)
     return name;
 }
 
-/* Asks all nodes for the directives that fit the pattern: {"name": {"ID of a node": "value"}}. NULL
- * where a node doesn't answer. Some nodes repeat a name as it was asked for, others write it as it
- * is. */
+/* Asks all nodes for the directives that match the pattern: {"name": {"ID of a node": "value"}}.
+ * NULL if a node doesn't answer. Some nodes repeat a name as it was requested, others use their own
+ * spelling. */
 static json_t *config_ask(struct cli *cli, struct cli_nodes *nodes, const char *pattern)
 {
     struct bytes argv[] = { BYTES("CONFIG"), BYTES("GET"), bytes_of(pattern) }, name, value;
@@ -79,7 +79,7 @@ static int config_compare_names(const void *a, const void *b)
     return strcmp(*(const char *const *)a, *(const char *const *)b);
 }
 
-/* Nodes name their directives in any order. */
+/* Nodes list their directives in any order. */
 static json_t *config_sort(json_t *directives)
 {
     const char **names = memory_alloc((json_object_size(directives) + 1) * sizeof *names), *name;
@@ -198,7 +198,7 @@ static int config_show(
 
 /* --- changes --- */
 
-/* These nodes, and behind them all others of the cluster. */
+/* These nodes, followed by all others in the cluster. */
 static struct config_node *config_targets(
     const struct cli *cli, const struct cli_nodes *nodes, size_t *count)
 {
@@ -254,7 +254,7 @@ static void config_announce(
     config_write_values(&out, nodes, request->directive, to);
     if (request->undo && request->rewrite)
         buffer_append_text(&out, "the nodes' configuration files are rewritten, too\n");
-    out.len--; /* the last end of a line */
+    out.len--; /* the last newline */
     cli_announce(cli, "%.*s", (int)out.len, out.data);
     buffer_free(&out);
     if (secret_words_is_directive(request->directive)) {
@@ -265,7 +265,7 @@ static void config_announce(
         cli, "directives", json_pack("{s:{s:o,s:o}}", request->directive, "from", from, "to", to));
 }
 
-/* `slotctl resume` changes all nodes, or takes the change back. Passwords aren't kept for that. */
+/* `slotctl resume` changes all nodes, or undoes the change. Passwords aren't kept for that. */
 static json_t *config_about(const struct config_request *request)
 {
     struct buffer at = { 0 }, line = { 0 }, back = { 0 };
@@ -370,8 +370,8 @@ static int config_set(
     return code;
 }
 
-/* The change may have given nodes an address at which nobody can reach them. Those that still answer
- * where they were before it are asked there. */
+/* The change may have given nodes an address at which they are unreachable. Those that still answer
+ * at their previous address are asked there. */
 static void config_find_nodes(struct cli *cli, struct cli_nodes *nodes, const json_t *addresses)
 {
     static const struct bytes myid[] = { BYTES("CLUSTER"), BYTES("MYID") };
@@ -391,8 +391,8 @@ static void config_find_nodes(struct cli *cli, struct cli_nodes *nodes, const js
     }
 }
 
-/* Leaves the nodes that a change has values for. The others needn't answer: an earlier change may have
- * made them unreachable. None of them may have a reply yet. */
+/* Keeps only the nodes that a change has values for. The others needn't answer: an earlier change
+ * may have made them unreachable. None of them may have a reply yet. */
 static void config_keep_changed(struct cli_nodes *nodes, const json_t *values)
 {
     size_t kept = 0;
@@ -435,7 +435,7 @@ static int config_undo(struct cli *cli, struct cli_nodes *nodes, const char *nam
 
 enum config_verb { GET, DIFF, SET, UNDO, VERBS };
 
-/* VERBS: there is no such verb, or it takes another number of words. */
+/* VERBS: there is no such verb, or it takes a different number of words. */
 static enum config_verb config_find_verb(const struct cli_arguments *arguments)
 {
     static const struct {

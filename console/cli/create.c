@@ -1,4 +1,4 @@
-/* create: makes a cluster of empty nodes. */
+/* create: creates a cluster from empty nodes. */
 #include "console/cli/create.h"
 #include "common/memory.h"
 #include "console/cli/cli_plan.h"

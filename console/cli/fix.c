@@ -1,4 +1,4 @@
-/* fix: repairs what `check` finds. After each repair the cluster is looked at again, because one
+/* fix: repairs what `check` finds. After each repair the cluster is checked again, because one
  * repair can make others unnecessary, or possible. */
 #include "console/cli/cli_findings.h"
 #include "console/cli/cli_plan.h"
@@ -16,7 +16,7 @@ struct fix {
     const struct cli_arguments *arguments;
     struct slot_set lossy;
     bool lost;        /* keys were lost: earlier, or by a repair, as the user had accepted */
-    unsigned emptied; /* slots that have got an owner without any keys */
+    unsigned emptied; /* slots that were given an owner without any keys */
     json_t *repairs;  /* for the document */
     unsigned done, failed;
 };
@@ -26,8 +26,8 @@ static bool fix_is_loss(const struct finding *finding)
     return strcmp(finding->row->name, "keys-lost") == 0;
 }
 
-/* Whether the user wants this repaired: the findings named, or all but notes. What another finding
- * causes goes away with that, unless only this one can be repaired. */
+/* Whether the user wants this repaired: the findings named, or all but notes. A finding caused by
+ * another goes away with its cause, unless only this one can be repaired. */
 static bool fix_is_wanted(const struct fix *fix, const struct finding *finding)
 {
     const struct cli_arguments *arguments = fix->arguments;
@@ -100,8 +100,8 @@ static void fix_report(
                           finding->name, "text", finding->text, "result", result, "why", why));
 }
 
-/* Whether both are about the same. The text may have figures that change; but of one node, several
- * slots or directives may have to be repaired. */
+/* Whether both describe the same problem. The text may contain figures that change, but one node
+ * may have several slots or directives to repair. */
 static bool fix_is_same(const json_t *repair, const struct finding *finding)
 {
     const char *kind = json_string_value(json_object_get(repair, "kind"));
@@ -112,7 +112,7 @@ static bool fix_is_same(const json_t *repair, const struct finding *finding)
            (alone && strcmp(kind, finding->row->name) == 0 && strcmp(node, finding->name) == 0);
 }
 
-/* Whether the same was found before, with this result. */
+/* Whether the same finding was reported before, with this result. */
 static bool fix_has_reported(
     const struct fix *fix, const struct finding *finding, const char *result)
 {
@@ -173,7 +173,7 @@ static bool fix_leave_unplanned(struct fix *fix, const struct finding *finding, 
     return true;
 }
 
-/* Whether --yes would pay a price that the user may not know of. */
+/* Whether --yes would accept a cost that the user may not be aware of. */
 static bool fix_must_be_named(const struct fix *fix, const struct plan *plan)
 {
     return plan->has_price && fix->cli->options.yes && !fix->cli->options.dry_run &&
@@ -189,7 +189,7 @@ static unsigned fix_count_empty_slots(const struct plan *plan)
     return slots;
 }
 
-/* Plans and runs one repair. Returns false where fix has to end: the user said no, or it failed. */
+/* Plans and runs one repair. Returns false if fix must stop: the user said no, or it failed. */
 static bool fix_repair(struct fix *fix, const struct finding *finding, int *code)
 {
     struct cli *cli = fix->cli;
@@ -266,7 +266,7 @@ static bool fix_has_work(void *context)
     return fix_next(context, &at) != NULL;
 }
 
-/* Some findings count only when they have lasted for longer than the first look takes. */
+/* Some findings count only when they have lasted for longer than the first check takes. */
 static void fix_wait_for_named(struct fix *fix)
 {
     const struct finding_row *row;
@@ -281,7 +281,7 @@ static void fix_wait_for_named(struct fix *fix)
     client_run_until(fix->cli->client, fix_has_work, fix, 2 * MODEL_WINDOW_MS + longest + LONG_MS);
 }
 
-/* Lost keys are shown until somebody dismisses them. No repair exists, so none has failed. */
+/* Lost keys are shown until a user dismisses them. No repair exists, so none has failed. */
 static void fix_print_losses(struct fix *fix)
 {
     const struct findings *findings = &fix->cli->model->findings;

@@ -2,8 +2,8 @@
  *
  * SCAN names the keys. They are read in groups (DUMP, PEXPIRETIME) and written to the nodes that
  * own their slots (RESTORE). The source has an event loop of its own, because its login may differ:
- * the two take turns. If slots move within the source, or a replica takes over there, redirects are
- * followed, and in the end all of it is looked through again. */
+ * the two loops alternate. If slots move within the source, or a replica takes over there,
+ * redirects are followed, and in the end the whole source is scanned again. */
 #include "console/cli/import.h"
 
 #include "common/memory.h"
@@ -30,7 +30,7 @@ enum { IMPORT_MATCH, IMPORT_REPLACE, IMPORT_DATABASE, IMPORT_FOLLOW };
 enum {
     GROUP_BYTES = 16 * 1024 * 1024, /* a larger group makes the next one smaller */
     ATTEMPTS = 5,
-    PAUSE_MS = 1000, /* between two of them */
+    PAUSE_MS = 1000, /* between attempts */
     LOOK_KEYS = 100,
 };
 
@@ -63,7 +63,8 @@ static redisReply *import_ask(struct import *import, const struct bytes *argv, s
     return import_check_reply(import, reply, &error);
 }
 
-/* Asks for what not every source has, or not every user may see. NULL: the source has refused. */
+/* Asks for something that not every source has, or not every user may see. NULL: the source has
+ * refused. */
 static redisReply *import_ask_optional(struct import *import, const struct bytes *argv, size_t argc)
 {
     struct error error;
@@ -86,7 +87,7 @@ static void import_add_slotless(struct import *import, const struct model_view *
     }
 }
 
-/* Where the source is a node of a cluster, all its primaries are sources. */
+/* If the source is a node of a cluster, all its primaries are sources. */
 void import_find_primaries(struct import *import)
 {
     struct bytes argv[] = { BYTES("CLUSTER"), BYTES("NODES") }, text;
@@ -345,7 +346,8 @@ static void import_read_clock(struct import *import)
         freeReplyObject(reply);
 }
 
-/* The expiry is asked first: a key that expires in between is gone, and none lives longer. */
+/* The expiry is read first: a key that expires in between is gone, and no key outlives its
+ * expiry. */
 static void import_read_values(struct import *import, size_t count)
 {
     if (import->old)
@@ -364,7 +366,7 @@ static void import_read_values(struct import *import, size_t count)
             import_read_elsewhere(import, &import->keys[i]);
             if (!import->changed && ++import->elsewhere % LOOK_KEYS == 0 &&
                 import->failure[0] == '\0')
-                import_look_at_owners(import); /* after a failover it is quicker to begin anew */
+                import_look_at_owners(import); /* after a failover it is quicker to start over */
         }
     }
 }
@@ -373,7 +375,7 @@ static void import_write_value(struct import *import, const struct import_key *k
 {
     struct buffer payload = { 0 };
     buffer_append(&payload, key->value->str, key->value->len);
-    rdb_lower_payload(&payload); /* older servers take it, too */
+    rdb_lower_payload(&payload); /* older servers accept it, too */
     cli_keys_write(import->written, import->from.target, key->name, &payload,
         &(struct cli_key_times){ .expiry = key->expiry, .idle = -1, .freq = -1 });
 }
@@ -475,7 +477,7 @@ static bool import_never(void *context)
 /* Whether some keys may have been missed, because slots have moved within the source. */
 static bool import_has_moved(struct import *import)
 {
-    if (import->moving) /* until that has ended, perhaps */
+    if (import->moving) /* gives the move time to finish */
         client_run_until(import->client, import_never, NULL, PAUSE_MS);
     import_look_at_owners(import);
     bool moved = import->moving || import->outdated;
@@ -549,7 +551,8 @@ static int import_copy_all(void *context)
 }
 
 /* The command for `slotctl resume`, without the password that the source may need, and without
- * --replace: clients may have changed the keys that were copied, and nobody knows which these are. */
+ * --replace: clients may have changed the keys that were copied, and there is no way to tell
+ * which. */
 static json_t *import_about(const struct import *import)
 {
     struct buffer line = { 0 };

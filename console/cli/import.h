@@ -34,7 +34,7 @@ struct import {
     struct cli reader;    /* its client is that of the source, for redirects */
     bool moving;          /* keys have moved from the node that named them */
     unsigned elsewhere;   /* how many keys another node had */
-    bool outdated;        /* the owners are others than at the start: copy all again */
+    bool outdated;        /* the owners have changed since the start: copy everything again */
     struct cli_databases databases;
     struct cli_database from;   /* that is being read */
     struct client_node *source; /* that is being read; belongs to `reader` */
@@ -48,7 +48,7 @@ struct import {
     size_t waiting;       /* for answers */
     bool old;             /* the source is older than Redis 7.0, and has no PEXPIRETIME */
     int64_t clock;        /* of such a source, before it was asked for a group; ms since 1970 */
-    struct buffer *codes; /* owned: of its libraries of functions */
+    struct buffer *codes; /* owned: of its function libraries */
     size_t code_count;
     bool functions_refused; /* the source has refused to list them, and that was reported */
     bool own;               /* the source is the cluster into which the keys are copied */
@@ -64,7 +64,7 @@ void import_keep_failure(struct import *import, const char *failure);
 void import_find_primaries(struct import *import);
 /* Chooses the node of the source, and its database, from which the next keys are read. */
 void import_open_source(struct import *import, const struct address *address, unsigned database);
-/* Replaces import->codes by the libraries of functions that the source has now. */
+/* Replaces import->codes by the function libraries that the source has now. */
 void import_read_functions(struct import *import);
 /* Copies the first `count` of import->keys, whose names the caller has set, to import->written, and
  * waits for the answers. count is at most import->group. */

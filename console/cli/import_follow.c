@@ -118,7 +118,7 @@ static bool follow_has_failed(void *context)
     return ((struct import_follow *)context)->import->failure[0] != '\0';
 }
 
-/* A new primary has had writes that no stream has reported. */
+/* A new primary may have executed writes that no stream has reported. */
 static void follow_check_primaries(struct import_follow *follow)
 {
     struct import *import = follow->import;
@@ -295,7 +295,8 @@ static void follow_on_signal(evutil_socket_t number, short what, void *context)
     ((struct import_follow *)context)->finishing = true;
 }
 
-/* A line of input asks to finish. The end of the input doesn't: nobody has decided anything. */
+/* A line of input is a request to finish. End of input isn't, because it is no decision by the
+ * user. */
 static void follow_read_input(struct import_follow *follow)
 {
     char input[256];
@@ -379,7 +380,7 @@ void import_follow_run(struct import_follow *follow, struct cli_keys *total)
     struct cli *cli = follow->import->cli;
     struct cli_keys keys;
     struct format count;
-    /* An Enter from the time of the first copy doesn't mean that the clients have been stopped. */
+    /* An Enter pressed during the first copy doesn't mean that the clients have been stopped. */
     if (follow->reads_input && tcgetpgrp(STDIN_FILENO) == getpgrp())
         tcflush(STDIN_FILENO, TCIFLUSH);
     cli_print(cli,

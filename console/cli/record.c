@@ -1,4 +1,5 @@
-/* record: writes all that the nodes tell about the cluster into a file, for slotctl replay. */
+/* record: writes everything that the nodes report about the cluster to a file, for slotctl
+ * replay. */
 #include "console/cli/cli_interrupt.h"
 #include "console/client/client.h"
 #include "console/model/format.h"
@@ -13,7 +14,7 @@ static bool record_has_failed(void *context)
     return recording_trouble(context)[0] != '\0';
 }
 
-/* Until there is a signal, the time is over, or the disk is full. */
+/* Until there is a signal, time runs out, or the disk is full. */
 static int record_go_on(struct cli *cli, struct recording *recording, const char *path)
 {
     struct cli_interrupt interrupt;

@@ -1,6 +1,6 @@
 /* replace: puts a new node in the place of another. The new one becomes a replica in the other's
- * shard, takes over when it has all data, and the other leaves. Each part is a plan of its own;
- * what was done in an interrupted run is not done again.
+ * shard, takes over when it has all the data, and the old one leaves. Each part is a plan of its
+ * own; what was done in an interrupted run is not done again.
  *
  * The new node may also be the old one itself, which has come back without its nodes.conf. */
 #include "console/cli/add.h"
@@ -23,7 +23,7 @@ struct replacement {
     bool keeps_keys;        /* the user has confirmed that a returning node serves its slots */
 };
 
-/* Whether the new node is a member of the old one's shard already. */
+/* Whether the new node is already a member of the old one's shard. */
 static bool replace_has_joined(void *context)
 {
     const struct replacement *replacement = context;
@@ -34,8 +34,8 @@ static bool replace_has_joined(void *context)
            model->nodes[new_node]->shard == model->nodes[old]->shard;
 }
 
-/* Whether an interrupted run has come as far as resetting the old node. Others may still know it,
- * and the new node must not meet it again. */
+/* Whether an interrupted run got as far as resetting the old node. Others may still know it, and
+ * the new node must not meet it again. */
 static bool replace_has_reset(const struct replacement *replacement)
 {
     const struct model *model = replacement->cli->model;
@@ -118,7 +118,7 @@ static int replace_all_steps(void *context)
     return code == CLI_DONE ? replace_remove(replacement) : code;
 }
 
-/* Finds out whether the new node can join, unless it has already. */
+/* Finds out whether the new node can join, unless it has already joined. */
 static int replace_check(struct replacement *replacement)
 {
     struct plan plan;
@@ -224,7 +224,7 @@ static int replace_announce_return(
 
 /* --- the command --- */
 
-/* It goes on when it is given again, until the old node has gone. */
+/* Running the command again continues it, until the old node is gone. */
 static json_t *replace_about(const struct replacement *replacement, const char *new_name)
 {
     char line[ADDRESS_TEXT_MAX + 80];

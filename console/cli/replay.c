@@ -1,5 +1,5 @@
-/* replay: prints the events of a recording, or what is different between two moments. In a terminal,
- * main.c opens the dashboard on it if there are no options. */
+/* replay: prints the events of a recording, or the differences between two points in time. In a
+ * terminal, main.c opens the dashboard on it if there are no options. */
 #include "console/model/replay.h"
 #include "console/cli/watch.h"
 #include "console/client/client.h"

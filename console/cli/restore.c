@@ -1,6 +1,6 @@
 /* restore: writes the keys of RDB files to the nodes that own their slots.
  *
- * All files are read first, see restore_check.c. Then a few are read side by side, so that all
+ * All files are read first, see restore_check.c. Then a few are read in parallel, so that all
  * primaries have work. */
 #include "console/cli/restore.h"
 #include "console/cli/cli_functions.h"
@@ -21,7 +21,7 @@
 enum { RESTORE_MATCH, RESTORE_REPLACE, RESTORE_MISSING, RESTORE_PARTIAL, RESTORE_DATABASE };
 
 enum {
-    OPEN_MAX_FILES = 32, /* that are read side by side */
+    OPEN_MAX_FILES = 32, /* that are read in parallel */
     LOOK_BYTES = 256 * 1024,
     LARGEST = 512 * 1024 * 1024, /* the default of proto-max-bulk-len */
 };
@@ -139,7 +139,7 @@ static bool restore_write_next(struct restore *restore, const struct restore_fil
     return ok;
 }
 
-/* Files that are open, and take turns. */
+/* Open files, which are read in turn. */
 struct restore_inputs {
     struct cli_rdb open[OPEN_MAX_FILES];
     const struct restore_file *files[OPEN_MAX_FILES]; /* NULL: free */
@@ -221,7 +221,7 @@ static int restore_report(struct restore *restore, const struct cli_keys *keys)
     if (keys->failure[0] != '\0')
         return cli_fail(
             cli, CLI_PROBLEM, "%s\nto continue, run the same command again", keys->failure);
-    if (restore->replace) /* if it is given again, it shall replace all keys again */
+    if (restore->replace) /* a rerun should replace all keys again */
         operation_file_undone(cli->file);
     if (keys->refused.count > 0)
         return cli_keys_fail_refused(cli, keys);

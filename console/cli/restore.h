@@ -25,19 +25,19 @@ struct restore {
     int64_t expired, strays;
     struct cli_databases databases; /* with the keys that would be restored */
     struct cli_key_list too_large;
-    struct cli_keys there;    /* keys that the cluster has already */
+    struct cli_keys there;    /* keys that the cluster already has */
     struct buffer *functions; /* owned: the code of each library */
     size_t function_count;
     char modules[200];    /* that have data outside of keys, which can't be restored */
     struct buffer damage; /* a line for each damaged file */
     uint64_t checksum;    /* of all files */
 
-    int64_t position; /* how many keys were read to be written, also those that aren't wanted */
+    int64_t position; /* keys read for writing so far, including unwanted ones */
     /* The progress of an interrupted restore with --replace: it had written all keys up to
      * `written`, and possibly some of those up to `begun`. */
     int64_t written, begun;
     int64_t begun_at;             /* milliseconds since 1970 */
-    struct cli_key_list doubtful; /* that may still be as before it, and have been used since */
+    struct cli_key_list doubtful; /* that were not overwritten, because they have been used since */
 };
 
 /* Reads all files completely, and changes nothing. Returns false and sets there.failure if it is

@@ -1,4 +1,4 @@
-/* Before anything is written, all files are read once: damage, keys that the cluster has already,
+/* Before anything is written, all files are read once: damage, keys that the cluster already has,
  * and values that are too large are then known in time. */
 #include "common/crc64.h"
 #include "common/glob.h"
@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 enum {
-    LOOK_KEYS = 500, /* read between two looks at answers and signals */
+    LOOK_KEYS = 500, /* read between two checks for answers and signals */
     FUNCTIONS_MAX = 1000,
 };
 

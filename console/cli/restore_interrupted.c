@@ -1,7 +1,7 @@
-/* Restores that were interrupted. Without --replace, the keys that are there are the restore's own,
- * and it is enough to write the others. With --replace, the file of the operation says for how many
- * keys that is so: clients may have changed them since. Keys are counted in the order in which they
- * are read, which is always the same. */
+/* Restores that were interrupted. Without --replace, existing keys are the restore's own, and it is
+ * enough to write the others. With --replace, the operation's file records for how many keys that
+ * holds: clients may have changed them since. Keys are counted in the order in which they are read,
+ * which is always the same. */
 #include "common/crc64.h"
 #include "common/words.h"
 #include "console/cli/cli_route.h"
@@ -12,7 +12,7 @@
 #include "console/operation/interrupted.h"
 #include <stdio.h>
 
-enum { GROUP = 1000 }; /* keys between two notes in the file */
+enum { GROUP = 1000 }; /* keys between checkpoints in the file */
 
 /* The command that continues this one. */
 static void restore_write_command(const struct restore *restore, struct buffer *line)

@@ -1,6 +1,6 @@
-/* A folder is recognised by its description: backup.json of slotctl, or nodes.json of redis-cli,
- * which lists the nodes of the cluster. The names of redis-cli's files end with the node's ID.
- * Without a description, all files count whose names end with ".rdb". */
+/* A folder is recognised by its manifest: backup.json of slotctl, or nodes.json of redis-cli, which
+ * lists the nodes of the cluster. The names of redis-cli's files end with the node's ID. Without a
+ * manifest, all files whose names end with ".rdb" are used. */
 #include "console/cli/restore_source.h"
 
 #include "common/memory.h"
@@ -25,7 +25,7 @@ static struct restore_file *restore_source_add(
     return file;
 }
 
-/* *json: what the file has; NULL: there is no such file. The caller owns it. */
+/* *json: the file's contents; NULL: there is no such file. The caller owns it. */
 static bool restore_source_read_json(
     const char *folder, const char *name, json_t **json, struct error *error)
 {
@@ -104,7 +104,7 @@ static bool restore_source_list(
     return true;
 }
 
-/* Finds the file of a primary with slots, and gives it them. */
+/* Finds the file of a primary with slots, and assigns those slots to the file. */
 static bool restore_source_add_slots(
     struct restore_source *source, const json_t *node, struct error *error)
 {

@@ -1,6 +1,6 @@
-/* resume: lists the operations that have begun and not ended well, and finishes one or takes it
- * back. Each knows the commands that do that, see operation_about.h; they are run like the lines of
- * a batch file. */
+/* resume: lists the operations that were started but didn't complete, and finishes or undoes one.
+ * Each knows the commands that do that, see operation_about.h; they are run like the lines of a
+ * batch file. */
 #include "console/cli/resume.h"
 #include "common/number.h"
 #include "console/cli/batch.h"
@@ -119,7 +119,7 @@ static int resume_run_lines(struct cli *cli, const struct operation_entry *entry
     snprintf(name, sizeof name, "operation %u", entry->number);
     code = batch_run_lines(cli, name, lines);
     json_decref(lines);
-    /* Perhaps a command named a node that has gone, or one that is in the new cluster already. */
+    /* Perhaps a command named a node that is gone, or one that is already in the new cluster. */
     if (code != CLI_DONE && code != CLI_NOT_CONFIRMED && !back &&
         operation_about_is_reached(entry->about, cli->model)) {
         cli_print(cli, "the cluster has already reached the intended state\n");

@@ -1,6 +1,6 @@
-/* rolling: runs a command for one node after the other, to restart or upgrade all without an
- * outage. A primary first hands over to a replica, and the next node's turn comes when all replicas
- * are in sync. */
+/* rolling: runs a command for each node in turn, to restart or upgrade them all without an outage.
+ * A primary first hands over to a replica, and the next node's turn comes when all replicas are in
+ * sync. */
 #include "common/memory.h"
 #include "common/words.h"
 #include "console/cli/cli_nodes.h"
@@ -71,8 +71,8 @@ static void rolling_announce(struct cli *cli, const struct cli_node *node, char 
     buffer_free(&line);
 }
 
-/* Runs the command to its end. What it prints goes to standard error, because standard output may
- * be JSON. */
+/* Runs the command to completion. What it prints goes to standard error, because standard output
+ * may be JSON. */
 static int rolling_run_words(struct cli *cli, const struct cli_node *node, char **words)
 {
     posix_spawn_file_actions_t actions;
@@ -94,7 +94,7 @@ static int rolling_run_words(struct cli *cli, const struct cli_node *node, char 
                                    node->name, words[0], WTERMSIG(status));
 }
 
-/* Lets a replica take over from a primary with slots. */
+/* Makes a replica take over from a primary with slots. */
 static int rolling_hand_over(struct cli *cli, const struct cli_node *node)
 {
     struct plan plan;
@@ -163,7 +163,7 @@ static int rolling_do_node(struct cli *cli, const struct cli_node *node, const c
     return code == CLI_DONE && program != NULL ? rolling_check_program(cli, node, program) : code;
 }
 
-/* Replicas come first: then those that take over are new already. */
+/* Replicas come first, so that those that take over are already upgraded. */
 static void rolling_sort(const struct model *model, struct cli_nodes *nodes)
 {
     size_t replicas = 0;
@@ -209,7 +209,7 @@ static int rolling_do_next(void *context)
                : code;
 }
 
-/* What is left when it is the turn of this node. */
+/* The work that remains when it is this node's turn. */
 static json_t *rolling_about(
     const struct cli_nodes *nodes, size_t done, const struct cli_arguments *arguments)
 {
@@ -301,7 +301,7 @@ static int rolling_check_all_answer(struct cli *cli)
     return code;
 }
 
-/* Leaves out the nodes that run the program already, and checks that it can replace the others. */
+/* Leaves out the nodes that already run the program, and checks that it can replace the others. */
 static int rolling_prepare_replacement(
     struct cli *cli, struct cli_nodes *nodes, const char *program)
 {

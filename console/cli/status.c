@@ -34,7 +34,7 @@ enum { WATCH_MS = 1000 };
 static const struct {
     const char *title;
     bool right; /* aligned to the right */
-    int drop;   /* in a narrow terminal, the column with the highest number goes first */
+    int drop;   /* in a narrow terminal, the column with the highest number is dropped first */
 } status_columns[COLUMNS] = {
     [COLUMN_SHARD] = { "SHARD" },
     [COLUMN_ROLE] = { "ROLE", .drop = 1 },
@@ -94,7 +94,7 @@ static void status_fill_row(const struct model *model, int index, struct row *ro
     if (node->shard >= 0)
         snprintf(row->cells[COLUMN_SHARD], CELL, "%s", model->shards[node->shard].letter);
     snprintf(row->cells[COLUMN_ROLE], CELL, "%s", node->replica ? "replica" : "primary");
-    if (node->address.port == 0) /* another node has it now */
+    if (node->address.port == 0) /* another node has its address now */
         snprintf(row->cells[COLUMN_ADDRESS], CELL, "none");
     else
         snprintf(
@@ -135,7 +135,7 @@ static size_t status_fill_rows(const struct model *model, struct row *rows)
     return count;
 }
 
-/* In columns; as good as endless where the output goes to a file. */
+/* In columns; effectively unlimited if the output goes to a file. */
 static int status_terminal_width(void)
 {
     struct winsize size = { 0 };
@@ -166,7 +166,7 @@ static void status_choose_widths(const struct row *rows, size_t count, int width
     }
 }
 
-/* Without blanks at the end. */
+/* Without trailing spaces. */
 static void status_write_cells(
     struct buffer *out, const int *widths, char cells[COLUMNS][CELL], const char *color)
 {
@@ -253,7 +253,7 @@ static json_t *status_ranges_to_json(const struct slot_set *set)
     return array;
 }
 
-/* null where the node has not told it. */
+/* null if the node has not reported it. */
 static json_t *status_figure_to_json(const struct model_node *node, int64_t value)
 {
     return node->figures_at == 0 || value < 0 ? json_null() : json_integer(value);
@@ -338,7 +338,7 @@ static bool status_never(void *context)
     return false;
 }
 
-/* Waits for another look where the first ones don't tell how much a replica has to do. */
+/* Waits for another poll if the first ones don't show a replica's load. */
 static struct model *status_find_rates(struct cli *cli)
 {
     struct model *model = cli_find_all(cli, false, false);
@@ -351,7 +351,7 @@ static struct model *status_find_rates(struct cli *cli)
     return cli_model(cli);
 }
 
-/* At a terminal, each table replaces the one before. */
+/* On a terminal, each table replaces the one before. */
 static int status_watch(struct cli *cli, const struct model *model)
 {
     const char *before = isatty(STDOUT_FILENO) ? "\033[H\033[J" : "";

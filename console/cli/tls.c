@@ -55,7 +55,7 @@ static int tls_read_node(
         return cli_fail(cli, CLI_PROBLEM,
             "%s has no %s: copy the file to every host, then run: %s config set %s PATH",
             node->name, missing, client_command(cli->client, &cli->options.seed).text, missing);
-    /* Behind NAT, only the operator knows which outer port leads to a new one. */
+    /* Behind NAT, only the operator knows which external port maps to a new one. */
     const char *old = on ? "cluster-announce-port" : "cluster-announce-tls-port";
     const char *new = on ? "cluster-announce-tls-port" : "cluster-announce-port";
     if (tls_directive_port(node, old) != 0 && tls_directive_port(node, new) == 0)

@@ -1,5 +1,5 @@
-/* up: starts nodes on this machine and makes them a cluster. It looks first what runs already, so
- * giving the command twice does no harm. */
+/* up: starts nodes on this machine and makes them a cluster. It first checks what is already
+ * running, so running the command twice does no harm. */
 #include "console/cli/up.h"
 #include "common/words.h"
 #include "console/cli/cli_plan.h"
@@ -36,7 +36,8 @@ static bool up_read_number(
     return text == NULL || cli_read_number(cli, name, text, min, max, number);
 }
 
-/* Without --port it's about the nodes that the folder has, if their ports are a row. */
+/* Without --port, the command applies to the nodes in the folder, if their ports are
+ * consecutive. */
 static void up_read_folder(struct up *up, const char *const *values)
 {
     uint16_t ports[LOCAL_NODES_MAX];
@@ -191,8 +192,8 @@ static bool up_is_alone(const struct model_node *node)
            model_view_own(&node->view)->range_count == 0;
 }
 
-/* Whether the nodes are a cluster, which is left as it is. One that an interrupted run has only
- * begun to make isn't. */
+/* Whether the nodes are a cluster, which is left as it is. A cluster that an interrupted run left
+ * half created doesn't count. */
 static bool up_is_cluster(const struct up *up, const struct model *model)
 {
     size_t alone = 0;
@@ -225,7 +226,7 @@ static int up_create_cluster(struct up *up)
 {
     struct cli *cli = up->cli;
     bool yes = cli->options.yes;
-    cli->options.yes = true; /* the user has asked for nothing else */
+    cli->options.yes = true; /* this is exactly what the user asked for */
     int code = create_cluster(cli, up->nodes, (size_t)up->count, (unsigned)up->replicas);
     cli->options.yes = yes;
     return code == CLI_DONE ? wait_until_cluster_is(cli, WAIT_SYNCED, cli_whole_ms(cli)) : code;

@@ -1,5 +1,5 @@
-/* wait: waits until the cluster is healthy, agrees with itself, or is in sync. Each state has the
- * conditions of those before it. */
+/* wait: waits until the cluster is healthy, agrees with itself, or is in sync. Each state includes
+ * the conditions of those before it. */
 #include "console/cli/wait.h"
 #include "common/memory.h"
 #include "console/client/client.h"
@@ -12,7 +12,7 @@
 
 enum {
     LOST_MS = 600000, /* a host may restart in that time */
-    IDLE_MS = 20000,  /* replicas try to connect each second */
+    IDLE_MS = 20000,  /* replicas try to connect once per second */
     SAY_AGAIN_MS = 10000,
     START_MS = 5000
 };
@@ -36,22 +36,22 @@ struct waiting {
     struct node_id only;         /* the replica that counts; empty: all */
     bool patient;                /* without a limit */
     bool holds;                  /* the state is reached */
-    uint64_t rounds;             /* of the model; what it knew before these may be out of date */
+    uint64_t rounds;             /* of the model; data from before these may be out of date */
     struct wait_target *targets; /* owned */
     size_t target_count, target_capacity;
-    int64_t lost_since; /* client_now() from when on a node hasn't answered; 0: all do */
-    int64_t idle_ms;    /* for how long a replica has got nothing from a primary that works */
+    int64_t lost_since; /* client_now() when a node stopped answering; 0: all answer */
+    int64_t idle_ms;    /* how long a replica has received nothing from a working primary */
     int64_t looked_at;  /* client_now() when that was last measured; 0: never */
     char why[300];      /* what is still missing */
-    bool why_shown;     /* the cursor is in a line with it */
+    bool why_shown;     /* the cursor is on the line that shows it */
     int64_t said_at;    /* client_now() when it was last printed to a log; at first the start */
 };
 
 static bool wait_misses(struct waiting *waiting, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 
-/* Keeps the reason for the error, and shows it: at a terminal at once, in a log now and then if the
- * wait has no limit. Returns false. */
+/* Keeps the reason for the error, and shows it: at once on a terminal, and periodically in a log if
+ * the wait has no limit. Returns false. */
 static bool wait_misses(struct waiting *waiting, const char *format, ...)
 {
     char before[sizeof waiting->why];
@@ -162,7 +162,7 @@ static bool wait_is_idle(const struct waiting *waiting)
     return false;
 }
 
-/* A sync that the primary refuses is under way for a moment, again and again. */
+/* A sync that the primary refuses appears to be in progress for a moment on every retry. */
 static bool wait_has_been_idle(struct waiting *waiting)
 {
     int64_t now = client_now();
@@ -174,7 +174,7 @@ static bool wait_has_been_idle(struct waiting *waiting)
     return waiting->idle_ms > IDLE_MS;
 }
 
-/* Whether a node that counts doesn't answer, or gets no data, and hasn't for too long. */
+/* Whether a node that counts has not answered, or has received no data, for too long. */
 static bool wait_is_hopeless(struct waiting *waiting)
 {
     const struct model *model = waiting->model;

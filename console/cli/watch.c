@@ -9,7 +9,7 @@
 
 enum {
     WATCH_POLL_MS = 1000,
-    WATCH_COUNT_MS = 60000, /* between two counts of all keys, which find those in wrong places */
+    WATCH_COUNT_MS = 60000, /* between two counts of all keys, which find misplaced ones */
 };
 
 struct watching {
@@ -42,8 +42,8 @@ static void watch_print_event(struct cli *cli, const struct model_event *event)
                             "severity", severities[event->severity], "text", event->text));
 }
 
-/* An event that became known late stands before others that are printed already, so all are looked
- * at. */
+/* An event that was detected late is sorted before others that are already printed, so all events
+ * are checked. */
 void watch_print_events(struct cli *cli, const struct model *model, uint64_t *printed)
 {
     const struct model_log *log = &model->log;

@@ -1,5 +1,5 @@
-/* A row with a port goes before one for the whole host. Of equal rows the last one counts, so the
- * command line overrides the user's file. */
+/* A row with a port takes precedence over one for the whole host. Among equal rows the last one
+ * wins, so the command line overrides the user's file. */
 #include "console/client/address_map.h"
 
 #include "console/client/seeds.h"

@@ -1,6 +1,6 @@
-/* slotctl knows no commands of the primary by itself. The reply to COMMAND gives the positions of
- * the keys in most of them. For the others, COMMAND GETKEYS is asked on a second connection, and
- * the reported offset stays behind the parsed one until it has answered. */
+/* slotctl has no built-in knowledge of the primary's commands. The reply to COMMAND gives the
+ * positions of the keys in most of them. For the others, COMMAND GETKEYS is sent on a second
+ * connection, and the reported offset stays behind the parsed one until the reply arrives. */
 #include "console/client/changed_keys.h"
 
 #include "common/memory.h"
@@ -27,7 +27,7 @@ enum {
 /* The elements of a command's row in the reply to COMMAND. */
 enum { ROW_NAME, ROW_FLAGS = 2, ROW_FIRST, ROW_LAST, ROW_STEP, ROW_SUBCOMMANDS = 9 };
 
-/* A command about which COMMAND GETKEYS has not answered yet. */
+/* A command whose COMMAND GETKEYS reply is still outstanding. */
 struct changed_keys_question {
     STAILQ_ENTRY(changed_keys_question) link;
     int64_t offset; /* at which the command begins */
@@ -174,7 +174,7 @@ static void changed_keys_report(
         feed->receiver.key(feed->receiver.context, feed->database, argv[i], deletes);
 }
 
-/* --- commands that are more than their keys --- */
+/* --- commands that affect more than their keys --- */
 
 static void changed_keys_take_select(
     struct changed_keys *feed, const struct bytes *argv, size_t argc)

@@ -12,7 +12,7 @@
 struct client {
     struct event_base *base;
     struct client_options options;
-    struct tls *tls; /* NULL: connect without */
+    struct tls *tls; /* NULL: no TLS */
     bool interrupted;
     bool nameless; /* see client_gives_names */
 };

@@ -34,7 +34,7 @@ struct client_options {
     bool read_only;                 /* refuse commands that may change something */
     bool moves_keys;                /* move slots with MIGRATE, never atomically */
     int64_t move_rate;              /* keys per second that slot moves may average; 0: no limit */
-    bool offline;                   /* connect to nobody: a recording is shown */
+    bool offline;                   /* make no connections: a recording is shown */
     struct tls_options tls;
     struct address_map map; /* where to connect instead of a node's address */
     /* The other connection options that slotctl was given, each preceded by a space: " @prod
@@ -51,7 +51,7 @@ void client_free(struct client *client);
 
 const struct client_options *client_options(const struct client *client);
 struct tls *client_tls(
-    const struct client *client); /* owned by the client; NULL: connect without */
+    const struct client *client); /* owned by the client; NULL: no TLS */
 enum { CLIENT_COMMAND_NODES = 3 };
 /* The start of a command line that connects to this node in the same way: "slotctl --tls -h IP -p
  * PORT". client NULL: without such options. */

@@ -7,7 +7,7 @@
 struct client;
 struct client_node;
 
-/* All zeroes is none. */
+/* All zeroes is an empty pool. */
 struct connections {
     struct client_node **nodes; /* owned, with what they point to */
     size_t count, capacity;

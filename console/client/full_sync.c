@@ -1,6 +1,6 @@
 /* The node answers PSYNC with "+FULLRESYNC ID OFFSET" and, when its snapshot begins, with one of
- * two lines before the file: "$LENGTH", or "$EOF:" and a mark of 40 characters, which comes again
- * behind the file. While it isn't ready it sends empty lines. */
+ * two lines before the file: "$LENGTH", or "$EOF:" and a mark of 40 characters, which is repeated
+ * after the file. While it isn't ready it sends empty lines. */
 #include "console/client/full_sync.h"
 
 #include "common/memory.h"
@@ -19,12 +19,12 @@ struct full_sync {
     struct full_sync_receiver receiver;
     enum full_sync_state state;
     int64_t silence_ms;
-    char line[LINE_MAX_LEN]; /* the begin of a line */
+    char line[LINE_MAX_LEN]; /* the start of a line */
     size_t line_len;
     char moment[MOMENT_MAX];
     uint64_t left; /* bytes of the file, in SYNC_LENGTH */
     char mark[MARK_LEN];
-    char last[MARK_LEN]; /* in SYNC_MARK: received and not handed on, as they may be the mark */
+    char last[MARK_LEN]; /* in SYNC_MARK: received and not passed on, as they may be the mark */
     size_t last_len;
 };
 
@@ -119,11 +119,11 @@ static void full_sync_take_counted(struct full_sync *sync, struct bytes bytes)
         full_sync_end_file(sync, (struct bytes){ bytes.data + len, bytes.len - len });
 }
 
-/* Behind the mark nothing comes, as the node waits for an answer. */
+/* Nothing follows the mark, because the node waits for an answer. */
 static void full_sync_take_marked(struct full_sync *sync, struct bytes bytes)
 {
     size_t ready = sync->last_len + bytes.len;
-    ready = ready > MARK_LEN ? ready - MARK_LEN : 0; /* more than may be the mark */
+    ready = ready > MARK_LEN ? ready - MARK_LEN : 0; /* bytes that can't be part of the mark */
     size_t old = ready < sync->last_len ? ready : sync->last_len;
     struct bytes now = { bytes.data, ready - old };
     if (!full_sync_hand_on(sync, (struct bytes){ sync->last, old }) ||

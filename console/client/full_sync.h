@@ -32,7 +32,7 @@ void full_sync_free(struct full_sync *sync);
 /* Sends REPLCONF ACK once the stream has begun. The primary needs one within repl-timeout. */
 void full_sync_acknowledge(struct full_sync *sync, int64_t offset);
 
-/* The replication ID and offset of the moment, "8371b4fb... 14"; empty: not known yet. */
+/* The replication ID and offset of the snapshot, "8371b4fb... 14"; empty: not known yet. */
 const char *full_sync_moment(const struct full_sync *sync);
 
 #endif

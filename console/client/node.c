@@ -1,4 +1,4 @@
-/* Takes requests, and has them sent by node_connection.c. */
+/* Accepts requests, which node_connection.c then sends. */
 #include "console/client/node.h"
 #include "common/memory.h"
 #include "common/resp.h"
@@ -147,7 +147,7 @@ bool client_node_name(struct client_node *node)
 {
     if (!client_gives_names(node->client))
         return false;
-    /* With a short limit, the error names the request that follows, which the user knows. */
+    /* Outlasts a short limit, so that the error names the next request, which the user knows. */
     int64_t limit_ms = client_options(node->client)->request_ms;
     client_node_send_words(node, limit_ms > CLIENT_REQUEST_MS ? limit_ms : CLIENT_REQUEST_MS,
         node_on_named, node->client, "CLIENT", "SETNAME", CLIENT_NAME, NULL);

@@ -3,9 +3,9 @@
  * pauses (100 ms to 2 s). The TLS handshake and AUTH come first if the client's options say so. It
  * never blocks.
  *
- * When the limit of a request passes, that request and all behind it fail and the connection is
- * closed: a late answer must not be taken for the answer to another request. So requests that take
- * long (MIGRATE) need a connection of their own. */
+ * When a request times out, that request and all later ones fail and the connection is closed: a
+ * late answer must not be taken for the answer to another request. So slow requests (MIGRATE) need
+ * a connection of their own. */
 #ifndef CONSOLE_CLIENT_NODE_H
 #define CONSOLE_CLIENT_NODE_H
 
@@ -29,9 +29,9 @@ enum client_result {
     CLIENT_REFUSED,   /* never sent: no connection, a full queue */
     CLIENT_NO_SOCKET, /* never sent: this process may not open more files */
     CLIENT_NO_LOGIN,  /* never sent: the node has refused the user or the password */
-    CLIENT_NO_TLS,    /* never run: one side refuses the other's certificate, or speaks no TLS */
-    CLIENT_REJECTED,  /* never run: the node takes no more clients, or none from here */
-    CLIENT_TIMEOUT,   /* the limit passed; it may have been sent */
+    CLIENT_NO_TLS,    /* never run: one side rejects the other's certificate, or doesn't use TLS */
+    CLIENT_REJECTED,  /* never run: the node accepts no more clients, or none from here */
+    CLIENT_TIMEOUT,   /* timed out; it may have been sent */
     CLIENT_LOST,      /* sent, but the connection ended before the answer */
 };
 
@@ -39,10 +39,10 @@ enum client_result {
 struct client_answer {
     enum client_result result;
     redisReply *reply; /* NULL unless CLIENT_ANSWERED; client_answer_take makes it the caller's */
-    const char *error; /* a sentence with the address, and perhaps advice behind "; "; or the node's
+    const char *error; /* a sentence with the address, and perhaps advice after "; "; or the node's
                           own error; NULL: none */
     int64_t took_us;   /* from sending to the answer */
-    bool connected;    /* the node took the last connection, even if it didn't answer */
+    bool connected;    /* the node accepted the last connection, even if it didn't answer */
     bool port_closed;  /* the last connection ended with ECONNREFUSED */
 };
 
@@ -65,14 +65,14 @@ void client_node_set_address(struct client_node *node, const struct address *add
 /* Disables reconnecting: all requests are refused once the first connection has ended. This is for
  * WATCH and other per-connection state. Must be called before the first request. */
 void client_node_connect_once(struct client_node *node);
-/* Each connection begins with SELECT. Where the node refuses that, all requests are rejected. To be
+/* Each connection begins with SELECT. If the node refuses that, all requests are rejected. To be
  * called before the first request. */
 void client_node_select(struct client_node *node, unsigned database);
 unsigned client_node_database(const struct client_node *node);
 /* Closes the connection. All requests fail with the address, followed by `why`. */
 void client_node_abort(struct client_node *node, const char *why);
 size_t client_node_pending(const struct client_node *node); /* requests without an answer */
-/* When the certificate that the node has shown expires, in seconds since 1970; 0: it has shown
+/* When the certificate that the node presented expires, in seconds since 1970; 0: it presented
  * none. */
 int64_t client_node_certificate_end(const struct client_node *node);
 
@@ -86,7 +86,7 @@ struct client_request *client_node_send(struct client_node *node, const struct b
 struct client_request *client_node_send_words(struct client_node *node, int64_t limit_ms,
     void (*done)(void *context, struct client_answer *answer), void *context, ...)
     __attribute__((sentinel));
-/* Names the present connection "slotctl" in CLIENT LIST. False: the user may not do that. */
+/* Names the current connection "slotctl" in CLIENT LIST. False: the user may not do that. */
 bool client_node_name(struct client_node *node);
 /* Sends PING once all earlier requests are answered, and holds later ones back until its reply
  * arrives, so that took_us is the round-trip time. */
@@ -98,14 +98,14 @@ void client_node_measure(struct client_node *node, int64_t limit_ms,
 void client_node_stream(struct client_node *node, const struct bytes *argv, size_t argc,
     int64_t silence_ms, void (*take)(void *context, struct bytes bytes),
     void (*done)(void *context, struct client_answer *answer), void *context);
-/* Sends a command that has no reply on a connection that streams; nothing if it has ended. */
+/* Sends a command that has no reply on a streaming connection; does nothing if it has ended. */
 void client_node_tell(struct client_node *node, const struct bytes *argv, size_t argc);
 /* Ensures that `done` is not called, for a context that is freed before the reply arrives. */
 void client_request_forget(struct client_request *request);
 
 /* Sends a request, runs the loop until the answer, and returns the reply, which the caller frees
- * (freeReplyObject); it may be an error of the node. NULL where there was none: error says why. Not
- * to be called from inside the loop. */
+ * (freeReplyObject); it may be an error of the node. NULL if there was none: error says why. Not to
+ * be called from inside the loop. */
 redisReply *client_node_ask(struct client_node *node, const struct bytes *argv, size_t argc,
     int64_t limit_ms, struct error *error);
 

@@ -33,8 +33,8 @@ enum {
     PAUSE_FIRST_MS = 100,
     PAUSE_MAX_MS = 2000,
     READ_CHUNK = 16384,
-    REFERENCE_MIN = 64 * 1024, /* bytes of a request that isn't copied to be sent */
-    TLS_ALERT = 0x15,          /* the first byte with which a TLS server refuses what isn't TLS */
+    REFERENCE_MIN = 64 * 1024, /* requests of at least this size are sent without copying */
+    TLS_ALERT = 0x15,          /* the first byte of a TLS server's reply to non-TLS data */
 };
 
 static void node_start_reading(struct client_node *node);
@@ -210,7 +210,8 @@ void node_transmit_newest(struct client_node *node, struct client_request *reque
         node_transmit(node, request);
 }
 
-/* All that was sent is answered. Sends what waits, up to a request that has to be alone. */
+/* All sent requests have been answered. Sends the waiting ones, up to one that must be sent
+ * alone. */
 static void node_transmit_queue(struct client_node *node)
 {
     struct client_request *request;
@@ -226,7 +227,8 @@ static void node_transmit_queue(struct client_node *node)
     }
 }
 
-/* What is alone begins when it has left the process, not when it is put into the buffer. */
+/* A request that is sent alone is timed from when it leaves the process, not from when it is
+ * buffered. */
 static void node_on_written(struct bufferevent *stream, void *context)
 {
     const struct client_node *node = context;
@@ -242,7 +244,7 @@ static void node_on_selected(void *context, struct client_answer *answer)
         node_fail_all(node, CLIENT_REJECTED, answer->error);
 }
 
-/* The others wait for the answer: in another database they would do harm. */
+/* Other requests wait for the answer, because they would do harm in the wrong database. */
 static void node_queue_select(struct client_node *node)
 {
     char number[NUMBER_TEXT_MAX + 1];
@@ -289,7 +291,7 @@ static void node_on_authenticated(void *context, struct client_answer *answer)
 static void node_authenticate(struct client_node *node)
 {
     const struct client_options *options = client_options(node->client);
-    if (options->user[0] == '\0' && options->password[0] == '\0') { /* a user may have none */
+    if (options->user[0] == '\0' && options->password[0] == '\0') { /* passwords are optional */
         node_become_ready(node);
         return;
     }
@@ -313,8 +315,8 @@ static void node_authenticate(struct client_node *node)
 
 /* --- receiving --- */
 
-/* Whether this is no answer to a request: a node that doesn't take a client says so first, and
- * closes the connection. */
+/* Whether this is a rejection rather than an answer to a request: a node that doesn't accept a
+ * client says so first, and closes the connection. */
 static bool node_is_rejection(const struct client_node *node, const redisReply *reply)
 {
     static const char full[] = "ERR max number of clients";

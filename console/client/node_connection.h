@@ -1,4 +1,5 @@
-/* A connection from the inside: what the files node*.c of this folder share. Others use node.h.
+/* The internals of a connection, shared by the files node*.c in this folder. Other code uses
+ * node.h.
  *
  * Everything that may call back runs between node_enter and node_leave, because a callback may free
  * the node. */
@@ -23,8 +24,8 @@ struct client_node {
     struct bufferevent *stream; /* NULL: no connection */
     redisReader *reader;        /* exists as long as the stream */
     size_t unanswered_bytes;    /* fed to the reader since the last whole answer */
-    bool answered;              /* this connection has brought an answer */
-    bool connected;             /* the node took the last connection */
+    bool answered;              /* an answer has arrived on this connection */
+    bool connected;             /* the node accepted the last connection */
     bool port_closed;           /* it ended with ECONNREFUSED */
     int64_t certificate_end;    /* seconds since 1970; 0: none */
     struct event *timer;
@@ -34,13 +35,13 @@ struct client_node {
     struct request_list queue;    /* in order: first those that were sent */
     struct request_list overflow; /* will be refused from the loop */
     size_t queued, unsent_bytes;
-    bool held; /* all but the first of the unsent requests wait for an answer: one is `alone` */
+    bool held; /* unsent requests are held back, because one is `alone` */
     bool once, ended;  /* see client_node_connect_once; a connection has ended */
     unsigned database; /* see client_node_select */
     unsigned busy;     /* nested calls that may call back, see node_enter */
     bool dying;        /* client_node_free was called */
-    /* Of requests that the last connection couldn't send: CLIENT_REFUSED, or the reason why it
-     * wasn't READY. */
+    /* The result for requests that the last connection couldn't send: CLIENT_REFUSED, or the reason
+     * why it wasn't READY. */
     enum client_result unsent_result;
     char error[500];
 };
@@ -75,7 +76,7 @@ void node_write_address(const struct client_node *node, char *out);
 
 /* Makes the timer fire no later than this time (client_now()). */
 void node_set_timer(struct client_node *node, int64_t at);
-/* Sets the timer for the end of the present state. */
+/* Sets the timer for the end of the current state. */
 void node_schedule(struct client_node *node);
 void node_on_timer(evutil_socket_t fd, short what, void *context);
 

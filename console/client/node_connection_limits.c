@@ -1,5 +1,4 @@
-/* One timer serves the pause before a connection, the limit for making it, and those of all
- * requests. */
+/* One timer handles the pause before connecting, the connect timeout, and all request timeouts. */
 #include "console/client/node_connection.h"
 
 #include <event2/event.h>
@@ -45,8 +44,8 @@ static void node_set_timeout_error(struct client_node *node, const char *what, i
         what[0] != '\0' ? " to " : "", what, (double)limit_ms / 1000);
 }
 
-/* Fails the unsent requests whose limit has passed. The others keep waiting for a connection. While
- * a node that has refused the last one has its pause, that is the reason, and not the limit. */
+/* Fails the unsent requests that have timed out. The others keep waiting for a connection. During
+ * the pause after a refused connection, the refusal is reported instead of the timeout. */
 static void node_expire_unsent(struct client_node *node, int64_t now)
 {
     enum client_result result =
@@ -67,8 +66,7 @@ static void node_expire_unsent(struct client_node *node, int64_t now)
     }
 }
 
-/* Ends the connection if the limit of a request that was sent has passed. Returns whether it
- * has. */
+/* Ends the connection if a sent request has timed out. Returns whether one has. */
 static bool node_expire_sent(struct client_node *node, int64_t now)
 {
     struct client_request *request;
@@ -83,7 +81,7 @@ static bool node_expire_sent(struct client_node *node, int64_t now)
     return false;
 }
 
-/* A server without TLS may take the handshake for the begin of a request, and wait for the rest. */
+/* A server without TLS may take the handshake for the start of a request, and wait for the rest. */
 static void node_expire_connecting(struct client_node *node)
 {
     bool securing = node->state == SECURING;

@@ -1,5 +1,5 @@
-/* A command that isn't in the list may write, so new commands are refused and not sent by
- * mistake. */
+/* A command that isn't in the list is assumed to write, so new commands are refused rather than
+ * sent by mistake. */
 #include "console/client/read_only.h"
 
 #include "console/client/client.h"

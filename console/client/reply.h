@@ -14,7 +14,7 @@ bool reply_text(const redisReply *reply, struct bytes *text);
 /* Finds "name:value" in a reply to INFO or CLUSTER INFO. Returns false if there is no such line. */
 bool reply_field(struct bytes info, const char *name, struct bytes *value);
 int64_t reply_field_number(struct bytes info, const char *name, int64_t otherwise);
-/* Takes the next "name=value" off a line of CLIENT LIST, which has blanks between them; false at
+/* Takes the next "name=value" off a line of CLIENT LIST, which has spaces between them; false at
  * the line's end. */
 bool reply_next_client_field(struct bytes *line, struct bytes *name, struct bytes *value);
 

@@ -23,7 +23,7 @@ static bool resolve_host(const char *host, uint16_t number, struct sockaddr_stor
         *len = sizeof *v6;
         return true;
     }
-    if (host[strspn(host, "0123456789")] == '\0') { /* the system takes 7001 for 0.0.27.89 */
+    if (host[strspn(host, "0123456789")] == '\0') { /* the resolver reads 7001 as 0.0.27.89 */
         *error = "unknown host; addresses have the form HOST:PORT";
         return false;
     }

@@ -5,12 +5,12 @@
 #include "common/address.h"
 #include <sys/socket.h>
 
-/* Replaces the host name by its IP address, preferably IPv4. An IP address stays. */
+/* Replaces the host name by its IP address, preferably IPv4. An IP address is left unchanged. */
 bool client_resolve(struct address *address, struct error *error);
 /* Writes the IP address of the host to ip, which has room for ADDRESS_IP_MAX bytes and may be
  * `host`. */
 bool client_resolve_name(const char *host, char *ip, struct error *error);
-/* Makes a socket address of it. On failure *why is the resolver's message. */
+/* Converts it to a socket address. On failure *why is the resolver's message. */
 bool client_resolve_socket(
     const struct address *address, struct sockaddr_storage *to, socklen_t *len, const char **why);
 

@@ -40,7 +40,7 @@ static bool saved_read_line(FILE *file, char line[LINE_LENGTH], bool *whole)
     return byte != EOF || len > 0 || !*whole;
 }
 
-/* Cuts spaces off both ends. */
+/* Trims spaces from both ends. */
 static char *saved_trim(char *text)
 {
     while (isspace((unsigned char)*text))
@@ -51,7 +51,7 @@ static char *saved_trim(char *text)
     return text;
 }
 
-/* The name in "[NAME]"; NULL: the line is none of these. */
+/* The name in "[NAME]"; NULL: the line has another form. */
 static char *saved_cluster(char *line)
 {
     size_t len = strlen(line);

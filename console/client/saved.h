@@ -15,7 +15,7 @@
 
 enum { SAVED_NAME_MAX = 64, SAVED_CLUSTERS_MAX = 200 };
 
-/* Calls `take` for each setting of a cluster; cluster NULL: for those before the first. Stops where
+/* Calls `take` for each setting of a cluster; cluster NULL: for those before the first. Stops when
  * it returns false. The error has file and line. A file that doesn't exist is an error only if a
  * cluster is asked for. */
 bool saved_read(const char *cluster,

@@ -23,7 +23,7 @@ static bool secret_words_is_name(struct bytes word)
     return secret_words_is_directive(name);
 }
 
-/* Any word after the name may be a part of the password, because options can stand in between, and
+/* Any word after the name may be a part of the password, because options can come in between, and
  * quotes can be missing: "config set masterauth --at 7001 two words". */
 static bool secret_words_follows_directive(const struct bytes *words, size_t at)
 {
@@ -50,7 +50,7 @@ bool secret_words_has(const struct bytes *words, size_t at)
 
 /* --- error messages --- */
 
-/* Messages cut long words, but no path or name is cut before this many bytes. */
+/* Messages truncate long words, but never cut a path or name to fewer than this many bytes. */
 enum { SHOWN_LEAST = 60 };
 
 /* A URI, or user:password@host. The @ of an address is followed by its bus port. */

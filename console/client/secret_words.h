@@ -14,7 +14,7 @@ bool secret_words_has(const struct bytes *words, size_t at);
  * user may have given it in the wrong place, so this hides more than secret_words_has. */
 void secret_words_hide(char *message, const struct bytes *words, size_t count);
 
-/* Appends the passwords among the words of a request to `secrets`, each with a NUL behind it. */
+/* Appends the passwords among the words of a request to `secrets`, each followed by a NUL. */
 void secret_words_collect(const struct bytes *words, size_t count, struct buffer *secrets);
 /* Replaces by * what a server's error quotes of these. The message never gets longer. */
 void secret_words_hide_collected(char *message, struct bytes secrets);

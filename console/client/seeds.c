@@ -46,8 +46,8 @@ bool seeds_parse_node(struct bytes text, struct address *node, struct error *err
     return true;
 }
 
-/* Whether it is a URI, or has an @ without a bus port behind it. It may contain a password then, so
- * no error must quote it. */
+/* Whether it is a URI, or has an @ that isn't followed by a bus port. It may then contain a
+ * password, so errors must not quote it. */
 static bool seeds_have_login(struct bytes text)
 {
     const char *at = text.len > 0 ? memrchr(text.data, '@', text.len) : NULL;

@@ -35,8 +35,8 @@ static bool tls_fail_file(struct error *error, const char *what, const char *pat
     return false;
 }
 
-/* OpenSSL looks where the distribution has its certificates for which it was built. A slotctl of
- * `make static` may run on another one. */
+/* OpenSSL looks for certificates where the distribution that it was built for keeps them. A slotctl
+ * from `make static` may run on another distribution. */
 static bool tls_load_system_issuers(struct tls *tls)
 {
     static const char *const others[] = {
@@ -188,7 +188,7 @@ static bool tls_is_for(X509 *certificate, const char *host)
                            : X509_check_host(certificate, host, 0, 0, NULL) == 1;
 }
 
-/* Whether it is for one of the names that the user has given. */
+/* Whether it is valid for one of the names that the user has given. */
 static bool tls_is_for_cluster(const struct tls *tls, X509 *certificate)
 {
     char name[TLS_NAME_MAX];

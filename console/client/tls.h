@@ -41,7 +41,7 @@ struct bufferevent *client_tls_begin(struct tls *tls, struct bufferevent *plain,
 bool client_tls_check(const struct tls *tls, struct bufferevent *stream, const char *host,
     const char *other, int64_t *ends, struct error *error);
 
-/* Why a stream has ended, after BEV_EVENT_ERROR or BEV_EVENT_EOF. False where it has nothing to do
+/* Why a stream has ended, after BEV_EVENT_ERROR or BEV_EVENT_EOF. False if it has nothing to do
  * with TLS. answered: the node has answered a request before. */
 bool client_tls_explain(
     const struct tls *tls, struct bufferevent *stream, bool answered, struct error *error);

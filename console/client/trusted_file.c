@@ -1,5 +1,5 @@
-/* The rules are those of ssh for its own files. A group that only the user is in counts as the user:
- * where each user has one, new files are writable for it. */
+/* The rules are those that ssh applies to its own files. A group whose only member is the user
+ * counts as the user, because on systems with per-user groups, new files are group-writable. */
 #include "console/client/trusted_file.h"
 
 #include <errno.h>

@@ -1,6 +1,6 @@
 /* redis://[user[:password]@]host[:port], or rediss:// for TLS. The user ends at the last @, because
  * a password may contain one. Without a colon, the part before the @ is the password, as in
- * redis-cli. Errors quote nothing: in a wrong URI, any part may be the password. */
+ * redis-cli. Errors quote nothing: in a malformed URI, any part may be the password. */
 #include "console/client/uri.h"
 
 #include "common/number.h"

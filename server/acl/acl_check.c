@@ -50,7 +50,7 @@ static int acl_check_find_denied_key(const struct acl_selector *selector,
         return 0;
     struct command_keys keys;
     command_keys_find(&keys, entry->command, argv, argc);
-    if (keys.count <= 0) { /* no keys, or wrong arguments: the command replies the error */
+    if (keys.count <= 0) { /* no keys, or wrong arguments: the command reports the error */
         command_keys_free(&keys);
         return 0;
     }

@@ -1,5 +1,5 @@
 /* A request needs the selected database if it may read or write keys, and every database that it
- * names. A number that is no database is not denied: the command replies its own error. */
+ * names. A number that is not a database is not denied: the command replies with its own error. */
 #include "server/acl/acl_databases.h"
 
 #include "common/memory.h"

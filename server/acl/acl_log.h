@@ -19,7 +19,7 @@ enum acl_context { ACL_TOPLEVEL, ACL_IN_MULTI, ACL_IN_SCRIPT };
  * its line in CLIENT LIST. Of each text at most 4096 bytes are kept. */
 void acl_log_add(enum acl_reason reason, enum acl_context context, struct bytes object,
     struct bytes user, struct bytes client);
-/* Replies the newest `count` entries, for ACL LOG. */
+/* Replies with the newest `count` entries, for ACL LOG. */
 void acl_log_reply(struct call *call, size_t count);
 void acl_log_reset(void);
 /* Registers the counters of denials in INFO; before any thread runs. */

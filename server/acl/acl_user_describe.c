@@ -62,7 +62,7 @@ static void acl_describe_selector(const struct acl_selector *selector, struct bu
     if (!(selector->flags & ACL_ALL_CHANNELS))
         buffer_append_text(out, selector->channels.count ? "resetchannels " : "resetchannels");
     acl_describe_channels(selector, out);
-    if (!(selector->flags & ACL_ALL_DATABASES)) { /* otherwise Redis can read the rules, too */
+    if (!(selector->flags & ACL_ALL_DATABASES)) { /* omitted so that Redis can read the rules */
         buffer_append_text(out, selector->database_count > 0 ? " " : " resetdbs");
         acl_describe_databases(selector, out);
     }

@@ -183,7 +183,7 @@ struct change {
 };
 
 /* Replies, and closes the connection if the client has just lost its own rights. session is NULL if
- * the client has gone. */
+ * the client has disconnected. */
 static void acl_command_reply_change(struct session *session, void *arg)
 {
     struct change *change = arg;
@@ -204,8 +204,8 @@ static void acl_command_settle_change(void *arg)
     async_reply_finish(change->async_reply, acl_command_reply_change, change);
 }
 
-/* Replies only when the commands that other workers had already allowed are over. After the reply,
- * nothing happens any more that the change forbids. */
+/* Replies only when the commands that other workers had already authorized have finished, so
+ * nothing that the change forbids can happen after the reply. */
 static void acl_command_finish_change(struct call *call, int64_t deleted)
 {
     struct change *change = memory_alloc(sizeof(*change));
@@ -362,7 +362,7 @@ static void acl_command_do_file_job(struct file_job *job)
     }
 }
 
-/* session is NULL if the client has gone. */
+/* session is NULL if the client has disconnected. */
 static void acl_command_reply_file_job(struct session *session, void *arg)
 {
     struct file_job *job = arg;

@@ -227,7 +227,7 @@ static const struct command_arg operation_args[] = { { "encoding_offset", ARG_BL
                                                          NULL, get_args },
     { "write", ARG_BLOCK, 0, NULL, 0, NULL, write_args }, { 0 } };
 
-/* BITFIELD only reads where all its operations are GET. OVERFLOW may stand among them. */
+/* BITFIELD is read-only if all its operations are GET, apart from any OVERFLOW. */
 static unsigned bitfield_key_flags(const struct bytes *argv, int argc)
 {
     for (int i = 2; i < argc; i++) {

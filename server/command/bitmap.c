@@ -112,7 +112,7 @@ static bool bitmap_resolve_range(struct range *range, size_t len)
     return true;
 }
 
-/* Parses "[start [end [BYTE | BIT]]]", from argv[at] on. False: the error has been replied. */
+/* Parses "[start [end [BYTE | BIT]]]", from argv[at] on. False: the error is in the reply. */
 static bool bitmap_parse_range(struct call *call, int at, struct range *range)
 {
     int count = call->argc - at;
@@ -251,7 +251,7 @@ static const struct {
     [BITMAP_ONE] = { "ONE", .is_newer = true },
 };
 
-/* False: the error has been replied. */
+/* False: the error is in the reply. */
 static bool bitmap_parse_operation(struct call *call, unsigned *operation)
 {
     unsigned i = 0;

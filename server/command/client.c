@@ -1,4 +1,4 @@
-/* CLIENT: the subcommands about the client that asks, and the table of all subcommands. The others
+/* CLIENT: the subcommands about the calling client, and the table of all subcommands. The others
  * are in client_list.c, client_pause.c and client_tracking.c. */
 #include "server/command/client.h"
 

@@ -1,5 +1,5 @@
 /* Each filter is a row with a parser and a test. Most filters also have a negation, which begins
- * with NOT-. If a filter is repeated, its last value counts, but IDs add up. */
+ * with NOT-. If a filter is repeated, its last value counts, but IDs accumulate. */
 #include "server/command/client_filter.h"
 
 #include "server/acl/acl_users.h"
@@ -15,7 +15,7 @@ enum client_type { CLIENT_NORMAL, CLIENT_REPLICA, CLIENT_PRIMARY, CLIENT_PUBSUB 
 /* What a filter compares with. */
 struct filter_value {
     bool is_given;
-    struct buffer text; /* as the client has written it */
+    struct buffer text; /* as the client wrote it */
     int64_t number;
     uint64_t *ids; /* owned; ascending */
     size_t id_count, id_capacity;
@@ -36,7 +36,7 @@ struct filter_subject {
     int64_t now; /* Unix time in ms */
 };
 
-/* ---- Parsers. False: the error has been replied. ---- */
+/* ---- Parsers. False: the error is in the reply. ---- */
 
 static bool client_filter_parse_ids(struct filter_input *in, struct filter_value *value)
 {

@@ -1,6 +1,6 @@
 /* CLIENT LIST and CLIENT KILL. Each session belongs to a worker, so the workers go through their
- * own sessions one after another, while the client that asked waits. Where a client cannot wait,
- * the command is refused. */
+ * own sessions one after another, while the calling client waits. If a client cannot wait, the
+ * command is refused. */
 #include "server/command/client.h"
 
 #include "server/command/client_filter.h"
@@ -15,10 +15,10 @@
 
 struct client_search {
     struct async_reply *async_reply;
-    struct executor *executor;    /* of the session that asks */
+    struct executor *executor;    /* of the calling session */
     struct client_filter *filter; /* owned */
-    uint64_t me;                  /* the session that asks */
-    /* Both are set before it waits for the others, which gives it the flag b. */
+    uint64_t me;                  /* the calling session */
+    /* Both are set before the caller blocks, which gives it the flag b. */
     struct buffer my_line;
     bool matches_me;
     int64_t now;

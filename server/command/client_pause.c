@@ -1,6 +1,6 @@
-/* CLIENT PAUSE and UNPAUSE. A pause begins at a moment without commands, which a worker must not
- * wait for. So a background thread does it. The client that asked waits for its reply until then;
- * where it cannot wait, it gets the reply at once. */
+/* CLIENT PAUSE and UNPAUSE. A pause can only begin when no command is running. A worker must not
+ * wait for that, so a background thread does. The calling client gets its reply when the pause has
+ * begun; if it cannot wait, it gets the reply at once. */
 #include "server/command/client.h"
 
 #include "server/dispatch/async_reply.h"
@@ -14,8 +14,8 @@
 
 struct pause_order {
     bool writes_only;
-    int64_t length_ms; /* from the moment when it begins, which may have to wait for scripts */
-    struct async_reply *async_reply; /* NULL: the client has its reply already */
+    int64_t length_ms; /* counted from its start, which scripts may delay */
+    struct async_reply *async_reply; /* NULL: the client already has its reply */
 };
 
 static void client_pause_reply(struct session *session, void *arg)
@@ -27,7 +27,7 @@ static void client_pause_reply(struct session *session, void *arg)
 
 static void client_pause_begin(void *arg)
 {
-    enum { AGAIN_MS = 5 }; /* the background threads are few: none waits for scripts */
+    enum { AGAIN_MS = 5 }; /* background threads are scarce, so none waits for scripts */
     struct pause_order *order = arg;
     int64_t until_ms;
     if (__builtin_add_overflow(clock_unix_ms(), order->length_ms, &until_ms))

@@ -13,8 +13,8 @@
 #include "server/request/command_rows.h"
 #include "server/request/help.h"
 
-/* The view of the cluster, to be released. NULL: this node is in none, and the error has been
- * replied. */
+/* The view of the cluster, to be released. NULL: this node is not in a cluster, and the error is in
+ * the reply. */
 static const struct cluster_view *cluster_command_hold_view(struct call *call)
 {
     return call_check_cluster(call) ? current_view_hold() : NULL;
@@ -112,8 +112,8 @@ static void cluster_command_countkeysinslot(struct call *call)
     call_unlock_slot(call, slot);
 }
 
-/* Other clients get the slot's lock between two pieces. Keys that are in the slot all the time are
- * named once, also while its table grows or shrinks. */
+/* The slot's lock is released between batches. Keys that stay in the slot throughout are returned
+ * once, even if its table grows or shrinks. */
 static void cluster_command_getkeysinslot(struct call *call)
 {
     int64_t number, max;

@@ -1,8 +1,8 @@
-/* CLUSTER subcommands that run in the bus thread, to which the cluster's state machine belongs.
+/* CLUSTER subcommands that run in the bus thread, which owns the cluster's state machine.
  *
  * The arguments are parsed and copied here. The bus thread runs the command and writes the reply.
  * When nodes.conf is saved and the new view of the cluster is published, the reply goes back to the
- * client's worker. So a client that has got +OK finds the change in effect. */
+ * client's worker. So a client that receives +OK finds the change in effect. */
 #include "server/command/cluster_admin.h"
 
 #include "server/cluster/bus_thread.h"
@@ -21,15 +21,15 @@
 struct cluster_admin;
 typedef void cluster_admin_fn(struct cluster_admin *job, struct cluster *cluster, int64_t now);
 
-/* A command while the bus thread has it. */
+/* A command that has been handed to the bus thread. */
 struct cluster_admin {
     struct async_reply *async_reply;
     cluster_admin_fn *run;
     bool ok;
-    bool again;   /* it has to wait for something: run it once more */
+    bool again;   /* it has to wait for something: run it again */
     bool deletes; /* the reply waits until the keys that the command deletes are gone */
     struct error error;
-    struct reply reply; /* where ok is set; empty: +OK */
+    struct reply reply; /* used if ok is set; empty: +OK */
     /* Parsed arguments; `id` is a copy of what the client wrote. */
     struct bytes id;
     char *id_memory;
@@ -378,7 +378,7 @@ static void cluster_admin_run_setslot(
     job->again = !busy;
 }
 
-/* Parses TIMEOUT, which is argv[at], and its value. False: the error has been replied. */
+/* Parses TIMEOUT, which is argv[at], and its value. False: the error is in the reply. */
 static bool cluster_admin_parse_timeout(struct call *call, int at, struct cluster_admin *job)
 {
     if (at + 1 == call->argc)
@@ -392,7 +392,7 @@ static bool cluster_admin_parse_timeout(struct call *call, int at, struct cluste
     return job->timeout > 0;
 }
 
-/* False: the error has been replied. A wrong action is reported later, after the errors that come
+/* False: the error is in the reply. A wrong action is reported later, after the errors that come
  * first in Redis. */
 static bool cluster_admin_parse_setslot(struct call *call, struct cluster_admin *job)
 {

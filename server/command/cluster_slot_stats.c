@@ -1,5 +1,5 @@
-/* CLUSTER SLOT-STATS. It reads one slot after the other and locks each for a moment, so the reply
- * does not show all slots at the same time. */
+/* CLUSTER SLOT-STATS. It reads one slot at a time and locks each for a moment, so the reply is not
+ * a consistent snapshot of all slots. */
 #include "server/command/cluster_slot_stats.h"
 
 #include "server/stats/slot_stats.h"

@@ -1,13 +1,13 @@
-/* What the commands on hashes, lists, sets and sorted sets do alike with their keys. A collection
- * that becomes empty takes its key with it. The caller holds the lock of the key's slot. */
+/* Key handling shared by the commands on hashes, lists, sets and sorted sets. When a collection
+ * becomes empty, its key is deleted. The caller holds the lock of the key's slot. */
 #ifndef SERVER_COMMAND_COLLECTION_H
 #define SERVER_COMMAND_COLLECTION_H
 
 #include "server/dispatch/key.h"
 
 /* Ends a change of the key's value: puts the value back, whose encoding and address may have
- * changed (before the change, key_will_change was called). Where the key does not exist it is
- * created, without an expiry. Takes over the value. */
+ * changed (before the change, key_will_change was called). If the key does not exist it is created,
+ * without an expiry. Takes over the value. */
 void collection_end_change(
     struct call *call, struct key *key, enum type_id type, enum encoding encoding, void *value);
 

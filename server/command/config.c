@@ -60,7 +60,7 @@ static void config_command_reply_ok(void *async_reply)
 }
 
 /* Replies +OK. After a change of appendonly the reply waits until the append-only file has been
- * switched off, if that is still going on. */
+ * switched off, if that is still in progress. */
 static void config_command_reply_when_set(struct call *call)
 {
     bool waits = false;
@@ -127,7 +127,7 @@ static void config_command_rewrite_file(struct reply *reply)
     }
 }
 
-/* CONFIG REWRITE waits for the disk, which workers don't. */
+/* CONFIG REWRITE blocks on the disk, which workers must not do. */
 static void config_command_rewrite(struct call *call)
 {
     async_reply_run(call, config_command_rewrite_file);

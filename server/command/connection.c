@@ -111,7 +111,7 @@ static void connection_command_hello(struct call *call)
         return;
     }
     struct bytes name = { NULL, 0 };
-    const struct bytes *login = NULL; /* user and password; nothing changes before all is parsed */
+    const struct bytes *login = NULL; /* user and password; nothing changes until parsing ends */
     for (int i = 2; i < call->argc; i++) {
         int more = call->argc - 1 - i;
         if (bytes_is(call->argv[i], "AUTH") && more >= 2) {

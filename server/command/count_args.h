@@ -1,4 +1,4 @@
-/* Counts that commands take as arguments. Each function replies with an error where it returns
+/* Counts that commands take as arguments. Each function replies with an error when it returns
  * false. */
 #ifndef SERVER_COMMAND_COUNT_ARGS_H
 #define SERVER_COMMAND_COUNT_ARGS_H
@@ -22,14 +22,14 @@ bool count_parse_pop(
 
 /* --- HRANDFIELD, SRANDMEMBER and ZRANDMEMBER: key [count [OPTION]] --- */
 
-/* Reads argv[2], a count from -INT64_MAX to INT64_MAX. A negative count asks for as many elements,
- * which may repeat. */
+/* Reads argv[2], a count from -INT64_MAX to INT64_MAX. A negative count asks for that many
+ * elements, which may repeat. */
 bool count_parse_random(struct call *call, int64_t *count);
 /* Reads the count and, after it, the option if it was given (WITHVALUES, WITHSCORES). */
 bool count_parse_random_with(
     struct call *call, const char *option, int64_t *count, bool *with_option);
 
-/* A negative count may ask for a larger reply than anybody can receive. Returns whether one more
+/* A negative count may ask for a larger reply than any client can receive. Returns whether one more
  * element may be written. If not, the client's connection is going to be closed, and the command
  * should end. */
 bool count_may_continue(struct call *call);

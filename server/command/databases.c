@@ -71,8 +71,8 @@ static void databases_move(struct call *call)
 
 /* ---- SWAPDB ---- */
 
-/* While MIGRATE sends a key, its database must stay: at the end the key would be looked for in the
- * wrong one. */
+/* A database must not be swapped while MIGRATE sends one of its keys: at the end, the key would be
+ * looked up in the wrong database. */
 static bool databases_has_migrating_keys(struct slot **slots, size_t count)
 {
     bool any = false;
@@ -96,7 +96,7 @@ static void databases_swap_locked(struct call *call, unsigned one, unsigned othe
     store_swap_databases(call->store, one, other);
 }
 
-/* Within EXEC all slots are locked already, and the effects are journaled at its end. */
+/* Within EXEC all slots are already locked, and the effects are journaled at its end. */
 static void databases_swap(struct call *call, unsigned one, unsigned other)
 {
     struct executor *executor = call->executor;

@@ -6,9 +6,9 @@
 
 #include <stdlib.h>
 
-enum { NUMBER_MAX = 64 /* bytes that are read of the number of seconds */ };
+enum { NUMBER_MAX = 64 /* maximum length of the seconds argument */ };
 
-/* DEBUG SLEEP seconds: a text that is no number is 0. */
+/* DEBUG SLEEP seconds: a non-numeric argument counts as 0. */
 static void debug_sleep(struct call *call)
 {
     static const double longest = 86400; /* one day */

@@ -23,12 +23,12 @@ extern const struct debug_subcommand debug_process_subcommands[];
 extern const struct debug_subcommand debug_reload_subcommands[];
 
 /* Finds the key argv[index] and leaves its slot locked. False: the key does not exist, nothing is
- * locked, and if reply_missing is set, the error has been replied. Then an expired key exists as
- * long as nothing has removed it. */
+ * locked, and if reply_missing is set, the error is in the reply. With reply_missing, an expired
+ * key counts as existing until it is removed. */
 bool debug_lock_key(struct call *call, int index, bool reply_missing, struct key *key);
 void debug_unlock_key(struct call *call, const struct key *key);
 
-/* Whether a word that switches something is not 0. As for atoi, a text that is no number is 0. */
+/* Whether an on/off argument is nonzero. As with atoi, non-numeric text counts as 0. */
 bool debug_is_on(struct bytes word);
 
 #endif

@@ -59,7 +59,7 @@ static void debug_populate_key(struct populate *populate, uint64_t number, struc
     slot_lock_release(&slot->lock);
 }
 
-/* Runs in a background thread; one POPULATE at a time, since they share one runner of turns. */
+/* Runs in a background thread; one POPULATE at a time, since they share one turn runner. */
 static void debug_populate_run(void *arg)
 {
     static pthread_mutex_t one = PTHREAD_MUTEX_INITIALIZER;

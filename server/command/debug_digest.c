@@ -1,5 +1,5 @@
 /* DEBUG DIGEST and DIGEST-VALUE: a hash that is the same wherever the data is the same, here and in
- * redis-server. Where the order counts (elements of a list), each part is hashed together with the
+ * redis-server. Where the order matters (elements of a list), each part is hashed together with the
  * result so far (debug_digest_mix). Where it does not (members of a set), hashes are combined by
  * exclusive or (debug_digest_add). */
 #include "server/command/debug.h"
@@ -242,7 +242,7 @@ static void debug_digest_run(void *arg)
     async_reply_finish(job->async_reply, debug_digest_finish, job);
 }
 
-/* DEBUG DIGEST. The digest is of one moment only within EXEC, or if nobody writes meanwhile. */
+/* DEBUG DIGEST. The digest is consistent only within EXEC, or if there are no concurrent writes. */
 static void debug_digest(struct call *call)
 {
     if (call->in_exec || !async_reply_is_possible(call)) {

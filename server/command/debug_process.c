@@ -114,7 +114,7 @@ static void debug_leak(struct call *call)
     reply_ok(call->reply);
 }
 
-/* DEBUG PAUSE-CRON 0 | 1. The work that stops also ends pauses and expires keys. */
+/* DEBUG PAUSE-CRON 0 | 1. The suspended work includes ending pauses and expiring keys. */
 static void debug_pause_cron(struct call *call)
 {
     periodic_pause(debug_is_on(call->argv[2]));
@@ -157,8 +157,8 @@ static bool debug_mallctl_name(struct call *call, char *name)
     return true;
 }
 
-/* DEBUG MALLCTL name [value]: replies the old value of a number. Its size is found by trial: the
- * allocator refuses all others. */
+/* DEBUG MALLCTL name [value]: replies with the old value of a numeric setting. Its size is found by
+ * trial: the allocator refuses all others. */
 static void debug_mallctl(struct call *call)
 {
     char name[NAME_MAX_LEN];
@@ -180,8 +180,8 @@ static void debug_mallctl(struct call *call)
         reply_integer(call->reply, old);
 }
 
-/* DEBUG MALLCTL-STR name [value]: the same for a text. The value VOID calls a function of the
- * allocator that takes none. */
+/* DEBUG MALLCTL-STR name [value]: the same for a string. The value VOID calls a function of the
+ * allocator that takes no value. */
 static void debug_mallctl_str(struct call *call)
 {
     char name[NAME_MAX_LEN];

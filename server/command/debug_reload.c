@@ -52,7 +52,7 @@ static void debug_reload_end_failed(void *arg)
     debug_reload_end(arg);
 }
 
-/* Runs in the snapshot thread, which must not be held up: the loading gets a background thread. */
+/* Runs in the snapshot thread, which must not be held up: loading runs in a background thread. */
 static void debug_reload_saved(void *context, const struct error *error)
 {
     struct reload *reload = context;

@@ -67,7 +67,7 @@ static void debug_protocol_map(struct reply *reply)
     }
 }
 
-/* Replies an error in RESP2, for types that only RESP3 has. */
+/* Replies with an error in RESP2, for types that only RESP3 has. */
 static bool debug_protocol_has_resp3(struct reply *reply)
 {
     if (reply->protocol == 2)
@@ -146,7 +146,7 @@ static void debug_protocol(struct call *call)
 
 /* ---- Errors, log, patterns ---- */
 
-/* DEBUG ERROR text: replies the text as it is, without "ERR " before it. Line ends become
+/* DEBUG ERROR text: replies with the text as it is, without "ERR " before it. Line ends become
  * spaces. */
 static void debug_error(struct call *call)
 {
@@ -173,7 +173,8 @@ static void debug_log(struct call *call)
     reply_ok(call->reply);
 }
 
-/* DEBUG STRINGMATCH-TEST: matches random patterns with random texts, to see that it ends. */
+/* DEBUG STRINGMATCH-TEST: matches random patterns against random strings, to check that matching
+ * terminates. */
 static void debug_stringmatch_test(struct call *call)
 {
     enum { ROUNDS = 20000, LENGTH = 32 };

@@ -71,7 +71,7 @@ static bool dump_is_type(uint8_t type)
     return strcmp(rdb_type_name(type), "unknown type") != 0;
 }
 
-/* What the log calls the form of a damaged payload, with Redis's words. */
+/* The name of a damaged payload's encoding in the log, in Redis's wording. */
 static const char *dump_form_name(uint8_t type)
 {
     static const char *const names[RDB_TYPE_MAX + 1] = {
@@ -92,7 +92,7 @@ static const char *dump_form_name(uint8_t type)
     return type <= RDB_TYPE_MAX && names[type] ? names[type] : "Payload";
 }
 
-/* Returns the payload as an entry. NULL: the error has been replied. */
+/* Returns the payload as an entry. NULL: the error is in the reply. */
 static struct entry *dump_read_payload(struct call *call, int64_t expiry)
 {
     struct rdb_key key = { .name = call->argv[1], .expiry = expiry };

@@ -93,7 +93,7 @@ static void expire_set(struct call *call, int64_t unit, int64_t base)
         call_effect(call, (struct bytes[]){ expire_cycle_command(), call->argv[1] }, 2);
     } else {
         if (when < 0)
-            when = 0; /* a negative time could mean something else; 0 is past just as well */
+            when = 0; /* a negative time could mean something else; 0 is in the past, too */
         key_set_expiry(call, &key, when);
         reply_integer(call->reply, 1);
         key_notify(call, &key, NOTIFY_GENERIC, "expire");
@@ -136,8 +136,8 @@ static void expire_persist(struct call *call)
 
 /* ---- TTL and EXPIRETIME ---- */
 
-/* Replies the expiry time, counted from `base` and rounded to the unit (in ms); -2: the key does
- * not exist; -1: it does not expire. */
+/* Replies with the expiry time, counted from `base` and rounded to the unit (in ms); -2: the key
+ * does not exist; -1: it does not expire. */
 static void expire_reply_time(struct call *call, int64_t unit, int64_t base)
 {
     struct key key;

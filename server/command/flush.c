@@ -1,6 +1,6 @@
 /* FLUSHALL, FLUSHDB and CLUSTER FLUSHSLOT. The locks of all slots are held for a moment: the slots'
- * tables are taken out, which is quick, and the command is journaled. So the journal has every
- * write on the same side of the flush as the data set. The tables are freed later. */
+ * tables are taken out, which is quick, and the command is journaled. So every write falls on the
+ * same side of the flush in the journal as in the data set. The tables are freed later. */
 #include "server/command/flush.h"
 
 #include "server/config/config.h"
@@ -81,7 +81,7 @@ static void flush_take_tables(struct call *call, struct flush *flush)
         block_signal_slot(call->executor, slot);
         struct table table = store_take_table(call->store, slot);
         flush->keys += table.used;
-        if (table.buckets) /* else a snapshot that still needs the keys has taken the table over */
+        if (table.buckets) /* unless a snapshot that still needs the keys has taken the table */
             flush->tables[flush->table_count++] = table;
     }
 }
@@ -106,8 +106,8 @@ static void flush_empty_slots(
 
 /* ---- The reply ----
  *
- * Where save points are set, FLUSHALL also writes an RDB file, since the old one would bring the
- * keys back at the next start. The client waits for that, where it can. */
+ * If save points are set, FLUSHALL also writes an RDB file, since the old one would bring the keys
+ * back at the next start. The client waits for that if it can. */
 
 static void flush_end_save(void *async_reply, const struct error *ignored)
 {
@@ -120,8 +120,8 @@ static void flush_save_and_reply(struct async_reply *async_reply)
         async_reply_send_result(async_reply, NULL);
 }
 
-/* A client that is told of changed keys gets its reply at once: the reply comes first, as in
- * Redis. */
+/* A client with tracking enabled gets its reply at once, so that it precedes the invalidation, as
+ * in Redis. */
 static bool flush_may_wait(const struct call *call)
 {
     return async_reply_is_possible(call) && !(call->session->flags & SESSION_TRACKING);
@@ -210,8 +210,9 @@ static bool flush_lock_late(struct call *call, struct flush *late)
     return false;
 }
 
-/* A database that had no keys was not locked, and may have got some before FLUSHALL was journaled.
- * Replicas have deleted them. So they are deleted here, too, with all that came since. */
+/* A database that had no keys was not locked, and may have gained some before FLUSHALL was
+ * journaled. Replicas have deleted those, so they are deleted here too, along with any added
+ * since. */
 static void flush_late_keys(struct call *call, const struct flush *flush)
 {
     for (unsigned database = 0; database < store_databases(call->store); database++) {
@@ -313,7 +314,7 @@ static void flush_announce_key(void *arg, table_cell *cell)
         flush_journal_deletion(deletion);
 }
 
-/* Effects and events belong to the call's database, so that follows the slots. */
+/* Effects and events belong to the call's database, so it is switched to each slot's database. */
 static void flush_announce_keys(struct call *call, const struct flush *flush)
 {
     unsigned selected = call->database;

@@ -14,7 +14,7 @@ static void geo_effect_zadd(struct call *call, int first, const struct bytes *sc
     int argc = first + count * 2;
     struct bytes *argv = memory_alloc((size_t)argc * sizeof(*argv));
     memcpy(argv, call->argv, (size_t)first * sizeof(*argv));
-    argv[0] = BYTES("zadd"); /* in small letters, as redis-server writes it */
+    argv[0] = BYTES("zadd"); /* in lower case, as redis-server writes it */
     for (int i = 0; i < count; i++) {
         argv[first + i * 2] = scores[i];
         argv[first + i * 2 + 1] = call->argv[first + i * 3 + 2];
@@ -26,11 +26,11 @@ static void geo_effect_zadd(struct call *call, int first, const struct bytes *sc
 /* The scores of the members to add, as numbers for the sorted set and as texts for the journal. */
 struct geo_scores {
     double *numbers;
-    struct bytes *texts; /* they lie in `digits` */
+    struct bytes *texts; /* point into `digits` */
     char (*digits)[NUMBER_TEXT_MAX];
 };
 
-/* Reads `count` positions, which begin at argv[first] and stand three arguments apart. */
+/* Reads `count` positions, which begin at argv[first] and are three arguments apart. */
 static bool geo_parse_scores(struct call *call, int first, int count, struct geo_scores *scores)
 {
     for (int i = 0; i < count; i++) {

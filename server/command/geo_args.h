@@ -7,11 +7,11 @@
 #include "server/request/command.h"
 #include "server/type/geo.h"
 
-/* --- Arguments. Each function replies with an error where it returns false. --- */
+/* --- Arguments. Each function replies with an error when it returns false. --- */
 
 /* Reads the longitude at argv[index] and the latitude after it, in degrees. */
 bool geo_parse_point(struct call *call, int index, struct geo_point *point);
-/* Reads a unit of length (m, km, ft, mi). *metres: how many metres one of it has. */
+/* Reads a unit of length (m, km, ft, mi). *metres: the length of that unit in metres. */
 bool geo_parse_unit(struct call *call, struct bytes word, double *metres);
 
 /* The units, for the rows of command tables. */

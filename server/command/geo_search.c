@@ -152,7 +152,7 @@ static bool geo_search_parse_flag(struct bytes word, struct geo_search *search)
 }
 
 /* Reads one of GEOSEARCH's options that say where to search. Returns how many arguments follow the
- * option at argv[at]; 0: it is another option; -1: an error has been replied. */
+ * option at argv[at]; 0: it is another option; -1: an error is in the reply. */
 static int geo_search_parse_area(struct call *call, int at, struct geo_search *search)
 {
     struct bytes word = call->argv[at];
@@ -183,7 +183,7 @@ static int geo_search_parse_area(struct call *call, int at, struct geo_search *s
     return 0;
 }
 
-/* GEOSEARCH or GEOSEARCHSTORE: options say where to search, not arguments at fixed places. */
+/* GEOSEARCH or GEOSEARCHSTORE: options say where to search, not positional arguments. */
 static bool geo_search_is_geosearch(const struct geo_search *search)
 {
     return search->kind == SEARCH || search->kind == SEARCH_STORE;
@@ -223,7 +223,7 @@ static bool geo_search_is_complete(struct call *call, const struct geo_search *s
     const unsigned with = WITH_DISTANCE | WITH_HASH | WITH_POINT;
     bool needs_center = geo_search_is_geosearch(search) && !(search->options & BY_POLYGON);
     int name_len = (int)call->argv[0].len;
-    const char *name = call->argv[0].data; /* as the client has written it */
+    const char *name = call->argv[0].data; /* as the client wrote it */
     if (search->store && search->options & with)
         reply_error(call->reply,
             "%s is not compatible with WITHDIST, WITHHASH and WITHCOORD options",
@@ -308,7 +308,7 @@ static int geo_search_compare_farthest_stable(const void *a, const void *b)
 }
 
 /* Puts the first `wanted` matches in order. Members at the same distance stay in the order in which
- * they were found, but only where all matches are sorted: redis-server replies so. */
+ * they were found, but only if all matches are sorted, as in redis-server. */
 static void geo_search_sort(struct geo_search *search, size_t wanted)
 {
     bool nearest = search->order == ORDER_NEAREST;
@@ -370,7 +370,7 @@ static double geo_search_stored_score(
 /* Only Valkey 9 knows polygons. So the result is journaled, which every replica understands. */
 static void geo_search_journal_result(struct call *call, const struct geo_search *search)
 {
-    enum { BATCH = 64 }; /* members of one ZADD */
+    enum { BATCH = 64 }; /* members per ZADD */
     char scores[BATCH][128];
     struct bytes argv[2 + 2 * BATCH] = { BYTES("ZADD"), call->argv[search->store] };
     call_effect_delete(call, argv[1]);
@@ -416,7 +416,7 @@ static void geo_search_finish(struct call *call, struct geo_search *search)
 
 /* ---- The commands ---- */
 
-/* Reads the arguments that stand at fixed places. *options: the index of the first option. */
+/* Reads the positional arguments. *options: the index of the first option. */
 static bool geo_search_parse_positional(struct call *call, struct geo_search *search, int *options)
 {
     switch (search->kind) {
@@ -483,7 +483,7 @@ static void geo_georadiusbymember_ro(struct call *call)
 
 /* ---- The table ---- */
 
-/* redis-server's COMMAND DOCS say only for GEORADIUS since when there is ANY. */
+/* redis-server's COMMAND DOCS gives the version that added ANY only for GEORADIUS. */
 static const struct command_arg count_args[] = { WITH("count", ARG_INTEGER, "COUNT"),
     OPTION("any", ARG_PURE_TOKEN, "ANY", NULL), { 0 } };
 static const struct command_arg georadius_count_args[] = { WITH("count", ARG_INTEGER, "COUNT"),
@@ -520,7 +520,7 @@ static const struct command_arg by_args[] = { { "circle", ARG_BLOCK, 0, NULL, 0,
 #define STORE_ARGS \
     { "key", ARG_KEY, ARG_OPTIONAL, "STORE", 1, NULL, NULL }, \
     { "key", ARG_KEY, ARG_OPTIONAL, "STOREDIST", 2, NULL, NULL }
-/* The key after a word that stands at `first` or later. */
+/* The key after a keyword at position `first` or later. */
 #define KEY_AFTER(word, first) \
     { KEY_BEGIN_KEYWORD, KEY_OW | KEY_UPDATE, first, word, KEY_FIND_RANGE, 0, 1, 0, 0, 0, NULL }
 #define RADIUS_KEYS(first) \

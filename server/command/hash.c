@@ -9,8 +9,8 @@
 
 /* ---- Changing ---- */
 
-/* Looks up the key and the value of the field argv[2]. old->data is NULL where there is no such
- * field. False: the key is of another type; the error has been replied. */
+/* Looks up the key and the value of the field argv[2]. old->data is NULL if there is no such field.
+ * False: the key is of another type; the error is in the reply. */
 static bool hash_find_field(struct call *call, struct key *key, char *scratch, struct bytes *old)
 {
     bool wrong, exists = key_write_type(call, 1, TYPE_HASH, key, &wrong);
@@ -135,7 +135,7 @@ static void hash_hincrby(struct call *call)
     key_notify(call, &key, NOTIFY_HASH, "hincrby");
 }
 
-/* Reads argv[3]. False: the error has been replied. */
+/* Reads argv[3]. False: the error is in the reply. */
 static bool hash_parse_increment(struct call *call, long double *by)
 {
     if (!number_parse_long_double(call->argv[3], by))
@@ -179,8 +179,8 @@ static void hash_hincrbyfloat(struct call *call)
 
 /* ---- Reading ---- */
 
-/* The hash of argv[1]; its value is NULL where the key does not exist. False: the key is of another
- * type; the error has been replied. */
+/* The hash of argv[1]; its value is NULL if the key does not exist. False: the key is of another
+ * type; the error is in the reply. */
 static bool hash_read_key(struct call *call, struct hash *hash)
 {
     struct key key;
@@ -189,7 +189,7 @@ static bool hash_read_key(struct call *call, struct hash *hash)
     return !wrong;
 }
 
-/* The same, but where the key does not exist it replies 0 and returns false. */
+/* The same, but if the key does not exist it replies 0 and returns false. */
 static bool hash_read_or_reply_zero(struct call *call, struct hash *hash)
 {
     if (!hash_read_key(call, hash))

@@ -48,7 +48,7 @@ static const struct {
 };
 enum { HASH_OPTIONS = sizeof(hash_options) / sizeof(*hash_options) };
 
-/* Reads a time as Unix time in ms. False: the error has been replied. */
+/* Reads a time as Unix time in ms. False: the error is in the reply. */
 static bool hash_parse_time(
     struct call *call, int at, int64_t unit, bool is_absolute, int64_t *expiry)
 {
@@ -67,8 +67,8 @@ static bool hash_parse_time(
     return true;
 }
 
-/* Reads FIELDS count field ... at argv[*at], and sets *at to its last argument. False: the error has
- * been replied. */
+/* Reads FIELDS count field ... at argv[*at], and sets *at to its last argument. False: the error is
+ * in the reply. */
 static bool hash_parse_fields(struct call *call, int *at, struct hash_args *args)
 {
     int64_t count;
@@ -86,7 +86,7 @@ static bool hash_parse_fields(struct call *call, int *at, struct hash_args *args
     return true;
 }
 
-/* Reads the option `i` of the table at argv[*at]. False: the error has been replied. */
+/* Reads the option `i` of the table at argv[*at]. False: the error is in the reply. */
 static bool hash_parse_option(struct call *call, int i, int *at, struct hash_args *args)
 {
     enum hash_condition condition = hash_options[i].condition;
@@ -117,8 +117,8 @@ static int hash_find_option(struct bytes word, enum hash_args_of of)
     return i;
 }
 
-/* Reads the options and the fields from argv[at] on, in any order. False: the error has been
- * replied. */
+/* Reads the options and the fields from argv[at] on, in any order. False: the error is in the
+ * reply. */
 static bool hash_parse_args(struct call *call, int at, enum hash_args_of of, struct hash_args *args)
 {
     *args = (struct hash_args){ .expiry = EXPIRY_NEVER, .step = of == OF_HSETEX ? 2 : 1 };
@@ -161,8 +161,8 @@ static bool hash_parse_args(struct call *call, int at, enum hash_args_of of, str
     return args->count > 0;
 }
 
-/* Reads FIELDS count field ..., which must be all from argv[2] on. False: the error has been
- * replied. */
+/* Reads FIELDS count field ..., which must take up all arguments from argv[2] on. False: the error
+ * is in the reply. */
 static bool hash_parse_only_fields(struct call *call, struct hash_args *args)
 {
     int64_t count;
@@ -201,7 +201,7 @@ static struct hash_changes hash_changes_begin(
     return (struct hash_changes){ .kind = kind, .expiry = expiry, .argv = memory_alloc(size) };
 }
 
-/* Changes a field that is there. It must not point into the hash. */
+/* Changes an existing field. `field` must not point into the hash. */
 static void hash_change_one(struct hash *hash, struct bytes field, struct hash_changes *changes)
 {
     if (changes->kind == HASH_DELETE)
@@ -248,7 +248,7 @@ static void hash_changes_end(
 /* ---- HEXPIRE and HPERSIST ---- */
 
 /* Looks up the key for a command that replies with a number for each field: if there is no key, -2
- * for each. False: that, or an error, has been replied. */
+ * for each. False: that reply, or an error, has been written. */
 static bool hash_find_for_fields(
     struct call *call, const struct hash_args *args, struct key *key, bool writes)
 {
@@ -342,7 +342,7 @@ static void hash_hpersist(struct call *call)
 
 /* ---- HTTL and HEXPIRETIME ---- */
 
-/* Replies the times, counted from `base` and rounded up to the unit (in ms). */
+/* Replies with the times, counted from `base` and rounded up to the unit (in ms). */
 static void hash_reply_times(struct call *call, int64_t unit, int64_t base)
 {
     struct key key;
@@ -382,7 +382,7 @@ static void hash_hpexpiretime(struct call *call)
 
 /* ---- HGETEX and HGETDEL ---- */
 
-/* Replies the values of the fields, and changes those that are there; changes NULL: none. */
+/* Replies with the values of the fields, and changes those that exist; changes NULL: none. */
 static void hash_get_and_change(
     struct call *call, const struct hash_args *args, struct hash_changes *changes)
 {
@@ -484,7 +484,7 @@ static void hash_journal_set(struct call *call, const struct hash_args *args)
     free(argv);
 }
 
-/* Deletes the fields that are there, as setting them with a time in the past does. */
+/* Deletes the fields that exist, as setting them with a time in the past does. */
 static void hash_delete_fields(struct call *call, struct key *key, const struct hash_args *args)
 {
     int64_t expiry;

@@ -6,15 +6,15 @@
 #include "server/dispatch/key.h"
 #include "server/type/hash.h"
 
-/* The entry is of TYPE_HASH. Good until the key changes. Clients don't see fields that have expired;
- * the primary's stream and files do, because they say themselves when a field is deleted. */
+/* The entry is of TYPE_HASH. Valid until the key changes. Clients don't see fields that have
+ * expired; the primary's stream and files do, because they delete fields explicitly. */
 static inline struct hash hash_from_entry(const struct call *call, const struct entry *entry)
 {
     return (
         struct hash){ entry_value(entry), entry->encoding, call_from_client(call) ? call->now : 0 };
 }
 
-/* The key's hash, ready for a change, or a new one where the key does not exist. */
+/* The key's hash, ready for a change, or a new one if the key does not exist. */
 struct hash hash_begin_change(struct call *call, struct key *key);
 void hash_end_change(struct call *call, struct key *key, const struct hash *hash);
 /* Sets a field of a hash that is ready for a change. Returns whether the field is new. */
@@ -23,9 +23,9 @@ bool hash_put_field(struct hash *hash, struct bytes field, struct bytes value, i
  * searching it for each of them first. */
 void hash_expect_fields(struct hash *hash, size_t count);
 
-/* To be called before a write command whose effect depends on whether the field is there: if it has
- * expired and is only hidden, it is deleted now, here and on the replicas. So is the key if that was
- * its last field. */
+/* To be called before a write command whose effect depends on whether the field exists: if it has
+ * expired and is only hidden, it is deleted now, here and on the replicas. So is the key if that
+ * was its last field. */
 void hash_bury_field(struct call *call, struct key *key, struct bytes field);
 
 #endif

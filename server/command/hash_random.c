@@ -1,4 +1,4 @@
-/* HRANDFIELD and HSCAN, which return a part of the fields. */
+/* HRANDFIELD and HSCAN, which return a subset of the fields. */
 #include "server/command/count_args.h"
 #include "server/command/hash_key.h"
 #include "server/command/member_scan.h"
@@ -25,7 +25,7 @@ static void hash_random_reply_header(struct reply *reply, size_t count, bool wit
     reply_array(reply, with_values && reply->protocol == 2 ? count * 2 : count);
 }
 
-/* Returns the places of all fields in the listpack; the caller frees the array. */
+/* Returns the positions of all fields in the listpack; the caller frees the array. */
 static const unsigned char **hash_random_index_listpack(const struct listpack *pack, size_t count)
 {
     const unsigned char **places = memory_alloc((count + 1) * sizeof(*places));
@@ -72,7 +72,7 @@ static void hash_random_reply_repeating(
         if (places)
             hash_random_read_pair(hash->value, places[random_below(count)], &pair);
         else
-            hash_random_draw(hash, &pair); /* if not, the one before comes again */
+            hash_random_draw(hash, &pair); /* on failure, the previous field is repeated */
         hash_random_reply_pair(call->reply, &pair, values);
     }
     free(places);
@@ -87,7 +87,7 @@ static void hash_random_reply_all(struct call *call, const struct hash *hash, bo
         hash_random_reply_pair(call->reply, &pair, values);
 }
 
-/* Different fields of a dictionary that has more than `wanted`; fewer if some are hidden. */
+/* Distinct fields of a dictionary that has more than `wanted`; fewer if some are hidden. */
 static void hash_random_reply_items(
     struct call *call, const struct hash *hash, size_t wanted, bool values)
 {
@@ -106,7 +106,7 @@ static void hash_random_reply_items(
     free(items);
 }
 
-/* `wanted` different fields of a listpack that has more. */
+/* `wanted` distinct fields of a listpack that has more. */
 static void hash_random_reply_distinct(
     struct call *call, const struct hash *hash, size_t wanted, bool values)
 {

@@ -23,7 +23,7 @@ static void hotkeys_command_own_slots(struct slot_set *slots)
     current_view_release(view);
 }
 
-/* ---- START. The parsers move *at past their arguments; false: the error has been replied. ---- */
+/* ---- START. The parsers move *at past their arguments; false: the error is in the reply. ---- */
 
 static bool hotkeys_command_refuse(struct call *call, const char *error)
 {

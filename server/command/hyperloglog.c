@@ -18,7 +18,7 @@ static size_t hyperloglog_sparse_max(void)
     return (size_t)config_number(CONFIG_HLL_SPARSE_MAX_BYTES);
 }
 
-/* Whether the key holds a HyperLogLog or does not exist. False: the error has been replied. */
+/* Whether the key holds a HyperLogLog or does not exist. False: the error is in the reply. */
 static bool hyperloglog_is_valid_key(struct call *call, const struct key *key)
 {
     if (!key->entry)
@@ -119,7 +119,7 @@ static void hyperloglog_pfadd(struct call *call)
 
 /* ---- Counting and merging ---- */
 
-/* Merges the HyperLogLogs at the keys from argv[first] on. False: the error has been replied. */
+/* Merges the HyperLogLogs at the keys from argv[first] on. False: the error is in the reply. */
 static bool hyperloglog_merge_keys(
     struct call *call, int first, uint8_t *registers, bool *any_dense)
 {
@@ -139,7 +139,7 @@ static bool hyperloglog_merge_keys(
     return true;
 }
 
-/* PFCOUNT of one key. The count is cached in the value, which is journaled as any change. */
+/* PFCOUNT of one key. The count is cached in the value, which is journaled like any change. */
 static void hyperloglog_count_key(struct call *call)
 {
     struct key key;

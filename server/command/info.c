@@ -49,7 +49,7 @@ static void info_append_titled_section(struct buffer *out, const struct section 
     buffer_free(&lines);
 }
 
-/* Whether the client's word is the name of this section or of a group that has it. */
+/* Whether the client's word is the name of this section or of a group that contains it. */
 static bool info_word_means_section(struct bytes word, const struct section *section)
 {
     static const struct {

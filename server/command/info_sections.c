@@ -214,8 +214,8 @@ static void info_write_ratio(
         difference, (int64_t)a - (int64_t)b);
 }
 
-/* Sums the memory that other modules use beside the data: buffers of clients, connections and
- * files. They have written it to `lines` before. */
+/* Sums the memory that other modules use besides the data: buffers of clients, connections and
+ * files. They have already written it to `lines`. */
 static size_t info_sum_overhead(struct bytes lines)
 {
     static const char *const names[] = { "mem_total_replication_buffers", "mem_clients_normal",
@@ -391,8 +391,8 @@ static void info_add_ttl(void *arg, table_cell *cell)
     sample->count++;
 }
 
-/* The average time to live in ms, estimated from slots after a random one. Slots whose lock is
- * taken are left out, since the caller may hold locks itself. */
+/* The average time to live in ms, estimated from consecutive slots, starting at a random one. Slots
+ * whose lock is taken are left out, since the caller may hold locks itself. */
 static int64_t info_average_ttl(struct store *store, unsigned database)
 {
     struct ttl_sample sample = { .now = clock_unix_ms() };

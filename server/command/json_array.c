@@ -4,7 +4,7 @@
 #include "common/memory.h"
 #include <stdlib.h>
 
-/* Counts a negative index from the end, and brings the result into 0..highest. */
+/* Counts a negative index from the end, and clamps the result to 0..highest. */
 static int64_t json_clamp_index(int64_t index, int64_t count, int64_t highest)
 {
     index += index < 0 ? count : 0;

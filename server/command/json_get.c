@@ -22,7 +22,7 @@ static struct json json_select(struct json_search *search, const struct json_pat
     return array;
 }
 
-/* The same for JSON.GET. JSON_NONE: an error has been replied. */
+/* The same for JSON.GET. JSON_NONE: an error is in the reply. */
 static struct json json_get_path(
     struct call *call, struct json_search *search, struct bytes text, struct json root, bool all)
 {
@@ -51,7 +51,7 @@ static int json_get_skip_options(const struct call *call, int index, struct json
                                                            : NULL;
         if (option && index + 1 < call->argc)
             *option = call->argv[++index];
-        else if (!bytes_is(word, "NOESCAPE")) /* nothing is escaped without need */
+        else if (!bytes_is(word, "NOESCAPE")) /* nothing is escaped needlessly */
             break;
     }
     return index;
@@ -128,7 +128,7 @@ static void json_command_mget(struct call *call)
     struct error error;
     struct json_search search;
     json_search_init(&search, json_steps(call), &error);
-    struct json found = json_make_array((size_t)call->argc - 2); /* JSON_NONE where null is due */
+    struct json found = json_make_array((size_t)call->argc - 2); /* JSON_NONE stands for null */
     bool failed = false;
     for (int i = 1; i < call->argc - 1 && !failed; i++) {
         struct key key;

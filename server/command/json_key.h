@@ -48,8 +48,7 @@ bool json_call_check_size(struct json_call *json);
 /* Replies for one value or result. */
 typedef void json_reply_fn_t(struct reply *reply, struct json value, const void *arg);
 
-/* Of the cases in which a reading command has no value, those that are answered with null and not
- * with an error. */
+/* The cases in which a read command that finds no value replies with null instead of an error. */
 enum json_missing {
     JSON_NULL_FOR_KEY = 1,        /* a missing key with a JSONPath */
     JSON_NULL_FOR_LEGACY_KEY = 2, /* a missing key with a legacy path */

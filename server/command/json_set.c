@@ -81,7 +81,7 @@ static enum json_outcome json_assign_new(struct json_assignment *assignment,
         return JSON_FAILED;
     }
     if (assignment->merges && json_is(assignment->value, JSON_NULL))
-        return JSON_ASSIGNED; /* the member is absent already */
+        return JSON_ASSIGNED; /* the member is already absent */
     assignment->name = json_make_name(json_path_name(last));
     struct json added[] = { assignment->name, assignment->value };
     struct json_edit edit = { json_add_member, assignment, JSON_KIND_OBJECT, false, added, 2 };
@@ -196,8 +196,8 @@ static void json_command_merge(struct call *call)
 
 /* ---- JSON.MSET ----
  *
- * The new documents are prepared beside the old ones, with which they share all that stays the
- * same. They are stored once every assignment has succeeded. */
+ * The new documents are prepared alongside the old ones, with which they share everything that is
+ * unchanged. They are stored once every assignment has succeeded. */
 
 struct json_draft {
     int index;        /* of the key in argv */
@@ -213,7 +213,7 @@ static int json_compare_drafts(const void *first, const void *second, void *arg)
     return order ? order : a->index - b->index;
 }
 
-/* False: the error has been replied. */
+/* False: the error is in the reply. */
 static bool json_prepare_draft(
     struct call *call, struct json_search *search, struct json_draft *draft)
 {

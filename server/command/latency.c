@@ -82,7 +82,7 @@ static void latency_command_format_age(char *out, size_t size, int64_t seconds)
 }
 
 /* A column for each sample: a bar whose top is one of '_', 'o', '#', and below it the age of the
- * sample, written downwards. */
+ * sample, written vertically. */
 static void latency_command_append_graph(
     struct buffer *out, struct latency_event *event, int64_t now)
 {

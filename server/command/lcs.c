@@ -13,7 +13,7 @@ struct lcs_args {
 };
 
 /* Reads the strings at argv[1] and argv[2]; a missing key is an empty string. scratch: for
- * integers. False: the error has been replied. */
+ * integers. False: the error is in the reply. */
 static bool lcs_read_strings(
     struct call *call, struct bytes *strings, char (*scratch)[NUMBER_TEXT_MAX])
 {
@@ -57,7 +57,7 @@ static bool lcs_parse_args(struct call *call, struct lcs_args *args)
 }
 
 /* The limits are those of redis-server, which allocates a table for the computation. False: the
- * error has been replied. */
+ * error is in the reply. */
 static bool lcs_is_within_limit(struct call *call, const struct bytes *strings)
 {
     if (strings[0].len >= UINT32_MAX - 1 || strings[1].len >= UINT32_MAX - 1) {

@@ -7,7 +7,7 @@
 #include "server/request/command.h"
 #include "server/type/list.h"
 
-/* The list that an entry of TYPE_LIST holds. Good until the key changes. */
+/* The list that an entry of TYPE_LIST holds. Valid until the key changes. */
 static inline const struct list *list_from_entry(const struct entry *entry)
 {
     return entry_value(entry);
@@ -30,7 +30,7 @@ void list_key_pop(struct call *call, struct key *key, enum list_end end, size_t 
  * become empty. */
 void list_key_end_removal(struct call *call, struct key *key, const char *event);
 
-/* Reads argv[index]: LEFT or RIGHT. False: a syntax error has been replied. */
+/* Reads argv[index]: LEFT or RIGHT. False: a syntax error is in the reply. */
 bool list_key_parse_end(struct call *call, int index, enum list_end *end);
 /* LEFT and RIGHT, for the rows of command tables. */
 extern const struct command_arg list_end_args[];

@@ -47,8 +47,8 @@ static void list_move_rotate(
     key_notify(call, key, NOTIFY_LIST, move->from == LIST_HEAD ? "lpop" : "rpop");
 }
 
-/* False: the source does not exist, and nothing has been replied; or a key is of another type
- * (*wrong), and the error has been replied. */
+/* False: the source does not exist, and no reply has been written; or a key is of another type
+ * (*wrong), and the error is in the reply. */
 static bool list_move_element(struct call *call, const struct list_move *move, bool *wrong)
 {
     struct key from, to;

@@ -97,8 +97,8 @@ static void list_brpop(struct call *call)
     list_pop_or_block(call, LIST_TAIL);
 }
 
-/* Pops from the first key that exists. False: there is none, or (*wrong) the error has been
- * replied. */
+/* Pops from the first key that exists. False: there is none, or (*wrong) the error is in the
+ * reply. */
 static bool list_pop_first_key(struct call *call, const struct count_pop_args *args, bool *wrong)
 {
     struct key key;

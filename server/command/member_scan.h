@@ -23,7 +23,7 @@ struct member_scan {
 };
 
 /* Reads the arguments from argv[2] on and looks up the key, argv[1]. False: the reply has been
- * written (an error, or an empty result). Else the caller adds what matches and then calls
+ * written (an error, or an empty result). Otherwise the caller adds what matches and then calls
  * member_scan_end. */
 bool member_scan_begin(
     struct call *call, enum type_id type, struct key *key, struct member_scan *scan);
@@ -31,7 +31,7 @@ bool member_scan_begin(
 bool member_scan_matches(const struct member_scan *scan, struct bytes name);
 /* Adds an element to the reply. */
 void member_scan_add(struct member_scan *scan, struct bytes element);
-/* Calls `visit` for `count` items of the dictionary, or some more, and moves the cursor on. The
+/* Calls `visit` for `count` items of the dictionary, or a few more, and advances the cursor. The
  * argument `scan` of `visit` is the struct member_scan. */
 void member_scan_dict(struct member_scan *scan, const struct dict *dict,
     void (*visit)(void *scan, struct dict_item *item));

@@ -113,7 +113,7 @@ static size_t memory_command_table_bytes(struct call *call, unsigned database)
     return sum;
 }
 
-/* Replies a map for each database that has keys. Returns the size of their tables. */
+/* Replies with a map for each database that has keys. Returns the size of their tables. */
 static size_t memory_command_reply_databases(struct call *call, size_t *maps, size_t *keys)
 {
     size_t tables = 0;
@@ -241,7 +241,7 @@ static void memory_command_doctor(struct call *call)
     buffer_free(&lines);
 }
 
-/* ---- PURGE and MALLOC-STATS: in a background thread, since they may take long ---- */
+/* ---- PURGE and MALLOC-STATS: in a background thread, since they may take a long time ---- */
 
 static void memory_command_reply_purge(struct reply *reply)
 {

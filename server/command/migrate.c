@@ -95,7 +95,7 @@ static struct migrate_target migrate_make_target(
 }
 
 /* Whether a later command of the transaction uses the keys. They would have to be gone by then, but
- * are not. */
+ * would not be. */
 static bool migrate_keys_are_used_later(const struct call *call, const struct migrate_args *args)
 {
     for (int i = 0; i < args->count && !args->copy && call->later_count > 0; i++)

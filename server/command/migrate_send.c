@@ -16,15 +16,15 @@ enum {
     ROLE_MAX = 10000,  /* elements of a reply to ROLE */
 };
 
-/* One try to send the keys. */
+/* One attempt to send the keys. */
 struct sending {
     const struct migrate_target *target;
     struct migrate_connection *connection;
     struct buffer out;
     bool selects;    /* a SELECT was sent */
     size_t answered; /* replies to RESTORE that were read */
-    bool refused;    /* the other node has replied an error, which is in `failure` */
-    bool excluded;   /* that was to AUTH or SELECT */
+    bool refused;    /* the other node replied with an error, which is in `failure` */
+    bool excluded;   /* that error was for AUTH or SELECT */
     bool waits;      /* a WAIT was sent */
     char *failure;
     const char *doing; /* "writing" or "reading" */
@@ -83,8 +83,8 @@ static bool migrate_send_restore(struct sending *sending, const struct entry *en
     return true;
 }
 
-/* WAIT: the reply comes when a replica has the keys. If none had the last ones in time, this waits
- * for a millisecond only: the keys are as safe as with Redis then. */
+/* WAIT: the reply comes when a replica has the keys. If no replica confirmed the previous keys in
+ * time, this waits for only a millisecond; the keys are then as safe as with Redis. */
 static void migrate_send_wait(struct sending *sending)
 {
     int half = sending->target->timeout_ms / 2, wait_ms = half < REPLICA_MS ? half : REPLICA_MS;
@@ -135,8 +135,8 @@ static bool migrate_send_read_reply(struct sending *sending, bool *success)
     return true;
 }
 
-/* Reads the reply to ROLE. That of a primary is an array with a list of its replicas, and each of
- * them is an array, too. No other reply has so many. */
+/* Reads the reply to ROLE. A primary's reply is an array with a list of its replicas, each of which
+ * is also an array. No other reply contains that many arrays. */
 static bool migrate_send_read_role(struct sending *sending)
 {
     char line[MIGRATE_LINE_MAX];
@@ -207,8 +207,8 @@ static void migrate_send_fail(struct sending *sending, const char *what)
         snprintf(sending->failure, MIGRATE_FAILURE_MAX, "IOERR error or timeout %s", what);
 }
 
-/* *again: nothing was answered and it was no timeout, so a second try may help: the other node may
- * have closed a kept connection. */
+/* *again: nothing was answered and there was no timeout, so a retry may help: the other node may
+ * have closed a cached connection. */
 static enum migrate_result migrate_send_attempt(
     struct sending *sending, struct migrate_item *items, size_t count, bool *again)
 {
@@ -234,7 +234,7 @@ static enum migrate_result migrate_send_attempt(
     }
     migrate_connection_close(sending->connection);
     for (size_t i = 0; i < count && target->replicated; i++)
-        items[i].accepted = false; /* it may have failed, and its replica lack the keys */
+        items[i].accepted = false; /* it may have failed before its replica got the keys */
     *again = sending->status != MIGRATE_CONNECTION_TIMEOUT && sending->answered == 0 &&
              !sending->refused;
     char what[64];

@@ -2,7 +2,7 @@
  * go, and then reads the replies. This blocks, so it runs in background threads only.
  *
  * In a cluster it also waits until one of the other node's replicas has the keys. Redis doesn't: if
- * the node fails in that moment, its replica takes over without them, and here they are deleted. */
+ * the node fails at that moment, its replica takes over without them, and here they are deleted. */
 #ifndef SERVER_COMMAND_MIGRATE_SEND_H
 #define SERVER_COMMAND_MIGRATE_SEND_H
 
@@ -10,7 +10,7 @@
 #include "server/store/entry.h"
 
 struct migrate_target {
-    char *host, *port; /* zero-terminated; owned, as all below */
+    char *host, *port; /* zero-terminated; owned, like all below */
     int64_t database;  /* the database at the other node */
     int timeout_ms;    /* for each step: to connect, to write some bytes, to read a reply */
     struct bytes user, password; /* data is NULL if not given */
@@ -34,7 +34,7 @@ enum { MIGRATE_FAILURE_MAX = MIGRATE_LINE_MAX + 64 };
 enum migrate_result {
     MIGRATE_SENT,
     MIGRATE_REFUSED, /* the other node did not accept some of the keys */
-    MIGRATE_BROKEN, /* it was not reached, did not reply to all, or accepts none from this client */
+    MIGRATE_BROKEN, /* it was unreachable, didn't reply to every request, or rejects this client */
 };
 
 /* Sends the items and sets `asked` and `accepted` of each. Keys that have expired meanwhile are not

@@ -23,7 +23,7 @@
 
 enum {
     PIECE_KEYS = 250, /* copying or deleting them takes less than a millisecond */
-    POLL_MS = 10,     /* between two tries, where something has to end first */
+    POLL_MS = 10,     /* between retries, when something has to end first */
 };
 
 struct migration_piece {
@@ -36,15 +36,15 @@ struct migration {
     struct async_reply *async_reply; /* NULL: it has not begun */
     struct migrate_target target;
     bool copy;
-    bool in_exec; /* of a transaction or script: no DEL may get between its commands */
+    bool in_exec; /* of a transaction or script: no DEL may come between its commands */
     unsigned database;
     char history[JOURNAL_ID_LEN + 1];  /* replication ID of the node when the migration began */
     uint64_t swaps;                    /* store_swap_count then */
-    const struct bytes *names;         /* of the keys behind the first piece */
-    size_t name_count;                 /* that no piece has had yet */
+    const struct bytes *names;         /* of the keys after the first piece */
+    size_t name_count;                 /* names not yet in any piece */
     struct request_memory memory;      /* of the names, once the migration has begun */
     struct migration_piece piece;      /* what is being sent */
-    enum migrate_result result;        /* of that */
+    enum migrate_result result;        /* of sending that piece */
     bool found;                        /* one of the keys existed */
     char failure[MIGRATE_FAILURE_MAX]; /* the first error; empty: none */
     int64_t offset;                    /* of the journal after the last deletion; 0: none */
@@ -86,7 +86,8 @@ static void migration_copy_key(
     table_cell *cell = store_find(slot, hash, name);
     struct entry *entry = cell ? table_cell_entry(cell) : NULL;
     bool there = entry && !entry_is_expired(entry, executor->now);
-    /* Otherwise GETKEYSINSLOT would list it again, and the slot could not be given away. */
+    /* Removes an expired key, or GETKEYSINSLOT would list it again and the slot could not be given
+     * away. */
     if (entry && !there && !migration->in_exec && !(condition_all() & CONDITION_REPLICA) &&
         !pause_is_on())
         expire_cycle_remove(executor, migration->database, slot, entry);
@@ -143,7 +144,8 @@ struct migration *migration_create(const struct call *call, int first, int count
     migration->database = call->database;
     migration->copy = copy;
     migration->in_exec = call->in_exec;
-    /* Requests with many keys have taken long already: the first piece comes later. */
+    /* A request with many keys has already taken a long time, so its first piece is copied
+     * later. */
     migration->names = &call->argv[first];
     migration->name_count = (size_t)count;
     migration_copy_keys(migration, count <= PIECE_KEYS || call->in_exec ? (size_t)count : 0);
@@ -283,8 +285,8 @@ static void migration_send(void *arg);
 static void migration_go_on_later(void *arg);
 
 /* Ends the piece that was sent, or copies the next one. Runs in the worker, as a posted message. It
- * never needs other slots to end a piece: a script that holds them may wait for just that. In
- * between, those who wait for the slots have their turn.
+ * never needs other slots to end a piece: a script that holds them may be waiting for exactly that.
+ * Between the two, requests that wait for the slots can run.
  *
  * While writes are paused, the keys stay marked and this is tried again later: a manual failover
  * relies on a journal that does not grow. */
@@ -344,7 +346,7 @@ static void migration_send(void *arg)
     migration_go_on_later(migration);
 }
 
-/* Names that are needed later outlast the request. */
+/* Names that are needed later must outlive the request. */
 static void migration_keep_names(struct migration *migration, const struct call *call)
 {
     size_t size;

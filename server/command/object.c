@@ -5,7 +5,7 @@
 #include "server/request/help.h"
 #include "server/store/access.h"
 
-/* Finds the key. False: it does not exist, and null has been replied. */
+/* Finds the key. False: it does not exist, and the reply is null. */
 static bool object_look(struct call *call, struct key *key)
 {
     bool there = key_look_quietly(call, 2, key);
@@ -50,8 +50,8 @@ static void object_idletime(struct call *call)
             "adjust.");
 }
 
-/* Keys do not share values here. But clients expect this number for small integers; and 1 where
- * Redis needs an access time for each value. */
+/* Values are not shared here, but clients expect this number for small integers, and 1 where Redis
+ * needs an access time for each value. */
 static void object_refcount(struct call *call)
 {
     enum { SHARED_INTEGERS = 10000 };

@@ -21,8 +21,7 @@ static const struct words {
     [CHANNEL_SHARD] = { "ssubscribe", "sunsubscribe" },
 };
 
-/* The number that replies have: subscriptions to sharded channels, or to all others and
- * patterns. */
+/* The count in replies: subscriptions to sharded channels, or to all others and patterns. */
 static size_t pubsub_command_subscription_count(
     const struct session *session, enum channel_kind kind)
 {
@@ -111,8 +110,8 @@ static void pubsub_command_sunsubscribe(struct call *call)
 
 /* ---- Publishing ---- */
 
-/* Sends the message on: in a cluster to the other nodes over the bus, else to the replicas in the
- * replication stream. The append-only file gets that stream, too, so the message is added only
+/* Forwards the message: in a cluster to the other nodes over the bus, otherwise to the replicas in
+ * the replication stream. The append-only file gets that stream, too, so the message is added only
  * while there is a backlog for replicas; loading a file publishes nothing. */
 static void pubsub_command_forward(struct call *call, bool sharded)
 {

@@ -9,7 +9,7 @@ static void save_finished(void *async_reply, const struct error *error)
     async_reply_send_result(async_reply, error);
 }
 
-/* Only the client that asks waits; the node goes on serving the others. */
+/* Only the calling client waits; the node continues to serve the others. */
 static void save_command(struct call *call)
 {
     struct error error;

@@ -1,6 +1,6 @@
 /* DBSIZE, KEYS, RANDOMKEY, SCAN, CLUSTERSCAN: commands on the whole database. They go through the
  * slots that have keys, one after another, and hold a slot's lock only for a few of its keys at a
- * time. So no other client waits long, and the reply is not a snapshot of one moment. */
+ * time. So no other client waits long, and the reply is not a point-in-time snapshot. */
 #include "common/glob.h"
 #include "server/command/scan_cursor.h"
 #include "server/dispatch/expire_cycle.h"
@@ -28,8 +28,8 @@ struct filter {
     const struct type *type; /* NULL: any */
 };
 
-/* Whether the entry has expired. If so it is removed, where that is allowed, and not valid any
- * more. Within a transaction or script that is left to the expire cycle: the DEL must not get
+/* Whether the entry has expired. If so it is removed, where that is allowed, and is no longer
+ * valid. Within a transaction or script that is left to the expire cycle: the DEL must not come
  * between its commands. */
 static bool scan_drops_expired(struct call *call, struct slot *slot, struct entry *entry)
 {
@@ -49,9 +49,9 @@ static bool scan_matches(const struct filter *filter, const struct entry *entry)
     return filter->all || glob_matches(filter->pattern, entry_key(entry), false);
 }
 
-/* Scans a piece of a locked slot from *position on, at least `enough` entries if there are as many,
- * and moves *position. Replies with the keys that match and counts them in *found. Returns how many
- * entries were scanned. */
+/* Scans a piece of a locked slot from *position on, at least `enough` entries if there are that
+ * many, and moves *position. Replies with the keys that match and counts them in *found. Returns
+ * how many entries were scanned. */
 static size_t scan_reply_piece(struct call *call, struct slot *slot, uint64_t *position,
     size_t enough, const struct filter *filter, struct slot_scan *scan, struct reply *reply,
     size_t *found)
@@ -183,7 +183,8 @@ static void scan_narrow(struct scan_args *args)
         args->last = only;
 }
 
-/* Moves the cursor on to a slot with keys, if its own has none. False: all have been scanned. */
+/* Advances the cursor to a slot with keys, if its current slot has none. False: all have been
+ * scanned. */
 static bool scan_find_slot(const struct call *call, struct scan_args *args)
 {
     unsigned slot = scan_next_slot(call, args->cursor.slot);
@@ -251,10 +252,10 @@ static void scan_command(struct call *call)
 /* ---- CLUSTERSCAN ----
  *
  * A slot without keys may be another node's. So no slot is skipped: each is locked, and the call
- * ends at the first one that is served otherwise than the cursor's. */
+ * ends at the first one that is served differently from the cursor's. */
 
-/* Whether the client may read the slot here, which is locked. If not, the redirect has been
- * replied, or call->retry is set. */
+/* Whether the client may read the slot here, which is locked. If not, the redirect is in the reply,
+ * or call->retry is set. */
 static bool scan_is_served(struct call *call, struct slot *slot)
 {
     struct redirect redirect = { .slot = slot, .flags = CMD_READONLY, .key_count = 1 };
@@ -304,7 +305,7 @@ static void scan_clusterscan(struct call *call)
         return;
     }
     unsigned routed =
-        args.cursor.slot; /* the client has chosen this node for it, unless it begins */
+        args.cursor.slot; /* the client chose this node for it, unless the scan is starting */
     scan_narrow(&args);
     struct scan_result result = scan_begin_result(call);
     if (!begins && args.cursor.slot == routed && routed <= args.last &&
@@ -325,7 +326,7 @@ static void scan_clusterscan(struct call *call)
  * would take too many tries. Then the keys of all slots are counted, and the slot is chosen by
  * these counts. */
 
-/* About the number of keys in the largest slot, from the last count; any thread. If it is too
+/* The approximate number of keys in the largest slot, from the last count; any thread. If it is too
  * large, more tries are needed. */
 static _Atomic uint32_t largest_slot_keys;
 

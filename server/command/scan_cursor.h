@@ -6,9 +6,9 @@
 #include <stdint.h>
 
 /* A position of a scan. Slots are scanned in ascending order, and each slot from position 0 up to
- * 2^32 (excluded). In the number that clients get, the bits from 32 on are the slot, those below
- * the position. It is less than 2^46, so that clients can keep it in a double. 0 is the start, and
- * as the result of SCAN the end. */
+ * 2^32 (excluded). In the number that clients get, the bits from 32 on are the slot, and the lower
+ * bits are the position. It is less than 2^46, so that clients can keep it in a double. 0 is the
+ * start, and as the result of SCAN the end. */
 struct scan_cursor {
     uint32_t slot; /* at most SLOT_COUNT, which is the end */
     uint32_t position;
@@ -26,8 +26,8 @@ bool scan_cursor_parse(struct bytes text, struct scan_cursor *cursor);
  * of one process; `origin` is a fingerprint of that order, or 0 at the start of a slot. "0" is the
  * end. Any thread. */
 void scan_cursor_append_routed(struct buffer *out, struct scan_cursor cursor, uint32_t origin);
-/* Parses such a cursor other than "0". One of another origin becomes the start of its slot. False:
- * the text has another form. */
+/* Parses such a cursor other than "0". A cursor from another origin becomes the start of its slot.
+ * False: the text has another form. */
 bool scan_cursor_parse_routed(struct bytes text, uint32_t origin, struct scan_cursor *cursor);
 
 /* Whether all names that match the glob pattern belong to one slot: the pattern has a {tag} without

@@ -1,9 +1,9 @@
 /* Unions, intersections and differences of sets: returned, counted or stored.
  *
  * An intersection goes through the smallest set and looks each member up in the other sets, smaller
- * sets first. A difference has two ways, of which it takes the one with less work: it looks the
- * members of the first set up in the others, the largest first; or it copies the first set and
- * removes the members of the others. The results share their items with the sets they come from. */
+ * sets first. A difference uses the cheaper of two algorithms: it looks the members of the first
+ * set up in the others, the largest first; or it copies the first set and removes the members of
+ * the others. The results share their items with the sets they come from. */
 #include "server/command/collection.h"
 #include "server/command/count_args.h"
 #include "server/command/set_key.h"
@@ -25,8 +25,8 @@ static void set_combine_free_inputs(struct set_inputs *inputs)
     free(inputs->sets);
 }
 
-/* Looks up `count` keys from argv[first] on. False: one is of another type. Then the error has been
- * replied, and there is nothing to free. */
+/* Looks up `count` keys from argv[first] on. False: one is of another type. Then the error is in
+ * the reply, and there is nothing to free. */
 static bool set_combine_find_inputs(
     struct call *call, int first, int count, struct set_inputs *inputs)
 {

@@ -6,7 +6,7 @@
 #include "server/dispatch/key.h"
 #include "server/type/set.h"
 
-/* The set that an entry of TYPE_SET holds. Good until the key changes. */
+/* The set that an entry of TYPE_SET holds. Valid until the key changes. */
 static inline struct set set_from_entry(const struct entry *entry)
 {
     return (struct set){ entry_value(entry), entry->encoding };
@@ -22,7 +22,7 @@ static inline struct set_limits set_key_limits(void)
 
 /* A change of an existing key's set: begin, change the set, end. */
 struct set set_key_begin_change(struct call *call, struct key *key);
-/* Puts the set back into the key, or into a new key where it does not exist. */
+/* Puts the set back into the key, or into a new key if it does not exist. */
 void set_key_end_change(struct call *call, struct key *key, const struct set *set);
 
 /* Replies with each member. The caller has written the header of the array or set. */

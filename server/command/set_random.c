@@ -1,4 +1,4 @@
-/* SPOP, SRANDMEMBER and SSCAN, which return a part of the members. */
+/* SPOP, SRANDMEMBER and SSCAN, which return a subset of the members. */
 #include "server/command/collection.h"
 #include "server/command/count_args.h"
 #include "server/command/member_scan.h"
@@ -9,7 +9,7 @@
 #include "server/type/sample.h"
 #include <stdlib.h>
 
-/* Different members drawn at random: items of a dictionary, the integers of an intset, or elements
+/* Distinct members drawn at random: items of a dictionary, the integers of an intset, or elements
  * in a copy of a listpack, which stay where they are while members are removed. */
 struct set_sample {
     const struct dict *dict;
@@ -84,7 +84,8 @@ static void set_random_pop_one(struct call *call, struct key *key)
 }
 
 /* `wanted` members; the set has more. They are journaled as SREMs of up to BATCH members each. A
- * member's text is good until it is removed, so a batch is replied and journaled first. */
+ * member's text is valid until it is removed, so each batch is added to the reply and journaled
+ * first. */
 static void set_random_pop_several(struct call *call, struct key *key, size_t wanted)
 {
     enum { BATCH = 1024 };

@@ -1,18 +1,18 @@
-/* SHUTDOWN, and how the server shuts down, whoever asks for it. Worker 0 goes through the steps,
+/* SHUTDOWN, and how the server shuts down, whatever the trigger. Worker 0 goes through the steps,
  * ten times per second, and never waits in one of them:
  *
  *   1. With FAILOVER, a replica takes over by a manual failover, or the time for that runs out.
  *      With SAFE, the shutdown fails if this node still has slots.
  *   2. Writes are paused.
  *   3. MIGRATEs and long scripts end, replicas catch up, and an append-only file that is new gets
- *      all data, until the time-out is over.
+ *      all data, or the timeout expires.
  *   4. The data is saved, in the snapshotter's thread.
  *   5. The workers stop, and main.c closes everything.
  *
  * With NOSAVE, no step waits for a script.
  *
- * If saving fails the server goes on as before: a running server with data that cannot be saved is
- * better than none. */
+ * If saving fails the server continues as before: a running server with data that cannot be saved
+ * is better than none. */
 #include "server/command/shutdown.h"
 
 #include "server/cluster/bus_thread.h"
@@ -51,10 +51,10 @@ enum save_state { SAVE_NOT_BEGUN, SAVE_RUNS, SAVE_FAILED, SAVE_DONE };
 static pthread_mutex_t shutdown_mutex = PTHREAD_MUTEX_INITIALIZER;
 static struct shutdown {
     bool asked;
-    bool decided;    /* the workers stop: it can't be aborted any more */
-    unsigned number; /* tells it from a later one, if it is aborted */
+    bool decided;    /* the workers are stopping: too late to abort */
+    unsigned number; /* distinguishes it from a later one, if it is aborted */
     unsigned flags;
-    int64_t patient_until;  /* Unix ms; then scripts are ended that keep writes from being paused */
+    int64_t patient_until;  /* Unix ms; after this, scripts that delay the pause are killed */
     int64_t deadline;       /* Unix ms; 0: writes are not paused yet */
     int64_t failover_until; /* Unix ms; 0: no replica has been asked to take over */
     bool may_leave;         /* step 1 is done */
@@ -63,7 +63,7 @@ static struct shutdown {
     struct callback *refusals; /* of clients that wait for the end */
 } shutdown_state;
 static struct slot_waiter
-    script_stop;        /* keeps new scripts from beginning; guarded by shutdown_mutex */
+    script_stop;        /* keeps new scripts from starting; guarded by shutdown_mutex */
 static int exit_status; /* written by worker 0, read by main after the workers have stopped */
 
 bool shutdown_begin(unsigned flags, void (*refused)(void *arg), void *arg)
@@ -95,8 +95,8 @@ static bool shutdown_is_open(unsigned number)
     return shutdown_state.asked && !shutdown_state.decided && shutdown_state.number == number;
 }
 
-/* Cancels the shutdown: the server goes on. False: it is not under way any more, or the workers
- * stop already. */
+/* Cancels the shutdown, so the server keeps running. False: it is no longer under way, or the
+ * workers are already stopping. */
 static bool shutdown_cancel(unsigned number)
 {
     struct callback *refusals = NULL;
@@ -202,8 +202,8 @@ static bool shutdown_pause(struct shutdown *now)
     return true;
 }
 
-/* Whether a long script is running: the save needs its slots. When the time is over, it is killed,
- * unless it has written already. */
+/* Whether a long script is running: the save needs its slots. When time runs out, it is killed,
+ * unless it has already written. */
 static bool shutdown_waits_for_script(const struct shutdown *now, bool in_time)
 {
     if (now->flags & SHUTDOWN_NOSAVE)
@@ -214,7 +214,7 @@ static bool shutdown_waits_for_script(const struct shutdown *now, bool in_time)
 }
 
 /* Exits in the middle of scripts. Their writes are lost with them: none of these is in the journal,
- * and no client has got a reply. */
+ * and no client has received a reply. */
 static void shutdown_exit_now(void)
 {
     struct error error;
@@ -247,7 +247,7 @@ int shutdown_after_workers(void)
     return exit_status;
 }
 
-/* After a failure: with FORCE the shutdown goes on, else it is cancelled. */
+/* After a failure: with FORCE the shutdown continues, otherwise it is cancelled. */
 static bool shutdown_goes_on_after(const struct shutdown *now, const char *failure)
 {
     log_write(LOG_WARNING, "%s", failure);
@@ -276,7 +276,7 @@ static void shutdown_save_ended(void *number, const struct error *error)
 }
 
 /* With `appendonly yes` the next start reads the append-only file alone. So the file must have the
- * data, which it has not after CONFIG SET appendonly yes, or after a full sync, until its first
+ * data, which it lacks after CONFIG SET appendonly yes, or after a full sync, until its first
  * rewrite has ended. */
 static bool shutdown_is_aof_incomplete(void)
 {
@@ -406,7 +406,7 @@ bool shutdown_open(struct event_base *base, struct error *error)
     return true;
 }
 
-/* ---- The command: it gets a reply only if the server goes on ---- */
+/* ---- The command: it gets a reply only if the server keeps running ---- */
 
 static void shutdown_write_error(struct session *session, void *text)
 {

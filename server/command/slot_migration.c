@@ -17,7 +17,7 @@
 
 /* ---- CLUSTER MIGRATESLOTS ---- */
 
-/* Parses SLOTSRANGE first last ... NODE id at argv[*at], and moves *at behind it. */
+/* Parses SLOTSRANGE first last ... NODE id at argv[*at], and moves *at past it. */
 static bool slot_migration_parse_job(
     const struct call *call, int *at, struct slot_job_spec *spec, struct error *error)
 {
@@ -114,7 +114,7 @@ void slot_migration_getslotmigrations(struct call *call)
     slot_job_forget_old();
     for (const struct slot_job *job = slot_job_newest(); job; job = job->next) {
         if (job->spec.is_export && !node_id_is_set(&job->spec.source))
-            continue; /* of this node's primary */
+            continue; /* a job of this node's primary */
         slot_migration_reply_job(call->reply, job);
         count++;
     }
@@ -170,7 +170,7 @@ static void slot_migration_empty_slot(struct call *call, struct slot *slot)
     call_changed(call);
 }
 
-/* A cluster of Redis has only database 0, whichever one is selected here. */
+/* A Redis cluster has only database 0, whichever one is selected here. */
 static void slot_migration_trimslots(struct call *call)
 {
     struct slot_set set = { 0 };

@@ -2,10 +2,10 @@
  * are sorted.
  *
  * The patterns of BY and GET contain the elements, so the keys they name are known only when the
- * sorted key has been read. Without a cluster these keys may lie in any slot. So SORT releases the
+ * sorted key has been read. Without a cluster these keys may be in any slot. So SORT releases the
  * lock that the dispatcher took, and locks the slots of all keys that the elements name now. Then
- * it looks again: if other slots are needed by now, it repeats this, and at last it locks all
- * slots. */
+ * it checks again: if other slots are now needed, it repeats this, and as a last resort it locks
+ * all slots. */
 #include "server/command/collection.h"
 #include "server/command/list_key.h"
 #include "server/command/sort_items.h"
@@ -56,7 +56,7 @@ static int sort_compare_items(const void *left, const void *right, void *arg)
     return order->args->descending ? -result : result;
 }
 
-/* Reads a text that a zero byte follows. False: it is no number. */
+/* Reads a zero-terminated text. False: it is not a number. */
 static bool sort_parse_number(struct bytes text, double *score)
 {
     char *end;
@@ -65,7 +65,7 @@ static bool sort_parse_number(struct bytes text, double *score)
     return *end == '\0' && errno != ERANGE && !isnan(*score);
 }
 
-/* Sets the value that each item is sorted by. False: one of them is no number. */
+/* Sets the value that each item is sorted by. False: one of them is not a number. */
 static bool sort_load_weights(
     struct call *call, struct sort_items *items, const struct sort_args *args)
 {
@@ -256,7 +256,7 @@ static void sort_slots_add_own(
             wanted, store_slot(call->store, call->database, slot_of_key(call->argv[args->store])));
 }
 
-/* Adds the slots of the keys that the patterns name for the present elements. */
+/* Adds the slots of the keys that the patterns name for the current elements. */
 static void sort_slots_add_named(
     struct call *call, const struct sort_args *args, struct sort_slots *wanted)
 {
@@ -294,12 +294,12 @@ static bool sort_slots_are_locked(const struct sort_slots *wanted, const struct 
     return true;
 }
 
-/* Replaces the locks in *locked by those of all slots that the command needs. False: a script that
- * runs for long holds one of them; then nothing is locked. */
+/* Replaces the locks in *locked by those of all slots that the command needs. False: a long-running
+ * script holds one of them; then nothing is locked. */
 static bool sort_lock_slots(
     struct call *call, const struct sort_args *args, struct sort_slots *locked)
 {
-    enum { TRIES = 3, MANY = 4096 }; /* after so many tries, or for more slots, lock all */
+    enum { TRIES = 3, MANY = 4096 }; /* after this many tries, or for more slots, lock all */
     for (int i = 0; i < TRIES; i++) {
         struct sort_slots wanted = { .count = 0 };
         sort_slots_add_own(call, args, &wanted);
@@ -324,7 +324,7 @@ static bool sort_lock_slots(
     return true;
 }
 
-/* Not for transactions and scripts: they hold all slots already. */
+/* Not for transactions and scripts: they already hold all slots. */
 static void sort_with_patterns(struct call *call, struct sort_args *args)
 {
     struct sort_slots locked = { .count = 0 };

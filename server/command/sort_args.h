@@ -16,8 +16,8 @@ struct sort_args {
     int64_t offset, limit; /* LIMIT; limit below 0: all */
 };
 
-/* Reads the arguments, but does not look at any key. read_only: SORT_RO. False: the error has been
- * replied. In either case the caller calls sort_args_free. */
+/* Reads the arguments, but does not look at any key. read_only: SORT_RO. False: the error is in the
+ * reply. In either case the caller calls sort_args_free. */
 bool sort_args_parse(struct call *call, bool read_only, struct sort_args *args);
 void sort_args_free(struct sort_args *args);
 

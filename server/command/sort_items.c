@@ -201,7 +201,7 @@ struct bytes sort_pattern_value(struct call *call, struct bytes pattern, struct 
     struct bytes key = buffer_bytes(name);
     const struct slot *slot = store_slot(call->store, call->database, slot_of_key(key));
     table_cell *cell = store_find(slot, store_hash(call->store, key), key);
-    /* The primary's stream and files say themselves when a key is deleted. */
+    /* The primary's stream and files delete expired keys explicitly. */
     bool exists =
         cell && (!call_from_client(call) || !entry_is_expired(table_cell_entry(cell), call->now));
     struct executor_counters *counters = &call->executor->counters;

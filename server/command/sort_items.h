@@ -11,7 +11,7 @@ struct sort_item {
     double score;      /* without ALPHA: the number to sort by */
 };
 
-/* Texts lie in blocks that never move. */
+/* Texts are stored in blocks that never move. */
 struct sort_items {
     struct sort_item *items; /* owned, with all texts */
     size_t count, capacity;
@@ -33,8 +33,8 @@ struct bytes sort_items_keep(struct sort_items *items, struct bytes text);
 bool sort_pattern_key(
     struct bytes pattern, struct bytes element, struct buffer *name, struct bytes *field);
 /* Returns what a pattern stands for: the element itself (#), or the value of the key or field; data
- * NULL: there is none. Good until the next call with the same `name` and `scratch` (NUMBER_TEXT_MAX
- * bytes), or until the key changes. The slots of all such keys are locked. */
+ * NULL: there is none. Valid until the next call with the same `name` and `scratch`
+ * (NUMBER_TEXT_MAX bytes), or until the key changes. The slots of all such keys are locked. */
 struct bytes sort_pattern_value(struct call *call, struct bytes pattern, struct bytes element,
     struct buffer *name, char *scratch);
 

@@ -191,7 +191,7 @@ static struct bytes stream_trim_option(const struct stream_add_args *args)
 struct stream_trimming {
     struct call *call;
     const struct key *key;
-    bool has_kept; /* an entry, so that the next ones leave gaps */
+    bool has_kept; /* an entry was kept, so later removals leave gaps */
 };
 
 static enum stream_trim_choice stream_trim_choose_all(void *arg, struct stream_id id)
@@ -295,7 +295,7 @@ static struct stream_limits stream_current_limits(void)
         (uint64_t)config_number(CONFIG_STREAM_NODE_MAX_ENTRIES) };
 }
 
-/* Appends the entry to the stream. False: the error has been replied. */
+/* Appends the entry to the stream. False: the error is in the reply. */
 static bool stream_xadd_append(struct call *call, struct stream *stream,
     const struct stream_add_args *args, const struct stream_new_id *new_id, struct stream_id *id)
 {
@@ -327,7 +327,7 @@ static bool stream_xadd_is_new(
         return true;
     if (stream_producer_reply_duplicate(call, key, args->producer, args->iid))
         return false;
-    /* A Redis primary sends its duplicates on, with * for the ID. Here the record has expired. */
+    /* A Redis primary propagates its duplicates, with * for the ID. Here the record has expired. */
     if (!call_from_client(call))
         reply_null(call->reply);
     return call_from_client(call);

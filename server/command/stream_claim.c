@@ -8,8 +8,8 @@
 #include "common/number.h"
 #include <stdlib.h>
 
-/* Returns the group argv[2] of the stream argv[1], ready for a change. NULL: the error has been
- * replied. */
+/* Returns the group argv[2] of the stream argv[1], ready for a change. NULL: the error is in the
+ * reply. */
 static struct stream_group *stream_claim_find_group(struct call *call, struct key *key)
 {
     bool wrong, exists = key_read_type(call, 1, TYPE_STREAM, key, &wrong);
@@ -68,7 +68,7 @@ struct claim_args {
     int ids_end; /* the first argument after the IDs */
 };
 
-/* Reads the number after an option. False: the error has been replied. */
+/* Reads the number after an option. False: the error is in the reply. */
 static bool stream_claim_parse_number(struct call *call, int at, const char *option, int64_t *value)
 {
     if (number_parse(call->argv[at], value))
@@ -127,7 +127,7 @@ static bool stream_claim_is_allowed(struct call *call, const struct stream_pendi
     return !args->min_idle || call->now - pending->delivered_ms >= args->min_idle;
 }
 
-/* Claims one entry. Returns whether it has been replied. */
+/* Claims one entry. Returns whether it was added to the reply. */
 static bool stream_claim_entry(struct call *call, struct key *key, struct stream_group *group,
     struct stream_id id, const struct claim_args *args)
 {
@@ -278,7 +278,7 @@ static void stream_xautoclaim(struct call *call)
         }
     }
     reply_deferred_array(call->reply, mark, claimed);
-    /* The ID for the next call stands before the entries, but is known only now. */
+    /* The ID for the next call precedes the entries, but is only known now. */
     struct buffer entries = { 0 };
     buffer_append(&entries, call->reply->bytes.data + start, call->reply->bytes.len - start);
     reply_cut(call->reply, start);

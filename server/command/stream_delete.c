@@ -56,7 +56,7 @@ struct stream_delete_args {
     int first, end; /* the arguments with the IDs; first 0: none */
 };
 
-/* Reads the number of IDs at argv[at]. False: the error has been replied. */
+/* Reads the number of IDs at argv[at]. False: the error is in the reply. */
 static bool stream_delete_parse_count(struct call *call, int at, struct stream_delete_args *args)
 {
     int64_t count;
@@ -73,7 +73,7 @@ static bool stream_delete_parse_count(struct call *call, int at, struct stream_d
     return true;
 }
 
-/* Reads the arguments from argv[at] on. False: the error has been replied. */
+/* Reads the arguments from argv[at] on. False: the error is in the reply. */
 static bool stream_delete_parse(struct call *call, int at, struct stream_delete_args *args)
 {
     *args = (struct stream_delete_args){ 0 };

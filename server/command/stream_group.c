@@ -14,7 +14,7 @@ static void stream_xgroup_error_no_key(struct call *call)
         "the MKSTREAM option to create an empty stream automatically.");
 }
 
-/* Looks up the stream argv[2]. False: the error has been replied. */
+/* Looks up the stream argv[2]. False: the error is in the reply. */
 static bool stream_xgroup_find_stream(struct call *call, struct key *key)
 {
     bool wrong, exists = key_write_type(call, 2, TYPE_STREAM, key, &wrong);
@@ -23,8 +23,7 @@ static bool stream_xgroup_find_stream(struct call *call, struct key *key)
     return exists;
 }
 
-/* Returns the group argv[3] of that stream, ready for a change. NULL: the error has been
- * replied. */
+/* Returns the group argv[3] of that stream, ready for a change. NULL: the error is in the reply. */
 static struct stream_group *stream_xgroup_find_group(struct call *call, struct key *key)
 {
     if (!stream_xgroup_find_stream(call, key))

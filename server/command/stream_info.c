@@ -36,10 +36,10 @@ static void stream_info_id_field(struct call *call, const char *name, struct str
 /* "radix-tree-nodes" in the reply describes redis-server's memory: the number of nodes in its
  * radix tree with compressed paths, whose keys are the first IDs of the listpacks. Here there is no
  * such tree, so its nodes are counted from the IDs: one for each ID, one for each place where IDs
- * part, and one for each path of more than one byte between those. */
+ * diverge, and one for each path of more than one byte between those. */
 struct tree_count {
     size_t nodes;
-    int stack[STREAM_ID_BYTES + 1]; /* depths at which IDs part, on the way to the last ID */
+    int stack[STREAM_ID_BYTES + 1]; /* depths at which IDs diverge, on the way to the last ID */
     int top;
 };
 

@@ -7,7 +7,7 @@
 #include "server/type/stream.h"
 #include "server/type/stream_group.h"
 
-/* The stream that an entry of TYPE_STREAM holds. Good until the key changes. */
+/* The stream that an entry of TYPE_STREAM holds. Valid until the key changes. */
 static inline struct stream *stream_from_entry(const struct entry *entry)
 {
     return entry_value(entry);
@@ -22,14 +22,14 @@ struct stream *stream_key_begin_change(struct call *call, struct key *key);
 /* Reads one of the two numbers of an ID. As in Redis, it may have leading zeroes, as in IDs that
  * are padded so that they sort as text, a plus, and spaces in front. */
 bool stream_parse_id_part(struct bytes text, uint64_t *part);
-/* Reads "ms-seq", or "ms" alone, where the sequence number is `missing`. False: it is no ID. */
+/* Reads "ms-seq", or "ms" alone, where the sequence number is `missing`. False: it is not an ID. */
 bool stream_id_from_text(struct bytes text, uint64_t missing, struct stream_id *id);
-/* The same for argv[index]. False: the error has been replied. */
+/* The same for argv[index]. False: the error is in the reply. */
 bool stream_parse_id(struct call *call, int index, uint64_t missing, struct stream_id *id);
-/* Checks the IDs from argv[first] to argv[end - 1]. False: the error has been replied. */
+/* Checks the IDs from argv[first] to argv[end - 1]. False: the error is in the reply. */
 bool stream_check_ids(struct call *call, int first, int end);
-/* Reads one end of an interval: -, + or an ID; "(" before the ID excludes it. False: the error has
- * been replied. */
+/* Reads one end of an interval: -, + or an ID; "(" before the ID excludes it. False: the error is
+ * in the reply. */
 bool stream_parse_interval_end(struct call *call, int index, bool is_start, struct stream_id *id);
 
 /* --- Replies. --- */
@@ -58,7 +58,7 @@ struct stream_consumer *stream_ensure_consumer(
 /* Journals the state of a pending entry as an XCLAIM with the same outcome on every replica. */
 void stream_effect_claim(struct call *call, const struct key *key, const struct stream_group *group,
     struct stream_id id, struct bytes consumer, const struct stream_pending *pending);
-/* Journals up to where the group has read, as an XGROUP SETID. */
+/* Journals how far the group has read, as an XGROUP SETID. */
 void stream_effect_position(
     struct call *call, const struct key *key, const struct stream_group *group);
 

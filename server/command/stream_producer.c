@@ -42,7 +42,8 @@ bool stream_producer_reply_duplicate(
         return false;
     stream_key_begin_change(call, key)->idmp->duplicates++;
     stream_reply_id(call, id);
-    /* The client has not got the first reply. WAIT and appendfsync always must cover that write. */
+    /* The client did not receive the first reply. WAIT and `appendfsync always` must cover that
+     * write. */
     if (call_from_client(call) && journal_is_active(call->executor->journal))
         call->session->write_offset = journal_offset(call->executor->journal);
     return true;
@@ -61,7 +62,7 @@ void stream_producer_record(struct call *call, const struct key *key, struct byt
         5);
 }
 
-/* Looks up the stream argv[1]. False: the error has been replied. */
+/* Looks up the stream argv[1]. False: the error is in the reply. */
 static bool stream_producer_find_stream(struct call *call, struct key *key)
 {
     bool wrong, exists = key_write_type(call, 1, TYPE_STREAM, key, &wrong);
@@ -101,7 +102,7 @@ static void stream_xidmprecord(struct call *call)
 /* ---- XCFGSET ---- */
 
 /* Reads the value of an option at argv[at]. *value: 0 unless the option was given before. False:
- * the error has been replied. */
+ * the error is in the reply. */
 static bool stream_xcfgset_parse_value(
     struct call *call, int at, const char *option, int max, const char *unit, uint32_t *value)
 {
@@ -120,7 +121,7 @@ static bool stream_xcfgset_parse_value(
     return true;
 }
 
-/* A limit that is not given is 0. False: the error has been replied. */
+/* A limit that is not given is 0. False: the error is in the reply. */
 static bool stream_xcfgset_parse(struct call *call, struct stream_idmp_limits *limits)
 {
     *limits = (struct stream_idmp_limits){ 0 };

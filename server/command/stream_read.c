@@ -1,8 +1,8 @@
 /* XREAD and XREADGROUP. XREAD returns the entries of several streams after given IDs. XREADGROUP
- * returns entries that no consumer of the group has got yet, or those that the consumer has not
- * acknowledged; with CLAIM, the new entries follow those that have been pending for too long. Both
- * may wait for new entries. XREADGROUP journals each delivery as an XCLAIM, and then up to where the
- * group has read. */
+ * returns entries that no consumer of the group has received yet, or those that the consumer has
+ * not acknowledged; with CLAIM, the new entries follow those that have been pending for too long.
+ * Both may wait for new entries. XREADGROUP journals each delivery as an XCLAIM, and then how far
+ * the group has read. */
 #include "server/command/stream_key.h"
 #include "server/dispatch/key.h"
 #include "server/request/command_rows.h"
@@ -25,7 +25,7 @@ struct read_args {
 
 /* ---- Arguments ---- */
 
-/* Whether an option of XREADGROUP is allowed. False: the error has been replied. */
+/* Whether an option of XREADGROUP is allowed. False: the error is in the reply. */
 static bool stream_read_is_allowed(
     struct call *call, const struct read_args *args, const char *option)
 {
@@ -142,7 +142,7 @@ static bool stream_read_still_has_group(
 
 /* Looks up the stream argv[at], and checks its group for XREADGROUP. For a client that has waited,
  * only the stream that was written to counts: another key may have any type by now. False: the
- * error has been replied. */
+ * error is in the reply. */
 static bool stream_read_find_stream(
     struct call *call, int at, struct key *key, const struct read_args *args)
 {
@@ -157,7 +157,7 @@ static bool stream_read_find_stream(
     return !wrong && (!args->is_xreadgroup || stream_read_has_group(call, key, args));
 }
 
-/* The ID after which only the stream's last entry follows. If there is none, that of $. */
+/* The ID just before the stream's last entry. If there is no entry, the ID that $ stands for. */
 static struct stream_id stream_read_before_last(const struct stream *stream)
 {
     if (stream->length == 0)
@@ -257,8 +257,8 @@ static void stream_read_claim(struct call *call, const struct key *key, struct s
     call_changed(call);
 }
 
-/* Delivers the entries after the group's last one to the consumer. `count` entries are in the reply
- * already; returns how many there are afterwards. */
+/* Delivers the entries after the group's last one to the consumer. `count` entries are already in
+ * the reply; returns how many there are afterwards. */
 static uint64_t stream_read_reply_new(struct call *call, const struct key *key,
     struct stream_group *group, struct stream_consumer *consumer, const struct read_args *args,
     uint64_t count)
@@ -324,7 +324,7 @@ static bool stream_read_has_later(const struct stream *stream, struct stream_id 
     return stream->length > 0 && stream_id_compare(stream_edge(stream, false), id) > 0;
 }
 
-/* Reads one stream for a consumer. False: there is no new entry, and nothing has been replied. */
+/* Reads one stream for a consumer. False: there is no new entry, and no reply has been written. */
 static bool stream_read_for_group(
     struct call *call, struct key *key, const struct read_args *args, int i)
 {

@@ -1,5 +1,5 @@
-/* The commands on strings. A short string lies in its entry, an integer is stored as a number, and
- * a long string is a blob that replies and snapshots can share. */
+/* The commands on strings. A short string is stored in its entry, an integer is stored as a number,
+ * and a long string is a blob that replies and snapshots can share. */
 #include "server/command/expire.h"
 #include "server/command/string_args.h"
 #include "server/command/string_edit.h"
@@ -11,8 +11,8 @@
 
 /* ---- SET and its older forms ---- */
 
-/* Finds the key, and replies its value with GET. False: it has a wrong type, and that has been
- * replied. */
+/* Finds the key and, with the GET option, replies with its value. False: it has the wrong type, and
+ * the error is in the reply. */
 static bool string_find_to_set(struct call *call, const struct string_args *args, struct key *key)
 {
     bool wrong = false;
@@ -154,7 +154,7 @@ static void string_getex(struct call *call)
             reply_null(call->reply);
         return;
     }
-    /* As in Redis, a wrong time is an error only where the key exists. */
+    /* As in Redis, an invalid time is an error only if the key exists. */
     if (!string_parse_args_expiry(call, &args, &expiry))
         return;
     string_reply_value(call, &key);

@@ -45,7 +45,7 @@ static int string_find_expiry_option(struct bytes word)
 }
 
 /* Reads the condition at argv[at], if these options can have one. Returns how many arguments it has;
- * -1: the error has been replied. */
+ * -1: the error is in the reply. */
 static int string_parse_condition(
     struct call *call, int at, enum string_args_of of, struct string_args *args)
 {

@@ -1,5 +1,6 @@
 /* DIGEST, DELEX and DELIFEQ, and the conditions that SET and MSETEX share with them. With these a
- * client changes a value only if nobody else has changed it since it was read, without WATCH. */
+ * client changes a value only if no other client has changed it since it was read, without
+ * WATCH. */
 #define XXH_INLINE_ALL
 #include "server/command/string_condition.h"
 
@@ -126,7 +127,7 @@ static void string_delifeq(struct call *call)
         string_delete_if(call, &key, &(struct string_condition){ STRING_IF_EQUAL, call->argv[2] });
 }
 
-/* False: the error has been replied. */
+/* False: the error is in the reply. */
 static bool string_parse_delex(struct call *call, struct string_condition *condition)
 {
     if (call->argc == 2)

@@ -10,7 +10,7 @@ enum string_condition_kind {
     STRING_ALWAYS,
     STRING_IF_ABSENT,
     STRING_IF_PRESENT,
-    STRING_IF_EQUAL, /* this one and those behind it look at the value */
+    STRING_IF_EQUAL, /* this one and those after it look at the value */
     STRING_IF_NOT_EQUAL,
     STRING_IF_DIGEST,
     STRING_IF_OTHER_DIGEST,
@@ -30,7 +30,7 @@ static inline bool string_condition_compares(const struct string_condition *cond
 bool string_condition_is_comparison(struct bytes word);
 
 /* Reads the condition at argv[at]. Returns how many arguments it has; 0 if there is none, -1 if its
- * operand is wrong: then the error has been replied. */
+ * operand is wrong: then the error is in the reply. */
 int string_condition_parse(struct call *call, int at, struct string_condition *condition);
 
 /* If the condition compares, the key must be a string or not exist. The caller holds its slot's

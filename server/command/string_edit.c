@@ -1,5 +1,5 @@
-/* A string that is changed in place lies either in its entry, as long as it is short and does not
- * grow, or in a blob that has room to grow. Strings in other encodings become "raw" first. If a
+/* A string that is changed in place is stored either in its entry, as long as it is short and does
+ * not grow, or in a blob that has room to grow. Strings in other encodings become "raw" first. If a
  * snapshot still needs the old bytes, it gets them before they change. */
 #include "server/command/string_edit.h"
 
@@ -10,7 +10,7 @@
 /* Longer strings that grow are moved to a blob. */
 enum { STRING_INLINE_MAX = ENTRY_INLINE_MAX / 2 };
 
-/* Up to this size the memory of the machine is not looked at: that takes a system call. */
+/* Up to this size, the machine's memory is not checked, because that takes a system call. */
 #define STRING_SMALL INT64_C(536870912) /* 512 MB */
 
 static bool string_exceeds(struct call *call, int64_t size, int64_t max)

@@ -5,9 +5,9 @@
 
 #include "server/dispatch/key.h"
 
-/* Whether a string must not have `size` bytes: if a client asks for more than proto-max-bulk-len,
- * or for more than half of the machine's memory. An allocation that fails would end the process.
- * Then the error has been replied. */
+/* Whether `size` bytes is too long for a string: true if a client asks for more than
+ * proto-max-bulk-len, or for more than half of the machine's memory. An allocation that fails would
+ * end the process. Then the error is in the reply. */
 bool string_is_too_long(struct call *call, int64_t size);
 /* The same without proto-max-bulk-len, for commands that have compared their offsets with that. */
 bool string_exceeds_memory(struct call *call, int64_t size);
@@ -17,7 +17,7 @@ int64_t string_expiry(const struct key *key);
 
 /* Begins a change of a key that is a string or does not exist: gives it the encoding "raw" and at
  * least `size` bytes; new bytes are zero. Returns the bytes of the value, to be changed in place;
- * they are good until the next insert or removal in the slot. After the change the caller calls
+ * they are valid until the next insert or removal in the slot. After the change the caller calls
  * key_did_change, unless the key is new. */
 char *string_edit_begin(struct call *call, struct key *key, size_t size);
 /* The same, and calls key_did_change. */

@@ -214,8 +214,8 @@ static bool zset_combine_any_has(const struct zset_combine *combine, struct byte
     return false;
 }
 
-/* Looks the members of the first input up in the others; or, where that is more work, copies the
- * first input and removes the members of the others. */
+/* Looks the members of the first input up in the others; or, if that is more work, copies the first
+ * input and removes the members of the others. */
 static void zset_combine_subtract(struct zset_combine *combine)
 {
     struct zset_source_walk walk;

@@ -56,7 +56,7 @@ void zset_key_store_and_reply(struct call *call, int index, struct zset *result,
 
 /* ---- Adding ---- */
 
-/* False: ZINCRBY or ZADD INCR would make the score a NaN. The error has been replied, and nothing
+/* False: ZINCRBY or ZADD INCR would make the score a NaN. The error is in the reply, and nothing
  * has changed, as INCR takes only one member. */
 static bool zset_key_add_members(
     struct call *call, struct zset_addition *addition, struct zset *zset)
@@ -139,8 +139,8 @@ bool zset_parse_double(struct call *call, struct bytes text, const char *error, 
 }
 
 /* Reads one end of a range of scores as strtod does, because redis-server uses it: spaces before
- * the number and an empty text are allowed, too large numbers are infinite, and a zero byte ends
- * the text. *without: the end itself is excluded. */
+ * the number and an empty text are allowed, numbers that are too large become infinite, and a zero
+ * byte ends the text. *without: the end itself is excluded. */
 static bool zset_parse_score_end(struct bytes text, double *value, bool *without)
 {
     char local[256];

@@ -6,7 +6,7 @@
 #include "server/dispatch/key.h"
 #include "server/type/zset.h"
 
-/* The sorted set that an entry of TYPE_ZSET holds. Good until the key changes. */
+/* The sorted set that an entry of TYPE_ZSET holds. Valid until the key changes. */
 static inline struct zset zset_from_entry(const struct entry *entry)
 {
     return (struct zset){ entry->encoding, entry_value(entry) };
@@ -43,9 +43,9 @@ size_t zset_key_store(struct call *call, int index, struct zset *result, const c
 /* The same, and replies with the number of members. */
 void zset_key_store_and_reply(struct call *call, int index, struct zset *result, const char *event);
 
-/* --- Arguments. Each function replies with an error where it returns false. --- */
+/* --- Arguments. Each function replies with an error when it returns false. --- */
 
-/* error: the reply if the text is no number; NULL: "value is not a valid float". */
+/* error: the reply if the text is not a number; NULL: "value is not a valid float". */
 bool zset_parse_double(struct call *call, struct bytes text, const char *error, double *value);
 /* The ends of a range of scores. "(" before a number excludes it. */
 bool zset_parse_scores(

@@ -99,8 +99,8 @@ static void zset_pop_effect(
     call_effect(call, argv, counted ? 3 : 2);
 }
 
-/* Pops from the first key that exists. False: there is none, or (*wrong) the error has been
- * replied. */
+/* Pops from the first key that exists. False: there is none, or (*wrong) the error is in the
+ * reply. */
 static bool zset_pop_first_key(struct call *call, const struct count_pop_args *args, bool *wrong)
 {
     struct key key;

@@ -1,4 +1,4 @@
-/* ZRANDMEMBER and ZSCAN, which return a part of the members in no particular order. */
+/* ZRANDMEMBER and ZSCAN, which return a subset of the members in no particular order. */
 #include "server/command/count_args.h"
 #include "server/command/member_scan.h"
 #include "server/command/zset_key.h"
@@ -32,8 +32,8 @@ static void zset_random_reply_repeating(
     }
 }
 
-/* For a large part of the members: goes through all of them and takes each with the right
- * chance. */
+/* For a large fraction of the members: walks all of them and picks each with the right
+ * probability. */
 static void zset_random_reply_by_walking(
     struct call *call, const struct zset *zset, size_t wanted, bool scores)
 {
@@ -46,7 +46,7 @@ static void zset_random_reply_by_walking(
             zset_reply_element(call->reply, &element, scores);
 }
 
-/* For a small part of the members: draws ranks, and draws again if a rank was drawn before. */
+/* For a small fraction of the members: draws ranks, and draws again if a rank was drawn before. */
 static void zset_random_reply_by_drawing(
     struct call *call, const struct zset *zset, size_t wanted, bool scores)
 {

@@ -123,7 +123,7 @@ static struct zset_span zset_range_find_span(
 /* ---- Replies ---- */
 
 /* A large result is created in the large encoding, as redis-server does where it knows the size.
- * That can be seen: the large encoding keeps a score of -0, a listpack makes it 0. */
+ * The difference is visible: the large encoding keeps a score of -0, a listpack makes it 0. */
 static void zset_range_store(struct call *call, const struct zset *zset, struct zset_span span,
     const struct zset_range *range)
 {

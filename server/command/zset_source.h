@@ -7,7 +7,7 @@
 #include "server/type/set.h"
 #include "server/type/zset.h"
 
-/* One input. Good until its key changes. */
+/* One input. Valid until its key changes. */
 struct zset_source {
     enum type_id type; /* TYPE_ZSET or TYPE_SET; a missing key is an empty sorted set */
     struct zset zset;

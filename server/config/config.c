@@ -96,8 +96,9 @@ static int config_compare_names(const void *a, const void *b)
     return strcmp(((const struct named *)a)->name, ((const struct named *)b)->name);
 }
 
-/* Programs set all that CONFIG GET * shows, except what they know as fixed in Redis 7.0. So names of
- * later versions that can be set only at the start are hidden from them, and what is for tests. */
+/* Some programs set everything that CONFIG GET * shows, except what they know to be immutable in
+ * Redis 7.0. So immutable directives from later versions are hidden, as are directives for
+ * tests. */
 static bool config_is_hidden(const struct named *named)
 {
     bool is_alias = named->name == named->row->alias;

@@ -318,7 +318,7 @@ void config_on_line(const char *name, config_line_fn *handle);
 /* Sets the defaults, then reads the file (NULL: none), then the arguments ("--port", "7001",
  * "--save", "", ...); a "-" as first or last argument stands for lines on standard input. Changes
  * the working directory where `dir` is set. On failure the text of error is the whole message for
- * standard error: several lines with the file, the line and the reason. Before any thread. */
+ * standard error: several lines with the file, the line and the reason. Before any thread runs. */
 bool config_load(const char *path, int argc, char **argv, struct error *error);
 /* The absolute path of the configuration file; "" if there is none. */
 const char *config_path(void);
@@ -345,13 +345,14 @@ void config_set_text(enum config_id id, const char *text);
 void config_set_bytes(enum config_id id, struct bytes text);
 
 /* Registers a function that CONFIG SET calls when it has changed the directive. It runs in the
- * thread of CONFIG SET, with the new value in force already; if it returns false with an error, the
- * old value is put back. Before any thread. */
+ * thread of CONFIG SET, with the new value already in effect; if it returns false with an error,
+ * the old value is restored. Before any thread runs. */
 typedef bool config_apply_fn(enum config_id id, struct error *error);
 void config_on_change(enum config_id id, config_apply_fn *apply);
 
 /* CONFIG SET: changes all pairs or none. A directive that needs a function of config_on_change but
- * has none can't be changed. Any thread may call it, one at a time, but not such a function. */
+ * has none can't be changed. Any thread may call it, one at a time, but not from within such a
+ * function. */
 struct config_pair {
     struct bytes name, value;
 };
@@ -365,7 +366,7 @@ enum config_outcome config_change(const struct config_pair *pairs, size_t count,
 
 /* Calls visit for each name of each directive (slave-priority and replica-priority are two) that
  * `wants` accepts, in alphabetical order; wants NULL: for all. value is what CONFIG GET shows; it is
- * valid during the call only. A hidden directive is shown only to those who ask for exactly this
+ * valid during the call only. A hidden directive is shown only if it is requested by its exact
  * name. */
 typedef bool config_wants_fn(void *arg, const char *name, bool hidden);
 typedef void config_visit_fn(void *arg, const char *name, struct bytes value);
@@ -376,8 +377,8 @@ bool config_is_secret(struct bytes name);
 bool config_may_change_while_loading(struct bytes name);
 
 /* Some directives of redis.conf are accepted but have no effect in slotd. Calls report for each of
- * them that is set to something else than its default, and again whenever CONFIG SET changes one.
- * Once, after config_load and before any thread. */
+ * them that is set to something other than its default, and again whenever CONFIG SET changes one.
+ * Once, after config_load and before any thread runs. */
 typedef void config_report_fn(const char *name, const char *reason);
 void config_report_ignored(config_report_fn *report);
 

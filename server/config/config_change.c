@@ -1,6 +1,6 @@
 /* CONFIG SET. A change is made completely or not at all, in three steps: all values are parsed; all
- * are put in force; all functions that follow one of the directives are called. If one of these
- * refuses its new value, the old values are put back and those called before are called again. */
+ * are put in force; all functions registered for these directives are called. If one of these
+ * refuses its new value, the old values are restored and those called before are called again. */
 #include "server/config/config_change.h"
 
 #include "common/memory.h"
@@ -27,7 +27,7 @@ void config_on_change(enum config_id id, config_apply_fn *apply)
     hooks[hook_count++] = (struct hook){ id, apply };
 }
 
-/* One pair of CONFIG SET on its way. */
+/* One pair of a CONFIG SET in progress. */
 struct change {
     const struct directive *row;
     struct config_value old, new; /* owned */
@@ -87,7 +87,7 @@ static bool config_prepare_change(struct change *changes, size_t index,
            error_set(error, "can't set immutable config");
 }
 
-/* Puts the old values back and tells those who were told of the new ones. */
+/* Restores the old values, and reruns the hooks that were called for the new ones. */
 static void config_undo_changes(struct change *changes, size_t count, size_t told)
 {
     for (size_t i = 0; i < count; i++)

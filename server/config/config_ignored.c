@@ -95,7 +95,7 @@ const char *config_ignored_reason(const struct directive *row)
     abort(); /* a row without a reason here; tests/unit/config.c checks every row */
 }
 
-static config_report_fn *report_ignored; /* set once, before any thread */
+static config_report_fn *report_ignored; /* set once, before any thread runs */
 
 void config_ignored_report(const struct directive *row)
 {

@@ -7,7 +7,7 @@
 /* Why the directive of the row has no effect. */
 const char *config_ignored_reason(const struct directive *row);
 /* Calls the function given to config_report_ignored if the row is such a directive and is set to
- * something else than its default. */
+ * something other than its default. */
 void config_ignored_report(const struct directive *row);
 
 #endif

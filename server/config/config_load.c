@@ -84,8 +84,8 @@ static bool config_load_file(struct loader *loader, const char *path, struct err
     return done;
 }
 
-/* include PATH: a pattern may name several files, or none. *whole is set where error is a whole
- * message already, of an included file. */
+/* include PATH: a pattern may name several files, or none. *whole is set if error already holds a
+ * whole message, from an included file. */
 static bool config_load_include(
     struct loader *loader, const char *pattern, bool *whole, struct error *error)
 {
@@ -148,8 +148,8 @@ static config_line_fn *config_find_line_handler(struct bytes name)
     return NULL;
 }
 
-/* From before Redis 7.0, which still takes them in files and on the command line. They have had no
- * effect since. */
+/* Directives from before Redis 7.0, which still accepts them in files and on the command line. They
+ * have had no effect since. */
 static bool config_is_obsolete(struct bytes name)
 {
     return bytes_is(name, "list-max-ziplist-entries") || bytes_is(name, "list-max-ziplist-value") ||
@@ -321,7 +321,7 @@ static void config_reset(const char *path)
     file_path = path[0] ? realpath(path, NULL) : NULL;
 }
 
-/* Errors that no single line has, but several directives together. */
+/* Checks for errors that arise only from a combination of directives. */
 static bool config_check_combination(struct error *error)
 {
     char *primary = config_text(CONFIG_REPLICAOF);

@@ -292,7 +292,7 @@ static const struct config_choice version_checks[] = { { "strict", CONFIG_KNOWN_
     { "relaxed", CONFIG_ALL_VERSIONS }, { NULL, 0 } };
 static const struct config_choice rdb_formats[] = { { "redis", CONFIG_RDB_REDIS },
     { "valkey", CONFIG_RDB_VALKEY }, { NULL, 0 } };
-/* Of directives without effect. */
+/* Choices for directives that have no effect. */
 static const struct config_choice save_behaviors[] = { { "sync", 0 }, { "best-effort", 1 },
     { NULL, 0 } };
 static const struct config_choice log_formats[] = { { "legacy", 0 }, { "logfmt", 1 }, { NULL, 0 } };

@@ -9,7 +9,7 @@ enum directive_flag {
     DIRECTIVE_PROTECTED = 2,   /* by CONFIG SET only where enable-protected-configs says so */
     DIRECTIVE_SECRET = 4,      /* a password */
     DIRECTIVE_WORDS = 8,       /* the value has several words */
-    DIRECTIVE_NEEDS_HOOK = 16, /* can be changed only if a module follows it (config_on_change) */
+    DIRECTIVE_NEEDS_HOOK = 16, /* can be changed only if a module has a hook (config_on_change) */
     DIRECTIVE_KEPT = 32,       /* CONFIG REWRITE writes it even if it is the default */
     DIRECTIVE_HIDDEN = 128,    /* CONFIG GET shows it only if asked for this name */
     DIRECTIVE_ALIAS_HIDDEN = 1024, /* the same for its alias */

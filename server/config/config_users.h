@@ -8,7 +8,7 @@
 void config_users_clear(void);
 /* Keeps a line, for config_user_lines. */
 void config_users_add_line(const struct bytes *words, size_t count);
-/* Appends the lines for the users as they are now. False: nobody has registered a function with
+/* Appends the lines for the users as they are now. False: no function is registered with
  * config_on_rewrite, and the lines in the file stay as they are. */
 bool config_users_write(struct buffer *out);
 

@@ -2,7 +2,7 @@
  * cpusets) and has time for them. The time is limited by the quota of its cgroup or of one above
  * it, which containers set: cpu.max in version 2, two files in version 1. A container may see its
  * own cgroup as the topmost one, though /proc names the path on the host, so folders that don't
- * exist are passed over. */
+ * exist are skipped. */
 #include "server/config/cores.h"
 
 #include <limits.h>

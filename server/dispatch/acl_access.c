@@ -65,7 +65,7 @@ bool acl_allows_request(
         reply_error(&session->reply, "NOPERM the user of this connection has been deleted");
         return false;
     }
-    session->last_command = entry->id + 1; /* for ACL LOG, also if its script is denied something */
+    session->last_command = entry->id + 1; /* for ACL LOG, including denials in its script */
     enum acl_verdict verdict =
         acl_ask(session, acl_rights_of(session).user, transaction_database(session), entry, argv,
             argc, session->transaction ? ACL_IN_MULTI : ACL_TOPLEVEL);

@@ -1,7 +1,7 @@
-/* Whether a session's user may run a request. Asked when the request comes, when EXEC runs it, when
- * a script calls it, and when it is tried again for a blocked client. A session without a user (the
- * primary's stream, a file that is loaded) may do all. Call these in the session's thread, within a
- * turn, and with the right number of arguments. */
+/* Whether a session's user may run a request. Checked when the request arrives, when EXEC runs it,
+ * when a script calls it, and when it is tried again for a blocked client. A session without a user
+ * (the primary's stream, a file being loaded) may do anything. Call these in the session's thread,
+ * within a turn, and with the right number of arguments. */
 #ifndef SERVER_DISPATCH_ACL_ACCESS_H
 #define SERVER_DISPATCH_ACL_ACCESS_H
 
@@ -35,10 +35,10 @@ struct acl_script_session {
     const struct acl_rights *rights; /* of the script */
 };
 
-/* For dispatch. False: the error has been replied. */
+/* For dispatch. False: the error is in the reply. */
 bool acl_allows_request(
     struct session *session, const struct command_entry *entry, const struct bytes *argv, int argc);
-/* For EXEC, of a command that was allowed when it was queued. False: the error has been replied. */
+/* For EXEC, of a command that was allowed when it was queued. False: the error is in the reply. */
 bool acl_allows_queued(struct session *session, const struct acl_rights *rights,
     const struct command_entry *entry, const struct bytes *argv, int argc);
 /* For redis.call, with the session of the client that runs the script. Returns NULL, or the error
@@ -49,11 +49,11 @@ const char *acl_refuse_in_script(
 bool acl_may_call(const struct session *session, const struct acl_rights *rights, unsigned database,
     const struct command_entry *entry, const struct bytes *argv, int argc);
 /* For SORT with BY or GET: whether the user may read all keys. In a script or transaction, the
- * permissions count with which that began. */
+ * permissions at its start apply. */
 bool acl_may_read_all(const struct call *call);
 
 /* For AUTH and HELLO: gives the session this user. False: the attempt is in ACL LOG, and the error
- * has been replied. */
+ * is in the reply. */
 bool acl_login(struct call *call, struct bytes name, struct bytes password);
 
 #endif

@@ -1,4 +1,4 @@
-/* The questions before a command runs, in Redis's order. */
+/* The checks before a command runs, in Redis's order. */
 #include "server/dispatch/admission.h"
 
 #include "server/config/config.h"
@@ -69,7 +69,7 @@ bool admission_must_wait_slow(const struct call *call)
     if (call->session->flags & (SESSION_PRIMARY | SESSION_LOADER | SESSION_REPLICA))
         return false;
     if ((condition_all() & (CONDITION_ALL_PAUSED | CONDITION_LOADING)) == CONDITION_ALL_PAUSED)
-        return true; /* DEBUG RELOAD sets both; INFO runs then, as at the start */
+        return true; /* DEBUG RELOAD sets both; INFO is allowed then, as at startup */
     unsigned flags = admission_flags(call->session, command);
     if (command->writes)
         flags = command_request_flags(command, call->argv, call->argc);

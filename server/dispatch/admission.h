@@ -9,15 +9,15 @@
 /* Whether the session must authenticate before it may do anything else. */
 bool admission_needs_password(const struct session *session);
 
-/* Whether the command exists and takes so many arguments, and the client may run it. If not, the
- * error has been replied. */
+/* Whether the command exists and takes this many arguments, and the client may run it. If not, the
+ * error is in the reply. */
 bool admission_is_acceptable(const struct request *request, struct session *session);
 
 /* The error if a command with these flags may not run under these conditions (LOADING, READONLY,
  * MISCONF, OOM ...), or NULL. */
 const char *admission_refusal_under(
     uint32_t conditions, const struct session *session, unsigned flags);
-/* The same for the conditions of this moment. */
+/* The same for the current conditions. */
 static inline const char *admission_refusal(const struct session *session, unsigned flags)
 {
     uint32_t conditions = condition_all();

@@ -1,5 +1,5 @@
 /* The handle names its session by executor and ID, never by pointer, so the session may end before
- * its reply is there. */
+ * its reply is ready. */
 #include "server/dispatch/async_reply.h"
 
 #include "common/memory.h"
@@ -84,7 +84,7 @@ struct delivery {
 
 static void async_reply_write_and_resume(void *arg)
 {
-    struct delivery delivery = *(struct delivery *)arg; /* that is gone once this is suspended */
+    struct delivery delivery = *(struct delivery *)arg; /* arg is invalid after a suspension */
     if (async_reply_write(&delivery.async_reply, delivery.session))
         delivery.session->executor->resume(delivery.session);
 }
@@ -177,7 +177,7 @@ void async_reply_finish_in_order(struct async_reply *async_reply, struct executo
     push_defer_reply(here, &async_reply->push, push_bit(async_reply->executor));
 }
 
-/* ---- Usual replies ---- */
+/* ---- Ordinary replies ---- */
 
 static void async_reply_write_resp(struct session *session, void *arg)
 {

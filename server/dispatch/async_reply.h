@@ -1,5 +1,5 @@
 /* Asynchronous replies: a command begins something that another thread finishes, and its client
- * gets the reply then. Until then the session is parked: it takes no further commands.
+ * gets the reply then. Meanwhile the session is parked: it takes no further commands.
  *
  * Within a transaction only commands whose row says so (CMD_PARKS) may do this: see
  * exec_reply.h. */
@@ -27,12 +27,12 @@ void async_reply_finish(
  * Not within a transaction. */
 void async_reply_finish_in_order(struct async_reply *async_reply, struct executor *here,
     void (*finish)(struct session *session, void *arg), void *arg);
-/* Ends the wait with a reply that is RESP already; takes over the buffer. */
+/* Ends the wait with a reply that is already encoded as RESP; takes over the buffer. */
 void async_reply_send(struct async_reply *async_reply, struct buffer resp);
-/* Ends the wait with +OK, or with the error where there is one (NULL: none). */
+/* Ends the wait with +OK, or with the error if there is one (NULL: none). */
 void async_reply_send_result(struct async_reply *async_reply, const struct error *error);
 
-/* Runs a function that may take long in a background thread, and sends what it has replied. Where
+/* Runs a function that may take long in a background thread, and sends its reply. If
  * the command can't reply later, the function runs at once. */
 void async_reply_run(struct call *call, void (*run)(struct reply *reply));
 

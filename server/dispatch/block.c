@@ -1,6 +1,6 @@
-/* Clients that wait for keys, from their side: a command begins to wait, and the wait ends by a
+/* The waiting side of blocking commands: a command begins to wait, and the wait ends by a
  * timeout, CLIENT UNBLOCK, a change of the node's role or slots, or because the client disconnects.
- * How a write to the key ends it is in block_serve.c. */
+ * block_serve.c handles waits that are ended by a write to the key. */
 #include "server/dispatch/block_waiter.h"
 
 #include "common/memory.h"
@@ -35,8 +35,8 @@ bool block_passes_over(const struct call *call, int index)
     return call->waiter && !bytes_equal(call->argv[index], call->waiter->tried);
 }
 
-/* Copies what commands look at of a session, and points only to what stays while the client
- * waits. */
+/* Copies the session fields that commands read. The copy points only to data that stays valid while
+ * the client waits. */
 static void block_copy_session(struct session *copy, const struct session *session)
 {
     copy->id = session->id;
@@ -59,7 +59,7 @@ static int block_compare_slots(const void *a, const void *b)
     return *left < *right ? -1 : *left > *right;
 }
 
-/* The slots of all keys of the command, also of those that it does not wait for (BLMOVE's
+/* The slots of all keys of the command, including those that it does not wait for (BLMOVE's
  * second). */
 static void block_find_slots(struct call *call, struct block_waiter *waiter)
 {
@@ -204,7 +204,7 @@ void block_alarm(struct executor *executor)
         block_waiter_set_alarm(executor);
 }
 
-/* ---- Ending to wait ---- */
+/* ---- Ending a wait ---- */
 
 void block_abandon(struct session *session)
 {

@@ -9,7 +9,7 @@
  *
  * Without a cluster, the keys of a waiter may be in several slots. Such a waiter, and those
  * behind it, are served after the locks have been released, with all slots of the waiter locked
- * in order. While a script holds one of these slots, they go on waiting, and may time out. */
+ * in order. While a script holds one of these slots, they keep waiting, and may time out. */
 #ifndef SERVER_DISPATCH_BLOCK_H
 #define SERVER_DISPATCH_BLOCK_H
 
@@ -36,7 +36,7 @@ struct block_wish {
     int argc;
 };
 
-/* Begins to wait; where that is not possible (see block_may_wait), replies wish->nothing. In a
+/* Begins to wait; if that is not possible (see block_may_wait), replies wish->nothing. In a
  * command that is tried again, it means that there is still nothing; the command must not have
  * replied. */
 void block_on_keys(struct call *call, const struct block_wish *wish);
@@ -44,7 +44,7 @@ void block_on_keys(struct call *call, const struct block_wish *wish);
 /* The same for `count` keys from argv[first] on. */
 void block_on_any(struct call *call, int first, int count, enum type_id type, int64_t timeout_ms);
 /* Finds the first of these keys that exists, for writing. False: none does, or the first one has
- * another type: then *wrong is set, and WRONGTYPE has been replied. */
+ * another type: then *wrong is set, and WRONGTYPE is in the reply. */
 bool block_find_any(
     struct call *call, int first, int count, enum type_id type, struct key *key, bool *wrong);
 
@@ -56,7 +56,7 @@ bool block_may_wait(const struct call *call);
 bool block_passes_over(const struct call *call, int index);
 
 /* Read a timeout in seconds with a fraction (BLPOP), or in whole ms (XREAD). *ms: 0 for none.
- * False: the error has been replied. */
+ * False: the error is in the reply. */
 bool block_timeout_seconds(struct call *call, int index, int64_t *ms);
 bool block_timeout_ms(struct call *call, int index, int64_t *ms);
 
@@ -96,7 +96,7 @@ static inline void block_serve_rest(struct executor *executor)
     if (__builtin_expect(executor->run.marked_count > 0, 0))
         block_serve_marked_rest(executor);
 }
-/* Tries again the commands of the executor's waiters that poll. In its thread, outside a turn. */
+/* Retries the commands of the executor's polling waiters. In its thread, outside a turn. */
 void block_serve_polling(struct executor *executor);
 
 /* --- For the owners of sessions. --- */
@@ -104,11 +104,11 @@ void block_serve_polling(struct executor *executor);
 /* Starts the regular check whether waiters are still served by this node. Before any thread
  * runs. */
 void block_init(void);
-/* Ends the waits whose time is over. Called in the executor's thread, at the time that was given to
- * executor->set_alarm. */
+/* Ends the waits that have timed out. Called in the executor's thread, at the time that was given
+ * to executor->set_alarm. */
 void block_alarm(struct executor *executor);
-/* The session ends: from now on, its command gets nothing any more. In its thread, before anything
- * of it is freed. */
+/* The session ends: from now on, its blocked command is no longer served. In its thread, before
+ * anything of it is freed. */
 void block_abandon(struct session *session);
 /* CLIENT UNBLOCK: ends the wait of the session with this ID, with an error or as if by a timeout.
  * False: it does not wait. Any thread, whatever it has locked. */

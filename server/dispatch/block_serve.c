@@ -21,7 +21,7 @@
 
 enum { PAUSED_MS = 10 }; /* between tries while writes are paused */
 
-/* Slots whose locks the caller has, in ascending order. */
+/* Slots whose locks the caller holds, in ascending order. */
 struct held {
     struct slot **slots;
     size_t count;
@@ -150,7 +150,7 @@ static const struct entry *block_find_entry(
     return NULL;
 }
 
-/* Serves the waiters behind mark->after. Returns the first one that needs locks of other slots,
+/* Serves the waiters after mark->after. Returns the first one that needs locks of other slots,
  * too, or NULL when all have been tried. */
 static struct block_waiter *block_serve_queue(
     struct executor *executor, const struct held *held, struct block_mark *mark)
@@ -223,8 +223,8 @@ static size_t block_find_wanted_slots(
     return count;
 }
 
-/* Each round serves at least the waiter whose slots it has locked, unless that has left. Returns
- * the slot that a long script holds, or NULL when all have been served. */
+/* Each round serves at least the waiter whose slots it has locked, unless that waiter has left.
+ * Returns the slot that a long script holds, or NULL when all have been served. */
 static struct slot *block_serve_key(struct executor *executor, struct block_mark *mark)
 {
     struct slot **slots, *busy = NULL;
@@ -265,7 +265,7 @@ static void block_serve_postponed(void *arg)
     struct executor *executor = postponed->executor;
     turn_begin(executor->turn);
     executor_read_clock(executor);
-    bool is_paused = pause_is_on(); /* it has begun since the key was written */
+    bool is_paused = pause_is_on(); /* the pause began after the key was written */
     struct slot *busy = is_paused ? NULL : block_serve_key(executor, &postponed->mark);
     slot_queue_leave(&postponed->waiter);
     if (is_paused)
@@ -286,7 +286,7 @@ static void block_wake_postponed(struct slot_waiter *waiter)
     postponed->executor->post(postponed->executor, block_serve_postponed, postponed);
 }
 
-/* If one of the marks has the same key, it takes the place of `mark`, whose key is freed. */
+/* If one of the marks has the same key, `mark` is merged into it and its key is freed. */
 static bool block_merge_mark(struct block_mark *marks, size_t count, const struct block_mark *mark)
 {
     for (struct block_mark *same = marks; count > 0; same++, count--) {
@@ -338,7 +338,7 @@ void block_serve_marked_rest(struct executor *executor)
 
 /* ---- Waiters that poll ---- */
 
-/* No write of a client has been admitted before this try, so the same checks are made here. */
+/* This attempt does not follow an admitted client write, so the admission checks are made here. */
 static bool block_may_poll(struct block_waiter *waiter)
 {
     struct call call = { .session = &waiter->stand_in,

@@ -28,7 +28,7 @@ struct block_waiter {
     _Atomic int state;               /* enum block_state */
     enum block_outcome outcome;      /* set by the thread that moved state to OVER or LEAVING */
     struct async_reply *async_reply; /* NULL: the client has gone */
-    struct session stand_in; /* the client, as its command sees it; used by the thread in SERVING */
+    struct session stand_in; /* the client, as its command sees it; used by the serving thread */
     struct executor *home;   /* of the client's session */
     const struct command_entry *entry;
     struct bytes *argv; /* owned, one allocation with the bytes */
@@ -77,11 +77,11 @@ void block_waiter_leave_queues(struct block_waiter *waiter);
 /* Moves the state on from BLOCK_WAITING; waits while the command is being tried. False: another
  * thread has ended the wait. */
 bool block_waiter_claim(struct block_waiter *waiter, int to);
-/* Takes a waiter in BLOCK_LEAVING, which nobody serves any more, out of its queues, and replies. If
+/* Takes a waiter in BLOCK_LEAVING, which is no longer served, out of its queues, and replies. If
  * a long script holds one of its slots, that happens when its turn has come. Once, in the waiter's
  * thread, without locks. */
 void block_waiter_leave(void *waiter);
-/* Ends the wait in this way, unless another thread has ended it. */
+/* Ends the wait with this outcome, unless another thread has ended it. */
 void block_waiter_end(struct block_waiter *waiter, enum block_outcome outcome);
 /* The same for CLIENT UNBLOCK. False: the session does not wait. Any thread, whatever it has
  * locked. */

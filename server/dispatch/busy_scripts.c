@@ -85,7 +85,7 @@ static const char *busy_script_kill_one(struct running_script *script, bool func
     return NULL;
 }
 
-/* Kills all scripts that can be killed. The error of another is returned only if there was none. */
+/* Kills all scripts that can be killed. Returns an error only if none could be killed. */
 const char *busy_script_kill(bool functions)
 {
     const char *error = NULL;

@@ -1,4 +1,4 @@
-/* Scripts that take long. A script that has run for BUSY_SLOW_US is listed here, so that other
+/* Long-running scripts. A script that has run for BUSY_SLOW_US is listed here, so that other
  * clients can see it, kill it, and get -BUSY instead of waiting. Any thread may call these
  * functions unless they say otherwise. */
 #ifndef SERVER_DISPATCH_BUSY_SCRIPTS_H
@@ -28,7 +28,7 @@ struct running_script {
     bool from_primary;        /* cannot be killed */
     bool must_finish;         /* its transaction may write: only its user may kill it */
     int64_t start_us;         /* monotonic */
-    _Atomic int64_t run_us;   /* how long it has run, without the times in which others ran */
+    _Atomic int64_t run_us;   /* how long it has run, excluding the time spent suspended */
     atomic_uint state;        /* enum script_state */
     const struct bytes *argv; /* of the command that runs it */
     int argc;
@@ -55,17 +55,17 @@ static inline bool busy_script_any(void)
 
 /* Whether it has run longer than busy-reply-threshold (0: never). */
 bool busy_script_is_over_threshold(const struct running_script *script);
-/* What has run longer than that. */
+/* What has exceeded that threshold. */
 enum busy_kind { BUSY_NOTHING, BUSY_SCRIPT, BUSY_FUNCTION };
 enum busy_kind busy_script_kind(void);
-/* The error for a command that it keeps from running. NULL: there is nothing, so the command
- * waits. */
+/* The error for a command that a busy script blocks. NULL: no script is over the threshold, so the
+ * command waits. */
 const char *busy_script_error(void);
 
 /* SCRIPT KILL, or FUNCTION KILL. Returns NULL, or the error if no script could be killed. */
 const char *busy_script_kill(bool functions);
 
-/* Ends all scripts that can be killed and run alone: they keep others from something that must not
+/* Ends all scripts that can be killed and run alone: they are blocking an operation that must not
  * wait. */
 void busy_script_end_readers(void);
 

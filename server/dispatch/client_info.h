@@ -7,7 +7,7 @@
 
 /* Appends the line, without a line end. In the session's thread. now: Unix time in ms. */
 void client_describe(struct buffer *out, const struct session *session, int64_t now);
-/* Appends the letters of its field `flags`. In the session's thread, as the next one. */
+/* Appends the letters of its field `flags`. Like the next function, in the session's thread. */
 void client_append_flags(struct buffer *out, const struct session *session);
 /* The letters of its field `capa`; a constant. */
 const char *client_capabilities(const struct session *session);

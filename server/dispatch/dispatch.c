@@ -52,7 +52,8 @@ bool dispatch_refuses_databases(const struct call *call)
 
 /* ---- Preparing ---- */
 
-/* Journals and files have the commands' own names, clients those that rename-command gave them. */
+/* Journals and files use the commands' original names; clients use those that rename-command gave
+ * them. */
 static const struct command_entry *dispatch_find_command(
     struct request *request, const struct request *before)
 {
@@ -165,7 +166,7 @@ void dispatch_call(struct call *call)
         hotkeys_note(call, ticks, reply_bytes);
 }
 
-/* The command has not run, and its error has been replied. entry: NULL if it is unknown. */
+/* The command has not run, and its error is in the reply. entry: NULL if it is unknown. */
 static void dispatch_count_refusal(
     struct executor *executor, struct session *session, const struct command_entry *entry)
 {
@@ -262,7 +263,7 @@ static enum dispatch_result dispatch_refuse_or_redirect(struct call *call, const
     return DISPATCH_DONE;
 }
 
-/* Whether this node serves the slot to the client; else the redirect has been replied, or
+/* Whether this node serves the slot to the client. If not, the redirect is in the reply, or
  * call->retry is set. */
 static bool dispatch_is_served(struct call *call, size_t key_count)
 {
@@ -289,7 +290,8 @@ static bool dispatch_is_served(struct call *call, size_t key_count)
     return redirect_is_served(call->session, call->reply, &redirect);
 }
 
-/* After PSYNC a replica gets no replies. If it sends a request that has one, it is no replica. */
+/* After PSYNC a replica gets no replies. If it sends a request that produces one, it is not a real
+ * replica. */
 static void dispatch_drop_replica(struct call *call)
 {
     struct buffer replica = { 0 };
@@ -306,8 +308,9 @@ static void dispatch_drop_replica(struct call *call)
     call->refused = true;
 }
 
-/* A subscriber that speaks RESP2 could not tell replies from messages, so it may run few commands.
- * A client that gets MONITOR's stream must not touch keys. If not, the error has been replied. */
+/* A subscriber that speaks RESP2 could not tell replies from messages, so it may run only a few
+ * commands. A client that gets MONITOR's stream must not touch keys. False: the error is in the
+ * reply. */
 static bool dispatch_is_for_listener(struct call *call)
 {
     const struct session *session = call->session;
@@ -488,7 +491,7 @@ static enum dispatch_result dispatch_run_all_slots(struct call *call)
 
 /* ---- A whole request ---- */
 
-/* ASKING holds for the next command, and for a whole transaction if that is MULTI. */
+/* ASKING applies to the next command, or to the whole transaction if that command is MULTI. */
 static void dispatch_end_asking(struct session *session, const struct request *request)
 {
     bool again = request->entry && request->entry->command->flags & CMD_KEEPS_ASKING;

@@ -18,7 +18,7 @@ struct request {
     struct session *session;
     const struct bytes *argv;
     int argc;
-    struct bytes raw; /* the request as RESP, if it came so; else empty */
+    struct bytes raw; /* the request as RESP, if it arrived as RESP; otherwise empty */
     /* Set by dispatch_prepare. */
     const struct command_entry *entry;     /* NULL: unknown */
     const struct command_entry *container; /* of an unknown subcommand */
@@ -44,8 +44,8 @@ bool dispatch_refuses_databases(const struct call *call);
  * requests often name the same command and key as the one before. */
 void dispatch_prepare(
     struct executor *executor, struct request *request, const struct request *before);
-/* Whether the request may take long or have to wait in its middle, so that it must run on a stack
- * of its own: see suspension.h. */
+/* Whether the request may run for a long time or have to wait partway through, so that it must run
+ * on a stack of its own: see suspension.h. */
 bool dispatch_may_suspend(const struct request *request);
 /* Runs the request. The caller is in a turn and holds no lock. */
 enum dispatch_result dispatch_run(struct executor *executor, struct request *request);
@@ -53,7 +53,7 @@ enum dispatch_result dispatch_run(struct executor *executor, struct request *req
 /* For EXEC and scripts: runs one command whose slots are locked and that may run. Measures it, and
  * journals its effects. */
 void dispatch_call(struct call *call);
-/* The same for a blocked client's command that is tried again: it has been counted already. */
+/* The same for a blocked client's command that is tried again: it has already been counted. */
 void dispatch_try_again(struct call *call);
 
 #endif

@@ -5,7 +5,7 @@
  *
  * A candidate is remembered by its slot, hash and the address of its entry. It may be freed at any
  * time, so it is looked for there, under the slot's lock, before it is touched. Another entry may
- * have got the same address: its score is computed anew. */
+ * have been allocated at the same address, so the score is recomputed. */
 #include "server/dispatch/evict.h"
 
 #include "server/config/config.h"
@@ -102,7 +102,7 @@ static size_t evict_excess(void)
 
 /* ---- Which keys ---- */
 
-/* Whether the policy allows to evict the entry, and its score. */
+/* Whether the policy allows evicting the entry, and its score. */
 static bool evict_score(const struct entry *entry, int64_t policy, int64_t now, uint64_t *score)
 {
     if (policy & CONFIG_EVICT_VOLATILE && !(entry->flags & ENTRY_EXPIRES))
@@ -178,8 +178,8 @@ static uint64_t evict_count_candidates(const struct store *store, unsigned datab
     return count > 0 ? (uint64_t)count : 0;
 }
 
-/* Looks at keys from a random place in the slot on, until `wanted` may be evicted. The slot is
- * locked. */
+/* Examines keys from a random position in the slot until `wanted` evictable ones are found. The
+ * slot is locked. */
 static void evict_sample_slot(struct sample *sample, size_t wanted)
 {
     uint64_t start = evict_random(sample->evictor) >> 32;
@@ -192,8 +192,8 @@ static void evict_sample_slot(struct sample *sample, size_t wanted)
         at = store_scan(sample->slot, at, 1, evict_look_at, sample);
 }
 
-/* Stays in the walk's database, or goes on to the next one that has candidates. Returns how many it
- * has. Skips no more keys than that. */
+/* Stays in the walk's database, or moves to the next one that has candidates. Returns their number,
+ * and keeps `skip` below it. */
 static uint64_t evict_choose_database(
     struct evictor *evictor, const struct store *store, int64_t policy)
 {
@@ -208,7 +208,7 @@ static uint64_t evict_choose_database(
     return count;
 }
 
-/* Samples the slot where the walk is, if its turn has come, and goes on to the next. */
+/* Samples the walk's current slot if a sample is due, and moves on to the next slot. */
 static void evict_visit_slot(struct sample *sample, uint64_t mean, size_t wanted)
 {
     struct evictor *evictor = sample->evictor;
@@ -416,7 +416,7 @@ static bool evict_is_allowed(void)
     return !(conditions & CONDITION_LOADING) && !pause_is_on();
 }
 
-/* Evicts until memory is within the limit or the time is over. False: no key may be evicted. */
+/* Evicts until memory is within the limit or time runs out. False: no key may be evicted. */
 static bool evict_until_within_limit(struct executor *executor, size_t over)
 {
     static _Thread_local struct evictor evictor;
@@ -446,11 +446,11 @@ void evict_make_room(struct executor *executor)
     size_t over = evict_excess();
     if (over > 0 && !evict_until_within_limit(executor, over))
         executor->run.out_of_memory = true;
-    push_flush(executor); /* clients hear of evicted keys before the reply that follows */
+    push_flush(executor); /* clients learn of evicted keys before the reply that follows */
     evict_note_excess(over > 0 && evict_excess() > 0);
 }
 
-/* Continues what commands have left, also after the limit was lowered. */
+/* Continues the eviction that commands left unfinished, or that a lowered limit requires. */
 static void evict_tick(struct executor *executor, unsigned worker, unsigned workers)
 {
     if (!(condition_all() & CONDITION_MAXMEMORY))

@@ -2,8 +2,8 @@
  *
  * Before each command a worker checks whether the node is within its limit, which costs a few
  * loads. If it is not, the worker evicts keys itself, under one slot lock at a time, for as long as
- * maxmemory-eviction-tenacity allows. The next commands, and a task that runs ten times per second,
- * continue. */
+ * maxmemory-eviction-tenacity allows. Later commands, and a task that runs ten times per second,
+ * continue the work. */
 #ifndef SERVER_DISPATCH_EVICT_H
 #define SERVER_DISPATCH_EVICT_H
 
@@ -29,11 +29,11 @@ static inline void evict_before_command(struct executor *executor)
         executor->run.out_of_memory = false;
 }
 
-/* Whether memory was over the limit when that was checked last. Any thread. */
+/* Whether memory was over the limit at the last check. Any thread. */
 bool evict_is_under_way(void);
 
-/* Bytes of buffers for replicas and the AOF. They don't count for maxmemory, because each eviction
- * makes them larger. Nor does the working memory of scripts: see memory_usage_exempt. */
+/* Bytes of buffers for replicas and the AOF. They don't count toward maxmemory, because each
+ * eviction makes them larger. Nor does the working memory of scripts: see memory_usage_exempt. */
 size_t evict_not_counted(void);
 
 #endif

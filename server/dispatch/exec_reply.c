@@ -1,5 +1,5 @@
 /* EXEC's reply is kept as parts, in the order of the commands: text that was written at once, and
- * places of deferred replies between. Whatever writes a part finds it in session->reply, so
+ * places of deferred replies in between. Whatever writes a part finds it in session->reply, so
  * commands need not know of this; the session's own reply is kept in `outside` meanwhile. */
 #include "server/dispatch/exec_reply.h"
 
@@ -11,7 +11,7 @@
 struct exec_part {
     struct reply reply;
     bool is_missing; /* the place of a deferred reply that has not come yet */
-    void (*run)(struct session *session, size_t command); /* of a postponed command; else NULL */
+    void (*run)(struct session *session, size_t command); /* of a postponed command, or NULL */
     size_t command;
 };
 
@@ -143,7 +143,7 @@ void exec_reply_end(struct session *session)
         session->flags |= SESSION_PARKED;
 }
 
-/* Has write() write into this part. */
+/* Calls write() with its output directed to this part. */
 static void exec_reply_write_part(struct session *session, size_t place,
     void (*write)(struct session *session, void *arg), void *arg)
 {
@@ -167,7 +167,7 @@ static void exec_reply_run_command(struct session *session, void *arg)
     part->run(session, part->command);
 }
 
-/* Runs the postponed commands before which no reply is missing. */
+/* Runs the postponed commands whose preceding replies have all arrived. */
 static void exec_reply_run_postponed(struct session *session)
 {
     struct exec_reply *exec = session->exec_reply;

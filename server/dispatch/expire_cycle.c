@@ -1,7 +1,7 @@
-/* Ten times per second every worker continues through its share of the slots. It looks at the keys of
- * those slots in which one may have expired, or a field of a hash, and removes what has. As long as
- * it finds much it goes on, up to a share of its time. So many expired keys are removed quickly, and
- * a store whose keys expire much later costs little.
+/* Ten times per second every worker continues through its share of the slots. It scans the slots in
+ * which a key or a hash field may have expired, and removes whatever has. It continues as long as
+ * it finds many, up to a share of its time. As a result, large numbers of expired keys are removed
+ * quickly, and a store whose keys expire much later costs little.
  *
  * A slot that scripts keep busy may never be free at these moments. So the cycle joins its queue, and
  * gets its turn between two scripts. */
@@ -29,7 +29,7 @@
 
 enum {
     SCAN = 64,       /* entries to look at while a slot is locked */
-    FIELDS = 64,     /* fields to remove of a hash meanwhile */
+    FIELDS = 64,     /* hash fields to remove in that time */
     EFFORT_MAX = 10, /* of active-expire-effort, which is 1 or more */
 };
 
@@ -309,14 +309,14 @@ static bool expire_cycle_step(
 struct busy_slot {
     struct slot_waiter waiter; /* must be first */
     struct executor *executor;
-    struct round round; /* where the scan of the slot goes on */
+    struct round round; /* where the scan of the slot resumes */
     bool is_queued;
-    bool has_removed; /* keys in its last turn: then it gets another one at the next tick */
+    bool has_removed; /* its last turn removed keys, so it gets another at the next tick */
 };
 
 enum { BUSY_SLOTS = 16 }; /* that a worker waits for at once */
 static struct busy_slot busy_slots[EXECUTORS_MAX][BUSY_SLOTS];
-static _Thread_local int64_t busy_budget_us; /* that is left for them until the next tick */
+static _Thread_local int64_t busy_budget_us; /* time left for busy slots until the next tick */
 
 static void expire_cycle_take_turn(void *arg)
 {
@@ -402,7 +402,7 @@ static void expire_cycle_tick(struct executor *executor, unsigned worker, unsign
             expire_cycle_await_slot(executor, &round);
         if (!more) {
             expire_cycle_next_slot(executor->store, &round, worker, workers);
-            /* A slot with many expired keys is not counted, so there will be more. */
+            /* A slot with many expired keys is not counted, so the cycle scans more slots. */
             slots += finding.over * 100 < finding.seen * effort.little || finding.seen == 0;
         }
         if (finding.seen > 0 && clock_monotonic_us() > start + effort.budget_us) {

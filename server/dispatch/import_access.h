@@ -10,12 +10,12 @@
 /* Used by the session's worker, unless a member says otherwise. */
 struct import_access {
     const struct slot_set *slots;
-    /* No more writes are admitted. Any thread. Who sets this and then locks a slot has seen the
-     * last write to it. */
+    /* No more writes are admitted. Any thread. A thread that sets this and then locks a slot sees
+     * the last write to that slot. */
     atomic_bool closed;
     _Atomic int64_t active_ms; /* Unix time of the last command; any thread reads it */
     uint32_t errors;           /* of the session's reply when the import began */
-    struct error error;        /* the last one that a command has replied */
+    struct error error;        /* the last error reply of a command */
     /* A command has failed or is not allowed, so the import must not succeed. */
     void (*fail)(struct import_access *access, const char *reason);
     void (*gone)(struct session *session); /* the session is about to be freed */

@@ -17,7 +17,7 @@
  * others would escape the ACL, the redirects and the locks. Commands without key specifications
  * lock slots themselves (DEBUG OBJECT). */
 #ifdef SLOTD_CHECKS
-/* The keys of the last long request, with a bit for each argument: to find them again for each key
+/* The keys of the last long request, with a bit for each argument: finding them again for each key
  * would take too long. */
 static _Thread_local struct {
     const struct bytes *argv;
@@ -103,8 +103,8 @@ static void key_clear(struct key *key)
 }
 
 /* Hides an expired key. A primary also removes it, unless clients are paused: nothing may change
- * then. A replica waits for the DEL of its primary, whose own commands still see the key. Only for
- * a write of a client (replica-read-only no) it makes room, since that may create the key anew. */
+ * then. A replica waits for the DEL of its primary, whose own commands still see the key. It
+ * removes the key only for a client's write (replica-read-only no), which may recreate it. */
 static void key_check_expiry(struct call *call, struct key *key)
 {
     if (!key->entry || !entry_is_expired(key->entry, call->now))
@@ -172,7 +172,8 @@ bool key_write_type(struct call *call, int index, enum type_id type, struct key 
     return key_has_type(call, key, type, wrong);
 }
 
-/* A writable replica must itself remove what its clients have let expire (expire_cycle.c). */
+/* A writable replica must itself remove the keys whose expiry its own clients have set
+ * (expire_cycle.c). */
 static void key_note_expiry(const struct call *call, struct entry *entry)
 {
     bool here = condition_all() & CONDITION_REPLICA && call_from_client(call);
@@ -184,7 +185,7 @@ void key_set(struct call *call, struct key *key, struct entry *entry)
 {
     if (entry->flags & ENTRY_EXPIRES)
         key_note_expiry(call, entry);
-    /* A new value is used as often as the old one was. */
+    /* A new value inherits the access frequency of the old one. */
     if (key->cell && access_is_lfu())
         entry->access = key->entry->access;
     else

@@ -35,15 +35,14 @@ bool key_write_type(struct call *call, int index, enum type_id type, struct key 
 void key_set(struct call *call, struct key *key, struct entry *entry);
 /* Removes a key that exists. Calls call_changed. */
 void key_delete(struct call *call, struct key *key);
-/* Call these before and after a change in place. The first may replace a value that is shared by a
- * copy that is the entry's alone: read the pointer to the value afterwards. The second calls
- * call_changed. */
+/* Call these before and after a change in place. The first may replace a shared value with a
+ * private copy: read the pointer to the value afterwards. The second calls call_changed. */
 void key_will_change(struct call *call, struct key *key);
 void key_did_change(struct call *call, struct key *key);
 /* Sets the expiry of a key that exists, or removes it (ENTRY_NO_EXPIRY). Calls call_changed. */
 void key_set_expiry(struct call *call, struct key *key, int64_t expiry);
 
-/* Sends a keyspace event of the key ("lpush", "del") where notify-keyspace-events asks for it. */
+/* Sends a keyspace event of the key ("lpush", "del") if notify-keyspace-events asks for it. */
 static inline void key_notify(
     struct call *call, const struct key *key, enum notify_class class, const char *event)
 {

@@ -1,5 +1,5 @@
 /* Keys that are being migrated: MIGRATE has sent them, and waits for the reply of the other node.
- * Until then they can be read but not changed: requests that would change them are tried again
+ * Meanwhile they can be read but not changed: requests that would change them are tried again
  * later. */
 #ifndef SERVER_DISPATCH_MIGRATING_KEYS_H
 #define SERVER_DISPATCH_MIGRATING_KEYS_H
@@ -10,8 +10,8 @@
  * may write must not even begin while a key of its slots is being migrated: it can't wait later for
  * the end of the MIGRATE, which needs these slots. */
 bool migrating_keys_block(const struct call *call);
-/* Whether there is any such key; else the call above is not needed. A thread that has locked a slot
- * sees the marks that were made under its lock. */
+/* Whether there is any such key; if not, the call above is not needed. A thread that has locked a
+ * slot sees the marks that were made under its lock. */
 extern atomic_size_t migrating_keys_count;
 static inline bool migrating_keys_any(void)
 {
@@ -22,21 +22,21 @@ static inline bool migrating_keys_any(void)
 bool migrating_keys_include(const struct slot *slot, uint64_t hash, struct bytes key);
 
 /* For requests that need the slot, or all slots, without such keys. Returns whether there are any:
- * then the request is to be tried again, and MIGRATE begins to send no more keys of the slot, or of
- * any slot, until these are done. Otherwise several MIGRATEs could keep the request waiting for as
- * long as they have keys. The slot is locked. */
+ * then the request is to be tried again, and MIGRATE does not start sending any more keys of the
+ * slot, or of any slot, until these are done. Otherwise several MIGRATEs could keep the request
+ * waiting for as long as they have keys. The slot is locked. */
 bool migrating_keys_await_end(struct slot *slot);
 bool migrating_keys_await_end_of_all(void);
 /* Whether a request waits like this. The slot is locked. */
 bool migrating_keys_are_awaited(const struct slot *slot);
 
 /* Mark and unmark a key; the slot is locked. After migrating_keys_end and unlocking, call
- * executor_retry_all, which has waiting requests tried again. If it returned true, one of them has
- * waited for the end of just this key: let it go first. */
+ * executor_retry_all, which retries the waiting requests. If it returned true, one of them was
+ * waiting only for this key: let it go first. */
 void migrating_keys_begin(struct slot *slot, uint64_t hash, struct bytes key);
 bool migrating_keys_end(struct slot *slot, uint64_t hash, struct bytes key);
-/* Marks or unmarks all keys of a locked slot, also those that don't exist: an atomic slot migration
- * is handing the slot over. After unmarking and unlocking, call executor_retry_all. */
+/* Marks or unmarks all keys of a locked slot, including those that don't exist: an atomic slot
+ * migration is handing the slot over. After unmarking and unlocking, call executor_retry_all. */
 void migrating_keys_set_frozen(struct slot *slot, bool frozen);
 
 #endif

@@ -1,5 +1,5 @@
 /* Commands that also use a key of another database than the client's: MOVE and COPY ... DB. The
- * key's slot is locked together with those that dispatch has locked. These are unlocked first,
+ * key's slot is locked together with those that dispatch has locked. The latter are unlocked first,
  * because locks are taken in one order only; so the command calls other_database_lock before it
  * looks at anything. They stay unlocked afterwards. EXEC and scripts lock the slot with all others
  * beforehand. */
@@ -17,7 +17,7 @@ struct other_database {
 };
 
 /* Locks the slot that the name argv[index] has in the other database. False: the command ends here;
- * the error has been replied, or it is to be tried again (call->retry). */
+ * the error is in the reply, or it is to be tried again (call->retry). */
 bool other_database_lock(
     struct call *call, unsigned database, int index, struct other_database *other);
 /* Effects must have been given with call_effect, not call_changed: they are journaled here, before

@@ -1,4 +1,4 @@
-/* Successive requests for the same key, as they are usual for a large collection, look the key up
+/* Successive requests for the same key, which are common for a large collection, look the key up
  * and lock its slot only once. */
 #include "server/dispatch/prefetch.h"
 #include "server/type/dict.h"

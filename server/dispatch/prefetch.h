@@ -7,9 +7,10 @@
 
 /* The bucket of the slot's table that the first key is in. */
 void prefetch_bucket(struct request *request);
-/* The key's entry. Takes the slot's lock for a moment; does nothing where it is not free. */
+/* The key's entry. Takes the slot's lock for a moment; does nothing if it is not free. */
 void prefetch_entry(struct request *request);
-/* What a look for a member of a large collection will touch, for commands whose row names one. */
+/* What the lookup of a member of a large collection will touch, for commands whose row names
+ * one. */
 void prefetch_members(struct request *requests, size_t count);
 
 #endif

@@ -1,6 +1,6 @@
 /* The checks come in Redis's order: is the slot served at all, is the cluster up, is the slot being
- * migrated or imported, may a replica read; else MOVED. Who serves the slot is a field of the slot,
- * under the lock that the command runs under; addresses come from the published view of the
+ * migrated or imported, may a replica read; otherwise MOVED. Who serves the slot is a field of the
+ * slot, under the lock that the command runs under; addresses come from the published view of the
  * cluster. So for a script or transaction, nothing changes until it ends, however often the slot
  * moves meanwhile. */
 #include "server/dispatch/redirect.h"

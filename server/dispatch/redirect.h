@@ -11,7 +11,7 @@ struct redirect {
     unsigned flags;    /* enum command_flag: of all commands together; CMD_PUBSUB only for sharded
                           channels */
     bool moves_keys;   /* a command alone has CMD_MOVES_KEYS */
-    bool goes_on;      /* a script that must go on, even if the cluster has failed by now */
+    bool goes_on;      /* a script that must continue, even if the cluster has failed by now */
     size_t key_count;
     /* Only while the slot is being migrated or imported: see redirect_add_keys. */
     size_t missing;         /* keys that do not exist here */
@@ -20,8 +20,8 @@ struct redirect {
     bool between_databases; /* a command moves or copies a key to another database */
 };
 
-/* Whether this node serves the keys to the session; if not, the redirect or error has been
- * replied. */
+/* Whether this node serves the keys to the session; if not, the redirect or error is in the
+ * reply. */
 bool redirect_is_served(
     struct session *session, struct reply *reply, const struct redirect *redirect);
 
@@ -33,8 +33,8 @@ bool redirect_of_write(const struct call *call, char *text);
 /* Which addresses the session is told: flags of enum cluster_view_client. */
 unsigned redirect_client_kind(const struct session *session);
 
-/* Whether the slot is served otherwise than the cluster wants it, because a long script holds it or
- * has held it until now. The client has to wait until it can be served or redirected. */
+/* Whether the slot has an outdated serving state, because a long script holds it or has only just
+ * released it. The client has to wait until it can be served or redirected. */
 bool redirect_is_outdated(const struct session *session, const struct slot *slot);
 
 /* Whether the cluster has made this node a replica, but the change of role still waits for a script

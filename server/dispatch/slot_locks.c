@@ -11,8 +11,8 @@ static struct slot *slot_locks_slot_of(
     return store_slot(call->store, call->database, slot_of_key(call->argv[keys->positions[i]]));
 }
 
-/* Keys with a hash tag mostly begin alike, up to the end of the tag. Comparing that is much faster
- * than finding the slot of each. */
+/* Keys with a hash tag usually share a prefix, up to the end of the tag. Comparing that is much
+ * faster than finding the slot of each. */
 static bool slot_locks_is_one_slot(const struct call *call, const struct command_keys *keys)
 {
     struct bytes first = call->argv[keys->positions[0]], tag = slot_hash_tag(first);
@@ -45,7 +45,7 @@ bool slot_locks_take(struct call *call, struct slot_locks *locks)
     locks->count = locks->key_count = 0;
     if (keys.count < 1) {
         command_keys_free(&keys);
-        call->slot = NULL; /* the command will reply what is wrong with its arguments */
+        call->slot = NULL; /* the command will report what is wrong with its arguments */
         return true;
     }
     size_t count = locks->key_count = (size_t)keys.count;

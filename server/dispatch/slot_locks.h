@@ -1,5 +1,5 @@
 /* The locks of a request whose keys may be in several slots. Requests with exactly one key take the
- * short way in dispatch.c. */
+ * fast path in dispatch.c. */
 #ifndef SERVER_DISPATCH_SLOT_LOCKS_H
 #define SERVER_DISPATCH_SLOT_LOCKS_H
 
@@ -15,15 +15,15 @@ struct slot_locks {
 };
 
 /* Finds the slots of the call's keys and locks them; sets call->one_slot, and call->slot to NULL if
- * the command has no keys. False: nothing is locked, and either the error has been replied or, if
+ * the command has no keys. False: nothing is locked, and either the error is in the reply or, if
  * call->retry is set, a long script holds one of the slots. End with slot_locks_release in either
  * case. */
 bool slot_locks_take(struct call *call, struct slot_locks *locks);
 void slot_locks_release(struct executor *executor, struct slot_locks *locks);
 
-/* Call this before slots are unlocked that a command may have changed, after its effects have been
- * journaled: serves the clients that wait for their keys, and gives what clients are sent about
- * these changes its order. */
+/* Call this before unlocking slots that a command may have changed, after its effects have been
+ * journaled: serves the clients that wait for their keys, and fixes the order of the pushes about
+ * these changes. */
 static inline void slot_locks_finish(struct executor *executor, struct slot **slots, size_t count)
 {
     block_serve(executor, slots, count);
@@ -35,20 +35,21 @@ static inline void slot_locks_finish(struct executor *executor, struct slot **sl
 void slot_locks_release_extra(struct executor *executor);
 
 /* A script that uses keys which it has not declared waits for their slots while it holds others.
- * Two of these could wait for each other for ever. So only one may do that at a time: the executor
+ * Two such scripts could deadlock. So only one may do that at a time: the executor
  * calls this before it locks any slot for the script, and the other function after it has unlocked
- * all. False: another one does it and takes long, or has asked earlier; the call waits for its end.
+ * all. False: a long-running script holds this lock, or an earlier request is waiting for it; the
+ * call waits for that one to end.
  *
  * Transactions with scripts do the same, whatever their keys. So commands that change scripts or
- * functions keep out of them by doing it, too. */
+ * functions exclude such transactions by taking this lock, too. */
 bool slot_locks_begin_undeclared(struct call *call);
 void slot_locks_end_undeclared(struct executor *executor);
-/* The script takes long: others don't wait for its end. */
+/* The script has become long-running: other threads no longer block on this lock. */
 void slot_locks_hold_undeclared_long(struct executor *executor);
 
-/* For a client's script, whose slots are locked, before it begins: whether somebody has asked
- * earlier for one of them, too many scripts are under way, or it has locked all slots while the
- * field `serving` of some is outdated. Then the call is tried again later. */
+/* For a client's script, whose slots are locked, before it begins: whether an earlier waiter needs
+ * one of them, too many scripts are under way, or it has locked all slots while the field `serving`
+ * of some is outdated. Then the call is tried again later. */
 bool slot_locks_must_wait(struct call *call);
 
 /* Whether the slot is among these, which are in ascending order. */

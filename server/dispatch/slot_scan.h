@@ -1,5 +1,6 @@
-/* Scans the keys of a slot in pieces, so that no lock is held for long. A key that exists all the
- * time is found exactly once, even if the table grows or shrinks between two pieces. */
+/* Scans the keys of a slot in pieces, so that no lock is held for long. A key that exists
+ * throughout the scan is found exactly once, even if the table grows or shrinks between two
+ * pieces. */
 #ifndef SERVER_DISPATCH_SLOT_SCAN_H
 #define SERVER_DISPATCH_SLOT_SCAN_H
 

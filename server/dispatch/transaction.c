@@ -270,8 +270,8 @@ bool transaction_is_here(struct call *call)
     return here;
 }
 
-/* now_ms: the time that its keys expire by. Dispatch has asked for all of them whether they may run
- * (admission_flags), and then all do. */
+/* now_ms: the time that its keys expire by. Dispatch has checked all queued commands together
+ * (admission_flags), so every one of them runs. */
 static void transaction_run_command(struct session *session, const struct acl_rights *rights,
     size_t number, int64_t now_ms, bool may_park)
 {
@@ -355,7 +355,7 @@ static size_t transaction_find_last_change(const struct transaction *transaction
 
 /* If an ACL rule has denied a SELECT, the commands after it would use another database than the one
  * whose slots are locked. A client's SELECT of a database that doesn't exist changes nothing, as in
- * Redis; but a primary or a file has that database, and its writes don't belong into another. */
+ * Redis; but a primary or a file has that database, and its writes don't belong in another. */
 static void transaction_run_commands(struct call *exec, struct acl_rights *rights, bool may_park)
 {
     struct session *session = exec->session;
@@ -379,7 +379,7 @@ static void transaction_run_commands(struct call *exec, struct acl_rights *right
         if (transaction->uses_scripts && flags & CMD_PUBSUB &&
             session->flags & SESSION_SUBSCRIBED && acl_session_must_close(session))
             exec->executor->close(session);
-        /* Its own ACL SETUSER or AUTH counts at once. */
+        /* Its own ACL SETUSER or AUTH takes effect at once. */
         if (transaction_find_user(session, queued) != user)
             transaction_take_rights(session, rights);
         if (queued->entry->command->database_use == DATABASE_SELECTED && !select_failed)

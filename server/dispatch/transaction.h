@@ -19,7 +19,7 @@ struct transaction {
     unsigned flags;        /* of all commands together */
     unsigned common_flags; /* that all commands have */
     size_t memory;     /* bytes of all requests; limited like input that has not been handled yet */
-    unsigned database; /* that is selected after the last queued command */
+    unsigned database; /* the one selected after the last queued command */
     bool broken;       /* a command was refused: EXEC will reply EXECABORT */
     bool uses_scripts; /* one of the commands runs or changes scripts or functions */
     const struct acl_rights *rights; /* while EXEC runs: what its commands and scripts may do */
@@ -42,7 +42,8 @@ bool transaction_uses_key_later(const struct call *call, struct bytes key);
  * scripts so that one may. */
 bool transaction_may_write_in_later_script(const struct call *call);
 /* For an EXEC that is to be refused: whether the client has come to the right node. If not, the
- * redirect has been replied. Sets call->retry if a long script holds the slot, or has. */
+ * redirect is in the reply. Sets call->retry if a long script holds the slot, or has just released
+ * it. */
 bool transaction_is_here(struct call *call);
 /* Bytes that the session's transaction takes; 0 without one. */
 size_t transaction_memory(const struct session *session);

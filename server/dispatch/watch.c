@@ -37,7 +37,7 @@ enum { BUCKETS = 1 << 16, MUTEXES = 64 };
 static struct watch *buckets[BUCKETS];
 static pthread_mutex_t mutexes[MUTEXES] = { [0 ... MUTEXES - 1] = PTHREAD_MUTEX_INITIALIZER };
 
-/* For INFO: sessions with a watcher, and different keys in the index. Any thread. */
+/* For INFO: sessions with a watcher, and distinct keys in the index. Any thread. */
 static atomic_size_t watching_sessions, watched_keys;
 
 static struct watch **watch_lock_bucket(uint64_t hash)
@@ -289,7 +289,7 @@ void watch_touch_slow(struct slot *slot, struct bytes key)
     watch_unlock_bucket(hash);
 }
 
-/* A key that had expired already when it was watched has not changed. */
+/* A key that had already expired when it was watched has not changed. */
 void watch_touch_slot(struct slot *slot)
 {
     for (struct watch *watch = slot->watches; watch; watch = watch->next) {

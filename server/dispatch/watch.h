@@ -7,8 +7,8 @@
 
 void watch_init(void); /* before the workers start */
 
-/* The key's slot is locked. expired_already: the key exists but has expired; its removal is no
- * change then. */
+/* The key's slot is locked. expired_already: the key exists but has expired; removing it then does
+ * not count as a change. */
 void watch_add(struct session *session, struct slot *slot, struct bytes key, bool expired_already);
 /* Removes all watches of the session; locks their slots, one at a time. Doesn't wait for slots that
  * a script holds for long: these watches are removed later. */

@@ -12,7 +12,7 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { REFUSAL_MS = 1000 /* after a failure of the disk, clients can't write any more by then */ };
+enum { REFUSAL_MS = 1000 /* clients' writes are refused within this time of a disk failure */ };
 
 struct aof *aof_create(
     const struct aof_options *options, struct journal *journal, struct error *error)
@@ -116,7 +116,7 @@ static bool aof_start_threads(struct aof *aof, struct error *error)
     if (!aof_sync_open(&aof->writer.sync, aof_writer_wake, aof))
         return error_set(
             error, "cannot start a thread for the append-only file: %s", strerror(errno));
-    sigfillset(&all); /* signals are the main thread's */
+    sigfillset(&all); /* signals are for the main thread */
     pthread_sigmask(SIG_SETMASK, &all, &before);
     int failed = pthread_create(&aof->thread, NULL, aof_writer_run, aof);
     pthread_sigmask(SIG_SETMASK, &before, NULL);
@@ -250,7 +250,7 @@ void aof_set_timestamps(struct aof *aof, bool timestamps)
     atomic_store(&aof->timestamps, timestamps);
 }
 
-/* Workers must not sleep, so only the writer's thread writes then. */
+/* Workers must not sleep, so with a delay only the writer's thread writes. */
 void aof_set_write_delay(struct aof *aof, int us)
 {
     atomic_store(&aof->write_delay_us, us);
@@ -300,8 +300,8 @@ bool aof_lacks_data(const struct aof *aof)
     return failed;
 }
 
-/* Watches one offset at a time: when the file has reached it, the next one is where the journal is
- * then. */
+/* Watches one offset at a time: when the file has reached it, the journal's current offset is
+ * watched next. */
 int64_t aof_waiting_ms(struct aof *aof, int64_t *offset)
 {
     struct aof_watch *watch = &aof->watch;

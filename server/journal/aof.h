@@ -8,7 +8,7 @@
  *     A rewrite            aof_rewrite_begin while all turns are stopped; the snapshot writes the
  *                          base to aof_rewrite_path; aof_rewrite_finish or aof_rewrite_abort
  *
- * Whoever kills the process must not undo a write that was acknowledged. So a reply waits until the
+ * Killing the process must not lose an acknowledged write. So a reply waits until the
  * kernel has the bytes of all writes before it, and under appendfsync always until they are on the
  * disk. Every worker does this at the end of its turn:
  *     aof_write_turn(aof);
@@ -61,7 +61,7 @@ struct aof_loader {
     /* Whether there is a command of that name. A transaction without EXEC at the end of the file was
      * interrupted only if all that follows MULTI could belong to it. May be NULL. */
     bool (*knows)(struct bytes name);
-    /* Reports the progress in bytes now and then. May be NULL. */
+    /* Reports the progress in bytes periodically. May be NULL. */
     void (*progress)(void *context, int64_t done, int64_t total);
 };
 
@@ -70,7 +70,7 @@ struct aof_load_result {
     int64_t commands;     /* run, including those of a RESP base */
     int64_t bytes;        /* of all files */
     int64_t stream_bytes; /* of these, in increments: about what the replication stream had */
-    int64_t last_write;   /* where in those it begins, counted from one; 0: there is none */
+    int64_t last_write;   /* its start within stream_bytes, counted from one; 0: none */
     time_t modified;      /* when the files were last written to */
     int64_t truncated;    /* bytes cut off the last file */
 };
@@ -105,16 +105,16 @@ void aof_set_load_truncated(struct aof *aof, bool load_truncated);
 /* Whether lines like "#TS:SECONDS" in the increments say when the commands were written. */
 void aof_set_timestamps(struct aof *aof, bool timestamps);
 void aof_set_rdb_base(struct aof *aof, bool rdb_base);
-/* For tests: sleeps so many microseconds before each write to the file. */
+/* For tests: sleeps this many microseconds before each write to the file. */
 void aof_set_write_delay(struct aof *aof, int us);
 /* Writes what the journal holds to the file, with one write() to the page cache. Leaves it to the
  * writer's thread where it could take longer: during an fsync, after a slow or failed write, with
- * appendfsync always, while another thread is writing, or if there is very much. For workers at
- * the end of a turn, before journal_wake, which wakes the writer's thread if something is left. Any
- * thread; a few loads if there is nothing to write. */
+ * appendfsync always, while another thread is writing, or if there is a lot to write. For workers
+ * at the end of a turn, before journal_wake, which wakes the writer's thread if something is left.
+ * Any thread; a few loads if there is nothing to write. */
 void aof_write_turn(struct aof *aof);
-/* How far replies may go out: up to the last command that is written (or fsynced under appendfsync
- * always). Open while the AOF is off or its files do not hold the data yet. */
+/* The gate that releases replies: up to the last command that is written (or fsynced under
+ * appendfsync always). Open while the AOF is off or its files do not hold the data yet. */
 struct gate *aof_reply_gate(const struct aof *aof);
 /* The gate has one follower: the fsync. WAITAOF counts it as the local one. */
 struct gate *aof_gate(const struct aof *aof);
@@ -128,9 +128,10 @@ int aof_errno(const struct aof *aof);
  * failed. A kill would undo all writes since then, so clients must not write until it has
  * succeeded. */
 bool aof_lacks_data(const struct aof *aof);
-/* For how long, in ms, the file has not taken a write (under appendfsync always: has not fsynced
- * it), or has failed. 0: all is well. *offset: of the journal soon after that began, so that the
- * last writes that clients made are before it. One thread must call this several times per second. */
+/* For how long, in ms, the file has not accepted a write (under appendfsync always: has not fsynced
+ * it), or has failed. 0: all is well. *offset: the journal offset shortly after the stall began, so
+ * that the last writes that clients made are before it. One thread must call this several times per
+ * second. */
 int64_t aof_waiting_ms(struct aof *aof, int64_t *offset);
 /* Bytes of the journal that have not been written to the file yet (write, not fsync), to slow down
  * clients if there are too many. */

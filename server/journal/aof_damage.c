@@ -1,7 +1,7 @@
 /* What is cut off must be the beginning of a command, byte for byte. A damaged length can make a
- * command seem to continue behind the end of the file, and cutting there would delete all commands
+ * command seem to continue past the end of the file, and cutting there would delete all commands
  * that follow: if another command begins in these bytes, the file is damaged. (A value that looks
- * like a command is taken for one; then a person has to decide, too.) */
+ * like a command is mistaken for one; that case is also left to the operator.) */
 #include "server/journal/aof_damage.h"
 
 #include <string.h>
@@ -27,7 +27,7 @@ static bool aof_damage_skip_length(const char **at, const char *end, char type, 
     return p[1] == '\n';
 }
 
-/* Whether the bytes could be the beginning of a command: all that is there is as it should be. */
+/* Whether the bytes could be the beginning of a command: they are well-formed as far as they go. */
 static bool aof_damage_is_unfinished_command(struct bytes tail)
 {
     const char *at = tail.data, *end = tail.data + tail.len;

@@ -1,8 +1,8 @@
 /* "#TS:1700000000" says that the commands after it were written from that second on. It is in the
- * file but not in the journal; of a substitute, both have a part of their own. Such a difference
- * moves everything after it: the writer's shift becomes smaller by the bytes that the file has
- * more. When the writer goes back to write bytes again, it also overwrites the differences among
- * them; therefore those behind the keeper's offset are remembered. */
+ * file but not in the journal; at a substitute, each has bytes that the other lacks. Such a
+ * difference moves everything after it: the writer's shift decreases by the number of extra bytes
+ * in the file. When the writer goes back to write bytes again, it also overwrites the differences
+ * among them; therefore those after the keeper's offset are remembered. */
 #include "server/journal/aof_state.h"
 #include "server/journal/journal_substitutes.h"
 #include <errno.h>
@@ -41,8 +41,8 @@ bool aof_differences_take_back(struct aof_writer *writer, int64_t offset)
     return any;
 }
 
-/* Moves the keeper past the older half of the differences. So many timestamps mean that there was
- * no fsync for as many seconds. */
+/* Moves the keeper past the older half of the differences. Having this many timestamps means that
+ * there was no fsync for as many seconds. */
 static void aof_differences_drop_oldest(struct aof *aof)
 {
     struct aof_writer *writer = &aof->writer;
@@ -53,7 +53,7 @@ static void aof_differences_drop_oldest(struct aof *aof)
     aof_differences_settle(aof, until);
 }
 
-/* Writes text in the place of `replaced` bytes of the journal. False: it failed with errno. */
+/* Writes text in place of `replaced` bytes of the journal. False: it failed with errno. */
 static bool aof_differences_write(struct aof *aof, struct bytes text, int64_t replaced)
 {
     struct aof_writer *writer = &aof->writer;

@@ -1,6 +1,6 @@
 /* Where an increment differs from the bytes of the journal: it has lines like "#TS:1700000000" if
- * aof-timestamp-enabled is set, and other commands where a script has chosen so
- * (journal_substitutes.h). All functions are called by whoever holds writer_mutex. */
+ * aof-timestamp-enabled is set, and other commands where a script has asked for that
+ * (journal_substitutes.h). All functions are called with writer_mutex held. */
 #ifndef SERVER_JOURNAL_AOF_DIFFERENCES_H
 #define SERVER_JOURNAL_AOF_DIFFERENCES_H
 
@@ -13,16 +13,16 @@ struct journal_substitute;
 
 enum { AOF_DIFFERENCES_MAX = 64 };
 
-/* What the file has at a journal offset, before the next bytes that both have. */
+/* What the file has at a journal offset, before the next bytes that it shares with the journal. */
 struct aof_difference {
     int64_t offset;
-    int64_t more; /* bytes that the file has more than the journal; negative: less */
+    int64_t more; /* extra bytes in the file compared with the journal; may be negative */
 };
 
 /* Writes a timestamp if one is due and the reader is between two commands. False: writing failed
  * with errno, and the file is as before. */
 bool aof_differences_write_timestamp(struct aof *aof);
-/* Writes the substitute, which begins at the reader, and moves the reader behind the bytes that it
+/* Writes the substitute, which begins at the reader, and moves the reader past the bytes that it
  * replaces. False: as above, and the reader stays. */
 bool aof_differences_write_substitute(struct aof *aof, const struct journal_substitute *substitute);
 /* The reader goes back to the offset: forgets the differences from there on, which will be written

@@ -124,7 +124,7 @@ static bool aof_files_keep_end(const struct aof_files *files, const char *name, 
 {
     int64_t number = clock_unix_ms();
     int fd;
-    do { /* another file may have got the number in the same millisecond */
+    do { /* another file may have taken this number in the same millisecond */
         snprintf(copy, AOF_NAME_MAX + 1, "%.230s.cut-%lld", name, (long long)number++);
         fd = openat(files->fd, copy, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     } while (fd < 0 && errno == EEXIST);
@@ -195,8 +195,8 @@ static bool aof_files_find_part(const struct aof_files *files, char name[AOF_NAM
     return found;
 }
 
-/* Without a manifest there are no files, or only empty ones, whose manifest could not be written
- * any more. Others would be replaced by new files of the same names. */
+/* Without a manifest there are no files, or only empty ones, whose manifest was never written.
+ * Others would be replaced by new files of the same names. */
 static bool aof_files_check_unlisted(const struct aof_files *files, struct error *error)
 {
     char name[AOF_NAME_MAX + 1];

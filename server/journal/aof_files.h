@@ -1,7 +1,7 @@
 /* The directory of a multi-part AOF: the names of its files, reading the manifest, and replacing it
  * so that a crash at any moment leaves a complete set of files. Directories are opened once, so a
- * later CONFIG SET dir does not matter. All functions block on the disk, and the caller must see to
- * it that only one thread at a time calls them. */
+ * later CONFIG SET dir does not matter. All functions block on the disk, and the caller must ensure
+ * that only one thread at a time calls them. */
 #ifndef SERVER_JOURNAL_AOF_FILES_H
 #define SERVER_JOURNAL_AOF_FILES_H
 
@@ -31,11 +31,11 @@ bool aof_files_upgrade(struct aof_files *files, bool *done, struct error *error)
 /* Reads the manifest; an empty one if there is none, and no other files with data either. Fails
  * if the manifest has lost the line of a file with data. */
 bool aof_files_read(struct aof_files *files, struct aof_manifest *manifest, struct error *error);
-/* Does so the first time only. */
+/* The same, but only on the first call. */
 bool aof_files_read_once(
     struct aof_files *files, struct aof_manifest *manifest, struct error *error);
 
-/* If the manifest has not been read yet, nobody knows what the files of an earlier process contain:
+/* If the manifest has not been read yet, the contents of an earlier process's files are unknown:
  * renames dirname, so that new files don't replace them. name: the new name; empty if there was
  * nothing to keep. */
 bool aof_files_keep_unread(

@@ -1,8 +1,8 @@
 /* Each file is read once from front to back, through a buffer that grows only to the size of the
  * largest command. A file can be wrong in two ways. If the last command of the last file is
  * incomplete, the machine stopped while it was written: no client was told that it was done, so it
- * can be cut off. Everything else is damage, and a person has to decide.
- * aof_damage.c tells the two apart. And nothing is cut off before there is a copy of it.
+ * can be cut off. Everything else is damage, and the operator has to decide. aof_damage.c tells the
+ * two apart. And nothing is cut off before there is a copy of it.
  *
  * A transaction is read twice: first to find its EXEC, then to run its commands. */
 #include "server/journal/aof_load.h"
@@ -50,7 +50,7 @@ struct input {
 
 enum outcome { COMMAND, END, TRUNCATED, FAILED };
 
-/* fault: as Redis calls it. */
+/* fault: in Redis's wording. */
 static bool aof_load_report_fault(
     const struct input *in, struct error *error, const char *fault, const char *what)
 {
@@ -79,7 +79,7 @@ static bool aof_load_report_damage(const struct input *in, struct error *error, 
     return aof_load_report_fault(in, error, "Bad file format", what);
 }
 
-/* Reads more bytes behind those in `data`. False at the end of the file, or with *failed and
+/* Reads more bytes after those in `data`. False at the end of the file, or with *failed and
  * error. */
 static bool aof_load_read_more(struct input *in, bool *failed, struct error *error)
 {
@@ -133,7 +133,7 @@ static enum resp_status aof_load_skip_annotation(struct input *in, const char *d
     return RESP_OK;
 }
 
-/* Reads the next command into in->reader; in->offset is behind it then. */
+/* Reads the next command into in->reader; in->offset then points past it. */
 static enum outcome aof_load_next_command(struct input *in, struct error *error)
 {
     for (;;) {
@@ -186,8 +186,8 @@ static void aof_load_report_progress(struct input *in, bool force)
     }
 }
 
-/* Whether the command is one of replication, which a replica's journal has from its primary: it has
- * no effect on data. */
+/* Whether this is a replication command, which a replica's journal receives from its primary. It
+ * has no effect on data. */
 static bool aof_load_is_stream_command(struct bytes name)
 {
     return bytes_is(name, "ping") || bytes_is(name, "replconf");
@@ -243,7 +243,7 @@ static bool aof_load_truncate(struct input *in, int64_t at, struct error *error)
     return true;
 }
 
-/* Reads from behind MULTI to EXEC. COMMAND: the commands in between are at [*from, *to). */
+/* Reads from after MULTI to EXEC. COMMAND: the commands in between are at [*from, *to). */
 static enum outcome aof_load_find_exec(
     struct input *in, int64_t *from, int64_t *to, struct error *error)
 {
@@ -295,7 +295,7 @@ static bool aof_load_commands(struct input *in, struct error *error)
         case FAILED:
             return false;
         case TRUNCATED:
-            /* in->offset may be behind a timestamp: it is complete, and stays */
+            /* in->offset may be past a timestamp: it is complete, and stays */
             return aof_load_truncate(in, multi ? at : in->offset, error);
         case COMMAND:
             if (multi ? !aof_load_apply_transaction(in, from, to, in->offset, error)
@@ -305,8 +305,8 @@ static bool aof_load_commands(struct input *in, struct error *error)
     }
 }
 
-/* Whether the file begins with an RDB file. One of Valkey 9 can't be loaded, but the error must say
- * so: if it said that the file is damaged, somebody would repair it, and lose everything. */
+/* Whether the file begins with an RDB file. A Valkey 9 file can't be loaded, but the error must say
+ * so: if it said that the file is damaged, the operator would repair it and lose everything. */
 static bool aof_load_has_rdb(const struct input *in)
 {
     char magic[6];

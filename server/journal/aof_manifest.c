@@ -34,7 +34,7 @@ static int aof_manifest_rank(enum aof_file_type type)
     return type == AOF_BASE ? 0 : type == AOF_HISTORY ? 1 : 2;
 }
 
-/* Inserts the file behind the others of its type. */
+/* Inserts the file after the others of its type. */
 static struct aof_file *aof_manifest_insert(
     struct aof_manifest *manifest, const struct aof_file *file)
 {

@@ -100,8 +100,8 @@ static int aof_rewrite_add_to_manifest(struct aof *aof, struct aof_manifest *nex
     return result == AOF_MANIFEST_WRITTEN ? 0 : -1;
 }
 
-/* A file is read with database 0 selected. The stream of a primary has selected its database long
- * before, perhaps. Returns false with errno. */
+/* A file is read with database 0 selected. The stream of a primary may have selected its database
+ * long before. Returns false with errno. */
 static bool aof_rewrite_write_select(const struct aof *aof, int fd)
 {
     char db[16], text[64];
@@ -109,7 +109,7 @@ static bool aof_rewrite_write_select(const struct aof *aof, int fd)
         return true;
     int digits = snprintf(db, sizeof db, "%d", aof->rewrite_db);
     int len = snprintf(text, sizeof text, "*2\r\n$6\r\nSELECT\r\n$%d\r\n%s\r\n", digits, db);
-    errno = ENOSPC; /* if it writes less */
+    errno = ENOSPC; /* for a short write */
     return write(fd, text, (size_t)len) == len;
 }
 
@@ -198,7 +198,7 @@ void aof_rewrite_discard(struct aof *aof)
 struct replacement {
     struct aof_manifest manifest;
     char base[AOF_NAME_MAX + 1];
-    char increment[AOF_NAME_MAX + 1]; /* empty: it has its name already */
+    char increment[AOF_NAME_MAX + 1]; /* empty: it already has its final name */
     int64_t base_size;
 };
 

@@ -1,4 +1,4 @@
-/* The writer's part of a rewrite, for aof*.c only. aof.h declares the part of the snapshot. */
+/* The writer's part of a rewrite, for aof*.c only. aof.h declares the snapshot's part. */
 #ifndef SERVER_JOURNAL_AOF_REWRITE_H
 #define SERVER_JOURNAL_AOF_REWRITE_H
 

@@ -28,7 +28,7 @@ struct aof {
     _Atomic bool on;
     _Atomic bool first_rewrite; /* on, but the files lack the data until a rewrite has finished */
     /* How often the file may have lost bytes that memory does not hold any more; and how often that
-     * had happened when the last rewrite began, which has repaired it. */
+     * had happened when the last rewrite began, since a rewrite repairs the loss. */
     _Atomic int doubts, settled_doubts;
     _Atomic int error;                             /* written by the writer */
     _Atomic int64_t written_offset, synced_offset; /* written by the writer */
@@ -64,9 +64,9 @@ struct aof {
     int rewrite_failures;           /* mutex; in a row */
     int64_t rewrite_not_before;     /* mutex; monotonic ms */
 
-    /* Held by whoever uses `writer`. Taken before files_mutex and the journal's mutexes. */
+    /* Held while using `writer`. Taken before files_mutex and the journal's mutexes. */
     pthread_mutex_t writer_mutex;
-    _Atomic bool writer_busy;   /* the writer's thread holds it, perhaps for long */
+    _Atomic bool writer_busy;   /* the writer's thread holds it, maybe for a long time */
     _Atomic int64_t slow_until; /* monotonic us; until then only the thread writes */
     atomic_int write_delay_us;  /* see aof_set_write_delay */
     struct aof_writer writer;   /* writer_mutex */

@@ -36,7 +36,7 @@ bool aof_sync_open(struct aof_sync *sync, void (*done)(void *context), void *con
     *sync = (struct aof_sync){ .phase = AOF_SYNC_IDLE, .fd = -1, .done = done, .context = context };
     pthread_mutex_init(&sync->mutex, NULL);
     pthread_cond_init(&sync->changed, NULL);
-    sigfillset(&all); /* signals are the main thread's */
+    sigfillset(&all); /* signals are for the main thread */
     pthread_sigmask(SIG_SETMASK, &all, &before);
     int failed = pthread_create(&sync->thread, NULL, aof_sync_run, sync);
     pthread_sigmask(SIG_SETMASK, &before, NULL);

@@ -1,5 +1,5 @@
-/* A thread that runs fsyncs for another thread, its owner, which can go on writing meanwhile. One
- * fsync at a time. All functions are called by the owner. */
+/* A thread that runs fsyncs for another thread, its owner, which can continue writing meanwhile.
+ * One fsync at a time. All functions are called by the owner. */
 #ifndef SERVER_JOURNAL_AOF_SYNC_H
 #define SERVER_JOURNAL_AOF_SYNC_H
 

@@ -1,10 +1,10 @@
-/* At the end of a turn a worker writes what the journal has and the file has not: its own commands,
- * and those of other workers that have come meanwhile. One write() for all of them costs little
- * beside the replies that are sent next, and nobody has to be woken. So all replies can go out at
- * once, and none of them promises what kill -9 would undo.
+/* At the end of a turn a worker writes the part of the journal that is not in the file yet: its own
+ * commands, and those of other workers that have arrived meanwhile. One write() for all of them
+ * costs little compared with the replies that are sent next, and no thread has to be woken. So all
+ * replies can go out at once, and none of them promises what kill -9 would undo.
  *
  * A write to the page cache takes microseconds, but not always: during an fsync, or if the disk is
- * slower than the writes, the kernel may let the writing thread wait. Then only the writer's thread
+ * slower than the writes, the kernel may block the writing thread. Then only the writer's thread
  * writes, and the replies wait at the gate. So a worker, which has other clients to serve, never
  * waits longer than one slow write. It does not wait for the write of another worker either, beyond
  * the time that a normal one takes. */
@@ -17,7 +17,7 @@
 
 enum {
     VIEWS = 24,   /* of the journal's blocks: more than 1 MB is left to the writer's thread */
-    SPINS = 2000, /* some microseconds: about as long as a write takes */
+    SPINS = 2000, /* a few microseconds: about as long as a write takes */
     SLOW_US = 3000,
     SLOW_PAUSE_US = 1000 * 1000,
 };
@@ -54,7 +54,7 @@ static bool aof_turn_can_write(struct aof *aof)
     return can && aof->writer.fd >= 0 && aof->writer.retry_at == 0 && aof_turn_is_disk_free(aof);
 }
 
-/* Writes once. What is left then, and any error, is the matter of the writer's thread. */
+/* Writes once. Any remaining bytes, and any error, are left to the writer's thread. */
 static void aof_turn_write(struct aof *aof)
 {
     struct aof_writer *writer = &aof->writer;

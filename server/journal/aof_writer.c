@@ -13,9 +13,9 @@
  * closed, and the writer tries again once per second.
  *
  * Except under appendfsync always, the workers write most batches themselves (aof_turn.c), and a
- * second thread runs the fsyncs. This one writes what others append, such as the stream of a
- * primary, and everything while the disk is slow. It sleeps a little after a small batch, because
- * larger ones cost less, but not while clients may be waiting for it. */
+ * second thread runs the fsyncs. The writer's thread writes what others append, such as the stream
+ * of a primary, and everything while the disk is slow. It sleeps a little after a small batch,
+ * because larger ones cost less, but not while clients may be waiting for it. */
 #include "server/journal/aof_state.h"
 #include "server/journal/journal_substitutes.h"
 #include "server/sys/clock.h"
@@ -334,8 +334,8 @@ static size_t aof_writer_limit_views(struct iovec *views, size_t count, int64_t 
     return count;
 }
 
-/* Writes one batch, which ends where a substitute begins, or one substitute. Returns how many bytes
- * of the journal that were; 0: there was nothing to write, or it failed. */
+/* Writes one batch, which ends where a substitute begins, or one substitute. Returns the number of
+ * journal bytes that this covered; 0: there was nothing to write, or it failed. */
 static size_t aof_writer_write_batch(struct aof *aof)
 {
     struct aof_writer *writer = &aof->writer;
@@ -349,7 +349,7 @@ static size_t aof_writer_write_batch(struct aof *aof)
         end = substitute->start;
     count = aof_writer_limit_views(views, count, end - start);
     if (count == 0) {
-        /* What has failed was the new increment of a rewrite that has been given up. */
+        /* The failure concerned the new increment of a rewrite that has since been aborted. */
         if (increment_end == INT64_MAX)
             aof_writer_succeed(aof, &writer->write_error);
         return 0;
@@ -411,7 +411,7 @@ static bool aof_writer_check_cut(struct aof *aof)
     return true;
 }
 
-/* Does what is to be done now. True: call it again at once, there may be more. */
+/* Does the work that is due now. True: call it again at once, there may be more. */
 static bool aof_writer_step(struct aof *aof, int64_t now, size_t *batch)
 {
     struct aof_writer *writer = &aof->writer;

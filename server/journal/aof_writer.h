@@ -8,7 +8,7 @@
 
 struct aof;
 
-/* Belongs to whoever holds aof->writer_mutex: the writer's thread except while it sleeps, a worker
+/* Belongs to the holder of aof->writer_mutex: the writer's thread except while it sleeps, a worker
  * in aof_write_turn, or aof_start and aof_stop.
  *
  *     keeper's offset <= boundary <= reader's offset
@@ -21,7 +21,7 @@ struct aof_writer {
     int fd;                        /* the increment; -1: none yet */
     int64_t shift;                 /* journal offset minus place in the file */
     int64_t boundary;              /* offset of the last end of a command that was written */
-    struct aof_difference differences[AOF_DIFFERENCES_MAX]; /* those behind the keeper's offset */
+    struct aof_difference differences[AOF_DIFFERENCES_MAX]; /* those after the keeper's offset */
     size_t difference_count;
     int64_t last_timestamp;      /* Unix time of the last one; 0: the next may come at once */
     int64_t retry_at, tick_at;   /* monotonic ms; retry_at 0: nothing has failed */
@@ -32,22 +32,24 @@ struct aof_writer {
 void *aof_writer_run(void *aof); /* the thread */
 /* Wakes the thread. For journal_reader_open and aof_sync_open. */
 void aof_writer_wake(void *aof);
-/* Takes and releases writer_mutex for the thread, or for another one that may hold it for long. */
+/* Takes and releases writer_mutex for the thread, or for another one that may hold it for a long
+ * time. */
 void aof_writer_enter(struct aof *aof);
 void aof_writer_leave(struct aof *aof);
-/* Opens its readers at the journal's offset now; aof->mutex is held, or there is no writer yet. */
+/* Opens its readers at the journal's current offset; aof->mutex is held, or there is no writer
+ * yet. */
 void aof_writer_attach(struct aof *aof);
 /* Closes readers and file: in the writer's thread, or after it has ended. aof->mutex is not
  * held. */
 void aof_writer_detach(struct aof *aof);
-/* Records for LATENCY how long a write took, and what the disk was doing meanwhile. begin: of
- * latency_event_begin. */
+/* Records for LATENCY how long a write took, and what the disk was doing meanwhile. begin: the
+ * result of latency_event_begin. */
 void aof_writer_note_latency(const struct aof *aof, int64_t begin);
 /* Records that `len` more bytes of the journal have been written. */
 void aof_writer_advance(struct aof *aof, size_t len);
-/* The last byte that was written ends a command: lets the replies pass that waited for it. */
+/* The last byte that was written ends a command: releases the replies that were waiting for it. */
 void aof_writer_complete(struct aof *aof);
-/* Opens the gate for the replies that may go out by the present policy. */
+/* Opens the gate for the replies that may go out under the current policy. */
 void aof_writer_release_replies(struct aof *aof);
 /* fsyncs all that is written. False: it failed; the error is recorded and will be retried. */
 bool aof_writer_sync(struct aof *aof);

@@ -11,7 +11,7 @@
 
 static const size_t STANDARD_CAPACITY = BLOCK_SIZE - sizeof(struct block);
 
-/* Of the blocks that are begun now. */
+/* The capacity of newly allocated blocks. */
 static size_t blocks_capacity(const struct journal *journal)
 {
     size_t size = journal->backlog_size / 16;

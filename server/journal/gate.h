@@ -1,7 +1,7 @@
 /* The gate holds back replies until enough followers have reached an offset of the journal.
  * `appendfsync always`, WAIT, WAITAOF and manual failover use it.
  *
- * A follower reports how far it has come: the AOF's fsync, or the acknowledgements of a replica. A
+ * A follower reports its progress: the AOF's fsync, or the acknowledgements of a replica. A
  * listener is a worker thread that is woken when a follower passes an offset. It keeps the replies
  * at their connections, each with its offset and the number of followers that it needs:
  *
@@ -41,7 +41,7 @@ int64_t gate_highest(const struct gate *gate);
 /* The number of followers that have reached the offset: the reply of WAIT. */
 size_t gate_count(const struct gate *gate, int64_t offset);
 
-/* wake is called in the follower's thread, once until the listener waits again. It must be cheap
+/* wake is called in the follower's thread, at most once per wait. It must be cheap
  * (write to an eventfd) and must not call functions of the gate. */
 struct gate_listener *gate_listener_add(
     struct gate *gate, void (*wake)(void *context), void *context);

@@ -5,9 +5,9 @@
  * The offset is stored with release order after the bytes, and readers load it with acquire order:
  * everything before it can be read without a lock.
  *
- * An append does not wake readers, it only notes that one waits. The thread wakes them at the end
- * of its turn (journal_wake). Since a turn may be long, those that are far behind are woken when a
- * block is full. */
+ * An append does not wake readers, it only notes that one is waiting. The thread wakes them at the
+ * end of its turn (journal_wake). Since a turn may be long, readers that are far behind are woken
+ * when a block is full. */
 #include "server/journal/journal.h"
 #include "common/buffer.h"
 #include "common/memory.h"
@@ -20,11 +20,12 @@
 
 enum {
     ENCODE_ON_STACK = 1024, /* bytes that a command may need to be encoded on the stack */
-    LARGE = BLOCK_SIZE,     /* bytes from which on a command gets blocks of its own */
-    /* Of such a command in one block. The allocator would round a larger one up by a quarter. */
+    LARGE = BLOCK_SIZE,     /* commands of this size or more get their own blocks */
+    /* Bytes of such a command per block. The allocator would round a larger block up by a
+     * quarter. */
     LARGE_PART = 1024 * 1024 - sizeof(struct block),
     WAKE_BATCH = 32,
-    FAR_BEHIND = 1024 * 1024, /* bytes; a reader that lags so much is not left to wait */
+    FAR_BEHIND = 1024 * 1024, /* bytes; a reader that lags this much is woken early */
 };
 
 struct journal *journal_create(size_t backlog_size)
@@ -145,7 +146,7 @@ static void journal_add_substitute(
     atomic_store_explicit(&journal->substitutes_end, offset, memory_order_relaxed);
 }
 
-/* Appends `data`; or, if it is not NULL, the list `large` of blocks that hold the bytes already.
+/* Appends `data`; or, if it is not NULL, the list `large` of blocks that already hold the bytes.
  * multi: MULTI goes first. substitute: NULL if there is none; it becomes NULL if the journal keeps
  * it. */
 static int64_t journal_append_bytes(struct journal *journal, int db, bool multi, struct bytes data,

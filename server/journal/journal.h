@@ -4,7 +4,8 @@
  *
  * Many threads append, each while it holds the lock of its slot, so the writes of one slot are in
  * the right order. Readers (journal_reader.h) get the bytes without copying them. While there are
- * no readers and no backlog the journal is inactive: appending does nothing, and the offset stays.
+ * no readers and no backlog the journal is inactive: appending does nothing, and the offset does
+ * not advance.
  *
  * Any thread may call any function at any time unless it says otherwise. */
 #ifndef SERVER_JOURNAL_JOURNAL_H
@@ -42,7 +43,7 @@ static inline bool journal_is_active(const struct journal *journal)
     return atomic_load_explicit(&state->active, memory_order_relaxed);
 }
 
-/* The offset now. While all turns are stopped, the data is exactly what the stream up to this
+/* The current offset. While all turns are stopped, the data is exactly what the stream up to this
  * offset describes. */
 static inline int64_t journal_offset(const struct journal *journal)
 {
@@ -53,8 +54,8 @@ static inline int64_t journal_offset(const struct journal *journal)
 /* Appending. Each function returns the offset after the command: a reader that has reached it has
  * the command. A SELECT is written before the command if db differs from that of the previous
  * command; never with JOURNAL_NO_DB. An append does not wake readers and so makes no system call:
- * the caller must call journal_wake at the end of its turn. Only when it begins a new block, once
- * in 64 KB, an append may allocate memory, and wakes readers itself. */
+ * the caller must call journal_wake at the end of its turn. The exception is an append that begins
+ * a new block, once per 64 KB: it may allocate memory, and wakes readers itself. */
 int64_t journal_append(struct journal *journal, int db, const struct bytes *argv, size_t argc);
 /* Appends a request as a client has sent it; argv points into `request`. If the bytes are the same
  * as the encoding of argv, they are copied, which is faster. They may differ: the request parser
@@ -62,7 +63,7 @@ int64_t journal_append(struct journal *journal, int db, const struct bytes *argv
  * file that cannot be loaded. */
 int64_t journal_append_request(
     struct journal *journal, int db, struct bytes request, const struct bytes *argv, size_t argc);
-/* Appends one or several complete commands that are encoded already. */
+/* Appends one or several complete commands that are already encoded. */
 int64_t journal_append_raw(struct journal *journal, int db, struct bytes request);
 /* Appends MULTI and then `rest`, the encoded commands that follow it, including EXEC. A SELECT goes
  * between the two, as in Valkey. file: NULL, or what the AOF gets in place of `rest`. */
@@ -88,8 +89,8 @@ static inline void journal_wake(struct journal *journal)
 
 /* Makes the next command begin with a SELECT. Opening a reader at JOURNAL_NOW does this, too. */
 void journal_forget_db(struct journal *journal);
-/* The database that is selected in the stream at the offset now. JOURNAL_NO_DB: the next command
- * begins with a SELECT. Not for a replica, whose primary selects. */
+/* The database that is selected in the stream at the current offset. JOURNAL_NO_DB: the next
+ * command begins with a SELECT. Not for a replica, where the primary selects the database. */
 int journal_selected_db(const struct journal *journal);
 
 /* The backlog: the last bytes of the stream, kept for replicas that reconnect. */
@@ -116,11 +117,11 @@ struct journal_history {
 };
 
 struct journal_history journal_history(const struct journal *journal);
-/* The node becomes a primary: its ID becomes the second one, valid up to the offset now, and it
+/* The node becomes a primary: its ID becomes the second one, valid up to the current offset, and it
  * gets a new random ID. */
 void journal_history_shift(struct journal *journal);
 /* A partial resync under a new ID (+CONTINUE <id>): the old ID becomes the second one, valid up to
- * the offset now. `id` has JOURNAL_ID_LEN bytes. */
+ * the current offset. `id` has JOURNAL_ID_LEN bytes. */
 void journal_history_continue(struct journal *journal, const char *id);
 /* Removes the second ID. */
 void journal_history_clear_second(struct journal *journal);

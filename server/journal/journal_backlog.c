@@ -34,7 +34,7 @@ static void journal_history_reset_second(struct journal *journal)
     journal->history.second_offset = -1;
 }
 
-/* Makes the ID the second one, valid up to the offset now. Replicas that know only this ID get
+/* Makes the ID the second one, valid up to the current offset. Replicas that know only this ID get
  * nothing more: they could not continue from a later offset. */
 static void journal_history_retire_id(struct journal *journal)
 {

@@ -1,6 +1,6 @@
 /* A reader is at a position in one block of the chain. Peeking takes no lock: the reader loads the
  * offset, and all bytes before it and the links between their blocks have been written. The mutex
- * is taken only when the reader moves to another block, once in 64 KB.
+ * is taken only when the reader moves to another block, once per 64 KB.
  *
  * Arming a reader and checking that there is nothing to read are one step under the mutex, and an
  * append takes the mutex, too. So no wake-up is lost between the two. */
@@ -14,8 +14,8 @@ static struct block *journal_reader_next_block(struct block *block)
     return atomic_load_explicit(&block->next, memory_order_acquire);
 }
 
-/* The offset up to which there is something to read. The journal's comes first: when it counts
- * bytes of a new history, the end of the old one is set. */
+/* The offset up to which there is something to read. The journal's offset is loaded first: if it
+ * includes bytes of a new history, the end of the old one has already been set. */
 static int64_t journal_reader_end(const struct journal_reader *reader)
 {
     int64_t written = journal_offset(reader->journal);

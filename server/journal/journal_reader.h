@@ -18,12 +18,12 @@ struct journal_reader;
 typedef void journal_notify(void *context);
 
 /* Opens a reader at JOURNAL_NOW or at an offset that is still in memory (the number of bytes that
- * are known already). NULL if the journal does not have that offset any more, or not yet. For
- * PSYNC, ask journal_can_continue first, then open at psync_offset - 1; NULL means then that the
+ * the reader already has). NULL if the journal does not have that offset any more, or not yet. For
+ * PSYNC, ask journal_can_continue first, then open at psync_offset - 1; NULL then means that the
  * bytes were freed in between. */
 struct journal_reader *journal_reader_open(
     struct journal *journal, int64_t offset, journal_notify *notify, void *context);
-/* For a replica, which knows the replication ID of now: when the ID changes, the reader gets
+/* For a replica, which knows only the current replication ID: when the ID changes, the reader gets
  * nothing of what follows. To be called before the ID can change. */
 void journal_reader_end_with_history(struct journal_reader *reader);
 /* When it returns, notify is not running and will not be called. reader may be NULL. */
@@ -36,7 +36,7 @@ size_t journal_reader_peek(struct journal_reader *reader, struct iovec *views, s
 /* Moves over `len` bytes that peek has returned; frees memory that is not needed any more. */
 void journal_reader_advance(struct journal_reader *reader, size_t len);
 /* Asks for a notification. True: notify will be called once when bytes have been appended. False:
- * there are bytes already, or the reader is cut off. */
+ * bytes are already available, or the reader is cut off. */
 bool journal_reader_wait(struct journal_reader *reader);
 
 int64_t journal_reader_offset(const struct journal_reader *reader); /* the position */

@@ -1,5 +1,5 @@
 /* There are hardly ever any, so they are a list, and the offset where the last one ends says
- * whether it is worth a look. */
+ * whether the list needs to be searched. */
 #include "server/journal/journal_substitutes.h"
 
 #include "server/journal/blocks.h"

@@ -1,5 +1,5 @@
-/* Commands that the append-only file gets in the place of others, which only the replicas get: a
- * script may choose who gets its changes (redis.set_repl). The AOF's writer looks here before it
+/* Commands that the append-only file gets in place of others, which only the replicas get: a
+ * script may choose where its changes go (redis.set_repl). The AOF's writer looks here before it
  * writes bytes of the journal. */
 #ifndef SERVER_JOURNAL_JOURNAL_SUBSTITUTES_H
 #define SERVER_JOURNAL_JOURNAL_SUBSTITUTES_H

@@ -3,7 +3,7 @@
  * only after everything in it, so the positions of the remaining matches stay valid.
  *
  * An edit with several matches holds the old root. The containers on its way are then copied as for a
- * snapshot, and after an error the old root is put back. A draft needs no such copies, which
+ * snapshot, and after an error the old root is restored. A draft needs no such copies, which
  * would take time that is not counted, again for each of its edits. */
 #include "server/json/edit.h"
 

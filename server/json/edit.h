@@ -29,7 +29,7 @@ struct json_edit {
  * its old content, unless the search has `is_draft`. */
 bool json_edit_run(struct json_edit *edit, struct json_search *search, struct json *root);
 
-/* Whether the current value may grow by so many bytes, and get content with so many levels of
+/* Whether the current value may grow by this many bytes, and get content with this many levels of
  * containers, its own included. If not, the error is set. */
 bool json_edit_allows(struct json_edit *edit, size_t bytes, unsigned depth);
 

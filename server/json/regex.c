@@ -58,7 +58,7 @@ static bool json_regex_charge(struct json_search *search, size_t steps)
     return json_regex_cpu_ms() <= regex->deadline;
 }
 
-/* The steps for so many bytes of the subject. A class is tested part by part for each character,
+/* The steps for this many bytes of the subject. A class is tested part by part for each character,
  * so the time grows with its length. */
 static size_t json_regex_scan_steps(const struct json_compiled *compiled, size_t bytes)
 {
@@ -151,7 +151,7 @@ static void json_regex_estimate_costs(struct json_compiled *compiled, struct byt
         &(struct json_regex_survey){ compiled, pattern.data });
 }
 
-/* Returns a pattern that stays the search's, or NULL after an error. */
+/* Returns a pattern that the search owns, or NULL after an error. */
 static const struct json_compiled *json_regex_compile(
     struct json_search *search, struct json pattern)
 {

@@ -1,7 +1,7 @@
 /* A depth-first search. Each step of a path goes down at least one level of the document, so the
  * recursion is limited by JSON_DEPTH_MAX, for each of JSON_PATH_NESTING_MAX filters.
  *
- * The matches of a filter's operands are put behind those of the search, and removed again. */
+ * The matches of a filter's operands are put after those of the search, and removed again. */
 #include "server/json/search.h"
 
 #include "common/memory.h"
@@ -77,7 +77,7 @@ bool json_search_charge_size(struct json_search *search)
                JSON_SIZE_MAX >> 20);
 }
 
-/* Returns a larger array in the place of one that may still be `few`. */
+/* Returns a larger array in place of one that may still be `few`. */
 static void *json_search_grow(void *items, void *few, size_t *capacity, size_t count, size_t size)
 {
     size_t old = *capacity;
@@ -230,7 +230,7 @@ static int64_t json_walk_slice_bound(int64_t index, int64_t count, int64_t strid
     return index < lowest ? lowest : index > lowest + count ? lowest + count : index;
 }
 
-/* Goes on with the step `next` at each child of the container that the selector chooses. */
+/* Continues with the step `next` at each child of the container that the selector chooses. */
 static bool json_walk_selector(const struct json_walk *walk, const struct json_path_node *node,
     uint32_t next, struct json container, const struct json_trail *trail)
 {

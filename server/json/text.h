@@ -12,7 +12,7 @@
  * type/json.h. Of members with the same name, the last value is kept. */
 struct json json_parse(struct bytes text, unsigned *depth, struct error *error);
 /* For paths: parses the number, true, false, null, or string in single or double quotes that begins
- * at text.data[*at], and moves *at behind it. Errors are as above. */
+ * at text.data[*at], and moves *at past it. Errors are as above. */
 struct json json_parse_literal(struct bytes text, size_t *at, struct error *error);
 
 /* The string with these bytes. */

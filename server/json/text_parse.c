@@ -7,7 +7,7 @@
 #include <math.h>
 #include <stdlib.h>
 
-/* Names further back in an object are more likely data, such as IDs, than the names of fields. */
+/* Later names in an object are more likely data, such as IDs, than the names of fields. */
 enum { SHARED_NAMES_PER_OBJECT = 128 };
 
 struct json_parser {

@@ -210,8 +210,8 @@ void connection_close(struct connection *connection)
     atomic_fetch_sub(&worker->load, 1);
 }
 
-/* From here on, replies of other threads don't find the session. Until then they must: they free
- * what it refers to, such as its block_waiter. */
+/* From here on, replies of other threads don't find the session. Before this point they must find
+ * it: they free what it refers to, such as its block_waiter. */
 static void connection_leave_index(struct connection *connection)
 {
     struct connection **place = &connection->worker->by_id[connection->session.id % WORKER_INDEX];

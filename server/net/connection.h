@@ -69,16 +69,16 @@ void connection_set_reading(struct connection *connection, bool on);
 /* Adds the connection to a list of its worker: it has requests to run, or replies to send. */
 void connection_want_run(struct connection *connection);
 void connection_want_flush(struct connection *connection);
-/* Its next request can't run yet: it will be tried again, after those of the connections that wait
- * already. */
+/* Its next request can't run yet: it will be tried again, after those of the connections that are
+ * already waiting. */
 void connection_wait(struct connection *connection);
 void connection_retry(struct connection *connection); /* now, if it waits */
 /* The socket is full: waits until it is writable, then adds the connection to the list of those
  * with replies to send. */
 void connection_wait_writable(struct connection *connection);
-/* Closes the socket and takes the client out of everything where others could find it, whatever its
- * request does. Then frees the connection, unless a suspended request still uses its session
- * (SESSION_GONE): then the worker calls this again when that has ended. At the end of a turn. */
+/* Closes the socket and unregisters the client everywhere, whatever its request is doing. Then
+ * frees the connection, unless a suspended request still uses its session (SESSION_GONE): then the
+ * worker calls this again when the request has ended. At the end of a turn. */
 void connection_free(struct connection *connection);
 
 void connection_set_stream(struct session *session, const struct connection_stream *stream);

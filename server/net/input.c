@@ -16,13 +16,13 @@
 
 enum {
     INPUT_SIZE = 16 * 1024, /* bytes to read at least, and size of the shared buffers */
-    /* Bytes to read at most: parsing so many short arguments takes half a millisecond, and then it
-     * is the turn of other clients. */
+    /* Bytes to read at most: parsing this many bytes of short arguments takes half a millisecond,
+     * and then it is the turn of other clients. */
     READ_MAX = 128 * 1024,
     POOL_MAX = 256,
-    SHRUNK_MAX = 1024, /* up to so many bytes wait for the next read in a buffer of their size */
-    /* Memory for a request of which only the length has arrived, and how many times more than has
-     * arrived. */
+    SHRUNK_MAX = 1024, /* up to this many bytes wait for the next read in a buffer of their size */
+    /* Limits on the memory reserved for a request whose length is announced: in bytes, and as a
+     * multiple of what has arrived. */
     ANNOUNCED_MAX = 256 * 1024,
     ANNOUNCED_TIMES = 16,
     STRANGER_INPUT_MAX = 1024 * 1024, /* input of a client that has not authenticated */
@@ -145,8 +145,8 @@ static struct iovec input_make_room(struct connection *connection)
     return next;
 }
 
-/* Decrypts what a TLS client has sent. Returns the bytes of content, which follow input.len as
- * those of a plain client do. */
+/* Decrypts what a TLS client has sent. Returns the number of plaintext bytes, which are placed
+ * after input.len as for a plain client. */
 static ssize_t input_decrypt(struct connection *connection, size_t received)
 {
     struct transport *transport = &connection->transport;
@@ -160,7 +160,7 @@ static ssize_t input_decrypt(struct connection *connection, size_t received)
 }
 
 /* A handshake on the plain port would be taken for an incomplete request, and both sides would
- * wait. Returns true if the first bytes of the client are one. */
+ * wait. Returns true if the client's first bytes are a TLS handshake. */
 static bool input_refuse_handshake(struct connection *connection, ssize_t got)
 {
     const char *first = connection->input.data;

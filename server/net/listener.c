@@ -123,11 +123,11 @@ static void listener_admit_after_handshake(void *arg, struct transport transport
     if (getpeername(transport.fd, (struct sockaddr *)&address, &len) == 0)
         listener_admit(transport, &address, false);
     else
-        transport_close(&transport); /* the client has gone already */
+        transport_close(&transport); /* the client has already gone */
 }
 
 /* Handshakes use the file descriptors that maxclients leaves free. If none is left, a handshake
- * makes way for the new client, so that stalled ones can't keep anybody out. */
+ * makes way for the new client, so that stalled ones can't lock clients out. */
 static void listener_limit_handshakes(void)
 {
     size_t handshakes = tls_threads_count();
@@ -238,7 +238,7 @@ static bool listener_open_unix(
     strcpy(unix_socket_path, path);
     unlink(path);
     int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-    /* The mode and the group come before listen(): until then nobody can connect. */
+    /* The mode and the group come before listen(): no client can connect before that. */
     bool bound = fd >= 0 && bind(fd, (struct sockaddr *)&address, sizeof(address)) == 0;
     bool ok = !bound || listener_set_unix_group(path, error);
     if (ok && (!bound || (mode && chmod(path, mode) < 0) || listen(fd, backlog) < 0))
@@ -327,8 +327,8 @@ static void listener_undo_replacement(const struct replacement *change)
             listen(change->before[kind].fds[i], (int)config_number(CONFIG_TCP_BACKLOG));
 }
 
-/* The old sockets must stop to listen first: the new ones may have the same address, also those of
- * the other kind. If these can't be opened, the old ones go on. */
+/* The old sockets must stop listening first: the new ones, of either kind, may have the same
+ * address. If the new ones can't be opened, the old ones resume. */
 static bool listener_config_changed(enum config_id id, struct error *error)
 {
     struct replacement *change = memory_alloc_zeroed(1, sizeof(*change));

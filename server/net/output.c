@@ -42,8 +42,8 @@ static bool output_is_safe(struct worker *worker, int64_t offset)
 }
 
 /* The append-only file can't be written, and the reply would acknowledge a write that is not in it:
- * an error replaces it. Where others wait, too, how many errors they need is not known, so the
- * connection is closed after the first one. */
+ * an error replaces it. If other replies are pending, too, the number of errors to send is unknown,
+ * so the connection is closed after the first one. */
 static void output_refuse(struct connection *connection, int error)
 {
     struct session *session = &connection->session;
@@ -65,8 +65,8 @@ static void output_refuse(struct connection *connection, int error)
     session->write_offset = 0; /* the client has been told */
 }
 
-/* Whether the reply must wait until everything written before it is safe, also by other clients: it
- * may show their writes. */
+/* Whether the reply must wait until everything written before it is safe, including the writes of
+ * other clients, which it may reveal. */
 static bool output_must_wait(struct worker *worker, struct connection *connection)
 {
     if (connection->stream || output_is_safe(worker, connection->session.seen_offset))
@@ -317,7 +317,7 @@ static void output_write_batch(struct worker *worker, struct batch *batch)
 }
 
 /* Replaces the views of the operation by the encrypted reply. False: it can't be part of a batch,
- * and has been sent now. That is so for long replies, and for replicas, to which other workers
+ * and has been sent now. This applies to long replies, and for replicas, to which other workers
  * write as well. */
 static bool output_encrypt(struct connection *connection, struct socket_operation *operation)
 {

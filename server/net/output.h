@@ -9,11 +9,11 @@ struct connection;
 struct worker;
 
 /* Sends the replies of the connections on the worker's list `flush`. Connections that must wait for
- * the disk stay on the list: the worker is woken when the disk has come further. */
+ * the disk stay on the list: the worker is woken when the disk has made progress. */
 void output_flush(struct worker *worker);
-/* Where the write lease was broken (write_lease_is_broken) since the journal was at the offset:
- * closes the client if it has written since then. It gets no reply, because it must not take its
- * writes for done. */
+/* If the write lease was broken (write_lease_is_broken) since the journal was at the offset:
+ * closes the client if it has written since then. It gets no reply, because it must not assume that
+ * its writes succeeded. */
 void output_close_writer(struct connection *connection, int64_t offset);
 /* Sets the limit of the session's reply (reply.h) by the hard client-output-buffer-limit. To be
  * called before the connection's requests run. */

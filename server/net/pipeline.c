@@ -33,7 +33,7 @@ enum {
     REPLIES_ENOUGH = 1024 * 1024,    /* bytes of replies for one connection in a turn */
     PIPELINE_ARGS = RESP_ARGV_FIRST, /* a request with more arguments ends its batch */
     PIPELINE_GROUP_MAX = 1024,       /* requests in a group */
-    LATE_MAX = 64, /* suspended requests; with more, a script begins in the present turn */
+    LATE_MAX = 64, /* suspended requests; with more, a script begins in the current turn */
 };
 
 /* The batch that is being collected or run. */
@@ -98,7 +98,7 @@ static void pipeline_set_group(struct pipeline *pipeline, const struct request *
     pipeline->group_count++;
 }
 
-/* After dispatch_run. Returns whether the request has begun; else it is tried again later. */
+/* After dispatch_run. Returns whether the request has begun; if not, it is tried again later. */
 static bool pipeline_end_request(struct connection *connection, enum dispatch_result result)
 {
     struct session *session = &connection->session;
@@ -130,7 +130,7 @@ struct long_request {
     enum dispatch_result result;   /* if it has ended without being suspended */
 };
 
-/* Runs the request. If it has been suspended, nobody waits here for its result any more. */
+/* Runs the request. If it has been suspended, the caller no longer waits for its result. */
 static void pipeline_run_suspendable(void *arg)
 {
     struct long_request *start = arg;
@@ -200,7 +200,7 @@ static void pipeline_run_request(struct worker *worker, struct request *request,
     else if (!pipeline_run_long(request, end, &result))
         return;
     if (pipeline_end_request(connection, result)) {
-        /* `parsed` is lower where the command has taken the input: input_take_request. */
+        /* `parsed` is lower if the command has taken the input: input_take_request. */
         connection->consumed = end < connection->parsed ? end : connection->parsed;
     } else {
         session->flags |= skip;
@@ -277,7 +277,7 @@ static void pipeline_refuse_protocol(struct connection *connection)
     connection_want_flush(connection);
 }
 
-/* Parses the next request of the input; `parsed` is behind it then. */
+/* Parses the next request of the input; `parsed` then points past it. */
 static enum resp_status pipeline_read_request(struct connection *connection)
 {
     struct resp_reader *reader = &connection->reader;
@@ -295,7 +295,8 @@ static enum resp_status pipeline_read_request(struct connection *connection)
 }
 
 /* Adds the requests of a connection to the batch, and runs the batch when it is full. If the
- * replies are large, the rest waits for the next turn, so that other clients are served between. */
+ * replies are large, the rest waits for the next turn, so that other clients are served in
+ * between. */
 static void pipeline_parse(
     struct worker *worker, struct pipeline *pipeline, struct connection *connection)
 {
@@ -329,8 +330,8 @@ static void pipeline_parse(
     }
 }
 
-/* Removes the requests that have run from the input. A session that was parked may go on
- * already. */
+/* Removes the requests that have run from the input. A session that was parked may already have
+ * resumed. */
 static void pipeline_drop_executed(struct connection *connection)
 {
     struct buffer *input = &connection->input;
@@ -348,9 +349,9 @@ static void pipeline_drop_executed(struct connection *connection)
     connection->consumed = 0;
 }
 
-/* While the next request of a connection must wait, no more than this is read from it. But only
- * reading on shows that a client has gone, so that is done if it is blocked (BLPOP, WAIT), which may
- * last forever, or about to block: it must get no element then. */
+/* Limits how much is read from a connection while its next request must wait. But a disconnect is
+ * only detected by reading, so reading continues if the client is blocked (BLPOP, WAIT), which may
+ * last forever, or about to block: a disconnected client must not be given an element. */
 static void pipeline_limit_input(struct connection *connection)
 {
     enum { ENOUGH = 1024 * 1024 };

@@ -6,7 +6,7 @@
 struct worker;
 
 /* Runs the requests of the connections on the worker's list `ready`, in one turn, and empties the
- * list. Those that are suspended go on by themselves. */
+ * list. Those that are suspended continue on their own. */
 void pipeline_run_ready(struct worker *worker);
 
 #endif

@@ -23,7 +23,7 @@ struct socket_ring *socket_ring_open(void)
         errno = -error;
         return NULL;
     }
-    io_uring_register_ring_fd(&ring->ring); /* a little faster; it works without */
+    io_uring_register_ring_fd(&ring->ring); /* a little faster; not required */
     return ring;
 }
 

@@ -22,9 +22,9 @@ struct socket_operation {
     struct msghdr message; /* for socket_batch_run */
 };
 
-struct socket_ring; /* used by the thread that has opened it only */
+struct socket_ring; /* used only by the thread that opened it */
 
-/* NULL with errno if the kernel has no io_uring of Linux 6.0 or later, or does not permit it. */
+/* NULL with errno if the kernel lacks the io_uring of Linux 6.0 or later, or does not permit it. */
 struct socket_ring *socket_ring_open(void);
 void socket_ring_close(struct socket_ring *ring); /* NULL is allowed */
 

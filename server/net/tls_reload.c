@@ -20,7 +20,7 @@ enum { RELOAD_IF_CHANGED = 1, RELOAD_ALWAYS = 2 };
 static atomic_uint requested;
 
 static atomic_bool
-    has_failed;             /* the last load by SIGHUP or interval, and none has succeeded since */
+    has_failed;             /* the last SIGHUP or interval load failed; none has succeeded since */
 static struct error logged; /* its cause; guarded by config_change_lock */
 
 static void tls_reload_run(void *arg)

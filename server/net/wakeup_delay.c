@@ -1,7 +1,7 @@
-/* The kernel tells how long a thread ran, and how long it waited for a processor. There are two
- * reasons for a delay. A worker that has a processor nearly for itself and uses most of it sleeps
+/* The kernel reports how long a thread ran, and how long it waited for a processor. There are two
+ * reasons for a delay. A worker that has a processor almost to itself and uses most of it sleeps
  * about as long as a network card gathers packets before an interrupt. If threads compete for
- * processors, workers slow down each other and their clients when they wake, so they sleep longer.
+ * processors, workers slow each other and their clients down when they wake, so they sleep longer.
  *
  * There is no delay if clients send so rarely that nothing would arrive in that time, or if there
  * are few connections: all of them may be waiting for this worker. */

@@ -1,4 +1,4 @@
-/* The worker's thread and its turn. libevent tells which sockets are readable, and each is read
+/* The worker's thread and its turn. libevent reports which sockets are readable, and each is read
  * once into its connection's buffer (input.c). Then the requests of all these connections run
  * (pipeline.c), then the replies are sent (output.c). Connections that were closed are freed at the
  * end of the turn. */
@@ -40,7 +40,7 @@
 enum {
     TICK_MS = 100,
     REST_TICK_MS = 1100,    /* more than a second: see worker_check_rest */
-    REST_TICK_MIN_MS = 500, /* so soon the next one may come */
+    REST_TICK_MIN_MS = 500, /* minimum time between ticks while resting */
 };
 
 static struct workers_config shared;
@@ -88,8 +88,8 @@ static void worker_do_nothing(void *arg)
 {
 }
 
-/* Lets a suspended request go on for a moment. A queue of requests that have waited for a slot
- * advances by one per turn, so scripts stand back for some milliseconds while one is advancing. */
+/* Lets a suspended request run for a moment. A queue of requests that have waited for a slot
+ * advances by one per turn, so scripts back off for a few milliseconds while one is advancing. */
 static void worker_go_on(struct worker *worker)
 {
     enum { STAND_BACK_US = 3000 };
@@ -178,7 +178,7 @@ static void worker_check_idle(struct worker *worker, int64_t now)
     }
 }
 
-/* Most nodes have nothing to do for most of the time. Then one tick a second is enough: no client
+/* Most nodes have nothing to do for most of the time. Then one tick per second is enough: no client
  * waits, no key expires, and the node is not in the middle of anything. Worker 0 has chores for all
  * workers, so it only rests if the others do. */
 static bool worker_may_rest(const struct worker *worker)
@@ -270,8 +270,8 @@ static void worker_on_tick(evutil_socket_t fd, short what, void *arg)
 }
 
 /* Ends the rest if there was an event: the next tick comes in 100 ms then. The offsets that
- * replicas tell every second are no events. But as the worker is awake, the next tick comes with
- * them, and not a moment later. */
+ * replicas report every second are not events. But since they wake the worker anyway, the next tick
+ * runs then instead of a moment later. */
 static void worker_check_rest(struct worker *worker)
 {
     bool has_events = atomic_load_explicit(&worker->has_events, memory_order_relaxed) &&
@@ -363,7 +363,7 @@ static void worker_scan_next(void *arg)
 }
 
 /* Connections that `visit` has closed get messages and wait for keys until the end of this turn. So
- * the scan goes on after it: when CLIENT KILL replies, they are gone. */
+ * the scan continues after the turn: when CLIENT KILL replies, they are gone. */
 static void worker_scan_sessions(void *arg)
 {
     struct session_scan *scan = arg;
@@ -607,7 +607,7 @@ static void worker_add_client(void *arg)
     connection_create(
         client->worker, client->transport, client->peer, client->local, client->unix_socket);
     counter_add(&client->worker->executor->counters.connections_accepted, 1);
-    atomic_fetch_sub(&client->worker->load, 1); /* workers_add_client has counted it already */
+    atomic_fetch_sub(&client->worker->load, 1); /* workers_add_client has already counted it */
     free(client);
 }
 

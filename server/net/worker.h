@@ -45,7 +45,7 @@ struct worker {
     int64_t tick_time, last_second; /* Unix time of the last tick, in ms and in s */
     int64_t turn_offset;   /* of the journal, when the requests of this turn began to run */
     unsigned lease_losses; /* write_lease_losses() at that time */
-    int64_t went_on_us;    /* monotonic time when a suspended request has last run */
+    int64_t went_on_us;    /* monotonic time when a suspended request last ran */
 };
 
 /* What all workers share. It is set once before they start. */

@@ -18,20 +18,20 @@ void aof_switch_open(struct aof *aof);
 bool aof_switch_on(struct error *error);
 void aof_switch_off_soon(void);
 /* For an AOF that can't be written while the journal keeps more and more bytes for it, as on a
- * replica, whose primary goes on. Gives them up: a job begins the AOF anew, with a rewrite as soon
- * as there is room. The present files stay as they are until then. Does nothing while a job is
- * running. */
+ * replica, whose primary keeps writing. Discards these bytes: a job restarts the AOF, with a
+ * rewrite as soon as there is room. The present files stay as they are until then. Does nothing
+ * while a job is running. */
 void aof_switch_renew_soon(void);
 /* Whether such a job is running. */
 bool aof_switch_is_busy(void);
 /* The same; if so, done(arg) will be called in the job's thread when it has ended. */
 bool aof_switch_wait(void (*done)(void *arg), void *arg);
 
-/* Turns the AOF off, after writing and syncing what the journal has now. Other threads may go on
- * writing; that is not in the file. Blocks for at most AOF_STOP_MS, and as long again if another
- * thread is turning it on or off. */
+/* Turns the AOF off, after writing and syncing what the journal has now. Other threads may continue
+ * to write; those writes are not in the file. Blocks for at most AOF_STOP_MS, and as long again if
+ * another thread is turning it on or off. */
 bool aof_switch_off(struct error *error);
-/* The same for the end of the process: it stays off, whoever wants to turn it on. */
+/* The same at process exit: the AOF can't be turned on again. */
 bool aof_switch_close(struct error *error);
 /* Turns the AOF on again, with the files that it had when it was turned off. Blocks. */
 bool aof_switch_resume(struct error *error);

@@ -70,9 +70,9 @@ struct data_set_figures data_set_last_read(void)
 #define WHILE_SERVING INT64_MAX
 static _Atomic int64_t synced_offset = -1, aof_offset = -1, aof_last_write, current_ms;
 
-/* What the last RDB file says; of the thread that reads. */
+/* What the last RDB file says; used only by the loading thread. */
 static struct {
-    char shard[NODE_ID_LEN + 1]; /* empty: it is not all data of a shard */
+    char shard[NODE_ID_LEN + 1]; /* empty: not a shard's complete data */
     bool names_shard, has_offset;
     int64_t offset;
 } file_origin;
@@ -152,7 +152,7 @@ static bool data_set_is_of_my_shard(void)
     return mine;
 }
 
-/* more: bytes of the stream that were read behind the RDB file. */
+/* more: bytes of the stream that were read after the RDB file. */
 static void data_set_note_origin(int64_t more, time_t modified)
 {
     atomic_store(&current_ms, (int64_t)modified * 1000);
@@ -225,7 +225,7 @@ void data_set_append_progress(struct buffer *out)
 struct loader {
     struct executor *executor;
     struct session session;
-    struct error error; /* the last one that a command has replied */
+    struct error error; /* the last one returned by a command */
 };
 
 static bool data_set_apply_command(
@@ -332,7 +332,7 @@ bool data_set_check_rdb(const char *path, uint64_t *keys, struct error *error)
 
 static int64_t data_set_load_aof_base(void *context, int fd, const char *path, struct error *error)
 {
-    /* Keep expired keys: the commands behind the base ran while these existed, and delete those
+    /* Keep expired keys: the commands after the base ran while these existed, and delete those
      * that expired */
     int64_t bytes = data_set_load_rdb(fd, EXPIRED_KEPT, false, error);
     if (bytes < 0)
@@ -397,8 +397,8 @@ bool data_set_read_rdb(
 /* ---- Emptying ---- */
 
 /* Runs in a turn, so that no snapshot ends between taking the table out and handing it over. A
- * script that holds the slot for long is ended: what it reads is going to be replaced, and while
- * the node is loading, nobody could kill it. */
+ * script that holds the slot for a long time is killed: what it reads is going to be replaced, and
+ * while the node is loading, no client could kill it. */
 static void data_set_empty_slot(struct slot *slot)
 {
     enum { POLL_US = 1000 };
@@ -421,7 +421,7 @@ void data_set_empty(void)
     if (migrations)
         migrations->forget();
     for (unsigned database = 0; database < store_databases(store); database++) {
-        bool any = store_key_count(store, database) > 0; /* else its slots cost no memory */
+        bool any = store_key_count(store, database) > 0; /* otherwise its slots cost no memory */
         for (unsigned number = 0; (any || busy_script_any()) && number < SLOT_COUNT; number++) {
             struct slot *slot = store_slot(store, database, number);
             if (any || slot_lock_is_long(&slot->lock))

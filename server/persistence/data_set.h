@@ -32,24 +32,25 @@ bool data_set_read_rdb(
 bool data_set_check_rdb(const char *path, uint64_t *keys, struct error *error);
 /* Reads the append-only file. *found: there is one. False: as above. */
 bool data_set_read_aof(struct aof *aof, bool *found, struct error *error);
-/* Makes the reading of RDB files fail soon, from now on: the process ends. Any thread. */
+/* Makes current and future reads of RDB files fail promptly, because the process is exiting. Any
+ * thread. */
 void data_set_stop_reading(void);
 
-/* Up to which offset of its primary's stream a replica has the data set, at least. -1: it has never
- * had all data of its shard, or does not have it any more: then it must not replace its primary.
- * After a restart this is what the files say that were read. Any thread. */
+/* The offset in its primary's stream up to which a replica is known to have the data set. -1: it
+ * has never had all data of its shard, or does not have it any more: then it must not replace its
+ * primary. After a restart the value comes from the files that were loaded. Any thread. */
 int64_t data_set_synced_offset(void);
 void data_set_set_synced_offset(int64_t offset);
-/* Up to which offset of the replication stream the append-only file goes that was read at the start.
- * -1: none was read, or its base is from a server that doesn't say it. Any thread. */
+/* The replication offset at which the append-only file loaded at startup ends. -1: none was read,
+ * or its base is from a server that doesn't record the offset. Any thread. */
 int64_t data_set_aof_offset(void);
 /* Where the last write of that file begins, counted from one; the offset of its base if there is no
  * write after that. Any thread. */
 int64_t data_set_aof_last_write(void);
 
 /* The last moment, in Unix ms, at which this node is known to have had all data of its shard: when
- * it stopped being the primary, or when the files were written that were read at the start; 0:
- * never. A replica that was connected since knows better. Any thread. */
+ * it stopped being the primary, or when the files loaded at startup were written; 0:
+ * never. A replica that has been connected since then has a more recent time. Any thread. */
 int64_t data_set_current_ms(void);
 /* This node is the primary, and serves clients. `serves` false: not any more. */
 void data_set_set_serving(bool serves);
@@ -58,10 +59,10 @@ uint64_t data_set_count_keys(void); /* in all databases; any thread */
 /* Deletes all keys and functions without writing to the journal. Large values are freed in the
  * background. */
 void data_set_empty(void);
-/* Appends the fields of INFO that say how far loading has come. Any thread. */
+/* Appends the fields of INFO that report the progress of loading. Any thread. */
 void data_set_append_progress(struct buffer *out);
 
-/* Figures of the last RDB file that was read. Any thread. */
+/* Statistics of the last RDB file that was read. Any thread. */
 struct data_set_figures {
     uint64_t keys, expired; /* loaded; skipped because they had expired */
 };

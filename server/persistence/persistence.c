@@ -134,7 +134,7 @@ static void persistence_tick(struct executor *executor, unsigned worker, unsigne
 
 /* ---- Loading ---- */
 
-/* The rest of a save that was killed may be large, and the disk full. */
+/* The file left by a killed save may be large, and the disk may be full. */
 static void persistence_remove_rests(void)
 {
     char *path = config_text(CONFIG_DBFILENAME);
@@ -162,7 +162,7 @@ static _Atomic(const char *) loaded_from = "nothing";
 static _Atomic int64_t loaded_ms; /* monotonic: when that was */
 
 /* Where `appendonly yes` is new in the configuration, the data is in the RDB file only. A
- * redis-server would start empty then, and replace that file by an empty one. */
+ * redis-server would then start empty, and replace that file with an empty one. */
 bool persistence_load(bool is_replica, struct error *error)
 {
     bool uses_aof = config_is(CONFIG_APPENDONLY), has_aof = false, has_dump = false;
@@ -241,7 +241,8 @@ static void persistence_copy_ended(void *context, const struct error *error)
     pthread_mutex_unlock(&copy->mutex);
 }
 
-/* The oldest copy stays, too: if a primary keeps crashing, that one has the data from before. */
+/* The oldest copy stays, too: if a primary keeps crashing, it is the one with the data from before
+ * the crashes. */
 static void persistence_remove_old_copies(const char *newest)
 {
     struct buffer pattern = { 0 };
@@ -389,7 +390,7 @@ static void persistence_add_functions(struct rdb_preamble *preamble)
     preamble->function_count = libraries.count;
 }
 
-/* The shard that this node has all data of; "": of none; NULL: not in a cluster. */
+/* The shard that this node has all data of; "": none; NULL: not in a cluster. */
 static const char *persistence_name_shard(void)
 {
     static struct node_id shard; /* the snapshotter's thread alone */
@@ -405,7 +406,7 @@ static void persistence_fill_preamble(void *context, struct rdb_preamble *preamb
 {
     static struct journal_history history; /* the snapshotter's thread alone */
     history = journal_history(journal);
-    /* Without a backlog the offset stands still, and names no state of the data. */
+    /* Without a backlog the offset does not advance, and identifies no state of the data. */
     preamble->repl_id = journal_backlog(journal).active ? history.id : NULL;
     preamble->repl_offset = journal_offset(journal);
     preamble->repl_database = stream_database();
@@ -417,7 +418,8 @@ static void persistence_fill_preamble(void *context, struct rdb_preamble *preamb
     persistence_add_functions(preamble);
 }
 
-/* Begins the first rewrite at once, so that whoever turns it on and then looks finds it running. */
+/* Begins the first rewrite at once, so that a client that turns the AOF on and then checks sees it
+ * running. */
 static bool persistence_turn_on_aof(struct error *error)
 {
     if (!aof_switch_on(error))

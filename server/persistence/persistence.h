@@ -30,14 +30,15 @@ bool persistence_load_rdb(const char *path, struct error *error);
 /* Writes the data set to a new RDB file beside the usual one, and its name to `name`. Blocks; must
  * not be called within a turn. Of these copies, the oldest and the three newest are kept. */
 bool persistence_save_copy(char name[PERSISTENCE_NAME_MAX], struct error *error);
-/* DEBUG RELOAD and LOADAOF: called before and after it. False: the data set is being replaced
- * already. A full sync waits until the reload has ended before it replaces the data. Any thread. */
+/* DEBUG RELOAD and LOADAOF: called before and after it. False: the data set is already being
+ * replaced. A full sync waits until the reload has ended before it replaces the data. Any
+ * thread. */
 bool persistence_begin_reload(void);
 void persistence_end_reload(void);
 /* DEBUG RELOAD and LOADAOF: read the RDB file; or write the append-only file to its end and read
  * it. With `appendonly no` this is the one that BGREWRITEAOF has written. flush: deletes all keys
- * and functions first. merge: keys that exist are replaced; otherwise they are an error. Block; the
- * caller has paused all clients. After a failure the keys that were read stay. */
+ * and functions first. merge: keys that exist are replaced; otherwise they are an error. Both
+ * block; the caller has paused all clients. After a failure the keys that were read stay. */
 bool persistence_reload_rdb(bool flush, bool merge, struct error *error);
 bool persistence_reload_aof(struct error *error);
 

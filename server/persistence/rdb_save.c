@@ -31,10 +31,10 @@ struct save {
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
 static struct {
     bool saving, save_wanted; /* a file is being written; another save is scheduled after it */
-    struct save *wanted_by;   /* who waits for that one */
+    struct save *wanted_by;   /* the callbacks of the scheduled save */
     const struct snapshot_target *target; /* of the running save */
-    bool cancelled;                       /* the running save was: that is no failure */
-    bool is_awaited;                      /* somebody waits for the running save */
+    bool cancelled;                       /* the running save was cancelled: not a failure */
+    bool is_awaited;                      /* a caller is waiting for the running save */
     bool last_cancelled, last_ok;
     int64_t last_save, last_try, started; /* Unix seconds */
     int64_t last_seconds;                 /* -1: none yet */
@@ -126,7 +126,7 @@ int64_t rdb_save_refusing_ms(void)
 
 static void rdb_save_start(struct save *save);
 
-/* In the words of redis-server: programs that watch its log look for them. */
+/* Uses redis-server's wording, which programs that watch the log search for. */
 static void rdb_save_log_result(const struct error *error, bool is_awaited)
 {
     if (error) {
@@ -182,7 +182,7 @@ static void rdb_save_done(void *context, const struct error *error)
     }
 }
 
-/* `saving` is set already. save: who waits for it, or NULL. */
+/* `saving` is already set. save: the callbacks that wait for it, or NULL. */
 static void rdb_save_start(struct save *save)
 {
     char *path = config_text(CONFIG_DBFILENAME);
@@ -243,7 +243,7 @@ bool rdb_save_cancel_background(void)
     bool unschedules = state.save_wanted && !state.wanted_by;
     if (ends)
         atomic_store(&abandoned, true);
-    if (ends && state.target) /* faster than its next write */
+    if (ends && state.target) /* don't wait for its next write */
         snapshotter_cancel_one(snapshotter, state.target, "the save was cancelled");
     if (unschedules)
         state.save_wanted = false;

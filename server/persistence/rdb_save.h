@@ -1,4 +1,4 @@
-/* Saving: when an RDB file is written, and figures about the last one. Any thread, unless a
+/* Saving: when an RDB file is written, and statistics about the last one. Any thread, unless a
  * function says otherwise. Sets CONDITION_RDB_FAILING. */
 #ifndef SERVER_PERSISTENCE_RDB_SAVE_H
 #define SERVER_PERSISTENCE_RDB_SAVE_H
@@ -19,15 +19,15 @@ void rdb_save_config_changed(void);
 typedef void rdb_save_done_fn(void *context, const struct error *error);
 /* SAVE and BGSAVE: begins to write a file; done may be NULL. If a save is running: with
  * `schedule` another one follows it, and done is called after that; otherwise returns false with
- * Redis's error. Only where done is NULL a failure makes the server refuse writes: others are
- * told of it. */
+ * Redis's error. A failure makes the server refuse writes only if done is NULL; otherwise it is
+ * reported to done. */
 bool rdb_save_begin(bool schedule, rdb_save_done_fn *done, void *context, struct error *error);
 /* After FLUSHALL: cancels a running save. Where save points are set, it writes a new file, so that
  * the keys do not come back at the next start, and calls done. False: none are set. */
 bool rdb_save_after_flush(rdb_save_done_fn *done, void *context);
 /* BGSAVE CANCEL: ends the running save and drops the scheduled one, unless SAVE, FLUSHALL or a
- * shutdown waits for them. The old file stays, and rewrites of the AOF and full syncs go on. False:
- * there is no such save. */
+ * shutdown waits for them. The old file stays, and rewrites of the AOF and full syncs continue.
+ * False: there is no such save. */
 bool rdb_save_cancel_background(void);
 /* Begins a save if a save point is reached, or if writes are refused because the last one has
  * failed. now: Unix time in seconds. */

@@ -115,7 +115,7 @@ static struct channel *channel_add_subscriber(
     return channel;
 }
 
-/* Counts one subscriber less. last: this worker has no other subscriber. */
+/* Counts one subscriber fewer. last: this worker has no other subscriber. */
 static void channel_remove_subscriber(struct executor *executor, struct channel *channel, bool last)
 {
     struct stripe *stripe = channel_find_stripe(channel->kind, channel->hash);

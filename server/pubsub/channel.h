@@ -70,7 +70,7 @@ void channel_init(void); /* before any thread runs */
 /* --- In the session's thread. Call push_drain before subscriptions change, so that earlier
  * messages are delivered first. --- */
 
-/* False: the session has subscribed already, or its client has gone during a transaction. */
+/* False: the session has already subscribed, or its client has gone during a transaction. */
 bool channel_subscribe(struct session *session, enum channel_kind kind, struct bytes name);
 /* False: the session has not subscribed. */
 bool channel_unsubscribe(struct session *session, enum channel_kind kind, struct bytes name);

@@ -19,7 +19,7 @@ struct message_part {
 
 struct message {
     struct push push;
-    struct session *publisher; /* a receiver whose own command sent this, or NULL; it is there until
+    struct session *publisher; /* a receiver whose own command sent this, or NULL; valid until
                                   `publisher_at` has delivered the message */
     const struct executor *publisher_at;
     size_t count;

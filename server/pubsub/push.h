@@ -55,14 +55,14 @@ void push_defer(struct executor *here, struct push *push, push_set to);
 void push_defer_after_reply(struct executor *here, struct push *push, push_set to);
 /* Call this before a command runs for a blocked client, which may belong to another worker, and
  * pass the reply that the command writes. Deferred pushes are then divided into those from before
- * the reply has begun and those from after. Call it again with NULL when the command is done. */
+ * the start of the reply and those from after. Call it again with NULL when the command is done. */
 void push_serve_reply(struct executor *here, struct reply *reply);
 /* Defers the push that carries the reply of that command. It is sent after the pushes that were
  * deferred before the reply had begun, and before all others. Call it before push_serve_reply(here,
  * NULL). */
 void push_defer_reply(struct executor *here, struct push *push, push_set to);
 /* Puts the deferred pushes into the queues of their receivers' workers, which gives them their
- * order. Call this before slots are unlocked that the command may have changed. */
+ * order. Call this before unlocking slots that the command may have changed. */
 void push_enqueue_deferred_slow(struct executor *here);
 static inline void push_enqueue_deferred(struct executor *here)
 {

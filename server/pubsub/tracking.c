@@ -424,7 +424,7 @@ void tracking_start(struct session *session, unsigned flags, uint64_t redirect,
     *session->tracking = (struct tracking){ flags, redirect };
     for (size_t i = 0; flags & TRACKING_BCAST && i < count; i++)
         channel_subscribe(session, CHANNEL_PREFIX, prefixes[i]);
-    if (flags & TRACKING_BCAST && count == 0) /* all keys, also if there are prefixes from before */
+    if (flags & TRACKING_BCAST && count == 0) /* all keys, even if prefixes were given earlier */
         channel_subscribe(session, CHANNEL_PREFIX, no_name);
 }
 

@@ -4,8 +4,8 @@
  * transaction counts as one command: nothing of it is executed or written before its EXEC.
  *
  * A command that this server does not know, or that fails here, must not be skipped: the data would
- * differ from the primary's without anybody noticing. Only where clients may write to the replica,
- * a command that fails is logged and skipped, as in Redis. */
+ * differ from the primary's unnoticed. The exception is a writable replica, where a command that
+ * fails is logged and skipped, as in Redis. */
 #include "server/replication/applier.h"
 
 #include "common/error.h"
@@ -111,7 +111,7 @@ static enum applier_result applier_run_command(
     if (config_is(CONFIG_REPLICA_READ_ONLY) ||
         request.entry->command->database_use == DATABASE_SELECTED)
         return APPLY_FAILED;
-    /* A client may have written something else there; a full sync would take all that away. */
+    /* A client may have written something else there; a full sync would discard all such writes. */
     log_write(LOG_WARNING, "%s", error->text);
     return APPLY_OK;
 }
@@ -167,7 +167,7 @@ static bool applier_write_journal(
         (long long)after, (long long)applier->offset);
 }
 
-/* Moves the start of `input`, which is only a view, behind what has been applied. */
+/* Moves the start of `input`, which is only a view, past what has been applied. */
 static enum applier_result applier_run_turns(
     struct applier *applier, struct buffer *input, uint64_t generation, struct error *error)
 {

@@ -10,7 +10,7 @@
 struct applier {
     struct executor *executor;
     struct session session; /* runs the primary's commands */
-    struct error error;     /* the last one that a command has replied */
+    struct error error;     /* the last one returned by a command */
     struct resp_reader reader;
     size_t parsed;  /* bytes of the input whose commands have run, or were queued by MULTI */
     int64_t offset; /* of the journal, unless clients write to this replica */

@@ -95,7 +95,8 @@ void failover_refused(const char *reason)
     failover_lead_again();
 }
 
-/* Held by background threads that change the role, so that one which is late changes nothing. */
+/* Held by background threads that change the role, so that a thread that runs late changes
+ * nothing. */
 static pthread_mutex_t changing_role = PTHREAD_MUTEX_INITIALIZER;
 
 static void failover_lead_again_later(void *arg)

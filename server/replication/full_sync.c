@@ -1,8 +1,8 @@
 /* The snapshot begins with its length, or with a mark of 40 bytes that also ends it. It is written
  * to a file first: the old data is deleted only when the whole snapshot is here, and its beginning
- * has been read without an error. A version that this server does not know is noticed with the
- * first bytes. And a snapshot with hardly any keys replaces a full data set only when that has been
- * saved: the primary may have lost its data, and this may be the last copy. */
+ * has been read without an error. A version that this server does not know is detected from the
+ * first bytes. And a snapshot with hardly any keys replaces a full data set only after that data
+ * set has been saved: the primary may have lost its data, and this may be the last copy. */
 #include "server/replication/full_sync.h"
 
 #include "common/number.h"
@@ -206,7 +206,8 @@ void full_sync_tick(void)
 }
 
 /* Replaces the data by that of the file. In the meantime the journal has a new, random replication
- * ID, so that a snapshot that is made now is not taken for one of the old or the new data. */
+ * ID, so that a snapshot that is made now is not mistaken for a snapshot of the old or the new
+ * data. */
 static bool full_sync_load(struct journal *journal, const struct stream_position *position,
     uint64_t generation, struct error *error)
 {

@@ -19,14 +19,14 @@ enum full_sync_result {
 
 /* Receives the snapshot that follows +FULLRESYNC, replaces the data by it, and sets the journal to
  * `position`. *database: the one that is selected in the stream at that position, or -1. must_save:
- * a copy of the old data is saved first, however much the primary has. Returns when all is done;
- * timeout_ms: without any byte. */
+ * a copy of the old data is saved first, however many keys the primary has. Returns when all is
+ * done; timeout_ms is an inactivity timeout. */
 enum full_sync_result full_sync_run(struct primary_socket *socket, struct journal *journal,
     const struct stream_position *position, uint64_t generation, bool must_save, int timeout_ms,
     int *database, struct error *error);
 
-/* Ten times per second, always in the same thread, which may be any: a primary that waits while its
- * snapshot is loaded gets an empty line as a sign of life. */
+/* Call ten times per second, from any thread but always the same one: a primary that waits while
+ * its snapshot is loaded gets an empty line as a keepalive. */
 void full_sync_tick(void);
 
 #endif

@@ -97,7 +97,7 @@ static bool handshake_introduce(struct talk *talk)
     char *ip = config_text(CONFIG_REPLICA_ANNOUNCE_IP);
     bool ok = !ip[0] || ASK(talk, "REPLCONF", "ip-address", ip);
     free(ip);
-    /* Valkey 9 writes the snapshot in the newest format of the version that it is told. */
+    /* Valkey 9 writes the snapshot in the newest format that the announced version supports. */
     return ok && ASK(talk, "REPLCONF", "capa", "eof", "capa", "psync2") &&
            ASK(talk, "REPLCONF", "version", "9.1.0");
 }

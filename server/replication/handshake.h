@@ -14,13 +14,13 @@ struct stream_position {
 };
 
 enum handshake_result {
-    HANDSHAKE_CONTINUE, /* the stream goes on from `have`, perhaps under a new ID: `answer` */
+    HANDSHAKE_CONTINUE, /* the stream continues from `have`, perhaps under a new ID: `answer` */
     HANDSHAKE_FULL,     /* a snapshot follows, made at the position `answer` */
     HANDSHAKE_FAILED,   /* with an error; may be tried again */
     HANDSHAKE_REFUSED,  /* with an error: the target of a failover does not become a primary */
 };
 
-/* Logs in, and says who this replica is. timeout_ms: without any byte. */
+/* Logs in, and says who this replica is. timeout_ms is an inactivity timeout. */
 bool handshake_begin(struct primary_socket *socket, int timeout_ms, struct error *error);
 /* Then PSYNC. have: the position from which this node can continue. */
 enum handshake_result handshake_synchronize(struct primary_socket *socket,

@@ -1,16 +1,16 @@
-/* A primary may be back before anybody has taken its place, but without its data: it saves nothing,
- * or its disk was replaced. A replica that asked it for a synchronization would then delete the
- * last copy. So it first asks the primary what it has (INFO). If its process has started since this
- * replica last had all its data, that depends on what it has loaded:
+/* A primary may be back before another node has taken its place, but without its data: it saves
+ * nothing, or its disk was replaced. A replica that asked it for a synchronization would then
+ * delete the last copy. So it first asks the primary what it has (INFO). If the primary's process
+ * has started since this replica last had all its data, the answer depends on what it loaded:
  *
  *   a primary's data      It has everything.
- *   an append-only file   It lacks the writes of this replica that are behind the end of the file.
+ *   an append-only file   It lacks the writes of this replica that are past the end of the file.
  *   an RDB file           The same, if the file names a position in a stream that this replica knows.
  *                         Otherwise it may lack anything.
  *   nothing, or data of   It lacks everything.
  *   another shard
  *
- * If the primary has started just now, or nobody has written to it since, this replica takes its
+ * If the primary has started just now, or no client has written to it since, this replica takes its
  * place. (A primary that has loaded nothing may have taken writes for some time, as long as they are
  * clearly less than what would be lost.) Otherwise both have data that the other one lacks: the
  * primary stays, and the replica saves a copy of its data.
@@ -19,12 +19,12 @@
  * offsets prove something only if the primary can't have begun another stream unnoticed: the replica
  * was connected, or found it stopped, until shortly before the start.
  *
- * An elected primary need not have all that the node has which it replaces. It is only replaced if
- * it has no keys at all.
+ * An elected primary need not have all the data of the node that it replaces. It is only replaced
+ * if it has no keys at all.
  *
  * After FLUSHALL the replica has no keys either, and a primary that has only been flushed has not
- * started again. Without permission for INFO nothing is known; full_sync.c then still saves a copy
- * before data is replaced by clearly less. */
+ * restarted. Without permission for INFO nothing is known; full_sync.c then still saves a copy
+ * before data is replaced by a clearly smaller data set. */
 #include "server/replication/lost_data.h"
 
 #include "common/number.h"
@@ -36,16 +36,16 @@
 
 enum {
     INFO_MAX = 16 * 1024 * 1024, /* bytes */
-    CLEARLY_LESS = 90,           /* per cent of the keys here */
-    YOUNG_S = 1,                 /* full seconds since a start that is "just now" */
+    CLEARLY_LESS = 90,           /* percent of the local keys */
+    YOUNG_S = 1,                 /* uptime in whole seconds that counts as "just now" */
     EMPTY_YOUNG_S = 30,          /* the same if it has loaded nothing */
-    REPLACED_S = 10,             /* when its replica must have taken its place, if it can */
-    RECENT_MS = 30 * 1000, /* from the last news of a primary to the start of its next process */
+    REPLACED_S = 10,             /* uptime by which a replica should have taken over */
+    RECENT_MS = 30 * 1000, /* from the last contact with a primary to its restart */
     EMPTY_AOF = 256,       /* bytes of an append-only file without commands, at most */
-    CONTROL_BYTES = 1024,  /* of the stream that may be no writes, where that is not known */
+    CONTROL_BYTES = 1024,  /* stream bytes that may be control commands rather than writes */
 };
 
-/* Whether so many keys are less than this part of those that are here, in per cent. */
+/* Whether `keys` is less than this percentage of the local keys. */
 static bool lost_data_is_less(uint64_t keys, unsigned percent)
 {
     uint64_t here = data_set_count_keys();
@@ -58,7 +58,7 @@ bool lost_data_needs_copy(uint64_t keys)
     return lost_data_is_less(keys, CLEARLY_LESS);
 }
 
-/* The value behind "\nname:" up to the end of the line or a comma; empty if it is not there. */
+/* The value after "\nname:" up to the end of the line or a comma; empty if it is not there. */
 static struct bytes lost_data_find(struct bytes info, const char *name)
 {
     const char *at = memmem(info.data, info.len, name, strlen(name));
@@ -101,11 +101,11 @@ struct lost_data_answer {
     int64_t uptime; /* seconds */
     uint64_t keys;
     enum loaded loaded;
-    bool is_untouched; /* nobody has written since its start */
+    bool is_untouched; /* no client has written since its start */
 };
 
-/* slotd says it. Of a redis-server with an append-only file, only one that
- * is still empty shows that it has loaded nothing. */
+/* slotd reports this directly. For a redis-server with an append-only file, only a file that is
+ * still empty shows that it has loaded nothing. */
 static enum loaded lost_data_find_loaded(struct bytes info)
 {
     struct bytes from = lost_data_find(info, "\nloaded_from:");
@@ -160,7 +160,7 @@ static enum lack lost_data_judge_rdb(struct bytes info, const struct lost_data_q
     return is_recent && is_older ? LACK_YES : LACK_PERHAPS;
 }
 
-/* When the primary's process has started, in Unix ms. Redis shows full seconds, which may be one more
+/* When the primary's process started, in Unix ms. Redis shows whole seconds, which may be one more
  * than have passed. */
 static int64_t lost_data_find_start(struct bytes info, const struct lost_data_answer *answer)
 {

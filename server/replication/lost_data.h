@@ -10,22 +10,22 @@ enum { LOST_DATA_RUN_ID = 40 };
 
 /* What this node has and the primary may lack. */
 struct lost_data_question {
-    const struct stream_position *have;    /* from where this node can continue */
-    const struct journal_history *history; /* what that was called before */
+    const struct stream_position *have;    /* where this node can continue from */
+    const struct journal_history *history; /* its earlier replication ID */
     int64_t written_offset; /* at which the last write from the stream ended; 0: there was none */
     /* Up to here the data came from a file or from clients, so any byte may be the last write. */
     int64_t unseen_offset;
     int64_t current_ms; /* when this node is last known to have had all data, in Unix ms */
     bool was_loading;   /* the primary was still loading its data a moment ago */
-    bool is_elected;    /* the others have elected the primary: it need not have all of that */
+    bool is_elected;    /* the primary was elected, so it need not have all of this data */
 };
 
 /* Processes of the primary, by their run_id. */
 struct lost_data_processes {
-    char asked[LOST_DATA_RUN_ID + 1];    /* which has answered last */
+    char asked[LOST_DATA_RUN_ID + 1];    /* the process that answered last */
     char followed[LOST_DATA_RUN_ID + 1]; /* whose stream this node had last; empty: not known */
-    /* Which lacked data when it was asked. Whatever clients have written to it since, it lacks them
-     * still. Empty: none. */
+    /* The process that lacked data when it was asked. It still lacks that data, whatever clients
+     * have written to it since. Empty: none. */
     char lacking[LOST_DATA_RUN_ID + 1];
 };
 
@@ -43,8 +43,8 @@ enum lost_data {
 bool lost_data_check(struct primary_socket *socket, const struct lost_data_question *question,
     int timeout_ms, struct lost_data_processes *processes, enum lost_data *lost,
     struct error *error);
-/* Whether a data set with that many keys must not replace the one that is here before there is a
- * copy of it. Any thread. */
+/* Whether a data set with that many keys must not replace the local one until a copy has been
+ * saved. Any thread. */
 bool lost_data_needs_copy(uint64_t keys);
 
 #endif

@@ -2,13 +2,13 @@
  * full sync, and then applies the stream until the connection breaks or there is another target
  * (role.h).
  *
- * When it tries again:
+ * When it retries:
  *
  *   A connection that worked for a second is lost.   At once.
  *   It can't connect, or is cut off again, within    After 0.1 s. Until the replica is back, the
  *   5 s after it has lost a connection.              writes of the primary are nowhere else.
  *   A snapshot can't be read or loaded.              After 1 s, 2 s, 4 s and so on up to a minute:
- *                                                    a snapshot costs the primary much.
+ *                                                    a snapshot is costly for the primary.
  *   The primary has sent an unknown command.         When there is a new target.
  *   Any other failure.                               After a second. */
 #include "server/replication/primary_link.h"
@@ -44,21 +44,21 @@ enum {
     CONNECT_MS = 10 * 1000,
     ACK_MS = 1000,
     FIRST_ACK_MS = 50,    /* the same until the first byte of the stream after a full sync, */
-    FIRST_ACKS_MS = 2000, /* at most for so long */
+    FIRST_ACKS_MS = 2000, /* for at most this long */
     RETRY_MS = 1000,
     RETRY_SOON_MS = 100, /* the same within SOON_MS after a connection was lost */
     SOON_MS = 5000,
     RETRY_MAX_MS = 60 * 1000,
-    SLOT_BUSY_MS = 2,         /* until what waits for a script or MIGRATE is tried again */
+    SLOT_BUSY_MS = 2,         /* retry interval while a script or MIGRATE is in the way */
     PAUSED_MS = 20,           /* the same while writes are paused */
     TAKE_OVER_MS = 60 * 1000, /* for a primary that has lost its data */
     JUST_NOW_MS = 2000,
     WATCH_GAP_MS = 30 * 1000, /* between two attempts that find the primary stopped, at most */
-    FSYNC_MS = 10,            /* between looks at the disk while the primary waits for an fsync */
+    FSYNC_MS = 10,            /* between checks of the disk while the primary waits for an fsync */
     RECEIVE = 256 * 1024,
     RECEIVE_MAX = 16 * 1024 * 1024, /* for a large argument */
     INPUT_KEPT = 4 * RECEIVE,
-    PAUSED_INPUT_MAX = 64 * 1024 * 1024, /* then the primary keeps the rest, or scripts are ended */
+    PAUSED_INPUT_MAX = 64 * 1024 * 1024, /* then the primary keeps the rest or scripts are killed */
 };
 
 /* Set by primary_link_open. */
@@ -98,7 +98,7 @@ struct primary_link {
 
 /* ---- Applying the stream ---- */
 
-/* Sleeps until the target changes, but at most so long; -1: without a limit. */
+/* Sleeps until the target changes, but at most this long; -1: without a limit. */
 static void primary_link_sleep(uint64_t generation, int64_t ms)
 {
     int64_t end = clock_monotonic_ms() + ms;
@@ -113,9 +113,9 @@ static void primary_link_sleep(uint64_t generation, int64_t ms)
     }
 }
 
-/* Whether to tell how much is on this node's disk. The primary takes an old offset for a disk that
- * has failed (replicas_can_write), so with `appendfsync no` it is told only then; and without an
- * append-only file only if a save has failed, as 0. */
+/* Whether to report how much is on this node's disk. The primary interprets an old offset as a
+ * failed disk (replicas_can_write), so with `appendfsync no` an old offset is reported only after a
+ * failure; and without an append-only file only if a save has failed, as 0. */
 static bool primary_link_tells_fsynced(int64_t applied, int64_t fsynced)
 {
     const struct aof *aof = persistence_aof();
@@ -148,8 +148,8 @@ static bool primary_link_has_fsynced(const struct primary_link *link)
     return link->fsync_wanted > 0 && aof_synced_offset(persistence_aof()) >= link->fsync_wanted;
 }
 
-/* If the primary has ended, nothing can be sent any more. But its last writes may still wait in
- * this node's socket, so that only reading tells when the stream ends. */
+/* If the primary has exited, nothing can be sent any more. But its last writes may still be in
+ * this node's socket, so only reading tells when the stream ends. */
 static void primary_link_flush_acks(struct primary_link *link)
 {
     if (link->out.len == 0)
@@ -168,7 +168,7 @@ static size_t primary_link_receive_size(struct primary_link *link)
 
 /* A redis-server begins the stream when it gets an acknowledgement, but ignores those that come
  * before it has noticed the end of its snapshot process. So they are sent often until it begins. If
- * nobody writes, that may be much later. */
+ * no client writes, that may be much later. */
 static int64_t primary_link_ack_due(const struct primary_link *link)
 {
     bool often = link->is_first_awaited && link->ack_ms - link->connected_ms < FIRST_ACKS_MS;
@@ -189,7 +189,7 @@ static int primary_link_receive_timeout(const struct primary_link *link, enum ap
     return left > 0 ? (int)left : 0;
 }
 
-/* Waits for bytes of the stream. If there were as many as it takes at once, the socket has more. */
+/* Waits for bytes of the stream. If a read returns the maximum size, the socket has more. */
 static enum primary_input primary_link_receive(
     struct primary_link *link, int timeout_ms, bool *has_more, struct error *error)
 {
@@ -204,7 +204,7 @@ static enum primary_input primary_link_receive(
     return result;
 }
 
-/* Whether the cluster takes the primary for failed, so that this node may have to replace it. */
+/* Whether the cluster considers the primary failed, so that this node may have to replace it. */
 static bool primary_link_has_failed(void)
 {
     const struct cluster_view *view = current_view_hold();
@@ -216,7 +216,7 @@ static bool primary_link_has_failed(void)
 }
 
 /* The connection has ended, and a client's script keeps the last writes of the primary from being
- * applied. Nobody may ever send them again, so the script is ended. */
+ * applied. They may never be sent again, so the script is killed. */
 static enum applier_result primary_link_apply_rest(struct primary_link *link, struct error *error)
 {
     enum { LIMIT_MS = 5000, PAUSE_MS = 2 };
@@ -230,7 +230,7 @@ static enum applier_result primary_link_apply_rest(struct primary_link *link, st
     return result;
 }
 
-/* Applies the stream until it ends, beginning with the bytes that are in the input already. */
+/* Applies the stream until it ends, beginning with the bytes that are already in the input. */
 static enum applier_result primary_link_follow_stream(
     struct primary_link *link, struct error *error)
 {
@@ -323,7 +323,7 @@ static void primary_link_set_connected(struct primary_link *link)
     failover_succeeded();
 }
 
-/* +CONTINUE: the stream goes on. It has a new replication ID if the primary has changed. */
+/* +CONTINUE: the stream continues. It has a new replication ID if the primary has changed. */
 static bool primary_link_continue(struct primary_link *link, const struct stream_position *have,
     const struct stream_position *answer)
 {
@@ -410,7 +410,7 @@ static void primary_link_check_election(struct cluster *cluster, int64_t now, vo
 }
 
 /* Whether the replica has waited long enough to take the primary's place. While there is no majority,
- * nobody could have elected it. */
+ * it could not have been elected. */
 static bool primary_link_has_waited(struct primary_link *link, int64_t now)
 {
     if (condition_all() & CONDITION_CLUSTER_DOWN)
@@ -652,7 +652,7 @@ void primary_link_retarget(uint64_t generation, bool replica)
     primary_link_wake();
 }
 
-/* A thread that waits for a name server is left behind: it will do nothing more but end. */
+/* A thread that waits for a name server is abandoned: all it will do afterwards is exit. */
 static void primary_link_wait_for_thread(void)
 {
     while (pthread_tryjoin_np(thread, NULL) != 0) {

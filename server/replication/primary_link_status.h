@@ -22,8 +22,9 @@ bool primary_link_is_up(void);
 /* The present target is not tried any more, because another attempt would fail the same way. */
 bool primary_link_has_given_up(void);
 uint64_t primary_link_bytes_received(void);
-void primary_link_reset_stats(void); /* CONFIG RESETSTAT: makes it 0 */
-/* Whether there are bytes of the stream, also in the socket, that are not applied yet. */
+void primary_link_reset_stats(void); /* CONFIG RESETSTAT: resets the byte count */
+/* Whether there are bytes of the stream, including those in the socket, that are not applied
+ * yet. */
 bool primary_link_is_behind(void);
 /* Whether it is behind because a client's script has kept it waiting, now or until recently. */
 bool primary_link_is_held_up(void);
@@ -35,7 +36,8 @@ int64_t primary_link_unapplied(void);
  * Each change belongs to a generation of the target (role.h). One that belongs to an older
  * generation than the status is ignored. */
 
-/* There is a new target. replica: there is one; else this node is a primary. */
+/* There is a new target. replica: true if there is a primary to follow; otherwise this node is a
+ * primary. */
 void primary_link_status_reset(uint64_t generation, bool replica);
 
 /* For the thread of primary_link.c. */

@@ -88,7 +88,7 @@ static enum primary_input primary_socket_wait(
         if (count > 0 && fds[1].revents) {
             uint64_t value;
             if (read(socket->wake, &value, sizeof(value)) < 0)
-                continue; /* it was read already */
+                continue; /* it has already been read */
         }
         if (count > 0 && fds[0].revents)
             return PRIMARY_GOT;

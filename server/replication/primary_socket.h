@@ -19,7 +19,7 @@ struct primary_socket {
 
 enum primary_input {
     PRIMARY_GOT,     /* there are bytes, or (when sending) there is room */
-    PRIMARY_NOTHING, /* the time is over */
+    PRIMARY_NOTHING, /* the timeout has expired */
     PRIMARY_BROKEN,  /* the connection is lost, or the target has changed; with an error */
 };
 
@@ -27,13 +27,13 @@ enum primary_input {
  * follows, for as long again. */
 bool primary_socket_open(
     struct primary_socket *socket, const char *host, int port, int timeout_ms, struct error *error);
-/* Whether the thread waits for a name server now, which nothing can end. If there is another target
- * then, primary_socket_open fails next. Any thread. */
+/* Whether the thread is waiting for a name server, which can't be interrupted. If the target
+ * changes meanwhile, primary_socket_open fails after the lookup. Any thread. */
 bool primary_socket_looks_up_name(void);
 void primary_socket_close(struct primary_socket *socket);
 /* The connection to the primary, as CLIENT LIST shows it. */
 struct primary_connection {
-    uint64_t id;      /* of the kind that clients have */
+    uint64_t id;      /* a client ID */
     int64_t since_ms; /* Unix time */
     char peer[64], local[64];
     bool tls;
@@ -49,8 +49,8 @@ enum primary_input primary_socket_receive(
 /* After a call of primary_socket_receive has appended `got` bytes: whether more have arrived. */
 bool primary_socket_has_more(const struct primary_socket *socket, size_t got, size_t most);
 /* Reads the next line, without its end and zero-terminated, into `line`, which has PRIMARY_LINE_MAX
- * bytes. Empty lines are skipped: the primary sends them as a sign of life. timeout_ms: without any
- * byte. */
+ * bytes. Empty lines are skipped: the primary sends them as a keepalive. timeout_ms is an
+ * inactivity timeout. */
 bool primary_socket_read_line(
     struct primary_socket *socket, char *line, int timeout_ms, struct error *error);
 bool primary_socket_send(

@@ -1,10 +1,10 @@
 /* PSYNC says which replication ID and offset a replica has.
  *
  *   partial sync   If the backlog still has everything after that offset, the replica gets it.
- *   full sync      Else it gets a snapshot, then the stream from the moment of the snapshot on.
+ *   full sync      Otherwise it gets a snapshot, then the stream from the snapshot's moment on.
  *
- * The snapshot goes through a queue in memory (snapshot/snapshot_queue.h). Only for a replica that
- * has not said REPLCONF capa eof it is written to a file first. */
+ * The snapshot goes through a queue in memory (snapshot/snapshot_queue.h). It is written to a file
+ * first only for a replica that has not sent REPLCONF capa eof. */
 #include "server/replication/psync.h"
 
 #include "common/memory.h"
@@ -185,8 +185,7 @@ static bool psync_may_attach(struct session *session, struct replica *replica)
     return ok;
 }
 
-/* What the replica has asked for, beside what there is: so the log tells why it gets a full
- * sync. */
+/* Logs what the replica asked for and what is available, to show why it gets a full sync. */
 static void psync_log_refusal(const struct replica *replica, const struct psync *psync)
 {
     struct journal_history history = journal_history(replicas_journal());

@@ -1,5 +1,5 @@
-/* A replica sends REPLCONF before PSYNC to say what it is and what it understands; and about once a
- * second afterwards to acknowledge an offset (ACK). */
+/* A replica sends REPLCONF before PSYNC to say what it is and what it understands; and about once
+ * per second afterwards to acknowledge an offset (ACK). */
 #include "server/replication/replconf.h"
 
 #include "common/number.h"
@@ -89,7 +89,7 @@ static const struct {
 };
 enum { OPTIONS = sizeof(replconf_options) / sizeof(replconf_options[0]) };
 
-/* ACK offset [FACK offset]; it has no reply, not even for a client that is no replica. */
+/* ACK offset [FACK offset]; it has no reply, not even for a client that is not a replica. */
 static void replconf_acknowledge(struct call *call)
 {
     int64_t offset, fsynced = -1;
@@ -113,7 +113,7 @@ void replconf_run(struct call *call)
             return;
         }
         if (bytes_is(name, "getack") && i == 1)
-            return; /* is only for replicas, which see it in the stream (applier.c) */
+            return; /* meant only for replicas, which see it in the stream (applier.c) */
         while (option < OPTIONS && !bytes_is(name, replconf_options[option].name))
             option++;
         if (option == OPTIONS) {

@@ -37,7 +37,7 @@ struct replica {
     struct gate_follower
         *follower;                 /* the offset that it has acknowledged; from REPLICA_ONLINE on */
     struct gate_follower *fsynced; /* the offset that is on its disk, if it says so */
-    bool tells_fsynced;            /* its last acknowledgement did */
+    bool tells_fsynced;            /* its last acknowledgement included that offset */
 
     /* Set by any worker, under replicas_lock(). */
     int64_t start_ms; /* monotonic: when its snapshot is to be requested */
@@ -53,9 +53,9 @@ struct replica {
     bool announced;        /* the snapshot has begun: the last three fields may be read */
     struct buffer head;    /* bytes that are sent before anything else */
     size_t head_sent;
-    size_t bytes_in;     /* received on its connection, at the last look */
+    size_t bytes_in;     /* received on its connection, at the last check */
     int64_t progress_ms; /* monotonic: when bytes were sent to it */
-    int64_t newline_ms;  /* monotonic: when it was sent an empty line, as a sign of life */
+    int64_t newline_ms;  /* monotonic: when it was sent an empty line, as a keepalive */
 
     /* Guarded by the mutex of replica_output_turn.c. */
     struct replica *next_current;

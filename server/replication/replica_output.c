@@ -57,7 +57,7 @@ void replica_output_announce(struct replica *replica)
             &replica->head, "+FULLRESYNC %s %lld\r\n", replica->id, (long long)replica->offset);
 }
 
-/* As in Redis, whoever was told the length of the snapshot gets the journal at once. */
+/* As in Redis, a replica that was told the length of the snapshot gets the journal at once. */
 void replica_output_end_snapshot(struct replica *replica)
 {
     bool acknowledges_first = replica->capabilities & REPLICA_EOF || replica->old;

@@ -1,10 +1,10 @@
 /* A client that has the reply to a write may ask a replica for it next. So at the end of each turn,
  * before the replies, the worker sends the journal to the replicas: its own writes, and those of
- * other workers that have come meanwhile.
+ * other workers that have arrived meanwhile.
  *
  * This is for replicas that have been sent everything so far, the current ones. Any worker may send
  * to them, one at a time. When the socket of a replica is full, it stops being current. Then only
- * its own worker sends to it, and replies do not wait for it, until it has everything again. */
+ * its own worker sends to it, and replies do not wait for it, until it has caught up. */
 #include "server/replication/replica_output.h"
 
 #include "server/replication/replicas.h"
@@ -21,7 +21,7 @@ static struct replica *first; /* the current replicas; guarded by the mutex */
 static _Atomic int64_t sent = INT64_MAX;
 
 /* Sends what the journal has. False: the replica is not current any more, because the socket is
- * full or broken or there is very much to send. The mutex is held. */
+ * full or broken or there is too much to send. The mutex is held. */
 static bool replica_output_send_rest(struct replica *replica)
 {
     struct iovec views[VIEWS];

@@ -18,13 +18,13 @@
 
 /* The new role, on its way to the background thread. */
 struct change {
-    struct async_reply *reply;       /* NULL: the client has its reply already */
+    struct async_reply *reply;       /* NULL: the client already has its reply */
     char host[REPLICATION_HOST_MAX]; /* empty: become a primary */
     int port;
     struct change *next;
 };
 
-/* Changes wait for scripts that have written. One job makes them all, in the order of asking, so
+/* Changes wait for scripts that have written. One job makes them all, in the order requested, so
  * that the other threads of the pool stay free. */
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;          /* guards the queue */
 static struct change *first_change, **last_change = &first_change; /* the first is being made */

@@ -1,5 +1,5 @@
 /* Ten times per second, each worker checks its own replicas: one that is silent or lags too far is
- * closed, one that waits long enough gets its snapshot. Worker 0 also does what concerns all
+ * closed, one that has waited long enough gets its snapshot. Worker 0 also does what concerns all
  * replicas: PINGs in the stream, repl-backlog-ttl, min-replicas-to-write. */
 #include "server/replication/replicas.h"
 
@@ -190,8 +190,8 @@ bool replicas_attach(struct replica *replica, struct error *error)
     if (started) {
         if (replicas_count_attached() == 0)
             replicas.ping_ms = clock_monotonic_ms();
-        /* Offsets count only while there is a backlog. The time before it needs another replication
-         * ID, so that no replica tries to continue from there. */
+        /* Offsets count only while there is a backlog. The period before the backlog needs a
+         * different replication ID, so that no replica tries to continue from there. */
         if (!journal_backlog(journal).active) {
             journal_history_shift(journal);
             journal_history_clear_second(journal);
@@ -397,8 +397,8 @@ static void replicas_update_ack_time(struct session *session, struct replica *re
     replica->bytes_in = bytes_in;
 }
 
-/* Until the first bytes of the snapshot are here, sends an empty line each second as a sign of
- * life. */
+/* Until the first bytes of the snapshot are here, sends an empty line once per second as a
+ * keepalive. */
 static void replicas_serve_waiting(struct session *session, struct replica *replica, int64_t now)
 {
     bool silent = replica->head.len == 0 && now - replica->newline_ms >= NEWLINE_MS;
@@ -462,7 +462,7 @@ static void replicas_tick_worker(struct executor *executor, unsigned worker, uns
 /* ---- Ten times per second, in worker 0 ---- */
 
 /* A PING in the stream shows replicas that the connection is alive. While writes are paused for a
- * failover the offset should stand still, so there are only as few PINGs as the replicas' timeout
+ * failover the offset should not advance, so PINGs are sent as rarely as the replicas' timeout
  * allows. */
 static bool replicas_is_ping_due(int64_t now)
 {

@@ -48,8 +48,8 @@ size_t replicas_list(struct replica_status *out, size_t max);
  * address and port, or empty for any. acknowledged < 0: in any state. False if there is none. */
 bool replicas_find(const char *ip, int port, int64_t acknowledged, struct replica_status *out);
 
-/* False if every online replica has got the writes up to the offset, but has not brought them to
- * its own disk. A replica that does not say what is on its disk can write. */
+/* False if every online replica has received the writes up to the offset, but has not written them
+ * to its own disk. A replica that does not say what is on its disk can write. */
 bool replicas_can_write(int64_t offset);
 
 /* Replicas that have sent PSYNC or SYNC; that are online; that are online and gave a sign of life
@@ -65,19 +65,19 @@ struct replicas_count replicas_count(int64_t max_lag_ms);
  * backlog. In the replica's worker. False with the text of the reply in *error: not now. */
 bool replicas_attach(struct replica *replica, struct error *error);
 /* The replica needs a snapshot: sets when it is requested. That is monotonic_ms, or sooner if
- * another replica waits already, so that both share one snapshot; or now if
+ * another replica is already waiting, so that both share one snapshot; or now if
  * repl-diskless-sync-max-replicas wait. In the replica's worker. */
 void replicas_schedule_snapshot(struct replica *replica, int64_t monotonic_ms);
 /* Closes all connections. The replicas will come back and learn what has changed. */
 void replicas_close_all(const char *reason);
 /* This node has become a primary. Its replicas have to come back to learn the new replication ID;
- * the backlog is kept for the whole repl-backlog-ttl to let them continue. */
+ * the backlog is kept for the whole repl-backlog-ttl so that they can continue. */
 void replicas_restart_history(void);
 
 /* ---- Acknowledged offsets ---- */
 
 /* Writes REPLCONF GETACK to the journal, unless it is the last thing there. even_if_paused: also
- * while writes are paused; a failover needs the offset to stand still then. */
+ * while writes are paused; a failover needs the offset to stay fixed then. */
 void replicas_request_acks(bool even_if_paused);
 /* The offset that a replica must have acknowledged to have all writes. */
 int64_t replicas_needed_offset(void);

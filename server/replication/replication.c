@@ -56,9 +56,9 @@ struct replication_status replication_status(void)
 }
 
 /* For how long this node's disk has kept it from taking writes: they can't be appended to the file,
- * or are refused since a save has failed. 0 also if the replicas' disks are no better: on one full
- * disk, nobody could take them. A replica whose save has failed has nothing on its disk, or what
- * its append-only file has (primary_link.c). */
+ * or are refused because a save has failed. 0 also if the replicas' disks are no better: on one
+ * full disk, no node could take them. A replica whose save has failed has nothing on its disk, or
+ * what its append-only file has (primary_link.c). */
 static int64_t replication_unwritten_ms(void)
 {
     int64_t offset;
@@ -95,7 +95,7 @@ int replication_stream_database(void)
     if (condition_all() & CONDITION_REPLICA)
         return applier_database();
     int database = journal_selected_db(journal);
-    return database == JOURNAL_NO_DB ? 0 : database; /* any: the stream goes on with a SELECT */
+    return database == JOURNAL_NO_DB ? 0 : database; /* any: the stream continues with a SELECT */
 }
 
 bool replication_follow(const char *host, int port, enum primary_data data)
@@ -151,8 +151,8 @@ static bool replication_is_cluster_replica(void)
     return replica;
 }
 
-/* A primary that was killed may have sent more to its replicas than it has now. So it goes on with
- * a new ID, and the old one is valid up to here. */
+/* A primary that was killed may have sent more to its replicas than it has now. So it continues
+ * with a new ID, and the old one is valid up to here. */
 bool replication_begin_load(void)
 {
     bool is_replica = config_text_is_set(CONFIG_REPLICAOF) || replication_is_cluster_replica();

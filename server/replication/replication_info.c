@@ -19,7 +19,8 @@ enum { REPLICAS_SHOWN = 1024 };
 
 static struct journal *journal; /* set by replication_info_open */
 
-/* Redis's words. A snapshot is sent while it is made, which is "wait_bgsave" to the end. */
+/* Redis's state names. A snapshot is sent while it is made, so the state is "wait_bgsave"
+ * throughout. */
 static const char *const replication_info_replica_states[] = { [REPLICA_WAITING] = "wait_bgsave",
     [REPLICA_SENDING] = "wait_bgsave",
     [REPLICA_LOADING] = "online", /* Redis calls a replica that loads its snapshot online, too */
@@ -92,7 +93,8 @@ static void replication_info_add_replicas(struct buffer *out)
             replica->ip, replica->port, replication_info_replica_states[replica->state],
             (long long)replica->offset, (long long)(replica->lag_ms / 1000));
     }
-    /* Those between the two connections of Valkey's dual-channel sync, which slotd never offers. */
+    /* Counts replicas between the two connections of Valkey's dual-channel sync, which slotd never
+     * offers. */
     buffer_printf(out, "replicas_waiting_psync:0\r\n");
     free(replicas);
 }
@@ -136,8 +138,8 @@ static void replication_info_reset_stats(void)
     replicas_reset_stats();
 }
 
-/* The backlog and all replicas share the journal's memory. As in Redis, what is more than the
- * backlog counts as the replicas' part. */
+/* The backlog and all replicas share the journal's memory. As in Redis, anything beyond the backlog
+ * counts as the replicas' part. */
 static void replication_info_add_memory(struct buffer *out)
 {
     struct journal_backlog backlog = journal_backlog(journal);

@@ -93,7 +93,8 @@ static void role_after_change(const struct primary_target *now, bool was_replica
 
 static struct slot_waiter role_waiter; /* for turn_try_stop_all; guarded by change */
 
-/* Changes the role to the wanted one. `change` is held. False: it may not wait, and has to. */
+/* Changes the role to the wanted one. `change` is held. False: it would have to wait, but may_wait
+ * is false. */
 static bool role_apply_wanted(bool may_wait)
 {
     if (may_wait)
@@ -165,7 +166,7 @@ bool role_try_follow(const char *host, int port, enum primary_data data)
 }
 
 /* A promotion drops what has been received but not applied, and this may be the only copy of
- * acknowledged writes. So scripts that hold it up are ended first. *since_ms: when the wait began,
+ * acknowledged writes. So scripts that hold it up are killed first. *since_ms: when the wait began,
  * or 0. */
 static bool role_awaits_stream(int64_t *since_ms)
 {
@@ -225,7 +226,7 @@ bool role_begin_load(uint64_t of)
     return begun;
 }
 
-/* With a postponed change, another primary's data is wanted already. */
+/* With a postponed change, another primary's data is already wanted. */
 void role_set_synced(uint64_t of, int64_t offset)
 {
     pthread_mutex_lock(&change);

@@ -22,13 +22,13 @@ void role_open(struct journal *journal);
  * work. */
 void role_close(void);
 
-/* Become a replica of host:port, or a primary. data: what it has, as seen from here. These stop
- * all turns, so they must not be called within one. Any thread. While a full sync is being loaded
- * they only note the wish, and role_end_load() carries it out. */
+/* Become a replica of host:port, or a primary. data: what that primary has, as far as this node
+ * knows. These stop all turns, so they must not be called within one. Any thread. While a full sync
+ * is being loaded they only record the request, and role_end_load() carries it out. */
 void role_follow(const char *host, int port, bool failover, enum primary_data data);
 void role_lead(void);
-/* The same for the cluster's thread, which must not wait for commands. False: some are under way
- * that have changed data; call it again soon. Until then, no new script begins. */
+/* The same for the cluster's thread, which must not wait for commands. False: commands that have
+ * changed data are still running; call it again soon. Until then, no new script begins. */
 bool role_try_follow(const char *host, int port, enum primary_data data);
 bool role_try_lead(void);
 

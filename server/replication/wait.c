@@ -1,5 +1,5 @@
 /* Each worker has a list of its clients that wait. It goes through the list when a gate
- * (journal/gate.h) reports that an offset was reached, when a time limit is over, and ten times a
+ * (journal/gate.h) reports that an offset was reached, when a timeout expires, and ten times per
  * second to find clients that are gone. Only that worker uses the list. */
 #include "server/replication/wait.h"
 
@@ -38,7 +38,7 @@ struct waiter {
 enum unblocked { NOT_UNBLOCKED, UNBLOCKED_TIMEOUT, UNBLOCKED_ERROR };
 
 /* The gates: offsets that replicas have acknowledged, that are on their disks, that are on this
- * node's. */
+ * node's disk. */
 enum { REPLICAS, REPLICA_DISKS, OWN_DISK, GATES };
 
 /* The clients of one worker that wait. */
@@ -107,7 +107,8 @@ static void wait_answer_unblocked(struct session *session, void *arg)
 
 /* ---- Waiting ---- */
 
-/* From now on CLIENT UNBLOCK does not find the client. Returns whether it has done so before. */
+/* From now on CLIENT UNBLOCK does not find the client. Returns whether it had already unblocked the
+ * client. */
 static enum unblocked wait_remove_from_all(struct waiter *waiter)
 {
     pthread_mutex_lock(&all_lock);
@@ -206,7 +207,7 @@ static void wait_on_task(void *arg)
     wait_check(arg);
 }
 
-/* May be called in the thread of another worker: the one of the replica. */
+/* May be called in another worker's thread: that of the replica's worker. */
 static void wait_on_gate(void *context)
 {
     struct wait_list *list = context;

@@ -1,6 +1,6 @@
 /* Effects are gathered until the command or transaction has ended, with a SELECT wherever the
- * database changes, and go to the journal as one unit. The usual command alone takes a shorter way:
- * the bytes of its request are journaled as they came. */
+ * database changes, and go to the journal as one unit. An ordinary single command takes a fast
+ * path: the bytes of its request are journaled as they came. */
 #include "server/request/call.h"
 
 #include "server/cluster/current_view.h"
@@ -36,7 +36,7 @@ static bool call_is_journaled(const struct call *call)
 }
 
 /* Other threads would evict keys to make room for the effects of a long script. So a buffer that is
- * too large to be kept does not count for maxmemory. */
+ * too large to be kept does not count toward maxmemory. */
 static ptrdiff_t call_exempt_size(size_t capacity)
 {
     return capacity > EFFECTS_KEEP ? (ptrdiff_t)memory_usage_of_allocation(capacity) : 0;
@@ -156,7 +156,7 @@ void call_journal(struct call *call)
 }
 
 /* Appends the first `len` bytes of the effects, without those that are hidden from these readers;
- * then EXEC, and the rest, a SELECT. */
+ * then EXEC, then the remaining bytes (a SELECT). */
 static void call_wrap_effects(
     const struct executor *executor, size_t len, unsigned readers, struct buffer *out)
 {
@@ -176,8 +176,8 @@ static void call_wrap_effects(
     buffer_append(out, effects + len, executor->run.effects.len - len);
 }
 
-/* Journals the first `len` bytes of the effects and the rest, a SELECT. Where a script has hidden
- * some of them, the AOF and the replicas get different transactions, which may be empty. */
+/* Journals the first `len` bytes of the effects and the remaining bytes (a SELECT). If a script has
+ * hidden some of them, the AOF and the replicas get different transactions, which may be empty. */
 static int64_t call_journal_effects(struct executor *executor, size_t len)
 {
     int database = (int)executor->run.first_database;

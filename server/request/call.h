@@ -15,7 +15,7 @@ struct call {
     const struct command_entry *entry;
     const struct bytes *argv; /* argv[0] is the name; of subcommands argv[1] too */
     int argc;
-    struct bytes raw; /* the request as RESP, if it came so; else empty */
+    struct bytes raw; /* the request as RESP, if it arrived as RESP; otherwise empty */
     struct reply *reply;
     struct store *store;
     int64_t now; /* Unix time in ms, the same for a whole turn */
@@ -39,7 +39,7 @@ struct call {
     bool retry;    /* the command has not begun, and is to be run again later */
     bool queued;   /* it waits in a queue for that: call_wait_for */
     bool unlocked; /* the command has unlocked the slots of its keys itself */
-    bool refused;  /* the command has not begun, and its error has been replied */
+    bool refused;  /* the command has not begun, and its error is in the reply */
     /* A script must be run again, as one that may use more slots than those of its keys. */
     enum { DECLARED_SLOTS, UNDECLARED_SLOTS, ALL_SLOTS } wants;
     bool was_shown; /* a script that runs again: MONITOR has shown it */
@@ -52,7 +52,7 @@ struct call {
 };
 
 /* --- Effects: what the journal gets. ---
- * A write command that has changed something calls call_changed, once or more often. Then its
+ * A write command that has changed something calls call_changed, one or more times. Then its
  * request is journaled as it is. If the same request could have another result elsewhere or later,
  * the command calls call_effect with requests that could not (SET with EX becomes SET with PXAT).
  * All effects are journaled in their order, as one unit, before the slot is unlocked. */
@@ -80,12 +80,12 @@ void call_unlock_slot(struct call *call, struct slot *slot);
 /* The command can't begin because a script holds this lock for long: it is to be tried again
  * (call->retry) when its turn in the queue of the lock has come. */
 void call_wait_for(struct call *call, struct slot_lock *lock);
-/* The same for a client's request, if somebody has asked earlier for the lock, or for any if it is
- * NULL. Returns whether it waits. */
+/* The same for a client's request, if an earlier waiter needs the lock (any lock if it is NULL).
+ * Returns whether it waits. */
 bool call_waits_behind(struct call *call, struct slot_lock *lock);
 /* Locks several slots for a command, see store_lock_many. False: a script holds one of them for
- * long. Then nothing is locked, and the command waits for that slot: see call_wait_for. What is
- * loaded from a file waits here instead. */
+ * long. Then nothing is locked, and the command waits for that slot: see call_wait_for. A command
+ * loaded from a file blocks here instead. */
 bool call_lock_slots(struct call *call, struct slot **slots, size_t *count);
 
 /* --- Errors and arguments that many commands share. --- */
@@ -104,14 +104,14 @@ void call_error_subcommand(struct call *call);
 void call_error_syntax(struct call *call); /* ERR syntax error */
 void call_error_type(struct call *call);   /* WRONGTYPE ... */
 bool call_integer(struct call *call, int index,
-    int64_t *value); /* else: replies "value is not an integer or out of range" */
-/* Whether this node is part of a cluster (cluster-enabled); else the error has been replied. */
+    int64_t *value); /* error: "value is not an integer or out of range" */
+/* Whether this node is part of a cluster (cluster-enabled). If not, the error is in the reply. */
 bool call_check_cluster(struct call *call);
 /* Whether the command comes from a client: not from the primary's stream, a file, or the source of
  * a slot migration. */
 bool call_from_client(const struct call *call);
-/* For commands of a cluster: whether this node is part of one. If not, the error has been
- * replied. */
+/* For commands of a cluster: whether this node is part of one. If not, the error is in the
+ * reply. */
 bool cluster_is_here(struct call *call);
 
 #endif

@@ -1,7 +1,7 @@
 /* Most categories follow from what a row says anyway: a command that writes is in @write, one of
- * the group "list" is in @list. A row names what does not follow. Where it names a category of
- * subject (@connection, say), that one takes the place of its group's; a mere container of
- * subcommands has no group's either. */
+ * the group "list" is in @list. A row lists only the categories that are not implied. If it lists a
+ * subject category (@connection, say), that replaces the category of its group; a mere container of
+ * subcommands does not get its group's category either. */
 #include "server/request/category.h"
 
 enum category_index {
@@ -56,7 +56,7 @@ static const char *const category_names[CATEGORY_COUNT] = {
 
 #define BIT(index) (UINT32_C(1) << (index))
 
-/* What is no subject of a command. */
+/* The categories that describe a command's behaviour rather than its subject. */
 static const uint32_t manners =
     BIT(READ) | BIT(WRITE) | BIT(ADMIN) | BIT(FAST) | BIT(SLOW) | BIT(BLOCKING) | BIT(DANGEROUS);
 

@@ -19,7 +19,7 @@ enum command_flag {
     CMD_PUBSUB = 1 << 4,
     CMD_NOSCRIPT = 1 << 5,
     CMD_BLOCKING = 1 << 6,
-    CMD_LOADING = 1 << 7, /* may run while the data set is loaded */
+    CMD_LOADING = 1 << 7, /* may run while the data set is being loaded */
     CMD_STALE = 1 << 8,   /* may run on a replica that has no connection to its primary */
     CMD_SKIP_MONITOR = 1 << 9,
     CMD_SKIP_SLOWLOG = 1 << 10,
@@ -51,8 +51,8 @@ enum command_flag {
 };
 
 /* Where the keys of a request are: the key specifications of Redis 7. An array of them ends with a
- * row of zeroes. KEY_BEGIN_UNKNOWN with a keyword is ours: one key, behind that word (SORT's
- * STORE). Where a keyword can stand is said by `options` of struct command; `index` is only what
+ * row of zeroes. KEY_BEGIN_UNKNOWN with a keyword is ours: one key, after that word (SORT's
+ * STORE). `options` in struct command defines where a keyword can appear; `index` is only what
  * COMMAND INFO shows. */
 enum key_spec_flag {
     KEY_RO = 1 << 0,
@@ -80,8 +80,8 @@ struct key_spec {
     int index;      /* BEGIN_INDEX: position */
     const char *keyword;
     enum key_find find;
-    int last, step, limit; /* FIND_RANGE: last relative to the begin (negative: from the end) */
-    int count_at, first;   /* FIND_KEYNUM: both relative to the begin; step as above */
+    int last, step, limit; /* FIND_RANGE: last relative to the start (negative: from the end) */
+    int count_at, first;   /* FIND_KEYNUM: both relative to the start; step as above */
     const char *notes;
 };
 
@@ -114,13 +114,13 @@ struct command_history {
     const char *since, *change;
 };
 
-/* Arguments that must not be shown to those who see what others sent (SLOWLOG, MONITOR). An array
- * ends with a row of zeroes. */
+/* Arguments that must not be shown to clients that see the requests of others (SLOWLOG, MONITOR).
+ * An array ends with a row of zeroes. */
 struct secret_args {
     int first;           /* from this argument on, */
-    const char *keyword; /* behind this word; NULL: all of them */
-    int count;           /* how many behind the word */
-    bool config;         /* name and value in turn: the values of secret directives */
+    const char *keyword; /* after this word; NULL: all of them */
+    int count;           /* how many after the word */
+    bool config;         /* alternating names and values: the values of secret directives */
 };
 
 /* An option with arguments, which may look like another option. An array ends with a row of
@@ -151,7 +151,7 @@ enum request_writes {
 struct command {
     const char *name;            /* lower case; of a subcommand, without its container's */
     command_fn_t *run;           /* NULL: does nothing without a subcommand */
-    int arity;                   /* number of arguments with the name; negative: at least so many */
+    int arity;                   /* argument count, including the name; negative: a minimum */
     unsigned flags;              /* enum command_flag */
     const struct key_spec *keys; /* NULL: no keys */
     const char *categories;      /* ACL categories that flags and group don't imply: "@dangerous" */
@@ -174,9 +174,9 @@ struct command {
     bool is_local;        /* is never redirected, whoever serves its slot: SUNSUBSCRIBE */
     bool from_replica;    /* has no reply after PSYNC, so a replica may send it then */
     const struct secret_args *secrets; /* NULL: none */
-    /* Where keys stand behind an option: the first place of an option, and the others that have
-     * arguments. Dispatch finds the keys with these, so they must say what the command's parser
-     * does. */
+    /* For keys that follow an option: the first position at which an option can appear, and the
+     * other options that take arguments. Dispatch finds the keys with these, so they must match the
+     * command's parser. */
     int first_option;
     const struct option_args *options; /* NULL: none */
     /* For a key whose specification has KEY_VARIABLE_FLAGS: the flags that hold for this
@@ -206,7 +206,7 @@ static inline unsigned command_request_flags(
     return command->flags;
 }
 
-/* The usual places of keys: one at 1; all from 1 to the end; one at each second from 1; the first
+/* The usual places of keys: one at 1; all from 1 to the end; every second one from 1; the first
  * two ... Each with the access flags of the name. Defined in command_keys.c; a family defines what
  * only it needs. */
 extern const struct key_spec keys_first_ro[], keys_first_rw_update[], keys_first_ow[],
@@ -215,15 +215,15 @@ extern const struct key_spec keys_first_ro[], keys_first_rw_update[], keys_first
 /* A command in the table: its row, its container, and a number for statistics. */
 struct command_entry {
     const struct command *command;
-    const struct command *parent; /* of a subcommand, else NULL */
+    const struct command *parent; /* of a subcommand; otherwise NULL */
     unsigned id;                  /* 0 .. command_count() - 1 */
     unsigned name_len;
-    bool may_suspend;   /* may take long, or have to wait in its middle: see suspension.h */
+    bool may_suspend;   /* may run long, or have to wait partway through: see suspension.h */
     char name[56];      /* "get", "client|kill" */
     const char *called; /* the name that clients use, owned if it is not `name`; NULL: disabled */
 };
 
-/* Enters the commands of these tables. `families` ends with NULL. Once, before any other thread
+/* Registers the commands of these tables. `families` ends with NULL. Once, before any other thread
  * runs. */
 void command_table_init(const struct command *const *families);
 /* The directive rename-command NAME NEW: clients use the new name from now on; an empty one
@@ -236,8 +236,8 @@ const struct command_entry *command_by_id(unsigned id);
  * NULL: unknown; *container is set if only the subcommand is. */
 const struct command_entry *command_lookup(
     const struct bytes *argv, int argc, const struct command_entry **container);
-/* The same for requests from the journal or a file, which have the commands' own names: looks for
- * these if no client could use the name. */
+/* The same for requests from the journal or a file, which use the original command names: falls
+ * back to those if no client could use the name. */
 const struct command_entry *command_lookup_original(
     const struct bytes *argv, int argc, const struct command_entry **container);
 /* The command of this name, as COMMAND INFO writes it: "get" or "config|get". NULL: there is

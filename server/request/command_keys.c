@@ -17,7 +17,7 @@ const struct key_spec keys_pairs_ow[] = {
     { KEY_BEGIN_INDEX, KEY_OW | KEY_UPDATE, 1, NULL, KEY_FIND_RANGE, -1, 2, 0, 0, 0, NULL }, { 0 }
 };
 
-/* ---- Keys behind an option ---- */
+/* ---- Keys after an option ---- */
 
 static int command_keys_option_args(const struct command *command, struct bytes word)
 {
@@ -37,8 +37,9 @@ static const struct key_spec *command_keys_spec_of_word(
 }
 
 /* The option that names keys, as the command itself reads its arguments: from left to right, and
- * the arguments of an option are none themselves. Where one key follows the option, the last such
- * option counts (STORE a STOREDIST b); else the keys go on to the end. NULL: there is none. */
+ * the arguments of an option are not options themselves. If one key follows the option, the last
+ * such option counts (STORE a STOREDIST b); otherwise the keys extend to the end. NULL: there is
+ * none. */
 static const struct key_spec *command_keys_find_option(
     const struct command *command, const struct bytes *argv, int argc, int *begin)
 {
@@ -82,7 +83,7 @@ static int64_t command_keys_last(
 }
 
 /* XREAD STREAMS a b 0: the numbers of keys and IDs differ. The specification finds keys in it, but
- * the client is not redirected for them: any node can reply the error. */
+ * the client is not redirected for them: any node can return the error. */
 static bool command_keys_is_uneven(const struct key_spec *spec, int argc, int begin)
 {
     return spec->limit > 1 && (argc - begin) % spec->limit != 0;

@@ -7,7 +7,8 @@
 
 enum { COMMAND_KEYS_FEW = 64 };
 
-/* The positions of a request's keys in argv: few are kept in the struct, many on the heap. */
+/* The positions of a request's keys in argv: in the struct if there are few, otherwise on the
+ * heap. */
 struct command_keys {
     int *positions;
     int count; /* -1: the arguments make no sense */
@@ -17,7 +18,8 @@ struct command_keys {
 /* Finds them. End with command_keys_free, whatever the count is. */
 void command_keys_find(
     struct command_keys *keys, const struct command *command, const struct bytes *argv, int argc);
-/* The same with what is no key but belongs to a slot as well (KEY_NOT_KEY: sharded channels). */
+/* The same, including arguments that are not keys but belong to a slot (KEY_NOT_KEY: sharded
+ * channels). */
 void command_keys_find_slotted(
     struct command_keys *keys, const struct command *command, const struct bytes *argv, int argc);
 void command_keys_free(struct command_keys *keys);
@@ -29,7 +31,7 @@ int command_keys_list(
 int command_keys_list_slotted(
     const struct command *command, const struct bytes *argv, int argc, int *positions, int max);
 
-/* Whether a request of this command has exactly one key, at a fixed place: the fast way through
+/* Whether a request of this command has exactly one key, at a fixed position: the fast path through
  * dispatch. */
 static inline bool command_has_one_key(const struct command *command)
 {
@@ -38,8 +40,8 @@ static inline bool command_has_one_key(const struct command *command)
            spec->last == 0 && !spec[1].begin && !(spec->flags & KEY_NOT_KEY);
 }
 
-/* Whether the request also reads keys whose names come from the data. Nobody knows their slots
- * before it runs, so it needs the locks of all. */
+/* Whether the request also reads keys whose names come from the data. Their slots are unknown until
+ * it runs, so it needs all slots locked. */
 bool command_keys_has_patterns(const struct command *command, const struct bytes *argv, int argc);
 
 /* What the request does with a key that this specification of its command finds (enum

@@ -7,12 +7,12 @@
 
 /* clang-format off */
 #define KEYS(...) (const struct key_spec[]) { __VA_ARGS__, { 0 } }
-/* Keys from a place on to `last` (relative to it, or negative: from the end). */
+/* Keys from a position up to `last` (relative to it, or negative: from the end). */
 #define KEYS_AT(index, access, last) \
     { KEY_BEGIN_INDEX, access, index, NULL, KEY_FIND_RANGE, last, 1, 0, 0, 0, NULL }
 #define ONE_KEY(access) KEYS_AT(1, access, 0)
 #define ALL_KEYS(access) KEYS_AT(1, access, -1)
-/* As many keys as the argument before them, at a place, says. */
+/* Keys preceded by their count, which is at a fixed position. */
 #define COUNTED_KEYS_NOTED(index, access, notes) \
     { KEY_BEGIN_INDEX, access, index, NULL, KEY_FIND_KEYNUM, 0, 1, 0, 0, 1, notes }
 #define COUNTED_KEYS(index, access) COUNTED_KEYS_NOTED(index, access, NULL)
@@ -40,7 +40,7 @@
     { .name = name_text, .run = function, .arity = count, .flags = command_flags, .group = group_text, \
         .since = version, .complexity = cost, .summary = text, __VA_ARGS__ }
 
-/* The row of a container's HELP (command/help.h). */
+/* The row of a container's HELP (request/help.h). */
 #define HELP_ROW(group_text, version) \
     { .name = "help", .run = call_help, .arity = 2, .flags = CMD_LOADING | CMD_STALE, .group = group_text, \
         .since = version, .summary = "Lists the subcommands", .complexity = "O(1)" }

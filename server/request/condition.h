@@ -22,7 +22,7 @@ enum condition {
     CONDITION_AOF_BEHIND = 1 << 10,   /* the disk is too slow for the writes: they wait */
     CONDITION_MAXMEMORY = 1 << 11,    /* maxmemory is set: see evict.h */
     CONDITION_NO_LEASE = 1 << 12,     /* writes wait: see write_lease.h */
-    /* a long script keeps slots from being served as the cluster wants it: see slot_serving.h */
+    /* a long script keeps the serving state of some slots outdated: see slot_serving.h */
     CONDITION_SLOTS_OUTDATED = 1 << 13,
 };
 
@@ -34,7 +34,7 @@ static inline uint32_t condition_all(void)
 }
 
 /* Any thread. If a condition must begin for all commands at the same moment (a pause, becoming a
- * replica), the caller stops all turns around this. When a condition ends that made requests wait,
+ * replica), the caller stops all turns around this. When a condition that made requests wait ends,
  * they are tried again. */
 void condition_set(enum condition condition, bool on);
 

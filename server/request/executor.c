@@ -8,7 +8,7 @@
 #include <pthread.h>
 #include <stdlib.h>
 
-/* All executors there ever were; entries below `count` stay. Written under `mutex`. */
+/* All executors ever created; entries below `count` stay. Written under `mutex`. */
 static struct executor *_Atomic executors[EXECUTORS_MAX];
 static atomic_uint count;
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;

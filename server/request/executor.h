@@ -1,4 +1,4 @@
-/* What a thread needs to run commands. Each worker has an executor; so have the thread that applies
+/* What a thread needs to run commands. Each worker has an executor; so do the thread that applies
  * the primary's stream, and the one that loads files. Only that thread uses it, unless a member
  * says otherwise. */
 #ifndef SERVER_REQUEST_EXECUTOR_H
@@ -47,7 +47,7 @@ struct request_memory {
     char *input;        /* owned */
 };
 
-/* What the connection of a session takes, in bytes. */
+/* What the connection of a session uses, in bytes. */
 struct session_figures {
     size_t input, input_free, output_buffer, output_blobs, output_memory, memory;
     size_t received, sent; /* since it was opened; without the stream to a replica */
@@ -64,7 +64,7 @@ struct block_mark {
     size_t key_len;
 };
 
-/* Who can be kept from getting effects: see redis.set_repl. */
+/* The destinations that effects can be hidden from: see redis.set_repl. */
 enum { HIDE_FROM_AOF = 1, HIDE_FROM_REPLICAS = 2, HIDE_FROM_ALL = 3 };
 
 /* A command among the effects that only the AOF or only the replicas get. */
@@ -73,8 +73,8 @@ struct effect_part {
     unsigned hide_from;
 };
 
-/* What belongs to the command, transaction or script that runs. While that is suspended, it is put
- * aside: see suspension.h. */
+/* What belongs to the command, transaction or script that runs. It is set aside during a
+ * suspension: see suspension.h. */
 struct command_run {
     struct session *client; /* whose command runs, or NULL */
     size_t client_unsent;   /* bytes of its replies when the command began */
@@ -82,18 +82,18 @@ struct command_run {
     /* Effects: see call.h. */
     struct buffer effects; /* as RESP */
     unsigned effect_count;
-    unsigned effect_database; /* that is selected at the end of the effects */
+    unsigned effect_database; /* the one selected at the end of the effects */
     unsigned first_database;  /* of the first effect */
     bool must_finish; /* a script has changed data or sent a message, or is in a transaction:
                                  it can't be ended and run again later */
     int64_t scripts_since_us; /* monotonic time when its first script began; 0: none has */
     bool in_transaction;      /* effects are gathered until EXEC or the script has ended */
     /* Only valid in EXEC: condition_all() at its start. What its scripts could do then they can do
-     * until its end: all of it is done, or nothing. */
+     * until its end: a transaction is all or nothing. */
     uint32_t conditions;
     bool out_of_memory;   /* when the command began: see evict.h */
     unsigned hide_from;   /* who does not get the effects now, as a script has chosen */
-    struct buffer hidden; /* the parts that not all get: struct effect_part */
+    struct buffer hidden; /* the parts hidden from some destination: struct effect_part */
 
     /* The commands of the transaction or script so far: see stats/slot_stats.c. */
     struct metered {
@@ -114,8 +114,8 @@ struct command_run {
     /* Pushes: see push.h. */
     struct tracking_changes *changes;       /* changed keys, for client-side caching */
     struct queued_push *pushes, *last_push; /* deferred; to be sent when the command has ended */
-    /* While the command of a blocked client is tried: its reply, else NULL. The push with the reply
-     * goes to this place in `pushes`; NULL: to the end. */
+    /* While the command of a blocked client is tried: its reply; otherwise NULL. The push with the
+     * reply goes to this place in `pushes`; NULL: to the end. */
     const struct reply *blocked_reply;
     struct queued_push **reply_place;
 
@@ -131,9 +131,9 @@ struct executor {
 
     struct command_run run;
     struct suspension *suspension; /* of the request that runs; NULL: it can't be suspended */
-    struct suspension *ready;      /* suspended requests that can go on, in their order */
+    struct suspension *ready;      /* suspended requests that can continue, in order */
     struct suspension *last_ready; /* of these; only valid if there is one */
-    struct suspension *favourite;  /* goes on in every second turn: see suspension.c; or NULL */
+    struct suspension *favourite;  /* runs in every second turn: see suspension.c; or NULL */
     unsigned suspended;            /* requests */
 
     bool now_is_past; /* a command took long: `now` is read again before the next one */
@@ -161,7 +161,7 @@ struct executor {
     struct session *(*find_session)(struct executor *executor, uint64_t id);
     /* Runs the next requests of a session that was parked. */
     void (*resume)(struct session *session);
-    /* Tries the request of a session again that got DISPATCH_RETRY, if it still waits. */
+    /* Retries a session's request that got DISPATCH_RETRY, if it is still waiting. */
     void (*retry)(struct session *session);
     /* Sends what has been written for the session outside of its commands. */
     void (*flush)(struct session *session);
@@ -177,10 +177,10 @@ struct executor {
         struct session *session, const struct bytes *argv, struct request_memory *memory);
     /* Closes the session's connection. */
     void (*close)(struct session *session);
-    /* Tries the requests again that got DISPATCH_RETRY. */
+    /* Retries the requests that got DISPATCH_RETRY. */
     void (*retry_waiting)(struct executor *executor);
-    /* Makes the thread call block_alarm at this time (monotonic, in ms), and not at an earlier
-     * given one. NULL: clients of this executor cannot wait. */
+    /* Makes the thread call block_alarm at this time (monotonic, in ms), replacing any time set
+     * before. NULL: clients of this executor cannot wait. */
     void (*set_alarm)(struct executor *executor, int64_t at_ms);
     /* The client has gone, and its suspended request has ended now: frees the session at the end of
      * the turn. */
@@ -209,7 +209,7 @@ static inline void executor_note_slow(struct executor *executor, uint64_t us)
 /* Reads `now` again, within a turn, after a command that took long. It never goes back. */
 void executor_read_clock(struct executor *executor);
 /* Locks a slot in the middle of a command. If a script holds it for long, the command is suspended
- * until then. */
+ * until the slot is free. */
 void executor_lock_slot(struct executor *executor, struct slot *slot);
 
 /* Executors are never freed; the process ends if it needs more than EXECUTORS_MAX. */
@@ -218,9 +218,8 @@ struct executor *executor_create(struct store *store, struct journal *journal);
 unsigned executor_count(void);
 struct executor *executor_at(unsigned index);
 
-/* Makes all executors try the requests again that have to wait (DISPATCH_RETRY). Called by any
- * thread when a reason to wait has ended that holds for all: not for a slot, which has a queue
- * (slot_queue.h). */
+/* Makes all executors retry their waiting requests (DISPATCH_RETRY). Called by any thread when a
+ * global reason to wait has ended: not for a slot, which has a queue (slot_queue.h). */
 void executor_retry_all(void);
 
 static inline void counter_add(_Atomic uint64_t *counter, uint64_t value)

@@ -5,7 +5,7 @@
 static void help_append_args(
     struct buffer *out, const struct command_arg *args, const char *between);
 
-/* The argument once, without what says that it may be left out or repeated. */
+/* The bare argument, without the markers for optional or repeated arguments. */
 static void help_append_arg(struct buffer *out, const struct command_arg *arg)
 {
     if (arg->token) {
@@ -63,7 +63,7 @@ static void help_reply_line(struct reply *reply, struct buffer *line)
     line->len = 0;
 }
 
-/* What the container does on its own, where it does something. */
+/* What the container does on its own, if anything. */
 static size_t help_reply_container(
     struct reply *reply, const struct command *container, struct buffer *line)
 {

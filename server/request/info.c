@@ -1,4 +1,4 @@
-/* The register of what modules add to INFO's sections. */
+/* The registry of what modules add to INFO's sections. */
 #include "server/request/info.h"
 
 #include <stdlib.h>

@@ -5,7 +5,7 @@
 #include "common/buffer.h"
 #include <stdint.h>
 
-/* The version of Redis whose commands and replies this node has. Clients choose by it what they
+/* The version of Redis whose commands and replies this node has. Clients use it to decide what to
  * send. */
 #define INFO_REDIS_VERSION "7.0.15"
 

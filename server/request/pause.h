@@ -8,7 +8,7 @@
 
 enum pause_purpose { PAUSE_CLIENT, PAUSE_FAILOVER, PAUSE_SHUTDOWN, PAUSE_RELOAD, PAUSE_PURPOSES };
 
-/* writes_only: reads go on. until_ms: Unix time. A pause that exists already becomes longer or
+/* writes_only: reads continue. until_ms: Unix time. An existing pause becomes longer or
  * stricter, never shorter. Waits for a moment without commands (turn_stop_all). */
 void pause_begin(enum pause_purpose purpose, bool writes_only, int64_t until_ms);
 /* The same for threads that must not wait: see turn_try_stop_all. False: call it again soon, or
@@ -19,11 +19,11 @@ bool pause_try_begin_beside_scripts(enum pause_purpose purpose, bool writes_only
 void pause_end(enum pause_purpose purpose);
 bool pause_is_for(enum pause_purpose purpose);
 /* Whether a write must wait although its request had begun before the pause. At a shutdown it need
- * not: that waits for the end of such requests. */
+ * not: the shutdown waits for such requests to end. */
 bool pause_stops_begun_writes(void);
 /* Appends the fields of INFO about pauses, which are Valkey's. now_ms: Unix time. */
 void pause_append_info(struct buffer *out, int64_t now_ms);
-/* Ends the pauses whose time is over. Called about ten times per second. */
+/* Ends the pauses that have expired. Called about ten times per second. */
 void pause_tick(int64_t now_ms);
 /* Whether requests wait for any purpose. Then nothing may expire or be evicted, either. */
 static inline bool pause_is_on(void)

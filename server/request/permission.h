@@ -6,8 +6,8 @@
 #include "server/config/config.h"
 #include "server/request/session.h"
 
-/* Whether the directive, whose value is an enum config_permission, allows it to the session. In the
- * session's thread. */
+/* Whether the directive, whose value is an enum config_permission, allows it for the session. In
+ * the session's thread. */
 bool permission_has(const struct session *session, enum config_id directive);
 
 #endif

@@ -1,5 +1,5 @@
-/* Hides passwords from clients that see the requests of others (SLOWLOG, MONITOR). Which arguments
- * are secret stands in the commands' rows. */
+/* Hides passwords from clients that see the requests of others (SLOWLOG, MONITOR). The commands'
+ * rows say which arguments are secret. */
 #ifndef SERVER_REQUEST_REDACT_H
 #define SERVER_REQUEST_REDACT_H
 

@@ -24,7 +24,7 @@ static __attribute__((noinline)) bool reply_grow(struct reply *reply, size_t mor
 }
 
 /* Makes room for `more` bytes. The limit is checked only when the memory must grow, which costs
- * nothing in most cases, so a reply may get twice as long. */
+ * nothing in most cases, so a reply may grow to twice the limit. */
 static inline bool reply_reserve(struct reply *reply, size_t more)
 {
     return __builtin_expect(reply->bytes.capacity - reply->bytes.len >= more, 1) ||
@@ -91,7 +91,7 @@ void reply_error(struct reply *reply, const char *format, ...)
     buffer_vprintf(&text, format, args);
     va_end(args);
     while (text.len > 0 && (text.data[text.len - 1] == '\r' || text.data[text.len - 1] == '\n'))
-        text.len--; /* a client's word may end the text, and that word in a line end */
+        text.len--; /* the text may end with a client argument that ends in a newline */
     buffer_terminate(&text);
     for (size_t i = 0; i < text.len; i++)
         if (text.data[i] == '\r' || text.data[i] == '\n' || text.data[i] == '\0')

@@ -2,7 +2,7 @@
  * worker of its session uses it.
  *
  * A reply that would pass its limit ends there: what a command writes after that is dropped. The
- * command itself goes on, so its effects are complete. */
+ * command itself continues, so its effects are complete. */
 #ifndef SERVER_REQUEST_REPLY_H
 #define SERVER_REQUEST_REPLY_H
 
@@ -33,7 +33,7 @@ struct reply {
     bool begun;          /* the command has begun an array with reply_deferred */
     uint32_t errors;     /* error replies so far */
     char last_error[32]; /* first word of the last one, for errorstats: "ERR", "WRONGTYPE" */
-    struct error *error; /* gets the text of each one, also while muted; NULL: not needed */
+    struct error *error; /* gets the text of each one, even while muted; NULL: not needed */
 };
 
 void reply_ok(struct reply *reply);
@@ -62,7 +62,7 @@ void reply_double(struct reply *reply, double value); /* RESP2: a bulk */
 void reply_bool(struct reply *reply, bool value);     /* RESP2: an integer */
 void reply_verbatim(
     struct reply *reply, const char *kind, struct bytes text); /* kind: "txt"; RESP2: a bulk */
-void reply_raw(struct reply *reply, struct bytes resp);        /* text that is RESP already */
+void reply_raw(struct reply *reply, struct bytes resp);        /* text that is already RESP */
 /* Part of a push that many clients get. A long text is referenced, not copied. CLIENT REPLY does
  * not mute it. */
 void reply_shared(struct reply *reply, struct blob *text);

@@ -24,7 +24,7 @@ enum session_flag {
     SESSION_ASKING = 1 << 0,   /* the next command may use an importing slot */
     SESSION_READONLY = 1 << 1, /* after READONLY */
     SESSION_PRIMARY = 1 << 2,  /* the stream from the primary: nothing is refused */
-    SESSION_LOADER = 1 << 3,   /* a file that is loaded: no journal, no redirects */
+    SESSION_LOADER = 1 << 3,   /* a file being loaded: no journal, no redirects */
     SESSION_REPLICA = 1 << 4,  /* after PSYNC: gets the journal */
     SESSION_AUTHENTICATED = 1 << 5,
     SESSION_CLOSE_AFTER_REPLY = 1 << 6,
@@ -35,7 +35,7 @@ enum session_flag {
     SESSION_REPLY_SKIP_NEXT = 1 << 11,
     SESSION_REPLY_SKIP = 1 << 12,
     SESSION_UNIX_SOCKET = 1 << 13,
-    SESSION_PARKED = 1 << 14,     /* takes no commands until an asynchronous reply is there */
+    SESSION_PARKED = 1 << 14,     /* takes no commands until an asynchronous reply arrives */
     SESSION_SUBSCRIBED = 1 << 15, /* to at least one channel or pattern */
     SESSION_MONITOR = 1 << 16,    /* gets the commands of all clients */
     SESSION_TRACKING = 1 << 17,   /* CLIENT TRACKING is on */
@@ -77,7 +77,7 @@ struct session {
     size_t counted;                      /* bytes that client_memory.h has counted for it */
     struct subscriptions *subscriptions; /* see channel.h; NULL: none */
     struct tracking *tracking;           /* of a SESSION_TRACKING: see tracking.h */
-    struct acl_account *account;  /* its user, held (acl_users.h); NULL: no client, may do all */
+    struct acl_account *account;  /* its user, held (acl_users.h); NULL: no client, unrestricted */
     void *connection;             /* net's; NULL for sessions without one */
     struct import_access *import; /* of a SESSION_IMPORT */
     void *replica;                /* replication's, of a SESSION_REPLICA */
@@ -86,27 +86,27 @@ struct session {
 uint64_t session_new_id(void); /* IDs count up from 1; any thread */
 /* Lets other threads find the session by its ID. In its worker. */
 void session_came(struct session *session);
-/* The session ends and is found no longer. In its worker. */
+/* The session ends and can no longer be found. In its worker. */
 void session_gone(struct session *session);
 /* The session's request can't run because a script holds this lock for long: it waits in the queue
- * of the lock (store/slot_queue.h), and is tried again when its turn has come. In its worker, as
- * the next six. */
+ * of the lock (store/slot_queue.h), and is tried again when its turn has come. In its worker, like
+ * the next six functions. */
 void session_wait_for(struct session *session, struct slot_lock *lock);
-/* Keeps later scripts from these slots meanwhile. */
+/* Keeps later scripts from taking these slots meanwhile. */
 void session_reserve(struct session *session, struct slot *const *slots, size_t count);
 /* Whether a session of any worker has been woken, and not been tried yet. Each worker calls this
  * once per turn, after its requests have run. */
 bool session_wakes_are_pending(void);
-/* Before the session begins a script: whether somebody else has asked earlier for one of these
+/* Before the session begins a script: whether an earlier waiter needs one of these
  * slots. If so, it waits in their queues. */
 bool session_must_wait(struct session *session, struct slot *const *slots, size_t count);
 /* The same for one lock, or for any if it is NULL. */
 bool session_waits_behind(struct session *session, struct slot_lock *lock);
 void session_leave_queue(struct session *session, const struct slot_lock *lock);
-/* A script of the session begins: it may do so beside others that wait for slot_queue_all. */
+/* A script of the session begins: it may do so even while others wait for slot_queue_all. */
 void session_begins_script(struct session *session);
-/* Leaves the queues. For good: its request has been served, or given up. Else the request keeps its
- * place in the order of asking. */
+/* Leaves the queues. for_good: its request has been served or abandoned. Otherwise the request
+ * keeps its place in the order of arrival. */
 void session_leave_queues(struct session *session, bool for_good);
 
 /* The executor that has the session with this ID, or NULL. Any thread; the session may end a moment

@@ -10,7 +10,7 @@ struct suspension {
     struct command_run run;      /* the executor's, while it is suspended */
     struct slot_waiter waiter;   /* for suspension_wait_for */
     bool is_under_way;           /* turn_suspend_command has been called for it */
-    struct suspension *next;     /* in the list of those that can go on */
+    struct suspension *next;     /* in the list of runnable requests */
 };
 
 struct suspension_start {
@@ -21,10 +21,9 @@ struct suspension_start {
 
 /* ---- Waking ---- */
 
-/* Requests that can go on take turns. With many of them, one that takes long would last many times
- * as long as alone, and its slots would be locked all the while. So one of them, the favourite, has
- * every second turn until it ends or has to wait; then the next one that gives way takes its
- * place. */
+/* Runnable requests take turns. With many of them, a long one would take many times as long as it
+ * does alone, and its slots would be locked all the while. So one of them, the favourite, has every
+ * second turn until it ends or has to wait; then the next one that yields takes its place. */
 static void suspension_make_ready(struct suspension *suspension)
 {
     struct executor *executor = suspension->session->executor;

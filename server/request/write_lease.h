@@ -1,8 +1,8 @@
-/* The write lease of a primary in a cluster: until when it may take writes of clients
+/* The write lease of a primary in a cluster: the time until which it may accept client writes
  * (cluster/lease.h says why). The bus thread renews it, but after the process was stopped or the
  * machine suspended, a worker may run first. So each worker compares the time with the lease
- * itself, before it runs requests and before it sends replies. While the lease is over, writes wait
- * (CONDITION_NO_LEASE).
+ * itself, before it runs requests and before it sends replies. While the lease is expired, writes
+ * wait (CONDITION_NO_LEASE).
  *
  * All times are Unix times in ms. */
 #ifndef SERVER_REQUEST_WRITE_LEASE_H

@@ -1,7 +1,7 @@
 /* The commands FCALL, FCALL_RO and FUNCTION.
  *
  * Commands that change libraries are written to the journal while the list of libraries is locked,
- * so the journal has the changes in their start. */
+ * so the journal has the changes in order. */
 #include "server/script/function.h"
 #include "common/glob.h"
 #include "server/dispatch/admission.h"
@@ -20,7 +20,7 @@
 #include "common/number.h"
 #include <stdlib.h>
 
-/* For clients, without the time in which others are served. */
+/* For clients, excluding the time spent serving others. */
 enum { LOAD_LIMIT_MS = 500, RESTORE_LIMIT_MS = 2000 };
 
 /* FCALL has its own error for a key count that is not a number. */
@@ -100,7 +100,7 @@ static enum request_writes function_writes(const struct bytes *argv, int argc)
 
 /* ---- Changing libraries ---- */
 
-/* When the libraries of a request must be loaded; 0: no limit. */
+/* The deadline for loading the libraries of a request; 0: no limit. */
 static int64_t function_deadline(const struct call *call, int limit_ms)
 {
     return call_from_client(call) ? clock_monotonic_us() + limit_ms * 1000 : 0;

@@ -25,7 +25,7 @@ struct lib_random {
     uint64_t state; /* if so, the state of its own sequence */
 };
 void lib_random_register(lua_State *L, struct lib_random *random);
-/* The script has ended: all others go on with its own sequence, if it has one. */
+/* The script has ended: if it has its own sequence, all other scripts continue from it. */
 void lib_random_end_script(struct lib_random *random);
 
 #endif

@@ -1,8 +1,9 @@
 /* The library `cjson`: Lua values to JSON and back. It has the functions, settings and errors of
- * the library with this name that Redis uses. That one keeps lengths in an int and ends the process
- * when a text gets too long, and nobody is served while it works.
+ * the library with this name that Redis uses. The original keeps lengths in an int and ends the
+ * process when a text gets too long, and no client is served while it runs.
  *
- * Each function for a setting changes what its arguments say, and returns what is set. */
+ * Each function for a setting applies the arguments that it is given, and returns the current
+ * values. */
 #include "server/script/lib.h"
 
 #include "server/script/lib_cjson.h"

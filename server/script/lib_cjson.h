@@ -32,8 +32,8 @@ static inline struct buffer *lib_cjson_text(lua_State *L)
     return &vm_of(L)->json_text;
 }
 
-/* To be called when the text is not needed any more. Its memory is kept for the next one, but not a
- * large one's. */
+/* To be called when the text is not needed any more. Its memory is kept for the next one, unless it
+ * is large. */
 static inline void lib_cjson_end_text(lua_State *L)
 {
     enum { KEPT_MAX = 1024 * 1024 };

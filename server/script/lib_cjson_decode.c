@@ -33,7 +33,7 @@ struct json_reader {
     lua_State *L;
     struct json_settings *settings;
     const char *text;        /* all of it, with a zero at its end */
-    const char *at;          /* behind the last token */
+    const char *at;          /* just past the last token */
     const char *token_at;    /* where the last token begins, or its error is */
     const char *counted;     /* vm_work knows of the text up to here */
     const char *fault;       /* of a TOKEN_INVALID */
@@ -74,7 +74,7 @@ static enum json_token lib_cjson_read_number(struct json_reader *reader)
     return TOKEN_NUMBER;
 }
 
-/* Reads four hexadecimal digits; -1: there are less. */
+/* Reads four hexadecimal digits; -1: there are fewer. */
 static int lib_cjson_read_hex(const char *at)
 {
     int value = 0;
@@ -100,7 +100,7 @@ static void lib_cjson_add_utf8(struct buffer *text, unsigned code)
         buffer_append_char(text, (char)(0x80 | (code >> 6 * more & 0x3F)));
 }
 
-/* Adds the character that stands at a \u. Returns the end of its code, or NULL. Characters beyond
+/* Adds the character of a \u escape. Returns the end of its code, or NULL. Characters beyond
  * \uFFFF are two codes: the surrogates D800 to DBFF and DC00 to DFFF. */
 static const char *lib_cjson_read_unicode(struct buffer *text, const char *at)
 {
@@ -120,7 +120,7 @@ static const char *lib_cjson_read_unicode(struct buffer *text, const char *at)
 }
 
 /* The buffer for a string with escapes. For a long text, its memory belongs to Lua, so that it does
- * not count for maxmemory and is freed after an error. That buffer never has to grow, because no
+ * not count toward maxmemory and is freed after an error. That buffer never has to grow, because no
  * string is longer than the text. */
 static struct buffer *lib_cjson_unescape_buffer(struct json_reader *reader)
 {
@@ -303,7 +303,7 @@ static void lib_cjson_push_value(struct json_reader *reader, enum json_token tok
         lua_pushboolean(L, token == TOKEN_TRUE);
         break;
     case TOKEN_NULL:
-        lua_pushlightuserdata(L, NULL); /* cjson.null: a table can't have nil */
+        lua_pushlightuserdata(L, NULL); /* cjson.null: a table can't hold nil */
         break;
     case TOKEN_OBJECT:
     case TOKEN_ARRAY:

@@ -24,7 +24,8 @@ struct json_writer {
     size_t parts_len;
 };
 
-/* Moves the text to Lua's memory, which does not count for maxmemory and is freed after an error. */
+/* Moves the text to Lua's memory, which does not count toward maxmemory and is freed after an
+ * error. */
 static void lib_cjson_add_part(struct json_writer *writer)
 {
     lua_State *L = writer->L;

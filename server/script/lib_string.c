@@ -8,7 +8,7 @@
 #include <lua5.1/lauxlib.h>
 #include <string.h>
 
-/* Whether the pattern stands for itself. */
+/* Whether the pattern has no special characters. */
 static bool lib_string_is_plain(const char *pattern)
 {
     return strpbrk(pattern, "^$*+?.([%-") == NULL;
@@ -144,7 +144,7 @@ static void lib_string_add_text(
     }
 }
 
-/* Adds what stands for the match: a text, or the result of a function or a table. */
+/* Adds the replacement for the match: a text, or the result of a function or a table. */
 static void lib_string_add_replacement(
     struct pattern_search *search, luaL_Buffer *out, const char *from, const char *to)
 {
@@ -230,7 +230,7 @@ static int lib_string_rep(lua_State *L)
     char few[FEW], *out = all > FEW ? lua_newuserdata(L, all) : few;
     if (all > 0)
         memcpy(out, text, len);
-    for (size_t at = len; at < all;) { /* copies what is there already */
+    for (size_t at = len; at < all;) { /* copies what is already there */
         size_t end = lib_string_next_piece(L, at, all), from = at % len;
         size_t more = end - at < at - from ? end - at : at - from;
         memcpy(out + at, out + from, more);

@@ -1,5 +1,5 @@
-/* The functions of Lua's `table`, and `unpack`, with the results of Lua's own. Those don't check
- * the range of unpack, and hold their thread for as long as a table is large. These count their
+/* The functions of Lua's `table`, and `unpack`, with the results of Lua's own. The originals don't
+ * check the range of unpack, and block their thread on a large table. These versions count their
  * work. */
 #include "server/script/lib.h"
 
@@ -172,7 +172,7 @@ static int lib_table_pass(lua_State *L, int pivot, int at, int step, int limit)
     }
 }
 
-/* Puts what is less than t[high - 1] before it and the rest behind it. Returns its new index. */
+/* Puts what is less than t[high - 1] before it and the rest after it. Returns its new index. */
 static int lib_table_partition(lua_State *L, int low, int high)
 {
     int up = low, down = high - 1, pivot = lua_gettop(L) + 1;
@@ -193,7 +193,7 @@ static int lib_table_partition(lua_State *L, int low, int high)
     return up;
 }
 
-/* Calls itself for the smaller part only, so that it is never deep. */
+/* Recurses into the smaller part only, so that the recursion stays shallow. */
 static void lib_table_sort_range(lua_State *L, int low, int high)
 {
     while (low < high) {

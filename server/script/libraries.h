@@ -17,7 +17,7 @@ enum libraries_policy { LIBRARIES_APPEND, LIBRARIES_REPLACE, LIBRARIES_FLUSH };
 
 /* Adds all libraries, or none if there is an error. The caller keeps its own references. done(arg)
  * is called after the change, with the list still locked: it writes the command to the journal, so
- * that the journal has all changes in their order. done may be NULL. */
+ * that the journal has all changes in order. done may be NULL. */
 bool libraries_add(struct library *const *libraries, size_t count, enum libraries_policy policy,
     void (*done)(void *arg), void *arg, struct error *error);
 /* False: there is no such library. */

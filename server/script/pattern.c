@@ -1,7 +1,7 @@
-/* A pattern is a row of items. Where an item can match in several ways, the first way is tried, and
- * the others are noted as a choice. When a later item fails, the search goes back to the last
- * choice and takes its next way. No item can be passed twice without going back, so there are never
- * more choices than items, and their array is allocated once. */
+/* A pattern is a sequence of items. Where an item can match in several ways, the first way is
+ * tried, and the others are noted as a choice. When a later item fails, the search goes back to the
+ * last choice and takes its next way. No item can be passed twice without going back, so there are
+ * never more choices than items, and their array is allocated once. */
 #include "server/script/pattern.h"
 
 #include "server/script/vm.h"
@@ -180,7 +180,7 @@ static bool pattern_go_back(struct pattern_search *search, const char **at, cons
     return false;
 }
 
-/* ---- The items: each moves `at` and `pattern` behind itself, or returns false ---- */
+/* ---- The items: each moves `at` and `pattern` past itself, or returns false ---- */
 
 static bool pattern_open_capture(
     struct pattern_search *search, const char **at, const char **pattern)
@@ -263,7 +263,7 @@ static bool pattern_match_capture(
     return true;
 }
 
-/* A class, and how often it may come. */
+/* A class, and how often it may repeat. */
 static bool pattern_match_class(
     struct pattern_search *search, const char **at, const char **pattern)
 {

@@ -1,6 +1,6 @@
 /* Lua's patterns, as string.find and others use them. The results and errors are those of Lua 5.1.
- * Lua's own functions call themselves for each item of a pattern and can't be interrupted: a long
- * pattern ends the process, and one that tries many ways holds its thread. These need no stack and
+ * Lua's own functions recurse for each item of a pattern and can't be interrupted: a long pattern
+ * crashes the process, and one that backtracks heavily blocks its thread. These need no stack and
  * count their work (vm_work). */
 #ifndef SERVER_SCRIPT_PATTERN_H
 #define SERVER_SCRIPT_PATTERN_H
@@ -10,8 +10,8 @@
 #include <stddef.h>
 
 enum pattern_choice_kind {
-    CHOICE_LONGEST,  /* * + ?: the next way is one character less, down to `limit` */
-    CHOICE_SHORTEST, /* -: the next way is one character more, if it matches the item `item` */
+    CHOICE_LONGEST,  /* * + ?: retries with one character fewer, down to `limit` */
+    CHOICE_SHORTEST, /* -: retries with one more character, if it matches the item `item` */
     CHOICE_OPENED,   /* a capture was opened: to be undone */
     CHOICE_CLOSED    /* a capture was closed: to be undone */
 };

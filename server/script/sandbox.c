@@ -17,11 +17,11 @@
 static const char real_key, globals_key, string_key;
 
 enum {
-    /* The parser has numbers that overflow with sources of 2 GB: it counts the = of [==[ in an
+    /* The parser has counters that overflow with sources of 2 GB: it counts the = of [==[ in an
      * int. */
     SOURCE_MAX = 64 * 1024 * 1024,
-    /* Some sources take the parser time that grows with their square (`a or a or ...`): 300 KB can
-     * take 6 s. A piece takes 40 ms at most. */
+    /* Some sources take quadratic time to parse (`a or a or ...`): 300 KB can take 6 s. A piece
+     * takes 40 ms at most. */
     SOURCE_PIECE = 1024,
 };
 
@@ -157,7 +157,7 @@ int sandbox_load(lua_State *L, const char *text, size_t len, const char *name)
         return LUA_ERRSYNTAX;
     }
     if (len > 0 && text[0] == LUA_SIGNATURE[0]) {
-        /* Raises the error of the parser for an invalid character, with the number of this one. */
+        /* Raises the error of the parser for an invalid character, with this character's code. */
         int status = luaL_loadbuffer(L, "\1", 1, name);
         luaL_gsub(L, lua_tostring(L, -1), "'char(1)'", "'char(27)'");
         lua_remove(L, -2);
@@ -306,7 +306,7 @@ static int sandbox_base_xpcall(lua_State *L)
     return lua_gettop(L);
 }
 
-/* The upvalue is Lua's function. Its settings count only until the script ends. */
+/* The upvalue is Lua's function. Its settings last only until the script ends. */
 static int sandbox_base_collectgarbage(lua_State *L)
 {
     vm_of(L)->collector_is_changed = true;

@@ -20,10 +20,10 @@ struct script {
     bool read_only;
     bool may_cross;        /* may use keys of several slots */
     bool may_use_memory;   /* may run commands that need memory when maxmemory is reached */
-    int64_t yielded_us;    /* for how long it has let others run */
-    unsigned polite_turns; /* in which it has left a free slot to those who waited for it */
+    int64_t yielded_us;    /* total time that it has yielded to others */
+    unsigned polite_turns; /* turns in which it left a free slot to earlier waiters */
     bool slow;             /* listed as busy, and its slots are marked */
-    bool reported;         /* busy-reply-threshold is over: other clients get -BUSY */
+    bool reported;         /* past busy-reply-threshold: other clients get -BUSY */
     bool lacks_slots;      /* it is known to need more than it has, and will not start */
     bool has_sent;         /* has sent a message, which cannot be undone */
     /* The last push that stays if the script restarts: see push_mark. */
@@ -68,7 +68,7 @@ const char *script_take_error(struct script_context *context);
 /* Before the script starts: whether it must be run again because it is known to need more slots
  * than those of its keys. */
 bool script_slots_are_too_few(const struct script *script);
-/* Has dispatch run it again, with these slots. */
+/* Makes dispatch run it again, with these slots. */
 void script_slots_ask_for_more(const struct script *script);
 /* Locks the slots that the command needs and that are not locked yet. False: the command cannot
  * run; *error has the reason, unless the script restarts. */

@@ -263,8 +263,8 @@ void script_cache_flush(void)
  * SHA1 that the state has last compiled with a ticket of that row. A note is a number that has the
  * script's ticket and flags.
  *
- * To search the registry takes a twentieth of the time of a short script. So the state remembers
- * what it has found last, in one row of `recent` for each first digit of the SHA1. */
+ * Searching the registry takes a twentieth of the time of a short script. So the state remembers
+ * what it found last, in one row of `recent` for each first digit of the SHA1. */
 
 static struct vm_recent_script *script_cache_recent(struct vm *vm, const char *sha)
 {
@@ -328,8 +328,8 @@ static void script_cache_forget(lua_State *L)
     }
 }
 
-/* Enters the function on top of the stack, which stays there. It replaces that of the script that
- * had the same row, so a state has no more evictable scripts than the cache. */
+/* Registers the function on top of the stack, which stays there. It replaces that of the script
+ * that had the same row, so a state has no more evictable scripts than the cache. */
 static void script_cache_remember(lua_State *L, const char *sha, uint64_t ticket, unsigned flags)
 {
     lua_pushlstring(L, sha, SHA1_HEX);

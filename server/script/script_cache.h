@@ -11,7 +11,7 @@
 enum { SCRIPT_CACHE_EVICTABLE = 500 }; /* scripts that only EVAL has added, at most */
 
 /* Pushes the compiled script onto the stack of a VM_EVAL state. sha: in lower case. body: the text,
- * which is then cached; or data NULL if the script must be in the cache already. False: the script
+ * which is then cached; or data NULL if the script must already be in the cache. False: the script
  * is not cached if error is empty; otherwise it cannot be compiled, and error has the reason,
  * without the code ERR. A script that has been pushed stays valid if it is evicted. */
 bool script_cache_push(struct vm *vm, const char sha[SHA1_HEX + 1], struct bytes body,

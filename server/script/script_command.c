@@ -65,7 +65,7 @@ static const char *script_command_refuse(
     if (conditions & CONDITION_STALE && !(command->flags & CMD_STALE) &&
         !config_is(CONFIG_REPLICA_SERVE_STALE_DATA))
         return "Can not execute the command on a stale replica";
-    /* It has begun before a full resynchronization, and has held no slot since. */
+    /* The script began before a full resynchronization, and has held no slot since. */
     if (condition_all() & CONDITION_LOADING && call_from_client(script->call) &&
         command->flags & (CMD_READONLY | CMD_WRITE))
         return "-LOADING Redis is loading the dataset in memory";
@@ -103,11 +103,11 @@ static bool script_command_may_begin(struct script *script, struct call *nested,
         return false;
     bool writes = entry->command->flags & CMD_WRITE;
     bool lasts = writes || entry->command->flags & CMD_MAY_REPLICATE; /* it can't be undone */
-    /* With CMD_DENYOOM, maxmemory is checked as for commands of clients. */
+    /* With CMD_DENYOOM, maxmemory is checked as for client commands. */
     unsigned asked = CMD_WRITE | (script->may_use_memory ? 0 : entry->command->flags & CMD_DENYOOM);
     if (lasts && script_command_is_too_late(script))
         return script_command_begin_again(script);
-    /* What a script has begun to write it finishes, whatever has become of the node meanwhile. */
+    /* A script that has begun to write runs to its end, whatever happens to the node. */
     const char *refusal = NULL;
     if (writes && script_state(&script->run) != SCRIPT_WRITING)
         refusal = admission_refusal_under(script_conditions(script->call), nested->session, asked);
@@ -132,7 +132,7 @@ static bool script_command_may_begin(struct script *script, struct call *nested,
     return !script_must_end(&script->run);
 }
 
-/* Lua's hook counts instructions, so it may come only after hundreds of commands. To read the clock
+/* Lua's hook counts instructions, so it may come only after hundreds of commands. Reading the clock
  * after each of them would slow down the quick ones. */
 static void script_command_note_time(struct script_run *run, uint64_t ticks)
 {

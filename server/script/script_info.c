@@ -49,7 +49,7 @@ static void script_info_append_engines(struct buffer *out)
 }
 
 /* What SCRIPT KILL or FUNCTION KILL would end. Clients get BUSY only if they need its slots, so
- * this is how an operator hears of it. */
+ * this is how an operator learns of it. */
 static void script_info_append_busy(struct buffer *out)
 {
     static const char *const kinds[] = {

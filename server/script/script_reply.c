@@ -58,7 +58,7 @@ static void script_reply_push_bulk(lua_State *L, struct reply_position *position
     }
     struct bytes content = script_reply_take_bulk(position, (size_t)len);
     vm_push_string(L, content);
-    vm_work(L, content.len / 16); /* a string that Lua has already is compared, not allocated */
+    vm_work(L, content.len / 16); /* a string that Lua already has is compared, not allocated */
 }
 
 static void script_reply_push_array(lua_State *L, struct reply_position *position)
@@ -222,7 +222,7 @@ void script_reply_push_error(lua_State *L, struct bytes text, bool counted)
 
 /* ---- To a reply ---- */
 
-/* A few nested tables that contain each other many times can make a reply without end. */
+/* A few nested tables that contain each other many times can make an endless reply. */
 enum { SCRIPT_REPLY_MAX = 512 * 1024 * 1024 };
 
 struct target {
@@ -231,11 +231,11 @@ struct target {
     bool counted;
     size_t start;        /* length of the reply before the value */
     unsigned steps;      /* values so far */
-    const char *refusal; /* why the reply was given up, or NULL */
+    const char *refusal; /* why the reply was abandoned, or NULL */
 };
 
 /* Whether another value may be appended: the reply isn't too large and the script not killed. Of a
- * reply that nobody gets, only the first value is needed: it can be an error, which is counted. */
+ * reply that is discarded, only the first value is needed: it can be an error, which is counted. */
 static bool script_reply_may_grow(lua_State *L, struct target *target)
 {
     if (target->refusal || (target->reply->muted && target->steps > 0))

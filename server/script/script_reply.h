@@ -7,7 +7,7 @@
 
 /* Pushes the first value of the reply. */
 void script_reply_push(lua_State *L, const struct reply *reply);
-/* Empties the reply for the next command. A large buffer is freed: it counts for maxmemory. */
+/* Empties the reply for the next command. A large buffer is freed: it counts toward maxmemory. */
 void script_reply_clear(struct reply *reply);
 
 /* Pushes an error table for a script. text: "-CODE words", or only words, which get the code ERR.

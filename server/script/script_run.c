@@ -66,7 +66,7 @@ static struct script_context *script_run_take_context(struct executor *executor)
     return context;
 }
 
-/* In a background thread: a state with much memory takes long. */
+/* In a background thread: destroying a large state is slow. */
 static void script_run_destroy_vm(void *vm)
 {
     vm_destroy(vm);
@@ -190,7 +190,7 @@ static const char *script_run_refuse(
     return NULL;
 }
 
-/* ---- Scripts that take long ---- */
+/* ---- Long-running scripts ---- */
 
 static void script_run_mark_slots(struct executor *executor)
 {

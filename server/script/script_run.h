@@ -26,11 +26,12 @@ struct script_start {
  * its arguments from the stack. Between script_begin and script_end. */
 void script_run(const struct script_start *start);
 
-/* Replies an error for a script that does not start. MONITOR shows it, as it does all others. */
+/* Replies with an error for a script that does not start. MONITOR shows it, as it does all
+ * others. */
 void script_refuse(struct call *call, const char *why);
 
-/* Reads the number of keys, the second argument of EVAL and FCALL. False: the error has been
- * replied. */
+/* Reads the number of keys, the second argument of EVAL and FCALL. False: the error is in the
+ * reply. */
 bool script_key_count(struct call *call, int *count);
 
 #endif

@@ -13,7 +13,7 @@
  *
  * A script that has once used other slots is run in this way from its start. So only two scripts
  * that do it for the first time, after they have changed something, can wait for each other. After
- * a second, one of them gets an error. A wait that is no such deadlock lasts until the slot is free:
+ * a second, one of them gets an error. Any other wait lasts until the slot is free:
  * an error would leave the script half done.
  *
  * These slots are unlocked together with the others, when the changes are in the journal. */
@@ -43,11 +43,11 @@ enum {
     POLL_US = 50,
     EAGER_US = 2000,   /* how long a script that waits tries again in every turn */
     SLEEP_MS = 1,      /* how often a script tries again after that */
-    POLITE_TURNS = 20, /* how often a script sleeps so long to let others have a free slot */
+    POLITE_TURNS = 20, /* how many such sleeps a script takes to let others have a free slot */
 };
 
 /* What scripts have needed lately: the hash of a name, with a value of call->wants in its lowest
- * bits. A script that another one has displaced finds out again. Any thread. */
+ * bits. A script whose entry was overwritten has to rediscover its needs. Any thread. */
 enum { NEEDS = 4096, NEED_MASK = 3 };
 static _Atomic uint64_t needs[NEEDS];
 
@@ -200,8 +200,8 @@ static const struct script_wait *script_slots_find_holder(const struct slot *slo
     return NULL;
 }
 
-/* Whether the script waits for others that wait for it. Then it must give up, and the others no
- * longer find a deadlock. One that has written leaves that to one that has not. */
+/* Whether the script waits for others that wait for it. If so it must give up, and the others no
+ * longer find a deadlock. A script that has written leaves giving up to one that has not. */
 static bool script_slots_break_deadlock(struct script_wait *wait)
 {
     pthread_mutex_lock(&wait_mutex);
@@ -289,7 +289,7 @@ static bool script_slots_wait(struct script *script, struct slot *slot)
         run->extra_count > 0 ? memory_copy(run->extra, run->extra_count * sizeof(*extra)) : NULL;
     wait.extra = extra;
     struct slot_waiter waiter = { .ticket = 1 }; /* before all scripts that have not begun */
-    script_become_slow(script); /* so that nobody waits for its own slots meanwhile */
+    script_become_slow(script); /* so that no thread blocks on its slots meanwhile */
     if (!suspension_is_possible(script->call->executor))
         turn_await_script();
     script_slots_begin_wait(&wait);
@@ -303,7 +303,7 @@ static bool script_slots_wait(struct script *script, struct slot *slot)
 
 /* ---- Locking ---- */
 
-/* Those who have waited for the slot during an earlier script get it first. False: the script
+/* Requests that have waited for the slot during an earlier script get it first. False: the script
  * restarts behind them. One that can't restart waits only briefly, since they may need its slots,
  * too. */
 static bool script_slots_let_others_go_first(struct script *script, struct slot *slot)
@@ -474,7 +474,7 @@ bool script_slots_enter(struct script *script, struct call *nested, const char *
         return false;
     struct command_keys keys;
     command_keys_find(&keys, command, nested->argv, nested->argc);
-    bool ok = keys.count < 1 || /* wrong arguments: the command replies the error */
+    bool ok = keys.count < 1 || /* wrong arguments: the command reports the error */
               (script_slots_lock_keys(script, nested, &keys, error) &&
                   script_slots_lock_other_database(script, nested, error));
     command_keys_free(&keys);

@@ -14,8 +14,8 @@ enum {
     TICK_US = 1000,
     UNCOUNTED_MAX = 4096, /* bytes */
     LARGE = 256 * 1024,   /* bytes; instructions that allocate more are slow */
-    /* An instruction that compares two strings reads as much as all scripts use, at most. For each
-     * so many bytes the hook comes more often. */
+    /* An instruction that compares two strings may read as much memory as all scripts use. So the
+     * hook runs more often for each multiple of this many bytes. */
     HOOK_MEMORY = 16 * 1024 * 1024,
 };
 
@@ -86,8 +86,8 @@ static bool vm_find_error_line(lua_State *L, lua_Debug *place)
     return lua_getstack(L, 2, place) && lua_getinfo(L, "Sl", place);
 }
 
-/* Replaces an error that has a metatable by a table without one. To read its fields can run code of
- * the script. That code may raise errors here, but not where the reply is made. */
+/* Replaces an error that has a metatable by a table without one. Reading its fields can run script
+ * code. That code may raise errors here, but not where the reply is made. */
 static void vm_copy_error(lua_State *L)
 {
     static const char *const fields[] = { "err", "ignore_error_stats_update" };
@@ -276,7 +276,7 @@ bool vm_load(struct vm *vm, struct library *library, struct error *error)
     lua_rawgeti(L, LUA_REGISTRYINDEX, vm->ref_handler);
     lua_insert(L, base);
     vm->loading = library;
-    /* Also without a deadline: coroutines that begin here inherit the hook. */
+    /* Even without a deadline: coroutines that begin here inherit the hook. */
     vm_set_hook(vm, clock_monotonic_us());
     bool ok = lua_pcall(L, 0, 0, base) == 0;
     vm_clear_hook(vm);

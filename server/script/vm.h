@@ -32,7 +32,7 @@ struct vm {
     struct lib_random random;
     struct script_run *run;   /* the script that runs or is compiled, or NULL */
     struct library *loading;  /* the library that is being loaded, or NULL */
-    int64_t load_deadline_us; /* when a library must be loaded, monotonic; 0: no limit */
+    int64_t load_deadline_us; /* deadline for loading a library, monotonic; 0: no limit */
     int64_t watched_us;       /* monotonic time when vm_hook or vm_work last looked at the clock */
     size_t work;              /* steps since then; see vm_work */
     ptrdiff_t uncounted;      /* bytes allocated, or freed, that vm_memory doesn't include yet */
@@ -61,10 +61,10 @@ enum {
     VM_WORK_STEPS = 100000,
     /* Lua keeps each string once, in a hash table. Its hash skips bytes of long strings, so many
      * strings can have the same one, and then each new string takes up to milliseconds. */
-    VM_NEW_STRINGS = 64, /* that are created between two looks at the clock */
+    VM_NEW_STRINGS = 64, /* that are created between two clock checks */
 };
 
-/* Counts steps of some nanoseconds each in a C function that can take long. Lets other clients be
+/* Counts steps of a few nanoseconds each in a C function that can take long. Lets other clients be
  * served from time to time, and raises an error when the script has to end. For functions that are
  * called by Lua code. */
 void vm_look_at_clock(lua_State *L);

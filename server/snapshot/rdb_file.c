@@ -106,7 +106,7 @@ void rdb_file_abandon(struct rdb_file *file)
     int64_t begin = latency_event_begin();
     if (file->fd >= 0)
         unlink(file->temporary);
-    rdb_file_close(file); /* only now its blocks are freed */
+    rdb_file_close(file); /* its blocks are not freed until now */
     latency_event_end("rdb-unlink-temp-file", begin);
 }
 

@@ -22,7 +22,7 @@ struct rdb_sink rdb_file_sink(struct rdb_file *file);
 bool rdb_file_commit(struct rdb_file *file, struct error *error);
 /* Removes the temporary file and frees what the struct holds. */
 void rdb_file_abandon(struct rdb_file *file);
-/* Removes the temporary file that a process has left which was killed while it wrote. */
+/* Removes the temporary file left by a process that was killed while writing. */
 void rdb_file_remove_rest(const char *path);
 
 /* Reads from the current position of fd, which belongs to the caller and must outlive the source.

@@ -1,7 +1,7 @@
 /* Hashes in RDB. Small ones are written as their listpack, others field by field. Older formats are
  * read: zipmaps (before Redis 2.6) and ziplists (before 7.0). As in redis-server, a hash above the
- * configured limits becomes a dictionary. A field that comes twice can be repaired: its first value
- * counts, which is what HGET of redis-server finds. */
+ * configured limits becomes a dictionary. A field that occurs twice can be repaired: its first
+ * value counts, which is what HGET of redis-server finds. */
 #include "server/snapshot/rdb_value.h"
 
 #include "common/memory.h"
@@ -53,7 +53,7 @@ static bool rdb_hash_read_int64(struct rdb_reader *reader, int64_t *value, struc
 }
 
 /* Redis writes a field's expiry in front of it, as the time since the earliest one plus 1; 0: it has
- * none. (Valkey writes 8 bytes behind the value, -1 for none.) */
+ * none. (Valkey writes 8 bytes after the value, -1 for none.) */
 static bool rdb_hash_read_offset(
     struct rdb_reader *reader, int64_t earliest, int64_t *expiry, struct error *error)
 {

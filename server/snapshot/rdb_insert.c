@@ -1,8 +1,8 @@
-/* Most keys go to a slot and a bucket that no cache holds, so the time goes into waiting for
+/* Most keys go to a slot and a bucket that no cache holds, so the time is spent waiting for
  * memory. Batches help: the places of the next entries are prefetched while one is inserted. The
  * batches are a ring; `filled` and `inserted` count them.
  *
- * The other part of the time goes into new memory: the kernel is asked for its pages when they are
+ * The rest of the time is spent on new memory: the kernel is asked for its pages when they are
  * first written to, one by one. So the entries of a batch with short strings are allocated first,
  * and their pages are requested together. The thread does that, too, unless it has fallen behind
  * the caller: then the caller does it. */
@@ -46,7 +46,7 @@ struct rdb_insert_batch {
 struct rdb_inserter {
     struct store *store;
     bool replace;
-    /* The caller's: */
+    /* Used only by the caller: */
     bool has_thread;
     bool is_ahead; /* the thread has fallen behind */
     uint32_t expected;
@@ -58,7 +58,7 @@ struct rdb_inserter {
     uint64_t filled, inserted;
     bool is_complete; /* no more batches will come */
     bool failed;
-    struct error error; /* the thread's until it has ended */
+    struct error error; /* owned by the thread until it has ended */
     struct rdb_insert_batch batches[BATCHES];
 };
 
@@ -174,7 +174,7 @@ static bool rdb_insert_batch(
     return ok;
 }
 
-/* With the mutex. Inserts the oldest batch, without the mutex. */
+/* Called with the mutex held, which it releases while it inserts the oldest batch. */
 static void rdb_inserter_step(struct rdb_inserter *inserter)
 {
     struct rdb_insert_batch *batch = &inserter->batches[inserter->inserted % BATCHES];
@@ -206,7 +206,7 @@ static void *rdb_inserter_run(void *context)
 /* --- the caller --- */
 
 /* Hands over the batch that the caller has filled, and waits until the next one is free. Without a
- * thread (the file is small, or there can't be one), the batch is inserted here. */
+ * thread (the file is small, or no thread can be created), the batch is inserted here. */
 static bool rdb_inserter_hand_over(struct rdb_inserter *inserter)
 {
     if (inserter->is_ahead)

@@ -1,5 +1,5 @@
-/* Puts the keys of an RDB file into the store. A second thread does that, so that the caller can go
- * on reading. The caller is at most a few thousand keys ahead. */
+/* Puts the keys of an RDB file into the store. A second thread does that, so that the caller can
+ * continue reading. The caller is at most a few thousand keys ahead. */
 #ifndef SERVER_SNAPSHOT_RDB_INSERT_H
 #define SERVER_SNAPSHOT_RDB_INSERT_H
 
@@ -9,10 +9,10 @@
 
 struct rdb_inserter;
 
-/* replace: what happens to keys that exist already; else they are an error. The thread starts only
- * when there is work for it. */
+/* replace: keys that already exist are replaced; otherwise they are an error. The thread starts
+ * only when there is work for it. */
 struct rdb_inserter *rdb_inserter_create(struct store *store, bool replace);
-/* How many keys the database has whose keys come next; a hint. */
+/* A hint: the number of keys in the database that is loaded next. */
 void rdb_inserter_expect(struct rdb_inserter *inserter, uint64_t keys);
 /* Takes the entry that was read for the key, and later the lock of its slot to insert it. `offset`
  * is its place in the file, for errors. False: an entry could not be inserted, so the caller should
@@ -23,7 +23,7 @@ bool rdb_inserter_add(struct rdb_inserter *inserter, unsigned database, const st
 bool rdb_inserter_add_string(struct rdb_inserter *inserter, unsigned database,
     const struct rdb_key *key, struct bytes value, uint64_t offset);
 /* Returns when all entries are in the store, and frees the inserter. After a false, `error` tells
- * which entry was not inserted; it and those behind it have been freed. */
+ * which entry was not inserted; it and those after it have been freed. */
 bool rdb_inserter_finish(struct rdb_inserter *inserter, struct error *error);
 
 #endif

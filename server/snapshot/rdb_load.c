@@ -8,7 +8,7 @@
 
 enum {
     PROGRESS_STEP = 1024 * 1024,
-    KEYS_SHOWN = 10, /* keys without members that the log names; likewise of those repaired */
+    KEYS_SHOWN = 10, /* empty keys that are named in the log; the same limit for repaired keys */
 };
 
 /* Old versions of Redis wrote collections without members. Such a key does not exist. */

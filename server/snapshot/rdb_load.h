@@ -12,8 +12,8 @@ struct rdb_load_options {
     int64_t expired_before;
     /* Called for each of these keys. May be NULL. */
     void (*expired)(void *context, unsigned database, struct bytes name);
-    bool replace; /* replace keys that exist already */
-    /* Not 0: only checks whether the file can be read, up to the first record that ends after so
+    bool replace; /* replace keys that already exist */
+    /* Not 0: only checks whether the file can be read, up to the first record that ends after this
      * many bytes. Nothing is added to the store, which may be NULL. */
     uint64_t check;
     /* Called for each auxiliary field ("repl-id", "repl-offset", ...). May be NULL. */
@@ -35,7 +35,7 @@ struct rdb_load_result {
 };
 
 /* Reads a whole RDB file. Takes the lock of each key's slot to add the key. It is an error if a key
- * exists already (unless options->replace), or if the store does not have a database of the file.
+ * already exists (unless options->replace), or if the store does not have a database of the file.
  * After a failure the store has the keys read so far. */
 bool rdb_load(struct store *store, struct rdb_reader *reader,
     const struct rdb_load_options *options, struct rdb_load_result *result, struct error *error);

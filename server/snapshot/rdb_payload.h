@@ -23,9 +23,9 @@ bool rdb_payload_verify(struct bytes payload);
 /* The same for a payload from a primary, whose checksum may be 0: Redis 8.4 computes none for the
  * keys of a slot that it migrates. */
 bool rdb_payload_verify_replicated(struct bytes payload);
-/* Opens a payload that was verified: returns the type byte, and a reader that stands before the
- * value and ends after it. The caller frees the reader. If reading then fails, the reply is
- * RDB_PAYLOAD_BAD_VALUE. Bytes that are left after the value are ignored, as redis-server does. */
+/* Opens a payload that was verified: returns the type byte, and a reader that covers the value. The
+ * caller frees the reader. If reading then fails, the reply is RDB_PAYLOAD_BAD_VALUE. Bytes that
+ * are left after the value are ignored, as redis-server does. */
 bool rdb_payload_open(struct bytes payload, uint8_t *type, struct rdb_reader *reader);
 
 #endif

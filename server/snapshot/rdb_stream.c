@@ -262,7 +262,7 @@ static bool rdb_stream_all_have_consumers(const struct stream_group *group)
     return count == group->pending.count;
 }
 
-/* Nobody could ever acknowledge them. */
+/* No consumer could ever acknowledge them. */
 static void rdb_stream_drop_ownerless(struct stream_group *group)
 {
     struct stream_id id = STREAM_ID_MIN;
@@ -277,7 +277,7 @@ static void rdb_stream_drop_ownerless(struct stream_group *group)
 }
 
 /* Entries of a group that consumers have given back (XNACK). They are pending and have no consumer,
- * which slotd has no place for. */
+ * which slotd can't represent. */
 static bool rdb_stream_refuse_released(struct rdb_reader *reader, struct error *error)
 {
     uint64_t count;
@@ -354,8 +354,8 @@ static bool rdb_stream_read_producer(
     return ok;
 }
 
-/* Redis 8.6 writes this part for every stream. Where it says no more than the directives do, the
- * stream is kept without it, so that older servers can read what slotd writes. */
+/* Redis 8.6 writes this part for every stream. If it holds nothing beyond the configured defaults,
+ * the stream is kept without it, so that older servers can read what slotd writes. */
 static bool rdb_stream_read_idmp(
     struct rdb_reader *reader, struct stream *stream, struct error *error)
 {

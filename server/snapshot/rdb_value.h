@@ -40,9 +40,10 @@ extern const struct rdb_value_form rdb_list_forms[];
 extern const struct rdb_value_form rdb_stream_forms[];
 extern const struct rdb_value_form rdb_zset_forms[];
 
-/* --- For all others. The entry belongs to the caller, or the lock of its slot is held. --- */
+/* --- For all other callers. The entry belongs to the caller, or the lock of its slot is held.
+ * --- */
 /* Initializes the writer, and writes type and value to it, as a payload of DUMP begins
- * (rdb_payload.h). The caller goes on with rdb_payload_end. */
+ * (rdb_payload.h). The caller continues with rdb_payload_end. */
 void rdb_value_write_payload(struct rdb_writer *writer, const struct entry *entry, bool compress);
 /* Writes a record of a file: expiry, type, key and value. */
 void rdb_value_write_record(struct rdb_writer *writer, const struct entry *entry);

@@ -63,8 +63,8 @@ struct rdb_preamble {
     const char *repl_id;  /* 40 digits; NULL: no repl-* fields */
     int64_t repl_offset;
     int repl_database; /* of the replication stream; -1: it begins with SELECT */
-    /* Field slotd-shard: the ID of the shard that this is all data of; "": of none, as a replica
-     * has it before its first full sync is complete; NULL: not in a cluster, no field. */
+    /* Field slotd-shard: the ID of the shard whose complete data this is; "": none, as on a replica
+     * before its first full sync is complete; NULL: not in a cluster, no field. */
     const char *shard;
     struct bytes migrations; /* field slotd-migrations (migration/job_record.h); empty: none */
     bool aof_base;           /* the file is the base of an AOF */

@@ -18,7 +18,7 @@
 /* A target in the snapshot under way. */
 struct snapshot_participant {
     struct snapshot_target *target;
-    bool refused; /* could not begin; dropped as soon as turns go on */
+    bool refused; /* could not begin; dropped as soon as turns resume */
     bool out;     /* has failed; finish was called */
     struct error error;
 };
@@ -134,7 +134,7 @@ static bool snapshot_is_aof_base(const struct snapshotter *snapshotter)
     return all;
 }
 
-/* Stops all turns and begins the snapshot. Targets that cannot begin are told when turns go on. */
+/* Stops all turns and begins the snapshot. Targets that cannot begin are told when turns resume. */
 static void snapshot_begin_targets(struct snapshotter *snapshotter, struct rdb_preamble *preamble)
 {
     size_t begun = 0;

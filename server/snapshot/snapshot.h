@@ -1,5 +1,5 @@
-/* Snapshots: the data set as it was at one moment, written as an RDB file while commands go on,
- * without fork.
+/* Snapshots: the data set as it was at one moment, written as an RDB file while commands keep
+ * running, without fork.
  *
  * A snapshot has one or more targets (a file, the base of an AOF, the queue of a replica), which
  * all get the same bytes. Only one snapshot is made at a time. Targets that are requested meanwhile
@@ -8,14 +8,14 @@
  *   prepare     of each target; may block: creates its file
  *   moment      all turns are stopped: the snapshot has the data of this moment
  *   begin       of each target, while turns are still stopped
- *   write       of each target, for each block of bytes while the walk goes on; may block
+ *   write       of each target, for each block of bytes while the walk runs; may block
  *   finish      of each target, once, after success or failure
  *
  * The walk holds a slot's lock while it copies a few dozen entries. It encodes, compresses and
  * writes them without the lock. A command that changes what the walk has not reached yet first
  * keeps a copy of the old value. This happens at most once for each value, so a snapshot needs at
  * most as much memory again as the data set, and only for what is overwritten (large values are
- * shared, not copied). If a target fails, the others go on. */
+ * shared, not copied). If a target fails, the others continue. */
 #ifndef SERVER_SNAPSHOT_SNAPSHOT_H
 #define SERVER_SNAPSHOT_SNAPSHOT_H
 
@@ -75,7 +75,7 @@ void snapshotter_request(struct snapshotter *snapshotter, struct snapshot_target
 void snapshotter_cancel(struct snapshotter *snapshotter, const char *reason);
 
 /* The same for the target of a running snapshot, unless other targets share it. Any thread; the
- * target may be gone already. */
+ * target may already be gone. */
 void snapshotter_cancel_one(
     struct snapshotter *snapshotter, const struct snapshot_target *target, const char *reason);
 

@@ -13,8 +13,8 @@ struct snapshot_file_options {
      * Otherwise no file was written, and an older one is unchanged. */
     void (*done)(void *context, const struct error *error);
     void *context;
-    /* May be NULL. Once any thread has set it, the file is given up, and the old one stays. Other
-     * targets of the same snapshot go on. */
+    /* May be NULL. Once any thread has set it, the file is abandoned, and the old one stays. Other
+     * targets of the same snapshot continue. */
     const _Atomic bool *abandoned;
 };
 

@@ -1,5 +1,5 @@
 /* For replicas that want to know the length of a snapshot before its first byte. The snapshot is
- * written to a temporary file, which has no name and so is gone when nobody uses it any more. */
+ * written to a temporary file, which has no name and so is gone when it is closed. */
 #ifndef SERVER_SNAPSHOT_SNAPSHOT_MEASURE_H
 #define SERVER_SNAPSHOT_SNAPSHOT_MEASURE_H
 

@@ -36,8 +36,8 @@ struct snapshot_queue {
     int holders;
 };
 
-/* The time, for pthread_cond_timedwait, at which a full queue looks again whether it still has to
- * wait. */
+/* The time, for pthread_cond_timedwait, at which the writer to a full queue rechecks whether it has
+ * to wait. */
 static struct timespec snapshot_queue_next_look(void)
 {
     int64_t at = clock_monotonic_ms() + LOOK_MS;

@@ -258,7 +258,7 @@ static void walk_slot(
     }
 }
 
-/* A database that had no keys may have got those of another one, with marks of the walk. */
+/* A database that had no keys may have received those of another one, with marks of the walk. */
 static void walk_note_swapped_databases(struct walk *walk)
 {
     for (unsigned d = 0; d < store_databases(walk->store); d++) {

@@ -19,7 +19,7 @@ struct walk {
     uint8_t generation;              /* written while all turns are stopped */
     struct walk_database *databases; /* owned */
     int64_t written_database;        /* the last that was written to the file; -1: none */
-    atomic_bool cancelled;           /* rdb-key-save-delay holds up the walk no longer */
+    atomic_bool cancelled;           /* rdb-key-save-delay no longer delays the walk */
     struct buffer batch;             /* copies of entries, aligned to 8 bytes */
     _Atomic bool wanted;             /* false: no target is left, the walk only marks entries */
     _Atomic bool stop;               /* end at once; there will be no more walks */
@@ -38,7 +38,7 @@ void walk_begin(struct walk *walk);
  * must be marked at least once in 255 snapshots. */
 void walk_run(struct walk *walk, struct rdb_writer *writer);
 /* These two may be called by any thread. */
-void walk_stop_writing(struct walk *walk); /* the walk goes on, but only marks entries */
+void walk_stop_writing(struct walk *walk); /* the walk continues, but only marks entries */
 void walk_stop(struct walk *walk);
 
 #endif

@@ -14,7 +14,8 @@
 
 enum { RECENT = 8 }; /* rounds for the fields client_recent_max_* */
 
-/* What the worker of an executor has found. Only it writes here; any thread reads the sums. */
+/* What the worker of an executor has found. Only that worker writes here; any thread reads the
+ * sums. */
 static struct client_rounds {
     struct client_buffers recent[RECENT];
     unsigned count;

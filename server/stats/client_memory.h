@@ -26,7 +26,7 @@ void client_memory_forget(struct session *session);
  * largest are closed soon after. Costs little if there is no limit. */
 void client_memory_evict(struct executor *executor);
 /* Whether such clients are being closed. If so, done(arg) is called when that is over, in the
- * thread of a worker: for CLIENT LIST, which shall not show them. Any thread. */
+ * thread of a worker: for CLIENT LIST, which must not show them. Any thread. */
 bool client_memory_wait(void (*done)(void *arg), void *arg);
 
 /* Registers the fields of INFO; after config_load, before any thread runs. */

@@ -1,5 +1,5 @@
 /* Each log is a linked list of entries, the newest first, whose length a directive limits. Entries
- * are allocated one by one: such commands are rare and have time for it. */
+ * are allocated one by one: such commands are rare enough to afford it. */
 #include "server/stats/commandlog.h"
 
 #include "server/config/config.h"
@@ -184,7 +184,7 @@ static void commandlog_reply_entry(struct reply *reply, const struct commandlog_
     reply_bulk_text(reply, entry->name);
 }
 
-/* The log that the last argument names. NULL: the error has been replied. */
+/* The log that the last argument names. NULL: an error reply has been sent. */
 static struct commandlog *commandlog_find(struct call *call)
 {
     for (int type = 0; type < COMMANDLOG_TYPES; type++)

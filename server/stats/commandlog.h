@@ -11,8 +11,8 @@ enum commandlog_type { COMMANDLOG_SLOW, COMMANDLOG_REQUEST, COMMANDLOG_REPLY, CO
  * thread runs. */
 void commandlog_init(void);
 
-/* From how many clock ticks, or bytes, a command is logged. Written when the configuration changes,
- * read by all. */
+/* The thresholds, in clock ticks or bytes, at which a command is logged. Written when the
+ * configuration changes, read by all. */
 extern _Atomic uint64_t commandlog_thresholds[COMMANDLOG_TYPES];
 
 static inline bool commandlog_is_reached(enum commandlog_type type, uint64_t value)

@@ -222,7 +222,7 @@ static void hotkeys_append_info(struct buffer *out)
     pthread_mutex_unlock(&hotkeys_mutex);
 }
 
-/* Ends a session on time although nobody asks for it. */
+/* Ends a session on time even if no client queries it. */
 static void hotkeys_tick(struct executor *executor, unsigned worker, unsigned workers)
 {
     if (stats_meters_on() & METER_HOTKEYS)

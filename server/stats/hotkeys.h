@@ -13,7 +13,7 @@ struct hotkeys_options {
     bool metrics[HOTKEYS_METRICS]; /* by which keys are ranked */
     int64_t count;                 /* keys to report */
     int64_t seconds;               /* 0: until hotkeys_stop */
-    int64_t ratio;                 /* one of so many commands is sampled */
+    int64_t ratio;                 /* one in this many commands is sampled */
     bool has_slots;                /* only commands for `slots` are sampled */
     struct slot_set slots;
 };
@@ -42,7 +42,7 @@ bool hotkeys_is_active(void);
 /* The results so far; the caller frees the lists of keys. False: there are none. */
 bool hotkeys_get(struct hotkeys_report *report);
 
-/* Counts a command that has run for so many clock ticks, while METER_HOTKEYS is on (stats.h). Its
+/* Counts a command that has run for this many clock ticks, while METER_HOTKEYS is on (stats.h). Its
  * keys get equal shares. What a script does counts for the keys that it has declared. */
 void hotkeys_note(const struct call *call, uint64_t ticks, size_t reply_bytes);
 

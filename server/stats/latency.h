@@ -12,7 +12,7 @@
  * config_load, before any thread runs. */
 void latency_init(void);
 
-/* A command that takes at least so many ticks is recorded as an event; UINT64_MAX: the monitor is
+/* A command that takes at least this many ticks is recorded as an event; UINT64_MAX: the monitor is
  * off. Written when the configuration changes. */
 extern _Atomic uint64_t latency_threshold;
 extern atomic_bool latency_tracking;

@@ -21,7 +21,7 @@ static inline bool slot_stats_are_on(void)
 
 /* Applies the directive now and when it changes; before any thread runs. */
 void slot_stats_init(void);
-/* Counts a command that has run for so many ticks. If there is only one database, the slot is
+/* Counts a command that has run for this many ticks. If there is only one database, the slot is
  * locked. */
 void slot_stats_note(const struct call *call, uint64_t ticks, size_t reply_bytes);
 /* Counts what a command causes beyond that: serving it after it has blocked, or messages to

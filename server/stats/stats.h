@@ -31,7 +31,7 @@ struct stats_rates {
     double bytes_in, bytes_out; /* per second */
     double turns;               /* of all workers, per second */
     double turn_us;             /* their mean duration */
-    double expire_expired;      /* the part of the sampled keys with an expiry that had expired */
+    double expire_expired;      /* the fraction of sampled keys with an expiry that had expired */
 };
 bool stats_tick(int64_t now_monotonic_ms);
 void stats_rates(struct stats_rates *rates);

@@ -70,7 +70,7 @@ void access_set_count(struct entry *entry, int64_t now, unsigned count)
 
 int64_t access_idle_seconds(const struct entry *entry, int64_t now)
 {
-    /* Another thread may have used the entry by a clock that is a moment ahead of ours. */
+    /* Another thread may have used the entry with a clock reading slightly ahead of ours. */
     uint32_t idle = (access_second(now) - entry->access) & ACCESS_MASK;
     return idle > ACCESS_MASK - AHEAD_MAX ? 0 : idle;
 }

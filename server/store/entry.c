@@ -21,7 +21,7 @@ static inline size_t entry_size_for(
     struct bytes key, int64_t expiry, bool out_of_line, size_t inline_len)
 {
     if (key.len > UINT32_MAX)
-        memory_exhausted(key.len); /* requests are limited before: see REQUEST_BULK_MAX */
+        memory_exhausted(key.len); /* checked earlier: see REQUEST_BULK_MAX */
     return sizeof(struct entry) + (expiry != ENTRY_NO_EXPIRY ? sizeof(expiry) : 0) +
            (out_of_line ? sizeof(void *) : 0) + key.len + inline_len;
 }

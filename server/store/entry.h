@@ -59,9 +59,9 @@ struct entry *entry_create_integer(struct bytes key, int64_t value, int64_t expi
 struct entry *entry_create_value(
     struct bytes key, enum type_id type, enum encoding encoding, void *value, int64_t expiry);
 
-/* entry_create_string in two steps, for a caller who allocates many entries before it fills them.
- * The size is what memory_alloc is asked for, and 0 if the string is long or an integer: then there
- * is only entry_create_string. */
+/* entry_create_string in two steps, for a caller that allocates many entries before it fills them.
+ * The size is what memory_alloc is asked for, and 0 if the string is long or an integer: then only
+ * entry_create_string can be used. */
 size_t entry_short_text_size(struct bytes key, struct bytes value, int64_t expiry);
 struct entry *entry_write_short_text(
     void *memory, struct bytes key, struct bytes value, int64_t expiry);

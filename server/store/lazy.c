@@ -6,7 +6,7 @@
 #include <pthread.h>
 #include <stdlib.h>
 
-enum { CHEAP = 64 }; /* up to so many allocations are freed at once */
+enum { CHEAP = 64 }; /* up to this many allocations are freed at once */
 
 struct lazy_job {
     struct lazy_job *next;

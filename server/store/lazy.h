@@ -9,11 +9,11 @@
 void lazy_free_entry(struct entry *entry);
 void lazy_free_table(struct table table);
 
-/* About how many allocations the entries of a table are. Stops counting above `enough`. */
+/* Estimates the number of allocations in a table's entries. Stops counting above `enough`. */
 size_t lazy_effort(const struct table *table, size_t enough);
 
-/* INFO's lazyfree_pending_objects and lazyfreed_objects. Another thread that frees keys by itself
- * (FLUSHALL SYNC) adds them to the first before and moves them to the second afterwards. */
+/* INFO's lazyfree_pending_objects and lazyfreed_objects. A thread that frees keys itself (FLUSHALL
+ * SYNC) counts them as pending beforehand and as freed afterwards. */
 void lazy_add_pending(size_t count);
 void lazy_add_freed(size_t count);
 size_t lazy_pending(void);

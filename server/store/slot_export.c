@@ -14,7 +14,7 @@
 struct slot_copy {
     uint64_t position;
     struct table old_values;
-    struct table created; /* only the keys count */
+    struct table created; /* only the keys matter */
 };
 
 struct slot_export {
@@ -24,7 +24,7 @@ struct slot_export {
 
     pthread_mutex_t mutex; /* guards what follows; no other lock is taken under it */
     struct buffer effects;
-    unsigned database;   /* that is selected at the end of the effects */
+    unsigned database;   /* the one selected at the end of the effects */
     const char *failure; /* NULL: no effect is missing */
 };
 

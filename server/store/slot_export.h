@@ -2,8 +2,8 @@
  *
  * The export of a slot begins at one moment, with the slot locked in all databases. The target gets
  * the keys as they were at that moment, and then the effects of all later commands. The keys are
- * copied piece by piece, in the order of their hashes, while commands go on. A command that changes
- * a key which has not been copied yet first sets the old value aside. */
+ * copied piece by piece, in the order of their hashes, while commands keep running. A command that
+ * changes a key which has not been copied yet first sets the old value aside. */
 #ifndef SERVER_STORE_SLOT_EXPORT_H
 #define SERVER_STORE_SLOT_EXPORT_H
 
@@ -27,7 +27,7 @@ void slot_export_free(struct slot_export *capture); /* all its slots have been e
 
 /* Begins to copy the slot, which is locked in all databases. */
 void slot_export_begin(struct slot_export *capture, unsigned number);
-/* Ends the export of the slot, which is locked in all databases, however far it has come. */
+/* Ends the export of the slot, which is locked in all databases, at any stage. */
 void slot_export_end(struct slot_export *capture, unsigned number);
 
 /* These three are for a slot that is locked, and SLOT_EXPORT_COPYING. */
@@ -42,12 +42,12 @@ void slot_export_advance(struct slot_export *capture, const struct slot *slot, u
 struct table slot_export_finish(struct slot_export *capture, struct slot *slot);
 
 /* Exchanges the queued effects for the empty buffer. They are RESP commands, of which the first is
- * a SELECT. Not while a slot is being copied, whose effects must follow its keys. Needs no lock of
- * a slot. False: effects are missing, so the export must be given up. */
+ * a SELECT. Not while a slot is being copied, whose effects must follow its keys. Needs no slot
+ * lock. False: effects are missing, so the export must be aborted. */
 bool slot_export_take_effects(
     struct slot_export *capture, struct buffer *effects, struct error *error);
 
-/* --- For those who change a slot, which they have locked. --- */
+/* --- For code that changes a slot, with the slot locked. --- */
 
 /* Queues the effect of a change if the slot is exported. */
 void slot_export_effect(

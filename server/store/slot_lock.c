@@ -1,6 +1,7 @@
 /* A mutex in one word, after Ulrich Drepper's "Futexes Are Tricky" (mutex 2). The third state says
  * that a thread may be asleep, so a release without waiters needs no system call. The fourth says
- * that the lock is held for long; it stays until the release. Then nobody sleeps here. */
+ * that the lock is held for long; it stays until the release. No thread sleeps on the futex in that
+ * state. */
 #include "server/store/slot_lock.h"
 
 #include "server/store/slot_queue.h"
@@ -28,7 +29,7 @@ static long slot_lock_futex(
     return syscall(SYS_futex, word, operation | FUTEX_PRIVATE_FLAG, value, limit, NULL, 0);
 }
 
-/* False: it is held for long, or the time is over. */
+/* False: it is held for long, or the wait timed out. */
 static bool slot_lock_wait_for(struct slot_lock *lock, const struct timespec *limit)
 {
     uint32_t state;
@@ -44,8 +45,8 @@ static bool slot_lock_wait_for(struct slot_lock *lock, const struct timespec *li
     state = atomic_load_explicit(&lock->state, memory_order_relaxed);
     for (;;) {
         if (state == SLOT_LOCK_LONG) {
-            /* A release wakes one thread, which notes that others may still be asleep. Here
-             * somebody else was faster, and holds the lock for long: they must hear of that. */
+            /* A release wakes one thread, which notes that others may still be asleep. Here another
+             * thread got the lock first and holds it for long, so the sleepers must be woken. */
             if (has_slept)
                 slot_lock_futex(&lock->state, FUTEX_WAKE, INT32_MAX, NULL);
             return false;

@@ -2,8 +2,8 @@
  * contention it costs one atomic exchange; otherwise the waiters sleep in the kernel (futex). It is
  * neither recursive nor fair.
  *
- * Who will hold a lock for long (a script) marks it. Others then wait in a queue (slot_queue.h),
- * and workers do something else meanwhile. */
+ * A holder that will keep a lock for a long time (a script) marks it as "held for long". Others
+ * then wait in a queue (slot_queue.h), and workers do something else meanwhile. */
 #ifndef SERVER_STORE_SLOT_LOCK_H
 #define SERVER_STORE_SLOT_LOCK_H
 
@@ -60,7 +60,7 @@ static inline bool slot_lock_acquire_unless_long(struct slot_lock *lock)
     return __builtin_expect(slot_lock_try(lock), 1) || slot_lock_wait_unless_long(lock);
 }
 
-/* Waits for the lock, but only for about so many microseconds. False: it didn't get it. */
+/* Waits for the lock, but only for about this many microseconds. False: it was not acquired. */
 bool slot_lock_acquire_within(struct slot_lock *lock, int64_t us);
 
 /* Marks the lock as held for long, until its release, and sends the threads that wait for it into

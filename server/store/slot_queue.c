@@ -40,8 +40,8 @@ static bool slot_queue_holds_back(const struct slot_place *place)
     return place->lock != &slot_queue_all || place->needs_all;
 }
 
-/* Wakes the first who can use the lock now. Those who wait for something else are passed over, and
- * so are the scripts behind them. */
+/* Wakes the first waiter that can use the lock now. Waiters blocked on something else are skipped,
+ * and so are the scripts behind them. */
 static void slot_queue_wake_next(const struct slot_lock *lock)
 {
     bool is_held_back = false;
@@ -142,7 +142,7 @@ void slot_queue_reserve(struct slot_waiter *waiter, struct slot *const *slots, s
     pthread_mutex_unlock(&mutex);
 }
 
-/* Whether somebody has asked for the lock before the waiter. */
+/* Whether the lock has an earlier waiter than this one. */
 static bool slot_queue_has_earlier(const struct slot_waiter *waiter, const struct slot_lock *lock)
 {
     uint64_t ticket = waiter->ticket ? waiter->ticket : UINT64_MAX;
@@ -153,7 +153,7 @@ static bool slot_queue_has_earlier(const struct slot_waiter *waiter, const struc
     return place && place->waiter->ticket < ticket;
 }
 
-/* Lets a script wait behind those who have asked for the lock earlier. False: nobody has. */
+/* Makes a script wait behind the lock's earlier waiters. False: there are none. */
 static bool slot_queue_await_earlier(struct slot_waiter *waiter, struct slot_lock *lock)
 {
     if (!slot_queue_has_earlier(waiter, lock))
@@ -177,7 +177,7 @@ bool slot_queue_must_wait(struct slot_waiter *waiter, struct slot *const *slots,
     return waits;
 }
 
-/* The lock that somebody has asked for before the waiter, other than slot_queue_all; or NULL. */
+/* A lock, other than slot_queue_all, that has an earlier waiter than this one; or NULL. */
 static struct slot_lock *slot_queue_find_earlier(const struct slot_waiter *waiter)
 {
     uint64_t ticket = waiter->ticket ? waiter->ticket : UINT64_MAX;

@@ -37,7 +37,7 @@ struct store {
     /* A bit for each slot, which is set while the slot has keys. Written under the slot's lock. */
     _Atomic uint64_t *filled;   /* databases * FILLED_WORDS */
     _Atomic uint64_t *expiring; /* the same for keys with an expiry, also hidden ones */
-    /* For each database: perhaps a hash has fields that expire. See store_has_expiries. */
+    /* For each database: whether a hash may have fields that expire. See store_has_expiries. */
     atomic_bool *members_expire;
     /* For each database, see store_snapshot_origin. Guarded by the locks of its slots: a writer
      * holds all of them. Reset while all turns are stopped. */
@@ -231,7 +231,7 @@ static int store_compare_slots(const void *a, const void *b)
     return *left < *right ? -1 : *left > *right;
 }
 
-/* Removes slots that follow the same one; returns how many are left. */
+/* Removes adjacent duplicates; returns how many are left. */
 static size_t store_drop_repeated(struct slot **slots, size_t count)
 {
     size_t kept = 0;
@@ -289,8 +289,8 @@ static struct slot *store_lock_sorted(struct slot **slots, size_t slot_count)
     return NULL;
 }
 
-/* Waits for a slot that is held for long only while it holds no other: whoever has it may need
- * them. */
+/* Waits for a slot that is held for long only while it holds no other: the holder may need the
+ * others. */
 size_t store_lock_many(struct slot **slots, size_t slot_count)
 {
     struct slot *awaited;
@@ -469,8 +469,9 @@ void store_expect_members(struct store *store, struct slot *slot, int64_t expiry
         atomic_store(in_database, true);
 }
 
-/* Only the slots' times can say that no field expires any more, so this looks at them if no key
- * does. The flag is cleared before, because other threads set it after the time of their slot. */
+/* Only the slots' expiry times can show that no expiring fields are left, so they are checked if no
+ * key has an expiry. The flag is cleared first, because other threads set it after they update
+ * their slot's time. */
 bool store_has_expiries(struct store *store, unsigned database)
 {
     if (store_expires_count(store, database) > 0)

@@ -1,7 +1,7 @@
 /* The key space: every database has 16384 slots, each with a lock, a hash table and a state of its
  * own.
  *
- * Rules of the locks: a thread holds one slot lock, or several that it took with store_lock_many.
+ * Locking rules: a thread holds one slot lock, or several that it took with store_lock_many.
  * Everything in struct slot and in its entries is read and written only under the slot's lock. */
 #ifndef SERVER_STORE_STORE_H
 #define SERVER_STORE_STORE_H
@@ -15,7 +15,7 @@
 enum slot_serving {
     SLOT_FOREIGN,   /* another node's, or no node's; 0, so that an unused slot needs no memory */
     SLOT_MINE,      /* mine; not looked at without a cluster */
-    SLOT_MIGRATING, /* mine; keys that are not here any more are asked for at another node (ASK) */
+    SLOT_MIGRATING, /* mine; requests for keys that are no longer here are redirected (ASK) */
     SLOT_IMPORTING, /* another node's; served to clients that send ASKING */
     SLOT_REPLICA,   /* my primary's; read by clients that send READONLY */
     /* The same as SLOT_MIGRATING and SLOT_IMPORTING for my primary, and for those clients. */
@@ -23,7 +23,7 @@ enum slot_serving {
     SLOT_REPLICA_IMPORTING,
 };
 
-/* One cache line. What only few slots have is behind pointers, which are NULL otherwise. */
+/* One cache line. Rarely needed state is behind pointers, which are NULL otherwise. */
 struct slot {
     struct slot_lock lock;
     uint8_t serving; /* enum slot_serving */
@@ -32,7 +32,7 @@ struct slot {
     bool frozen : 1;            /* all its keys count as migrating: see dispatch/migrating_keys.h */
     bool hidden : 1;            /* see store_set_hidden */
     uint8_t exported : 2;       /* enum slot_exported: see slot_export.h */
-    bool members_expire;        /* a hash here has fields that expire, or had */
+    bool members_expire;        /* a hash here has, or once had, fields that expire */
     struct table table;
     uint32_t expires;            /* entries with an expiry */
     uint32_t migrating_keys;     /* that MIGRATE is sending: see dispatch/migrating_keys.h */
@@ -51,7 +51,7 @@ static inline bool store_slot_is_replicated(enum slot_serving serving)
     return serving == SLOT_REPLICA || serving == SLOT_REPLICA_MIGRATING;
 }
 
-/* Whether this node or its primary is migrating the slot; importing it. */
+/* Whether this node or its primary is migrating or importing the slot, respectively. */
 static inline bool store_slot_is_leaving(enum slot_serving serving)
 {
     return serving == SLOT_MIGRATING || serving == SLOT_REPLICA_MIGRATING;
@@ -124,8 +124,8 @@ void store_set_expiry(struct store *store, struct slot *slot, table_cell *cell, 
 /* Neither a key of the slot nor a field of a hash expires before this time (Unix ms). Needs no
  * lock. */
 int64_t store_next_expiry(const struct store *store, const struct slot *slot);
-/* For whoever looks at all keys of a slot, piece by piece: first forgets the time, then tells that
- * of each key that stays, and 0 if it stops before the end. What others write meanwhile counts,
+/* For an incremental scan of all keys of a slot: first reset the time, then report the expiry of
+ * each key that remains, or 0 if the scan stops early. Concurrent writes are taken into account,
  * too. store_expect_expiry needs no lock. */
 void store_forget_expiries(struct store *store, const struct slot *slot);
 void store_expect_expiry(struct store *store, const struct slot *slot, int64_t expiry);
@@ -161,15 +161,15 @@ static inline uint32_t store_visible_keys(const struct slot *slot)
 {
     return slot->hidden ? 0 : slot->table.used;
 }
-/* The first slot from this one on that has visible keys; SLOT_COUNT: none. Needs no lock; a slot that has
- * keys all the time is never left out. */
+/* The first slot from this one on that has visible keys; SLOT_COUNT: none. Needs no lock; a slot
+ * that is non-empty throughout is never skipped. */
 unsigned store_next_filled(const struct store *store, unsigned database, unsigned slot);
 /* The same for keys with an expiry, which may be hidden. */
 unsigned store_next_expiring(const struct store *store, unsigned database, unsigned slot);
 /* Whether the slot has visible keys. Needs no lock. */
 bool store_is_filled(const struct store *store, unsigned database, unsigned slot);
 
-/* --- Snapshots: the state at one moment, while writes go on. ---
+/* --- Snapshots: the state at one moment, while writes continue. ---
  *
  * store_snapshot_begin is called while all turns are stopped (turn.h). It starts a new generation.
  * Each entry has the number of a generation:
@@ -200,7 +200,7 @@ uint8_t store_generation(const struct store *store);
 /* The database that the old entries of this database were in when the newest snapshot began:
  * another one after SWAPDB. Needs the lock of any slot of this database. */
 unsigned store_snapshot_origin(const struct store *store, unsigned database);
-/* How often databases have been swapped. If the number changes during a walk, entries may have
+/* How many times databases have been swapped. If the number changes during a walk, entries may have
  * moved to where the walk has already been. */
 uint64_t store_swap_count(const struct store *store);
 

@@ -9,8 +9,8 @@
 enum {
     FULL = 6,     /* entries per bucket, on average, at which the table grows */
     SPARSE = 1,   /* entries per bucket below which it shrinks */
-    AT_ONCE = 64, /* tables of up to so many buckets are resized at once */
-    STEP = 4,     /* else: old buckets that each write moves */
+    AT_ONCE = 64, /* tables of up to this many buckets are resized at once */
+    STEP = 4,     /* otherwise: old buckets that each write moves */
 };
 
 static inline uint64_t table_tag(uint64_t hash)
@@ -100,7 +100,7 @@ static table_cell *table_chain_put(struct table_bucket *bucket, uint64_t cell)
     }
 }
 
-/* So that the entries of a bucket are waited for together. */
+/* Overlaps the cache misses for the entries of a bucket. */
 static inline void table_prefetch_entries(const struct table_bucket *bucket)
 {
     for (int i = 0; i < TABLE_CELLS; i++)

@@ -45,8 +45,8 @@ static inline uint32_t table_bucket_index(uint64_t hash, uint32_t count)
     return (uint32_t)(((hash >> 32) * count) >> 32);
 }
 
-/* Makes room for so many entries, so that the table needn't grow with them. Does nothing if it has
- * buckets already. */
+/* Makes room for this many entries, so that the table needn't grow with them. Does nothing if it
+ * already has buckets. */
 void table_reserve(struct table *table, uint32_t entries);
 
 /* The cell of the entry with this key, or NULL. */
@@ -88,7 +88,7 @@ typedef void table_visit_fn(void *arg, table_cell *cell);
 uint64_t table_scan(
     const struct table *table, uint64_t position, size_t enough, table_visit_fn *visit, void *arg);
 
-/* Calls visit for each entry, exactly once. The same holds for it. */
+/* Calls visit for each entry, exactly once. The same restrictions apply to visit. */
 void table_visit(const struct table *table, table_visit_fn *visit, void *arg);
 
 /* A random entry, each with about the same probability; NULL if the table is empty. random is any

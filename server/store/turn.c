@@ -12,7 +12,7 @@ struct turn_runner {
     _Atomic uint64_t number; /* of turns so far; written by the runner's thread */
     uint64_t long_number;    /* of the last turn that could not be stopped; guarded by `stopping` */
     bool is_watched;         /* constant once there are threads */
-    uint64_t seen_number;    /* `number` when turn_longest saw it change last, and when that was; */
+    uint64_t seen_number;    /* `number` when turn_longest last saw it change, and when that was; */
     int64_t seen_ms;         /* both used by the cluster's thread */
 } __attribute__((aligned(64))); /* a cache line of its own */
 
@@ -31,7 +31,7 @@ enum { POLL_US = 1000 };      /* how often a thread checks whether commands or t
  * the next operation will find such turns, too. Guarded by `stopping`. */
 enum { PATIENCE_MIN_US = 4000, PATIENCE_GROWTH = 4 };
 static int64_t patience_us = PATIENCE_MIN_US;
-/* When the last try began that failed (monotonic), and for how long its turn has been seen running
+/* When the last failed attempt began (monotonic), and for how long its turn has been seen running
  * since; 0 after a success. Guarded by `stopping`. */
 static int64_t failed_us, long_turn_us;
 static _Thread_local struct turn_runner *current; /* whose turn this thread is in */
@@ -113,7 +113,7 @@ bool turn_has_suspended_command(void)
     return atomic_load(&suspended) > 0;
 }
 
-/* Lets the first runners begin turns again, and all others that wait for that. */
+/* Lets the first `stopped` runners, and any others that are waiting, begin turns again. */
 static void turn_resume(unsigned stopped)
 {
     for (unsigned i = 0; i < stopped; i++)
@@ -132,7 +132,7 @@ static bool turn_is_still_long(void)
     return false;
 }
 
-/* If the turn before was long, too, the runners are busy with such turns. `stopping` is held. */
+/* If the previous turn was long, too, the runners are busy with such turns. `stopping` is held. */
 static void turn_note_failure(struct turn_runner *runner)
 {
     runner->long_number = atomic_load(&runner->number);
@@ -171,7 +171,7 @@ void turn_stop_running(void)
         usleep(POLL_US);
 }
 
-/* It polls, because the queue wakes only its first waiter, who may be waiting for a script that
+/* It polls, because the queue wakes only its first waiter, which may be waiting for a script that
  * only reads. */
 void turn_stop_all(void)
 {

@@ -8,14 +8,14 @@
  * Some operations need a moment in which no command is under way anywhere: the start of a snapshot,
  * a change of role, the start of a pause. They stop all turns: take the lock of every runner, in a
  * fixed order, do their few instructions and release the locks. Most turns end within microseconds.
- * If one takes longer, all others go on until it has ended. Then it is tried again, with more
- * patience. So a single long command holds nobody else up, and stopping takes a few times as long
- * as the longest turn, however busy the runners are.
+ * If one takes longer, the other runners continue until it has ended. Then the stop is retried with
+ * a longer timeout (the "patience"). So a single long command holds up no other runner, and
+ * stopping takes a few times as long as the longest turn, however busy the runners are.
  *
  * A script that takes long is suspended between two turns (request/suspension.h). If it has changed
- * data by then, or may still do so without being stopped, it is a command under way all the same:
- * its changes are not in the journal yet. So whoever stops all turns waits for the end of such
- * scripts. Until then, no new script begins, but all other commands run. */
+ * data by then, or may still do so without being stopped, it still counts as a command under way:
+ * its changes are not in the journal yet. So a thread that stops all turns waits for such scripts
+ * to end. Meanwhile no new script begins, but all other commands run. */
 #ifndef SERVER_STORE_TURN_H
 #define SERVER_STORE_TURN_H
 
@@ -36,17 +36,17 @@ void turn_end(struct turn_runner *runner);
 
 /* For runners that serve clients: turn_longest includes them. Before any thread. */
 void turn_watch(struct turn_runner *runner);
-/* How long one of these has been in the same turn, in ms, as far as this function has seen by being
- * called regularly. now_ms: monotonic. In the cluster's thread. */
+/* The longest time that a watched runner has been in its current turn, in ms, as observed by
+ * regular calls of this function. now_ms: monotonic. In the cluster's thread. */
 int64_t turn_longest(int64_t now_ms);
 
-/* Such a command is suspended for the first time, or has ended. Within a turn. */
+/* A script that counts as under way (see above) is first suspended, or has ended. Within a turn. */
 void turn_suspend_command(void);
 void turn_end_command(void);
 bool turn_has_suspended_command(void); /* any thread */
 
 /* The current turn, if there is one, has to wait for a suspended command. That needs further turns,
- * so nobody may stop all turns until this one has ended. */
+ * so no thread may stop all turns until this one has ended. */
 void turn_await_script(void);
 
 /* No command is under way between these two calls. Not to be called by a worker or within a turn,
@@ -54,17 +54,17 @@ void turn_await_script(void);
 void turn_stop_all(void);
 void turn_resume_all(void);
 /* The same for threads that must not wait for scripts. It tries once, and holds the caller up for no
- * longer than turns take. False: such a command is under way, or a turn took longer than the present
- * patience. Then the waiter, whose `wake` is NULL, keeps new scripts from beginning: try again soon,
- * or call slot_queue_leave to give up. */
+ * longer than turns take. False: a suspended command is under way, or a turn took longer than the
+ * current patience. Then the waiter, whose `wake` is NULL, keeps new scripts from beginning: try
+ * again soon, or call slot_queue_leave to give up. */
 bool turn_try_stop_all(struct slot_waiter *waiter);
 
-/* Like turn_stop_all, but suspended commands stay as they are: for what only must not meet a
- * command that is running. */
+/* Like turn_stop_all, but suspended commands stay as they are: for operations that only need to
+ * exclude running commands. */
 void turn_stop_running(void);
-/* Tries it once. False: a turn took longer than the present patience. */
+/* A single attempt. False: a turn took longer than the current patience. */
 bool turn_try_stop_running(void);
-/* Waits until all turns have ended that are running now. */
+/* Waits until all currently running turns have ended. */
 void turn_wait_for_all(void);
 
 #endif

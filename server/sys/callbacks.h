@@ -1,6 +1,6 @@
-/* Functions to be called when something has ended, each once, the newest first. What has ended, and
- * the lock that guards the list, belong to whoever has the list; callbacks_run is called without
- * that lock, for a list that was taken out of reach before. */
+/* Functions to be called when something has ended, each once, the newest first. The list's owner
+ * defines the event and provides the lock that guards the list; callbacks_run is called without
+ * that lock, on a list that has already been detached. */
 #ifndef SERVER_SYS_CALLBACKS_H
 #define SERVER_SYS_CALLBACKS_H
 

@@ -9,7 +9,7 @@ int64_t clock_unix_us(void);
 int64_t clock_unix_coarse_ms(void); /* up to 10 ms behind, and cheaper */
 int64_t clock_monotonic_ms(void);
 int64_t clock_monotonic_us(void);
-int64_t clock_boot_ms(void); /* monotonic; goes on while the machine is suspended */
+int64_t clock_boot_ms(void); /* monotonic; keeps counting while the machine is suspended */
 
 /* Ticks of a constant rate, cheap to read. Compare them within one process only. */
 static inline uint64_t clock_ticks(void)
@@ -21,7 +21,7 @@ static inline uint64_t clock_ticks(void)
 #endif
 }
 
-/* Measures the rate of the ticks, which takes some milliseconds. Before any thread. */
+/* Measures the rate of the ticks, which takes a few milliseconds. Before any thread. */
 void clock_init(void);
 uint64_t clock_ticks_to_us(uint64_t ticks);
 uint64_t clock_us_to_ticks(uint64_t us);

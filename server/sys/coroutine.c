@@ -1,7 +1,7 @@
-/* A stack is used again and again: when a function has ended, its coroutine waits in a list of the
+/* Stacks are reused: when a function has ended, its coroutine waits in a list of the
  * thread for the next one. Stacks are as large as those of threads. Linux gives them memory only
  * where they are used. */
-#undef _FORTIFY_SOURCE /* its longjmp refuses to leave for another stack */
+#undef _FORTIFY_SOURCE /* its longjmp refuses to jump to another stack */
 #include "server/sys/coroutine.h"
 
 #include "common/memory.h"
@@ -26,9 +26,9 @@ enum {
     UNUSED_MAX = 8,               /* unused coroutines of a thread that keep their stacks */
 };
 
-/* One side of a switch, as the sanitizers want to know it. */
+/* One side of a switch, as the sanitizers need it described. */
 struct coroutine_side {
-    jmp_buf place; /* where it goes on */
+    jmp_buf place; /* where it resumes */
 #ifdef __SANITIZE_ADDRESS__
     void *fake_stack;
     const void *bottom;
@@ -56,8 +56,8 @@ static _Thread_local unsigned coroutine_unused_count;
 #ifdef __SANITIZE_ADDRESS__
 static atomic_uint coroutine_suspended;
 
-/* Asked when the process ends. The leak sanitizer does not look at the variables of suspended
- * functions, and would take all that they use for leaks. */
+/* Called when the process ends. The leak sanitizer does not look at the variables of suspended
+ * functions, and would report everything that they use as leaks. */
 int __lsan_is_turned_off(void)
 {
     return atomic_load(&coroutine_suspended) > 0;

@@ -1,5 +1,5 @@
-/* The report of a crash in the log (crash-log-enabled): the signal, the thread and its function
- * calls. */
+/* The report of a crash in the log (crash-log-enabled): the signal, the thread and its
+ * backtrace. */
 #ifndef SERVER_SYS_CRASH_H
 #define SERVER_SYS_CRASH_H
 

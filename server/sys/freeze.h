@@ -1,4 +1,4 @@
-/* DEBUG SLEEP: the whole process stands still, as a test of timeouts and failovers needs it. */
+/* DEBUG SLEEP: freezes the whole process, as tests of timeouts and failovers require. */
 #ifndef SERVER_SYS_FREEZE_H
 #define SERVER_SYS_FREEZE_H
 

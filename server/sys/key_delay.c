@@ -3,7 +3,7 @@
 #include "common/random.h"
 #include <unistd.h>
 
-enum { SLICE = 10000 /* microseconds between two looks at the directive */ };
+enum { SLICE = 10000 /* microseconds between two checks of the directive */ };
 
 void key_delay(enum config_id id, const atomic_bool *over)
 {

@@ -6,8 +6,9 @@
 #include "server/config/config.h"
 #include <stdatomic.h>
 
-/* Sleeps for the microseconds that the directive has; if it is negative, -N, one microsecond for
- * every N keys. Ends early when CONFIG SET makes it 0, and once *over is set (NULL: never). */
+/* Sleeps for the directive's value in microseconds; if the value is negative, -N, for one
+ * microsecond for every N keys. Ends early when CONFIG SET makes it 0, and once *over is set (NULL:
+ * never). */
 void key_delay(enum config_id id, const atomic_bool *over);
 
 #endif

@@ -42,7 +42,7 @@ void latency_event_add(const char *name, int64_t ms)
         if (ms > event->max_ms)
             event->max_ms = ms;
         if (last && last->at == now) {
-            last->ms = ms > last->ms ? ms : last->ms; /* one point a second */
+            last->ms = ms > last->ms ? ms : last->ms; /* one point per second */
         } else if (event->count < LATENCY_POINTS) {
             event->points[event->count++] = (struct latency_point){ now, ms };
         } else {

@@ -129,7 +129,7 @@ void log_set_role(char new_role)
     atomic_store_explicit(&role, new_role, memory_order_relaxed);
 }
 
-/* Errors are ignored: the server goes on without its log. */
+/* Errors are ignored: the server continues without its log. */
 static void log_write_all(int descriptor, const char *data, size_t len)
 {
     while (len > 0) {

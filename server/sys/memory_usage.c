@@ -35,7 +35,7 @@ static void memory_usage_ask_allocator(struct memory_usage *usage)
     usage->used = usage->active = usage->resident = __sanitizer_get_current_allocated_bytes();
 }
 
-/* There is no count for single threads. */
+/* There is no per-thread count. */
 static bool memory_usage_ask_thread(int64_t *balance)
 {
     *balance = 0;
@@ -69,7 +69,7 @@ static size_t memory_usage_ask(const char *name)
     return mallctl(name, &value, &size, NULL, 0) == 0 ? value : 0;
 }
 
-/* What threads have freed and keep for their next allocations counts as allocated there. */
+/* The allocator counts freed memory in the thread caches as allocated. */
 static void memory_usage_ask_allocator(struct memory_usage *usage)
 {
     uint64_t epoch = 1;

@@ -19,11 +19,11 @@ struct memory_usage {
 
 /* Any thread. Takes tens of microseconds. */
 void memory_usage_read(struct memory_usage *usage);
-/* To be called often, so that `peak` is true. */
+/* To be called often, so that `peak` is accurate. */
 void memory_usage_update_peak(void);
-/* An estimate of `used` now, exact but for some kB of each other thread: what the allocator told
- * last, plus what threads have allocated and freed since. Costs a few loads. If the report is old,
- * or the estimate is above `limit`, the allocator is asked again, but at most every few ms. */
+/* An estimate of `used` now, exact except for a few kB per other thread: what the allocator last
+ * reported, plus what threads have allocated and freed since. Costs a few loads. If the report is
+ * old, or the estimate is above `limit`, the allocator is asked again, but at most every few ms. */
 size_t memory_usage_estimate(size_t limit);
 /* Reports what the calling thread has allocated and freed, so that estimates in other threads
  * include it. */
@@ -34,9 +34,9 @@ static inline size_t memory_usage_of_allocation(size_t size)
     size_t step = size <= 128 ? 16 : (size_t)1 << (61 - __builtin_clzll(size - 1));
     return (size + step - 1) & ~(step - 1);
 }
-/* Adds to the part of `used` that does not count for maxmemory, because requests need it only while
- * they run, or it is about to be freed. Negative: the calling thread has freed that much of it. Any
- * thread. */
+/* Adds to the part of `used` that does not count toward maxmemory, because requests need it only
+ * while they run, or it is about to be freed. Negative: the calling thread has freed that much of
+ * it. Any thread. */
 void memory_usage_exempt(ptrdiff_t bytes);
 size_t memory_usage_exempted(void);
 /* Returns unused pages to the kernel; and appends the allocator's statistics as text (false if it

@@ -41,7 +41,7 @@ static long oom_score_read(void)
     return score;
 }
 
-/* The configured score for the present role. */
+/* The configured score for the current role. */
 static long oom_score_configured(enum oom_score_mode mode)
 {
     char *values = config_text(CONFIG_OOM_SCORE_ADJ_VALUES), *end;

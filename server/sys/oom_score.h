@@ -9,7 +9,7 @@
 /* The values of oom-score-adj. */
 enum oom_score_mode { OOM_SCORE_LEAVE, OOM_SCORE_RELATIVE, OOM_SCORE_ABSOLUTE };
 
-/* Remembers the present score, sets the configured one, and follows CONFIG SET. Before any
+/* Remembers the current score, sets the configured one, and follows CONFIG SET. Before any
  * thread. */
 void oom_score_init(void);
 /* The node has become a primary or a replica. Any thread. */

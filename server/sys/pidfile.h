@@ -4,7 +4,7 @@
 
 #include "common/error.h"
 
-/* Does nothing where no pidfile is configured. */
+/* Does nothing if no pidfile is configured. */
 bool pidfile_write(struct error *error);
 /* Removes the file if pidfile_write has written it. */
 void pidfile_remove(void);

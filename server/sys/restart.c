@@ -47,7 +47,7 @@ void restart_if_wanted(void)
     int delay_ms = atomic_load(&wanted);
     if (delay_ms == NOT_WANTED)
         return;
-    signal(SIGTERM, SIG_DFL); /* whoever does not want to wait can end the process */
+    signal(SIGTERM, SIG_DFL); /* so that the process can be ended during the wait */
     signal(SIGINT, SIG_DFL);
     usleep((useconds_t)delay_ms * 1000);
     restart_now();

@@ -1,6 +1,6 @@
 /* systemd listens on a datagram socket of the Unix domain, with a path or an abstract name ('@').
  * One datagram is one message, so no connection is kept open. Messages are for information only: if
- * one cannot be delivered, the server goes on. */
+ * one cannot be delivered, the server continues. */
 #include "server/sys/supervisor.h"
 
 #include "server/sys/log.h"

@@ -17,7 +17,7 @@ enum thread_kind {
 
 /* Reads the directives. Before any thread. */
 void thread_init(void);
-/* To be called in the thread itself. name: at most 15 characters; NULL keeps the present one. A
+/* To be called in the thread itself. name: at most 15 characters; NULL keeps the current one. A
  * thread that changes to work of another kind may call it again. */
 void thread_enter(const char *name, enum thread_kind kind);
 

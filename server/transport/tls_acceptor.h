@@ -14,8 +14,8 @@ enum {
 
 struct tls_acceptor;
 
-/* Is called once for each socket, and takes over the transport. Its fd is -1 if the handshake has
- * failed; that was logged already. */
+/* Called once for each socket, and takes over the transport. Its fd is -1 if the handshake has
+ * failed; that has already been logged. */
 typedef void tls_accepted_fn(void *arg, struct transport transport);
 
 struct tls_acceptor *tls_acceptor_create(

@@ -390,7 +390,7 @@ static bool tls_context_stamp_file(
     return true;
 }
 
-/* A number that changes when a file is written or replaced, also behind a symbolic link. */
+/* A number that changes when a file is written or replaced, even behind a symbolic link. */
 static uint64_t tls_context_stamp(void)
 {
     static const enum config_id files[] = { CONFIG_TLS_CERT_FILE, CONFIG_TLS_KEY_FILE,

@@ -18,7 +18,7 @@ enum {
     RECORD = 16 * 1024,         /* bytes of content in one TLS record, at most */
     SEND_SIZE = 4 * RECORD,     /* bytes that are encrypted for one system call */
     WRITE_MAX = 1024 * 1024,    /* bytes that are encrypted in one call; other connections wait */
-    UNSENT_MAX = 2 * SEND_SIZE, /* more are alerts to a peer that provokes them and doesn't read */
+    UNSENT_MAX = 2 * SEND_SIZE, /* any more are alerts provoked by a peer that doesn't read */
 };
 
 /* ---- Writing ---- */

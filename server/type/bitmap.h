@@ -39,7 +39,7 @@ uint64_t bitmap_field_read(struct bytes bytes, uint64_t offset, unsigned bits, b
 void bitmap_field_write(char *data, size_t len, uint64_t offset, unsigned bits, uint64_t value);
 
 enum bitmap_overflow { BITMAP_WRAP, BITMAP_SATURATE, BITMAP_FAIL };
-/* Sets *sum to value + by, wrapped or saturated if a field of so many bits can't hold it
+/* Sets *sum to value + by, wrapped or saturated if a field of this many bits can't hold it
  * (BITMAP_FAIL: wrapped). Returns whether it fits. The value of a signed field is an int64_t. */
 bool bitmap_field_add(uint64_t value, int64_t by, unsigned bits, bool is_signed,
     enum bitmap_overflow overflow, uint64_t *sum);

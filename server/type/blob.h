@@ -1,5 +1,5 @@
 /* A large string with a reference count: an entry, a reply that is being sent and a snapshot can
- * share it. Nobody changes it while it is shared (refs.h). */
+ * share it. It is never changed while it is shared (refs.h). */
 #ifndef SERVER_TYPE_BLOB_H
 #define SERVER_TYPE_BLOB_H
 

@@ -17,7 +17,7 @@ enum {
     CELLS_MAX = 31,  /* a whole segment is four cache lines */
     FULL = 29,       /* used cells at which a segment is split or grows */
     CELLS_FIRST = 4, /* of the single segment of a small dictionary; then 8, 16, 31 */
-    MERGE_AT = 12,   /* two neighbours with at most so many items are merged */
+    MERGE_AT = 12,   /* two neighbours with at most this many items are merged */
     DEPTH_MAX = 32,
 };
 
@@ -76,7 +76,7 @@ static unsigned dict_home(const struct dict_segment *segment, uint16_t tag)
 struct dict_item *dict_item_create(size_t prefix, struct bytes key, size_t extra)
 {
     if (key.len > UINT32_MAX)
-        memory_exhausted(key.len); /* requests are limited before */
+        memory_exhausted(key.len); /* request sizes are limited earlier */
     struct dict_item *item = memory_alloc(sizeof(*item) + prefix + key.len + extra);
     atomic_init(&item->refs, 1);
     item->key_len = (uint32_t)key.len;

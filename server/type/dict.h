@@ -83,7 +83,7 @@ struct dict_item *dict_find_for_change(struct dict *dict, uint64_t hash, struct 
  * the item, for `memory`. */
 void dict_insert(struct dict *dict, uint64_t hash, struct dict_item *item, size_t size);
 /* Replaces the item with the same key, which must be there, and drops the reference to it. Takes
- * over the caller's reference to the new one. growth: by how many bytes the new item is larger. */
+ * over the caller's reference to the new one. growth: how many bytes larger the new item is. */
 void dict_replace(struct dict *dict, uint64_t hash, struct dict_item *item, int64_t growth);
 /* Removes an item and returns it, or NULL. The caller then calls dict_forget_size with the item's
  * size, and dict_item_release. */

@@ -1,5 +1,5 @@
 /* When members of a dictionary expire, without a list of them. The range of their hashes is divided
- * into parts of some 64 members; for each part there is a time before which none of its members
+ * into parts of about 64 members; for each part there is a time before which none of its members
  * expires. A binary tree of these times leads to a part in which one may have expired. This takes
  * less than a byte for each member.
  *

@@ -214,7 +214,7 @@ static unsigned geo_choose_step(double metres, double latitude)
     return step < 1 ? 1 : step > GEO_STEP_MAX ? GEO_STEP_MAX : (unsigned)step;
 }
 
-/* The cell that is so many cells to the east and north; the map wraps around. */
+/* The cell that is this many cells to the east and north; the map wraps around. */
 static struct geo_cell geo_neighbour(struct geo_cell cell, int east, int north)
 {
     uint32_t mask = (uint32_t)((UINT64_C(1) << cell.step) - 1);

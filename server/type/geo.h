@@ -31,7 +31,7 @@ uint64_t geo_encode(struct geo_point point);
 /* The middle of the cell that a score stands for. Accepts any score, as the set may contain
  * others. */
 struct geo_point geo_decode(double score);
-/* Writes the standard geohash, GEO_TEXT_LEN characters, without a zero at the end. */
+/* Writes the standard geohash, GEO_TEXT_LEN characters, without a terminating zero. */
 void geo_text(double score, char *text);
 double geo_distance(struct geo_point a, struct geo_point b); /* metres */
 

@@ -185,7 +185,7 @@ bool hash_get(const struct hash *hash, struct bytes field, char *scratch, struct
 
 /* ---- Changing ---- */
 
-/* An item has come that expires at `after`, or the one that expired at `before` is gone. */
+/* Records that an item expiring at `after` was added, or one expiring at `before` was removed. */
 static void hash_note_expiry(struct hash *hash, uint64_t number, int64_t before, int64_t after)
 {
     struct counted_dict *table = hash_table(hash);
@@ -200,7 +200,7 @@ static void hash_note_expiry(struct hash *hash, uint64_t number, int64_t before,
     }
 }
 
-/* Gives an item, found for a change, another value or expiry. The value may be its own one. */
+/* Gives an item, found for a change, another value or expiry. The value may be the item's own. */
 static void hash_change_item(
     struct hash *hash, uint64_t number, struct dict_item *item, struct bytes value, int64_t expiry)
 {

@@ -40,11 +40,11 @@ struct hash hash_from_listpack(struct listpack *pack);
 struct dict *hash_dict(const struct hash *hash);
 
 size_t hash_count(const struct hash *hash);         /* of fields, hidden ones included */
-size_t hash_visible_count(const struct hash *hash); /* looks at all if one may be hidden */
+size_t hash_visible_count(const struct hash *hash); /* scans all if any may be hidden */
 /* False: there is no such field. The value is valid until the next change, or is in scratch
  * (NUMBER_TEXT_MAX bytes). */
 bool hash_get(const struct hash *hash, struct bytes field, char *scratch, struct bytes *value);
-/* Sets a field, which expires then, or never, whatever it did before. Returns whether the field is
+/* Sets a field, with this expiry, which replaces any earlier one. Returns whether the field is
  * new. The hash becomes a dictionary if it exceeds the limits, or if the field expires. field and
  * value must not point into the hash. */
 bool hash_set(struct hash *hash, struct bytes field, struct bytes value, int64_t expiry,
@@ -65,7 +65,7 @@ void hash_set_expiry(struct hash *hash, struct bytes field, int64_t expiry);
 /* Removes at most `max` fields that expire before `now`, and returns how many. The caller releases
  * their items (dict_item_release). */
 size_t hash_take_expired(struct hash *hash, int64_t now, struct dict_item **items, size_t max);
-/* Whether the item is hidden, of a hash that is a dictionary. */
+/* Whether the item is hidden. The hash must be a dictionary. */
 bool hash_hides(const struct hash *hash, const struct dict_item *item);
 
 /* --- Iterating. The bytes are valid until the next step or change. --- */

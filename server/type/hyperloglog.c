@@ -191,7 +191,7 @@ static unsigned char *hll_put_run(unsigned char *at, unsigned value, unsigned le
 
 typedef void run_fn(void *arg, unsigned first, struct hll_run run);
 
-/* Calls visit for each run with its first register. False: the runs have not 16384 registers in
+/* Calls visit for each run with its first register. False: the runs do not have 16384 registers in
  * total; runs beyond that are not visited. */
 static bool hll_for_each_run(struct bytes hll, run_fn *visit, void *arg)
 {

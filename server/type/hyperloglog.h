@@ -42,7 +42,7 @@ enum hll_outcome hll_add(struct buffer *hll, struct bytes element, size_t sparse
 /* Sets the registers to these values, none of which is lower than the present one: see hll_merge.
  * False: the HyperLogLog is corrupt. */
 bool hll_raise_all(struct buffer *hll, const uint8_t registers[HLL_REGISTERS], size_t sparse_max);
-/* Converts to dense; HLL_UNCHANGED if it is already. */
+/* Converts to dense; HLL_UNCHANGED if it is already dense. */
 enum hll_outcome hll_make_dense(struct buffer *hll);
 
 /* Raises each registers[i] to the i-th register of the HyperLogLog. False: it is corrupt. */

@@ -32,7 +32,7 @@ struct intset *intset_own(struct intset *set);
 bool intset_is_valid(struct bytes bytes);
 /* The same, but the integers may be in any order, and some of them equal. */
 bool intset_is_complete(struct bytes bytes);
-/* Of valid bytes; of complete ones, only intset_at works. */
+/* Takes valid bytes. With bytes that are only complete, only intset_at works on the result. */
 struct intset *intset_from(struct bytes bytes);
 struct bytes intset_bytes(const struct intset *set);
 size_t intset_memory(const struct intset *set);

@@ -2,7 +2,7 @@
  *
  * A value is one word. It contains null, a boolean, an integer or a short text, or points to a long
  * text or a container, which have a reference count (refs.h). A value that a function returns
- * belongs to the caller, and one that it gets stays the caller's, unless its comment says otherwise.
+ * belongs to the caller, and so does one that is passed to it, unless its comment says otherwise.
  *
  * Strings and names are stored as they are written between quotes: `"`, `\` and control characters
  * are escaped, each in one way, and nothing else is. Numbers other than integers keep their text. */
@@ -197,14 +197,14 @@ static inline struct json_children json_children(struct json container)
     return (struct json_children){ shape->names, items, count, 1 };
 }
 
-/* The element, or the value of the member, at a position. It stays the container's. */
+/* The element, or the value of the member, at a position. The container still owns it. */
 static inline const struct json *json_child(struct json container, size_t position)
 {
     struct json_children children = json_children(container);
     return &children.values[position * children.step];
 }
 
-/* The name of the member at a position. It stays the object's. */
+/* The name of the member at a position. The object still owns it. */
 static inline const struct json *json_name(struct json object, size_t position)
 {
     struct json_children children = json_children(object);
@@ -238,7 +238,7 @@ struct json json_make_number(struct bytes text); /* valid JSON of at most JSON_N
 struct json json_make_string(struct bytes stored);
 /* A string for the name of a member. Names that occur often are allocated only once. */
 struct json json_make_name(struct bytes stored);
-/* Empty containers with room for so many children. */
+/* Empty containers with room for this many children. */
 struct json json_make_array(size_t capacity);
 struct json json_make_object(size_t capacity);
 

@@ -1,5 +1,5 @@
 /* Arrays and objects that are not packed. Both are vectors in one allocation. An object with room for more than
- * LINEAR_MAX members has a hash index behind them: cells with a member's position plus 1, or 0, with
+ * LINEAR_MAX members has a hash index after them: cells with a member's position plus 1, or 0, with
  * linear probing, at most two thirds full. */
 #include "server/type/json.h"
 
@@ -169,7 +169,7 @@ static struct json_container *json_own(struct json *container)
     return json_node(*container);
 }
 
-/* Lets a container that is not shared grow or shrink so that `count` children fit well. */
+/* Grows or shrinks a container that is not shared, so that `count` children fit well. */
 static struct json_container *json_fit(struct json *container, size_t count)
 {
     struct json_container *node = json_node(*container);

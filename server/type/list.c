@@ -136,11 +136,11 @@ static struct list_chunk *list_create_chunk(struct bytes value)
 }
 
 /* Makes the chunk next to one that is full, at an end of the list. In a long list it gets as much
- * memory as that one at once; else it would be copied often while it grows. */
+ * memory as that one at once; otherwise it would be copied often while it grows. */
 static struct list_chunk *list_create_next_chunk(
     const struct list *list, const struct list_chunk *full, struct bytes value, bool front)
 {
-    enum { LONG = 8 }; /* chunks: the room in one more is little there */
+    enum { LONG = 8 }; /* chunks; from here on, one chunk of spare room is negligible */
     if (list_is_plain_value(value) || full->kind == LIST_CHUNK_PLAIN || list->chunks < LONG)
         return list_create_chunk(value);
     return list_chunk_create(value, full->size, front);

@@ -19,7 +19,7 @@ struct list {
     int16_t fill;      /* list-max-listpack-size when the list was created */
     uint16_t compress; /* number of chunks at each end that stay uncompressed; 0: no compression */
     uint8_t height;    /* levels of branches above the chunks */
-    bool was_large;    /* it has had several chunks, and not been half of one since */
+    bool was_large;    /* it had several chunks and has not shrunk to half a chunk since */
     size_t count;      /* elements */
     size_t bytes;      /* of all chunks */
     union {

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 
 enum {
-    INSIDE_MAX = 512,  /* up to so many bytes of data are in the allocation of the chunk */
+    INSIDE_MAX = 512,  /* up to this many bytes of data are in the allocation of the chunk */
     COMPRESS_MIN = 48, /* smaller chunks are not compressed */
     COMPRESS_GAIN = 8, /* bytes that compression must save */
 };

@@ -27,7 +27,7 @@ struct list_chunk {
 };
 
 /* With one element, and memory for `room` bytes in all. front: more will come before it, and not
- * behind it. */
+ * after it. */
 struct list_chunk *list_chunk_create(struct bytes value, size_t room, bool front);
 struct list_chunk *list_chunk_create_plain(struct bytes value);
 /* From a valid listpack with at least one element, which is copied. */

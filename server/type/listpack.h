@@ -18,7 +18,7 @@
 
 #define LISTPACK_BYTES_MAX (UINT32_C(1) << 30)
 
-/* A command that adds more elements than this, and than a listpack may have, converts it first: it
+/* A command that adds more elements than both this and the listpack's limit converts it first: it
  * would search the listpack for each of them. With fewer, that costs little, and the listpack stays
  * if most of them are duplicates. */
 enum { LISTPACK_FEW = 32 };

@@ -1,5 +1,5 @@
-/* Reference counts. Entries, snapshots, replies and clones share values and parts of values: nobody
- * changes one while it is shared, and the last holder frees it. */
+/* Reference counts. Entries, snapshots, replies and clones share values and parts of values: a
+ * value is never changed while it is shared, and the last holder frees it. */
 #ifndef SERVER_TYPE_REFS_H
 #define SERVER_TYPE_REFS_H
 

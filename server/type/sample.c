@@ -1,11 +1,11 @@
 /* A large sample is taken in a pass over all items. For a small one, random items are drawn, with a
- * table of those drawn already. */
+ * table of those already drawn. */
 #include "server/type/sample.h"
 
 #include "common/memory.h"
 #include <stdlib.h>
 
-enum { LARGE_PART = 4 }; /* a sample is large from a fourth of all items on */
+enum { LARGE_PART = 4 }; /* a sample of at least a quarter of all items is large */
 
 static void sample_walk_all(const struct dict *dict, size_t wanted, struct dict_item **items)
 {

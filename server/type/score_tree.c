@@ -300,7 +300,7 @@ void score_tree_insert(struct score_tree *tree, struct scored_item scored)
     score_tree_branches(root)[1] = score_tree_branch_to(more, tree->height);
     tree->root = root;
     if (++tree->height > SCORE_TREE_HEIGHT_MAX)
-        abort(); /* impossible: memory would end long before */
+        abort(); /* impossible: memory would run out long before */
 }
 
 /* ---- Remove ---- */

@@ -47,7 +47,7 @@ struct dict *set_dict(const struct set *set);        /* of ENCODING_HASHTABLE */
 
 size_t set_count(const struct set *set);
 bool set_has(const struct set *set, const struct set_member *member);
-/* Returns whether the member is new. An intset that gets a member that is no integer becomes a
+/* Returns whether the member is new. An intset that gets a member that is not an integer becomes a
  * listpack; a set that exceeds its limits becomes a dictionary. */
 bool set_add(struct set *set, const struct set_member *member, const struct set_limits *limits);
 /* Returns whether it was there. */

@@ -350,7 +350,7 @@ struct stream_cursor stream_walk(
     return cursor;
 }
 
-/* Reads the entry at the cursor, also a deleted one, and moves on in the node. */
+/* Reads the entry at the cursor, even a deleted one, and moves on in the node. */
 static int64_t stream_cursor_read_entry(struct stream_cursor *cursor, struct stream_entry *entry)
 {
     const struct stream_node *node = stream_nodes(cursor->stream)[cursor->node];
@@ -476,7 +476,7 @@ bool stream_delete(struct stream *stream, struct stream_id id)
     return true;
 }
 
-/* The last ID in the node, also of a deleted entry. */
+/* The last ID in the node, even if its entry is deleted. */
 static struct stream_id stream_node_last_id(const struct stream *stream, size_t index)
 {
     struct stream_cursor cursor = { .stream = stream, .backwards = true };

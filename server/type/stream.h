@@ -12,9 +12,9 @@
  * reading backwards.
  *
  * The listpacks are in an array sorted by ID, which grows at its end and is trimmed at its front.
- * They have reference counts and are copied before a change while several streams share them; so
- * has the stream as a whole (see type.h). A stream belongs to the holder of the value. Source of
- * the format: payloads that redis-server 7.0.15 dumps. */
+ * They have reference counts and are copied before a change while several streams share them; the
+ * same goes for the stream as a whole (see type.h). A stream belongs to the holder of the value.
+ * Source of the format: payloads that redis-server 7.0.15 dumps. */
 #ifndef SERVER_TYPE_STREAM_H
 #define SERVER_TYPE_STREAM_H
 
@@ -114,8 +114,8 @@ struct stream_trim {
     bool approximate;    /* remove only whole listpacks */
     uint64_t length;     /* number of entries that may stay */
     struct stream_id id; /* entries below this ID are removed */
-    uint64_t limit;      /* remove at most so many entries, in whole listpacks; 0: no limit */
-    /* Is asked about each entry that would be removed, in the order of the IDs; `approximate` has no
+    uint64_t limit;      /* remove at most this many entries, in whole listpacks; 0: no limit */
+    /* Called for each entry that would be removed, in the order of the IDs; `approximate` has no
      * effect then. It must not change the entries. NULL: all are removed. */
     enum stream_trim_choice (*choose)(void *arg, struct stream_id id);
     void *arg;

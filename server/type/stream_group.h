@@ -42,7 +42,7 @@ struct bytes stream_group_name(const struct stream_group *group);
 struct bytes stream_consumer_name(const struct stream_consumer *consumer);
 
 struct stream_group *stream_group_find(const struct stream *stream, struct bytes name);
-/* NULL: the name exists already. */
+/* NULL: the name already exists. */
 struct stream_group *stream_group_add(
     struct stream *stream, struct bytes name, struct stream_id last_id, int64_t entries_read);
 bool stream_group_remove(struct stream *stream, struct bytes name);
@@ -74,7 +74,7 @@ struct stream_idle {
 /* Finds the pending entries that were last delivered at or before the Unix time `until_ms` and are
  * still in the stream: at most `max` (0: all), the oldest deliveries first. The caller frees the
  * array, which is NULL if *count is 0. Looks at all pending entries, unless the last search has
- * shown that none is so old. */
+ * shown that none is that old. */
 struct stream_idle *stream_pending_find_idle(const struct stream *stream,
     struct stream_group *group, int64_t until_ms, uint64_t max, size_t *count);
 

@@ -1,5 +1,5 @@
-/* Each producer has a dictionary to find its records, and an array that says which one goes next.
- * A clone shares the items of the dictionaries. */
+/* Each producer has a dictionary to find its records, and an array that says which one is removed
+ * next. A clone shares the items of the dictionaries. */
 #include "server/type/stream_idmp.h"
 
 #include "common/memory.h"

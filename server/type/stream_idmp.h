@@ -1,7 +1,7 @@
 /* Idempotent adding (XADD IDMP): a stream remembers under which idempotent IDs each producer has
  * added its latest entries, so that a repeated XADD adds nothing. A record expires when the time in
- * the ID of its entry is `duration` seconds ago. Each node finds that out by itself: nothing is
- * journaled. The records are a part of the stream's value and belong to its holder. */
+ * the ID of its entry is `duration` seconds ago. Each node determines that independently: nothing
+ * is journaled. The records are a part of the stream's value and belong to its holder. */
 #ifndef SERVER_TYPE_STREAM_IDMP_H
 #define SERVER_TYPE_STREAM_IDMP_H
 

@@ -1,7 +1,7 @@
 /* Checks listpacks of streams from files, which may come from an attacker. */
 #include "server/type/stream_node.h"
 
-/* Reads an integer and moves on. False: the element is missing or no integer. */
+/* Reads an integer and moves on. False: the element is missing or not an integer. */
 static bool stream_node_check_integer(
     const struct listpack *pack, const unsigned char **at, int64_t *value)
 {

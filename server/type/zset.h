@@ -2,7 +2,7 @@
  *
  *   ENCODING_LISTPACK   small: a listpack of member, score, member, score ... exactly as in Redis
  *   ENCODING_SKIPLIST   above the limits: a dictionary that owns the members, and a score tree that
- *                       refers to them (there is no skip list; Redis calls the encoding so)
+ *                       refers to them (there is no skip list; that is Redis's name for it)
  *
  * A large sorted set never becomes small by itself.
  *
