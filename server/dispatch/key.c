@@ -102,9 +102,9 @@ static void key_clear(struct key *key)
     key->entry = NULL;
 }
 
-/* Hides an expired key. A primary also removes it, unless clients are paused: nothing may change
- * then. A replica waits for the DEL of its primary, whose own commands still see the key. It
- * removes the key only for a client's write (replica-read-only no), which may recreate it. */
+/* Hides an expired key. A primary also removes it, unless clients are paused. A replica waits for the
+ * DEL of its primary, whose own commands still see the key. But a client's write always removes it,
+ * because it may recreate the key: on a writable replica, or in a script during a shutdown. */
 static void key_check_expiry(struct call *call, struct key *key)
 {
     if (!key->entry || !entry_is_expired(key->entry, call->now))
@@ -112,7 +112,7 @@ static void key_check_expiry(struct call *call, struct key *key)
     if (!call_from_client(call))
         return;
     bool is_replica = condition_all() & CONDITION_REPLICA;
-    if (is_replica ? call->entry->command->flags & CMD_WRITE : !pause_is_on()) {
+    if (call->entry->command->flags & CMD_WRITE || !(is_replica || pause_is_on())) {
         int64_t begin = latency_event_begin();
         store_remove(call->store, key->slot, key->hash, key->cell);
         latency_event_end("expire-del", begin);
