@@ -38,14 +38,15 @@ struct migration {
     bool copy;
     bool in_exec; /* of a transaction or script: no DEL may come between its commands */
     unsigned database;
-    char history[JOURNAL_ID_LEN + 1];  /* replication ID of the node when the migration began */
-    uint64_t swaps;                    /* store_swap_count then */
-    const struct bytes *names;         /* of the keys after the first piece */
-    size_t name_count;                 /* names not yet in any piece */
-    struct request_memory memory;      /* of the names, once the migration has begun */
-    struct migration_piece piece;      /* what is being sent */
-    enum migrate_result result;        /* of sending that piece */
-    bool found;                        /* one of the keys existed */
+    char history[JOURNAL_ID_LEN + 1]; /* replication ID of the node when the migration began */
+    uint64_t swaps;                   /* store_swap_count then */
+    const struct bytes *names;        /* of the keys after the first piece */
+    size_t name_count;                /* names not yet in any piece */
+    struct request_memory memory;     /* of the names, once the migration has begun */
+    struct migration_piece piece;     /* what is being sent */
+    struct slot_waiter waiter;  /* keeps later scripts from the slots that it is waiting for */
+    enum migrate_result result; /* of sending that piece */
+    bool found;                 /* one of the keys existed */
     char failure[MIGRATE_FAILURE_MAX]; /* the first error; empty: none */
     int64_t offset;                    /* of the journal after the last deletion; 0: none */
 };
@@ -57,16 +58,16 @@ bool migration_any(void)
     return atomic_load(&migrations) > 0;
 }
 
-static void migration_free_piece(struct migration_piece *piece)
+static void migration_free_entries(struct migration_piece piece)
 {
-    for (size_t i = 0; i < piece->count; i++)
-        lazy_free_entry(piece->items[i].entry);
-    free(piece->items);
+    for (size_t i = 0; i < piece.count; i++)
+        lazy_free_entry(piece.items[i].entry);
 }
 
 void migration_free(struct migration *migration)
 {
-    migration_free_piece(&migration->piece);
+    migration_free_entries(migration->piece);
+    free(migration->piece.items);
     free(migration->memory.argv);
     free(migration->memory.input);
     free(migration->target.host);
@@ -115,8 +116,8 @@ static bool migration_must_wait(
 static void migration_copy_keys(struct migration *migration, size_t count)
 {
     struct store *store = migration->executor->store;
-    migration->piece = (struct migration_piece){ .items = memory_alloc(
-                                                     (count + 1) * sizeof(struct migrate_item)) };
+    migration->piece.items =
+        memory_resize(migration->piece.items, (count + 1) * sizeof(struct migrate_item));
     for (; count > 0; count--) {
         struct bytes name = migration->names[0];
         struct slot *slot = store_slot(store, migration->database, slot_of_key(name));
@@ -243,50 +244,87 @@ static bool migration_has_accepted(const struct migration *migration)
     return false;
 }
 
-/* The slots of the piece that was sent, and of the next keys. The caller frees them. */
+/* The slots of the piece, and of the next `name_count` keys. The caller frees them. */
 static struct slot **migration_find_slots(
-    const struct migration *migration, size_t name_count, size_t *count)
+    const struct migration *migration, struct migration_piece piece, size_t name_count)
 {
-    const struct migration_piece *piece = &migration->piece;
-    struct slot **slots = memory_alloc((piece->count + name_count + 1) * sizeof(*slots));
-    *count = piece->count + name_count;
-    for (size_t i = 0; i < piece->count; i++)
-        slots[i] = piece->items[i].slot;
+    struct slot **slots = memory_alloc((piece.count + name_count + 1) * sizeof(*slots));
+    for (size_t i = 0; i < piece.count; i++)
+        slots[i] = piece.items[i].slot;
     for (size_t i = 0; i < name_count; i++)
-        slots[piece->count + i] = store_slot(
+        slots[piece.count + i] = store_slot(
             migration->executor->store, migration->database, slot_of_key(migration->names[i]));
     return slots;
 }
 
-/* Ends a piece, or copies the next one. All slots are locked. Returns whether a request has waited
- * for the end of the piece. */
-static bool migration_change_piece(struct migration *migration, size_t name_count)
+/* Returns the keys of the piece whose slots no long script holds, after moving them to its end. */
+static struct migration_piece migration_find_free_keys(struct migration *migration)
 {
-    struct migration_piece sent = migration->piece;
+    struct migrate_item *items = migration->piece.items;
+    size_t held = 0;
+    for (size_t i = 0; i < migration->piece.count; i++) {
+        struct migrate_item item = items[i];
+        if (!slot_lock_is_long(&item.slot->lock))
+            continue;
+        slot_queue_reserve(&migration->waiter, &item.slot, 1);
+        items[i] = items[held];
+        items[held++] = item;
+    }
+    return (struct migration_piece){ items + held, migration->piece.count - held };
+}
+
+/* Ends the keys `sent`, which are the last ones of the piece, or copies the next `name_count` keys.
+ * Their slots are locked. Returns whether a request has waited for the end of these keys. */
+static bool migration_change_piece(
+    struct migration *migration, struct migration_piece sent, size_t name_count)
+{
     bool same_node = migration_is_same_node(migration);
     bool deletes = migration_has_accepted(migration);
     if (deletes && same_node)
         migration_delete_accepted(migration, &sent);
     bool was_awaited = migration_unmark_keys(migration, &sent);
+    migration_free_entries(sent);
+    migration->piece.count -= sent.count;
     if (!same_node && (deletes || name_count > 0)) {
         snprintf(migration->failure, sizeof(migration->failure),
             "the role of this node has changed during the migration: the keys may be on both "
             "nodes");
         name_count = migration->name_count = 0;
     }
-    migration_copy_keys(migration, name_count);
-    migration->found = migration->found || migration->piece.count > 0;
-    migration_mark_keys(migration);
-    migration_free_piece(&sent);
+    if (name_count > 0) {
+        migration_copy_keys(migration, name_count);
+        migration->found = migration->found || migration->piece.count > 0;
+        migration_mark_keys(migration);
+    }
     return was_awaited;
+}
+
+/* Does that within a turn. False: a long script holds one of the slots. */
+static bool migration_try_change_piece(
+    struct migration *migration, size_t name_count, bool *was_awaited)
+{
+    struct migration_piece sent = migration_find_free_keys(migration);
+    struct slot **slots = migration_find_slots(migration, sent, name_count);
+    size_t count = sent.count + name_count;
+    bool is_locked =
+        (count > 0 || migration->piece.count == 0) && !store_lock_many_unless_long(slots, &count);
+    if (is_locked) {
+        *was_awaited = migration_change_piece(migration, sent, name_count);
+        slot_locks_finish(migration->executor, slots, count);
+        store_unlock_many(slots, count);
+    } else if (name_count > 0) {
+        slot_queue_reserve(&migration->waiter, slots, count);
+    }
+    free(slots);
+    return is_locked;
 }
 
 static void migration_send(void *arg);
 static void migration_go_on_later(void *arg);
 
-/* Ends the piece that was sent, or copies the next one. Runs in the worker, as a posted message. It
- * never needs other slots to end a piece: a script that holds them may be waiting for exactly that.
- * Between the two, requests that wait for the slots can run.
+/* Ends the piece that was sent, or copies the next one. Runs in the worker, as a posted message. A
+ * key ends as soon as its own slot is free, because a script that holds the slot of another key may
+ * be waiting for it. Between two pieces, requests that wait for the slots can run.
  *
  * While writes are paused, the keys stay marked and this is tried again later: a manual failover
  * relies on a journal that does not grow. */
@@ -296,29 +334,28 @@ static void migration_go_on(void *arg)
     struct executor *executor = migration->executor;
     if (migration->result == MIGRATE_BROKEN)
         migration->name_count = 0;
-    size_t left = migration->name_count, slot_count;
-    bool ends_piece = migration->piece.count > 0;
+    size_t left = migration->name_count;
+    bool ends_piece = migration->piece.count > 0, was_awaited = false;
     size_t name_count = ends_piece ? 0 : left < PIECE_KEYS ? left : PIECE_KEYS;
     turn_begin(executor->turn);
     executor_read_clock(executor);
-    struct slot **slots = migration_find_slots(migration, name_count, &slot_count);
-    if ((migration_has_accepted(migration) && pause_stops_begun_writes()) ||
-        store_lock_many_unless_long(slots, &slot_count)) { /* a slow script holds a slot */
-        free(slots);
-        turn_end(executor->turn);
-        executor->post_after(executor, POLL_MS, migration_go_on, migration);
-        return;
+    bool is_paused = migration_has_accepted(migration) && pause_stops_begun_writes();
+    bool has_changed =
+        !is_paused && migration_try_change_piece(migration, name_count, &was_awaited);
+    bool is_done = has_changed && !(ends_piece && migration->piece.count > 0);
+    if (is_paused || is_done) {
+        slot_queue_leave(&migration->waiter);
+        migration->waiter = (struct slot_waiter){ 0 };
     }
-    bool was_awaited = migration_change_piece(migration, name_count);
-    slot_locks_finish(executor, slots, slot_count);
-    store_unlock_many(slots, slot_count);
-    free(slots);
     block_serve_rest(executor);
     turn_end(executor->turn);
     push_flush(executor);
     journal_wake(executor->journal);
-    executor_retry_all();
-    if (migration->piece.count > 0)
+    if (has_changed)
+        executor_retry_all();
+    if (!is_done)
+        executor->post_after(executor, POLL_MS, migration_go_on, migration);
+    else if (migration->piece.count > 0)
         thread_pool_run_remote(migration_send, migration);
     else if (migration->name_count == 0)
         async_reply_finish(migration->async_reply, migration_reply, migration);
