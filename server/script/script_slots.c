@@ -108,7 +108,7 @@ bool script_restart(struct script *script)
     return false;
 }
 
-enum slot_answer { SLOT_TAKEN, SLOT_BUSY, SLOT_MIGRATES, SLOT_OUTDATED };
+enum slot_answer { SLOT_TAKEN, SLOT_BUSY, SLOT_MIGRATES, SLOT_FROZEN, SLOT_OUTDATED };
 
 /* A script that may write does not take a slot with keys that MIGRATE is sending, even to read
  * others: see migrating_keys_block. Nor do the scripts before it in a transaction, whose slots stay
@@ -140,8 +140,9 @@ static enum slot_answer script_slots_try(struct script *script, struct slot *slo
     if (!slot_lock_try(&slot->lock))
         return SLOT_BUSY;
     if (script_slots_await_migrate(script, slot)) {
+        enum slot_answer answer = slot->frozen ? SLOT_FROZEN : SLOT_MIGRATES;
         slot_lock_release(&slot->lock);
-        return SLOT_MIGRATES;
+        return answer;
     }
     if (redirect_is_outdated(script->call->session, slot) &&
         (script_is_untouched(script) || !script_slots_holds_number(script->call->executor, slot))) {
@@ -160,6 +161,8 @@ struct script_wait {
     struct slot *const *held, *const *extra; /* as in struct command_run; constant meanwhile */
     size_t held_count, extra_count;
     bool has_written;
+    bool holds_frozen,
+        awaits_frozen; /* slots of an atomic migration, which needs all of them to end */
     struct script_wait *next;
 };
 
@@ -208,8 +211,9 @@ static bool script_slots_break_deadlock(struct script_wait *wait)
     const struct script_wait *holder = script_slots_find_holder(wait->slot);
     bool is_spared = false;
     for (size_t i = 0; i < wait_count && holder && holder != wait; i++) {
-        is_spared |= wait->has_written && !holder->has_written;
-        holder = script_slots_find_holder(holder->slot);
+        bool awaits_this = holder->awaits_frozen && wait->holds_frozen;
+        is_spared |= wait->has_written && !holder->has_written && !awaits_this;
+        holder = awaits_this ? wait : script_slots_find_holder(holder->slot);
     }
     bool gives_up = holder == wait && !is_spared;
     if (gives_up)
@@ -233,9 +237,10 @@ static enum slot_answer script_slots_try_again(
             answer = SLOT_BUSY;
         }
     }
-    if (wait->slot != obstacle) {
+    if (wait->slot != obstacle || wait->awaits_frozen != (answer == SLOT_FROZEN)) {
         pthread_mutex_lock(&wait_mutex);
         wait->slot = obstacle;
+        wait->awaits_frozen = answer == SLOT_FROZEN;
         pthread_mutex_unlock(&wait_mutex);
     }
     return answer;
@@ -256,8 +261,8 @@ static bool script_slots_poll(struct script *script, struct slot *slot, struct s
         if (answer == SLOT_TAKEN)
             return true;
         int64_t now = clock_monotonic_us();
-        if (suspends &&
-            (answer == SLOT_MIGRATES || (answer == SLOT_OUTDATED && before == SLOT_BUSY)))
+        if (suspends && (answer == SLOT_MIGRATES || answer == SLOT_FROZEN ||
+                            (answer == SLOT_OUTDATED && before == SLOT_BUSY)))
             end = now + limit; /* MIGRATE has a limit of its own; a new obstacle gets a new one */
         before = answer;
         if (now >= end) {
@@ -288,6 +293,9 @@ static bool script_slots_wait(struct script *script, struct slot *slot)
     struct slot **extra =
         run->extra_count > 0 ? memory_copy(run->extra, run->extra_count * sizeof(*extra)) : NULL;
     wait.extra = extra;
+    for (size_t i = 0; i < run->held_count + run->extra_count; i++)
+        wait.holds_frozen |=
+            (i < run->held_count ? run->held[i] : extra[i - run->held_count])->frozen;
     struct slot_waiter waiter = { .ticket = 1 }; /* before all scripts that have not begun */
     script_become_slow(script); /* so that no thread blocks on its slots meanwhile */
     if (!suspension_is_possible(script->call->executor))
