@@ -91,16 +91,39 @@ static void role_after_change(const struct primary_target *now, bool was_replica
         thread_pool_run(0, role_start_aof, NULL);
 }
 
+enum { POLL_US = 1000 };
+
 static struct slot_waiter role_waiter; /* for turn_try_stop_all; guarded by change */
+
+/* On a replica, a script that only reads can keep turns from being stopped: in a transaction, or
+ * after it has published a message. It is killed, because the shard may have no other primary.
+ * `change` is held. */
+static bool role_try_stop_turns(void)
+{
+    enum { GRACE_MS = 200 };
+    static int64_t since_ms; /* when the first attempt failed, or 0; guarded by change */
+    if (turn_try_stop_all(&role_waiter)) {
+        since_ms = 0;
+        return true;
+    }
+    int64_t now = clock_monotonic_ms();
+    if (since_ms == 0)
+        since_ms = now;
+    if (now - since_ms > GRACE_MS && condition_all() & CONDITION_REPLICA &&
+        turn_has_suspended_command())
+        busy_script_end_readers();
+    return false;
+}
 
 /* Changes the role to the wanted one. `change` is held. False: it would have to wait, but may_wait
  * is false. */
 static bool role_apply_wanted(bool may_wait)
 {
-    if (may_wait)
-        turn_stop_all();
-    else if (!turn_try_stop_all(&role_waiter))
-        return false;
+    while (!role_try_stop_turns()) {
+        if (!may_wait)
+            return false;
+        usleep(POLL_US);
+    }
     slot_queue_leave(&role_waiter);
     pthread_mutex_lock(&mutex);
     bool was_replica = target.host[0], will = wanted.host[0];
@@ -184,7 +207,6 @@ static bool role_awaits_stream(int64_t *since_ms)
 
 void role_lead(void)
 {
-    enum { POLL_US = 1000 };
     for (int64_t since_ms = 0; role_awaits_stream(&since_ms);)
         usleep(POLL_US);
     role_request(&(struct primary_target){ .port = 0 }, true);
