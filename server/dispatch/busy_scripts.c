@@ -85,13 +85,30 @@ static const char *busy_script_kill_one(struct running_script *script, bool func
     return NULL;
 }
 
-/* Kills all scripts that can be killed. Returns an error only if none could be killed. */
+/* The oldest script, or NULL. Killing a script leaves its transaction half done, so one of those must
+ * have run for a second. The mutex is held. */
+static const struct running_script *busy_script_find_oldest(void)
+{
+    const struct running_script *oldest = busy_list;
+    for (const struct running_script *script = busy_list; script; script = script->next)
+        if (script->start_us < oldest->start_us)
+            oldest = script;
+    bool is_spared =
+        oldest && oldest->must_finish && clock_monotonic_us() - oldest->start_us < 1000000;
+    return is_spared ? NULL : oldest;
+}
+
+/* Kills the oldest script and all that are over the threshold; the others are probably healthy.
+ * Returns an error only if none could be killed. */
 const char *busy_script_kill(bool functions)
 {
     const char *error = NULL;
     bool killed = false, any = false;
     pthread_mutex_lock(&mutex);
+    const struct running_script *oldest = busy_script_find_oldest();
     for (struct running_script *script = busy_list; script; script = script->next) {
+        if (script != oldest && !busy_script_is_over_threshold(script))
+            continue;
         const char *why = busy_script_kill_one(script, functions);
         any = true;
         killed = killed || !why;
