@@ -89,6 +89,16 @@ static void async_reply_write_and_resume(void *arg)
         delivery.session->executor->resume(delivery.session);
 }
 
+/* The same if postponed commands may run, which can cause pushes. */
+static void async_reply_write_and_run_postponed(void *arg)
+{
+    struct session *session = ((struct delivery *)arg)->session;
+    async_reply_write_and_resume(arg);
+    push_flush(session->executor);
+    if (session->pushed)
+        push_join(session);
+}
+
 /* In the session's worker. */
 static void async_reply_deliver(struct async_reply *async_reply)
 {
@@ -108,7 +118,7 @@ static void async_reply_deliver(struct async_reply *async_reply)
     } else if (async_reply->has_place && exec_reply_has_postponed(session)) {
         executor_read_clock(executor);
         turn_begin(executor->turn);
-        suspension_run(session, async_reply_write_and_resume, &delivery);
+        suspension_run(session, async_reply_write_and_run_postponed, &delivery);
         turn_end(executor->turn);
     } else {
         async_reply_write_and_resume(&delivery);

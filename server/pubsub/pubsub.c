@@ -139,8 +139,7 @@ static void pubsub_write_to_publisher(struct executor *here, struct message *mes
     message->publisher_at = here;
     for (size_t i = 0; i < message->count; i++) {
         struct message_part *part = &message->parts[i];
-        part->for_publisher = part->channel->workers & push_bit(here) &&
-                              channel_has_subscriber(client, part->channel);
+        part->for_publisher = channel_has_subscriber(client, part->channel);
     }
 }
 

@@ -215,7 +215,7 @@ void push_discard_after(struct executor *here, const struct queued_push *mark)
 
 struct reply *push_target(struct session *session)
 {
-    if (!(session->flags & SESSION_REPLYING))
+    if (!(session->flags & SESSION_REPLYING) && !session->pushed)
         return &session->reply;
     if (!session->pushed) {
         session->pushed = memory_alloc_zeroed(1, sizeof(*session->pushed));

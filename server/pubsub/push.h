@@ -99,7 +99,7 @@ void push_discard_after(struct executor *here, const struct queued_push *mark);
 void push_drain(struct executor *executor);
 
 /* Where pushes for the client are written: its reply. While that is incomplete (SESSION_REPLYING),
- * they get a reply of their own, which follows it. */
+ * they get a reply of their own, which takes all later ones too, until push_join. */
 struct reply *push_target(struct session *session);
 /* The session has such a reply (session->pushed), and its command is over. */
 void push_join(struct session *session);
