@@ -12,9 +12,13 @@
 #include "common/number.h"
 #include <stdlib.h>
 
+static atomic_uint
+    unpauses; /* counts CLIENT UNPAUSE, which also cancels pauses that have not begun */
+
 struct pause_order {
+    unsigned unpauses; /* when it was given */
     bool writes_only;
-    int64_t length_ms; /* counted from its start, which scripts may delay */
+    int64_t length_ms;               /* counted from its start, which scripts may delay */
     struct async_reply *async_reply; /* NULL: the client already has its reply */
 };
 
@@ -32,7 +36,9 @@ static void client_pause_begin(void *arg)
     int64_t until_ms;
     if (__builtin_add_overflow(clock_unix_ms(), order->length_ms, &until_ms))
         until_ms = INT64_MAX;
-    if (!pause_try_begin(PAUSE_CLIENT, order->writes_only, until_ms)) {
+    if (order->unpauses != atomic_load(&unpauses)) {
+        pause_give_up(PAUSE_CLIENT);
+    } else if (!pause_try_begin(PAUSE_CLIENT, order->writes_only, until_ms)) {
         thread_pool_run(AGAIN_MS, client_pause_begin, order);
         return;
     }
@@ -69,7 +75,7 @@ void client_command_pause(struct call *call)
         return;
     }
     struct pause_order *order = memory_alloc(sizeof(*order));
-    *order = (struct pause_order){ writes_only, timeout, NULL };
+    *order = (struct pause_order){ atomic_load(&unpauses), writes_only, timeout, NULL };
     if (async_reply_is_possible(call))
         order->async_reply = async_reply_begin(call);
     else
@@ -79,6 +85,7 @@ void client_command_pause(struct call *call)
 
 void client_command_unpause(struct call *call)
 {
+    atomic_fetch_add(&unpauses, 1);
     pause_end(PAUSE_CLIENT);
     reply_ok(call->reply);
 }

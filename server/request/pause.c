@@ -61,9 +61,14 @@ bool pause_try_begin_beside_scripts(enum pause_purpose purpose, bool writes_only
     return true;
 }
 
-void pause_end(enum pause_purpose purpose)
+void pause_give_up(enum pause_purpose purpose)
 {
     slot_queue_leave(&pause_waiters[purpose]);
+}
+
+void pause_end(enum pause_purpose purpose)
+{
+    pause_give_up(purpose);
     pthread_mutex_lock(&pause_mutex);
     pauses[purpose].until_ms = 0;
     pause_set_conditions();

@@ -16,6 +16,8 @@ void pause_begin(enum pause_purpose purpose, bool writes_only, int64_t until_ms)
 bool pause_try_begin(enum pause_purpose purpose, bool writes_only, int64_t until_ms);
 /* Does not wait for the end of scripts that have written. */
 bool pause_try_begin_beside_scripts(enum pause_purpose purpose, bool writes_only, int64_t until_ms);
+/* Ends these attempts, but not a pause that is in effect. */
+void pause_give_up(enum pause_purpose purpose);
 void pause_end(enum pause_purpose purpose);
 bool pause_is_for(enum pause_purpose purpose);
 /* Whether a write must wait although its request had begun before the pause. At a shutdown it need
