@@ -22,6 +22,7 @@ struct transaction {
     unsigned database; /* the one selected after the last queued command */
     bool broken;       /* a command was refused: EXEC will reply EXECABORT */
     bool uses_scripts; /* one of the commands runs or changes scripts or functions */
+    bool all_slots_are_long; /* while EXEC runs: a script has marked all slots as held for long */
     const struct acl_rights *rights; /* while EXEC runs: what its commands and scripts may do */
 };
 

@@ -13,9 +13,7 @@
  * count as part of the run.
  *
  * A script that has not written anything can be killed, and others can stop all turns while it is
- * suspended. Once it has written, they have to wait for its end.
- *
- *  */
+ * suspended. Once it has written, they have to wait for its end. */
 #include "server/script/script_run.h"
 
 #include "common/memory.h"
@@ -192,11 +190,17 @@ static const char *script_run_refuse(
 
 /* ---- Long-running scripts ---- */
 
-static void script_run_mark_slots(struct executor *executor)
+static void script_run_mark_slots(const struct call *call)
 {
+    struct executor *executor = call->executor;
+    struct transaction *transaction = call->in_exec ? call->session->transaction : NULL;
     const struct command_run *run = &executor->run;
     slot_locks_hold_undeclared_long(executor);
+    if (transaction && transaction->all_slots_are_long)
+        return;
     if (run->holds_all_slots) {
+        if (transaction)
+            transaction->all_slots_are_long = true;
         for (unsigned database = 0; database < store_databases(executor->store); database++)
             for (unsigned number = 0; number < SLOT_COUNT; number++)
                 slot_lock_hold_long(&store_slot(executor->store, database, number)->lock);
@@ -215,7 +219,7 @@ void script_become_slow(struct script *script)
     script->slow = true;
     acl_rights_keep(&script->rights);
     busy_script_enter(&script->run.script);
-    script_run_mark_slots(script->call->executor);
+    script_run_mark_slots(script->call);
 }
 
 static void script_run_report_busy(struct script *script)
