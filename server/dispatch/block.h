@@ -68,7 +68,8 @@ void block_mark(struct executor *executor, struct slot *slot, uint64_t hash, str
  * calls it. The slot is locked. */
 static inline void block_signal(struct call *call, const struct key *key)
 {
-    if (__builtin_expect(key->slot->blocked != NULL, 0))
+    /* The commands of a file are history: what they push may have been popped since. */
+    if (__builtin_expect(key->slot->blocked != NULL, 0) && !(call->session->flags & SESSION_LOADER))
         block_mark(call->executor, key->slot, key->hash, key->name);
 }
 /* The same for all keys of a slot whose whole table was removed or replaced. */

@@ -25,12 +25,18 @@ enum { PAUSED_MS = 10 }; /* between tries while writes are paused */
 struct held {
     struct slot **slots;
     size_t count;
+    bool all; /* it holds all slots, whatever the list says */
 };
+
+static bool block_holds_slot(const struct held *held, const struct slot *slot)
+{
+    return held->all || slot_locks_include(held->slots, held->count, slot);
+}
 
 static bool block_holds_slots(const struct held *held, const struct block_waiter *waiter)
 {
     for (size_t i = 0; i < waiter->slot_count; i++)
-        if (!slot_locks_include(held->slots, held->count, waiter->slots[i]))
+        if (!block_holds_slot(held, waiter->slots[i]))
             return false;
     return true;
 }
@@ -187,13 +193,12 @@ static struct block_waiter *block_serve_queue(
 
 void block_serve_marked(struct executor *executor, struct slot **slots, size_t count)
 {
-    struct held held = { slots, count };
+    struct held held = { slots, count, executor->run.holds_all_slots };
     executor_read_clock(executor); /* after a long command, the new value may have expired */
     size_t kept = 0;
     for (size_t i = 0; i < executor->run.marked_count; i++) {
         struct block_mark item = executor->run.marked[i]; /* the list may grow and move */
-        if (!slot_locks_include(slots, count, item.slot) ||
-            block_serve_queue(executor, &held, &item))
+        if (!block_holds_slot(&held, item.slot) || block_serve_queue(executor, &held, &item))
             executor->run.marked[kept++] = item;
         else
             free(item.key);
@@ -224,8 +229,10 @@ static size_t block_find_wanted_slots(
 }
 
 /* Each round serves at least the waiter whose slots it has locked, unless that waiter has left.
- * Returns the slot that a long script holds, or NULL when all have been served. */
-static struct slot *block_serve_key(struct executor *executor, struct block_mark *mark)
+ * Returns the slot that a long script holds, or NULL when all have been served. In the first
+ * case, the waiter's slots are reserved for `queued`, unless that is NULL. */
+static struct slot *block_serve_key(
+    struct executor *executor, struct block_mark *mark, struct slot_waiter *queued)
 {
     struct slot **slots, *busy = NULL;
     size_t count;
@@ -236,6 +243,8 @@ static struct slot *block_serve_key(struct executor *executor, struct block_mark
             block_serve_queue(executor, &held, mark);
             push_enqueue_deferred(executor);
             store_unlock_many(slots, count);
+        } else if (queued) {
+            slot_queue_reserve(queued, slots, count);
         }
         free(slots);
     }
@@ -266,8 +275,10 @@ static void block_serve_postponed(void *arg)
     turn_begin(executor->turn);
     executor_read_clock(executor);
     bool is_paused = pause_is_on(); /* the pause began after the key was written */
-    struct slot *busy = is_paused ? NULL : block_serve_key(executor, &postponed->mark);
-    slot_queue_leave(&postponed->waiter);
+    struct slot *busy =
+        is_paused ? NULL : block_serve_key(executor, &postponed->mark, &postponed->waiter);
+    if (!busy)
+        slot_queue_leave(&postponed->waiter);
     if (is_paused)
         executor->post_after(executor, PAUSED_MS, block_serve_postponed, postponed);
     else if (busy)
@@ -325,7 +336,7 @@ void block_serve_marked_rest(struct executor *executor)
     executor_read_clock(executor);
     for (size_t i = 0; i < executor->run.marked_count; i++) {
         struct block_mark item = executor->run.marked[i];
-        struct slot *busy = block_serve_key(executor, &item);
+        struct slot *busy = block_serve_key(executor, &item, NULL);
         if (!busy)
             free(item.key);
         else if (executor->post)

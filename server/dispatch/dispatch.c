@@ -483,8 +483,8 @@ static enum dispatch_result dispatch_run_all_slots(struct call *call)
     }
     executor->run.holds_all_slots = true;
     enum dispatch_result result = dispatch_run_locked(call, count > 0 ? (size_t)count : 0);
+    slot_locks_finish(executor, NULL, 0);
     executor->run.holds_all_slots = false;
-    push_enqueue_deferred(executor);
     store_unlock_all(executor->store);
     return result;
 }
@@ -556,6 +556,7 @@ enum dispatch_result dispatch_run(struct executor *executor, struct request *req
     if (asking && result != DISPATCH_RETRY)
         dispatch_end_asking(session, request);
     if (__builtin_expect(session->queued != NULL, 0) && !(result == DISPATCH_RETRY && call.queued))
-        session_leave_queues(session, result != DISPATCH_RETRY);
+        session_leave_queues(
+            session, result != DISPATCH_RETRY && !executor->post); /* see pipeline.c */
     return result;
 }

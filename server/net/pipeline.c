@@ -157,6 +157,7 @@ static void pipeline_run_suspendable(void *arg)
         if (!connection->closing)
             result = dispatch_run(executor, request);
     }
+    session_leave_queues(&connection->session, true);
     free(memory.input);
     free(memory.argv);
     if (write_lease_is_broken(lease_losses) || redirect_is_deposed())
@@ -361,6 +362,17 @@ static void pipeline_limit_input(struct connection *connection)
     connection_set_reading(connection, !enough);
 }
 
+/* A request that has waited for a slot passes its position in the queues on to the requests after it,
+ * until the turn ends or one of them is suspended. Otherwise, once a queue had formed, each script of
+ * a pipeline would go to its end, and the queue would never drain. */
+static void pipeline_drop_ticket(struct connection *connection)
+{
+    struct session *session = &connection->session;
+    if (__builtin_expect(session->queued != NULL, 0) && !connection->waiting &&
+        !session->suspension)
+        session_leave_queues(session, true);
+}
+
 void pipeline_run_ready(struct worker *worker)
 {
     struct connection_list *ready = &worker->ready;
@@ -384,6 +396,7 @@ void pipeline_run_ready(struct worker *worker)
         if (connection->closing)
             continue;
         pipeline_drop_executed(connection);
+        pipeline_drop_ticket(connection);
         client_memory_update(&connection->session);
         pipeline_limit_input(connection);
         if (__builtin_expect(connection->resumed && connection->input.len > 0, 0)) {
