@@ -1,6 +1,7 @@
 /* Who gets a slot, an element or a function when a script or its transaction ends. */
 #include "tests/support/choice.h"
 #include "tests/support/node.h"
+#include "tests/support/raw.h"
 #include "tests/support/scratch.h"
 #include "tests/support/wait.h"
 
@@ -172,6 +173,8 @@ Test(script_order, keys_expire_between_the_scripts_of_their_slot)
 Test(script_order, a_blocked_client_gets_what_a_script_pushes_to_an_undeclared_key)
 {
     enum { ROUNDS = 20 };
+    static const char *const scripts[] = { "redis.call('rpush', 'k', 'job')" HOLD,
+        "redis.call('randomkey') redis.call('rpush', 'k', 'job')" HOLD };
     struct node *node = node_start("io-threads 3\n");
     struct client *script = open_client(node), *waiter = open_client(node);
     struct client *later = open_client(node);
@@ -179,7 +182,7 @@ Test(script_order, a_blocked_client_gets_what_a_script_pushes_to_an_undeclared_k
         const char *name = scratch_printf("pusher%d", i);
         send(waiter, "BLPOP k 0");
         wait_until(20000, node_info_is(node, "blocked_clients", "1"));
-        send(script, "EVAL %s 0 %s", "redis.call('rpush', 'k', 'job')" HOLD, name);
+        send(script, "EVAL %s 0 %s", scripts[i % 2], name);
         await_script(node, name);
         send(later, "LPOP k");
         end_script(node, name);
@@ -242,4 +245,154 @@ Test(script_order, scripts_with_undeclared_keys_leave_no_mark_on_others, LONG_TE
     await_script(node, "holder");
     node_expect(node, "1", "EVAL %s 1 b", "return 1");
     end_script(node, "holder");
+}
+
+static struct client *start_script(
+    struct node *node, const char *code, const char *key, const char *name)
+{
+    struct client *client = open_client(node);
+    send(client, "EVAL %s 1 %s %s", code, key, name);
+    await_script(node, name);
+    return client;
+}
+
+Test(script_order, a_blocked_client_keeps_later_scripts_from_all_its_slots)
+{
+    struct node *node = node_start("%s", config);
+    struct client *waiter = open_client(node), *later = open_client(node);
+    send(waiter, "BLPOP a b c 0");
+    node_wait_blocked(node, 1);
+    struct client *scripts[] = { start_script(node, HOLD, "b", "b"),
+        start_script(node, HOLD, "c", "c") };
+    node_expect(node, "1", "RPUSH a job");
+    end_script(node, "b"); /* its slot has the lower number */
+    client_expect_next(scripts[0], "(nil)");
+    await_requests(node);
+    send(later, "EVAL %s 1 b later", HOLD);
+    await_requests(node);
+    end_script(node, "c");
+    client_expect_next(waiter, "[a, job]");
+    end_script(node, "later");
+}
+
+Test(script_order, the_short_scripts_of_a_pipeline_wait_only_once)
+{
+    struct node *node = node_start("%s", config);
+    struct client *pipeline = open_client(node), *later = open_client(node);
+    start_script(node, HOLD, "k", "first");
+    cr_assert(client_queue(pipeline, "GET k"));
+    send(pipeline, "EVAL %s 1 k", "return 1");
+    await_requests(node);
+    send(later, "EVAL %s 1 k later", HOLD);
+    await_requests(node);
+    end_script(node, "first");
+    client_expect_next(pipeline, "(nil)");
+    client_expect_next(pipeline, "1");
+    end_script(node, "later");
+}
+
+/* The writer waits for the end of b's migration, and the reader, which holds a, for the writer. */
+Test(script_order, migrate_ends_the_keys_of_free_slots_while_a_script_holds_another)
+{
+    struct node *node = node_start("%s", config), *target = node_start("");
+    struct client *migrate = open_client(node), *writer = open_client(node),
+                  *reader = open_client(node);
+    node_expect(node, "OK", "MSET a 1 b 1");
+    node_expect(target, "OK", "CLIENT PAUSE 600000 WRITE");
+    send(migrate, "MIGRATE 127.0.0.1 %d %s 0 600000 KEYS a b", node_port(target), "");
+    await_requests(node);
+    send(writer, "EVAL %s 1 c",
+        "redis.call('incr', 'c') redis.log(redis.LOG_WARNING, 'writer runs') return "
+        "redis.call('get', 'b')");
+    await_script(node, "writer");
+    client_expect(reader, "OK", "MULTI");
+    client_expect(reader, "QUEUED", "EVAL_RO %s 1 a",
+        "redis.log(redis.LOG_WARNING, 'reader runs') return redis.call('get', 'c')");
+    send(reader, "EXEC");
+    await_script(node, "reader");
+    node_expect(target, "OK", "CLIENT UNPAUSE");
+    client_expect_next(writer, "(nil)");
+    client_expect_next(reader, "[1]");
+    client_expect_next(migrate, "OK");
+    node_expect(target, "2", "DBSIZE");
+}
+
+Test(script_order, script_kill_spares_later_scripts)
+{
+    struct node *node = node_start("%s", config);
+    struct client *runaway = start_script(node, HOLD, "a", "runaway");
+    wait_until(20000, strstr(node_text(node, "FUNCTION KILL"), "BUSY Redis") != NULL);
+    struct client *healthy = start_script(node, HOLD, "b", "healthy");
+    await_requests(node);
+    node_expect(node, "OK", "SCRIPT KILL");
+    client_expect_next(runaway, "-ERR Script killed*");
+    end_script(node, "healthy");
+    client_expect_next(healthy, "(nil)");
+}
+
+Test(script_order, a_subscriber_gets_the_message_of_its_own_script_after_earlier_ones)
+{
+    struct node *node = node_start("%s", config);
+    struct raw *client = raw_open(node_port(node));
+    cr_assert(raw_send_text(client,
+        "HELLO 3\r\nSUBSCRIBE news\r\n"
+        "EVAL \"" HOLD "redis.call('publish', 'news', 'second')\" 0 publisher\r\n"));
+    await_script(node, "publisher");
+    node_expect(node, "1", "PUBLISH news first");
+    end_script(node, "publisher");
+    for (int i = 0; i < 3; i++)
+        cr_assert_not_null(raw_read_reply(client, 20000).data);
+    cr_expect_not_null(strstr(raw_escape(raw_read_reply(client, 20000)), "first"));
+    cr_expect_not_null(strstr(raw_escape(raw_read_reply(client, 20000)), "second"));
+    raw_close(client);
+}
+
+Test(script_order, unpause_cancels_a_pause_that_waits_for_a_script)
+{
+    struct node *node = node_start("%s", config);
+    struct client *script = start_script(node, "redis.call('set', 'k', 1)" HOLD, "k", "writer");
+    struct client *pauser = open_client(node);
+    send(pauser, "CLIENT PAUSE 600000 WRITE");
+    await_requests(node);
+    node_expect(node, "OK", "CLIENT UNPAUSE");
+    client_expect_next(pauser, "OK");
+    end_script(node, "writer");
+    client_expect_next(script, "(nil)");
+    node_expect(node, "2", "EVAL %s 1 k", "return redis.call('incr', 'k')");
+}
+
+Test(script_order, a_script_replaces_an_expired_key_during_a_shutdown)
+{
+    struct node *node = node_start("%senable-debug-command yes\nshutdown-timeout 600\n", config);
+    struct node *replica = node_start_replica(node, "");
+    wait_until(20000, node_in_sync(replica, node));
+    node_pause(replica);
+    node_expect(node, "OK", "DEBUG SET-ACTIVE-EXPIRE 0");
+    node_expect(node, "OK", "SET {k}old 5 PX 1");
+    node_expect(node, "OK", "DEBUG SLEEP 0.01");
+    struct client *script = start_script(node,
+        "redis.call('set', 'k', 1)" HOLD
+        "redis.call('incr', '{k}old') return redis.call('get', '{k}old')",
+        "k", "writer");
+    struct client *admin = open_client(node);
+    send(admin, "SHUTDOWN NOSAVE");
+    wait_until(20000, node_log_has(node, "Shutting down"));
+    end_script(node, "writer");
+    client_expect_next(script, "1");
+    node_expect(node, "OK", "SHUTDOWN ABORT");
+    node_expect(node, "2", "DBSIZE");
+    node_resume(replica);
+}
+
+Test(script_order, a_script_in_a_transaction_does_not_keep_a_replica_from_being_promoted)
+{
+    struct node *primary = node_start(""), *replica = node_start_replica(primary, "%s", config);
+    wait_until(20000, node_in_sync(replica, primary));
+    struct client *client = open_client(replica);
+    client_expect(client, "OK", "MULTI");
+    client_expect(client, "QUEUED", "EVAL %s 1 k reader", HOLD);
+    send(client, "EXEC");
+    await_script(replica, "reader");
+    node_expect(replica, "OK", "REPLICAOF NO ONE");
+    client_expect_next(client, "[-ERR Script killed*");
 }
