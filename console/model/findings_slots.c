@@ -107,7 +107,8 @@ static void findings_advise_recovery(struct finding *finding, const struct model
 }
 
 /* It came back without its nodes.conf, so it is another node now. Since the others can't ask the old
- * one any more, they may never report it as failed, and elect no replica. */
+ * one any more, they may never report it as failed, and elect no replica. Unless a replica
+ * has all keys, they may exist only in files that the new node hasn't found. */
 static void findings_advise_nameless(struct finding *finding, const struct model *model,
     int primary, const struct recovery *recovery)
 {
@@ -115,11 +116,20 @@ static void findings_advise_nameless(struct finding *finding, const struct model
     const struct model_node *entry = finding_entry(model);
     findings_advise_recovery(finding, model, primary, recovery);
     memcpy(otherwise, finding->advice, sizeof otherwise);
-    if (entry != NULL)
+    if (entry == NULL)
+        return;
+    if (recovery->copy == RECOVERY_FULL_COPY || recovery->disk == RECOVERY_DISK_EMPTY)
         finding_advise(finding,
             "if it was restarted without its nodes.conf, add it again: %s replace %s HOST:PORT; "
             "otherwise %s",
             finding_command(model, entry).text, finding->name, otherwise);
+    else
+        finding_advise(finding,
+            "first look for its old files: it may have been started in an empty directory. If they "
+            "include its nodes.conf, stop the node that has its address, and %.550s. If it has "
+            "lost "
+            "its nodes.conf, add it again: %s replace %s HOST:PORT",
+            otherwise, finding_command(model, entry).text, finding->name);
 }
 
 static void findings_advise_successor(

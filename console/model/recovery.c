@@ -62,6 +62,46 @@ static int64_t recovery_lost_for(const struct model *model, const struct model_n
     return newest != INT64_MAX && newest > noticed ? newest : noticed;
 }
 
+/* What a node that doesn't answer had when this console, or an earlier one, last saw it. */
+static struct model_last_seen recovery_last_known(const struct model_node *node)
+{
+    if (node->figures_at == 0)
+        return node->last_seen;
+    struct model_last_seen known = {
+        .keys = node->figures.keys, .expires = node->figures.expires, .offset = node->figures.offset
+    };
+    memcpy(known.replid, node->figures.replid, sizeof known.replid);
+    return known;
+}
+
+bool recovery_lacks_most(const struct model_node *primary, int64_t keys)
+{
+    struct model_last_seen known = recovery_last_known(primary);
+    return 2 * keys < known.keys - known.expires;
+}
+
+/* Whether the replica still follows the replication history that the primary was last seen with. */
+static bool recovery_has_followed(
+    const struct model_node *primary, const struct model_node *replica)
+{
+    struct model_last_seen known = recovery_last_known(primary);
+    return known.replid[0] != '\0' && strcmp(known.replid, replica->figures.replid) == 0;
+}
+
+/* Whether the replica may have replaced its keys with those of a process that lacked them. A replica
+ * of Redis or Valkey copies whichever node has the address of its primary, so its connection proves
+ * nothing. That node may have been stopped again since. */
+static bool recovery_may_be_overwritten(
+    const struct model_node *primary, const struct model_node *replica)
+{
+    if (!model_node_is_lost(primary) || recovery_has_followed(primary, replica))
+        return false;
+    bool replaced = primary->address.port == 0 || primary->contact == MODEL_OTHER_NODE;
+    return recovery_lacks_most(primary, replica->figures.keys) ||
+           (replaced && replica->figures.keys <= 0 &&
+               (replica->figures.link_up || !model_node_is_slotd(replica)));
+}
+
 /* A replica deletes its keys before it loads those of its primary, which may fail. So one that has
  * none has a copy only if it was connected to the end: then the shard is empty. */
 static enum recovery_copy recovery_copy_of(
@@ -74,6 +114,7 @@ static enum recovery_copy recovery_copy_of(
                                                   recovery_lost_for(model, primary) + SLACK_MS);
     if (replica->figures_at == 0) /* the user may not see them */
         return RECOVERY_OLD_COPY;
+    to_the_end &= !recovery_may_be_overwritten(primary, replica);
     if (model_has_other_data(model, replica) ||
         (figures->keys <= 0 && (!to_the_end || primary->figures.keys > 0)))
         return RECOVERY_NO_COPY;
@@ -200,16 +241,6 @@ static bool recovery_is_rival(const struct model *model, int primary, int other,
            recovery_copy_of(model, model->nodes[primary], node) != RECOVERY_NO_COPY &&
            (!recovery_has_same_history(node, model->nodes[replica]) ||
                recovery_has_more(model, primary, other, replica));
-}
-
-/* What a node that doesn't answer had when this console, or an earlier one, last saw it. */
-static struct model_last_seen recovery_last_known(const struct model_node *node)
-{
-    if (node->figures_at == 0)
-        return node->last_seen;
-    struct model_last_seen known = { .keys = node->figures.keys, .offset = node->figures.offset };
-    memcpy(known.replid, node->figures.replid, sizeof known.replid);
-    return known;
 }
 
 static bool recovery_was_ahead(const struct model_node *lost, const struct model_node *replica)
@@ -416,7 +447,9 @@ static struct finding_text recovery_describe_start(const struct model *model, in
 {
     struct finding_text text;
     enum recovery_disk disk = recovery_disk_of(model->nodes[node]);
-    text_print(text.text, sizeof text.text, "start %s again%s", finding_node_name(model, node).text,
+    text_print(text.text, sizeof text.text, "start %s again%s%s",
+        finding_node_name(model, node).text,
+        model->nodes[node]->address.port == 0 ? " from its old files" : "",
         disk == RECOVERY_DISK_FULL ? " with appendonly yes"
         : disk == RECOVERY_DISK_UNKNOWN
             ? " (with appendonly yes if it was writing an append-only file)"

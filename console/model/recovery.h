@@ -45,6 +45,9 @@ struct recovery recovery_find(const struct model *model, int primary, int replic
  * stay with the lost primary, although their keys are on its successor. Returns that successor, or
  * MODEL_NOBODY if the primary's slots aren't such a remainder. Uses the counted strays. */
 int recovery_find_successor(const struct model *model, int primary);
+/* Whether these are fewer than half of the keys without an expiry that the lost primary had when it
+ * was last seen. */
+bool recovery_lacks_most(const struct model_node *primary, int64_t keys);
 /* Whether replica `a` has more of the primary's data than replica `b`. Two full copies are equal. */
 bool recovery_has_more(const struct model *model, int primary, int a, int b);
 /* Whether any replica of the primary answers, has data, and may start an election by itself. */

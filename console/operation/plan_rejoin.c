@@ -14,7 +14,7 @@ struct rejoin {
     int old, node;                 /* the old ID, and the node as it is now */
     const struct model_view *view; /* of a member */
     struct slot_set taken;         /* by the node */
-    bool accepts_loss;             /* of what only a replica that doesn't answer has */
+    bool accepts_loss;             /* of what only old files or a lost replica have */
     struct plan *plan;
     struct error *error;
 };
@@ -209,6 +209,36 @@ static bool plan_rejoin_has_all_writes(const struct model_node *node)
            strcmp(node->settings.values[SETTING_APPENDFSYNC], "always") == 0;
 }
 
+/* Neither a replica nor the node has all keys. The node may have been started in an empty directory:
+ * once the old ID is replaced, a start from the right one deletes the keys there. */
+static bool plan_rejoin_may_have_other_files(
+    const struct rejoin *rejoin, const struct recovery *recovery)
+{
+    const struct model_node *node = rejoin->model->nodes[rejoin->node];
+    int64_t keys = node->figures.keys;
+    if (recovery->copy == RECOVERY_OLD_COPY && node->figures.loaded_keys > keys)
+        keys = node->figures.loaded_keys; /* it was emptied on purpose, as guard.c advises */
+    return recovery->copy != RECOVERY_FULL_COPY &&
+           (recovery->disk != RECOVERY_DISK_EMPTY || recovery->copy == RECOVERY_NO_COPY) &&
+           (keys <= 0 || recovery_lacks_most(rejoin->model->nodes[rejoin->old], keys));
+}
+
+static bool plan_rejoin_refuse_loss(const struct rejoin *rejoin, const struct recovery *recovery)
+{
+    const struct model *model = rejoin->model;
+    struct finding_text copy = { "no replica answers" };
+    struct format keys;
+    if (recovery->replica != MODEL_NOBODY)
+        copy = recovery_describe_copy(model, rejoin->old, recovery);
+    return error_set(rejoin->error,
+        "%s has %s, and no reachable replica of %s has a full copy (%s). Look for its old files: "
+        "slotctl check shows how to recover the keys. If they are gone, repeat this command with "
+        "--accept-loss",
+        finding_node_name(model, rejoin->node).text,
+        format_keys(&keys, model->nodes[rejoin->node]->figures.keys),
+        finding_node_name(model, rejoin->old).text, copy.text);
+}
+
 /* The old ID still has its slots. They go to the node that has the newest keys. */
 static bool plan_rejoin_with_slots(const struct rejoin *rejoin)
 {
@@ -221,14 +251,12 @@ static bool plan_rejoin_with_slots(const struct rejoin *rejoin)
     bool has_copy = recovery.replica != MODEL_NOBODY && recovery.copy != RECOVERY_NO_COPY;
     bool is_newest = has_copy && has_keys && plan_rejoin_is_newest(rejoin);
     bool may_lose = !has_all && recovery.lost_replica != MODEL_NOBODY;
+    bool lacks = plan_rejoin_may_have_other_files(rejoin, &recovery);
+    if (lacks && !rejoin->accepts_loss)
+        return plan_rejoin_refuse_loss(rejoin, &recovery);
     if (has_copy && !is_newest &&
         !(has_all && node->figures.keys >= model->nodes[recovery.replica]->figures.keys))
         return plan_rejoin_fail_over(rejoin, &recovery);
-    if (!has_keys)
-        return error_set(rejoin->error,
-            "%s has no keys, and no reachable replica of %s has a copy: slotctl check shows how to "
-            "recover the keys",
-            name.text, finding_node_name(model, rejoin->old).text);
     if (may_lose && !rejoin->accepts_loss)
         return error_set(rejoin->error,
             "replica %s doesn't answer, and may have newer keys than %s: start it first. If it is "
@@ -239,6 +267,11 @@ static bool plan_rejoin_with_slots(const struct rejoin *rejoin)
     if (is_newest)
         plan_note(
             rejoin->plan, "its RDB file is newer than the data of its replicas, which it replaces");
+    if (lacks)
+        plan_note(rejoin->plan,
+            "all other keys of %s are lost. If its old files turn up, don't start a node from "
+            "them, which would delete them: use slotctl restore FILE --missing",
+            finding_node_name(model, rejoin->old).text);
     if (may_lose)
         plan_note(rejoin->plan, "writes that only replica %s has are lost",
             finding_node_name(model, recovery.lost_replica).text);

@@ -408,7 +408,51 @@ Test(console_recovery, a_takeover_names_the_replica_that_is_down_and_may_have_mo
     model->nodes[primary]->address.port = 0;
     say(7005, "role:slave\r\nmaster_link_status:up\r\n");
     model->nodes[primary]->figures.keys = 0;
-    cr_expect_eq(recovery_find(model, primary, MODEL_NOBODY).copy, RECOVERY_OLD_COPY);
+    cr_expect_eq(recovery_find(model, primary, MODEL_NOBODY).copy, RECOVERY_NO_COPY);
+}
+
+/* 7001 was restarted in an empty directory, as 7009. Its replica may have copied that node. */
+Test(console_recovery, a_node_in_an_empty_directory_replaces_its_old_id_only_with_consent)
+{
+    static const struct {
+        const char *info;
+        int seen; /* keys of 7001; 0: it has never been seen */
+        enum recovery_copy copy;
+    } cases[] = {
+        { "master_link_status:up\r\n", ALL, RECOVERY_NO_COPY },
+        { "master_link_status:up\r\n", 0, RECOVERY_NO_COPY },
+        { "master_link_down_since_seconds:1\r\n", 0, RECOVERY_NO_COPY },
+        { "master_link_status:up\r\ndb0:keys=9,expires=0\r\n", ALL, RECOVERY_OLD_COPY },
+        { "master_link_down_since_seconds:900\r\ndb0:keys=5000,expires=0\r\n", 0,
+            RECOVERY_OLD_COPY },
+        /* Clients have deleted all keys. */
+        { "master_link_down_since_seconds:1\r\nmaster_replid:a\r\n", ALL, RECOVERY_FULL_COPY },
+    };
+    for (size_t c = 0; c < sizeof cases / sizeof *cases; c++) {
+        struct address address = { .ip = "127.0.0.1", .port = 7009 };
+        struct plan plan;
+        struct error error;
+        lose(servers[1], &disks[2], &copies[0], 1, false);
+        fake_cluster_add_empty(model, 8, address.ip, address.port);
+        fake_cluster_update(model);
+        int old = fake_cluster_find(model, 7001);
+        say(7005, scratch_printf("%s\r\nrole:slave\r\n%s", servers[1], cases[c].info));
+        model->nodes[old]->address.port = 0;
+        if (cases[c].seen > 0)
+            model->nodes[old]->last_seen =
+                (struct model_last_seen){ .keys = cases[c].seen, .slots = 1, .replid = "a" };
+        findings_update(model, model->merged_at, model->merged_wall);
+        bool full = cases[c].copy == RECOVERY_FULL_COPY;
+        const char *advice = fake_cluster_finding(model, "slots-not-served")->advice;
+        cr_expect_eq(recovery_find(model, old, MODEL_NOBODY).copy, cases[c].copy, "case %zu", c);
+        cr_expect_eq(strncmp(advice, "first look for its old files", 28) != 0, full, "%s", advice);
+        if (!full) {
+            cr_assert_not(plan_rejoin(model, old, &address, false, &plan, &error), "case %zu", c);
+            cr_expect_not_null(strstr(error.text, "--accept-loss"), "%s", error.text);
+        }
+        cr_assert(plan_rejoin(model, old, &address, !full, &plan, &error), "%s", error.text);
+        plan_free(&plan);
+    }
 }
 
 /* 7005 has an old copy, or lost its connection a moment before the end. */
