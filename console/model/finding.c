@@ -199,7 +199,7 @@ bool finding_has_just_returned(const struct model_node *node)
     enum { NODE_TIMEOUT_MS = 15000, PONG_MS = 5000 };
     int64_t limit =
         2 * setting_number(&node->settings, SETTING_NODE_TIMEOUT, NODE_TIMEOUT_MS) + PONG_MS;
-    if (node->contact >= MODEL_NO_ANSWER)
+    if (!model_node_responds(node))
         return false;
     if (node->lost_at != 0 && node->lost_at < node->contact_since)
         return node->heard_at - node->contact_since < limit;
@@ -221,6 +221,9 @@ struct finding_text finding_save_elsewhere(
     return text;
 }
 
+const char finding_not_asked_advice[] =
+    "raise the limit on open files for slotctl (ulimit -n), and run slotctl check again";
+
 const char finding_stuck_reasons[] =
     "it may be stopped, swapped out, or busy with one slow command";
 
@@ -234,11 +237,13 @@ struct finding_text finding_node_state(const struct model_node *node)
         text_print(state.text, sizeof state.text, "has lost its address to another node");
         return state;
     }
-    if (node->contact < MODEL_NO_ANSWER && node->figures.loading)
+    if (model_node_responds(node) && node->figures.loading)
         return finding_loading_state(node); /* and may have no cluster bus yet */
     if (finding_has_just_returned(node))
         words = "is back, but the other nodes haven't noticed yet";
-    else if (node->contact < MODEL_NO_ANSWER)
+    else if (node->contact == MODEL_NOT_ASKED)
+        words = "can't be polled, and the other nodes report it as failed";
+    else if (model_node_responds(node))
         words = "answers, but the other nodes can't reach it";
     else if (node->misplaced)
         words = "is running, but the address that it announces is unreachable";

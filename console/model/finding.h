@@ -148,6 +148,8 @@ const struct finding *finding_explaining(
 
 /* Why a process that accepts connections may not answer: "it may be stopped, ..." */
 extern const char finding_stuck_reasons[];
+/* What to do about a node that can't be polled, see MODEL_NOT_ASKED. */
+extern const char finding_not_asked_advice[];
 /* A workaround until this primary can save again: "; until then, 7004 can take over: slotctl -h IP
  * -p PORT failover 7004". Empty if it has no replica that is in sync and can save. */
 struct finding_text finding_save_elsewhere(

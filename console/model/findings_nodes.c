@@ -20,7 +20,7 @@ enum {
 
 static bool findings_is_loading(const struct model_node *node)
 {
-    return node->contact < MODEL_NO_ANSWER && node->figures.loading;
+    return model_node_responds(node) && node->figures.loading;
 }
 
 /* What to do about a node whose address another one has. While its primary is lost, it may have the
@@ -52,7 +52,9 @@ static void findings_advise_way_back(struct finding *finding, const struct model
 {
     if (finding_has_just_returned(node))
         finding_advise(finding, "wait: the other nodes will soon mark it as reachable");
-    else if (node->contact < MODEL_NO_ANSWER)
+    else if (node->contact == MODEL_NOT_ASKED)
+        finding_advise(finding, "%s", finding_not_asked_advice);
+    else if (model_node_responds(node))
         finding_advise(
             finding, "make sure that the other nodes can connect to its cluster bus port");
     else if (node->contact == MODEL_NO_ANSWER)

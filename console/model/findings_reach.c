@@ -84,7 +84,7 @@ static void findings_find_not_asked(
         finding_advise(
             finding_add(findings, row, model, MODEL_NOBODY, "%u of %zu nodes can't be polled: %s",
                 count, model->node_count, finding_reason(model->nodes[first])),
-            "raise the limit on open files for slotctl (ulimit -n)");
+            "%s", finding_not_asked_advice);
 }
 
 const struct finding_row findings_of_reach[] = {

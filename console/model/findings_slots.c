@@ -164,7 +164,9 @@ static void findings_advise_takeover(struct finding *finding, const struct model
         findings_advise_successor(finding, model, index, successor);
     else if (primary->address.port == 0)
         findings_advise_nameless(finding, model, index, &recovery);
-    else if (primary->contact < MODEL_NO_ANSWER)
+    else if (primary->contact == MODEL_NOT_ASKED)
+        finding_advise(finding, "%s", finding_not_asked_advice);
+    else if (model_node_responds(primary))
         finding_advise(
             finding, "make sure that the nodes can connect to each other's cluster bus ports");
     else if (stuck != MODEL_NOBODY && (recovery.replica == MODEL_NOBODY || !recovery.has_votes))

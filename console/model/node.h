@@ -244,6 +244,8 @@ void model_node_free(struct model_node *node); /* all but its probe */
 bool model_node_is_fresh(const struct model_node *node, int64_t now, int64_t ms);
 /* Whether its view counts in the merge: it answers, and the view is at most fresh_ms old. */
 bool model_node_is_usable(const struct model_node *node, int64_t now, int64_t fresh_ms);
+/* Whether it has replied to the last poll, if only with a refusal. False if it wasn't asked. */
+bool model_node_responds(const struct model_node *node);
 /* Whether the node is hidden, silent or failed, so that it can't be asked for anything. */
 bool model_node_is_lost(const struct model_node *node);
 /* Sets the error to why the node doesn't answer as one should, with its address. Returns false. */

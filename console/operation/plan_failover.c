@@ -16,10 +16,10 @@ struct finding_text plan_failover_advice(const struct model *model, int replica)
     const struct model_node *primary = model->nodes[index];
     struct finding_text primary_name = finding_node_name(model, index);
     int64_t left_ms = takeover_time_left(model, primary);
-    if (primary->contact < MODEL_NO_ANSWER && primary->figures.loading)
+    if (model_node_responds(primary) && primary->figures.loading)
         text_print(advice.text, sizeof advice.text, "wait until %s has loaded its data",
             primary_name.text);
-    else if (primary->contact < MODEL_NO_ANSWER || primary->health == MODEL_HIDDEN)
+    else if (model_node_responds(primary) || primary->health == MODEL_HIDDEN)
         text_print(advice.text, sizeof advice.text,
             "%s is running: make it reachable from here and from the other nodes",
             primary_name.text);
@@ -87,7 +87,7 @@ static bool plan_failover_make(const struct model *model, int node, enum plan_fa
         struct recovery recovery = recovery_find(model, primary, replica);
         plan->steps[0].copy = (int)recovery.copy;
         plan->steps[0].accepts_loss = accepts_loss && recovery.lost_has_more;
-        plan->steps[0].peer_lost = model->nodes[primary]->contact >= MODEL_NO_ANSWER;
+        plan->steps[0].peer_lost = !model_node_responds(model->nodes[primary]);
         if (!recovery.is_harmless && model_node_is_lost(model->nodes[primary]))
             plan_note(plan, "%s", recovery_describe_alternative(model, primary, &recovery).text);
         plan_note(plan, "%s%s", recovery_describe_loss(model, primary, &recovery).text,

@@ -453,6 +453,23 @@ Test(console_findings, others_have_time_to_notice_that_a_node_is_back)
     cr_expect_not_null(strstr(finding->text, "is back"), "%s", finding->text);
 }
 
+Test(console_findings, a_failed_node_that_was_not_asked_does_not_answer)
+{
+    static const char *const kinds[] = { "slots-not-served", "node-down" };
+    fake_cluster_create(model, "0-5460", "10923-16383");
+    for (int i = 0; i < 2; i++) {
+        int port = 7001 + 4 * i;
+        fake_cluster_report_failed(model, port, true);
+        model_build_trouble(
+            model, fake_cluster_find(model, port), MODEL_NOT_ASKED, "Too many open files", 1000);
+        fake_cluster_update(model);
+        const struct finding *finding = fake_cluster_finding(model, kinds[i]);
+        cr_assert_not_null(finding);
+        cr_expect_not_null(strstr(finding->text, "can't be polled"), "%s", finding->text);
+        cr_expect_not_null(strstr(finding->advice, "ulimit -n"), "%s", finding->advice);
+    }
+}
+
 Test(console_findings, a_lost_replica_comes_before_taking_writes_without_it)
 {
     fake_cluster_create(model, "0-5460", "10923-16383");
