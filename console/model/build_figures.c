@@ -281,6 +281,25 @@ static void build_read_run_id(struct bytes info, struct model_node *node)
     memcpy(node->run_id, run_id, sizeof run_id);
 }
 
+/* `ports` are those of the `count` replicas that the primary lists under unknown addresses, among the
+ * `alive` ones from which it has just had an acknowledgement. */
+static void build_mark_listed_elsewhere(struct model *model, const struct model_node *primary,
+    const uint16_t *ports, unsigned count, unsigned alive)
+{
+    unsigned replicas = 0;
+    for (size_t i = 0; count > 0 && i < model->node_count; i++)
+        replicas +=
+            model->nodes[i]->replica && node_id_equal(&model->nodes[i]->primary, &primary->id);
+    for (size_t i = 0; i < model->node_count; i++) {
+        struct model_node *node = model->nodes[i];
+        if (!node->replica || !node_id_equal(&node->primary, &primary->id))
+            continue;
+        node->listed_elsewhere = false;
+        for (unsigned p = 0; p < count && alive >= replicas; p++)
+            node->listed_elsewhere |= node->address.port == ports[p];
+    }
+}
+
 /* A primary tells how far each replica is: "slave0:ip=127.0.0.1,port=7004,state=online,offset=90,
  * lag=0". That is exact, while the offsets that two nodes tell are of two moments. Before a full
  * sync it waits some seconds for more replicas; only the state tells that, and no replica does. */
@@ -289,16 +308,18 @@ static void build_read_replicas(
 {
     struct bytes value;
     char field[16], text[200];
+    uint16_t unknown[MODEL_REPLICAS_MAX];
+    unsigned unknown_count = 0, alive = 0;
     for (unsigned i = 0; i < MODEL_REPLICAS_MAX; i++) {
         struct address address = { 0 };
         char state[16];
-        long long port, offset;
+        long long port, offset, idle = -1;
         snprintf(field, sizeof field, "slave%u", i);
         if (!reply_field(info, field, &value))
-            return;
+            break;
         snprintf(text, sizeof text, "%.*s", BYTES_SHOWN(value, sizeof text - 1));
-        if (sscanf(text, "ip=%45[^,],port=%lld,state=%15[^,],offset=%lld", address.ip, &port, state,
-                &offset) != 4)
+        if (sscanf(text, "ip=%45[^,],port=%lld,state=%15[^,],offset=%lld,lag=%lld", address.ip,
+                &port, state, &offset, &idle) < 4)
             continue;
         address.port = (uint16_t)port;
         int replica = model_find_address(model, &address);
@@ -307,7 +328,13 @@ static void build_read_replicas(
             model->nodes[replica]->told_lag = strcmp(state, "online") != 0 ? -1 : lag > 0 ? lag : 0;
             model->nodes[replica]->told_lag_at = now;
         }
+        if (strcmp(state, "online") == 0 && (idle == 0 || idle == 1)) {
+            alive++;
+            if (replica == MODEL_NOBODY)
+                unknown[unknown_count++] = address.port;
+        }
     }
+    build_mark_listed_elsewhere(model, primary, unknown, unknown_count, alive);
 }
 
 void model_build_info(struct model *model, int index, struct bytes info, int64_t now)

@@ -156,6 +156,7 @@ static void findings_advise_takeover(struct finding *finding, const struct model
     struct recovery recovery = recovery_find(model, index, MODEL_NOBODY);
     int stuck = findings_stuck_node(model, primary);
     int successor = recovery_find_successor(model, index);
+    bool automatic = recovery_is_automatic(model, index, &recovery);
     if (primary->health == MODEL_HIDDEN)
         return;
     if (finding_has_just_returned(primary))
@@ -174,7 +175,11 @@ static void findings_advise_takeover(struct finding *finding, const struct model
             "check the process of %s: %s. Don't kill it: the newest keys may exist only in its "
             "memory",
             finding_node_name(model, stuck).text, finding_stuck_reasons);
-    else if (recovery_is_automatic(model, index, &recovery))
+    else if (automatic && primary->unnoticed && takeover_time_left(model, primary) == 0)
+        finding_advise(finding,
+            "no node suspects it, so no replica will be elected yet. If it is running, %s",
+            findings_announce_advice);
+    else if (automatic)
         finding_advise(
             finding, "wait: %s will take over", finding_node_name(model, recovery.replica).text);
     else

@@ -272,7 +272,8 @@ static bool merge_is_still_heard(
     return false;
 }
 
-/* Whether the node goes on sending to the others, of which none can connect to it. */
+/* Whether the node goes on sending to the others, of which none can connect to it. Redis and Valkey
+ * show a link as connected during each attempt, so that counts only with a recent pong. */
 static bool merge_only_sends(const struct model *model, int index)
 {
     unsigned viewers = 0, hearing = 0;
@@ -284,12 +285,23 @@ static bool merge_only_sends(const struct model *model, int index)
         if (i == index || !viewer->has_view || viewer->contact != MODEL_ANSWERED)
             continue;
         const struct model_view_line *line = model_find_line(model, i, index);
-        if (line != NULL && line->node->connected)
+        if (line == NULL)
+            continue;
+        bool hears = merge_is_still_heard(viewer, line);
+        if (line->node->connected && !hears && (line->node->flags & NODE_PFAIL) == 0)
             return false;
-        viewers += line != NULL;
-        hearing += line != NULL && merge_is_still_heard(viewer, line);
+        viewers++;
+        hearing += hears;
     }
     return 2 * hearing > viewers;
+}
+
+/* Whether a replica to which we can't connect goes on replicating from another IP address. */
+static bool merge_only_replicates(const struct model *model, const struct model_node *node)
+{
+    int primary = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
+    return node->listed_elsewhere && node->contact >= MODEL_NO_CONNECTION &&
+           primary != MODEL_NOBODY && finding_has_figures(model->nodes[primary]);
 }
 
 static bool merge_is_told_lag(const struct model_node *replica, int64_t now)
@@ -306,6 +318,10 @@ static enum model_health merge_node_health(
     if (!silent)
         node->last_pong = 0;
     node->unnoticed = silent && opinions.knowing > 0 && opinions.pfail + opinions.fail == 0;
+    if (opinions.fail + opinions.pfail > 0 && merge_only_replicates(model, node)) {
+        node->misplaced = true;
+        return MODEL_HIDDEN;
+    }
     if (opinions.fail > 0 && (silent || 2 * opinions.fail > opinions.knowing))
         return MODEL_FAILED;
     if (silent && merge_only_sends(model, index)) {

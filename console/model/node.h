@@ -174,6 +174,9 @@ struct model_node {
     /* It is hidden, and its replicas or all other nodes can't connect to it either, or it doesn't
      * listen on the client port that it announces: that address is wrong. */
     bool misplaced;
+    /* Of a replica: its primary gets acknowledgements from its port at an IP address that no node
+     * announces, and from as many replicas as it has. */
+    bool listed_elsewhere;
     enum model_announced at_announced;
     char trouble[400];   /* why it doesn't answer; empty: it does */
     int64_t lost_at;     /* client_now() when it became silent or failed; 0: it is neither */

@@ -397,6 +397,37 @@ Test(console_findings, a_node_that_only_we_cannot_reach_is_not_down)
     cr_assert_not_null(fake_cluster_finding(model, "node-hidden"));
 }
 
+/* The node timeout isn't known, so the missing pongs prove nothing. */
+Test(console_findings, waiting_is_no_advice_if_no_node_ever_suspects_the_primary)
+{
+    fake_cluster_create(model, "0-5460", "10923-16383");
+    fake_cluster_silence(model, 7001);
+    cr_expect_str_eq(
+        fake_cluster_finding(model, "slots-not-served")->advice, "wait: 7005 will take over");
+    model_merge(model, 61000, 1700000060000, 120000, NULL);
+    const char *advice = fake_cluster_finding(model, "slots-not-served")->advice;
+    cr_expect_not_null(strstr(advice, "cluster-announce-ip"), "%s", advice);
+}
+
+Test(console_findings, a_failed_replica_that_still_replicates_has_a_wrong_address)
+{
+    fake_cluster_create(model, "0-5460", "10923-16383");
+    fake_cluster_report_failed(model, 7005, true);
+    fake_cluster_silence(model, 7005);
+    for (int idle = 0; idle <= 9; idle += 9) {
+        model_build_info(model, fake_cluster_find(model, 7001),
+            bytes_of(scratch_printf("slave0:ip=127.0.0.1,port=7004,state=online,offset=9,lag=0\r\n"
+                                    "slave1:ip=10.0.0.5,port=7005,state=online,offset=9,lag=%d\r\n",
+                idle)),
+            1000);
+        fake_cluster_update(model);
+        const struct finding *finding =
+            fake_cluster_finding(model, idle == 0 ? "node-hidden" : "node-down");
+        cr_assert_not_null(finding, "idle for %d s", idle);
+        cr_expect_eq(strstr(finding->advice, "cluster-announce-ip") != NULL, idle == 0);
+    }
+}
+
 /* With its usual bus port, the same refusal may come from a firewall that applies only to us. */
 Test(console_findings, a_refused_port_that_does_not_fit_the_bus_port_is_a_problem)
 {

@@ -369,7 +369,8 @@ Test(console_model, letters_are_taken_from_a_console_that_knows_more)
     buffer_free(&name);
 }
 
-/* 7003 announces a wrong IP address. The others get its pings, so they never elect a replica. */
+/* 7003 announces a wrong IP address. The others get its pings, so they never elect a replica.
+ * One of them shows its attempt to connect as a link. */
 Test(console_model, a_node_that_only_sends_has_a_wrong_address)
 {
     make_healthy();
@@ -380,7 +381,7 @@ Test(console_model, a_node_that_only_sends_has_a_wrong_address)
                 text = scratch_printf("%s%s 127.0.0.1:%d@%d %smaster - 0 %lld %d %s %s\n", text,
                     ids[i], 7001 + i, 17001 + i, i == viewer ? "myself," : "",
                     (long long)(i == 2 ? unix_now - age : unix_now), i + 1,
-                    i == 2 ? "disconnected" : "connected", healthy[i].slots);
+                    i == 2 && viewer == 0 ? "disconnected" : "connected", healthy[i].slots);
             cr_assert(model_build_view(model, index_of(viewer), bytes_of(text), now, unix_now));
             setting_keep(&model->nodes[index_of(viewer)]->settings, BYTES("cluster-node-timeout"),
                 BYTES("15000"));
