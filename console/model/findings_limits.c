@@ -17,7 +17,8 @@ enum {
     ALONE_PERCENT = 85,       /* the same: its other slots matter little */
     BUSIER = 3,               /* times the mean of the others */
     UNEVEN_LEAST = 100 << 20, /* bytes of a primary: less is moved soon enough */
-    PINGS = 20,               /* the last ones, see slow-node */
+    PINGS = 60,               /* the last ones, see slow-node */
+    PINGS_LEAST = 20,
     SLOW_PING_MS = 300,
     SLOW_MS = 60000,
     OLD_SAVE_S = 24 * 3600,
@@ -140,26 +141,32 @@ static int findings_compare_samples(const void *a, const void *b)
 static double findings_ping_p90(const struct model_node *node)
 {
     float samples[PINGS];
-    if (node->latency_history.count < PINGS)
+    unsigned count = node->latency_history.count < PINGS ? node->latency_history.count : PINGS;
+    if (count < PINGS_LEAST)
         return 0;
-    for (unsigned i = 0; i < PINGS; i++)
+    for (unsigned i = 0; i < count; i++)
         samples[i] = model_history_at(&node->latency_history, i);
-    qsort(samples, PINGS, sizeof *samples, findings_compare_samples);
-    return samples[PINGS * 9 / 10 - 1];
+    qsort(samples, count, sizeof *samples, findings_compare_samples);
+    return samples[(count * 9 + 9) / 10 - 1];
 }
 
+/* While a poll has timed out, the finding is hidden, but its minute goes on. */
 static void findings_find_slow_nodes(
     const struct finding_row *row, const struct model *model, struct findings *findings)
 {
     struct format time;
     for (int i = 0; i < (int)model->node_count; i++) {
-        double ms = findings_ping_p90(model->nodes[i]);
-        if (model->nodes[i]->contact == MODEL_ANSWERED && ms > SLOW_PING_MS)
-            finding_advise(
-                finding_add(findings, row, model, i,
-                    "%s responds slowly: the 90th percentile of PING latency is %s",
-                    finding_node_name(model, i).text, format_duration(&time, (int64_t)ms)),
-                "check its slow log, the CPU load of its host, and the network path to it");
+        const struct model_node *node = model->nodes[i];
+        double ms = findings_ping_p90(node);
+        if (ms <= SLOW_PING_MS ||
+            (node->contact != MODEL_ANSWERED && model->merged_at - node->heard_at >= SLOW_MS))
+            continue;
+        struct finding *finding = finding_add(findings, row, model, i,
+            "%s responds slowly: the 90th percentile of PING latency is %s",
+            finding_node_name(model, i).text, format_duration(&time, (int64_t)ms));
+        finding->under_way = node->contact != MODEL_ANSWERED;
+        finding_advise(
+            finding, "check its slow log, the CPU load of its host, and the network path to it");
     }
 }
 
@@ -170,7 +177,8 @@ static void findings_find_slow_pings(
     struct format time;
     for (int i = 0; i < (int)model->node_count; i++) {
         const struct model_history *pings = &model->nodes[i]->latency_history;
-        if (model->nodes[i]->contact != MODEL_ANSWERED || pings->count < 2 || pings->count >= PINGS)
+        if (model->nodes[i]->contact != MODEL_ANSWERED || pings->count < 2 ||
+            pings->count >= PINGS_LEAST)
             continue;
         double least = model_history_at(pings, 0);
         for (unsigned p = 1; p < pings->count; p++)

@@ -786,6 +786,22 @@ Test(console_findings, name_nodes_that_answer_slowly)
     cr_expect_null(fake_cluster_finding(model, "slow-node"));
 }
 
+Test(console_findings, every_seventh_ping_is_slow_and_one_times_out)
+{
+    fake_cluster_create(model, "0-5460", "10923-16383");
+    int index = fake_cluster_find(model, 7002);
+    for (int second = 1; second <= 110; second++) {
+        int64_t now = 21000 + second * 1000;
+        answer_pings(model->nodes[index], 1, second % 7 == 0 ? 600 : 2);
+        if (second == 80)
+            model_build_trouble(model, index, MODEL_NO_ANSWER, "no answer within 2 s", now);
+        else
+            model_build_contact(model, index, now);
+        model_merge(model, now, 1700000000000 + now, 200000, NULL);
+    }
+    cr_expect_not_null(fake_cluster_finding(model, "slow-node"));
+}
+
 Test(console_findings, name_slow_pings_at_once)
 {
     fake_cluster_create(model, "0-5460", "10923-16383");
