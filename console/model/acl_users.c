@@ -4,6 +4,7 @@
 
 #include "common/text.h"
 #include "console/client/reply.h"
+#include "console/model/permission.h"
 #include <string.h>
 
 enum { USERS_BYTES_MAX = 64 * 1024, HASH_DIGITS = 2, DETAILS_MAX = 300 };
@@ -25,7 +26,7 @@ static void acl_users_write_line(struct bytes line, struct buffer *out)
 void acl_users_write(const struct redisReply *reply, struct buffer *out)
 {
     struct bytes line;
-    if (reply_error_is(reply, "NOPERM"))
+    if (permission_is_denial(reply))
         buffer_append_text(out, " this user may not run ACL LIST");
     for (size_t i = 0; reply != NULL && i < reply->elements; i++) {
         if (!reply_text(reply->element[i], &line))

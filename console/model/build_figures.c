@@ -80,6 +80,7 @@ static const char *const info_texts[] = {
     "master_replid",
     "master_replid2",
     "maxmemory_policy",
+    "errorstat_NOREPLICAS",
 };
 
 /* Whether the name is this word and a number, as in "db0". */
@@ -202,6 +203,10 @@ static void build_read_figures(struct bytes info, struct model_figures *figures)
         reply_field(info, "aof_last_write_status", &value) && bytes_is(value, "err");
     figures->writes_paused =
         reply_field(info, "paused_actions", &value) && !bytes_is(value, "none");
+    figures->noreplicas_errors = 0;
+    if (reply_field(info, "errorstat_NOREPLICAS", &value) &&
+        bytes_start_with(value, BYTES("count=")))
+        number_parse((struct bytes){ value.data + 6, value.len - 6 }, &figures->noreplicas_errors);
     figures->loading_percent = -1;
     if (reply_field(info, "loading_loaded_perc", &value)) /* "12.34" */
         figures->loading_percent = strtol(value.data, NULL, 10);

@@ -160,7 +160,8 @@ static void findings_find_missing_permissions(
         finding_advise(finding_add(findings, row, model, MODEL_NOBODY,
                            "%zu of %zu nodes deny this user %s; not checked: %s", nodes,
                            model->node_count, commands.text, unseen.text),
-            "to check these too, allow the user to run these commands (ACL SETUSER)");
+            "to check these too, allow the user to run these commands (ACL SETUSER), and don't "
+            "rename them (rename-command)");
 }
 
 /* Nodes without slots. */

@@ -3,6 +3,7 @@
 
 #include "console/model/format.h"
 #include "console/model/model.h"
+#include "console/model/permission.h"
 #include "console/model/recovery.h"
 #include "console/model/spare.h"
 #include <string.h>
@@ -277,14 +278,43 @@ static const struct finding *findings_of_lagging_replica(
     return NULL;
 }
 
+/* Without CONFIG GET, INFO shows only that min-replicas-to-write is at least 1, and how many writes
+ * have failed because of it. */
+static void findings_add_refused_writes(
+    const struct finding_row *row, const struct model *model, struct findings *findings, int index)
+{
+    const struct model_node *node = model->nodes[index];
+    int64_t good = node->figures.good_replicas, errors = node->figures.noreplicas_errors;
+    bool refuses =
+        good == 0 || finding_growth(node, errors, node->earlier[0].noreplicas_errors) > 0;
+    if (!refuses && errors <= 0)
+        return;
+    struct finding *finding = finding_add(findings, row, model, index,
+        "%s %s with NOREPLICAS: the number of good replicas is %lld, and min-replicas-to-write "
+        "can't be read",
+        finding_node_name(model, index).text,
+        refuses ? "refuses writes" : "has refused writes earlier", (long long)good);
+    if (!refuses)
+        finding->severity = FINDING_NOTE;
+    finding->reason = findings_of_lagging_replica(model, findings, node);
+    finding_advise(finding,
+        "make sure that it has as many replicas in sync as min-replicas-to-write "
+        "in its configuration requires");
+}
+
 static void findings_find_few_replicas(
     const struct finding_row *row, const struct model *model, struct findings *findings)
 {
     for (int i = 0; i < (int)model->node_count; i++) {
         const struct model_node *node = model->nodes[i];
         int64_t least = setting_number(&node->settings, SETTING_MIN_REPLICAS, 0);
-        if (node->replica || !finding_has_figures(node) || least == 0 ||
-            node->figures.good_replicas < 0 || node->figures.good_replicas >= least)
+        if (node->replica || !finding_has_figures(node) || node->figures.good_replicas < 0)
+            continue;
+        if (permission_is_refused(node, PERMISSION_CONFIG)) {
+            findings_add_refused_writes(row, model, findings, i);
+            continue;
+        }
+        if (node->figures.good_replicas >= least)
             continue;
         const struct finding *reason = findings_of_lagging_replica(model, findings, node);
         struct finding *finding = finding_add(findings, row, model, i,

@@ -106,11 +106,11 @@ static void key_count_answered(void *context, struct client_answer *answer)
     if (node != MODEL_NOBODY && answer->result == CLIENT_ANSWERED)
         count->model->nodes[node]->own_requests++;
     if (node != MODEL_NOBODY && counting->take == key_count_take_keys)
-        permission_keep(count->model->nodes[node], PERMISSION_COUNT_KEYS,
-            reply_error_is(answer->reply, "NOPERM"));
+        permission_keep(
+            count->model->nodes[node], PERMISSION_COUNT_KEYS, permission_is_denial(answer->reply));
     if (node != MODEL_NOBODY && counting->take == key_count_take_stats)
-        permission_keep(count->model->nodes[node], PERMISSION_SLOT_STATS,
-            reply_error_is(answer->reply, "NOPERM"));
+        permission_keep(
+            count->model->nodes[node], PERMISSION_SLOT_STATS, permission_is_denial(answer->reply));
     if (counting->previous != NULL)
         counting->previous->next = counting->next;
     else

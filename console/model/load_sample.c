@@ -153,7 +153,9 @@ static void load_sample_take_line(struct load_sample *sample)
     struct model_node *node;
     sample->line[sample->line_len] = '\0';
     sample->line_len = 0;
-    if (strncmp(sample->line, "-NOPERM", 7) == 0 && (node = load_sample_node(sample)) != NULL)
+    bool denied = strncmp(sample->line, "-NOPERM", 7) == 0 ||
+                  strncmp(sample->line, "-ERR unknown command", 20) == 0;
+    if (denied && (node = load_sample_node(sample)) != NULL)
         permission_keep(node, PERMISSION_MONITOR, true);
     const char *line = strstr(sample->line, "] \"");
     if (line == NULL || sample->count >= sample->part_end)

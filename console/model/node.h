@@ -79,6 +79,7 @@ struct model_figures {
     int64_t full_syncs;                    /* that it has given to its replicas */
     int64_t backlog_size;                  /* bytes */
     int64_t good_replicas;                 /* as min-replicas-to-write counts; -1: it doesn't */
+    int64_t noreplicas_errors;             /* writes that it has refused for that reason */
     bool writes_paused;                    /* by CLIENT PAUSE, or for a failover */
     bool save_failed, append_failed;       /* the last RDB file; the last write to the AOF */
     int64_t saved_at, unsaved_changes;     /* seconds since 1970; since the last RDB file */

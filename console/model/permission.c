@@ -1,5 +1,7 @@
 #include "console/model/permission.h"
 
+#include "console/client/reply.h"
+
 const struct permission_row permissions[PERMISSION_COUNT] = {
     [PERMISSION_INFO] = { "INFO", "memory, clients and replication" },
     [PERMISSION_CONFIG] = { "CONFIG GET", "settings" },
@@ -17,6 +19,14 @@ const struct permission_row permissions[PERMISSION_COUNT] = {
 void permission_keep(struct model_node *node, enum permission permission, bool refused)
 {
     node->refused = (node->refused & ~(1u << permission)) | (unsigned)refused << permission;
+}
+
+bool permission_is_denial(const struct redisReply *reply)
+{
+    struct bytes text;
+    return reply_error_is(reply, "NOPERM") ||
+           (reply_is_error(reply) && reply_text(reply, &text) &&
+               bytes_start_with(text, BYTES("ERR unknown command")));
 }
 
 bool permission_is_refused(const struct model_node *node, enum permission permission)

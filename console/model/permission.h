@@ -4,6 +4,8 @@
 
 #include "console/model/node.h"
 
+struct redisReply;
+
 enum permission {
     PERMISSION_INFO,
     PERMISSION_CONFIG,
@@ -26,6 +28,9 @@ extern const struct permission_row permissions[PERMISSION_COUNT];
 
 /* Keeps whether the node refuses this command to the user. */
 void permission_keep(struct model_node *node, enum permission permission, bool refused);
+/* Whether the reply, which may be NULL, says that the user may not run the command, or that it has
+ * been renamed or disabled. */
+bool permission_is_denial(const struct redisReply *reply);
 bool permission_is_refused(const struct model_node *node, enum permission permission);
 
 #endif

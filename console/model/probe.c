@@ -238,10 +238,10 @@ static void probe_take_cluster_info(void *context, struct client_answer *answer)
     if (answer->error == NULL && reply_text(answer->reply, &text)) {
         model_build_cluster_info(model, probe_node_index(model, probe->node), text);
         probe_record(probe, RECORDING_CLUSTER_INFO, text);
-    } else if (reply_error_is(answer->reply, "NOPERM")) {
+    } else if (permission_is_denial(answer->reply)) {
         probe->node->says_ok = true; /* it isn't known to be bad */
     }
-    permission_keep(probe->node, PERMISSION_STATE, reply_error_is(answer->reply, "NOPERM"));
+    permission_keep(probe->node, PERMISSION_STATE, permission_is_denial(answer->reply));
     probe_count_answer(probe);
 }
 
@@ -251,7 +251,7 @@ static void probe_take_letters(void *context, struct client_answer *answer)
     struct bytes list;
     if (answer->error == NULL && reply_text(answer->reply, &list))
         probe_letters_take(probe->probing->model, list);
-    permission_keep(probe->node, PERMISSION_CLIENTS, reply_error_is(answer->reply, "NOPERM"));
+    permission_keep(probe->node, PERMISSION_CLIENTS, permission_is_denial(answer->reply));
     probe_count_answer(probe);
 }
 
@@ -282,7 +282,7 @@ static void probe_take_info(void *context, struct client_answer *answer)
         probe_ask_letters(probe);
     }
     permission_keep(probe->node, PERMISSION_NAME, !client_gives_names(probe->probing->client));
-    permission_keep(probe->node, PERMISSION_INFO, reply_error_is(answer->reply, "NOPERM"));
+    permission_keep(probe->node, PERMISSION_INFO, permission_is_denial(answer->reply));
     probe_count_answer(probe);
 }
 
@@ -290,7 +290,7 @@ static void probe_take_writes(void *context, struct client_answer *answer)
 {
     struct model_probe *probe = context;
     probe_commands_take_writes(&probe->commands, answer);
-    permission_keep(probe->node, PERMISSION_COMMANDS, reply_error_is(answer->reply, "NOPERM"));
+    permission_keep(probe->node, PERMISSION_COMMANDS, permission_is_denial(answer->reply));
     probe_count_answer(probe);
 }
 
@@ -329,7 +329,7 @@ static void probe_take_client_list(void *context, struct client_answer *answer)
     struct bytes list = { "", 0 }; /* without the permission, nothing is known */
     if (answer->error == NULL)
         reply_text(answer->reply, &list);
-    permission_keep(probe->node, PERMISSION_CLIENTS, reply_error_is(answer->reply, "NOPERM"));
+    permission_keep(probe->node, PERMISSION_CLIENTS, permission_is_denial(answer->reply));
     if (answer->result == CLIENT_ANSWERED && !reply_error_is(answer->reply, "BUSY"))
         changes_take(probe->probing->model, list, probe->started);
     probe_count_answer(probe);
@@ -404,7 +404,7 @@ static void probe_take_shards(void *context, struct client_answer *answer)
     struct buffer lost = { 0 };
     if (answer->error == NULL)
         probe_shards_write(answer->reply, &lost);
-    permission_keep(probe->node, PERMISSION_SHARDS, reply_error_is(answer->reply, "NOPERM"));
+    permission_keep(probe->node, PERMISSION_SHARDS, permission_is_denial(answer->reply));
     model_shards_add_lost(probe->probing->model, buffer_bytes(&lost));
     if (lost.len > 0)
         probe_record(probe, RECORDING_SHARDS, buffer_bytes(&lost));

@@ -22,7 +22,7 @@ static void probe_take_setting(void *context, struct client_answer *answer)
         setting_keep(&probe->node->settings, name, value);
     if (memcmp(&before, &probe->node->settings, sizeof before) != 0)
         probe_keep_settings(probe);
-    permission_keep(probe->node, PERMISSION_CONFIG, reply_error_is(reply, "NOPERM"));
+    permission_keep(probe->node, PERMISSION_CONFIG, permission_is_denial(reply));
     probe_count_answer(probe);
 }
 

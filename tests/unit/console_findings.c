@@ -2,9 +2,11 @@
  * tests/console/findings.c damages real clusters. */
 #include "console/model/findings.h"
 
+#include "console/client/reply.h"
 #include "console/model/build.h"
 #include "console/model/changes.h"
 #include "console/model/merge.h"
+#include "console/model/permission.h"
 #include "console/operation/plan.h"
 #include "tests/support/fake_cluster.h"
 #include "tests/support/file.h"
@@ -499,6 +501,30 @@ Test(console_findings, a_failed_node_that_was_not_asked_does_not_answer)
         cr_expect_not_null(strstr(finding->text, "can't be polled"), "%s", finding->text);
         cr_expect_not_null(strstr(finding->advice, "ulimit -n"), "%s", finding->advice);
     }
+}
+
+Test(console_findings, refused_writes_are_found_without_config)
+{
+    static const struct {
+        int good, errors, severity; /* -1: nothing is found */
+    } polls[] = { { 1, 0, -1 }, { 0, 0, FINDING_PROBLEM }, { 1, 3, FINDING_PROBLEM },
+        { 1, 3, FINDING_NOTE } };
+    char error[] = "ERR unknown command 'CONFIG', with args beginning with: 'GET' 'save' ";
+    redisReply renamed = { .type = REDIS_REPLY_ERROR, .str = error, .len = strlen(error) };
+    fake_cluster_create(model, "0-5460", "10923-16383");
+    int primary = fake_cluster_find(model, 7001);
+    permission_keep(model->nodes[primary], PERMISSION_CONFIG, permission_is_denial(&renamed));
+    for (int i = 0; i < 4; i++) {
+        model_build_info(model, primary,
+            bytes_of(
+                scratch_printf("min_slaves_good_slaves:%d\r\nerrorstat_NOREPLICAS:count=%d\r\n",
+                    polls[i].good, polls[i].errors)),
+            (i + 1) * MODEL_WINDOW_MS);
+        fake_cluster_update(model);
+        const struct finding *few = fake_cluster_finding(model, "too-few-replicas");
+        cr_expect_eq(few != NULL ? (int)few->severity : -1, polls[i].severity, "poll %d", i);
+    }
+    cr_expect_not_null(fake_cluster_finding(model, "permission-missing"));
 }
 
 Test(console_findings, a_lost_replica_comes_before_taking_writes_without_it)
