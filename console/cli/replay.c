@@ -33,10 +33,12 @@ static int replay_compare(
     if (!comparison_read_span(values[REPLAY_SINCE], values[REPLAY_UNTIL], &since, &until, &error))
         return cli_fail(cli, CLI_USAGE, "%s", error.text);
     struct replay_comparison comparison = { cli, until, 0 };
-    comparison_of_recording(cli->client, recording, cli_model_unasked(cli), &since, &until,
-        replay_print_difference, &comparison);
+    bool complete = comparison_of_recording(cli->client, recording, cli_model_unasked(cli), &since,
+        &until, replay_print_difference, &comparison);
     cli_print(cli, "%s between %s and %s\n",
-        comparison.count == 0 ? "nothing has changed" : "these are the changes",
+        !complete               ? "not everything could be compared"
+        : comparison.count == 0 ? "nothing has changed"
+                                : "these are the changes",
         format_day_clock(&from, since, end), format_day_clock(&to, until, end));
     return CLI_DONE;
 }

@@ -1,6 +1,7 @@
 /* Nodes are the same if they have the same ID. */
 #include "console/model/comparison.h"
 
+#include "common/memory.h"
 #include "common/text.h"
 #include "console/model/acl_users.h"
 #include "console/model/finding.h"
@@ -8,6 +9,7 @@
 #include "console/model/model.h"
 #include "console/model/replay.h"
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <time.h>
 
@@ -172,31 +174,39 @@ static bool comparison_has_changed(
            strcmp(before->values[setting], now->values[setting]) != 0;
 }
 
-/* One difference for each directive: mostly it is changed everywhere. */
-static void comparison_of_settings(const struct comparison *comparison)
+/* One difference for each new value of a directive: mostly it is changed everywhere. `listed` has a
+ * flag for each node, which is set for those that this difference covers. */
+static void comparison_of_setting(
+    const struct comparison *comparison, enum setting setting, int first, bool *listed)
 {
     const struct model *after = comparison->after;
-    for (enum setting s = 0; s < SETTING_COUNT; s++) {
-        const char *from, *first_from = "";
-        int first = MODEL_NOBODY;
-        unsigned others = 0;
-        for (int i = 0; i < (int)after->node_count; i++) {
-            if (!comparison_has_changed(comparison, s, i, &from))
-                continue;
-            others += first != MODEL_NOBODY;
-            first_from = first == MODEL_NOBODY ? from : first_from;
-            first = first == MODEL_NOBODY ? i : first;
+    const char *from, *other, *to = after->nodes[first]->settings.values[setting];
+    char values[120] = "has changed", more[40] = "";
+    unsigned others = 0;
+    if (listed[first] || !comparison_has_changed(comparison, setting, first, &from))
+        return;
+    for (int i = first + 1; i < (int)after->node_count; i++) {
+        if (strcmp(after->nodes[i]->settings.values[setting], to) == 0 &&
+            comparison_has_changed(comparison, setting, i, &other)) {
+            listed[i] = true;
+            others++;
         }
-        if (first == MODEL_NOBODY)
-            continue;
-        char values[120] = "has changed", more[40] = "";
-        if (!setting_is_secret(s))
-            text_print(values, sizeof values, "is now \"%s\" (was \"%s\")",
-                after->nodes[first]->settings.values[s], first_from);
-        if (others > 0)
-            snprintf(more, sizeof more, "; it also changed on %u more", others);
-        comparison_add(comparison, "settings", "%s of %s %s%s", setting_name(s),
-            finding_node_name(after, first).text, values, more);
+    }
+    if (!setting_is_secret(setting))
+        text_print(values, sizeof values, "is now \"%s\" (was \"%s\")", to, from);
+    if (others > 0)
+        snprintf(more, sizeof more, "; it also changed on %u more", others);
+    comparison_add(comparison, "settings", "%s of %s %s%s", setting_name(setting),
+        finding_node_name(after, first).text, values, more);
+}
+
+static void comparison_of_settings(const struct comparison *comparison)
+{
+    for (enum setting s = 0; s < SETTING_COUNT; s++) {
+        bool *listed = memory_alloc_zeroed(comparison->after->node_count + 1, sizeof *listed);
+        for (int i = 0; i < (int)comparison->after->node_count; i++)
+            comparison_of_setting(comparison, s, i, listed);
+        free(listed);
     }
 }
 
@@ -213,7 +223,7 @@ static bool comparison_next_setting(struct bytes *lines, struct bytes *name, str
     return true;
 }
 
-/* Adds to {"NAME": [a sentence for each node]}. */
+/* Adds to {"NAME VALUE": [a sentence for each node]}. */
 static void comparison_find_other_settings(
     const struct comparison *comparison, int node, json_t *changes)
 {
@@ -232,13 +242,13 @@ static void comparison_find_other_settings(
         before = found ? rest : before; /* both are sorted */
         if (!found || bytes_equal(value, old_value))
             continue;
-        char key[100], text[400];
-        text_print(key, sizeof key, "%.*s", BYTES_SHOWN(name, 99));
-        text_print(text, sizeof text, "%s of %s is now %.*s (was %.*s)", key,
+        char key[224], text[400];
+        text_print(key, sizeof key, "%.*s %.*s", BYTES_SHOWN(name, 99), BYTES_SHOWN(value, 120));
+        text_print(text, sizeof text, "%.*s of %s is now %.*s (was %.*s)", BYTES_SHOWN(name, 99),
             finding_node_name(comparison->after, node).text, BYTES_SHOWN(value, 120),
             BYTES_SHOWN(old_value, 120));
         if (json_object_get(changes, key) == NULL)
-            json_object_set_new(changes, key, json_array());
+            json_object_set_new_nocheck(changes, key, json_array());
         json_array_append_new(json_object_get(changes, key), json_string(text));
     }
 }
@@ -279,12 +289,14 @@ static void comparison_take_user(void *context, const char *what, const char *de
     buffer_free(&key);
 }
 
-static void comparison_of_users(const struct comparison *comparison)
+/* Returns whether those of all nodes could be compared. */
+static bool comparison_of_users(const struct comparison *comparison)
 {
     const struct model *after = comparison->after;
     struct comparison_users users = { json_object(), 0 };
     const char *key;
     json_t *nodes;
+    bool complete = true;
     for (; users.node < (int)after->node_count; users.node++) {
         const struct model_node *node = after->nodes[users.node];
         int old = model_find_id(comparison->before, &node->id);
@@ -297,12 +309,14 @@ static void comparison_of_users(const struct comparison *comparison)
         const char *details = strchr(key, '\n') + 1;
         int first = (int)json_integer_value(json_array_get(nodes, 0));
         char more[40] = "";
+        complete &= !bytes_start_with(bytes_of(key), BYTES("not compared\n"));
         if (json_array_size(nodes) > 1)
             snprintf(more, sizeof more, " and %zu more", json_array_size(nodes) - 1);
         comparison_add(comparison, "users", "%.*s on %s%s%s%s", (int)(details - 1 - key), key,
             finding_node_name(after, first).text, more, details[0] != '\0' ? ": " : "", details);
     }
     json_decref(users.changes);
+    return complete;
 }
 
 static bool comparison_has_finding(const struct model *model, const struct finding *finding)
@@ -331,9 +345,43 @@ static void comparison_of_findings(const struct comparison *comparison)
             comparison_add(comparison, "findings", "resolved: %s", before->items[i]->text);
 }
 
+/* --- what can't be compared --- */
+
+static bool comparison_lacks_figures(const struct model_node *node)
+{
+    return node->contact == MODEL_ANSWERED && node->figures_at == 0;
+}
+
+static bool comparison_lacks_settings(const struct model_node *node)
+{
+    return bytes_is(buffer_bytes(&node->other_settings), SETTING_OTHERS_DENIED);
+}
+
+/* Names the nodes that lack something at one of the two times. Returns whether there are none. */
+static bool comparison_check_known(const struct comparison *comparison, const char *subject,
+    bool (*lacks)(const struct model_node *node), const char *reason)
+{
+    const struct model *before = comparison->before, *after = comparison->after;
+    int first = MODEL_NOBODY;
+    unsigned count = 0;
+    char more[40] = "";
+    for (int i = 0; i < (int)after->node_count; i++) {
+        int old = model_find_id(before, &after->nodes[i]->id);
+        if (old != MODEL_NOBODY && (lacks(before->nodes[old]) || lacks(after->nodes[i])) &&
+            count++ == 0)
+            first = i;
+    }
+    if (count > 1)
+        snprintf(more, sizeof more, " and %u more", count - 1);
+    if (count > 0)
+        comparison_add(comparison, subject, "not compared on %s%s: %s",
+            finding_node_name(after, first).text, more, reason);
+    return count == 0;
+}
+
 /* --- the whole --- */
 
-void comparison_run(
+bool comparison_run(
     const struct model *before, const struct model *after, comparison_take *take, void *context)
 {
     struct comparison comparison = { before, after, take, context };
@@ -341,13 +389,18 @@ void comparison_run(
     comparison_of_roles(&comparison);
     comparison_of_slots(&comparison);
     comparison_of_keys(&comparison);
+    bool complete = comparison_check_known(
+        &comparison, "keys", comparison_lacks_figures, "there was no reply to INFO");
     comparison_of_settings(&comparison);
     comparison_of_other_settings(&comparison);
-    comparison_of_users(&comparison);
+    complete &= comparison_check_known(
+        &comparison, "settings", comparison_lacks_settings, "this user may not run CONFIG GET");
+    complete &= comparison_of_users(&comparison);
     comparison_of_findings(&comparison);
+    return complete;
 }
 
-void comparison_of_recording(struct client *client, struct recording *recording,
+bool comparison_of_recording(struct client *client, struct recording *recording,
     const struct model *letters, int64_t *since, int64_t *until, comparison_take *take,
     void *context)
 {
@@ -355,9 +408,10 @@ void comparison_of_recording(struct client *client, struct recording *recording,
     *since = replay_go_to(before, *since);
     struct replay *after = replay_new(client, recording, replay_model(before));
     *until = replay_go_to(after, *until);
-    comparison_run(replay_model(before), replay_model(after), take, context);
+    bool complete = comparison_run(replay_model(before), replay_model(after), take, context);
     replay_free(after);
     replay_free(before);
+    return complete;
 }
 
 bool comparison_read_time(const char *text, int64_t latest, int64_t *wall, struct error *error)

@@ -13,12 +13,13 @@ struct recording;
  * "findings", in this order. */
 typedef void comparison_take(void *context, const char *subject, const char *text);
 
-/* Compares two models of the same cluster. */
-void comparison_run(
+/* Compares two models of the same cluster. Returns false if something couldn't be compared: `take`
+ * then gets a text that says so. */
+bool comparison_run(
     const struct model *before, const struct model *after, comparison_take *take, void *context);
 /* The same for two points in a recording, in milliseconds since 1970. Times outside the recording
  * are clamped to its start or end. Shards get the letters that they have in `letters`. */
-void comparison_of_recording(struct client *client, struct recording *recording,
+bool comparison_of_recording(struct client *client, struct recording *recording,
     const struct model *letters, int64_t *since, int64_t *until, comparison_take *take,
     void *context);
 /* Parses a local time: "02:00" or "02:00:30", meaning the last such time before `latest`, or with a

@@ -44,6 +44,8 @@ static void probe_take_other_settings(void *context, struct client_answer *answe
     struct buffer text = { 0 };
     if (answer->error == NULL)
         setting_write_others(answer->reply, &text);
+    else if (permission_is_denial(answer->reply))
+        buffer_append_text(&text, SETTING_OTHERS_DENIED);
     probe_keep_text(probe, &probe->node->other_settings, text);
     probe_count_answer(probe);
 }

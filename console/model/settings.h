@@ -49,6 +49,8 @@ void setting_read_all(struct model_settings *settings, struct bytes text);
 /* Writes sorted lines "NAME VALUE" of the other directives in a reply to CONFIG GET *, with the value
  * quoted as a word, and at most 64 KB of them. Passwords and second names are left out. */
 void setting_write_others(const struct redisReply *reply, struct buffer *out);
+/* Stands for that text if CONFIG GET is refused. It has no complete line. */
+#define SETTING_OTHERS_DENIED "denied"
 /* The value as a number; `otherwise` where it isn't known or no number. */
 int64_t setting_number(
     const struct model_settings *settings, enum setting setting, int64_t otherwise);

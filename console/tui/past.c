@@ -123,9 +123,10 @@ void past_compare(struct past *past, const char *time)
         return;
     }
     struct page *page = page_new("What has changed");
-    comparison_of_recording(past->tui->client, past->recording, past->tui->model, &since, &until,
-        past_add_difference, page);
-    snprintf(title, sizeof title, "These are all the differences between %s and %s.",
+    bool complete = comparison_of_recording(past->tui->client, past->recording, past->tui->model,
+        &since, &until, past_add_difference, page);
+    snprintf(title, sizeof title, "%s between %s and %s.",
+        complete ? "These are all the differences" : "Not everything could be compared",
         format_day_clock(&from, since, until), format_clock(&to, until));
     page_add(page, ROLE_DIM, NULL, "%s", title);
     page_show(past->tui, page);

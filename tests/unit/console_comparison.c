@@ -35,7 +35,8 @@ static void take(void *context, const char *subject, const char *text)
 
 static void expect_said(const char *expected)
 {
-    comparison_run(before, after, take, NULL);
+    cr_expect_eq(
+        comparison_run(before, after, take, NULL), strstr(expected, "not compared") == NULL);
     buffer_terminate(&said);
     cr_expect_str_eq(said.data, expected);
 }
@@ -69,6 +70,28 @@ Test(console_comparison, names_each_difference_once)
                 "5,461)\nsettings: maxmemory of 7001 is now \"200\" (was \"100\"); it also changed "
                 "on 2 more\nsettings: masterauth of 7002 has changed\nfindings: new warning: "
                 "replica 7005 can't be reached from here (Connection refused)\n");
+}
+
+Test(console_comparison, names_each_new_value_and_what_is_not_compared)
+{
+    fake_cluster_create(before, "0-5460", "10923-16383");
+    fake_cluster_create(after, "0-5460", "10923-16383");
+    for (int port = 7001; port <= 7003; port++) {
+        struct model_node *old = node_at(before, port), *new = node_at(after, port);
+        setting_keep(&old->settings, BYTES("maxmemory"), BYTES("1"));
+        setting_keep(&new->settings, BYTES("maxmemory"), bytes_of(port == 7002 ? "3" : "2"));
+        buffer_append_text(&old->other_settings, "hz 1\n");
+        buffer_append_text(&new->other_settings, port == 7002 ? "hz 3\n" : "hz 2\n");
+    }
+    buffer_append_text(&node_at(before, 7004)->other_settings, SETTING_OTHERS_DENIED);
+    buffer_append_text(&node_at(after, 7005)->other_settings, SETTING_OTHERS_DENIED);
+    node_at(after, 7005)->figures_at = 0;
+    expect_said("keys: not compared on 7005: there was no reply to INFO\n"
+                "settings: maxmemory of 7001 is now \"2\" (was \"1\"); it also changed on 1 more\n"
+                "settings: maxmemory of 7002 is now \"3\" (was \"1\")\n"
+                "settings: hz of 7001 is now 2 (was 1); it also changed on 1 more\n"
+                "settings: hz of 7002 is now 3 (was 1)\n"
+                "settings: not compared on 7004 and 1 more: this user may not run CONFIG GET\n");
 }
 
 /* The node replies to ACL LIST with these three lines. */
