@@ -13,10 +13,10 @@
 #include <string.h>
 
 struct known_shard {
-    unsigned number;         /* never used again for another shard once this one has had slots */
-    unsigned used;           /* see model_shards_restore */
-    struct node_id primary;  /* at the last merge; empty: none yet */
-    struct node_id *members; /* owned; all nodes at the last merge, the primary first */
+    unsigned number; /* never used again for another shard once this one has had slots */
+    struct model_saved_shard saved; /* see model_shards_restore */
+    struct node_id primary;         /* at the last merge; empty: none yet */
+    struct node_id *members;        /* owned; all nodes at the last merge, the primary first */
     size_t member_count, member_capacity;
     bool had_slots;
     int primary_index; /* at this merge; or MODEL_NOBODY */
@@ -327,7 +327,7 @@ void model_shards_copy_letters(struct model *model, const struct model *from)
     for (size_t i = 0; old != NULL && i < old->count; i++) {
         struct known_shard *shard = shards_add(known);
         shard->number = old->items[i].number;
-        shard->used = old->items[i].used;
+        shard->saved = old->items[i].saved;
         shard->had_slots = old->items[i].had_slots;
         for (size_t m = 0; m < old->items[i].member_count; m++)
             shards_add_member(shard, &old->items[i].members[m]);
@@ -341,13 +341,13 @@ void model_shards_copy_letters(struct model *model, const struct model *from)
     }
 }
 
-void model_shards_restore(struct model *model, unsigned number, unsigned used,
+void model_shards_restore(struct model *model, const struct model_saved_shard *saved,
     const struct node_id *members, size_t count)
 {
     struct model_known_shards *known = shards_of(model);
     struct known_shard *shard = shards_add(known);
-    shard->number = number;
-    shard->used = used;
+    shard->number = saved->number;
+    shard->saved = *saved;
     shard->had_slots = true;
     for (size_t i = 0; i < count; i++)
         shards_add_member(shard, &members[i]);
@@ -407,6 +407,24 @@ static void shards_drop_empty(struct model_known_shards *known)
     known->count = kept;
 }
 
+/* A shard's nodes may have been replaced since it was saved. It then continues with the new node that
+ * owns its middle slot, provided that a shard that was saved with it has a node of this cluster. */
+static void shards_follow_slot(
+    const struct model *model, struct model_known_shards *known, struct known_shard *shard)
+{
+    int owner = shard->saved.slot >= 0 ? model->slots[shard->saved.slot].owner : MODEL_NOBODY;
+    bool is_ours = false;
+    if (owner == MODEL_NOBODY || !node_id_is_set(&shard->saved.cluster) ||
+        shards_has_slots(model, shard) ||
+        shards_find_member(known, &model->nodes[owner]->id) != NULL)
+        return;
+    for (size_t i = 0; i < known->count; i++)
+        is_ours |= known->items[i].member_count > 0 &&
+                   node_id_equal(&known->items[i].saved.cluster, &shard->saved.cluster);
+    if (is_ours)
+        shards_add_member(shard, &model->nodes[owner]->id);
+}
+
 /* Keeps those of this cluster. Where two clusters have become one, a letter may be there twice. */
 static void shards_choose_restored(const struct model *model, struct model_known_shards *known)
 {
@@ -419,6 +437,8 @@ static void shards_choose_restored(const struct model *model, struct model_known
             if (model_find_id(model, &shard->members[m]) != MODEL_NOBODY)
                 shard->members[shard->member_count++] = shard->members[m];
     }
+    for (size_t i = 0; i < known->count; i++)
+        shards_follow_slot(model, known, &known->items[i]);
     shards_drop_empty(known);
     if (known->count > 0)
         qsort(known->items, known->count, sizeof *known->items, shards_compare_numbers);
@@ -427,8 +447,8 @@ static void shards_choose_restored(const struct model *model, struct model_known
             known->items[i].member_count = 0;
     shards_drop_empty(known);
     for (size_t i = 0; i < known->count; i++)
-        if (known->items[i].used > known->used)
-            known->used = known->items[i].used;
+        if (known->items[i].saved.used > known->used)
+            known->used = known->items[i].saved.used;
 }
 
 unsigned model_shards_used(const struct model *model)

@@ -18,9 +18,14 @@ void model_shards_add_lost(struct model *model, struct bytes lines);
 /* Gives a model that knows no shards yet the letters of one of the same cluster. */
 void model_shards_copy_letters(struct model *model, const struct model *from);
 /* Gives a model that knows no shards yet one that an earlier console has seen, with its number. It
- * may be of any cluster: those without a node of this one are forgotten. The first member was its
- * primary. `used` is what model_shards_used returned then. */
-void model_shards_restore(struct model *model, unsigned number, unsigned used,
+ * may be of any cluster: those of other clusters are forgotten. The first member was its primary. */
+struct model_saved_shard {
+    unsigned number;
+    unsigned used;          /* what model_shards_used returned then */
+    struct node_id cluster; /* the same for all shards that were saved together; empty: not known */
+    int slot;               /* the middle one of its slots; -1: it had none */
+};
+void model_shards_restore(struct model *model, const struct model_saved_shard *saved,
     const struct node_id *members, size_t count);
 /* One more than the highest number of any shard that has had slots, even if it is dissolved. */
 unsigned model_shards_used(const struct model *model);

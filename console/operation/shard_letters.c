@@ -1,4 +1,5 @@
-/* A list of {"number": 0, "used": 3, "nodes": [PRIMARY, ...]}, of all clusters, the newest last. When two consoles
+/* A list of {"number": 0, "used": 3, "cluster": ID, "slot": 2730, "nodes": [PRIMARY, ...]}, of all
+ * clusters, the newest last; see struct model_saved_shard. When two consoles
  * write at the same moment, one of them may write again later. */
 #include "console/operation/shard_letters.h"
 
@@ -36,13 +37,36 @@ void shard_letters_recall(struct model *model)
         json_int_t number = json_integer_value(json_object_get(entry, "number"));
         json_int_t used = json_integer_value(json_object_get(entry, "used"));
         size_t count = shard_letters_read(entry, nodes);
+        const char *cluster = json_string_value(json_object_get(entry, "cluster"));
+        json_int_t slot = json_integer_value(json_object_get(entry, "slot"));
+        struct model_saved_shard saved = {
+            .number = (unsigned)number, .used = (unsigned)used, .slot = -1
+        };
+        if (cluster != NULL && slot >= 0 && slot < SLOT_COUNT &&
+            node_id_parse(bytes_of(cluster), &saved.cluster))
+            saved.slot = (int)slot;
         if (count > 0 && number >= 0 && number < MODEL_NODES_MAX && used >= 0 &&
             used <= MODEL_NODES_MAX)
-            model_shards_restore(model, (unsigned)number, (unsigned)used, nodes, count);
+            model_shards_restore(model, &saved, nodes, count);
     }
     json_decref(all);
 }
 
+static int shard_letters_middle_slot(const struct model *model, const struct model_shard *shard)
+{
+    unsigned first = 0, last, left = shard->slot_count / 2;
+    if (shard->primary == MODEL_NOBODY)
+        return -1;
+    for (; slot_set_next_range(&model->nodes[shard->primary]->slots, &first, &last);
+         first = last + 1) {
+        if (left <= last - first)
+            return (int)(first + left);
+        left -= last - first + 1;
+    }
+    return -1;
+}
+
+/* The cluster is named by its highest node ID. */
 static json_t *shard_letters_of(const struct model *model)
 {
     json_t *shards = json_array();
@@ -54,8 +78,10 @@ static json_t *shard_letters_of(const struct model *model)
                     (int)i == model->shards[s].primary ? 0 : json_array_size(nodes),
                     json_string(model->nodes[i]->id.text));
         json_array_append_new(
-            shards, json_pack("{s:i,s:i,s:o}", "number", (int)model->shards[s].number, "used",
-                        (int)model_shards_used(model), "nodes", nodes));
+            shards, json_pack("{s:i,s:i,s:s,s:i,s:o}", "number", (int)model->shards[s].number,
+                        "used", (int)model_shards_used(model), "cluster",
+                        model->nodes[model->by_id[model->node_count - 1]]->id.text, "slot",
+                        shard_letters_middle_slot(model, &model->shards[s]), "nodes", nodes));
     }
     return shards;
 }
@@ -70,6 +96,33 @@ static bool shard_letters_is_of(const struct model *model, const json_t *entry)
     return false;
 }
 
+/* The entries of this cluster, in a new list: those with one of its nodes, and those that were saved
+ * with them. They are removed from `all`. */
+static json_t *shard_letters_take(const struct model *model, json_t *all)
+{
+    json_t *taken = json_array(), *clusters = json_object(), *entry;
+    size_t i;
+    json_array_foreach(all, i, entry)
+    {
+        const char *cluster = json_string_value(json_object_get(entry, "cluster"));
+        if (cluster != NULL && shard_letters_is_of(model, entry))
+            json_object_set_new(clusters, cluster, json_true());
+    }
+    for (i = 0; i < json_array_size(all);) {
+        entry = json_array_get(all, i);
+        const char *cluster = json_string_value(json_object_get(entry, "cluster"));
+        if (cluster != NULL ? json_object_get(clusters, cluster) != NULL
+                            : shard_letters_is_of(model, entry)) {
+            json_array_append(taken, entry);
+            json_array_remove(all, i);
+        } else {
+            i++;
+        }
+    }
+    json_decref(clusters);
+    return taken;
+}
+
 /* Where the list can't be kept, the letters are those by slots. */
 void shard_letters_remember(const struct model *model)
 {
@@ -77,16 +130,7 @@ void shard_letters_remember(const struct model *model)
     json_t *all = state_file_read(shard_letters_file, &error);
     if (all == NULL)
         return;
-    json_t *before = json_array(), *now = shard_letters_of(model);
-    for (size_t i = 0; i < json_array_size(all);) {
-        json_t *entry = json_array_get(all, i);
-        if (shard_letters_is_of(model, entry)) {
-            json_array_append(before, entry);
-            json_array_remove(all, i);
-        } else {
-            i++;
-        }
-    }
+    json_t *before = shard_letters_take(model, all), *now = shard_letters_of(model);
     if (!json_equal(before, now)) {
         json_array_extend(all, now);
         while (json_array_size(all) > SHARDS_KEPT)

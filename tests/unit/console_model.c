@@ -259,7 +259,8 @@ static void restore_shard(unsigned number, const char *id)
 {
     struct node_id member;
     cr_assert(node_id_parse(bytes_of(id), &member));
-    model_shards_restore(model, number, number + 1, &member, 1);
+    model_shards_restore(
+        model, &(struct model_saved_shard){ .number = number, .used = number + 1 }, &member, 1);
 }
 
 /* Among them one of another cluster, and a letter that two clusters had. */
@@ -339,10 +340,27 @@ Test(console_model, the_letter_of_a_dissolved_shard_is_not_used_again)
     struct node_id members[2];
     for (unsigned i = 0; i < 2; i++) {
         cr_assert(node_id_parse(bytes_of(ids[i]), &members[i]));
-        model_shards_restore(model, i, 4, &members[i], 1);
+        model_shards_restore(
+            model, &(struct model_saved_shard){ .number = i, .used = 4 }, &members[i], 1);
     }
     make_healthy();
     cr_expect_str_eq(letter_of(2), "E");
+}
+
+/* The primary of A has been replaced, and all of B. The first entry is of another cluster. */
+Test(console_model, a_shard_whose_nodes_were_replaced_is_recognized_by_its_slots)
+{
+    static const struct node_id ours = { "1" }, other = { "2" }, gone = { "3" };
+    struct node_id replica, kept;
+    cr_assert(node_id_parse(bytes_of(ids[3]), &replica) && node_id_parse(bytes_of(ids[2]), &kept));
+    model_shards_restore(model, &(struct model_saved_shard){ 7, 8, other, 8000 }, &gone, 1);
+    model_shards_restore(model, &(struct model_saved_shard){ 0, 3, ours, 2730 }, &replica, 1);
+    model_shards_restore(model, &(struct model_saved_shard){ 1, 3, ours, 8192 }, &gone, 1);
+    model_shards_restore(model, &(struct model_saved_shard){ 2, 3, ours, 13653 }, &kept, 1);
+    make_healthy();
+    cr_expect_str_eq(letter_of(0), "A");
+    cr_expect_str_eq(letter_of(1), "B");
+    cr_expect_eq(model_shards_used(model), 3);
 }
 
 Test(console_model, letters_are_taken_from_a_console_that_knows_more)
