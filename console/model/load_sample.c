@@ -374,8 +374,9 @@ void load_sample_next(struct load_sample *sample)
     const struct model_node *next = NULL;
     for (size_t i = 0; i < sample->model->node_count; i++) {
         struct model_node *node = sample->model->nodes[i];
-        if (node->ops < LOAD_SAMPLE_BUSY)
-            node->load.at = 0; /* what comes then may be other work */
+        /* What comes after a pause may be other work. But a request allows only one sample. */
+        if (node->ops < LOAD_SAMPLE_BUSY && client_now() >= sample->monitor_until)
+            node->load.at = 0;
         bool again = node->load.at != 0 && client_now() - node->load.at > AGAIN_MS;
         /* Its first rate may be that of our own requests. */
         if ((load_sample_is_due(node) || again) && node->ops_history.count > 0 &&

@@ -1,6 +1,7 @@
 /* Which nodes are asked for keys of slots that they don't own. None of them runs. */
 #include "console/client/client.h"
 #include "console/model/key_count.h"
+#include "console/model/load_sample.h"
 #include "tests/support/fake_cluster.h"
 #include <criterion/criterion.h>
 
@@ -72,4 +73,20 @@ Test(console_key_count, a_node_with_keys_of_other_slots_is_asked_again_soon)
     cr_expect_eq(count_at_one(), first);
     cr_expect_eq(count_at_one(), first);
     cr_expect_eq(node->stray_count, 1, "it hasn't answered, so they are still there");
+}
+
+Test(console_key_count, a_pause_in_the_load_does_not_repeat_a_requested_sample)
+{
+    struct model_node *node = model->nodes[fake_cluster_find(model, 7001)];
+    struct load_sample *sample = load_sample_new(model);
+    for (int requested = 0; requested < 2; requested++) {
+        if (requested)
+            load_sample_monitor(sample);
+        node->load.at = client_now();
+        node->ops = 0;
+        load_sample_next(sample);
+        node->ops = LOAD_SAMPLE_BUSY;
+        cr_expect_eq(load_sample_is_due(node), !requested);
+    }
+    load_sample_free(sample);
 }
