@@ -44,9 +44,9 @@ extern const char *const clients_query[NODE_QUERY_COMMANDS][NODE_QUERY_WORDS];
 extern const struct list_kind clients_kind, client_hosts_kind;
 
 enum {
-    CLIENTS_BY_OPS = 4,
+    CLIENTS_BY_TRAFFIC = 5,
     CLIENT_HOSTS_BY_COUNT = 1,
-    CLIENT_HOSTS_BY_OPS = 3
+    CLIENT_HOSTS_BY_TRAFFIC = 4
 }; /* columns, see list.sort */
 
 /* Rates are measured since the last call. */

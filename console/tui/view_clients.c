@@ -31,7 +31,7 @@ static void *view_clients_open(struct tui *tui)
     view->answers = node_query_new(tui, clients_query, ASK_MS);
     list_init(&view->list, &clients_kind);
     list_init(&view->host_list, &client_hosts_kind);
-    view->list.sort = CLIENTS_BY_OPS;
+    view->list.sort = CLIENTS_BY_TRAFFIC;
     view->host_list.sort = CLIENT_HOSTS_BY_COUNT;
     return view;
 }
@@ -65,7 +65,7 @@ static struct list *view_clients_list(struct tui *tui, void *state)
         clients_read(&view->clients, view->answers);
         clients_sum(&view->hosts, &view->clients);
         if (!had_rates && view->clients.has_rates && view->host_list.sort == CLIENT_HOSTS_BY_COUNT)
-            view->host_list.sort = CLIENT_HOSTS_BY_OPS;
+            view->host_list.sort = CLIENT_HOSTS_BY_TRAFFIC;
         view_clients_update(
             &view->list, &view->clients, view->clients.count, view->clients.has_rates);
         view_clients_update(

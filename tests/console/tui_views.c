@@ -280,6 +280,9 @@ static void expect_busy_clients_first(void)
     struct terminal *terminal = open_view(cluster, "6", "worker-calm");
     wait_until(SHOW_MS, shows_busy_first(terminal, busy, "worker-busy", "worker-calm"));
     wait_until(SHOW_MS, shows_busy_first(terminal, calm, "worker-calm", "worker-busy"));
+    const char *large = scratch_printf("%020000d", 0); /* more bytes than 50 PINGs */
+    wait_until(SHOW_MS, (client_expect(busy, "*", "ECHO %s", large),
+                            shows_busy_first(terminal, calm, "worker-busy", "worker-calm")));
     quit(terminal);
     client_close(calm);
     client_close(busy);
