@@ -44,6 +44,18 @@ static const struct header_form {
 };
 enum { HEADER_FORMS = sizeof header_forms / sizeof *header_forms, WITHOUT_SHARDS = 1 };
 
+/* Whether nodes answer, and none of them has reported its figures. */
+static bool header_is_denied_info(const struct model *model)
+{
+    bool answers = false;
+    for (size_t i = 0; i < model->node_count; i++) {
+        if (model->nodes[i]->figures_at != 0)
+            return false;
+        answers |= model->nodes[i]->contact == MODEL_ANSWERED;
+    }
+    return answers;
+}
+
 /* Returns the columns that it takes. */
 static int header_write_form(
     const struct model *model, const struct header_form *form, char text[TOTALS_TEXT])
@@ -62,6 +74,11 @@ static int header_write_form(
         form->brief ? "/s" : " op/s");
     snprintf(totals[TOTAL_MEMORY], sizeof *totals, "%s", format_bytes(&memory, model->memory));
     snprintf(totals[TOTAL_SHARDS], sizeof *totals, "%u shard%s", shards, shards == 1 ? "" : "s");
+    if (header_is_denied_info(model)) {
+        snprintf(totals[TOTAL_KEYS], sizeof *totals, "- keys");
+        snprintf(totals[TOTAL_OPS], sizeof *totals, "-%s", form->brief ? "/s" : " op/s");
+        snprintf(totals[TOTAL_MEMORY], sizeof *totals, "- B");
+    }
     const char *gap = form->brief ? " " : "  ";
     size_t len = 0;
     for (enum total i = form->first; i <= form->last; i++)
