@@ -237,6 +237,12 @@ struct finding_text finding_node_state(const struct model_node *node)
         text_print(state.text, sizeof state.text, "has lost its address to another node");
         return state;
     }
+    if (node->misplaced && node->contact == MODEL_OTHER_NODE) {
+        text_print(state.text, sizeof state.text,
+            "is running, but the address that it announces, %s:%u, belongs to another node",
+            node->address.ip, node->address.port);
+        return state;
+    }
     if (model_node_responds(node) && node->figures.loading)
         return finding_loading_state(node); /* and may have no cluster bus yet */
     if (finding_has_just_returned(node))

@@ -171,7 +171,7 @@ unsigned model_shard_replicas(
     const struct model *model, int shard, int replicas[MODEL_REPLICAS_MAX]);
 
 /* Writes the node's short name: its port if all nodes have the same IP address, else ip:port; the
- * first 8 digits of its ID if the address isn't known. Returns `name`. 64 bytes are always
+ * first 8 digits of its ID if the address isn't known, or is another node's. Returns `name`. 64 bytes are always
  * enough. */
 const char *model_node_name(const struct model *model, int node, char *name, size_t size);
 

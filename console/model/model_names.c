@@ -16,6 +16,16 @@ static bool model_has_one_host(const struct model *model)
     return true;
 }
 
+/* Whether the node announces the address at which another member of the cluster answers. */
+static bool model_has_foreign_address(const struct model *model, const struct model_node *node)
+{
+    for (size_t i = 0; node->contact == MODEL_OTHER_NODE && i < model->node_count; i++)
+        if (model->nodes[i]->contact == MODEL_ANSWERED && model->nodes[i]->member &&
+            address_equal(&model->nodes[i]->address, &node->address))
+            return true;
+    return false;
+}
+
 const char *model_node_name(const struct model *model, int index, char *name, size_t size)
 {
     if (index < 0 || (size_t)index >= model->node_count) {
@@ -23,7 +33,8 @@ const char *model_node_name(const struct model *model, int index, char *name, si
         return name;
     }
     const struct model_node *node = model->nodes[index];
-    if (node->address.ip[0] == '\0' || node->address.port == 0)
+    if (node->address.ip[0] == '\0' || node->address.port == 0 ||
+        model_has_foreign_address(model, node))
         snprintf(name, size, "%.8s", node->id.text);
     else if (model_has_one_host(model))
         snprintf(name, size, "%u", node->address.port);

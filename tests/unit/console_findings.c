@@ -454,6 +454,16 @@ Test(console_findings, a_refused_port_that_does_not_fit_the_bus_port_is_a_proble
     }
 }
 
+Test(console_findings, a_node_that_announces_the_port_of_another_is_named_by_its_id)
+{
+    fake_cluster_create(model, "0-5460", "10923-16383");
+    int wrong = fake_cluster_find(model, 7002), right = fake_cluster_find(model, 7003);
+    model->nodes[wrong]->address.port = 7003;
+    model->nodes[wrong]->contact = MODEL_OTHER_NODE;
+    cr_expect_str_eq(finding_node_name(model, wrong).text, "00000000");
+    cr_expect_str_eq(finding_node_name(model, right).text, "7003");
+}
+
 Test(console_findings, others_have_time_to_notice_that_a_node_is_back)
 {
     fake_cluster_create(model, "0-5460", "10923-16383");
