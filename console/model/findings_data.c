@@ -85,10 +85,12 @@ static void findings_find_last_seen(
             !model_node_is_lost(model->nodes[primary]))
             continue;
         struct format age, keys;
+        const char *address = node->address.port == 0 ? seen->address : "";
         struct finding *finding = finding_add(findings, row, model, i,
-            "%s was last seen %s ago: it ran %s, had %s%s; that may have changed since",
+            "%s was last seen %s ago%s%s: it ran %s, had %s%s; that may have changed since",
             finding_node_name(model, i).text,
-            format_duration(&age, model_last_seen_age(model, node)), seen->version,
+            format_duration(&age, model_last_seen_age(model, node)),
+            address[0] != '\0' ? " at " : "", address, seen->version,
             format_keys(&keys, seen->keys), savings[seen->saving]);
         finding->is_logged = finding->once = true;
     }

@@ -138,7 +138,8 @@ struct model_load {
 /* What a node had when a console on this machine last got an answer from it. It may have changed
  * since, so it is shown with its age, and it never makes a plan count as safe. */
 struct model_last_seen {
-    int64_t wall; /* milliseconds since 1970; 0: it has never been seen */
+    int64_t wall;                   /* milliseconds since 1970; 0: it has never been seen */
+    char address[ADDRESS_TEXT_MAX]; /* empty: not known */
     char run_id[41];
     char version[MODEL_VERSION_MAX];
     int64_t keys, expires;

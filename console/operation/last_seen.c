@@ -41,6 +41,8 @@ static struct model_last_seen last_seen_parse(json_t *json, int64_t wall)
         .first_slot = (unsigned)first_slot,
         .slots = (unsigned)slots,
         .saving = (enum model_saving)saving };
+    const char *address = json_string_value(json_object_get(json, "address"));
+    text_print(seen.address, sizeof seen.address, "%s", address != NULL ? address : "");
     text_print(seen.run_id, sizeof seen.run_id, "%s", run_id);
     text_print(seen.version, sizeof seen.version, "%s", version);
     text_print(seen.replid, sizeof seen.replid, "%s", replid);
@@ -60,10 +62,12 @@ static bool last_seen_keep_node(
         llabs(seen->expires - figures->expires) <= seen->keys / KEYS_PART &&
         model->merged_wall - seen->wall < REFRESH_MS)
         return false;
+    char address[ADDRESS_TEXT_MAX];
+    address_format(address, &node->address);
     return json_object_set_new(entry, "seen",
-               json_pack("{s:I,s:s,s:s,s:I,s:I,s:s,s:I,s:i,s:i,s:i}", "at",
-                   (json_int_t)model->merged_wall, "run_id", node->run_id, "version",
-                   figures->version, "keys", (json_int_t)figures->keys, "expires",
+               json_pack("{s:I,s:s,s:s,s:s,s:I,s:I,s:s,s:I,s:i,s:i,s:i}", "at",
+                   (json_int_t)model->merged_wall, "address", address, "run_id", node->run_id,
+                   "version", figures->version, "keys", (json_int_t)figures->keys, "expires",
                    (json_int_t)figures->expires, "replid", figures->replid, "offset",
                    (json_int_t)figures->offset, "slots", (int)node->slot_count, "first_slot",
                    (int)lost_keys_first_slot(node), "saving", (int)saving)) == 0;

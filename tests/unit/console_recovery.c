@@ -679,6 +679,13 @@ Test(console_recovery, what_was_last_seen_is_shown_but_decides_nothing)
     cr_expect_str_eq(fake_cluster_finding(model, "last-seen")->text,
         "7001 was last seen 3 min 20 s ago: it ran redis 8.0.2, had 6,000 keys, and wrote an "
         "append-only file; that may have changed since");
+
+    struct model_node *lost = model->nodes[fake_cluster_find(model, 7001)];
+    lost->address.port = 0;
+    strcpy(lost->last_seen.address, "127.0.0.1:7001");
+    findings_update(model, model->merged_at, model->merged_wall);
+    cr_expect_not_null(
+        strstr(fake_cluster_finding(model, "last-seen")->text, "ago at 127.0.0.1:7001:"));
 }
 
 Test(console_recovery, keys_that_nobody_saves_are_a_warning)
