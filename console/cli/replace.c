@@ -300,7 +300,7 @@ const struct cli_command replace_command = {
         "offsets show that the shard has all writes of the node.",
     .options = { [REPLACE_ACCEPT_LOSS] = { "--accept-loss", NULL,
                      "let a node that rejoins serve its slots although a replica that doesn't "
-                     "answer may have newer keys" } },
+                     "answer, or files that it hasn't loaded, may have newer keys" } },
     .examples = { { "slotctl -p 7001 replace 7003 10.0.0.9:7001",
         "Replaces the node on port 7003 with one on another host." } },
     .words_min = 2,
