@@ -177,7 +177,7 @@ static char **main_take_arguments(int argc, char **argv)
         words[i] = bytes_of(copies[i]);
     }
     for (int i = 1; i < argc; i++) {
-        if (words[i].len > 0 && secret_words_has(words, (size_t)i)) {
+        if (words[i].len > 0 && secret_words_is_hidden(words, (size_t)i)) {
             memset(argv[i], 0, words[i].len);
             argv[i][0] = '*';
         }

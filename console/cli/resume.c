@@ -3,9 +3,11 @@
  * batch file. */
 #include "console/cli/resume.h"
 #include "common/number.h"
+#include "common/words.h"
 #include "console/cli/batch.h"
 #include "console/client/client.h"
 #include "console/client/read_only.h"
+#include "console/client/secret_words.h"
 #include "console/model/format.h"
 #include "console/operation/interrupted.h"
 #include "console/operation/operation_about.h"
@@ -59,6 +61,27 @@ static void resume_print_entry(const struct cli *cli, const struct operation_ent
             json_string_value(json_object_get(entry->state, "host")));
 }
 
+/* A copy of the commands without the passwords, which the command of `rolling` may have. */
+static json_t *resume_hide_passwords(const json_t *lines)
+{
+    json_t *shown = json_array();
+    for (size_t i = 0; i < json_array_size(lines); i++) {
+        struct words words = { 0 };
+        struct buffer line = { 0 };
+        words_split(bytes_of(json_string_value(json_array_get(lines, i))), &words);
+        for (size_t w = 0; w < words.count; w++) {
+            buffer_append_text(&line, w > 0 ? " " : "");
+            words_quote(
+                &line, secret_words_is_hidden(words.items, w) ? BYTES("*") : words.items[w]);
+        }
+        buffer_terminate(&line);
+        json_array_append_new(shown, json_string(line.data));
+        buffer_free(&line);
+        words_free(&words);
+    }
+    return shown;
+}
+
 static json_t *resume_entry_to_json(const struct operation_entry *entry)
 {
     json_t *object =
@@ -68,6 +91,8 @@ static json_t *resume_entry_to_json(const struct operation_entry *entry)
     json_object_del(state, "note");
     json_object_update(object, state);
     json_object_update(object, entry->about);
+    json_object_set_new(
+        object, "continue", resume_hide_passwords(json_object_get(entry->about, "continue")));
     json_decref(state);
     return object;
 }

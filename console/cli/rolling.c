@@ -8,6 +8,7 @@
 #include "console/cli/rolling_to.h"
 #include "console/cli/wait.h"
 #include "console/client/client.h"
+#include "console/client/secret_words.h"
 #include "console/model/changes.h"
 #include "console/model/guard.h"
 #include "console/operation/operation_about.h"
@@ -62,11 +63,16 @@ static void rolling_free_words(char **words)
     free(words);
 }
 
-static void rolling_announce(struct cli *cli, const struct cli_node *node, char **words)
+static void rolling_announce(
+    struct cli *cli, const struct cli_node *node, char **words, size_t count)
 {
     struct buffer line = { 0 };
-    for (size_t i = 0; words[i] != NULL; i++)
-        buffer_printf(&line, " %s", words[i]);
+    struct bytes *shown = memory_alloc(count * sizeof *shown);
+    for (size_t i = 0; i < count; i++) {
+        shown[i] = bytes_of(words[i]);
+        buffer_printf(&line, " %s", secret_words_is_hidden(shown, i) ? "*" : words[i]);
+    }
+    free(shown);
     cli_announce(cli, "%s:%.*s", node->name, (int)line.len, line.data);
     buffer_free(&line);
 }
@@ -349,7 +355,7 @@ static int rolling_run(struct cli *cli, const struct cli_arguments *arguments)
         rolling_sort(cli->model, &nodes);
         for (size_t i = 0; i < nodes.count; i++) {
             char **words = rolling_words(arguments, &nodes.items[i]);
-            rolling_announce(cli, &nodes.items[i], words);
+            rolling_announce(cli, &nodes.items[i], words, (size_t)arguments->count);
             rolling_free_words(words);
         }
         if (!cli->options.dry_run)

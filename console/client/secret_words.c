@@ -16,7 +16,7 @@ static bool secret_words_is_name(struct bytes word)
 {
     char name[64];
     if (word.len >= sizeof name || (word.len > 0 && word.data[0] == '-'))
-        return bytes_is(word, "-a");
+        return bytes_is(word, "-a") || bytes_is(word, "--pass");
     for (size_t i = 0; i < word.len; i++)
         name[i] = (char)tolower((unsigned char)word.data[i]);
     name[word.len] = '\0';
@@ -48,11 +48,6 @@ bool secret_words_has(const struct bytes *words, size_t at)
            (at > 0 && secret_words_is_name(words[at - 1]));
 }
 
-/* --- error messages --- */
-
-/* Messages truncate long words, but never cut a path or name to fewer than this many bytes. */
-enum { SHOWN_LEAST = 60 };
-
 /* A URI, or user:password@host. The @ of an address is followed by its bus port. */
 static bool secret_words_is_login(struct bytes word)
 {
@@ -74,6 +69,24 @@ static bool secret_words_is_joined(struct bytes word)
     return (word.len > 2 && bytes_start_with(word, BYTES("-a"))) ||
            (len < word.len && secret_words_is_name((struct bytes){ word.data, len }));
 }
+
+bool secret_words_is_hidden(const struct bytes *words, size_t at)
+{
+    static const char *const in_shell[] = { " -a ", " --pass ", "_AUTH=" };
+    struct bytes word = words[at];
+    if (word.len == 0)
+        return secret_words_has(words, at);
+    for (size_t i = 0; i < sizeof in_shell / sizeof *in_shell; i++)
+        if (memmem(word.data, word.len, in_shell[i], strlen(in_shell[i])) != NULL)
+            return true;
+    return secret_words_has(words, at) || secret_words_is_joined(word) ||
+           (memchr(word.data, '@', word.len) != NULL && secret_words_is_login(word));
+}
+
+/* --- error messages --- */
+
+/* Messages truncate long words, but never cut a path or name to fewer than this many bytes. */
+enum { SHOWN_LEAST = 60 };
 
 /* The length of the piece of the word at `text`, in front of the quote that ends it; 0: there is
  * none. A list is quoted in pieces, and a long word is cut, perhaps together with that quote. */

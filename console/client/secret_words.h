@@ -10,6 +10,9 @@ bool secret_words_is_directive(const char *directive);
 /* Whether words[at] is or contains a password: after a slotctl option or the name of a directive,
  * or in AUTH, ACL SETUSER or a URI. */
 bool secret_words_has(const struct bytes *words, size_t at);
+/* The same for a command line that is shown, which may be another program's: also -aWORD,
+ * REDISCLI_AUTH=WORD, USER:WORD@HOST, and a shell command with such an option. */
+bool secret_words_is_hidden(const struct bytes *words, size_t at);
 /* Replaces by * what an error message repeats of those words that may be or contain a password. The
  * user may have given it in the wrong place, so this hides more than secret_words_has. */
 void secret_words_hide(char *message, const struct bytes *words, size_t count);

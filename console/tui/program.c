@@ -433,7 +433,7 @@ static void program_write_title(const struct bytes *words, size_t count, char *t
     struct buffer shown = { 0 };
     for (size_t i = 0; i < count && shown.len <= PROGRAM_TITLE; i++) {
         buffer_append_char(&shown, ' ');
-        words_quote(&shown, secret_words_has(words, i) ? BYTES("*") : words[i]);
+        words_quote(&shown, secret_words_is_hidden(words, i) ? BYTES("*") : words[i]);
     }
     buffer_terminate(&shown);
     text_print(title, PROGRAM_TITLE, "%s", shown.data + 1);
@@ -477,7 +477,7 @@ bool program_run(struct tui *tui, const struct bytes *words, size_t count)
     output_init(&program->output, COLS - 2);
     program_write_title(words, count, program->title);
     for (size_t i = 0; i < count; i++)
-        program->has_secret |= secret_words_has(words, i);
+        program->has_secret |= secret_words_is_hidden(words, i);
     program->prints_secret = program_prints_secret(words, count);
     int file = program_write_file(tui, words, count);
     bool started = file >= 0 && program_spawn(program, file);

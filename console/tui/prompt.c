@@ -77,7 +77,7 @@ void prompt_close(struct prompt *prompt)
 
 static void prompt_remember(struct prompt *prompt)
 {
-    if (prompt->text.len == 0)
+    if (prompt->text.len == 0 || prompt->kind->no_history)
         return;
     if (prompt->history_count == PROMPT_HISTORY)
         free(prompt->history[--prompt->history_count].text);

@@ -17,6 +17,7 @@ struct prompt_kind {
     const char *label; /* stands before the text: ":" */
     size_t most;       /* bytes of the text; 0: PROMPT_MAX. A longer one is refused, never cut */
     bool lines;        /* it may have several lines, which can only be pasted */
+    bool no_history;   /* it is a password, which Up must not show again */
     /* Gets the text when Enter is pressed. */
     void (*run)(struct tui *tui, void *context, const char *text);
     /* Called after each change of the text, and with "" when it is given up with Esc. */

@@ -221,12 +221,14 @@ static bool view_config_may_change(struct tui *tui)
 static void view_config_edit(struct tui *tui, void *state)
 {
     static const struct prompt_kind kind = { "new value: ", .run = view_config_ask };
+    static const struct prompt_kind secret = { "new value: ", .no_history = true,
+        .run = view_config_ask };
     const struct directive *directive = view_config_current(tui, state);
     if (directive == NULL || !view_config_may_change(tui))
         return;
     char *value = memory_copy_as_text(directive->value.data, directive->value.len);
-    prompt_open(
-        tui->prompt, &kind, directive->secret ? "" : value, memory_copy_text(directive->name));
+    prompt_open(tui->prompt, directive->secret ? &secret : &kind, directive->secret ? "" : value,
+        memory_copy_text(directive->name));
     free(value);
 }
 

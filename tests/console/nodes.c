@@ -298,8 +298,12 @@ static void rolling_command_meets_only_replicas(void)
         replicas++;
     }
     cr_expect_eq(replicas, 6);
-    cr_expect_eq(slotctl("-p %d --yes rolling --at %d false", port, port), 1, "%s", slotctl_output);
+    cr_expect_eq(slotctl("-p %d --yes rolling --at %d false -a sesame", port, port), 1, "%s",
+        slotctl_output);
+    cr_expect_not(slotctl_printed("sesame"), "%s", slotctl_output);
     cr_expect(slotctl_printed(scratch_printf("--at %d", port)), "%s", slotctl_output);
+    json_decref(slotctl_json(0, "-p %d resume", port));
+    cr_expect(slotctl_printed("false -a *"), "%s", slotctl_output);
 
     /* All of them have changed their role. */
     struct node *primary = cluster->nodes[5], *replica = cluster_replica_of(cluster, primary);

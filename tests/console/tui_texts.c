@@ -285,6 +285,8 @@ Test(tui_texts, passwords_are_in_no_list_and_no_question)
     press(terminal, "e", "new value:");
     enter(terminal, "simsim", "Change a directive");
     cr_expect_not(terminal_shows(terminal, "simsim"), "%s", terminal_screen(terminal));
+    press_away(terminal, "Enter", "Change a directive");
+    press(terminal, "e Up x", "new value: x");
     terminal_end(terminal);
 }
 

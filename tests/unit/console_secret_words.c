@@ -21,13 +21,18 @@ Test(console_secret_words, passwords_are_found)
         { "config set masterauth two words", "config set masterauth * *" },
         { "config set --at 7001 masterauth --yes word", "config set --at 7001 masterauth * *" },
         { "exec ACL SETUSER ann on >word", "exec ACL SETUSER ann on *" },
+        { "rolling redis-cli --pass word -aword ping", "rolling redis-cli --pass * * ping" },
+        { "rolling env REDISCLI_AUTH=word A=b true", "rolling env * A=b true" },
+        { "rolling sh -c 'redis-cli -a word ping'", "rolling sh -c *" },
+        { "import ann:word@a:1 b:1@10001", "import * b:1@10001" },
     };
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
         struct words words;
         struct buffer shown = { 0 };
         cr_assert(words_split(bytes_of(rows[i].line), &words));
         for (size_t w = 0; w < words.count; w++) {
-            struct bytes word = secret_words_has(words.items, w) ? BYTES("*") : words.items[w];
+            struct bytes word =
+                secret_words_is_hidden(words.items, w) ? BYTES("*") : words.items[w];
             buffer_printf(&shown, "%s%.*s", w > 0 ? " " : "", (int)word.len, word.data);
         }
         buffer_terminate(&shown);
