@@ -17,7 +17,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { CONFIG_AT, CONFIG_REWRITE };
+enum { CONFIG_AT, CONFIG_REWRITE, CONFIG_UNFINISHED };
 
 /* --- what the nodes have --- */
 
@@ -219,6 +219,7 @@ static struct config_node *config_targets(
             struct config_node *target = &targets[(*count)++];
             target->id = model->nodes[i]->id;
             target->address = model->nodes[i]->address;
+            target->address.bus_port = model->nodes[i]->announced.bus_port;
             model_node_name(model, i, target->name, sizeof target->name);
         }
     }
@@ -283,7 +284,8 @@ static json_t *config_about(const struct config_request *request)
     buffer_printf(&line, "config set %s%s%s -- ", request->directive, at.data,
         request->rewrite ? " --rewrite" : "");
     words_quote(&line, bytes_of(value));
-    buffer_printf(&back, "config undo %s%s", request->directive, at.data);
+    buffer_printf(&back, "config undo %s%s --unfinished ", request->directive, at.data);
+    words_quote(&back, bytes_of(value));
     if (!secret_words_is_directive(request->directive)) {
         json_array_append_new(lines, json_stringn(line.data, line.len));
         json_array_append_new(backs, json_stringn(back.data, back.len));
@@ -402,8 +404,9 @@ static void config_keep_changed(struct cli_nodes *nodes, const json_t *values)
     nodes->count = kept;
 }
 
-/* name NULL: the last change of any directive. */
-static int config_undo(struct cli *cli, struct cli_nodes *nodes, const char *name, bool rewrite)
+/* name NULL: the last change of any directive. unfinished: the value of that option, or NULL. */
+static int config_undo(struct cli *cli, struct cli_nodes *nodes, const char *name, bool rewrite,
+    const char *unfinished)
 {
     struct error error;
     size_t count;
@@ -412,6 +415,14 @@ static int config_undo(struct cli *cli, struct cli_nodes *nodes, const char *nam
     for (size_t i = nodes->count; i < count && kept != NULL; i++) /* --at leaves them out */
         json_object_del(json_object_get(kept, "values"), targets[i].id.text);
     free(targets);
+    const char *attempted = json_string_value(json_object_get(kept, "unfinished"));
+    if (kept != NULL && unfinished != NULL &&
+        (attempted == NULL || strcmp(attempted, unfinished) != 0)) {
+        json_decref(kept);
+        return cli_fail(cli, CLI_PROBLEM,
+            "nothing was changed: this change has already been undone, or a later one has "
+            "replaced it");
+    }
     if (kept == NULL)
         return cli_fail(cli, CLI_PROBLEM, "%s", error.text);
     name = json_string_value(json_object_get(kept, "name"));
@@ -453,6 +464,8 @@ static int config_check(struct cli *cli, const struct cli_arguments *arguments)
 {
     if (config_find_verb(arguments) == VERBS)
         return cli_fail(cli, CLI_USAGE, "usage: slotctl config %s", cli->command->usage);
+    if (arguments->values[CONFIG_UNFINISHED] != NULL && config_find_verb(arguments) != UNDO)
+        return cli_fail(cli, CLI_USAGE, "--unfinished can only be used with undo");
     return CLI_DONE;
 }
 
@@ -470,7 +483,7 @@ static int config_run(struct cli *cli, const struct cli_arguments *arguments)
     if (code == CLI_DONE && verb == SET)
         code = config_set(cli, &nodes, name, arguments->words[2], rewrite);
     else if (code == CLI_DONE && verb == UNDO)
-        code = config_undo(cli, &nodes, name, rewrite);
+        code = config_undo(cli, &nodes, name, rewrite, arguments->values[CONFIG_UNFINISHED]);
     else if (code == CLI_DONE)
         code = config_show(cli, &nodes, verb == GET ? name : "*", verb == DIFF);
     cli_nodes_free(&nodes);
@@ -489,13 +502,16 @@ const struct cli_command config_command = {
     .summary = "show, compare and change the configuration of all nodes",
     .description =
         "get shows the values on all nodes; diff shows only those that differ but should be equal. "
-        "set changes a directive on all nodes, or on none if any node rejects it. undo reverts the "
+        "set changes a directive on all nodes, or on none if any node rejects it or would "
+        "no longer accept connections from slotctl. undo reverts the "
         "last set, or the last set of NAME, also in the configuration files if --rewrite has "
         "written it there; passwords aren't stored, so they can't be reverted.",
     .options = { [CONFIG_AT] = { "--at", "primaries|replicas|A,B",
                      "only these nodes (default all)" },
         [CONFIG_REWRITE] = { "--rewrite", NULL,
-            "also write the new value to the nodes' configuration files" } },
+            "also write the new value to the nodes' configuration files" },
+        [CONFIG_UNFINISHED] = { "--unfinished", "VALUE",
+            "undo the last change only if it is an unfinished one to this value" } },
     .examples = { { "slotctl -p 7001 config diff",
                       "Shows where the nodes' configuration differs." },
         { "slotctl -p 7001 config set maxmemory 2gb --rewrite",

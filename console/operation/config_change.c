@@ -8,201 +8,13 @@
 #include "console/client/client.h"
 #include "console/client/node.h"
 #include "console/client/read_only.h"
+#include "console/client/reply.h"
 #include "console/client/secret_words.h"
 #include "console/model/model.h"
 #include "console/model/poll.h"
-#include "console/operation/state_file.h"
+#include "console/operation/config_change_record.h"
 #include <stdlib.h>
 #include <string.h>
-
-enum { KEPT_MAX = 100 };
-
-enum phase { CHANGING, REVERTING, REWRITING };
-
-struct config_change {
-    char *directive;
-    json_t *from, *to; /* owned */
-    json_t *undone;    /* owned; the values that taking it back sets, as they are kept */
-    struct config_node *nodes;
-    size_t count;
-    bool rewrite, undo;
-    enum phase phase;
-    size_t next; /* the node that is asked, or will be */
-    struct client *client;
-    /* One for each node, which stays open: a new one might need the new port or password. NULL: none
-     * yet. */
-    struct client_node **connections;
-    const struct model *model;   /* see struct config_request */
-    struct client_request *sent; /* the present one */
-    char error[400];             /* empty: none so far */
-    bool half;                   /* a node may have kept the new value */
-    void (*done)(void *context, const char *error);
-    void *context;
-};
-
-static const char config_change_file[] = "config";
-
-/* --- The old values --- */
-
-/* Whether a user hasn't damaged this part of the file. Passwords are null. */
-static bool config_change_is_valid(const json_t *kept)
-{
-    const char *id;
-    json_t *value, *values = json_object_get(kept, "values");
-    json_object_foreach(values, id, value)
-    {
-        if (!json_is_string(value) && !json_is_null(value))
-            return false;
-    }
-    return json_is_string(json_object_get(kept, "name"));
-}
-
-/* Whether it was a change of this directive (NULL: any) at one of these nodes. */
-static bool config_change_is_of(
-    const json_t *kept, const struct config_node *nodes, size_t count, const char *directive)
-{
-    if (!config_change_is_valid(kept) ||
-        (directive != NULL &&
-            strcmp(json_string_value(json_object_get(kept, "name")), directive) != 0))
-        return false;
-    for (size_t i = 0; i < count; i++)
-        if (json_object_get(json_object_get(kept, "values"), nodes[i].id.text) != NULL)
-            return true;
-    return false;
-}
-
-json_t *config_change_last_of(
-    const struct config_node *nodes, size_t count, const char *directive, struct error *error)
-{
-    json_t *all = state_file_read(config_change_file, error), *kept = NULL;
-    if (all == NULL)
-        return NULL;
-    for (size_t i = json_array_size(all); i-- > 0 && kept == NULL;)
-        if (config_change_is_of(json_array_get(all, i), nodes, count, directive))
-            kept = json_incref(json_array_get(all, i));
-    json_decref(all);
-    if (kept == NULL) {
-        error_set(error, "slotctl has no record of a change on these nodes%s%.100s",
-            directive != NULL ? " to " : "", directive != NULL ? directive : "");
-        return NULL;
-    }
-    const char *name = json_string_value(json_object_get(kept, "name"));
-    if (secret_words_is_directive(name)) {
-        error_set(error,
-            "%.60s was changed last, but slotctl doesn't store passwords: set the old one "
-            "yourself. config undo NAME undoes the last change to another directive",
-            name);
-        json_decref(kept);
-        return NULL;
-    }
-    return kept;
-}
-
-json_t *config_change_last(const struct config_node *nodes, size_t count, struct error *error)
-{
-    return config_change_last_of(nodes, count, NULL, error);
-}
-
-/* The old values of the nodes that are changed. */
-static json_t *config_change_old_values(const struct config_change *change)
-{
-    json_t *values = json_object(), *old;
-    const char *id;
-    json_object_foreach(change->from, id, old)
-    {
-        if (json_object_get(change->to, id) != NULL)
-            json_object_set_new(values, id,
-                secret_words_is_directive(change->directive) ? json_null() : json_incref(old));
-    }
-    return values;
-}
-
-/* Where the nodes are before the change. */
-static json_t *config_change_addresses(const struct config_change *change)
-{
-    json_t *addresses = json_object();
-    char text[ADDRESS_TEXT_MAX];
-    for (size_t i = 0; i < change->count; i++) {
-        address_format(text, &change->nodes[i].address);
-        if (json_object_get(change->undone, change->nodes[i].id.text) != NULL)
-            json_object_set_new(addresses, change->nodes[i].id.text, json_string(text));
-    }
-    return addresses;
-}
-
-static bool config_change_keep(const struct config_change *change, struct error *error)
-{
-    json_t *all = state_file_read(config_change_file, error);
-    if (all == NULL)
-        return false;
-    json_array_append_new(all, json_pack("{s:I,s:s,s:O,s:o}", "at", (json_int_t)client_wall_clock(),
-                                   "name", change->directive, "values", change->undone, "addresses",
-                                   config_change_addresses(change)));
-    while (json_array_size(all) > KEPT_MAX)
-        json_array_remove(all, 0);
-    bool kept = state_file_write(config_change_file, all, error);
-    json_decref(all);
-    return kept;
-}
-
-/* Whether each of these values is among the kept ones. */
-static bool config_change_has_values(const json_t *kept, json_t *values)
-{
-    const char *id;
-    json_t *value;
-    json_object_foreach(values, id, value)
-    {
-        if (!json_equal(json_object_get(json_object_get(kept, "values"), id), value))
-            return false;
-    }
-    return true;
-}
-
-/* Forgets a change that was taken back, or has failed. It is kept for the nodes that were left
- * out. */
-static bool config_change_forget(const struct config_change *change, struct error *error)
-{
-    json_t *all = state_file_read(config_change_file, error);
-    bool done = all != NULL;
-    for (size_t i = json_array_size(all); i-- > 0;) {
-        json_t *kept = json_array_get(all, i), *values = json_object_get(kept, "values"), *value;
-        const char *id;
-        if (config_change_is_of(kept, change->nodes, change->count, change->directive) &&
-            config_change_has_values(kept, change->undone)) {
-            json_object_foreach(change->undone, id, value)
-            {
-                json_object_del(values, id);
-                json_object_del(json_object_get(kept, "addresses"), id);
-            }
-            if (json_object_size(values) == 0)
-                json_array_remove(all, i);
-            done = state_file_write(config_change_file, all, error);
-            break;
-        }
-    }
-    json_decref(all);
-    return done;
-}
-
-/* CONFIG REWRITE has written all directives of the node, so undoing any of its changes must rewrite
- * the file, too. Otherwise, the change would be back after a restart. */
-static bool config_change_mark_rewritten(const struct config_node *node, struct error *error)
-{
-    json_t *all = state_file_read(config_change_file, error), *kept;
-    bool changed = false;
-    size_t i;
-    json_array_foreach(all, i, kept)
-    {
-        if (config_change_is_of(kept, node, 1, NULL) &&
-            !json_is_true(json_object_get(kept, "rewritten"))) {
-            json_object_set_new(kept, "rewritten", json_true());
-            changed = true;
-        }
-    }
-    bool done = all != NULL && (!changed || state_file_write(config_change_file, all, error));
-    json_decref(all);
-    return done;
-}
 
 /* --- Asking the nodes --- */
 
@@ -221,6 +33,8 @@ static void config_change_end(struct config_change *change)
             "%.200s, but the record of the change remains, so the next undo will find it again: %s",
             before[0] != '\0' ? before : "the old values were restored", error.text);
     }
+    if (!change->undo && change->error[0] == '\0')
+        config_change_mark_finished(change);
     change->done(change->context, change->error[0] != '\0' ? change->error : NULL);
 }
 
@@ -231,20 +45,75 @@ static void config_change_refused(struct config_change *change, const char *why)
     memcpy(before, change->error, sizeof before);
     switch (change->phase) {
     case CHANGING:
-        text_print(
-            change->error, sizeof change->error, "%s: %s; the old values were restored", name, why);
+        text_print(change->error, sizeof change->error, "%s: %s; %s", name, why,
+            change->undo        ? "nothing was undone"
+            : change->continues ? "the change is still unfinished"
+                                : "the old values were restored");
         change->phase = REVERTING;
         break;
     case REVERTING:
         change->half = true;
-        text_print(change->error, sizeof change->error, "%.250s; but %s may have the new value: %s",
-            before, name, why);
+        text_print(change->error, sizeof change->error, "%.250s; but %s may have the %s value: %s",
+            before, name, change->undo ? "old" : "new", why);
         break;
     case REWRITING:
         text_print(change->error, sizeof change->error,
             "the value is set, but %s can't write it to its configuration file: %s", name, why);
         break;
     }
+}
+
+/* Whether the new value of the next node may keep slotctl from connecting to it. A new port or
+ * password doesn't, because the user knows it. */
+static bool config_change_may_lock_out(const struct config_change *change)
+{
+    const char *name = change->directive, *id = change->nodes[change->next].id.text;
+    const char *from = json_string_value(json_object_get(change->from, id));
+    const char *to = json_string_value(json_object_get(change->to, id));
+    if (strcmp(name, "port") == 0 || strcmp(name, "tls-port") == 0)
+        return strcmp(to, "0") == 0;
+    if (strcmp(name, "maxclients") == 0)
+        return strtoull(to, NULL, 10) < strtoull(from, NULL, 10);
+    return strcmp(name, "bind") == 0 || strcmp(name, "protected-mode") == 0 ||
+           strncmp(name, "tls-", 4) == 0;
+}
+
+static void config_change_on_trial(void *context, struct client_answer *answer)
+{
+    struct config_change *change = context;
+    char why[300];
+    change->sent = NULL;
+    if (answer->result == CLIENT_ANSWERED) {
+        change->next++;
+    } else {
+        text_print(why, sizeof why,
+            "slotctl can't connect with the new value (%.150s); to set it anyway, use slotctl call "
+            "CONFIG SET",
+            client_reason(answer->error));
+        config_change_refused(change, why);
+    }
+    client_node_free(change->trial);
+    change->trial = NULL;
+    config_change_go_on(change);
+}
+
+/* Somebody else may have changed the value while the user was asked for confirmation. */
+static void config_change_on_read(void *context, struct client_answer *answer)
+{
+    struct config_change *change = context;
+    const char *id = change->nodes[change->next].id.text;
+    struct bytes text;
+    change->read = NULL;
+    if (answer->error != NULL || answer->reply->elements != 2 ||
+        !reply_text(answer->reply->element[1], &text))
+        return;
+    json_t *value = json_stringn(text.data, text.len);
+    if (value != NULL && !json_equal(value, json_object_get(change->from, id))) {
+        json_object_set(change->from, id, value);
+        if (!change->undo && !change->continues && !secret_words_is_directive(change->directive))
+            config_change_correct_old_value(change, id, value);
+    }
+    json_decref(value);
 }
 
 /* To the next node; backwards where the old values are set again. A node that hasn't answered may
@@ -254,6 +123,16 @@ static void config_change_on_answer(void *context, struct client_answer *answer)
     struct config_change *change = context;
     struct error error;
     change->sent = NULL;
+    if (change->read != NULL) /* if both have failed, it may be reported later */
+        client_request_forget(change->read);
+    change->read = NULL;
+    if (change->phase == CHANGING && answer->error == NULL && !change->undo &&
+        config_change_may_lock_out(change)) {
+        change->trial = client_node_new(change->client, &change->nodes[change->next].address);
+        change->sent =
+            client_node_send_words(change->trial, 0, config_change_on_trial, change, "PING", NULL);
+        return;
+    }
     bool unsure = change->phase == CHANGING &&
                   (answer->result == CLIENT_TIMEOUT || answer->result == CLIENT_LOST);
     if (answer->error != NULL)
@@ -275,6 +154,8 @@ static struct client_node *config_change_connection(struct config_change *change
 {
     const struct config_node *next = &change->nodes[change->next];
     struct client_node **own = &change->connections[change->next], *polled = NULL;
+    if (next->connection != NULL)
+        return next->connection;
     if (change->model != NULL && strcmp(change->directive, "maxclients") == 0)
         polled = model_poll_connection(change->model, model_find_id(change->model, &next->id));
     if (polled == NULL && *own == NULL)
@@ -285,6 +166,9 @@ static struct client_node *config_change_connection(struct config_change *change
 static void config_change_send(struct config_change *change, const char *value)
 {
     struct client_node *node = config_change_connection(change);
+    if (change->phase == CHANGING)
+        change->read = client_node_send_words(
+            node, 0, config_change_on_read, change, "CONFIG", "GET", change->directive, NULL);
     change->sent = change->phase == REWRITING
                        ? client_node_send_words(
                              node, 0, config_change_on_answer, change, "CONFIG", "REWRITE", NULL)
@@ -378,10 +262,13 @@ bool config_change_check(const struct config_request *request, struct error *err
         const struct config_node *one = &request->nodes[i];
         const char *host, *other_host;
         uint64_t port = config_change_new_port(request, one, &host);
-        for (size_t j = 0; j < i; j++) {
+        for (size_t j = 0; j < request->count; j++) {
             const struct config_node *other = &request->nodes[j];
-            if (config_change_new_port(request, other, &other_host) == port &&
-                strcmp(host, other_host) == 0 && !address_equal(&one->address, &other->address))
+            bool is_its_port = config_change_new_port(request, other, &other_host) == port;
+            bool is_its_bus = port != one->address.port && port == other->address.bus_port &&
+                              json_object_get(request->to, other->id.text) == NULL;
+            if ((is_its_port || is_its_bus) && strcmp(host, other_host) == 0 &&
+                !address_equal(&one->address, &other->address))
                 return error_set(error,
                     "%s and %s would both be at %.100s:%llu: give each node its own %.60s",
                     other->name, one->name, host, (unsigned long long)port, request->directive);
@@ -409,7 +296,7 @@ struct config_change *config_change_start(struct client *client,
     change->model = request->model;
     change->done = done;
     change->context = context;
-    change->undone = change->undo ? json_incref(change->to) : config_change_old_values(change);
+    change->undone = change->undo ? json_incref(change->to) : NULL;
     if (!change->undo && !config_change_keep(change, error)) {
         error_prefix(error, "nothing was changed, because the old values can't be saved");
         config_change_free(change);
@@ -421,7 +308,7 @@ struct config_change *config_change_start(struct client *client,
 
 bool config_change_is_undone(const struct config_change *change)
 {
-    return change->phase == REVERTING && !change->half;
+    return change->phase == REVERTING && !change->half && !change->continues;
 }
 
 void config_change_free(struct config_change *change)
@@ -430,6 +317,9 @@ void config_change_free(struct config_change *change)
         return;
     if (change->sent != NULL)
         client_request_forget(change->sent);
+    if (change->read != NULL)
+        client_request_forget(change->read);
+    client_node_free(change->trial);
     for (size_t i = 0; i < change->count; i++)
         client_node_free(change->connections[i]);
     free(change->connections);

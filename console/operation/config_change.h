@@ -1,5 +1,6 @@
 /* Changes a directive at several nodes: at all of them or at none. The old values are kept on this
- * machine first, so a change can be taken back, also after an interruption. */
+ * machine first, so a change can be taken back, also after an interruption. A change after
+ * which a node accepts no new connection is rolled back, because it couldn't be undone later. */
 #ifndef CONSOLE_OPERATION_CONFIG_CHANGE_H
 #define CONSOLE_OPERATION_CONFIG_CHANGE_H
 
@@ -9,13 +10,17 @@
 #include <jansson.h>
 
 struct client;
+struct client_node;
 struct config_change;
 struct model;
 
 struct config_node {
     struct node_id id;
-    struct address address;
-    char name[64]; /* short, as the model's */
+    struct address address; /* with the bus port, if that is known */
+    char name[64];          /* short, as the model's */
+    /* An open connection, which works even if the node accepts no new one. It must outlive the
+     * change. NULL: the change connects itself. */
+    struct client_node *connection;
 };
 
 /* What is to be done. Everything is copied. At least one of the nodes has a value in `to`. */
@@ -48,7 +53,8 @@ void config_change_free(struct config_change *change);
 
 /* The newest change of any of these nodes that hasn't been taken back: {"at": milliseconds since
  * 1970, "name": ..., "values": {"ID of a node": "value"}, "addresses": {"ID": "ip:port" before the
- * change}, "rewritten": true if a configuration file has the new value}, which the caller owns. NULL:
+ * change}, "rewritten": true if a configuration file has the new value, "unfinished": the new
+ * value if the change failed halfway or was interrupted}, which the caller owns. NULL:
  * there is none, it can't be read, or it was a change of a password; the error says which. */
 json_t *config_change_last(const struct config_node *nodes, size_t count, struct error *error);
 /* The same for one directive. */

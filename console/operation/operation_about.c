@@ -1,6 +1,7 @@
 /* Says what a plan does, so that a later run of slotctl can finish it or take it back. */
 #include "console/operation/operation_about.h"
 #include "common/memory.h"
+#include "common/words.h"
 #include "console/model/changes.h"
 #include "console/model/format.h"
 #include "console/model/model.h"
@@ -193,7 +194,9 @@ static json_t *operation_about_back(const struct plan *plan)
         } else if (step->kind == PLAN_MEET && plan->kind == PLAN_ADD) {
             buffer_printf(&line, "remove %s", plan->nodes[step->node].id.text);
         } else if (step->kind == PLAN_SET) {
-            buffer_printf(&line, "config undo %s --at ", step->directive);
+            buffer_printf(&line, "config undo %s --unfinished ", step->directive);
+            words_quote(&line, bytes_of(step->value));
+            buffer_append_text(&line, " --at ");
             for (size_t n = 0; n < plan->node_count; n++)
                 buffer_printf(&line, "%s%s", n > 0 ? "," : "", plan->nodes[n].id.text);
         } else if (step->kind == PLAN_FORGET) {

@@ -49,7 +49,8 @@ static void view_config_close(struct tui *tui, void *state)
 static struct list *view_config_list(struct tui *tui, void *state)
 {
     struct view_config *view = state;
-    uint64_t changes = node_query_run(view->answers);
+    /* A change uses the connections of the query, which closes some when it runs. */
+    uint64_t changes = view->change == NULL ? node_query_run(view->answers) : view->changes;
     if (changes != view->changes) {
         view->changes = changes;
         directives_read(&view->directives, view->answers);
@@ -131,6 +132,8 @@ static struct config_node *view_config_nodes(const struct view_config *view, siz
         struct config_node *node = &nodes[(*count)++];
         node->id = answer->id;
         node->address = model->nodes[index]->address;
+        node->address.bus_port = model->nodes[index]->announced.bus_port;
+        node->connection = answer->connection;
         snprintf(node->name, sizeof node->name, "%s", answer->name);
     }
     return nodes;

@@ -30,6 +30,11 @@ static void nodes_keep_their_own_addresses(void)
     cr_expect(
         slotctl_printed("give each node its own cluster-announce-port"), "%s", slotctl_output);
     cr_expect_eq(slotctl(set, port, "cluster-announce-port", port, at_b), 2, "%s", slotctl_output);
+    int bus = (int)strtol(
+        strchr(strstr(node_text(b, "CLUSTER NODES"), scratch_printf(":%d@", port)), '@') + 1, NULL,
+        10);
+    cr_expect_eq(
+        slotctl(set, port, "cluster-announce-bus-port", bus, at_b), 2, "%s", slotctl_output);
     cr_expect_eq(slotctl(set, port, "tls-port", new, ""), 2, "%s", slotctl_output);
     node_expect(b, "[cluster-announce-port, 0]", shown);
     cr_expect_eq(slotctl(set, port, "cluster-announce-port", 0, ""), 0, "%s", slotctl_output);
@@ -127,6 +132,65 @@ Test(console_config, a_change_without_a_reply_can_be_undone)
     int number = (int)strtol(slotctl_output, NULL, 10);
     cr_expect_eq(slotctl("-p %d --yes resume %d", port, number), 0, "%s", slotctl_output);
     cr_expect(slotctl_printed("new: masteruser -bob"), "%s", slotctl_output);
+}
+
+Test(console_config, resume_undoes_no_other_change)
+{
+    struct node *node = node_start_owner("");
+    const char *yes = scratch_printf("-p %d --yes", node_port(node));
+    const char *shown = "CONFIG GET masteruser";
+    node_expect(node, "OK", "ACL SETUSER default -config|rewrite");
+    cr_assert_eq(slotctl("%s config set masteruser ann", yes), 0, "%s", slotctl_output);
+    cr_assert_eq(
+        slotctl("%s config set masteruser --rewrite -- -bob", yes), 1, "%s", slotctl_output);
+    cr_assert_eq(slotctl("%s config set masteruser eve", yes), 0, "%s", slotctl_output);
+    cr_expect_eq(slotctl("%s resume 1 --back", yes), 1, "%s", slotctl_output);
+    node_expect(node, "[masteruser, eve]", shown);
+    cr_assert_eq(slotctl("%s config undo", yes), 0, "%s", slotctl_output);
+    cr_expect_eq(slotctl("%s resume 1 --back", yes), 0, "%s", slotctl_output);
+    node_expect(node, "[masteruser, ann]", shown);
+
+    cr_assert_eq(slotctl("%s config set masteruser '' --rewrite", yes), 1, "%s", slotctl_output);
+    cr_assert_eq(slotctl("%s config undo", yes), 0, "%s", slotctl_output);
+    cr_expect_eq(slotctl("%s resume 1 --back", yes), 1, "%s", slotctl_output);
+    cr_expect(slotctl_printed("has already been undone"), "%s", slotctl_output);
+    node_expect(node, "[masteruser, ann]", shown);
+
+    /* Finishing a change doesn't make it two. */
+    cr_assert_eq(slotctl("%s config set masteruser joe --rewrite", yes), 1, "%s", slotctl_output);
+    node_expect(node, "OK", "ACL SETUSER default +config|rewrite");
+    cr_expect_eq(slotctl("%s resume 2", yes), 0, "%s", slotctl_output);
+    cr_expect_eq(slotctl("%s config undo", yes), 0, "%s", slotctl_output);
+    node_expect(node, "[masteruser, ann]", shown);
+}
+
+Test(console_config, no_change_locks_slotctl_out)
+{
+    struct node *node = node_start_owner("maxclients 100\n");
+    const char *shown = "CONFIG GET maxclients";
+    int port = node_port(node);
+    node_expect(node, "[maxclients, 100]", shown);
+    cr_expect_eq(slotctl("-p %d --yes config set maxclients 1", port), 1, "%s", slotctl_output);
+    cr_expect(slotctl_printed("can't connect with the new value"), "%s", slotctl_output);
+    cr_expect_eq(slotctl("-p %d --yes config set bind 127.0.0.2", port), 1, "%s", slotctl_output);
+    cr_expect_eq(slotctl("-p %d exec PING", port), 0, "%s", slotctl_output);
+
+    /* The dashboard undoes a change although the node is full by then, and restores the value that
+     * the node had at the last moment. */
+    struct terminal *terminal = terminal_start(100, 24, "", "%s -p %d", console_path(), port);
+    terminal_wait(terminal, SHOW_MS, "16384");
+    press(terminal, "7", "acl-pubsub-default");
+    press(terminal, "/", "shows only rows that contain this");
+    enter(terminal, "maxclients", "100");
+    press(terminal, "e", "new value: 100");
+    press(terminal, "C-u 5 0 Enter", "maxclients 50");
+    node_expect(node, "OK", "CONFIG SET maxclients 90");
+    press(terminal, "Down Enter", "changed; u undoes it");
+    node_expect(node, "OK", "CONFIG SET maxclients 1");
+    press(terminal, "u", "Restore the old value: 90");
+    press(terminal, "Down Enter", "changed; u undoes it");
+    node_expect(node, "[maxclients, 90]", shown);
+    terminal_end(terminal);
 }
 
 /* --rewrite also writes the directives that were changed before. */
