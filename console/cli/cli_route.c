@@ -40,6 +40,8 @@ static bool cli_route_find_member(
     for (size_t i = 0; i < topology->count; i++) {
         const struct topology_node *member = &topology->nodes[i];
         bool is_target = node_id_equal(&member->id, &target);
+        if ((member->flags & NODE_HANDSHAKE) != 0) /* CLUSTER MEET accepts any address */
+            continue;
         if (member->address.port == redirect->port && (is_target || !found) &&
             (host[0] == '\0' || strcmp(host, member->address.ip) == 0 ||
                 strcasecmp(host, member->hostname) == 0 || strcmp(host, "?") == 0)) {

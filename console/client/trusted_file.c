@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
 static bool trusted_file_is_own_group(gid_t id)
@@ -17,6 +18,13 @@ static bool trusted_file_is_own_group(gid_t id)
     const struct group *group = getgrgid(id);
     return user != NULL && group != NULL && user->pw_gid == id && group->gr_mem[0] == NULL &&
            strcmp(user->pw_name, group->gr_name) == 0;
+}
+
+/* With an ACL, the group bits are the limit for all the users and groups that it names. */
+static bool trusted_file_has_acl(const char *path)
+{
+    return getxattr(path, "system.posix_acl_access", NULL, 0) >= 0 ||
+           (errno != ENODATA && errno != ENOTSUP);
 }
 
 static bool trusted_file_check_owner(const char *path, const struct stat *info, struct error *error)
@@ -35,7 +43,8 @@ static bool trusted_file_check_one(const char *path, struct error *error)
     /* In a folder with the sticky bit, others can't replace what isn't theirs. */
     if ((S_ISDIR(info.st_mode) && (info.st_mode & S_ISVTX) != 0) ||
         ((info.st_mode & S_IWOTH) == 0 &&
-            ((info.st_mode & S_IWGRP) == 0 || trusted_file_is_own_group(info.st_gid))))
+            ((info.st_mode & S_IWGRP) == 0 ||
+                (trusted_file_is_own_group(info.st_gid) && !trusted_file_has_acl(path)))))
         return true;
     return error_set(error, "other users can change %.200s; run: chmod go-w %.200s", path, path);
 }

@@ -10,6 +10,7 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
+#include <sys/xattr.h>
 
 TestSuite(console_connect, .init = nodes_begin, .fini = nodes_end, .timeout = 180);
 
@@ -286,6 +287,10 @@ static void only_members_get_the_password(void)
         cr_expect_eq(slotctl("%s exec SET key:%d x", all, i), 0, "%s", slotctl_output);
     node_expect(cluster->nodes[0], "OK", "ACL SETUSER app on nopass ~* +@all -cluster|nodes");
     expect_refusal("or allow CLUSTER NODES", "%s --user app exec GET foo", all);
+    int port = port_reserve();
+    node_expect(cluster->nodes[0], "OK", "CLUSTER MEET 127.0.0.1 %d %d", port, port);
+    expect_refusal("not a member of the cluster",
+        "%s --yes exec EVAL 'return redis.error_reply(\"MOVED 1 127.0.0.1:%d\")' 0", all, port);
 }
 
 TEST_BOTH(console_connect, only_members_get_the_password)
@@ -545,6 +550,15 @@ Test(console_connect, files_that_others_can_change_are_refused)
         cr_expect_eq(slotctl("@a exec PING"), rows[i].taken ? 0 : 2, "%zu: %s", i, slotctl_output);
         cr_expect(rows[i].taken || slotctl_printed("chmod"), "%s", slotctl_output);
     }
+    /* The ACL user::rw-,user:1:rw-,group::r--,mask::rw-,other::r--, which looks like mode 0664. */
+    static const char acl[] = "\2\0\0\0"
+                              "\1\0\6\0\0\0\0\0"
+                              "\2\0\6\0\1\0\0\0"
+                              "\4\0\4\0\0\0\0\0"
+                              "\20\0\6\0\0\0\0\0"
+                              "\40\0\4\0\0\0\0\0";
+    if (setxattr(file, "system.posix_acl_access", acl, sizeof acl - 1, 0) == 0)
+        cr_expect_eq(slotctl("@a exec PING"), 2, "%s", slotctl_output);
     cr_assert_eq(chmod(folder, 0755) + chmod(file, 0644) + chown(file, 1, 1), 0);
     cr_expect_eq(slotctl("@a exec PING"), 2, "%s", slotctl_output);
     cr_expect(slotctl_printed("belongs to another user"), "%s", slotctl_output);
