@@ -11,7 +11,7 @@ enum { CHANGES_FLAGS = 2, CHANGES_FIRST_KEY = 3 /* in a row of COMMAND INFO */ }
 
 /* Commands after which a node sends more than one answer. */
 static const char *const changes_streams[] = { "SUBSCRIBE", "PSUBSCRIBE", "SSUBSCRIBE", "MONITOR",
-    "SYNC", "PSYNC" };
+    "SYNC", "PSYNC", "UNSUBSCRIBE", "PUNSUBSCRIBE", "SUNSUBSCRIBE" };
 
 /* Commands that change what later commands do on the same connection. */
 static const char *const changes_sessions[] = { "MULTI", "EXEC", "DISCARD", "WATCH", "UNWATCH",
@@ -21,12 +21,17 @@ static const char *const changes_sessions[] = { "MULTI", "EXEC", "DISCARD", "WAT
  * correct. */
 static bool changes_is_setting(const struct cli_arguments *arguments)
 {
-    static const char *const names[] = { "AUTH", "HELLO", "RESET", "READONLY", "ASKING" };
+    static const char *const names[][2] = { { "AUTH" }, { "HELLO" }, { "RESET" }, { "QUIT" },
+        { "READONLY" }, { "READWRITE" }, { "ASKING" }, { "REPLCONF" }, { "SCRIPT", "DEBUG" },
+        { "CLIENT", "CACHING" }, { "CLIENT", "CAPA" }, { "CLIENT", "IMPORT-SOURCE" },
+        { "CLIENT", "NO-EVICT" }, { "CLIENT", "NO-TOUCH" }, { "CLIENT", "REPLY" },
+        { "CLIENT", "TRACKING" } };
+    const char *second = arguments->count > 1 ? arguments->words[1] : "";
     for (size_t i = 0; i < sizeof names / sizeof *names; i++)
-        if (strcasecmp(arguments->words[0], names[i]) == 0)
+        if (strcasecmp(arguments->words[0], names[i][0]) == 0 &&
+            (names[i][1] == NULL || strcasecmp(second, names[i][1]) == 0))
             return true;
-    return arguments->count > 1 && strcasecmp(arguments->words[0], "CLIENT") == 0 &&
-           strcasecmp(arguments->words[1], "REPLY") == 0;
+    return false;
 }
 
 int cli_changes_check(struct cli *cli, const struct cli_arguments *arguments)
@@ -42,6 +47,12 @@ int cli_changes_check(struct cli *cli, const struct cli_arguments *arguments)
                 "%s affects later commands on the same connection, but slotctl sends each command "
                 "to the node that owns its key: use a script (EVAL) or redis-cli",
                 changes_sessions[i]);
+    if (strcasecmp(arguments->words[0], "WAIT") == 0 ||
+        strcasecmp(arguments->words[0], "WAITAOF") == 0)
+        return cli_fail(cli, CLI_USAGE,
+            "%s covers only the writes on its own connection, but slotctl sends each command to "
+            "the node that owns its key: use redis-cli",
+            arguments->words[0]);
     if (cli->in_file && changes_is_setting(arguments))
         return cli_fail(cli, CLI_USAGE,
             "%s changes one connection, and the lines that follow may go to other nodes: specify "
@@ -62,7 +73,8 @@ static bool changes_has_flag(const redisReply *flags, const char *flag)
 /* Whether the command may change more than the keys that it names, according to one node's reply to
  * COMMAND INFO for the subcommand and the command; if the reply doesn't say, it may. Since Redis 7
  * each subcommand has flags of its own ("config|set"). Scripts can do anything, whatever keys they
- * are given; they are the commands with keys that have neither the write flag nor the read flag.
+ * are given; they are the commands with movable keys that don't have the write flag, and either lack
+ * the read flag or, like EVAL_RO, can't be called from a script.
  * Sets *keyed if the command has keys and no subcommands. */
 static bool changes_read(const redisReply *reply, const char *subcommand, bool *keyed)
 {
@@ -79,7 +91,7 @@ static bool changes_read(const redisReply *reply, const char *subcommand, bool *
         return true;
     if (changes_has_flag(flags, "write") || changes_has_flag(flags, "admin"))
         return !movable && row->element[CHANGES_FIRST_KEY]->integer == 0;
-    return movable && !changes_has_flag(flags, "readonly");
+    return movable && (!changes_has_flag(flags, "readonly") || changes_has_flag(flags, "noscript"));
 }
 
 /* Asks all nodes, because some may have a command that others lack: they may be other programs or

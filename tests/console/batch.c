@@ -434,7 +434,8 @@ Test(console_batch, commands_for_a_connection_are_refused)
 {
     static const char *const lines[] = { "exec MULTI", "exec WATCH a", "exec select 1",
         "call MULTI", "call SUBSCRIBE news", "exec MONITOR", "exec AUTH ann word",
-        "exec client reply skip" };
+        "exec client reply skip", "exec WAIT 1 10", "exec WAITAOF 0 1 10", "exec UNSUBSCRIBE a b",
+        "exec SCRIPT DEBUG yes" };
     int port = node_port(node_start_owner(""));
     for (size_t i = 0; i < sizeof lines / sizeof *lines; i++) {
         const char *script = write_script(scratch_printf("exec SET a 1\n%s\n", lines[i]));
@@ -486,7 +487,7 @@ static void only_confirmed_commands_change_everything(void)
     expect_confirmation(port, "SET a 1", false);
     expect_confirmation(port, "INCR a", false);
     expect_confirmation(port, "ZUNIONSTORE {a}b 1 {a}c", false);
-    expect_confirmation(port, "EVAL_RO 'return 1' 0", false);
+    expect_confirmation(port, "EVAL_RO 'return 1' 0", true);
     expect_confirmation(port, "ACL LOG", false);
     expect_confirmation(port, "PUBLISH news hello", false);
     expect_confirmation(port, "FLUSHALL", true);
@@ -494,6 +495,8 @@ static void only_confirmed_commands_change_everything(void)
     expect_confirmation(port, "EVAL 'return redis.call([[FLUSHALL]])' 0", true);
     expect_confirmation(port, "EVAL 'return redis.call([[FLUSHALL]])' 1 a", true);
     expect_confirmation(port, "FCALL clean 0", true);
+    cr_expect_eq(slotctl("-p %d exec FCALL_RO clean 0", port), 4, "%s", slotctl_output);
+    cr_expect_eq(slotctl("-p %d exec EVALSHA_RO 0 0", port), 4, "%s", slotctl_output);
     expect_confirmation(port, "CONFIG SET maxmemory 1gb", true);
     expect_confirmation(port, "ACL LOG RESET", true);
     expect_confirmation(port, "SCRIPT FLUSH", true);
@@ -515,7 +518,7 @@ static void newer_commands_follow_the_same_rule(void)
 {
     int port = node_port(node_start_owner(""));
     expect_confirmation(port, "HGETEX a FIELDS 1 f", false);
-    expect_confirmation(port, "EVAL_RO 'return 1' 0", false);
+    expect_confirmation(port, "EVAL_RO 'return 1' 0", true);
     expect_confirmation(port, "EVAL 'return 1' 1 a", true);
     expect_confirmation(port, "SCRIPT FLUSH", true);
     expect_confirmation(port, "FLUSHALL", true);

@@ -618,7 +618,8 @@ Test(console_connect, no_overrides_the_top_of_the_file_but_no_option)
     cr_expect_eq(slotctl("@b exec PING"), 3, "%s", slotctl_output);
 }
 
-/* Adds a line for each command with this flag in the reply to COMMAND, and for each subcommand. */
+/* Adds a line for each command with this flag in the reply to COMMAND, and for each subcommand.
+ * Those that can change something despite their flag count as writes. */
 static void list_commands(const json_t *rows, const char *flag, FILE *file)
 {
     enum { NAME = 0, FLAGS = 2, SUBCOMMANDS = 9 };
@@ -627,9 +628,13 @@ static void list_commands(const json_t *rows, const char *flag, FILE *file)
         char *name = scratch_printf("%s", json_string_value(json_array_get(row, NAME)));
         if (strchr(name, '|') != NULL)
             *strchr(name, '|') = ' ';
-        for (size_t f = 0; f < json_array_size(flags); f++)
-            if (strcmp(json_string_value(json_array_get(flags, f)), flag) == 0)
+        bool writes =
+            strstr(" eval_ro evalsha_ro fcall_ro pfcount ", scratch_printf(" %s ", name)) != NULL;
+        for (size_t f = 0; f < json_array_size(flags); f++) {
+            const char *has = json_string_value(json_array_get(flags, f));
+            if (strcmp(writes && strcmp(has, "readonly") == 0 ? "write" : has, flag) == 0)
                 fprintf(file, "exec %s\n", name);
+        }
         list_commands(json_array_get(row, SUBCOMMANDS), flag, file);
     }
 }
