@@ -383,6 +383,7 @@ static struct key_change *key_change_new(struct tui *tui, enum key_change_kind k
     change->kind = kind;
     change->key = memory_copy_as_text(key.data, key.len);
     change->len = key.len;
+    change->database = tui->database;
     change->dialogs = tui->dialog_count;
     change->done = done;
     change->context = context;

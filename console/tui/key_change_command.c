@@ -46,7 +46,7 @@ static void key_change_on_exec(void *context, struct client_answer *answer)
         tui_show_message(tui, MODEL_BAD, "%s: %s%s", change->name, error,
             change->written ? "; e reopens your text" : "");
     } else {
-        if (key_change_goes_on(change)) {
+        if (key_change_goes_on(change) || key_change_removes_last(change)) {
             key_change_free(change->last);
             change->last = NULL;
         }

@@ -8,14 +8,46 @@ struct key_change *key_change_current(const struct tui *tui)
     return tui->key_change != NULL && tui->key_change->node != NULL ? tui->key_change : NULL;
 }
 
+static struct bytes key_change_element(const struct key_change *change)
+{
+    return (struct bytes){ change->element, change->element_len };
+}
+
+static bool key_change_has_last_key(const struct key_change *change)
+{
+    return change->last != NULL && change->last->database == change->database &&
+           bytes_equal(key_change_key(change), key_change_key(change->last));
+}
+
+/* Whether the element is named by its position, at which another one may be later. */
+static bool key_change_has_index(const struct key_change *change)
+{
+    for (size_t i = 1; key_change_is_json(change) && i < change->element_len; i++)
+        if (change->element[i - 1] == '[' && change->element[i] != '"')
+            return true;
+    return change->type != NULL && strcmp(change->type->name, "list") == 0;
+}
+
 bool key_change_goes_on(const struct key_change *change)
 {
     const struct key_change *last = change->last;
-    struct bytes key = { change->key, change->len },
-                 element = { change->element, change->element_len };
-    return last != NULL && change->kind == KEY_EDIT && last->type == change->type &&
-           bytes_equal(key, (struct bytes){ last->key, last->len }) &&
-           bytes_equal(element, (struct bytes){ last->element, last->element_len });
+    return key_change_has_last_key(change) && change->kind == KEY_EDIT &&
+           last->type == change->type &&
+           bytes_equal(key_change_element(change), key_change_element(last)) &&
+           (!key_change_has_index(change) ||
+               bytes_equal(buffer_bytes(&change->before), buffer_bytes(&last->before)));
+}
+
+bool key_change_removes_last(const struct key_change *change)
+{
+    if (!key_change_has_last_key(change) ||
+        (change->kind != KEY_DELETE && change->kind != KEY_RENAME))
+        return false;
+    struct bytes removed = key_change_element(change), kept = key_change_element(change->last);
+    bool is_within = key_change_is_json(change) && kept.len > removed.len &&
+                     bytes_start_with(kept, removed) &&
+                     (kept.data[removed.len] == '.' || kept.data[removed.len] == '[');
+    return change->type == NULL || bytes_equal(removed, kept) || is_within;
 }
 
 struct bytes key_change_key(const struct key_change *change)

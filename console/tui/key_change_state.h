@@ -11,6 +11,7 @@ struct key_change {
     enum key_change_kind kind;
     char *key; /* owned */
     size_t len;
+    unsigned database;
     char name[200];              /* the key as it is shown */
     const struct key_type *type; /* of the value, if one of its elements is changed; else NULL */
     char *element, *shown;       /* owned; the element, and the text that the user has seen of it */
@@ -36,6 +37,8 @@ struct key_change {
 struct key_change *key_change_current(const struct tui *tui);
 /* Whether the earlier change was one of the same text. */
 bool key_change_goes_on(const struct key_change *change);
+/* Whether the change deletes or renames what the earlier change has kept a text for. */
+bool key_change_removes_last(const struct key_change *change);
 /* The bytes belong to the change. */
 struct bytes key_change_key(const struct key_change *change);
 bool key_change_is_json(const struct key_change *change);

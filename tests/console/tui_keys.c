@@ -73,6 +73,33 @@ Test(tui_keys, long_texts_are_changed_in_an_editor)
     quit(terminal);
 }
 
+Test(tui_keys, a_declined_text_is_reopened_only_for_the_same_value)
+{
+    struct cluster *cluster = cluster_start(2, 0, "cluster-databases 4\n");
+    struct node *node = cluster_owner_of_key(cluster, "a");
+    node_expect(node, "2", "RPUSH a %0500d %0600d", 0, 0);
+    node_expect(node, "1", "MOVE a 3");
+    node_expect(node, "1", "RPUSH a %0500d", 0);
+    struct terminal *terminal = open_keys(cluster, make_editor(), "", "1 found");
+    terminal_wait(terminal, SHOW_MS, "in database 0");
+    press(terminal, "Enter", "list of 1 item");
+    press(terminal, "e", "the editor has 500 bytes");
+    enter(terminal, "one", "503 bytes");
+    press_away(terminal, "Enter", "Change a key");
+    press_away(terminal, "Escape", "list of 1 item");
+    press(terminal, "D", "database 3");
+    press(terminal, "Down Enter", "in database 3");
+    terminal_wait(terminal, SHOW_MS, "1 found");
+    press(terminal, "Enter", "list of 2 items");
+    press(terminal, "e", "the editor has 500 bytes");
+    enter(terminal, "three", "505 bytes");
+    press_away(terminal, "Enter", "Change a key");
+    press(terminal, "d", "will be deleted");
+    press(terminal, "Down Enter", "list of 1 item");
+    press(terminal, "e", "the editor has 600 bytes");
+    terminal_end(terminal);
+}
+
 /* The editor is sed, with the script that the user types. */
 Test(tui_keys, json_documents_are_trees_and_only_changes_are_written)
 {
