@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { CHANGES_MAX = 200, DEPTH_MAX = 128 };
+enum { DEPTH_MAX = 128 };
 
 /* --- Reading --- */
 
@@ -122,30 +122,18 @@ static struct document_children document_list_children(struct bytes value)
     return children;
 }
 
-static struct document_change *document_add_change(
-    struct document_changes *changes, const char *command, struct bytes path, struct bytes value)
-{
-    MEMORY_RESERVE(changes->items, changes->capacity, changes->count + 1);
-    struct document_change *change = &changes->items[changes->count++];
-    *change = (struct document_change){ .command = command, .value = value };
-    buffer_append(&change->path, path.data, path.len);
-    return change;
-}
+/* The children in which two containers differ, and the last of them. An empty text stands for a
+ * child that doesn't exist. */
+struct document_difference {
+    size_t count, index;
+    struct bytes name, old, new;
+};
 
-static void document_compare_values(struct document_changes *changes, struct bytes path,
-    struct bytes old, struct bytes new, int depth);
-
-/* An empty text stands for a child that doesn't exist. */
-static void document_compare_children(struct document_changes *changes, struct bytes parent,
-    struct bytes name, size_t index, struct bytes old, struct bytes new, int depth)
+static void document_compare_children(struct document_difference *difference, struct bytes name,
+    size_t index, struct bytes old, struct bytes new)
 {
-    struct buffer path = { 0 };
-    if (changes->count > CHANGES_MAX || bytes_equal(old, new))
-        return;
-    buffer_append(&path, parent.data, parent.len);
-    document_append_step(&path, name, index);
-    document_compare_values(changes, buffer_bytes(&path), old, new, depth + 1);
-    buffer_free(&path);
+    if (!bytes_equal(old, new))
+        *difference = (struct document_difference){ difference->count + 1, index, name, old, new };
 }
 
 static int document_order_names(const void *a, const void *b)
@@ -165,9 +153,8 @@ static struct bytes document_find_member(
     return found != NULL ? found->value : BYTES("");
 }
 
-/* Members are removed first, because a new one may be an old name with other escapes. */
-static void document_compare_objects(struct document_changes *changes, struct bytes path,
-    struct document_children *old, struct document_children *new, struct bytes new_text, int depth)
+static void document_compare_objects(struct document_difference *difference,
+    struct document_children *old, struct document_children *new)
 {
     if (old->count > 0)
         qsort(old->items, old->count, sizeof *old->items, document_order_names);
@@ -176,69 +163,60 @@ static void document_compare_objects(struct document_changes *changes, struct by
     for (size_t i = 0; i < old->count; i++)
         if (document_find_member(new, &old->items[i]).len == 0)
             document_compare_children(
-                changes, path, old->items[i].name, 0, old->items[i].value, BYTES(""), depth);
-    for (struct document_child child = { 0 }; document_next_child(new_text, &child);)
-        document_compare_children(
-            changes, path, child.name, 0, document_find_member(old, &child), child.value, depth);
+                difference, old->items[i].name, 0, old->items[i].value, BYTES(""));
+    for (size_t i = 0; i < new->count; i++)
+        document_compare_children(difference, new->items[i].name, 0,
+            document_find_member(old, &new->items[i]), new->items[i].value);
 }
 
-/* Equal elements at the end are kept. The others are compared by position, and the rest is inserted
- * or removed. */
-static void document_compare_arrays(struct document_changes *changes, struct bytes path,
-    const struct document_children *old, const struct document_children *new, int depth)
+/* Equal elements at the end are kept. The others are compared by position. */
+static void document_compare_arrays(struct document_difference *difference,
+    const struct document_children *old, const struct document_children *new)
 {
     size_t had = old->count, has = new->count;
     while (had > 0 && has > 0 && bytes_equal(old->items[had - 1].value, new->items[has - 1].value))
         had--, has--;
-    for (size_t i = 0; i < had && i < has; i++)
-        document_compare_children(
-            changes, path, BYTES(""), i, old->items[i].value, new->items[i].value, depth);
-    for (size_t i = had; i > has; i--)
-        document_compare_children(
-            changes, path, BYTES(""), i - 1, old->items[i - 1].value, BYTES(""), depth);
-    for (size_t i = had; i < has && changes->count <= CHANGES_MAX; i++) {
-        bool at_end = had == old->count;
-        struct document_change *change = document_add_change(
-            changes, at_end ? "JSON.ARRAPPEND" : "JSON.ARRINSERT", path, new->items[i].value);
-        if (!at_end)
-            snprintf(change->index, sizeof change->index, "%zu", i);
-    }
+    for (size_t i = 0; i < had || i < has; i++)
+        document_compare_children(difference, BYTES(""), i,
+            i < had ? old->items[i].value : BYTES(""), i < has ? new->items[i].value : BYTES(""));
 }
 
-static void document_compare_values(struct document_changes *changes, struct bytes path,
-    struct bytes old, struct bytes new, int depth)
+/* The change has the path of the values. */
+static void document_compare_values(
+    struct document_change *change, struct bytes old, struct bytes new, int depth)
 {
+    change->command = new.len > 0 ? "JSON.SET" : "JSON.DEL";
+    change->value = new;
     if (!document_is_container(old) || !document_is_container(new) || old.data[0] != new.data[0] ||
-        depth > DEPTH_MAX) {
-        document_add_change(changes, new.len > 0 ? "JSON.SET" : "JSON.DEL", path, new);
+        depth > DEPTH_MAX)
         return;
-    }
     struct document_children before = document_list_children(old);
     struct document_children after = document_list_children(new);
+    struct document_difference child = { 0 };
     if (old.data[0] == '{')
-        document_compare_objects(changes, path, &before, &after, new, depth);
+        document_compare_objects(&child, &before, &after);
     else
-        document_compare_arrays(changes, path, &before, &after, depth);
+        document_compare_arrays(&child, &before, &after);
     free(before.items);
     free(after.items);
-}
-
-struct document_changes document_compare(struct bytes path, struct bytes old, struct bytes new)
-{
-    struct document_changes changes = { 0 };
-    if (!bytes_equal(old, new))
-        document_compare_values(&changes, path, old, new, 0);
-    if (changes.count > CHANGES_MAX) {
-        document_changes_free(&changes);
-        document_add_change(&changes, "JSON.SET", path, new);
+    if (child.count == 0) {
+        change->command = NULL;
+    } else if (child.count == 1 && old.data[0] == '[' && child.old.len == 0) {
+        change->command = child.index == before.count ? "JSON.ARRAPPEND" : "JSON.ARRINSERT";
+        change->value = child.new;
+        if (child.index < before.count)
+            snprintf(change->index, sizeof change->index, "%zu", child.index);
+    } else if (child.count == 1) {
+        document_append_step(&change->path, child.name, child.index);
+        document_compare_values(change, child.old, child.new, depth + 1);
     }
-    return changes;
 }
 
-void document_changes_free(struct document_changes *changes)
+struct document_change document_compare(struct bytes path, struct bytes old, struct bytes new)
 {
-    for (size_t i = 0; i < changes->count; i++)
-        buffer_free(&changes->items[i].path);
-    free(changes->items);
-    *changes = (struct document_changes){ 0 };
+    struct document_change change = { 0 };
+    buffer_append(&change.path, path.data, path.len);
+    if (!bytes_equal(old, new))
+        document_compare_values(&change, old, new, 0);
+    return change;
 }

@@ -29,20 +29,16 @@ bool document_compact(struct bytes text, struct buffer *out, struct error *error
 
 /* One command, without its key: "JSON.SET", "JSON.DEL", "JSON.ARRAPPEND" or "JSON.ARRINSERT". */
 struct document_change {
-    const char *command;
-    struct buffer path; /* owned */
-    char index[24];     /* "": it has none */
-    struct bytes value; /* a view into the new text; empty: it has none */
+    const char *command; /* NULL: there is no difference */
+    struct buffer path;  /* owned */
+    char index[24];      /* "": it has none */
+    struct bytes value;  /* a view into the new text; empty: it has none */
 };
 
-struct document_changes {
-    struct document_change *items; /* owned */
-    size_t count, capacity;
-};
-
-/* Finds the commands that, in their order, turn the value at a path from one compact text into
- * another. The order of members doesn't count. If very many would be needed, one replaces it. */
-struct document_changes document_compare(struct bytes path, struct bytes old, struct bytes new);
-void document_changes_free(struct document_changes *changes);
+/* Finds the one command that turns the value at a path from one compact text into another; of
+ * several commands, a later one could fail after an earlier one has removed something. If there are
+ * several differences, it replaces the smallest container that has them all. The order of members
+ * doesn't count. The caller frees the path of the result. */
+struct document_change document_compare(struct bytes path, struct bytes old, struct bytes new);
 
 #endif

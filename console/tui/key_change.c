@@ -37,7 +37,7 @@ void key_change_free(struct key_change *change)
     buffer_free(&change->before);
     buffer_free(&change->expiry);
     buffer_free(&change->compact);
-    document_changes_free(&change->commands);
+    buffer_free(&change->json.path);
     free(change->key);
     free(change->element);
     free(change->shown);
@@ -151,18 +151,18 @@ static void key_change_on_taken(void *context, struct client_answer *answer)
     key_change_end(tui);
 }
 
-/* Finds the commands for an edited JSON value. False: the text is invalid, which has been shown. */
+/* Finds the command for an edited JSON value. False: the text is invalid, which has been shown. */
 static bool key_change_compare_json(struct key_change *change)
 {
     struct error error;
     change->compact.len = 0;
-    document_changes_free(&change->commands);
+    buffer_free(&change->json.path);
     if (!document_compact(buffer_bytes(&change->text), &change->compact, &error)) {
         tui_show_message(change->tui, MODEL_BAD, "%s%s", error.text,
             change->written ? "; e reopens your text" : "");
         return false;
     }
-    change->commands = document_compare((struct bytes){ change->element, change->element_len },
+    change->json = document_compare((struct bytes){ change->element, change->element_len },
         buffer_bytes(&change->before), buffer_bytes(&change->compact));
     return true;
 }
@@ -177,7 +177,7 @@ static void key_change_take(struct key_change *change)
     if (is_json && !key_change_compare_json(change)) {
         key_change_end(tui);
     } else if (change->kind == KEY_EDIT &&
-               (is_json ? change->commands.count == 0
+               (is_json ? change->json.command == NULL
                         : bytes_equal(text, buffer_bytes(&change->before)))) {
         tui_show_message(tui, MODEL_NEUTRAL, "nothing was changed");
         change->written = false;
@@ -416,9 +416,10 @@ static void key_change_on_expiry(void *context, struct client_answer *answer)
     const redisReply *reply = answer->reply;
     bool unknown = reply_is_error(reply) &&
                    bytes_start_with(bytes_of(reply->str), BYTES("ERR unknown command"));
-    if (reply != NULL && reply->type == REDIS_REPLY_ARRAY && reply->elements == 1 &&
-        reply->element[0]->integer > 0)
-        buffer_printf(&change->expiry, "%lld", reply->element[0]->integer);
+    if (reply != NULL && reply->type == REDIS_REPLY_ARRAY && reply->elements == 1)
+        reply = reply->element[0];
+    if (reply != NULL && reply->integer > 0)
+        buffer_printf(&change->expiry, "%lld", reply->integer);
     else if (!unknown)
         key_change_on_queued(change, answer);
 }

@@ -117,11 +117,11 @@ static void key_change_commit(struct key_change *change)
         key_change_send(change, never ? &persist : &commands[change->kind], key_change_on_queued);
     if (change->kind == KEY_ADD)
         key_change_send(change, &type->add, key_change_on_queued);
+    if (change->json.command != NULL)
+        key_change_send_json(change, &change->json);
     for (int i = 0; type != NULL && change->kind != KEY_ADD && i < KEY_COMMANDS; i++)
         key_change_send(change, change->kind == KEY_DELETE ? &type->remove[i] : &type->change[i],
             key_change_on_queued);
-    for (size_t i = 0; i < change->commands.count; i++)
-        key_change_send_json(change, &change->commands.items[i]);
     client_node_send_words(change->node, 0, key_change_on_exec, change, "EXEC", NULL);
 }
 

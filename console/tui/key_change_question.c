@@ -47,21 +47,17 @@ static void key_change_describe_added(const struct key_change *change, struct ch
     words_free(&words);
 }
 
-static void key_change_list_commands(const struct key_change *change, struct choice_dialog *dialog)
+static void key_change_describe_json(const struct key_change *change, struct choice_dialog *dialog)
 {
-    enum { LISTED = 6, PART = 60 };
+    enum { PART = 60 };
+    const struct document_change *command = &change->json;
     char line[4 * PART];
     choice_dialog_add_text(dialog, "%s will be changed with:", change->name);
-    for (size_t i = 0; i < change->commands.count && i < LISTED; i++) {
-        const struct document_change *command = &change->commands.items[i];
-        text_print(line, sizeof line, "%s %.*s %s%s%.*s%s", command->command,
-            BYTES_SHOWN(buffer_bytes(&command->path), PART), command->index,
-            command->index[0] != '\0' ? " " : "", BYTES_SHOWN(command->value, PART),
-            command->value.len > PART ? "..." : "");
-        choice_dialog_add_text(dialog, "%s", line);
-    }
-    if (change->commands.count > LISTED)
-        choice_dialog_add_text(dialog, "and %zu more", change->commands.count - LISTED);
+    text_print(line, sizeof line, "%s %.*s %s%s%.*s%s", command->command,
+        BYTES_SHOWN(buffer_bytes(&command->path), PART), command->index,
+        command->index[0] != '\0' ? " " : "", BYTES_SHOWN(command->value, PART),
+        command->value.len > PART ? "..." : "");
+    choice_dialog_add_text(dialog, "%s", line);
 }
 
 static void key_change_describe_text(const struct key_change *change, struct choice_dialog *dialog,
@@ -70,7 +66,7 @@ static void key_change_describe_text(const struct key_change *change, struct cho
     const char *kind = change->type != NULL ? change->type->text : "value";
     struct format new, old;
     if (key_change_is_json(change)) {
-        key_change_list_commands(change, dialog);
+        key_change_describe_json(change, dialog);
     } else if (!change->written) {
         choice_dialog_add_text(dialog, "%s gets this %s:", what, kind);
         choice_dialog_add_text(dialog, "%s", text);

@@ -26,9 +26,9 @@ struct key_change {
     bool quoted;              /* the text is typed in quotes, because it was no text before */
     struct key_change *last;  /* owned; an earlier change that is kept for its text; may be NULL */
     char refused[200];        /* why a command failed before EXEC; "": none did */
-    /* Of a JSON value: `text` without spaces, and the commands, which refer to that. */
+    /* Of a JSON value: `text` without spaces, and the command, which refers to that. */
     struct buffer compact;
-    struct document_changes commands;
+    struct document_change json;
     key_change_done *done;
     void *context;
 };

@@ -1,4 +1,4 @@
-/* JSON documents as text in the dashboard: indentation, and the commands for an edit. */
+/* JSON documents as text in the dashboard: indentation, and the command for an edit. */
 #include "console/tui/document.h"
 #include "tests/support/scratch.h"
 #include <criterion/criterion.h>
@@ -13,14 +13,11 @@ static const char *take_text(struct buffer *text)
 static const char *commands_for(const char *old, const char *new)
 {
     struct buffer text = { 0 };
-    struct document_changes changes = document_compare(BYTES("."), bytes_of(old), bytes_of(new));
-    for (size_t i = 0; i < changes.count; i++) {
-        const struct document_change *change = &changes.items[i];
-        buffer_printf(&text, "%s %.*s %s:%.*s;", change->command + strlen("JSON."),
-            (int)change->path.len, change->path.data, change->index,
-            BYTES_SHOWN(change->value, 20));
-    }
-    document_changes_free(&changes);
+    struct document_change change = document_compare(BYTES("."), bytes_of(old), bytes_of(new));
+    if (change.command != NULL)
+        buffer_printf(&text, "%s %.*s %s:%.*s;", change.command + strlen("JSON."),
+            (int)change.path.len, change.path.data, change.index, BYTES_SHOWN(change.value, 20));
+    buffer_free(&change.path);
     return take_text(&text);
 }
 
@@ -46,18 +43,17 @@ Test(console_document, only_differences_become_commands)
         { "{\"a\":1,\"b\":2}", "{\"b\":2,\"a\":1}", "" },
         { "1", "[1]", "SET . :[1];" },
         { "{\"a\":{\"x\":\"},\",\"y\":1}}", "{\"a\":{\"x\":\"},\",\"y\":2}}", "SET .a.y :2;" },
-        { "{\"a\":1}", "{\"\\u0061\":1,\"b c\":2}",
-            "DEL .a :;SET [\"\\u0061\"] :1;SET [\"b c\"] :2;" },
-        { "[1]", "[1,2,3]", "ARRAPPEND . :2;ARRAPPEND . :3;" },
-        { "[1,4]", "[1,2,3,4]", "ARRINSERT . 1:2;ARRINSERT . 2:3;" },
-        { "[[0],2,3,4]", "[[1],4]", "SET [0][0] :1;DEL [2] :;DEL [1] :;" },
+        { "{\"a\":1}", "{\"a\":1,\"b c\":2}", "SET [\"b c\"] :2;" },
+        { "{\"a\":1,\"b\":2}", "{\"b\":2}", "DEL .a :;" },
+        { "[1]", "[1,2]", "ARRAPPEND . :2;" },
+        { "[1,4]", "[1,2,4]", "ARRINSERT . 1:2;" },
+        { "[1,2,4]", "[1,4]", "DEL [1] :;" },
+        { "[[0],2]", "[[1],2]", "SET [0][0] :1;" },
+        /* Several differences: a second command could fail after the first has run. */
+        { "{\"a\":{\"old\":1},\"b\":2}", "{\"a\":{\"new\":1},\"b\":2}", "SET .a :{\"new\":1};" },
+        { "[[0],2,3,4]", "[[1],4]", "SET . :[[1],4];" },
         { "{}", "{\"\":[]}", "SET [\"\"] :[];" },
     };
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++)
         cr_expect_str_eq(commands_for(rows[i][0], rows[i][1]), rows[i][2]);
-    const char *many = "0";
-    for (int i = 0; i < 300; i++)
-        many = scratch_printf("%s,0", many);
-    cr_expect_str_eq(
-        commands_for("[]", scratch_printf("[%s]", many)), "SET . :[0,0,0,0,0,0,0,0,0,0;");
 }
