@@ -206,7 +206,7 @@ static void prompt_edit(struct prompt *prompt, struct tui *tui, int key)
         }
         break;
     default:
-        if (key >= ' ' && key <= UCHAR_MAX)
+        if (key == '\0' || (key >= ' ' && key <= UCHAR_MAX)) /* a NUL may be from a paste */
             prompt_insert(prompt, (struct bytes){ &(char){ (char)key }, 1 });
     }
 }

@@ -1,6 +1,7 @@
 /* Each kind of argument has a function that adds its words. */
 #include "console/tui/prompt_candidates.h"
 
+#include "common/words.h"
 #include "console/client/saved.h"
 #include "console/tui/app.h"
 #include "console/tui/theme.h"
@@ -92,8 +93,14 @@ void prompt_candidates_complete(const struct prompt_candidates *candidates, stru
             if (first[i] != other[i])
                 common = i;
     bool ends = candidates->count == 1 && first[common - 1] != '/' && first[common - 1] != '=';
+    /* Nothing can be appended to a word in quotes, so only a complete name gets them. */
+    size_t plain = strcspn(first, " \t\n\"'");
     line->len -= candidates->typed.len;
-    buffer_append(line, first, common);
+    if (plain < common && candidates->count == 1)
+        words_quote(line, bytes_of(first));
+    else
+        buffer_append(
+            line, first, plain < common && plain >= candidates->typed.len ? plain : common);
     buffer_append_text(line, ends ? " " : "");
     buffer_terminate(line);
 }

@@ -328,6 +328,13 @@ static bool prompt_line_has_zero(const struct words *words)
     return false;
 }
 
+/* Whether the line is a Redis command, or a batch, which may have some. */
+static bool prompt_line_runs_redis(const struct prompt_line *line)
+{
+    return line->owner == OWNER_REDIS || line->words.count > line->redis ||
+           (line->owner == OWNER_SLOTCTL && bytes_is(line->words.items[0], "batch"));
+}
+
 void prompt_line_run(struct tui *tui, const char *text)
 {
     struct prompt_line line;
@@ -337,7 +344,7 @@ void prompt_line_run(struct tui *tui, const char *text)
         tui_show_message(tui, MODEL_BAD,
             "nothing was done: a command can't contain NUL bytes; use the Keys view (4) for such "
             "keys");
-    } else if (tui->database != 0 && (line.owner == OWNER_REDIS || line.words.count > line.redis)) {
+    } else if (tui->database != 0 && prompt_line_runs_redis(&line)) {
         tui_show_message(tui, MODEL_BAD,
             "nothing was done: commands run in database 0, but database %u is selected (4, then D)",
             tui->database);

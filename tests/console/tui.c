@@ -363,6 +363,8 @@ Test(tui, runs_other_commands)
     node_expect(owner_of_a, "one two", "GET a");
     press(terminal, "Escape : C O N F I G Space", "get help resetstat");
     press(terminal, "G E Tab", ":CONFIG GET");
+    cr_assert_eq(shell_run(SHOW_MS, NULL, "touch 'my file'"), 0);
+    press(terminal, "C-u b a t c h Space m y Tab", ":batch \"my file\"");
     press(terminal, "C-u s t a t Tab", ":status");
     press(terminal, "Enter", "SHARD  ROLE");
 

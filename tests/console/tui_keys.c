@@ -195,8 +195,9 @@ Test(tui_keys, commands_are_refused_in_another_database)
     struct terminal *terminal = open_keys(cluster, "", "", "in database 0");
     press(terminal, "D", "database 3");
     press(terminal, "Down Enter", "in database 3");
-    static const char *const lines[] = { "DEL a", "exec del a", "call --yes flushdb" };
-    for (int i = 0; i < 3; i++) {
+    static const char *const lines[] = { "DEL a", "exec del a", "call --yes flushdb",
+        "batch file" };
+    for (int i = 0; i < 4; i++) {
         press_away(terminal, ":", "nothing was done");
         enter(terminal, lines[i], "nothing was done: commands run in database 0");
     }

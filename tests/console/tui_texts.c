@@ -188,6 +188,8 @@ Test(tui_texts, a_text_that_cannot_be_taken_is_refused)
     terminal_paste(terminal, "\ndel b", 6);
     press(terminal, "Enter", "several lines can't be pasted here");
     press_away(terminal, "Escape", "several lines");
+    press(terminal, ": d e l Space C-@ a Enter", "a NUL byte can't be pasted");
+    press_away(terminal, "Escape", "a NUL byte");
     press(terminal, ":", ":");
     terminal_type(terminal, "set a ");
     node_expect(node, "old", "GET a");
