@@ -4,6 +4,7 @@
 
 #include "common/buffer.h"
 #include "common/memory.h"
+#include "server/cluster/envelope.h"
 #include "server/cluster/message.h"
 #include "server/config/config.h"
 #include "server/sys/log.h"
@@ -164,7 +165,7 @@ static bool bus_deliver_messages(struct link *link)
             atomic_fetch_add(&answered_links[link->tls], 1);
         }
         if (link->tls != bus->tls)
-            message_swap_ports(link->in.data + at, len);
+            envelope_swap_ports(link->in.data + at, len);
         bus->handler.message(bus->handler.arg, number, link->in.data + at, len);
         link = bus_find_link(bus, number);
         if (!link || link->closing)
@@ -306,7 +307,7 @@ void bus_send(struct bus *bus, uint64_t number, struct bytes data)
     }
     buffer_append(&link->out, data.data, data.len);
     if (link->tls != bus->tls)
-        message_swap_ports(link->out.data + link->out.len - data.len, data.len);
+        envelope_swap_ports(link->out.data + link->out.len - data.len, data.len);
     if (!link->dirty) {
         link->dirty = true;
         link->next_dirty = NULL;

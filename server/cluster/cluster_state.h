@@ -38,6 +38,8 @@ struct cluster {
     struct node_role role;
     uint64_t current_epoch, last_vote_epoch;
     uint64_t gossip_serial;    /* of the last message with gossip */
+    uint64_t digest;           /* of the table of nodes: see gossip_get_digest() */
+    uint64_t digest_version;   /* the sum of `revision` and nodes.changes when it was computed */
     int64_t sample_time;       /* when one of a few random nodes was pinged last: see gossip.c */
     int64_t tick_time;         /* of the last tick */
     int64_t ip_doubtful_until; /* see membership_doubt_my_ip() */

@@ -4,6 +4,13 @@
  * always included, so that a suspicion spreads as fast as pings do; and so is the node that gets
  * the message, if it is a primary (lease.c).
  *
+ * Brief entries: if two slotd nodes know the same nodes at the same addresses, an entry about one
+ * that is well tells only when it has last answered. So it is sent as that time and the node's index
+ * in the table. Each message has a digest of the sender's table. Entries are brief only if the
+ * receiver's last digest on that link is the same, and a receiver whose table has changed since
+ * ignores them, as if the random choice had been smaller. Failure reports and the entry about the
+ * receiver must not be lost, so they are always sent in full.
+ *
  * PINGs: each second, of five random nodes, the one that has been silent for the longest time gets
  * one; and every node that has been silent for half of the node timeout, or will have been before
  * the next tick. */
@@ -14,6 +21,9 @@
 #include "server/cluster/failure.h"
 #include "server/cluster/membership.h"
 #include "server/cluster/outgoing.h"
+
+#define XXH_INLINE_ALL
+#include <xxhash.h>
 
 enum {
     SAMPLE = 5,          /* random nodes, of which one is pinged */
@@ -74,6 +84,44 @@ struct message_gossip *gossip_choose_entries(
             entries[chosen++] = gossip_make_entry(nodes->items[i]);
     *count = (uint16_t)chosen;
     return entries;
+}
+
+/* A hash of the IDs and addresses in the table of nodes, in their order; never 0. */
+static uint64_t gossip_get_digest(struct cluster *cluster)
+{
+    uint64_t version = cluster->revision + cluster->nodes.changes, hash = 0;
+    if (cluster->digest_version == version)
+        return cluster->digest;
+    for (size_t i = 0; i < cluster->nodes.count; i++) {
+        const struct cluster_node *node = cluster->nodes.items[i];
+        uint64_t ports = (uint64_t)node->address.port << 16 | node->address.bus_port;
+        hash = XXH64(node->id.text, NODE_ID_LEN, hash ^ ports);
+        hash = XXH64(node->address.ip, strlen(node->address.ip), hash);
+    }
+    cluster->digest_version = version;
+    cluster->digest = hash | 1;
+    return cluster->digest;
+}
+
+void gossip_shorten(struct cluster *cluster, const struct cluster_link *link,
+    struct message *message, struct message_gossip *entries, struct buffer *briefs)
+{
+    message->digest = gossip_get_digest(cluster);
+    if (link->node == NULL || link->digest != message->digest)
+        return;
+    uint16_t kept = 0;
+    for (unsigned i = 0; i < message->gossip_count; i++) {
+        const struct message_gossip *entry = &entries[i];
+        if ((entry->flags & (NODE_FAIL | NODE_PFAIL)) != 0 ||
+            node_id_equal(&entry->id, &link->node->id)) {
+            entries[kept++] = *entry;
+            continue;
+        }
+        uint16_t index = (uint16_t)nodes_position_of(&cluster->nodes, &entry->id);
+        message_append_brief(briefs, (struct message_brief){ index, entry->pong_received });
+    }
+    message->gossip_count = kept;
+    message->briefs = buffer_bytes(briefs);
 }
 
 /* If nobody suspects the node, a PONG that another node got is as good as one of our own, and saves
@@ -164,10 +212,29 @@ static void gossip_forget_nodes(struct cluster *cluster, const struct message *m
     }
 }
 
+static void gossip_read_briefs(
+    struct cluster *cluster, struct cluster_node *sender, const struct message *message)
+{
+    if (message->briefs.len == 0 || message->digest != gossip_get_digest(cluster))
+        return;
+    for (size_t i = 0; i < message->briefs.len / MESSAGE_BRIEF_SIZE; i++) {
+        struct message_brief brief = message_brief_at(message, i);
+        if (brief.index >= cluster->nodes.count)
+            continue;
+        struct cluster_node *node = cluster->nodes.items[brief.index];
+        if (node == cluster->myself)
+            continue;
+        failure_report_received(cluster, sender, node, false);
+        gossip_use_pong_time(
+            cluster, node, &(struct message_gossip){ .pong_received = brief.pong_received });
+    }
+}
+
 void gossip_receive(struct cluster *cluster, struct cluster_node *sender,
     const struct message *message, bool is_answer)
 {
     struct message_gossip gossip;
+    gossip_read_briefs(cluster, sender, message); /* first: the other entries may add nodes */
     for (unsigned i = 0; i < message->gossip_count; i++) {
         if (!message_gossip_at(message, i, &gossip))
             continue;

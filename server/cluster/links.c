@@ -93,6 +93,20 @@ void links_set_sender(
     sender->inbound = link;
 }
 
+/* This is known for a link and not for a node, because another program may answer on the next link.
+ * Only slotd has exactly these two of the flags that announce features (compared with Redis 7.0 to
+ * 8.6, and Valkey 8.1 and 9.1), so others are not even sent the offer. They would ignore it. */
+void links_set_peer(struct cluster_link *link, const struct message *message)
+{
+    if ((message->message_flags & MESSAGE_COMPACT) != 0)
+        link->peer = LINK_PEER_COMPACT;
+    else if ((message->flags & ~(NODE_EXTENSIONS - 1)) == (NODE_EXTENSIONS | NODE_LIGHT_HEADER))
+        link->peer = LINK_PEER_POSSIBLE;
+    else
+        link->peer = LINK_PEER_OTHER;
+    link->digest = link->peer == LINK_PEER_COMPACT ? message->digest : 0;
+}
+
 uint64_t links_accepted(struct cluster *cluster, const char *peer_ip, const char *local_ip)
 {
     struct cluster_link *link = links_add(cluster, true);

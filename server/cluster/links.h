@@ -4,9 +4,17 @@
 #ifndef SERVER_CLUSTER_LINKS_H
 #define SERVER_CLUSTER_LINKS_H
 
+#include "server/cluster/message.h"
 #include "server/cluster/node.h"
 
 struct cluster;
+
+/* What the last PING, PONG or MEET on a link has shown about the program at its other end. */
+enum link_peer {
+    LINK_PEER_OTHER,    /* it is not slotd, or has sent nothing yet */
+    LINK_PEER_POSSIBLE, /* it has the node flags of slotd, and is sent MESSAGE_COMPACT */
+    LINK_PEER_COMPACT,  /* it has sent MESSAGE_COMPACT */
+};
 
 struct cluster_link {
     uint64_t id;
@@ -15,6 +23,8 @@ struct cluster_link {
     struct cluster_node *node; /* inbound: NULL until the sender is a known node */
     struct node_id sender_id;  /* inbound: the sender's ID in its last full header, known or not */
     int64_t created;
+    enum link_peer peer;
+    uint64_t digest; /* of the other side's table of nodes, from the same message; 0: not known */
     /* Outbound: PINGs are answered in their order, so counting tells which one a PONG is for. */
     uint64_t pings, pongs;
     uint64_t timed_ping; /* the number of the PING whose answer is awaited for the lease; 0: none */
@@ -48,6 +58,8 @@ void links_close_outbound(struct cluster *cluster, struct cluster_node *node); /
  * nothing happens on an outbound link. */
 void links_set_sender(
     struct cluster *cluster, struct cluster_link *link, struct cluster_node *sender);
+/* A PING, PONG or MEET has come on this link: sets its `peer` and `digest`. */
+void links_set_peer(struct cluster_link *link, const struct message *message);
 /* Replaces links that are stuck, and connects to the nodes that have no link. */
 void links_tick(struct cluster *cluster);
 void links_free(struct cluster *cluster);

@@ -56,6 +56,7 @@ enum extension_type {
     EXTENSION_SHARD_ID = 3,
     EXTENSION_CLIENT_IPV4 = 4,
     EXTENSION_CLIENT_IPV6 = 5,
+    EXTENSION_BRIEFS = 0x5d00, /* slotd's own: a digest (8 bytes), a count (2), the entries */
 };
 
 enum {
@@ -63,6 +64,7 @@ enum {
     LIGHT_TYPE_BIT = 0x8000,
     EXTENSION_HEADER = 8,
     PUBLISH_HEADER = 8,
+    BRIEFS_HEADER = 10,
 };
 
 static const char message_signature[4] = { 'R', 'C', 'm', 'b' };
@@ -150,6 +152,17 @@ enum message_frame message_frame(const void *data, size_t available, size_t *len
     return *len < least || *len > MESSAGE_SIZE_MAX ? MESSAGE_FRAME_BAD : MESSAGE_FRAME_OK;
 }
 
+static void message_read_briefs(const char *data, size_t size, struct message *message)
+{
+    if (size < BRIEFS_HEADER)
+        return;
+    size_t len = (size_t)message_get16(data + 8) * MESSAGE_BRIEF_SIZE;
+    if (len > size - BRIEFS_HEADER)
+        return;
+    message->digest = message_get64(data);
+    message->briefs = (struct bytes){ data + BRIEFS_HEADER, len };
+}
+
 static void message_read_extension(const char *at, size_t len, struct message *message)
 {
     const char *data = at + EXTENSION_HEADER;
@@ -176,6 +189,9 @@ static void message_read_extension(const char *at, size_t len, struct message *m
     case EXTENSION_SHARD_ID:
         if (size >= NODE_ID_LEN && !message_get_id(data, &message->received_shard_id))
             message->received_shard_id = (struct node_id){ 0 };
+        break;
+    case EXTENSION_BRIEFS:
+        message_read_briefs(data, size, message);
         break;
     default:
         break;
@@ -387,6 +403,18 @@ bool message_gossip_at(const struct message *message, unsigned index, struct mes
            message_get_ip(at + GOSSIP_AT_IP, gossip->address.ip);
 }
 
+struct message_brief message_brief_at(const struct message *message, size_t index)
+{
+    const char *at = message->briefs.data + index * MESSAGE_BRIEF_SIZE;
+    return (struct message_brief){ message_get16(at), message_get32(at + 2) };
+}
+
+void message_append_brief(struct buffer *briefs, struct message_brief brief)
+{
+    buffer_append_u16be(briefs, brief.index);
+    buffer_append_u32be(briefs, brief.pong_received);
+}
+
 bool message_next_forgotten(
     const struct message *message, size_t *cursor, struct message_forgotten *forgotten)
 {
@@ -439,12 +467,22 @@ static void message_write_name(struct buffer *out, enum extension_type type, con
         message_write_extension(out, type, name, strlen(name) + 1);
 }
 
+static void message_write_briefs(const struct message *message, struct buffer *out)
+{
+    struct buffer data = { 0 };
+    buffer_append_u64be(&data, message->digest);
+    buffer_append_u16be(&data, (uint16_t)(message->briefs.len / MESSAGE_BRIEF_SIZE));
+    buffer_append(&data, message->briefs.data, message->briefs.len);
+    message_write_extension(out, EXTENSION_BRIEFS, data.data, data.len);
+    buffer_free(&data);
+}
+
 static uint16_t message_count_extensions(const struct message *message)
 {
     const struct cluster_names *names = &message->names;
     return (uint16_t)((message->hostname != NULL) + (message->shard_id != NULL) +
                       (names->nodename[0] != '\0') + (names->client_ipv4[0] != '\0') +
-                      (names->client_ipv6[0] != '\0'));
+                      (names->client_ipv6[0] != '\0') + (message->digest != 0));
 }
 
 static void message_write_gossip(const struct message *message, struct buffer *out)
@@ -459,6 +497,8 @@ static void message_write_gossip(const struct message *message, struct buffer *o
     message_write_name(out, EXTENSION_NODENAME, message->names.nodename);
     message_write_name(out, EXTENSION_CLIENT_IPV4, message->names.client_ipv4);
     message_write_name(out, EXTENSION_CLIENT_IPV6, message->names.client_ipv6);
+    if (message->digest != 0)
+        message_write_briefs(message, out);
 }
 
 static void message_write_header(const struct message *message, char *at)

@@ -33,8 +33,11 @@ enum message_flag { /* the message flags of the header */
     MESSAGE_PAUSED = 1,
     MESSAGE_FORCE_VOTE = 2,
     MESSAGE_HAS_EXTENSIONS = 4,
-    /* Only slotd knows this one. PING: a primary asks its replica not to stand for election. PONG:
-     * the replica promises that (lease.c). */
+    /* Only slotd knows the following ones. PING, PONG, MEET: the sender understands envelopes and
+     * brief gossip (links.c). */
+    MESSAGE_COMPACT = 64,
+    /* PING: a primary asks its replica not to stand for election. PONG: the replica promises that
+     * (lease.c). */
     MESSAGE_NO_ELECTION = 128,
 };
 
@@ -43,6 +46,7 @@ enum {
     MESSAGE_LIGHT_HEADER_SIZE = 16,
     MESSAGE_PREFIX_SIZE = 16, /* bytes that message_frame needs to see */
     MESSAGE_GOSSIP_SIZE = 104,
+    MESSAGE_BRIEF_SIZE = 6,
     MESSAGE_SIZE_MAX = 64 * 1024 * 1024, /* a published message with its channel; all others are
                                             below 8 MB by their 16-bit counts */
 };
@@ -53,6 +57,12 @@ struct message_gossip {
     struct address address;
     uint16_t other_port;
     uint16_t flags; /* of enum node_flag */
+};
+
+/* A gossip entry about a node that both sides know, and that the sender finds well (gossip.c). */
+struct message_brief {
+    uint16_t index;         /* in the table of nodes; the receiver must check it */
+    uint32_t pong_received; /* Unix seconds */
 };
 
 struct message_forgotten {
@@ -84,6 +94,8 @@ struct message {
     const struct node_id *shard_id;      /* to encode; NULL: no such extension */
     struct node_id received_shard_id;    /* decoded; empty: no such extension */
     struct cluster_names names;          /* each one that is not empty is an extension */
+    uint64_t digest;                     /* of the sender's table of nodes; 0: no such extension */
+    struct bytes briefs;                 /* with a digest: MESSAGE_BRIEF_SIZE bytes for each */
     uint16_t extension_count;
     struct bytes gossip_bytes, extension_bytes; /* decoded */
 
@@ -116,6 +128,10 @@ bool message_decode(const void *data, size_t len, struct message *message, struc
  * invalid. */
 bool message_gossip_at(
     const struct message *message, unsigned index, struct message_gossip *gossip);
+/* The entry `index` < briefs.len / MESSAGE_BRIEF_SIZE of a decoded message. */
+struct message_brief message_brief_at(const struct message *message, size_t index);
+/* Appends an entry to the bytes for `briefs`. There may be 65535 of them. */
+void message_append_brief(struct buffer *briefs, struct message_brief brief);
 /* Gives the next forgotten node of a decoded message, false after the last. *cursor starts at 0. */
 bool message_next_forgotten(
     const struct message *message, size_t *cursor, struct message_forgotten *forgotten);

@@ -81,7 +81,7 @@ unsigned node_count_reports(struct cluster_node *node, int64_t oldest)
 }
 
 /* The index of the ID, or the index at which it would have to be inserted. */
-static size_t nodes_position_of(const struct node_table *table, const struct node_id *id)
+size_t nodes_position_of(const struct node_table *table, const struct node_id *id)
 {
     size_t low = 0, high = table->count;
     while (low < high) {

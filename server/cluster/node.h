@@ -140,6 +140,8 @@ struct node_table {
     uint64_t changes;  /* counts insertions and removals: they change the indexes */
 };
 
+/* The index in `items` of the node with this ID, or where it would be inserted. */
+size_t nodes_position_of(const struct node_table *table, const struct node_id *id);
 struct cluster_node *nodes_find(const struct node_table *table, const struct node_id *id);
 /* The same for an ID that is not parsed yet; NULL if it is invalid, too. */
 struct cluster_node *nodes_find_text(const struct node_table *table, struct bytes id);

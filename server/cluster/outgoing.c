@@ -3,6 +3,7 @@
 #include "server/cluster/outgoing.h"
 
 #include "server/cluster/cluster_state.h"
+#include "server/cluster/envelope.h"
 #include "server/cluster/gossip.h"
 
 #include <stdio.h>
@@ -57,6 +58,20 @@ static struct shared_bytes *outgoing_encode(const struct message *message)
     message_encode(message, &out);
     struct shared_bytes *bytes = shared_bytes_create(buffer_bytes(&out));
     buffer_free(&out);
+    return bytes;
+}
+
+/* The same for a message with gossip on a LINK_PEER_COMPACT link. */
+static struct shared_bytes *outgoing_encode_compact(struct cluster *cluster,
+    const struct cluster_link *link, struct message message, struct message_gossip *gossip)
+{
+    struct buffer out = { 0 }, briefs = { 0 };
+    gossip_shorten(cluster, link, &message, gossip, &briefs);
+    message_encode(&message, &out);
+    envelope_wrap(&out);
+    struct shared_bytes *bytes = shared_bytes_create(buffer_bytes(&out));
+    buffer_free(&out);
+    buffer_free(&briefs);
     return bytes;
 }
 
@@ -116,7 +131,8 @@ void outgoing_ping(struct cluster *cluster, struct cluster_link *link, enum mess
     if (withdrawal_is_silent(cluster))
         return; /* nobody owes an answer */
     struct message message = outgoing_make_header(cluster, type, &slots);
-    message.gossip = gossip_choose_entries(cluster, node, &message.gossip_count);
+    struct message_gossip *gossip = gossip_choose_entries(cluster, node, &message.gossip_count);
+    message.gossip = gossip;
     message.hostname = myself->hostname[0] != '\0' ? myself->hostname : NULL;
     if (node != NULL && (node->knows_shards || node_has(node, NODE_LIGHT_HEADER)))
         message.shard_id = &myself->shard_id;
@@ -128,12 +144,16 @@ void outgoing_ping(struct cluster *cluster, struct cluster_link *link, enum mess
     if (node != NULL && (type == MESSAGE_PONG ? node->promised == cluster->now
                                               : lease_needs_promise(cluster, node)))
         message.message_flags |= MESSAGE_NO_ELECTION;
+    if (link->peer != LINK_PEER_OTHER)
+        message.message_flags |= MESSAGE_COMPACT;
     if (type != MESSAGE_PONG && !link->inbound)
         outgoing_note_ping(cluster, link, type);
-    struct shared_bytes *bytes = outgoing_encode(&message);
+    struct shared_bytes *bytes = link->peer == LINK_PEER_COMPACT
+                                     ? outgoing_encode_compact(cluster, link, message, gossip)
+                                     : outgoing_encode(&message);
     outgoing_send_on(cluster, link, type, bytes);
     shared_bytes_release(bytes);
-    free((void *)message.gossip);
+    free(gossip);
 }
 
 static void outgoing_pong_to(struct cluster *cluster, const struct cluster_node *node)

@@ -5,6 +5,7 @@
 
 #include "server/cluster/cluster_state.h"
 #include "server/cluster/crash_detection.h"
+#include "server/cluster/envelope.h"
 #include "server/cluster/epoch.h"
 #include "server/cluster/failure.h"
 #include "server/cluster/gossip.h"
@@ -219,6 +220,7 @@ static void receive_ping(struct cluster *cluster, struct incoming *in)
     const struct message *message = in->message;
     bool is_request = message->type != MESSAGE_PONG;
     uint64_t link_id = in->link->id;
+    links_set_peer(in->link, message);
     if (is_request)
         membership_learn_my_ip(cluster, in->link, in->sender, message);
     if (message->type == MESSAGE_MEET && in->sender == NULL && in->link->inbound)
@@ -346,30 +348,43 @@ static void receive_drop(struct cluster *cluster, struct cluster_link *link, enu
         receive_match_ping(link); /* the next PONG answers the next PING */
 }
 
+/* len: the bytes on the wire. */
+static bool receive_decoded(
+    struct cluster *cluster, struct cluster_link *link, const struct message *message, size_t len)
+{
+    cluster->received[message->type]++;
+    cluster->bytes_received[message->type] += len;
+    if (cluster->dropped_types >> message->type & 1) {
+        receive_drop(cluster, link, message->type);
+        return false;
+    }
+    struct incoming in = { link, receive_find_sender(cluster, link, message), message };
+    if (in.sender != NULL && in.sender != cluster->myself)
+        receive_from_member(cluster, &in);
+    if (receive_handlers[message->type].from_anyone ||
+        (in.sender != NULL && in.sender != cluster->myself))
+        receive_handlers[message->type].run(cluster, &in);
+    return true;
+}
+
 bool receive_message(struct cluster *cluster, uint64_t id, const void *data, size_t len)
 {
-    struct message message;
-    struct error error;
     struct cluster_link *link = links_find(cluster, id);
     if (link == NULL)
         return false;
-    if (!message_decode(data, len, &message, &error)) {
+    struct bytes bytes = { data, len };
+    struct buffer content = { 0 };
+    struct message message;
+    struct error error;
+    bool is_handled = false;
+    if (envelope_unwrap(&bytes, &content, &error) &&
+        message_decode(bytes.data, bytes.len, &message, &error)) {
+        is_handled = receive_decoded(cluster, link, &message, len);
+    } else {
         cluster_log(cluster, LOG_WARNING, "Ignoring an invalid cluster bus message from %s: %s",
             link->inbound ? link->peer_ip : link->node->address.ip, error.text);
         links_close(cluster, link);
-        return false;
     }
-    cluster->received[message.type]++;
-    cluster->bytes_received[message.type] += len;
-    if (cluster->dropped_types >> message.type & 1) {
-        receive_drop(cluster, link, message.type);
-        return false;
-    }
-    struct incoming in = { link, receive_find_sender(cluster, link, &message), &message };
-    if (in.sender != NULL && in.sender != cluster->myself)
-        receive_from_member(cluster, &in);
-    if (receive_handlers[message.type].from_anyone ||
-        (in.sender != NULL && in.sender != cluster->myself))
-        receive_handlers[message.type].run(cluster, &in);
-    return true;
+    buffer_free(&content);
+    return is_handled;
 }

@@ -1,7 +1,9 @@
 /* Messages of the cluster bus: any bytes are refused with an error, or are a message that is the
  * same after it was written and read again. A node that receives them must not crash, and must be
- * able to read the nodes.conf that it writes afterwards. */
+ * able to read the nodes.conf that it writes afterwards. The bytes may be an envelope, and are also
+ * put into one. */
 #include "server/cluster/cluster.h"
+#include "server/cluster/envelope.h"
 #include "server/cluster/message.h"
 #include "server/cluster/saved_state.h"
 #include "tests/support/fuzz.h"
@@ -35,13 +37,23 @@ static size_t count_all_keys(void *context)
     return 1;
 }
 
+/* The message points into `content`, which the caller frees. */
+static bool decode(
+    struct bytes bytes, struct buffer *content, struct message *message, struct error *error)
+{
+    return envelope_unwrap(&bytes, content, error) &&
+           message_decode(bytes.data, bytes.len, message, error);
+}
+
 static void drain(struct cluster *cluster)
 {
     struct cluster_effect effect;
     while (cluster_next_effect(cluster, &effect)) {
         struct message sent;
+        struct buffer content = { 0 };
         if (effect.kind == CLUSTER_EFFECT_SEND)
-            fuzz_require(message_decode(effect.bytes.data, effect.bytes.len, &sent, NULL));
+            fuzz_require(decode(effect.bytes, &content, &sent, NULL));
+        buffer_free(&content);
     }
 }
 
@@ -55,7 +67,8 @@ static void require_good_conf(const struct cluster *cluster)
     buffer_free(&conf);
 }
 
-/* The first two IDs are in the messages of the corpus. */
+/* The first two IDs are in the messages of the corpus; "briefs" and "envelope" have the digest of
+ * this table. */
 static const char members[] =
     "a75dba77256e71faa802fa7ffc4a66825861c4fd 10.0.0.1:21502@31502 myself,ROLE - 0 0 1 connected "
     "SLOTS\n"
@@ -148,6 +161,8 @@ static void write_and_read(const struct message *message)
         copy.shard_id = &message->received_shard_id;
     message_encode(&copy, &bytes);
     fuzz_require(message_decode(bytes.data, bytes.len, &again, NULL));
+    fuzz_require(again.digest == message->digest);
+    fuzz_require(again.digest == 0 || bytes_equal(again.briefs, message->briefs));
     fuzz_require(again.type == message->type && again.flags == message->flags);
     fuzz_require(again.gossip_count == message->gossip_count);
     buffer_free(&bytes);
@@ -159,22 +174,37 @@ static void swap_ports_twice(const uint8_t *data, size_t size)
     char *copy = malloc(size);
     fuzz_require(copy != NULL);
     memcpy(copy, data, size);
-    message_swap_ports(copy, size);
-    message_swap_ports(copy, size);
+    envelope_swap_ports(copy, size);
+    envelope_swap_ports(copy, size);
     fuzz_require(memcmp(copy, data, size) == 0);
     free(copy);
+}
+
+static void wrap_and_unwrap(struct bytes original)
+{
+    struct buffer wrapped = { 0 }, content = { 0 };
+    buffer_append(&wrapped, original.data, original.len);
+    envelope_wrap(&wrapped);
+    struct bytes bytes = buffer_bytes(&wrapped);
+    fuzz_require(envelope_unwrap(&bytes, &content, NULL) && bytes_equal(bytes, original));
+    buffer_free(&wrapped);
+    buffer_free(&content);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct message message;
     struct error error = { "" };
+    struct buffer content = { 0 };
     size_t len;
     message_frame(data, size, &len);
-    if (!message_decode(data, size, &message, &error))
+    if (!decode((struct bytes){ (const char *)data, size }, &content, &message, &error))
         fuzz_require(error.text[0] != '\0');
     else if (!message.light)
         write_and_read(&message);
+    buffer_free(&content);
+    if (size > 0 && size <= UINT16_MAX)
+        wrap_and_unwrap((struct bytes){ (const char *)data, size });
     if (size > 0)
         swap_ports_twice(data, size);
     receive(false, data, size);

@@ -18,6 +18,7 @@ enum {
     SYNC_TIME = SIM_SYNC_TIME, /* until a replica is in sync */
     RETRY = 50,                /* until a cut or a pause is checked again */
     SEND_AGAIN = 200,          /* until a lost packet is sent again */
+    AT_FLAGS = 2253,           /* in the header of a message */
 };
 static const int64_t start_of_time = 1700000000000;
 
@@ -351,15 +352,19 @@ bool sim_set_slot(struct sim *sim, unsigned node, unsigned slot, enum cluster_se
     return done;
 }
 
+static bool sim_is_redis(const struct sim_node *node)
+{
+    return (node->sim->options.redis >> node->index % 32 & 1) != 0;
+}
+
 /* A node with the rules of redis-server takes a message. */
 static void sim_receive_as_redis(struct sim_node *node, uint64_t link, struct packet *packet)
 {
-    enum { AT_FLAGS = 2253 };
     struct cluster *cluster = node->cluster;
     struct node_id failed[SIM_NODES_MAX];
     unsigned count = 0;
-    if (packet->len >= MESSAGE_HEADER_SIZE)
-        packet->data[AT_FLAGS] &= (char)~MESSAGE_NO_ELECTION;
+    cr_assert_geq(packet->len, MESSAGE_HEADER_SIZE, "redis-server has got a compact message");
+    packet->data[AT_FLAGS] &= (char)~(MESSAGE_NO_ELECTION | MESSAGE_COMPACT);
     for (size_t i = 0; i < cluster->nodes.count; i++) {
         struct cluster_node *other = cluster->nodes.items[i];
         other->lease_granted = 0;
@@ -392,7 +397,9 @@ static void sim_deliver_packet(
         cluster_link_connected(node->cluster, link, sim->now);
         break;
     case PACKET_DATA:
-        if ((sim->options.redis >> node->index & 1) != 0)
+        if (sim_is_redis(&sim->nodes[connection->node[!side]]))
+            packet->data[AT_FLAGS] &= (char)~MESSAGE_COMPACT;
+        if (sim_is_redis(node))
             sim_receive_as_redis(node, link, packet);
         else
             cluster_receive(node->cluster, link, packet->data, packet->len, sim->now);

@@ -11,7 +11,7 @@
  *
  * A node with the rules of redis-server goes on calling a primary failed for two node timeouts
  * after it is back, votes for a replica of it although it has let it take writes, and promises
- * nothing.
+ * nothing. It sends and understands no compact messages.
  *
  * Nodes are numbered from 0. All times are in ms. */
 #ifndef TESTS_SUPPORT_SIMULATION_H
@@ -22,7 +22,7 @@
 #include "server/cluster/saved_state.h"
 
 enum {
-    SIM_NODES_MAX = 24,
+    SIM_NODES_MAX = 250,
     SIM_REASON_MAX = 256,
     SIM_PORT = 7000,
     SIM_BUS_PORT = 17000,
@@ -39,7 +39,7 @@ struct sim_options {
     int64_t delay_max; /* of a packet; at least 1 */
     unsigned loss;     /* how many of 1000 packets are lost */
     int migration_barrier;
-    uint32_t redis; /* bit i: as a voter, node i has the rules of redis-server; see below */
+    uint32_t redis; /* bit i % 32: node i has the rules of redis-server; see above */
 };
 
 /* ---- Making a cluster ---- */
