@@ -18,22 +18,10 @@ struct cluster_view_slots {
     struct cluster_view_pages pages;
 };
 
-/* The node's index; the table is sorted by ID, so this is a binary search. */
 static uint16_t cluster_view_index_of(
     const struct cluster *cluster, const struct cluster_node *node)
 {
-    const struct node_table *table = &cluster->nodes;
-    size_t low = 0, high = table->count;
-    if (node == NULL)
-        return CLUSTER_NO_NODE;
-    while (low + 1 < high) {
-        size_t middle = (low + high) / 2;
-        if (memcmp(table->items[middle]->id.text, node->id.text, NODE_ID_LEN) <= 0)
-            low = middle;
-        else
-            high = middle;
-    }
-    return (uint16_t)low;
+    return node != NULL ? (uint16_t)nodes_position_of(&cluster->nodes, &node->id) : CLUSTER_NO_NODE;
 }
 
 static void cluster_view_copy_node(
@@ -202,10 +190,26 @@ const char *cluster_view_ip(const struct cluster_view_node *node, unsigned clien
     return ip[0] != '\0' ? ip : node->address.ip;
 }
 
+unsigned cluster_view_next_change(const uint16_t *by_slot, unsigned slot)
+{
+    for (size_t step = 256; step > 1; step /= 16)
+        while (slot + step < SLOT_COUNT && by_slot[slot + step] == by_slot[slot] &&
+               memcmp(&by_slot[slot], &by_slot[slot + 1], step * sizeof(*by_slot)) == 0)
+            slot += (unsigned)step;
+    while (slot + 1 < SLOT_COUNT && by_slot[slot + 1] == by_slot[slot])
+        slot++;
+    return slot + 1;
+}
+
 void cluster_view_slots(const struct cluster_view *view, uint16_t node, struct slot_set *slots)
 {
     *slots = (struct slot_set){ 0 };
-    for (unsigned slot = 0; slot < SLOT_COUNT && view->nodes[node].slot_count > 0; slot++)
-        if (view->owner[slot] == node)
-            slot_set_add(slots, slot);
+    unsigned missing = view->nodes[node].slot_count;
+    for (unsigned first = 0, end; first < SLOT_COUNT && missing > 0; first = end) {
+        end = cluster_view_next_change(view->owner, first);
+        if (view->owner[first] != node)
+            continue;
+        slot_set_add_range(slots, first, end - 1);
+        missing -= end - first;
+    }
 }

@@ -62,6 +62,9 @@ void cluster_view_free(struct cluster_view *view);
 
 /* Index of the node with that ID, or CLUSTER_NO_NODE. */
 uint16_t cluster_view_find(const struct cluster_view *view, struct bytes id);
+/* The first slot after this one that has another value in `by_slot`, one of the three arrays of a
+ * view; SLOT_COUNT if there is none. */
+unsigned cluster_view_next_change(const uint16_t *by_slot, unsigned slot);
 /* The slots that the node owns; a replica owns none. */
 void cluster_view_slots(const struct cluster_view *view, uint16_t node, struct slot_set *slots);
 

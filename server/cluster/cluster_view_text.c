@@ -6,8 +6,15 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+static bool cluster_view_is_unused(const uint16_t *by_slot)
+{
+    return by_slot[0] == CLUSTER_NO_NODE && cluster_view_next_change(by_slot, 0) == SLOT_COUNT;
+}
+
 static void cluster_view_describe_moves(const struct cluster_view *view, struct topology_node *line)
 {
+    if (cluster_view_is_unused(view->migrating_to) && cluster_view_is_unused(view->importing_from))
+        return;
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
         if (view->migrating_to[slot] != CLUSTER_NO_NODE)
             topology_add_move(line, slot, false, &view->nodes[view->migrating_to[slot]].id);
@@ -127,13 +134,13 @@ void cluster_view_render_info(
     const struct cluster_view *view, uint64_t links_closed, struct buffer *out)
 {
     unsigned assigned = 0, failing = 0, failed = 0;
-    for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
-        if (view->owner[slot] == CLUSTER_NO_NODE)
-            continue;
-        unsigned flags = view->nodes[view->owner[slot]].flags;
-        assigned++;
-        failed += (flags & NODE_FAIL) != 0;
-        failing += (flags & (NODE_FAIL | NODE_PFAIL)) == NODE_PFAIL;
+    for (size_t i = 0; i < view->node_count; i++) {
+        const struct cluster_view_node *node = &view->nodes[i];
+        assigned += node->slot_count;
+        if (node->flags & NODE_FAIL)
+            failed += node->slot_count;
+        else if (node->flags & NODE_PFAIL)
+            failing += node->slot_count;
     }
     buffer_printf(out,
         "cluster_state:%s\r\ncluster_slots_assigned:%u\r\ncluster_slots_ok:%u\r\n"

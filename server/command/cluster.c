@@ -196,15 +196,12 @@ static void cluster_command_slots(struct call *call)
         return;
     struct reply_mark mark = reply_deferred(call->reply);
     size_t count = 0;
-    unsigned first = 0;
-    for (unsigned slot = 1; slot <= SLOT_COUNT; slot++) {
-        if (slot < SLOT_COUNT && view->owner[slot] == view->owner[first])
-            continue;
+    for (unsigned first = 0, end; first < SLOT_COUNT; first = end) {
+        end = cluster_view_next_change(view->owner, first);
         if (view->owner[first] != CLUSTER_NO_NODE) {
-            cluster_command_reply_slots_range(call, view, first, slot - 1);
+            cluster_command_reply_slots_range(call, view, first, end - 1);
             count++;
         }
-        first = slot;
     }
     reply_deferred_array(call->reply, mark, count);
     current_view_release(view);

@@ -88,3 +88,15 @@ Test(cluster_view, shares_its_slots_with_the_last_view_if_they_are_unchanged)
     cluster_view_free(view);
     sim_free(sim);
 }
+
+Test(cluster_view, finds_a_single_slot_that_differs_from_its_neighbours)
+{
+    static uint16_t owners[SLOT_COUNT];
+    cr_assert_eq(cluster_view_next_change(owners, 0), SLOT_COUNT);
+    for (unsigned slot = 1; slot < SLOT_COUNT; slot++) {
+        owners[slot] = 1;
+        cr_assert_eq(cluster_view_next_change(owners, 0), slot);
+        cr_assert_eq(cluster_view_next_change(owners, slot), slot + 1);
+        owners[slot] = 0;
+    }
+}
