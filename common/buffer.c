@@ -3,6 +3,8 @@
 #include "common/buffer.h"
 
 #include "common/memory.h"
+#include "common/number.h"
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -66,7 +68,7 @@ void buffer_printf(struct buffer *buffer, const char *format, ...)
     va_end(args);
 }
 
-void buffer_vprintf(struct buffer *buffer, const char *format, va_list args)
+static void buffer_print_with_libc(struct buffer *buffer, const char *format, va_list args)
 {
     va_list again;
     va_copy(again, args);
@@ -79,6 +81,53 @@ void buffer_vprintf(struct buffer *buffer, const char *format, va_list args)
     }
     buffer->len += len;
     va_end(again);
+}
+
+/* Prints %s, or %d or %u of any size, if `spec`, the text after a percent sign, begins with one.
+ * Returns its length there, or 0. */
+static size_t buffer_print_plain(struct buffer *buffer, const char *spec, va_list *args)
+{
+    _Static_assert(sizeof(size_t) == sizeof(long), "%zu is read as %lu");
+    char digits[NUMBER_TEXT_MAX];
+    size_t longs = spec[0] == 'z' ? 1 : spec[0] != 'l' ? 0 : spec[1] != 'l' ? 1 : 2;
+    if (spec[0] == 's') {
+        const char *text = va_arg(*args, const char *);
+        buffer_append_text(buffer, text != NULL ? text : "(null)");
+    } else if (spec[longs] == 'd') {
+        int64_t value = longs == 0   ? va_arg(*args, int)
+                        : longs == 1 ? va_arg(*args, long)
+                                     : va_arg(*args, long long);
+        buffer_append(buffer, digits, number_format(digits, value));
+    } else if (spec[longs] == 'u') {
+        uint64_t value = longs == 0   ? va_arg(*args, unsigned)
+                         : longs == 1 ? va_arg(*args, unsigned long)
+                                      : va_arg(*args, unsigned long long);
+        buffer_append(buffer, digits, number_format_unsigned(digits, value));
+    } else {
+        return 0;
+    }
+    return longs + 1;
+}
+
+/* vsnprintf() is several times slower, and would be most of the cost of INFO and CLIENT LIST. It gets
+ * the format from the first conversion on that is not a plain one. */
+void buffer_vprintf(struct buffer *buffer, const char *format, va_list args)
+{
+    int error = errno; /* for %m */
+    va_list rest;
+    va_copy(rest, args);
+    for (size_t taken = 1; taken > 0;) {
+        const char *sign = strchrnul(format, '%');
+        buffer_append(buffer, format, (size_t)(sign - format));
+        taken = *sign == '%' ? buffer_print_plain(buffer, sign + 1, &rest) : 0;
+        format = taken > 0 ? sign + 1 + taken : sign;
+    }
+    errno = error;
+    if (*format != '\0')
+        buffer_print_with_libc(buffer, format, rest);
+    else if (buffer->data != NULL)
+        buffer_terminate(buffer);
+    va_end(rest);
 }
 
 void buffer_consume(struct buffer *buffer, size_t len)

@@ -2,6 +2,7 @@
 #include "common/buffer.h"
 
 #include <criterion/criterion.h>
+#include <limits.h>
 #include <stdio.h>
 
 static void expect_text(const struct buffer *buffer, const char *text)
@@ -59,6 +60,23 @@ Test(buffer, printf_appends_and_grows_the_buffer)
         sprintf(expected + strlen(expected), "%d-%s ", i, "abcdef");
     }
     expect_text(&buffer, expected);
+    buffer_free(&buffer);
+}
+
+Test(buffer, printf_writes_what_the_c_library_writes)
+{
+#define FORMAT "%s|%d %u %ld %lu %lld %llu %zd %zu|%s%% %5d %.1f %lx %s %d"
+#define VALUES                                                                                     \
+    "a%d", INT_MIN, UINT_MAX, LONG_MIN, ULONG_MAX, LLONG_MIN, ULLONG_MAX, (ssize_t)-1, SIZE_MAX,   \
+        "", 7, 0.25, 255ul, "b", 0
+    struct buffer buffer = { 0 };
+    char expected[300];
+    snprintf(expected, sizeof(expected), FORMAT, VALUES);
+    buffer_printf(&buffer, FORMAT, VALUES);
+    expect_text(&buffer, expected);
+    buffer.len = 0;
+    buffer_printf(&buffer, "%d.", 1);
+    cr_assert_str_eq(buffer.data, "1.");
     buffer_free(&buffer);
 }
 
