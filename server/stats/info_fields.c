@@ -247,6 +247,7 @@ bool info_find(struct bytes lines, const char *name, struct bytes *value)
 /* The lines of a section. */
 struct section_lines {
     struct bytes lines[128]; /* len 0: already used */
+    uint8_t name_lens[128];  /* of their fields, modulo 256: few lines need to be compared */
     size_t count;
 };
 
@@ -254,7 +255,9 @@ struct section_lines {
 static struct bytes info_fields_take_field(struct section_lines *all, struct bytes name)
 {
     struct bytes first = { 0 };
-    for (size_t i = 0; i < all->count; i++) {
+    const uint8_t *at = all->name_lens, *end = at + all->count;
+    for (; (at = memchr(at, (uint8_t)name.len, (size_t)(end - at))); at++) {
+        size_t i = (size_t)(at - all->name_lens);
         if (!info_fields_is_field(all->lines[i], name))
             continue;
         first = first.len > 0 ? first : all->lines[i];
@@ -273,6 +276,10 @@ void info_append_ordered(struct buffer *out, const char *section, struct bytes l
     while (fields && all.count < sizeof(all.lines) / sizeof(all.lines[0]) &&
            info_fields_take_line(&lines, &all.lines[all.count]))
         all.count++;
+    for (size_t i = 0; i < all.count; i++) {
+        const char *colon = memchr(all.lines[i].data, ':', all.lines[i].len);
+        all.name_lens[i] = colon ? (uint8_t)(colon - all.lines[i].data) : 0;
+    }
     for (const struct field *field = fields; field && field->name; field++) {
         struct bytes line = info_fields_take_field(&all, bytes_of(field->name));
         if (line.len > 0)
