@@ -25,12 +25,20 @@ struct selection {
     size_t count;
 };
 
+/* Rules out most names at once if the pattern begins with a lowercase letter. */
+static bool config_command_may_match(struct bytes pattern, const char *name)
+{
+    return pattern.len > 0 &&
+           (pattern.data[0] < 'a' || pattern.data[0] > 'z' || pattern.data[0] == name[0]);
+}
+
 static bool config_command_matches(void *arg, const char *name, bool hidden)
 {
     const struct call *call = ((struct selection *)arg)->call;
     for (int i = 2; i < call->argc; i++)
-        if (hidden ? bytes_is(call->argv[i], name)
-                   : glob_matches(call->argv[i], bytes_of(name), true))
+        if (config_command_may_match(call->argv[i], name) &&
+            (hidden ? bytes_is(call->argv[i], name)
+                    : glob_matches(call->argv[i], bytes_of(name), true)))
             return true;
     return false;
 }
