@@ -7,6 +7,7 @@
 #include "server/request/help.h"
 
 #include "common/memory.h"
+#include <pthread.h>
 #include <stdlib.h>
 
 struct flag_name {
@@ -243,12 +244,23 @@ static size_t command_command_count_listed(void)
     return count;
 }
 
+/* Many client libraries ask for this whenever they connect. The table never changes, so the reply is
+ * built once for each protocol. */
 static void command_command_all(struct call *call)
 {
-    reply_array(call->reply, command_command_count_listed());
-    for (unsigned i = 0; i < command_count(); i++)
-        if (command_command_is_listed(command_by_id(i)))
-            command_command_reply_entry(call->reply, command_by_id(i)->command, NULL);
+    static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
+    static struct reply replies[2]; /* written once, under mutex */
+    struct reply *all = &replies[call->reply->protocol == 3];
+    pthread_mutex_lock(&mutex);
+    if (all->protocol == 0) {
+        all->protocol = call->reply->protocol;
+        reply_array(all, command_command_count_listed());
+        for (unsigned i = 0; i < command_count(); i++)
+            if (command_command_is_listed(command_by_id(i)))
+                command_command_reply_entry(all, command_by_id(i)->command, NULL);
+    }
+    pthread_mutex_unlock(&mutex);
+    reply_raw(call->reply, buffer_bytes(&all->bytes));
 }
 
 static void command_command_count(struct call *call)
