@@ -1,8 +1,11 @@
-/* Works on 64 bits at a time. Counting uses the processor's popcnt instruction if it has one. The
+/* Works on 64 bits at a time. Counting uses AVX2 and the popcnt instruction if the processor has them. The
  * loops that combine strings are simple enough for the compiler to vectorize. */
 #include "server/type/bitmap.h"
 
 #include <string.h>
+#if defined(__x86_64__)
+#include <immintrin.h>
+#endif
 
 enum { WORD = sizeof(uint64_t), WORD_BITS = 64 };
 
@@ -49,8 +52,36 @@ bitmap_count_with_popcnt(struct bytes bytes)
     return bitmap_count_words(bytes);
 }
 
+#if defined(__x86_64__)
+/* Looks up the count of each half of a byte in a table, for 32 bytes at a time. A round has so few
+ * steps that the sum for a byte can't overflow. */
+__attribute__((target("avx2,popcnt"))) static int64_t bitmap_count_with_avx2(struct bytes bytes)
+{
+    enum { ROUND = 8 * sizeof(__m256i) };
+    const __m256i half = _mm256_set1_epi8(15), zero = _mm256_setzero_si256();
+    const __m256i counts =
+        _mm256_broadcastsi128_si256(_mm_setr_epi8(0, 1, 1, 2, 1, 2, 2, 3, 1, 2, 2, 3, 2, 3, 3, 4));
+    __m256i sums = zero;
+    for (; bytes.len >= ROUND; bytes.data += ROUND, bytes.len -= ROUND) {
+        __m256i round = zero;
+        for (size_t i = 0; i < ROUND; i += sizeof(__m256i)) {
+            __m256i x = _mm256_loadu_si256((const void *)(bytes.data + i));
+            round = _mm256_add_epi8(round, _mm256_shuffle_epi8(counts, x & half));
+            round =
+                _mm256_add_epi8(round, _mm256_shuffle_epi8(counts, _mm256_srli_epi16(x, 4) & half));
+        }
+        sums += _mm256_sad_epu8(round, zero);
+    }
+    return sums[0] + sums[1] + sums[2] + sums[3] + bitmap_count_words(bytes);
+}
+#endif
+
 int64_t bitmap_count(struct bytes bytes)
 {
+#if defined(__x86_64__)
+    if (__builtin_cpu_supports("avx2"))
+        return bitmap_count_with_avx2(bytes);
+#endif
     return BITMAP_HAS_POPCNT ? bitmap_count_with_popcnt(bytes) : bitmap_count_words(bytes);
 }
 

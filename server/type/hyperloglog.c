@@ -4,6 +4,7 @@
 #include "server/type/hyperloglog.h"
 
 #include "common/memory.h"
+#include "server/type/hll_registers.h"
 #include <endian.h>
 #include <math.h>
 #include <stdlib.h>
@@ -22,8 +23,6 @@ enum {
     SHORT_ZEROES_MAX = 64,
     SPARSE_VALUE_MAX = 32,
     SPARSE_VALUES_MAX = 4, /* in one run */
-    BLOCK = 8,             /* registers in 6 bytes */
-    BLOCK_BYTES = 6,
 };
 
 static inline unsigned char *hll_octets(const struct buffer *hll)
@@ -111,34 +110,6 @@ static void hll_dense_set(unsigned char *registers, unsigned index, unsigned val
     if (shift > 2)
         registers[at + 1] = (unsigned char)((registers[at + 1] & ~(REGISTER_MAX >> (8 - shift))) |
                                             value >> (8 - shift));
-}
-
-/* Unpacks all registers to a byte each. The 48 bits of eight registers are spread over a word by
- * moving its upper half, then the upper half of each half, and so on. */
-static void hll_dense_unpack(const unsigned char *dense, uint8_t registers[HLL_REGISTERS])
-{
-    for (unsigned i = 0; i < HLL_REGISTERS; i += BLOCK, dense += BLOCK_BYTES) {
-        /* Begins two bytes early, in the header at first, so that nothing is read past the end. */
-        uint64_t x = hll_read_64((const char *)dense - 2) >> 16;
-        x = (x & 0x0000000000ffffff) | (x << 8 & 0x00ffffff00000000);
-        x = (x & 0x00000fff00000fff) | (x << 4 & 0x0fff00000fff0000);
-        x = (x & 0x003f003f003f003f) | (x << 2 & 0x3f003f003f003f00);
-        x = htole64(x);
-        memcpy(registers + i, &x, BLOCK);
-    }
-}
-
-/* The inverse of hll_dense_unpack. */
-static void hll_dense_pack(unsigned char *dense, const uint8_t registers[HLL_REGISTERS])
-{
-    for (unsigned i = 0; i < HLL_REGISTERS; i += BLOCK, dense += BLOCK_BYTES) {
-        uint64_t x = hll_read_64((const char *)registers + i);
-        x = (x & 0x003f003f003f003f) | (x >> 2 & 0x0fc00fc00fc00fc0);
-        x = (x & 0x00000fff00000fff) | (x >> 4 & 0x00fff00000fff000);
-        x = (x & 0x0000000000ffffff) | (x >> 8 & 0x0000ffffff000000);
-        x = htole64(x);
-        memcpy(dense, &x, BLOCK_BYTES);
-    }
 }
 
 static enum hll_outcome hll_dense_raise(unsigned char *registers, unsigned index, unsigned value)
@@ -375,10 +346,7 @@ bool hll_merge(uint8_t registers[HLL_REGISTERS], struct bytes hll)
 {
     if (!hll_is_dense(hll))
         return hll_for_each_run(hll, hll_raise_run, registers);
-    uint8_t own[HLL_REGISTERS];
-    hll_dense_unpack((const unsigned char *)hll.data + HLL_HEADER, own);
-    for (unsigned i = 0; i < HLL_REGISTERS; i++)
-        registers[i] = own[i] > registers[i] ? own[i] : registers[i];
+    hll_registers_merge(registers, (const unsigned char *)hll.data + HLL_HEADER);
     return true;
 }
 
@@ -394,7 +362,7 @@ bool hll_raise_all(struct buffer *hll, const uint8_t registers[HLL_REGISTERS], s
             return false;
     }
     if (hll_is_dense(buffer_bytes(hll)))
-        hll_dense_pack(hll_octets(hll) + HLL_HEADER, registers);
+        hll_registers_pack(registers, hll_octets(hll) + HLL_HEADER);
     return true;
 }
 
@@ -453,8 +421,8 @@ static void hll_count_run(void *arg, unsigned first, struct hll_run run)
 bool hll_count(struct bytes hll, uint64_t *count)
 {
     if (hll_is_dense(hll)) {
-        uint8_t registers[HLL_REGISTERS];
-        hll_dense_unpack((const unsigned char *)hll.data + HLL_HEADER, registers);
+        uint8_t registers[HLL_REGISTERS] = { 0 };
+        hll_merge(registers, hll);
         *count = hll_count_registers(registers);
         return true;
     }
@@ -469,6 +437,7 @@ bool hll_count(struct bytes hll, uint64_t *count)
  * the one before it. */
 uint64_t hll_count_registers(const uint8_t registers[HLL_REGISTERS])
 {
+    enum { BLOCK = 8 };
     struct hll_histogram parts[BLOCK] = { 0 };
     for (unsigned i = 0; i < HLL_REGISTERS; i += BLOCK)
         for (unsigned k = 0; k < BLOCK; k++)

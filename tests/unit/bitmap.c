@@ -41,6 +41,17 @@ Test(bitmap, counts_and_finds_the_same_bits_as_a_loop)
     cr_assert_eq(bitmap_count(BYTES("")), 0);
 }
 
+Test(bitmap, counts_long_strings_of_any_length)
+{
+    char data[2000];
+    int64_t count = 0;
+    for (size_t len = 0; len < sizeof(data); len++) {
+        cr_assert_eq(bitmap_count((struct bytes){ data, len }), count);
+        data[len] = (char)(len < 600 ? 0xff : rand());
+        count += __builtin_popcount((unsigned char)data[len]);
+    }
+}
+
 Test(bitmap, fields_are_read_as_they_were_written)
 {
     srand(8);
