@@ -10,8 +10,6 @@ static bool stream_delete_entry(struct stream *stream, struct stream_id id)
 {
     if (!stream_delete(stream, id))
         return false;
-    if (stream_id_compare(id, stream->first_id) == 0)
-        stream->first_id = stream->length ? stream_edge(stream, true) : STREAM_ID_MIN;
     if (stream_id_compare(id, stream->max_deleted_id) > 0)
         stream->max_deleted_id = id;
     return true;

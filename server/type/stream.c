@@ -465,6 +465,10 @@ bool stream_delete(struct stream *stream, struct stream_id id)
     if (!stream_next(&cursor, &entry))
         return false;
     size_t index = cursor.node, place = (size_t)(entry.flags - entry.pack->bytes);
+    if (stream_id_compare(id, stream->first_id) == 0) {
+        cursor.to = STREAM_ID_MAX;
+        stream->first_id = stream_next(&cursor, &entry) ? entry.id : STREAM_ID_MIN;
+    }
     struct stream_node *node = stream_own_node(stream, index); /* may copy the listpack */
     if (stream_integer_at(listpack_first(node->pack)) == 1) {
         stream_remove_node(stream, index);

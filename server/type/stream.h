@@ -104,7 +104,7 @@ bool stream_has_tombstone_from(const struct stream *stream, struct stream_id id)
 
 /* --- Removing. --- */
 
-/* Deletes an entry; false: there is none. The caller updates first_id and max_deleted_id. */
+/* Deletes an entry; false: there is none. The caller updates max_deleted_id. */
 bool stream_delete(struct stream *stream, struct stream_id id);
 
 enum stream_trim_by { STREAM_TRIM_NONE, STREAM_TRIM_LENGTH, STREAM_TRIM_ID };
