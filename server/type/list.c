@@ -154,6 +154,7 @@ enum edit_kind {
     EDIT_INSERT,
     EDIT_REPLACE,
     EDIT_REMOVE,
+    EDIT_REMOVE_EQUAL,
     EDIT_COMPRESS,
     EDIT_APPEND
 };
@@ -162,7 +163,7 @@ struct edit {
     struct list *list;
     enum edit_kind kind;
     struct bytes value;
-    size_t count;             /* for EDIT_REMOVE: elements of this chunk */
+    size_t count;             /* to be removed: elements of this chunk */
     struct list_chunk *chunk; /* for EDIT_APPEND */
 };
 
@@ -267,6 +268,9 @@ static void list_edit_remove(
 {
     if (edit->count == chunk->count)
         list_chunk_release(chunk);
+    else if (edit->kind == EDIT_REMOVE_EQUAL)
+        list_edit_add_part(
+            parts, list_chunk_remove_equal(list_chunk_own(chunk), index, edit->count, edit->value));
     else
         list_edit_add_part(parts, list_chunk_remove(list_chunk_own(chunk), index, edit->count));
 }
@@ -287,6 +291,7 @@ static void list_edit_chunk(
         list_edit_replace(edit, chunk, index, parts);
         break;
     case EDIT_REMOVE:
+    case EDIT_REMOVE_EQUAL:
         list_edit_remove(edit, chunk, index, parts);
         break;
     case EDIT_COMPRESS:
@@ -656,9 +661,37 @@ static size_t list_filter(struct list *list, struct bytes value, uint64_t most, 
     return removed;
 }
 
-/* Removing one element costs about as much as walking its chunk. So once there have been several
- * for each chunk, it is cheaper to filter the whole list, unless only a small share of it may
- * still be removed. */
+/* Removes the element at the cursor, which equals the value, and up to `most` - 1 such elements
+ * after it in its chunk. Moves the cursor on to the next chunk; *valid: there is one. Returns the
+ * number of removed elements. */
+static size_t list_remove_equal_in_chunk(struct list *list, struct list_cursor *cursor,
+    struct bytes value, uint64_t most, enum list_end from, bool *valid)
+{
+    size_t ahead = from == LIST_HEAD ? cursor->chunk->count - 1 - cursor->offset : cursor->offset;
+    size_t count = 1, lowest = cursor->index;
+    for (; ahead > 0 && count < most; ahead--) {
+        list_step(cursor, from);
+        if (!list_is(cursor, value))
+            continue;
+        count++;
+        lowest = cursor->index < lowest ? cursor->index : lowest;
+    }
+    size_t last = cursor->index;
+    list_cursor_end(cursor);
+    bool was_large = !list_is_listpack(list);
+    list_edit_at(
+        &(struct edit){ .list = list, .kind = EDIT_REMOVE_EQUAL, .value = value, .count = count },
+        lowest);
+    list->was_large = was_large && !list_is_half_a_pack(list);
+    if (list->count > 0)
+        list_compress_around(list, lowest < list->count ? lowest : list->count - 1);
+    int64_t next = from == LIST_HEAD ? (int64_t)(last + 1 - count) : (int64_t)last - 1;
+    *valid = count < most && next >= 0 && list_seek(cursor, list, next);
+    return count;
+}
+
+/* Chunks are not merged. So once several elements have been removed for each chunk, the whole list
+ * is filtered, which fills its chunks, unless only a small share of it may still be removed. */
 size_t list_remove_equal(struct list *list, struct bytes value, uint64_t most, enum list_end from)
 {
     enum { PER_CHUNK = 8, SMALL_SHARE = 32 };
@@ -670,15 +703,12 @@ size_t list_remove_equal(struct list *list, struct bytes value, uint64_t most, e
             valid = list_step(&cursor, from);
             continue;
         }
-        size_t index = cursor.index;
-        list_cursor_end(&cursor);
         if (removed >= PER_CHUNK * (size_t)list->chunks &&
-            most - removed > list->count / SMALL_SHARE)
+            most - removed > list->count / SMALL_SHARE) {
+            list_cursor_end(&cursor);
             return removed + list_filter(list, value, most - removed, from);
-        list_remove(list, index, 1);
-        removed++;
-        bool more = from == LIST_HEAD ? index < list->count : index > 0;
-        valid = more && list_seek(&cursor, list, (int64_t)(from == LIST_HEAD ? index : index - 1));
+        }
+        removed += list_remove_equal_in_chunk(list, &cursor, value, most - removed, from, &valid);
     }
     list_cursor_end(&cursor);
     return removed;

@@ -247,6 +247,26 @@ struct list_chunk *list_chunk_remove(struct list_chunk *chunk, size_t index, siz
     return list_chunk_tidy(chunk);
 }
 
+struct list_chunk *list_chunk_remove_equal(
+    struct list_chunk *chunk, size_t index, size_t count, struct bytes value)
+{
+    unsigned char *pack = list_chunk_pack_bytes(chunk);
+    size_t to = list_chunk_offset(chunk, index), from = to;
+    for (size_t left = count; left > 0;) {
+        size_t len = listpack_element_total(pack + from);
+        if (listpack_is(pack + from, value)) {
+            left--;
+        } else {
+            memmove(pack + to, pack + from, len);
+            to += len;
+        }
+        from += len;
+    }
+    chunk = list_chunk_splice(chunk, to, from - to, 0);
+    chunk->count -= (uint32_t)count;
+    return list_chunk_tidy(chunk);
+}
+
 struct list_chunk *list_chunk_split(struct list_chunk **chunk, size_t index)
 {
     size_t offset = list_chunk_offset(*chunk, index), len = (*chunk)->size - offset;

@@ -237,6 +237,8 @@ Test(list, few_and_many_equal_elements_are_removed_from_either_end)
         expect_removal(-2, 0, 3, from);
         expect_removal(-2, 0, SIZE_MAX, from);
         expect_removal(64, 1, 2000, from);
+        expect_removal(64, 1, 70, from);
+        expect_removal(3, 0, 50, from);
     }
 }
 
