@@ -61,7 +61,7 @@ static bool acl_users_find(struct bytes lines, struct bytes name, struct bytes *
     return false;
 }
 
-/* Appends the title and those of the rules that `others` lacks, if there are any. */
+/* Appends the title and the rules that `others` lacks, if there are any. */
 static void acl_users_list_missing(
     struct bytes rules, struct bytes others, const char *title, struct buffer *out)
 {

@@ -14,7 +14,7 @@ void acl_users_write(const struct redisReply *reply, struct buffer *out);
 /* Called for each difference, with the two halves of a sentence: "ann has changed" and "added +set".
  * The second half may be empty. */
 typedef void acl_users_take(void *context, const char *what, const char *details);
-/* Compares two such texts. There is no difference if one of them is empty. */
+/* Compares two such texts. There is no difference if either is empty. */
 void acl_users_compare(
     struct bytes before, struct bytes after, acl_users_take *take, void *context);
 

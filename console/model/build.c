@@ -114,9 +114,9 @@ bool model_build_is_known_to_others(const struct model *model, int index)
     return false;
 }
 
-/* Gives the node the ID with which it answers: a seed has none before, and CLUSTER RESET gives a
- * node a new one. False where other nodes still know the node by its old ID: then another process
- * has taken over its address. */
+/* Gives the node the ID that it reports: a seed has none until then, and CLUSTER RESET gives a node
+ * a new one. False if other nodes still know the node by its old ID, which means that another
+ * process has taken over its address. */
 static bool build_set_id(struct model *model, int index, const struct node_id *id, int64_t now)
 {
     struct model_node *node = model->nodes[index];
@@ -132,7 +132,7 @@ static bool build_set_id(struct model *model, int index, const struct node_id *i
     return true;
 }
 
-/* After a failover, the new primary itself says best what it has. */
+/* After a failover, the new primary is the best source for its own state. */
 static void build_find_outdated(
     struct model *model, const struct model_view *before, const struct model_view *view)
 {

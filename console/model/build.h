@@ -1,17 +1,17 @@
-/* Puts the model together from what nodes answer, without sockets and clocks, so that tests can do
- * it with any answers. poll.c calls these functions with the answers of real nodes.
+/* Builds the model from the nodes' answers, without sockets or clocks, so that tests can do it with
+ * any answers. poll.c calls these functions with the answers of real nodes.
  *
  * In this folder `now` is the time of client_now(), `wall` that of client_wall_clock(), and `node`
- * or `index` the place of a node in model->nodes. */
+ * or `index` the position of a node in model->nodes. */
 #ifndef CONSOLE_MODEL_BUILD_H
 #define CONSOLE_MODEL_BUILD_H
 
 #include "console/model/model.h"
 
-/* An empty model that polls nobody. */
+/* Returns an empty model that polls no nodes. */
 struct model *model_build_new(void);
 void model_build_free(struct model *model); /* all but model->poll */
-/* Makes it empty again. It keeps model->poll and the letters of the shards. */
+/* Empties the model, but keeps model->poll and the letters of the shards. */
 void model_build_clear(struct model *model);
 
 /* Adds a node at the end and returns its index. The caller has made sure that it isn't there yet.
@@ -22,22 +22,22 @@ void model_build_index(struct model *model);
 /* Whether another node that answers has this one in its view. */
 bool model_build_is_known_to_others(const struct model *model, int index);
 
-/* Keeps a node's answer to CLUSTER NODES. A node whose ID isn't known yet gets the ID that it
- * names. False, with the reason in the node's `trouble`, where the text can't be read, or where
- * another node than the expected one answers at this address. */
+/* Stores a node's answer to CLUSTER NODES. A node whose ID isn't known yet gets the ID that it
+ * reports. False, with the reason in the node's `trouble`, if the text can't be parsed, or if a
+ * different node than expected answers at this address. */
 bool model_build_view(
     struct model *model, int index, struct bytes cluster_nodes, int64_t now, int64_t wall);
-/* Keeps a node's answer to CLUSTER INFO. */
+/* Stores a node's answer to CLUSTER INFO. */
 void model_build_cluster_info(struct model *model, int index, struct bytes info);
-/* Keeps a node's answer to INFO, and computes its rates. */
+/* Stores a node's answer to INFO, and computes its rates. */
 void model_build_info(struct model *model, int index, struct bytes info, int64_t now);
-/* Copies the lines of INFO that this reads: a fifth of all. */
+/* Copies the lines of INFO that model_build_info reads, about a fifth of them. */
 void model_build_cut_info(struct bytes info, struct buffer *out);
-/* Takes the number of keys that a slot still has at the node that is migrating it. */
+/* Stores the number of keys that remain in a slot on the node that is migrating it. */
 void model_build_migration(struct model_node *node, unsigned slot, int64_t keys, int64_t now);
-/* Keeps that the node has answered, although perhaps only that it is loading. */
+/* Notes that the node has answered, if only to say that it is loading. */
 void model_build_contact(struct model *model, int index, int64_t now);
-/* Keeps what came of asking the node, other than MODEL_ANSWERED, and the reason as a sentence. */
+/* Stores an outcome of polling the node other than MODEL_ANSWERED, and the reason as a sentence. */
 void model_build_trouble(
     struct model *model, int index, enum model_contact contact, const char *why, int64_t now);
 

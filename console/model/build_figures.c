@@ -58,7 +58,7 @@ static const struct {
     { "redis_version", "redis" },
 };
 
-/* What else this file reads. */
+/* The other fields that this file reads. */
 static const char *const info_texts[] = {
     "slave_repl_offset",
     "role",
@@ -91,7 +91,7 @@ static bool build_is_numbered(struct bytes name, const char *word)
            isdigit((unsigned char)name.data[len]);
 }
 
-/* Removes the first line from the text, and returns it with its end. */
+/* Removes the first line from the text, and returns it with its line ending. */
 static struct bytes build_take_line(struct bytes *text)
 {
     const char *newline = memchr(text->data, '\n', text->len);
@@ -194,7 +194,7 @@ static void build_read_figures(struct bytes info, struct model_figures *figures)
         text_print(figures->export_failure, sizeof figures->export_failure, "%.*s", (int)value.len,
             value.data);
     figures->loading = reply_field_number(info, "loading", 0) != 0;
-    /* Without a size, it has only asked for a full sync, and may be refused. */
+    /* If there is no size, it has only requested a full sync, which may be refused. */
     figures->syncing = reply_field_number(info, "master_sync_in_progress", 0) != 0 &&
                        reply_field_number(info, "master_sync_total_bytes", 0) >= 0;
     figures->save_failed =
@@ -220,7 +220,7 @@ static void build_read_figures(struct bytes info, struct model_figures *figures)
     }
 }
 
-enum { POLL_REQUESTS = 4 }; /* that one poll sends, see poll.c */
+enum { POLL_REQUESTS = 4 }; /* requests per poll, see poll.c */
 
 static void build_start_rates(struct model_node *node, int64_t now)
 {
@@ -229,17 +229,17 @@ static void build_start_rates(struct model_node *node, int64_t now)
     node->own_requests = 0;
 }
 
-/* How many requests can have come from replicas and from the primary. Each replica says what it has
- * once per second, and a primary sends its replicas PING, at most as often. */
+/* How many requests can have come from replicas and from the primary. Each replica reports its
+ * offset once per second, and a primary sends its replicas PING, at most as often. */
 static int64_t build_replication_requests(const struct model_figures *figures, int64_t ms)
 {
     int64_t nodes = figures->replica ? 1 : figures->replicas;
     return nodes < 0 ? 0 : nodes * (ms + 999) / 1000;
 }
 
-/* Measures operations a second, without our own requests. The first figures have only what the node
- * itself measures, and a replica counts the writes of its primary there. After a restart or with
- * another role, the total is another one. */
+/* Measures operations per second, excluding our own requests. The first sample has only the node's
+ * own rate, which on a replica includes the writes of its primary. After a restart or a role
+ * change, the total isn't comparable with the previous one. */
 static void build_measure_ops(struct model_node *node, struct bytes info, int64_t now)
 {
     const struct model_figures *figures = &node->figures, *rated = &node->rated;
@@ -258,7 +258,7 @@ static void build_measure_ops(struct model_node *node, struct bytes info, int64_
     }
 }
 
-/* At first, both moments are that of the first figures. */
+/* At first, both earlier samples are copies of the first one. */
 static void build_keep_earlier_figures(struct model_node *node, int64_t now)
 {
     bool first = node->earlier_at[1] == 0;
@@ -273,7 +273,7 @@ static void build_keep_earlier_figures(struct model_node *node, int64_t now)
     node->lag_earlier = node->lag;
 }
 
-/* A node that has another run_id than before has been restarted, and counts from 0. */
+/* A node whose run_id has changed has been restarted, and its counters start from 0. */
 static void build_read_run_id(struct bytes info, struct model_node *node)
 {
     struct bytes value;
@@ -305,9 +305,9 @@ static void build_mark_listed_elsewhere(struct model *model, const struct model_
     }
 }
 
-/* A primary tells how far each replica is: "slave0:ip=127.0.0.1,port=7004,state=online,offset=90,
- * lag=0". That is exact, while the offsets that two nodes tell are of two moments. Before a full
- * sync it waits some seconds for more replicas; only the state tells that, and no replica does. */
+/* A primary reports each replica's offset: "slave0:ip=127.0.0.1,port=7004,state=online,offset=90,
+ * lag=0". That is exact, whereas offsets from two nodes are read at different times. Before a full
+ * sync it waits a few seconds for more replicas; only the state shows that, not the replicas. */
 static void build_read_replicas(
     struct model *model, const struct model_node *primary, struct bytes info, int64_t now)
 {

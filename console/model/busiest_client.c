@@ -18,7 +18,7 @@ struct client_traffics {
     size_t count, capacity;
 };
 
-/* False: the line is not that of an application's connection. */
+/* False: the line doesn't describe an application's connection. */
 static bool busiest_client_read_line(struct bytes line, struct client_traffic *client)
 {
     struct bytes name, value;

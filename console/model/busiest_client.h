@@ -7,7 +7,7 @@
 #include "common/bytes.h"
 #include "console/model/node.h"
 
-/* Sets load->client and load->client_percent. It leaves them unchanged if all clients together have
+/* Sets load->client and load->client_percent. Leaves them unchanged if all clients together have
  * sent and received fewer than `least` bytes: then the load comes from connections that have been
  * closed, or the node doesn't count their bytes. */
 void busiest_client_find(

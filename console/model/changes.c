@@ -7,9 +7,9 @@
 #include <unistd.h>
 
 enum {
-    NEW_MS = 60000, /* findings that are older, and that nobody works on, are left alone */
+    NEW_MS = 60000, /* older findings are not attributed to a change, unless one is under way */
     ANSWER_MS = 10000,
-    CHANGED_MS = 4000, /* after the end, a node needs a moment until all is well */
+    CHANGED_MS = 4000, /* nodes need a moment to settle after a change ends */
 };
 
 static const char changes_prefix[] = "slotctl-changes:";
@@ -37,14 +37,14 @@ void changes_announce(struct model *model, const struct address *nodes, size_t c
     }
 }
 
-/* Clients feel a problem, whoever causes it. Slots that move have other signs. */
+/* A problem affects clients whatever its cause. Moving slots are recognized in other ways. */
 static bool changes_may_explain(const struct finding *finding)
 {
     return finding->severity != FINDING_PROBLEM && finding->slots == NULL &&
            node_id_is_set(&finding->node);
 }
 
-/* Whether an announcement could explain a finding about this node; NULL: about any. */
+/* Whether an announcement could explain a finding about this node; NULL: any node. */
 static bool changes_are_in_question(
     const struct model *model, const struct model_node *node, int64_t now)
 {
@@ -57,8 +57,8 @@ static bool changes_are_in_question(
     return false;
 }
 
-/* Whether `one` is to be asked rather than `other`. A console that has restarted a node may not be
- * connected to it again yet, so nodes with findings come last. */
+/* Whether `one` should be asked rather than `other`. A console that has restarted a node may not
+ * have reconnected to it yet, so nodes with findings come last. */
 static bool changes_prefer(const struct model *model, const struct model_node *one,
     const struct model_node *other, int64_t now)
 {
@@ -81,7 +81,7 @@ bool changes_are_wanted(const struct model *model, const struct model_node *node
     return wanted;
 }
 
-/* The addresses "IP:PORT,IP:PORT" behind the third colon of a name. */
+/* The addresses "IP:PORT,IP:PORT" after the third colon of a name. */
 static void changes_take_name(struct model *model, struct bytes name)
 {
     char text[sizeof model->changing], own[100], *rest = text, *one;

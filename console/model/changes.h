@@ -11,8 +11,8 @@
 /* Announces from the next poll on that this console is changing these nodes. A count of 0 withdraws
  * the announcement. */
 void changes_announce(struct model *model, const struct address *nodes, size_t count);
-/* Whether CLIENT LIST of this node should be read: there are new findings about nodes, and it has
- * the fewest clients, if possible of the nodes without such a finding. */
+/* Whether CLIENT LIST of this node should be read: there are new findings about nodes, and this
+ * node has the fewest clients, preferably among the nodes without such a finding. */
 bool changes_are_wanted(const struct model *model, const struct model_node *node, int64_t now);
 /* Processes the reply. asked_at is the client_now() of the request. */
 void changes_take(struct model *model, struct bytes client_list, int64_t asked_at);

@@ -1,6 +1,6 @@
 /* The reply is a list of names and values (in RESP2, maps are such lists). "arguments" has one list
- * for each argument, which can have arguments itself: those of a "block" belong together, and one
- * of a "oneof" is chosen. */
+ * for each argument, which can have nested arguments: those of a "block" belong together, and those
+ * of a "oneof" are alternatives. */
 #include "console/model/command_doc.h"
 
 #include "common/buffer.h"
@@ -63,7 +63,7 @@ static void command_doc_write_value(struct buffer *out, const redisReply *argume
     struct bytes type = command_doc_text(argument, "type");
     struct bytes name = command_doc_text(argument, "display_text");
     const redisReply *parts = command_doc_field(argument, "arguments");
-    bool closed = command_doc_has_flag(argument, "optional"); /* it has brackets already */
+    bool closed = command_doc_has_flag(argument, "optional"); /* it already has brackets */
     if (bytes_is(type, "oneof")) {
         buffer_append_text(out, closed ? "" : "<");
         command_doc_write_all(out, parts, " | ", depth + 1);
@@ -129,7 +129,7 @@ static void command_doc_read_arguments(const redisReply *arguments, struct comma
     }
 }
 
-/* Their names are "config|get". */
+/* Their names have the form "config|get". */
 static void command_doc_read_subcommands(const redisReply *subcommands, struct command_doc *doc)
 {
     for (size_t i = 0; subcommands != NULL && i < subcommands->elements; i += 2) {

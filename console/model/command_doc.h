@@ -1,4 +1,4 @@
-/* What a node says about one of its commands (COMMAND DOCS), for hints while somebody types it. */
+/* What a node says about one of its commands (COMMAND DOCS), for hints while the user types it. */
 #ifndef CONSOLE_MODEL_COMMAND_DOC_H
 #define CONSOLE_MODEL_COMMAND_DOC_H
 
@@ -6,7 +6,7 @@
 #include <hiredis/hiredis.h>
 
 enum {
-    COMMAND_NAME_MAX = 48, /* bytes, all with the final zero */
+    COMMAND_NAME_MAX = 48, /* bytes; all sizes include the final NUL */
     COMMAND_SUMMARY_MAX = 160,
     COMMAND_ARGUMENT_MAX = 400,
     COMMAND_ARGUMENTS_MAX = 24,
@@ -26,8 +26,8 @@ struct command_doc {
     int subcommand_count;
 };
 
-/* Copies the name of a command, in small letters. False: it has characters that no command has, or
- * is too long. */
+/* Copies the name of a command, in lower case. False: it has characters that no command has, or is
+ * too long. */
 bool command_name_read(struct bytes text, char name[COMMAND_NAME_MAX]);
 /* Reads the reply to COMMAND DOCS with one name. What is too long or nested too deeply is left out,
  * and characters that aren't printable ASCII become '?'. False: the node knows no such command. */

@@ -174,8 +174,8 @@ static bool comparison_has_changed(
            strcmp(before->values[setting], now->values[setting]) != 0;
 }
 
-/* One difference for each new value of a directive: mostly it is changed everywhere. `listed` has a
- * flag for each node, which is set for those that this difference covers. */
+/* One difference for each new value of a directive: usually it is changed everywhere. `listed` has
+ * a flag for each node, which is set for those that this difference covers. */
 static void comparison_of_setting(
     const struct comparison *comparison, enum setting setting, int first, bool *listed)
 {
@@ -289,7 +289,7 @@ static void comparison_take_user(void *context, const char *what, const char *de
     buffer_free(&key);
 }
 
-/* Returns whether those of all nodes could be compared. */
+/* Returns whether the users of all nodes could be compared. */
 static bool comparison_of_users(const struct comparison *comparison)
 {
     const struct model *after = comparison->after;
@@ -379,7 +379,7 @@ static bool comparison_check_known(const struct comparison *comparison, const ch
     return count == 0;
 }
 
-/* --- the whole --- */
+/* --- the whole comparison --- */
 
 bool comparison_run(
     const struct model *before, const struct model *after, comparison_take *take, void *context)
@@ -449,7 +449,7 @@ bool comparison_read_span(
     int64_t begin = *since, end = *until;
     if (to != NULL && !comparison_read_time(to, end, until, error))
         return false;
-    if (to != NULL && *until < begin) /* without a date, it is the next such time, behind the end */
+    if (to != NULL && *until < begin) /* without a date, use the next such time, after the end */
         comparison_read_time(to, end + DAY_MS, until, error);
     if (*until < begin)
         return error_set(error, "the recording begins after %.40s", to);

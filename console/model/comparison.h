@@ -25,8 +25,8 @@ bool comparison_of_recording(struct client *client, struct recording *recording,
 /* Parses a local time: "02:00" or "02:00:30", meaning the last such time before `latest`, or with a
  * date, as in "2026-12-23 02:00". */
 bool comparison_read_time(const char *text, int64_t latest, int64_t *wall, struct error *error);
-/* Reads two such times, of which each may be NULL. *since and *until are the begin and the end of the
- * recording before the call. Times without a date are on the days that fit the recording. */
+/* Parses two such times, either of which may be NULL. On entry, *since and *until are the start and
+ * end of the recording. Times without a date are placed on the days that fit the recording. */
 bool comparison_read_span(
     const char *from, const char *to, int64_t *since, int64_t *until, struct error *error);
 

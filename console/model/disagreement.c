@@ -1,4 +1,4 @@
-/* A node is the one to know its own role and epoch, and model->slots has the owners. Nearly all
+/* Each node is the authority on its own role and epoch, and model->slots has the owners. Nearly all
  * lines of all views are shared, because nodes mostly agree, so each shared line is compared only
  * once. */
 #include "console/model/disagreement.h"
@@ -11,7 +11,7 @@
 
 struct disagreements {
     const struct model *model;
-    const struct model_view_node **right; /* for each node a line about it that is true */
+    const struct model_view_node **right; /* for each node, a line that describes it correctly */
     struct disagreement *found;
     size_t count, most;
 };
@@ -32,7 +32,7 @@ static bool disagreement_is_known(const struct model_node *node)
     return node->has_view && node->contact == MODEL_ANSWERED;
 }
 
-/* The text begins behind the name of the node that knows something else. */
+/* The text follows the name of the node that disagrees. */
 __attribute__((format(printf, 4, 5))) static void disagreement_add(
     struct disagreements *all, int from, int about, const char *format, ...)
 {
@@ -55,7 +55,7 @@ static unsigned disagreement_count_slots(const struct model_view_node *node)
     return count;
 }
 
-/* False: the line gives the node a slot of another one. */
+/* False: the line gives the node a slot that another node owns. */
 static bool disagreement_check_slots(
     struct disagreements *all, int from, int about, const struct model_view_node *node)
 {
@@ -77,7 +77,7 @@ static bool disagreement_check_slots(
     return false;
 }
 
-/* False: the line has another role or epoch than the node itself. */
+/* False: the line has a different role or epoch than the node itself reports. */
 static bool disagreement_check_role(
     struct disagreements *all, int from, int about, const struct model_view_node *node)
 {
@@ -100,7 +100,7 @@ static bool disagreement_check_role(
     return false;
 }
 
-/* Slots that have an owner, but in this view none. */
+/* Slots that have an owner, but not in this view. */
 static void disagreement_check_missing(struct disagreements *all, int from)
 {
     const struct model_view *view = &all->model->nodes[from]->view;

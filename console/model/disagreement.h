@@ -6,8 +6,8 @@
 #include "console/model/model.h"
 
 struct disagreement {
-    int from, about; /* indexes of the nodes; the same: it is about the whole cluster */
-    char text[240];  /* in a sentence */
+    int from, about; /* node indexes; equal if it is about the whole cluster */
+    char text[240];  /* a sentence */
 };
 
 /* Looks at the last answers of all nodes that answer. Writes the first `most` disagreements, and

@@ -4,7 +4,7 @@
 #include "common/text.h"
 #include <stdlib.h>
 
-/* Events may be logged late, as moves of slots are. This puts the newest where its time belongs. */
+/* Events such as slot moves may be logged late. This moves the newest entry into time order. */
 static void event_sort_newest(struct model_log *log)
 {
     for (size_t ago = 0; ago + 1 < log->total && ago + 1 < MODEL_EVENTS_MAX; ago++) {

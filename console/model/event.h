@@ -18,10 +18,10 @@ enum model_event_kind {
     MODEL_EVENT_FAILOVER,
     MODEL_EVENT_ROLE, /* a node has become a replica, or the replica of another primary */
     MODEL_EVENT_SLOTS,
-    MODEL_EVENT_STATE,     /* all is well again */
-    MODEL_EVENT_FINDING,   /* something is wrong, or isn't any more; see findings.h */
+    MODEL_EVENT_STATE,     /* the cluster is healthy again */
+    MODEL_EVENT_FINDING,   /* a finding has begun or ended; see findings.h */
     MODEL_EVENT_OPERATION, /* an operation of this console has started or ended */
-    MODEL_EVENT_KEYS_LOST, /* MODEL_NEUTRAL: perhaps; MODEL_GOOD: all before are dismissed */
+    MODEL_EVENT_KEYS_LOST, /* MODEL_NEUTRAL: possibly; MODEL_GOOD: earlier ones are dismissed */
 };
 
 enum model_severity { MODEL_GOOD, MODEL_NEUTRAL, MODEL_BAD };
@@ -31,7 +31,7 @@ struct model_event {
     int64_t wall;    /* milliseconds since 1970 */
     enum model_event_kind kind;
     enum model_severity severity;
-    const char *finding; /* the name of its row in the table of findings; NULL: it is about none */
+    const char *finding; /* the name of its row in the table of findings; NULL: not a finding */
     char text[MODEL_EVENT_TEXT];
 };
 
@@ -39,11 +39,11 @@ struct model_event {
 struct model_log {
     struct model_event *ring; /* owned; NULL before the first event */
     uint64_t total;           /* events ever logged */
-    bool consequences;        /* also log findings that others cause */
+    bool consequences;        /* also log findings that are caused by other findings */
     /* Key losses that no user has dismissed. If there are too many, the newest are dropped. */
     struct model_event losses[MODEL_LOSSES_MAX];
     unsigned loss_count;
-    int64_t dismissed; /* when a user last did that, in milliseconds since 1970; 0: never */
+    int64_t dismissed; /* time of the last dismissal, in milliseconds since 1970; 0: never */
 };
 
 /* Adds an event that happened at `wall`, milliseconds since 1970. */
@@ -51,7 +51,7 @@ void model_log_add(struct model_log *log, int64_t wall, enum model_event_kind ki
     enum model_severity severity, const char *format, ...) __attribute__((format(printf, 5, 6)));
 /* Adds a copy of an event, which gets a number of its own. */
 void model_log_copy(struct model_log *log, const struct model_event *event);
-/* The event `ago` places before the newest, which has 0. NULL: there is none, or it was
+/* The event `ago` places before the newest, which is 0. NULL: there is none, or it was
  * overwritten. */
 const struct model_event *model_log_at(const struct model_log *log, size_t ago);
 void model_log_free(struct model_log *log);

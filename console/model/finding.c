@@ -1,4 +1,4 @@
-/* Making one finding, and the texts that many kinds need. */
+/* Creates findings, and provides the texts that many kinds share. */
 #include "console/model/finding.h"
 
 #include "common/memory.h"
@@ -118,7 +118,7 @@ struct finding_text finding_why_no_eviction(const struct model_node *node)
     return why;
 }
 
-/* The processor time of slots, where the node counts that, says more than a sample of commands. */
+/* The CPU time per slot, if the node tracks it, is more reliable than a sample of commands. */
 unsigned finding_hottest_slot(
     const struct model *model, const struct model_node *node, unsigned *slot)
 {
@@ -140,7 +140,7 @@ int64_t finding_growth(const struct model_node *node, int64_t total, int64_t ear
     return node->earlier_at[0] != 0 && earlier >= 0 && total > earlier ? total - earlier : 0;
 }
 
-/* Where idle clients are closed before that, it isn't reached. */
+/* The limit is never reached if idle clients time out first. */
 int64_t finding_clients_full_in(const struct model_node *node)
 {
     int64_t now = node->figures.clients, middle = node->earlier[1].clients,
@@ -192,8 +192,8 @@ static struct finding_text finding_loading_state(const struct model_node *node)
     return state;
 }
 
-/* Other nodes take a node back at its next pong, and a primary whose slots nobody has taken over
- * after two node timeouts. */
+/* Other nodes clear a node's failure at its next pong, or after two node timeouts if it is a
+ * primary whose slots have not been taken over. */
 bool finding_has_just_returned(const struct model_node *node)
 {
     enum { NODE_TIMEOUT_MS = 15000, PONG_MS = 5000 };
@@ -204,7 +204,7 @@ bool finding_has_just_returned(const struct model_node *node)
     if (node->lost_at != 0 && node->lost_at < node->contact_since)
         return node->heard_at - node->contact_since < limit;
     return node->figures_at != 0 && node->figures.uptime >= 0 &&
-           node->figures.uptime * 1000 < limit; /* it came back before we looked */
+           node->figures.uptime * 1000 < limit; /* it came back before we polled it */
 }
 
 struct finding_text finding_save_elsewhere(

@@ -25,22 +25,22 @@ enum finding_repair {
     REPAIR_FINISH_MOVE,  /* of the finding's slots */
     REPAIR_ASSIGN_SLOTS, /* the finding's slots, to the nodes that have their keys */
     REPAIR_MOVE_KEYS,    /* of the finding's slots, from its node to their owners */
-    REPAIR_SECOND_OWNER, /* the finding's node leaves the finding's slots to another, with keys */
-    REPAIR_FAILOVER,     /* the finding's node is the replica that takes over without its primary */
+    REPAIR_SECOND_OWNER, /* the finding's node gives its slots and their keys to another */
+    REPAIR_FAILOVER,     /* the finding's node is the replica to promote without its primary */
     REPAIR_EPOCH,        /* the finding's node gets a new config epoch, the highest */
     REPAIR_MEET,         /* the finding's node meets all others */
-    REPAIR_UNPAUSE,      /* the finding's node ends the pause of its clients */
-    REPAIR_KILL,         /* it ends the script or function that it runs */
+    REPAIR_UNPAUSE,      /* the finding's node unpauses its clients */
+    REPAIR_KILL,         /* it kills its running script or function */
     REPAIR_SAVE,         /* it saves its data */
     REPAIR_MAXMEMORY,    /* it gets a higher maxmemory */
     REPAIR_MAXCLIENTS,   /* it gets a higher maxclients */
     REPAIR_CLIENT_BUFFERS, /* it gets a limit for the buffers of all clients */
-    REPAIR_MIN_REPLICAS,   /* it takes writes with the replicas that it has */
+    REPAIR_MIN_REPLICAS,   /* it accepts writes with the replicas that it has */
     REPAIR_SETTING,        /* all nodes get the same value of the finding's directive */
     REPAIR_TIMEOUT,        /* idle clients are closed */
-    REPAIR_BACKLOG,        /* a larger backlog saves replicas the full syncs */
-    REPAIR_REPLICA,        /* the finding's node gets a replica of another shard */
-    REPAIR_COPY,           /* it copies all data of its primary again */
+    REPAIR_BACKLOG,        /* a larger backlog spares replicas full syncs */
+    REPAIR_REPLICA,        /* the finding's node gets a replica from another shard */
+    REPAIR_COPY,           /* it does a full sync from its primary */
     REPAIR_LOGIN,          /* it gets the password of its primary */
     REPAIR_LOAD,           /* slots are spread evenly */
     REPAIR_HOT_SLOT,       /* slots of the finding's node move away, but not the busiest */
@@ -61,41 +61,41 @@ enum finding_place {
 struct finding_row {
     const char *name; /* "open-slots": in JSON, and for `slotctl fix` */
     enum finding_severity severity;
-    int64_t settle_ms; /* it counts when it has lasted this long: nodes need time to agree */
-    /* Adds what it finds. Findings of earlier rows are there already, as possible causes. */
+    int64_t settle_ms; /* it counts only after this long: nodes need time to agree */
+    /* Adds its findings. Those of earlier rows are already in the list, as possible causes. */
     void (*find)(
         const struct finding_row *row, const struct model *model, struct findings *findings);
-    const char *clients; /* what clients notice of it, without a full stop */
+    const char *clients; /* how it affects clients, without a full stop */
     enum finding_place place;
     bool limits_sight;  /* other findings may be missing because of it, so `status` shows it, too */
     bool needs_monitor; /* found only when the user has asked for hot keys, see load_sample.h */
-    bool is_activity;   /* it tells what is going on, so `status` shows it, too */
+    bool is_activity;   /* it reports an activity, so `status` shows it, too */
 };
 
 struct finding {
     const struct finding_row *row;
     enum finding_severity severity;
-    struct node_id node;         /* that it is about; empty: none, or not known yet */
+    struct node_id node;         /* the node concerned; empty: none, or not known yet */
     char name[64];               /* of that node; empty: none */
     struct slot_set *slots;      /* owned; NULL: it isn't about slots */
-    const struct finding *cause; /* goes away with this one; NULL: none */
+    const struct finding *cause; /* resolving that finding resolves this one; NULL: none */
     /* A finding that should be repaired first, because the repair of this one is only a workaround;
      * or NULL. It may be less severe than this one, so it is not a `cause`. */
     const struct finding *reason;
     bool explains;         /* its node doesn't work, which causes some later findings */
-    int64_t since;         /* client_now() when it was first found, or began where that is known */
-    bool once;             /* it tells of a moment, so no event says that it is over */
-    bool is_logged;        /* another event tells of it */
-    int logged;            /* the severity with which the log has it; -1: it hasn't */
+    int64_t since;         /* client_now() when it began if known, or when it was first found */
+    bool once;             /* it describes a single moment, so no event reports its end */
+    bool is_logged;        /* another event reports it */
+    int logged;            /* the severity with which it was logged; -1: not logged */
     int64_t logged_at;     /* the time of that event, in milliseconds since 1970 */
     char logged_text[400]; /* of that event */
-    unsigned order;        /* in which it was found */
-    bool under_way;        /* somebody works on it just now: it counts when that has ended */
+    unsigned order;        /* the order in which it was found */
+    bool under_way;        /* it is being worked on, and counts only when that has ended */
     enum finding_repair repair;
     struct node_id repair_node; /* of the repair; empty: none */
-    enum setting setting;       /* that it is about; SETTING_COUNT: none */
+    enum setting setting;       /* the directive concerned; SETTING_COUNT: none */
     char text[400];             /* a sentence without a full stop */
-    char advice[1024];          /* what to do; empty: it needs nothing, or nothing is known */
+    char advice[1024];          /* what to do; empty: no action is needed, or none is known */
 };
 
 /* Texts by value, for printf. */
@@ -112,23 +112,23 @@ void finding_set_slots(struct finding *finding, const struct slot_set *set); /* 
 /* Sets the advice to a sentence. */
 void finding_advise(struct finding *finding, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
-/* Sets the repair, and the advice to the command that runs it. node: of the repair, or
- * MODEL_NOBODY. Nothing happens where no node could be asked. */
+/* Sets the repair, and sets the advice to the command that runs it. node: the repair's node, or
+ * MODEL_NOBODY. Does nothing if no node can be reached. */
 void finding_set_repair(
     struct finding *finding, const struct model *model, enum finding_repair repair, int node);
-/* A node that commands can ask: a primary if one answers; NULL: none does. */
+/* A node that commands can connect to, preferably a primary; NULL: no node answers. */
 const struct model_node *finding_entry(const struct model *model);
-/* The start of an advised command that asks this node: "slotctl -h IP -p PORT". */
+/* The start of an advised command that connects to this node: "slotctl -h IP -p PORT". */
 struct client_command finding_command(const struct model *model, const struct model_node *node);
-/* The command that ends what a busy node runs, "SCRIPT KILL" or "FUNCTION KILL": the node's error
+/* The command that stops a busy node's script, "SCRIPT KILL" or "FUNCTION KILL": the node's error
  * names the right one. NULL: it names none. */
 const char *finding_kill_command(const struct model_node *node);
-/* Sets the repair, or advises the command where no other node answers. */
+/* Sets the repair, or advises the command if no other node answers. */
 void finding_set_kill(
     struct finding *finding, const struct model *model, const struct model_node *node);
 /* Whether the node answers and has reported its statistics. */
 bool finding_has_figures(const struct model_node *node);
-/* Bytes that count for maxmemory. */
+/* Bytes that count toward maxmemory. */
 int64_t finding_counted_memory(const struct model_node *node);
 /* Why it will refuse writes, and not evict keys, when its memory is full: "maxmemory-policy is
  * noeviction"; empty: it evicts keys, or its policy isn't known. */
@@ -141,8 +141,8 @@ int64_t finding_growth(const struct model_node *node, int64_t total, int64_t ear
 const char *finding_window(struct format *out, const struct model_node *node); /* "20 s" */
 /* The seconds until the node reaches maxclients, or -1 if its number of clients isn't rising. */
 int64_t finding_clients_full_in(const struct model_node *node);
-/* The first finding so far that explains what else is wrong with this node, or between it and
- * others; NULL: none. */
+/* The first finding so far that explains other faults of this node, or of its links to other nodes;
+ * NULL: none. */
 const struct finding *finding_explaining(
     const struct findings *findings, const struct node_id *node);
 
@@ -157,7 +157,7 @@ struct finding_text finding_save_elsewhere(
 /* What is wrong with a node, without its address in front. */
 const char *finding_reason(const struct model_node *node);
 struct finding_text finding_node_name(const struct model *model, int node);
-/* Whether a node that other nodes report as failed has come back only a moment ago. */
+/* Whether a node that other nodes report as failed came back only a moment ago. */
 bool finding_has_just_returned(const struct model_node *node);
 /* Why clients can't use a node, as the end of a sentence: "is down (Connection refused)". */
 struct finding_text finding_node_state(const struct model_node *node);

@@ -1,4 +1,4 @@
-/* The list of findings: making it anew from the table, and what follows from the list before. */
+/* Rebuilds the list of findings from the table, and compares it with the previous list. */
 #include "console/model/findings.h"
 
 #include "common/memory.h"
@@ -32,8 +32,8 @@ static const struct finding_row findings_of_silence[] = {
     { NULL },
 };
 
-/* The order in which kinds are looked for. A cause has to be found before what it causes. Among
- * findings that are equally bad, earlier kinds are shown first. */
+/* The order in which kinds are checked. A cause has to be found before its effects. Among findings
+ * of equal severity, earlier kinds are shown first. */
 static const struct finding_row *const findings_tables[] = { findings_of_silence, findings_of_slots,
     findings_of_data, findings_of_nodes, findings_of_gossip, findings_of_certificates,
     findings_of_writes, findings_of_replicas, findings_of_clients, findings_of_limits,
@@ -42,7 +42,7 @@ static const struct finding_row *const findings_tables[] = { findings_of_silence
 enum { FINDINGS_TABLES = sizeof findings_tables / sizeof *findings_tables };
 
 /* Whether both are about the same thing. While slots move one after another, each is open only for
- * a moment: only where a slot stays open is it the same finding. */
+ * a moment: it is the same finding only if the same slot stays open. */
 static bool findings_are_same(const struct finding *a, const struct finding *b)
 {
     if (a->row != b->row || !node_id_equal(&a->node, &b->node) || a->setting != b->setting)
@@ -57,7 +57,7 @@ static bool findings_are_of_one_node(const struct finding *a, const struct findi
            node_id_equal(&a->node, &b->node);
 }
 
-/* Nodes tell since when another one has been lost. */
+/* For a lost node, the finding dates from when the node was lost. */
 static int64_t findings_begin(const struct model *model, const struct finding *finding, int64_t now)
 {
     if (finding->since != 0)
@@ -67,7 +67,7 @@ static int64_t findings_begin(const struct model *model, const struct finding *f
     return lost_at != 0 && lost_at < now ? lost_at : now;
 }
 
-/* What another finding has caused gets some time to go away after that. */
+/* A finding whose cause has been resolved gets some time to clear. */
 static void findings_keep_since(
     const struct model *model, struct finding *finding, const struct findings *before, int64_t now)
 {
@@ -88,7 +88,7 @@ static const struct finding *findings_root(const struct finding *finding)
     return finding;
 }
 
-/* Whether the finding and all its causes have lasted long enough, and nobody works on them. */
+/* Whether the finding and all its causes have lasted long enough, and none is being worked on. */
 static bool findings_has_settled(const struct finding *finding, int64_t now)
 {
     for (; finding != NULL; finding = finding->cause)
@@ -146,8 +146,8 @@ static void findings_log_one(struct model *model, const struct finding *finding,
     model_log_copy(&model->log, &event);
 }
 
-/* A console that was there before has logged the same, and nothing has got better since (see
- * tui/event_file.c). NULL: no. */
+/* The event with which an earlier console logged the same finding, if nothing has improved since
+ * (see tui/event_file.c). NULL: there is none. */
 static const struct model_event *findings_logged_before(
     const struct model_log *log, const struct finding *finding)
 {
@@ -251,7 +251,7 @@ static void findings_log_over(struct model *model, const struct findings *before
     }
 }
 
-/* Moves all but the silence itself from the list before behind the new ones. */
+/* Appends the previous findings to the new ones, except the finding that no node answers. */
 static void findings_keep(struct findings *findings, struct findings *before)
 {
     size_t left = 0;
@@ -266,7 +266,7 @@ static void findings_keep(struct findings *findings, struct findings *before)
     before->total = left;
 }
 
-/* Where no node answers, nothing else is known. */
+/* If no node answers, nothing else is known. */
 static void findings_look_for_all(const struct model *model, struct findings *findings)
 {
     for (size_t t = 0; t < FINDINGS_TABLES; t++) {
@@ -281,7 +281,7 @@ void findings_update(struct model *model, int64_t now, int64_t wall)
 {
     struct findings found = { 0 };
     if (model->rounds == 0)
-        return; /* not all nodes were asked yet */
+        return; /* not all nodes have been polled yet */
     findings_look_for_all(model, &found);
     for (size_t i = 0; i < found.total; i++) {
         findings_keep_since(model, found.items[i], &model->findings, now);
@@ -292,7 +292,7 @@ void findings_update(struct model *model, int64_t now, int64_t wall)
     findings_count(&found, now);
     findings_log_new(model, &model->findings, &found, now, wall);
     if (found.count > 0 && found.items[0]->row == findings_of_silence)
-        findings_keep(&found, &model->findings); /* nobody knows whether they are over */
+        findings_keep(&found, &model->findings); /* it is unknown whether they are resolved */
     findings_log_over(model, &model->findings, &found, now, wall);
     findings_free(&model->findings);
     model->findings = found;

@@ -1,4 +1,4 @@
-/* Everything that is wrong with the cluster. One table has all kinds of findings, and nobody else
+/* Everything that is wrong with the cluster. One table has all kinds of findings, and no other code
  * decides what is a problem: the dashboard's first line, `check`, `fix` and `status` read the list
  * that is made from it at each merge (model->findings).
  *
@@ -16,18 +16,18 @@ struct findings {
      * answers. */
     struct finding **items;
     size_t count, total, capacity;
-    unsigned problems, warnings; /* without those that others cause */
+    unsigned problems, warnings; /* excluding those caused by other findings */
 };
 
-/* Rows end with one that has no name. */
+/* Each table ends with a row that has no name. */
 extern const struct finding_row findings_of_nodes[], findings_of_gossip[],
     findings_of_certificates[], findings_of_reach[], findings_of_slots[], findings_of_data[],
     findings_of_replicas[], findings_of_writes[], findings_of_clients[], findings_of_limits[],
     findings_of_settings[], findings_of_migrations[];
 
-/* Looks for everything in the table, and replaces the list. Part of the merge. Findings that were
- * in the list keep their `since`. The log gets an event for each that begins, changes its severity
- * or ends. */
+/* Runs every check in the table, and replaces the list. Part of the merge. Findings that were in
+ * the list keep their `since`. The log gets an event for each that begins, changes its severity or
+ * ends. */
 void findings_update(struct model *model, int64_t now, int64_t wall);
 void findings_free(struct findings *findings);
 /* Returns the row with this index, or NULL after the last. */

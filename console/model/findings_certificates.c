@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <time.h>
 
-/* The reason is a sentence with the address in front and, behind "; ", what to do. */
+/* The reason is a sentence with the address in front and, after "; ", what to do. */
 static void findings_find_refused_tls(
     const struct finding_row *row, const struct model *model, struct findings *findings)
 {

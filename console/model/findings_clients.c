@@ -6,14 +6,14 @@
 
 enum {
     NEARLY_PERCENT = 90,
-    GROWING_MS = 8000,        /* and in both windows before: a deployment ends earlier */
-    FULL_SOON_S = 3600,       /* at the present rate */
-    BUFFERS_MS = 5000,        /* one large value is sent, or read, in less */
-    BUFFERS_LEAST = 32 << 20, /* bytes; below that, no node feels them */
+    GROWING_MS = 8000,        /* plus growth in both earlier windows: a deployment is shorter */
+    FULL_SOON_S = 3600,       /* at the current rate */
+    BUFFERS_MS = 5000,        /* a single large value is transferred in less time */
+    BUFFERS_LEAST = 32 << 20, /* bytes; less than this affects no node */
     BUFFERS_PART = 5,         /* a fifth of all memory */
 };
 
-/* It has no place for slotctl either, so its figures aren't known. */
+/* The node has no room for slotctl's connection either, so its figures aren't known. */
 static void findings_add_full(
     const struct finding_row *row, const struct model *model, struct findings *findings, int node)
 {
@@ -35,7 +35,7 @@ static void findings_find_many_clients(
         bool many = figures->clients * 100 >= figures->clients_max * NEARLY_PERCENT;
         if (node->contact == MODEL_CLIENTS_FULL)
             findings_add_full(row, model, findings, i);
-        /* Redis also counts clients as rejected that end their TLS handshake. */
+        /* Redis also counts clients that abort their TLS handshake as rejected. */
         if (!finding_has_figures(node) || figures->clients_max <= 0 || !many)
             continue;
         struct finding *finding = finding_add(findings, row, model, i,

@@ -7,7 +7,7 @@
 #include "console/model/recovery.h"
 #include <string.h>
 
-enum { LAST_COPY_MS = 2000 }; /* a replica of slotd takes over by itself */
+enum { LAST_COPY_MS = 2000 }; /* a slotd replica takes over automatically */
 
 static void findings_find_lost_keys(
     const struct finding_row *row, const struct model *model, struct findings *findings)
@@ -29,8 +29,8 @@ static void findings_find_lost_keys(
     }
 }
 
-/* The primary has come back without its data, and something keeps the replica from copying that.
- * Whoever repairs the connection deletes the keys. */
+/* The primary has come back without its data, and something keeps the replica from syncing with it.
+ * Repairing the connection would delete the keys. */
 static void findings_find_last_copy(
     const struct finding_row *row, const struct model *model, struct findings *findings)
 {
@@ -96,8 +96,8 @@ static void findings_find_last_seen(
     }
 }
 
-/* A replica of slotd takes the place of a primary that comes back without its data. In Redis and
- * Valkey, it deletes its own data, too. */
+/* A slotd replica takes over from a primary that comes back without its data. A Redis or Valkey
+ * replica deletes its own data, too. */
 static bool findings_has_keeper(const struct model *model, int primary)
 {
     struct recovery recovery = recovery_find(model, primary, MODEL_NOBODY);
@@ -105,7 +105,7 @@ static bool findings_has_keeper(const struct model *model, int primary)
            model_node_is_slotd(model->nodes[recovery.replica]);
 }
 
-/* Where keys may be evicted, whoever uses them can do without them. */
+/* If keys may be evicted, the application can do without them. */
 static bool findings_is_cache(const struct model_node *node)
 {
     return strncmp(node->settings.values[SETTING_MAXMEMORY_POLICY], "allkeys-", 8) == 0;

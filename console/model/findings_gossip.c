@@ -1,4 +1,4 @@
-/* What can be wrong with what nodes know and think of each other. */
+/* What can be wrong with what nodes know and report about each other. */
 #include "console/model/findings.h"
 
 #include "console/model/format.h"
@@ -6,9 +6,9 @@
 #include <string.h>
 
 enum {
-    SUSPECTED_MS = 2000,    /* a pfail that passes by itself is none */
-    GOSSIP_MS = 5000,       /* new nodes need some time until all know each other */
-    GOSSIP_SLACK_MS = 1000, /* gossip tells the time of a pong in whole seconds */
+    SUSPECTED_MS = 2000,    /* a pfail that clears by itself is ignored */
+    GOSSIP_MS = 5000,       /* new nodes need time to become known to all */
+    GOSSIP_SLACK_MS = 1000, /* gossip reports pong times in whole seconds */
 };
 
 const char findings_announce_advice[] =
@@ -16,7 +16,7 @@ const char findings_announce_advice[] =
     "has these) to an address that clients and replicas can reach, or open that port in the "
     "firewall";
 
-/* The cause of what goes wrong at a node whose cluster_state is fail: slots that nobody serves. */
+/* The cause of the errors on a node whose cluster_state is fail: slots that no node serves. */
 static const struct finding *findings_slot_problem(const struct findings *findings)
 {
     for (size_t i = 0; i < findings->total; i++)
@@ -32,7 +32,7 @@ static enum model_opinion findings_link_opinion(const struct model *model, int f
     const struct model_node *viewer = model->nodes[from];
     int64_t age, limit = setting_number(&viewer->settings, SETTING_NODE_TIMEOUT, 0);
     enum model_opinion opinion = model_opinion(model, from, about, &age);
-    bool knows_age = age > 0 && viewer->figures_at != 0; /* they tell the time of its clock */
+    bool knows_age = age > 0 && viewer->figures_at != 0; /* INFO has the node's clock */
     return opinion == MODEL_THINKS_OK && knows_age && limit > 0 &&
                    age + viewer->clock_ahead > limit + GOSSIP_SLACK_MS
                ? MODEL_THINKS_NO_LINK
@@ -92,8 +92,8 @@ static void findings_add_wrong_port(
     finding_advise(finding, "%s", findings_announce_advice);
 }
 
-/* Clients are redirected to that address, too. It isn't the one at which we have reached the node,
- * unless only the bus port is wrong. */
+/* Clients are redirected to that address, too. It differs from the one at which we reached the
+ * node, unless only the bus port is wrong. */
 static void findings_find_wrong_addresses(
     const struct finding_row *row, const struct model *model, struct findings *findings)
 {
@@ -117,8 +117,8 @@ static void findings_find_wrong_addresses(
     }
 }
 
-/* A node that prefers host names redirects to "?" where it knows none. Whether names resolve isn't
- * checked: clients may have other resolvers than this host. */
+/* A node that prefers host names redirects to "?" if it knows none. Whether names resolve isn't
+ * checked: clients may use different resolvers than this host. */
 static void findings_find_missing_hostnames(
     const struct finding_row *row, const struct model *model, struct findings *findings)
 {
@@ -161,7 +161,7 @@ static void findings_find_suspected(
                 "check the network between the nodes, and its cluster bus port");
 }
 
-/* A primary without slots is no problem: clients have nothing to ask it for, and perhaps it has
+/* A primary without slots is not a problem: clients have nothing to ask it for, and perhaps it has
  * just joined. */
 static void findings_find_refusing_state(
     const struct finding_row *row, const struct model *model, struct findings *findings)
@@ -227,7 +227,7 @@ static void findings_find_alone(
     }
 }
 
-/* How many other nodes, of those that aren't lost, a node doesn't know, or has no bus link to. */
+/* How many other nodes, not counting lost ones, a node doesn't know or has no bus link to. */
 struct findings_links {
     unsigned unknown, no_link;
     int unknown_node, no_link_node; /* one of them */

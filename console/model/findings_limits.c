@@ -1,4 +1,4 @@
-/* What will be a problem soon. */
+/* Conditions that will soon become problems. */
 #include "console/model/findings.h"
 
 #include "common/text.h"
@@ -13,10 +13,10 @@ enum {
     NEARLY_PERCENT = 90,
     SWAP_LEAST = 64 << 20,    /* bytes: below that, the resident size says little */
     SWAP_MS = 5000,           /* memory that was just allocated becomes resident when it is used */
-    MUCH_PERCENT = 30,        /* of a busy node's work, for one key or slot */
-    ALONE_PERCENT = 85,       /* the same: its other slots matter little */
+    MUCH_PERCENT = 30,        /* share of a busy node's work, for one key or slot */
+    ALONE_PERCENT = 85,       /* likewise; above this, its other slots matter little */
     BUSIER = 3,               /* times the mean of the others */
-    UNEVEN_LEAST = 100 << 20, /* bytes of a primary: less is moved soon enough */
+    UNEVEN_LEAST = 100 << 20, /* bytes on a primary: less can be moved quickly */
     PINGS = 60,               /* the last ones, see slow-node */
     PINGS_LEAST = 20,
     SLOW_PING_MS = 300,
@@ -30,7 +30,7 @@ static int64_t findings_evicted_lately(const struct model_node *node)
     return finding_growth(node, node->figures.evicted, node->earlier[0].evicted);
 }
 
-/* Where it is full already, other findings say what comes of that: memory-full, or evicting. */
+/* If memory is already full, other findings report the consequences: memory-full, or evicting. */
 static void findings_find_little_memory(
     const struct finding_row *row, const struct model *model, struct findings *findings)
 {
@@ -56,7 +56,7 @@ static void findings_find_little_memory(
             format_bytes(&used, counted), format_bytes(&most, figures->memory_max), why.text);
         finding_set_repair(finding, model, REPAIR_MAXMEMORY, MODEL_NOBODY);
         if (evicts)
-            finding->severity = FINDING_NOTE; /* as a cache should */
+            finding->severity = FINDING_NOTE; /* normal for a cache */
     }
 }
 
@@ -76,8 +76,8 @@ static void findings_find_evictions(
     }
 }
 
-/* Buffers of clients don't count: room for a large value is there before its bytes come. A replica
- * has such room for its primary, too, but doesn't tell how much. */
+/* Client buffers don't count: space for a large value is allocated before its bytes arrive. A
+ * replica has such a buffer for its primary, too, but doesn't report its size. */
 static void findings_find_swap(
     const struct finding_row *row, const struct model *model, struct findings *findings)
 {
@@ -137,7 +137,7 @@ static int findings_compare_samples(const void *a, const void *b)
     return (one > other) - (one < other);
 }
 
-/* Nine of ten of the last PINGs were answered within so many milliseconds; 0: not known yet. */
+/* The 90th percentile of recent PING latencies, in milliseconds; 0: not known yet. */
 static double findings_ping_p90(const struct model_node *node)
 {
     float samples[PINGS];
@@ -150,7 +150,7 @@ static double findings_ping_p90(const struct model_node *node)
     return samples[(count * 9 + 9) / 10 - 1];
 }
 
-/* While a poll has timed out, the finding is hidden, but its minute goes on. */
+/* After a poll has timed out, the finding is hidden, but its one-minute timer keeps running. */
 static void findings_find_slow_nodes(
     const struct finding_row *row, const struct model *model, struct findings *findings)
 {
@@ -170,7 +170,7 @@ static void findings_find_slow_nodes(
     }
 }
 
-/* check doesn't look for a minute, so it gets what is known before that. */
+/* `check` doesn't poll for a whole minute, so it gets a result from the first few PINGs. */
 static void findings_find_slow_pings(
     const struct finding_row *row, const struct model *model, struct findings *findings)
 {
@@ -266,7 +266,7 @@ static void findings_find_busiest(
     }
 }
 
-/* A key or a slot that gets much of a node's commands is why it has more to do than others. */
+/* A key or slot that gets many of a node's commands explains why the node is busier than others. */
 static void findings_explain_load(struct findings *findings, const struct finding *cause)
 {
     for (size_t i = 0; i < findings->total; i++) {
@@ -337,7 +337,7 @@ static void findings_find_hot_slots(
         unsigned slot = 0, percent = finding_hottest_slot(model, node, &slot);
         if (percent < MUCH_PERCENT ||
             (node->load.key_percent >= MUCH_PERCENT && node->load.key_slot == slot))
-            continue; /* the latter is named with its key */
+            continue; /* a hot key's slot is reported with the key */
         bool measured = slot_load_of(model, slot).cpu > 0;
         struct finding *finding =
             finding_add(findings, row, model, i, "slot %u accounts for %u%% of the %s on %s%s",

@@ -1,5 +1,5 @@
-/* Atomic slot migrations, which CLUSTER NODES does not show. slotd reports them in INFO. Of Valkey,
- * INFO says only that one is running. Neither harms clients, so both findings are notes. */
+/* Atomic slot migrations, which CLUSTER NODES does not show. slotd reports them in INFO. On Valkey,
+ * INFO shows only that one is running. Neither harms clients, so both findings are notes. */
 #include "console/model/findings.h"
 
 #include "console/model/model.h"

@@ -13,8 +13,8 @@
 
 enum {
     RESTARTED_S = 300,
-    RESTARTED_TIMES = 4, /* as long as it, another node has run */
-    CLOCKS_MS = 2000,    /* between clocks: less can come from slow answers */
+    RESTARTED_TIMES = 4, /* another node has been up this many times as long */
+    CLOCKS_MS = 2000,    /* clock skew; less can be due to slow answers */
     CLOCKS_SETTLE_MS = 1500,
 };
 
@@ -23,8 +23,8 @@ static bool findings_is_loading(const struct model_node *node)
     return model_node_responds(node) && node->figures.loading;
 }
 
-/* What to do about a node whose address another one has. While its primary is lost, it may have the
- * only copy of its keys, wherever it is. */
+/* What to do about a node whose address now belongs to another node. While its primary is lost, it
+ * may have the only copy of its keys, wherever it is. */
 static void findings_advise_removal(
     struct finding *finding, const struct model *model, const struct model_node *node)
 {
@@ -63,7 +63,7 @@ static void findings_advise_way_back(struct finding *finding, const struct model
         finding_advise(finding, "%s", findings_advise_return(node));
 }
 
-/* Nodes with slots are among the slots that aren't served. */
+/* Nodes that own slots are covered by the finding about unserved slots. */
 static void findings_find_down(
     const struct finding_row *row, const struct model *model, struct findings *findings)
 {
@@ -89,7 +89,7 @@ static void findings_find_hidden(
     for (int i = 0; i < (int)model->node_count; i++) {
         const struct model_node *node = model->nodes[i];
         if (node->health != MODEL_HIDDEN || (node->slot_count > 0 && !model_node_is_serving(node)))
-            continue; /* the latter is among the slots that aren't served */
+            continue; /* covered by the finding about unserved slots */
         struct finding *finding = finding_add(findings, row, model, i, "%s %s",
             finding_node_name(model, i).text, finding_node_state(node).text);
         finding_advise(finding, "%s",
@@ -135,7 +135,7 @@ static void findings_find_refusing(
     }
 }
 
-/* What is missing without INFO is a finding of its own. */
+/* What can't be checked without INFO is reported in a separate finding. */
 static void findings_find_missing_permissions(
     const struct finding_row *row, const struct model *model, struct findings *findings)
 {
@@ -180,7 +180,7 @@ static void findings_find_loading(
     }
 }
 
-/* slotd goes on with the other slots. */
+/* slotd keeps serving the other slots. */
 static void findings_find_busy_slots(
     const struct finding_row *row, const struct model *model, struct findings *findings)
 {
@@ -213,7 +213,7 @@ static void findings_find_busy(
     }
 }
 
-/* Nodes tell whole seconds, so "2.0 s" would say too much. */
+/* Nodes report whole seconds, so "2.0 s" would be too precise. */
 static const char *findings_write_uptime(struct format *out, int64_t seconds)
 {
     enum { TENTHS_BELOW = 10 };
@@ -223,7 +223,7 @@ static const char *findings_write_uptime(struct format *out, int64_t seconds)
     return out->text;
 }
 
-/* In a new cluster, all nodes have run for about as long. */
+/* In a new cluster, all nodes have about the same uptime. */
 static void findings_find_restarted(
     const struct finding_row *row, const struct model *model, struct findings *findings)
 {
@@ -254,7 +254,7 @@ static int findings_compare_clocks(const void *a, const void *b)
     return (one > other) - (one < other);
 }
 
-/* Clocks are compared with that of the node in the middle: ours may be wrong. */
+/* Clocks are compared with the median of the nodes' clocks, because ours may be wrong. */
 static void findings_find_clocks(
     const struct finding_row *row, const struct model *model, struct findings *findings)
 {

@@ -1,10 +1,10 @@
-/* Nodes that can't be asked, although they are well: they announce addresses that don't work from
- * here, or there are too many. */
+/* Nodes that are healthy but can't be polled: they announce addresses that don't work from here, or
+ * there are too many of them. */
 #include "console/model/findings.h"
 
 #include "console/model/model.h"
 
-/* Whether this node could never be asked, although the one that answers has a link to it. */
+/* Whether this node has never been reached, although the node that answers has a link to it. */
 static bool findings_is_out_of_reach(const struct model *model, int from, int about)
 {
     int64_t age;
@@ -13,8 +13,7 @@ static bool findings_is_out_of_reach(const struct model *model, int from, int ab
            model_opinion(model, from, about, &age) == MODEL_THINKS_OK;
 }
 
-/* The node that is the only one that has ever answered; MODEL_NOBODY: there are several, or
- * none. */
+/* The only node that has ever answered; MODEL_NOBODY: there are several, or none. */
 static int findings_only_answering(const struct model *model)
 {
     int only = MODEL_NOBODY;
@@ -28,7 +27,7 @@ static int findings_only_answering(const struct model *model)
     return only;
 }
 
-/* What else was found about these nodes comes from not being able to ask them. */
+/* All other findings about these nodes result from not being able to reach them. */
 static void findings_explain_by_reach(
     const struct model *model, struct findings *findings, int from, const struct finding *cause)
 {

@@ -10,9 +10,9 @@
 
 enum {
     LINK_MS = 2000,       /* a replica that changes its primary has no link for a moment */
-    INCOMPLETE_MS = 1500, /* FLUSHALL may come between the questions to the two nodes */
-    BEHIND_MS = 5000,     /* shorter delays, and those that end sooner, are no reason to worry */
-    RESYNCS = 3,          /* full syncs within two windows, without the first of each new replica */
+    INCOMPLETE_MS = 1500, /* FLUSHALL may run between the polls of the two nodes */
+    BEHIND_MS = 5000,     /* smaller or shorter-lived lags are no cause for concern */
+    RESYNCS = 3,          /* full syncs within two windows, not counting each new replica's first */
     BEHIND_BYTES = 1 << 20,
 };
 
@@ -26,7 +26,7 @@ static unsigned findings_count_replicas(const struct model *model, const struct 
     return count;
 }
 
-/* A cluster that has no replica at all was made so. */
+/* A cluster without any replicas was set up that way on purpose. */
 static bool findings_has_any_replica(const struct model *model)
 {
     for (size_t i = 0; i < model->node_count; i++)
@@ -112,11 +112,11 @@ static bool findings_has_needless_password(
 }
 
 /* Why a replica can't connect to a primary that answers; empty: not known. Rejected connections
- * alone say little: Redis counts all that end early, whoever has begun them. */
+ * alone say little: Redis counts all that end early, whichever client opened them. */
 static const char *findings_link_failure(
     const struct model_node *replica, const struct model_node *primary)
 {
-    enum { RETRY_MS = 1500 }; /* replicas try again each second */
+    enum { RETRY_MS = 1500 }; /* replicas retry every second */
     const struct model_figures *figures = &primary->figures, *earlier = &primary->earlier[0];
     if (replica->figures.link_failure[0] != '\0')
         return replica->figures.link_failure;
@@ -170,7 +170,7 @@ static void findings_find_no_link(
             bool needless = strstr(failure, "without any password") != NULL;
             login = findings_has_wrong_password(&node->settings, its) ||
                     (needless && findings_has_needless_password(&node->settings, its));
-            failure = needless ? "" : failure; /* it says no more, at length */
+            failure = needless ? "" : failure; /* the error adds nothing but length */
         }
         struct finding *finding = finding_add(findings, row, model, i,
             "replica %s is not connected to its primary %s%s%s%s%s",
@@ -204,7 +204,7 @@ static void findings_find_without_json(
     }
 }
 
-/* For how long the primary has written the bytes that the replica hasn't got yet, in ms; -1: not
+/* How long the primary took to write the bytes that the replica hasn't received yet, in ms; -1: not
  * known, or longer than the figures go back. */
 static int64_t findings_lag_time(const struct model *model, const struct model_node *replica)
 {
@@ -223,7 +223,7 @@ static void findings_find_behind(
     struct format lag, duration;
     for (int i = 0; i < (int)model->node_count; i++) {
         const struct model_node *node = model->nodes[i];
-        bool linked = node->figures_at == 0 || node->figures.link_up; /* its primary tells, too */
+        bool linked = node->figures_at == 0 || node->figures.link_up; /* its primary reports too */
         int64_t ms = findings_lag_time(model, node);
         struct format time = { "" };
         if (!node->replica || !linked || node->lag < BEHIND_BYTES || (ms >= 0 && ms < BEHIND_MS))
@@ -262,7 +262,7 @@ static void findings_find_incomplete(
     }
 }
 
-/* What keeps a replica of this primary from keeping up; NULL: nothing that is known. */
+/* What keeps a replica of this primary from keeping up; NULL: no known cause. */
 static const struct finding *findings_of_lagging_replica(
     const struct model *model, const struct findings *findings, const struct model_node *primary)
 {
@@ -350,14 +350,14 @@ static void findings_find_resyncs(
     }
 }
 
-/* The node that the user has named by a host name keeps that name as its address. */
+/* A node that the user specified by host name keeps that name as its address. */
 static bool findings_is_ip(const char *text)
 {
     return strchr(text, ':') != NULL || text[strspn(text, "0123456789.")] == '\0';
 }
 
-/* The host is lost together with all copies of the data. What a lost node announces may be no
- * host at all. */
+/* If the host fails, all copies of the data are lost. The address that a lost node announces may
+ * not be a real host. */
 static void findings_find_shared_hosts(
     const struct finding_row *row, const struct model *model, struct findings *findings)
 {

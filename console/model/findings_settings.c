@@ -5,7 +5,7 @@
 #include <string.h>
 
 /* Adds a finding if two nodes of the cluster have different values, and returns it, or NULL. get
- * returns NULL where a node's value isn't known. */
+ * returns NULL if a node's value isn't known. */
 static struct finding *findings_compare_nodes(struct findings *findings,
     const struct finding_row *row, const struct model *model, const char *what,
     const char *(*get)(const struct model_node *node, enum setting setting), enum setting setting)
@@ -53,7 +53,7 @@ static void findings_find_other_settings(
         if (finding == NULL)
             continue;
         finding->setting = s;
-        /* Nodes may save different things on purpose, and the value of most may save nothing. */
+        /* Nodes may differ in persistence on purpose, and the majority's value may disable it. */
         if (setting_is_secret(s) || s == SETTING_SAVE || s == SETTING_APPENDONLY)
             finding_advise(finding, "slotctl config set %s VALUE", setting_name(s));
         else

@@ -12,8 +12,8 @@
 
 enum {
     AGREE_MS = 5000, /* after each move, gossip needs some time until all nodes agree */
-    LOST_MS = 2000,  /* a slot or a role that has just changed is in other nodes' views first */
-    OPEN_MS = 3000,  /* most moves of a slot end before */
+    LOST_MS = 2000,  /* after a change of slot or role, other nodes' views show it first */
+    OPEN_MS = 3000,  /* most slot moves finish sooner */
     UNDER_WAY_MS = 5000,
 };
 
@@ -74,8 +74,8 @@ static void findings_find_denied(
     finding_set_repair(finding, model, REPAIR_ASSIGN_SLOTS, MODEL_NOBODY);
 }
 
-/* A node of the shard that runs, but doesn't answer: its primary, or else the replica with most
- * data; MODEL_NOBODY: there is none. */
+/* A node of the shard that is running but doesn't answer: its primary, or else the replica with the
+ * most data; MODEL_NOBODY: there is none. */
 static int findings_stuck_node(const struct model *model, const struct model_node *primary)
 {
     int replicas[MODEL_REPLICAS_MAX], stuck = MODEL_NOBODY;
@@ -92,7 +92,7 @@ static int findings_stuck_node(const struct model *model, const struct model_nod
     return stuck;
 }
 
-/* Offers the takeover, and says first what is safest. */
+/* Offers the takeover, but gives the safest option first. */
 static void findings_advise_recovery(struct finding *finding, const struct model *model,
     int primary, const struct recovery *recovery)
 {
@@ -101,13 +101,13 @@ static void findings_advise_recovery(struct finding *finding, const struct model
     if (recovery->replica != MODEL_NOBODY)
         finding_set_repair(finding, model, REPAIR_FAILOVER, recovery->replica);
     else if (alone && takeover_is_overdue(model, model->nodes[primary]))
-        finding->repair = REPAIR_ASSIGN_SLOTS; /* for those who accept that its keys are lost */
+        finding->repair = REPAIR_ASSIGN_SLOTS; /* for users who accept the loss of its keys */
     memcpy(command, finding->advice, sizeof command);
     recovery_advise(model, primary, recovery, command, finding->advice, sizeof finding->advice);
 }
 
-/* It came back without its nodes.conf, so it is another node now. Since the others can't ask the old
- * one any more, they may never report it as failed, and elect no replica. Unless a replica
+/* It came back without its nodes.conf, so it is now a different node. Since the others can't ask
+ * the old one any more, they may never report it as failed, and elect no replica. Unless a replica
  * has all keys, they may exist only in files that the new node hasn't found. */
 static void findings_advise_nameless(struct finding *finding, const struct model *model,
     int primary, const struct recovery *recovery)
@@ -237,7 +237,8 @@ static void findings_find_disputed(
 
 /* --- slots that two nodes claim --- */
 
-/* Whether the second owner has been the owner's primary: then all slots of a shard are meant. */
+/* Whether the second owner used to be the owner's primary, in which case the whole shard is
+ * affected. */
 static bool findings_has_successor(const struct model *model, int second, int owner)
 {
     const struct model_view_line *line = model_find_line(model, second, owner);
@@ -245,8 +246,8 @@ static bool findings_has_successor(const struct model *model, int second, int ow
            node_id_equal(&line->node->primary, &model->nodes[second]->id);
 }
 
-/* Its data is older than that of its successor, but for its last writes. To compare all its keys
- * would take long, and would bring back deleted ones. */
+/* Its data is older than its successor's, except for its last writes. Comparing all its keys would
+ * be slow, and would bring back deleted ones. */
 static void findings_add_succeeded(struct findings *findings, const struct finding_row *row,
     const struct model *model, const struct slot_set *set, int second, int owner)
 {
@@ -265,8 +266,8 @@ static void findings_add_succeeded(struct findings *findings, const struct findi
         name.text, address->ip, address->port);
 }
 
-/* The second owner gives the slots up. But where it doesn't know the owner, that was forgotten, and
- * clients use the other nodes: then the owner gives them up. */
+/* The second owner gives up the slots. But if it doesn't know the owner, the owner has been
+ * forgotten and clients use the other nodes, so the owner gives them up instead. */
 static void findings_add_claimed_twice(struct findings *findings, const struct finding_row *row,
     const struct model *model, const struct slot_set *set, int second, int owner)
 {
@@ -328,8 +329,8 @@ static struct finding_text findings_target_state(
     return state;
 }
 
-/* While a slot is importing, Redis ignores that a replica has taken over from its owner. So the
- * node sees a slot that nobody serves, and refuses all commands. */
+/* While a slot is importing, Redis doesn't notice that a replica has taken over from its owner. So
+ * the node sees a slot that no node serves, and refuses all commands. */
 static bool findings_stops_importer(const struct model *model, unsigned slot)
 {
     int importer = model->slots[slot].importing_at;
@@ -376,7 +377,7 @@ static struct finding *findings_add_open(struct findings *findings, const struct
     return finding;
 }
 
-/* Whether keys have left the slot lately: a large slot may take long. */
+/* Whether keys have left the slot recently: a large slot may take a long time. */
 static bool findings_is_under_way(const struct model *model, unsigned slot)
 {
     int source = model->slots[slot].source;
@@ -424,7 +425,7 @@ static void findings_find_stray_keys(
             if (state->owner == i || state->owner == MODEL_NOBODY || state->denied ||
                 state->second_owner == i || open_slots_has(model, slot) ||
                 (!state->served && recovery_find_successor(model, state->owner) == i))
-                continue; /* they come with the repair of that */
+                continue; /* the repair of that finding covers these keys */
             slot_set_add(&set, slot);
             keys += node->strays[k].keys;
         }

@@ -7,7 +7,7 @@
 
 enum { PAUSED_MS = 3000 };
 
-/* A primary whose figures are known. Replicas take writes from their primary whatever it costs. */
+/* A primary whose figures are known. Replicas always accept writes from their primary. */
 static bool findings_takes_writes(const struct model_node *node)
 {
     return !node->replica && node->figures_at != 0 && node->contact == MODEL_ANSWERED;

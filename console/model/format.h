@@ -1,5 +1,5 @@
-/* Writes numbers, sizes, times and slots as people read them, for the commands and the dashboard.
- * The functions with `out` for a struct format return out->text. */
+/* Writes numbers, sizes, times and slots in human-readable form, for the commands and the
+ * dashboard. Functions whose `out` is a struct format return out->text. */
 #ifndef CONSOLE_MODEL_FORMAT_H
 #define CONSOLE_MODEL_FORMAT_H
 
@@ -27,7 +27,7 @@ const char *format_duration(struct format *out, int64_t ms);
 const char *format_latency(struct format *out, double us);
 /* A duration in a column, with one unit: "0.4s", "12s", "3m", "2h", "5d"; "-" below 0. */
 const char *format_age(struct format *out, int64_t ms);
-/* The same without tenths of a second, for durations on the screen that grow all the time. */
+/* The same without tenths of a second, for on-screen durations that keep growing. */
 const char *format_seconds(struct format *out, int64_t ms);
 /* When something happened: "12 s ago" or "5 min ago" within an hour, then "12:01", and with the
  * date if it wasn't today. Milliseconds since 1970. */

@@ -37,7 +37,7 @@ static bool guard_check_discard(const struct model *model, int index, struct err
     int primary = guard_primary_of(model, index);
     if (primary != MODEL_NOBODY && model->nodes[primary]->slot_count == 0 &&
         model_node_is_lost(node))
-        return true; /* it is only forgotten, and no slot waits for its keys */
+        return true; /* it is only forgotten, and no slot needs its keys */
     if (node->slot_count == 0)
         return guard_check_replica(model, index, error);
     return model_node_is_lost(node)
@@ -72,7 +72,7 @@ bool guard_is_ahead(const struct model_node *node, const struct model_node *repl
            2 * node->figures.keys >= node->figures.loaded_keys;
 }
 
-/* Whether the holder has all writes of the node's file, and the node has taken none since. */
+/* Whether the holder has all writes of the node's file, and the node has accepted none since. */
 static bool guard_is_contained(const struct model_node *node, const struct model_node *holder)
 {
     int64_t offset = guard_offset_in_history(node, holder);
@@ -120,7 +120,7 @@ static bool guard_check_holder(
 }
 
 /* The keys of a replica stay with its primary. Those of a node outside the cluster, and those of a
- * replica whose primary is gone and has no slots left, must be at the peer. */
+ * replica whose primary is gone and has no slots left, must exist on the peer. */
 static bool guard_check_overwrite(
     const struct model *model, int index, int peer, struct error *error)
 {
@@ -143,7 +143,7 @@ static bool guard_check_overwrite(
 
 /* --- failovers --- */
 
-/* While the primary runs, its documents can still be saved. */
+/* While the primary is running, its documents can still be saved. */
 static bool guard_check_json(
     const struct model *model, int replica, int primary, struct error *error)
 {
@@ -210,7 +210,7 @@ static bool guard_check_take_over(
                          "slots",
                          loss.text)
                    : error_set(error, "%s, which is more than the plan showed", loss.text);
-    /* Beside a primary that answers, the node may be the last copy, which must not wait. */
+    /* If the primary answers, the node may be the last copy, whose takeover must not wait. */
     return !recovery.lost_has_more || request->accepts_loss ||
            !model_node_is_lost(model->nodes[primary]) ||
            error_set(error,

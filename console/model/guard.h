@@ -1,6 +1,6 @@
 /* The one check before a node is emptied, reset, restarted, demoted or promoted: could that lose
- * keys that only one node has? It goes by recovery.h. Plans ask it when they are made, and
- * operations ask it again immediately before each such step. */
+ * keys that only one node has? It is based on recovery.h. Plans run it when they are made, and
+ * operations run it again immediately before each such step. */
 #ifndef CONSOLE_MODEL_GUARD_H
 #define CONSOLE_MODEL_GUARD_H
 
@@ -16,8 +16,9 @@ enum guard_action {
 struct guard_request {
     enum guard_action action;
     int node, peer; /* indexes in model->nodes; GUARD_DISCARD has no peer */
-    /* Of GUARD_TAKE_OVER, what the user agrees to: the least that the node must have, whether the
-     * peer has to be lost, and whether a replica that is down may have more than the node. */
+    /* For GUARD_TAKE_OVER, what the user has agreed to: the least data that the node must have,
+     * whether the peer has to be lost, and whether a replica that is down may have more than the
+     * node. */
     enum recovery_copy copy;
     bool peer_lost, accepts_loss;
 };

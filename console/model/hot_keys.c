@@ -1,6 +1,6 @@
 /* A measurement is the difference between two replies to HOTKEYS GET. The first one ranks the keys.
  * A slot may be busy with many keys that are not listed; so a second session measures the slot
- * whose listed keys have most.
+ * whose listed keys have the most traffic.
  *
  * Keys are ranked by traffic, because CPU time also counts the moments in which the node's process
  * was not running. */
@@ -19,7 +19,7 @@
 
 enum {
     MEASURE_MS = 500,
-    BYTES_LEAST = 10000, /* fewer say little */
+    BYTES_LEAST = 10000, /* fewer are not significant */
 };
 
 struct hot_keys {
@@ -32,7 +32,7 @@ struct hot_keys {
     double bytes;        /* the node's traffic during the first measurement */
     bool is_own;         /* the session was started here */
     bool has_keys;       /* the first measurement is in `result` */
-    bool wants_slot;     /* the second one is to follow */
+    bool wants_slot;     /* a second measurement is needed */
     struct hot_keys_result result;
 };
 
@@ -160,7 +160,7 @@ static void hot_keys_finish(struct hot_keys *search)
         hot_keys_report(search);
 }
 
-/* Ends early. error NULL: somebody else's session is the reason. */
+/* Ends the search early. error is NULL if the reason is another client's session. */
 static void hot_keys_give_up(struct hot_keys *search, const char *error)
 {
     struct model_load *load = &search->result.load;

@@ -1,8 +1,8 @@
-/* Asks a node with HOTKEYS (slotd, Redis 8.6) which key and which slot have most of its traffic,
- * and with CLIENT LIST which client has. This takes about a second.
+/* Uses HOTKEYS (slotd, Redis 8.6) to find the key and the slot with the most traffic on a node, and
+ * CLIENT LIST to find the busiest client. This takes about a second.
  *
- * A node has only one tracking session. One that somebody else has started is only read, and its
- * results are never replaced. */
+ * A node has only one tracking session. A session that another client has started is only read, and
+ * its results are never replaced. */
 #ifndef CONSOLE_MODEL_HOT_KEYS_H
 #define CONSOLE_MODEL_HOT_KEYS_H
 
@@ -19,12 +19,12 @@ struct hot_keys_result {
 };
 
 /* done is called once, from the loop, and may free the search. The result is valid during that
- * call. NULL: the node doesn't have HOTKEYS. If it refuses the command, or has somebody else's
- * session that doesn't show the present traffic of all slots, load.obstacle says so. */
+ * call. NULL: the node doesn't have HOTKEYS. If it refuses the command, or has another client's
+ * session that doesn't show the current traffic of all slots, load.obstacle says so. */
 struct hot_keys *hot_keys_start(struct client *client, const struct address *address,
     void (*done)(void *context, const struct hot_keys_result *result), void *context);
-/* Before done was called, this leaves a session at the node, which ends after some seconds. NULL is
- * fine. */
+/* If called before `done`, this leaves a session on the node, which ends after a few seconds. NULL
+ * is fine. */
 void hot_keys_free(struct hot_keys *search);
 
 #endif

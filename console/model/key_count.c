@@ -1,12 +1,12 @@
-/* The keys of all slots of a span come with one CLUSTER SLOT-STATS, where the node knows that
- * command, and else with a CLUSTER COUNTKEYSINSLOT for each slot. Bytes that SLOT-STATS doesn't
- * tell are estimated: MEMORY USAGE of some keys of the slot, times their number.
+/* The keys of all slots in a span are counted with one CLUSTER SLOT-STATS if the node supports it,
+ * and otherwise with a CLUSTER COUNTKEYSINSLOT for each slot. Bytes that SLOT-STATS doesn't report
+ * are estimated: MEMORY USAGE of some keys of the slot, times their number.
  *
  * SLOT-STATS counts the keys of all databases, COUNTKEYSINSLOT only those of the selected one. So
  * it is sent once for each database that has keys.
  *
- * At most WINDOW requests wait for an answer at the same time, so that counting 16384 slots delays
- * neither the nodes' other clients nor the polls on the same connections. */
+ * At most WINDOW requests are in flight at a time, so that counting 16384 slots delays neither the
+ * nodes' other clients nor the polls on the same connections. */
 #include "console/model/key_count.h"
 
 #include "common/memory.h"
@@ -24,34 +24,34 @@
 
 enum {
     WINDOW = 256,
-    SPAN = 256,                /* slots that one SLOT-STATS is about */
-    SAMPLE = 16,               /* keys of a slot whose bytes are asked for */
-    SAMPLED_MAX = 64,          /* slots at the same time */
+    SPAN = 256,                /* slots per SLOT-STATS request */
+    SAMPLE = 16,               /* keys per slot whose size is measured */
+    SAMPLED_MAX = 64,          /* slots sampled at a time */
     STRAYS_AHEAD_MS = 3600000, /* see model_key_count_start_elsewhere */
 };
 
-/* The keys of one slot whose bytes are being asked for. */
+/* The keys of one slot whose sizes are being measured. */
 struct key_sample {
     unsigned slot, waiting, measured;
     int64_t bytes;
 };
 
-/* The keys of one slot at one node, whose databases are being asked for them. */
+/* The number of keys in one slot on one node, summed over its databases. */
 struct key_sum {
     unsigned waiting;
     int64_t keys; /* -1: one of the databases wasn't counted */
 };
 
-/* A request that waits for its answer. */
+/* A request in flight. */
 struct counting {
     struct model_key_count *count;
     struct counting *previous, *next;
     struct client_request *request;
     struct node_id node;
-    /* Takes the answer; NULL: there was none, or it is an error. */
+    /* Handles the answer; NULL: there was none, or it is an error. */
     void (*take)(struct counting *counting, const redisReply *reply);
     unsigned slot;
-    struct slot_set *span;     /* of SLOT-STATS: the slots that it is about; owned */
+    struct slot_set *span;     /* for SLOT-STATS: the slots requested; owned */
     struct key_sample *sample; /* of MEMORY USAGE; freed with the last of its requests */
     struct key_sum *sum;       /* of COUNTKEYSINSLOT; the same */
 };
@@ -59,24 +59,24 @@ struct counting {
 /* A node that is asked for slots that it doesn't own. */
 struct asked_node {
     struct node_id id;
-    bool all;    /* slots; false: only those without an owner */
+    bool all;    /* all slots; false: only those without an owner */
     int64_t due; /* the lower, the sooner it is asked for all slots */
 };
 
 struct model_key_count {
     struct model *model;
     struct slot_set spans;     /* not asked for yet with SLOT-STATS */
-    struct slot_set open;      /* open slots whose other end wasn't asked yet */
+    struct slot_set open;      /* open slots whose other end hasn't been asked yet */
     struct slot_set slots;     /* not asked for yet with COUNTKEYSINSLOT */
     struct slot_set unsampled; /* counted, but their bytes aren't known yet */
     bool bytes;                /* bytes are wanted, too */
-    bool stats_only;           /* slots that SLOT-STATS doesn't tell about aren't asked for again */
-    struct slot_set unowned;   /* slots without an owner, of a count at nodes */
+    bool stats_only;           /* slots that SLOT-STATS omits aren't requested again */
+    struct slot_set unowned;   /* slots without an owner, when counting on other nodes */
     struct asked_node *nodes;  /* owned; NULL: only the owner of each slot is asked */
-    size_t node_count, asked;  /* asked: nodes whose turn has come; `slots` are those of the last */
+    size_t node_count, asked;  /* asked: nodes started so far; `slots` belongs to the last one */
     unsigned waiting, sampling, wanted, answered, failed;
-    struct connections databases; /* to others than 0 */
-    struct counting *first;       /* of the requests that wait */
+    struct connections databases; /* to databases other than 0 */
+    struct counting *first;       /* the list of requests in flight */
     struct event *next; /* sends more requests, or ends the count, outside of any callback */
     void (*done)(void *context, unsigned failed);
     void *context;
@@ -216,7 +216,7 @@ static void key_count_ask_names(struct model_key_count *count, unsigned slot)
 
 /* --- keys --- */
 
-/* Keeps the number of keys that the node has of a slot of others. */
+/* Stores the number of keys that the node has in a slot that it doesn't own. */
 static void key_count_keep_stray(struct model_node *node, unsigned slot, int32_t keys)
 {
     size_t at = 0, end = node->stray_count;
@@ -243,7 +243,7 @@ static void key_count_keep_stray(struct model_node *node, unsigned slot, int32_t
     }
 }
 
-/* bytes -1: not told. */
+/* bytes is -1 if not reported. */
 static void key_count_keep(
     struct model_key_count *count, unsigned slot, int64_t keys, int64_t bytes)
 {
@@ -336,7 +336,7 @@ static void key_count_ask_keys(struct model_key_count *count, int node, unsigned
 
 /* --- many slots at once --- */
 
-/* Takes one slot of SLOT-STATS: its number, and names with values. */
+/* Handles one slot of a SLOT-STATS reply: its number, and name-value pairs. */
 static void key_count_take_stats_of(struct counting *counting, const redisReply *row)
 {
     int64_t keys = -1, bytes = -1, cpu = -1, in = 0, out = 0;
@@ -379,7 +379,7 @@ static void key_count_give_up(struct model_key_count *count, const struct slot_s
     count->failed += slot_set_count(slots);
 }
 
-/* The slots that the answer doesn't have are asked for one by one: all, where the node doesn't know
+/* Slots missing from the answer are requested one by one: all of them, if the node doesn't support
  * the command. */
 static void key_count_take_stats(struct counting *counting, const redisReply *reply)
 {
@@ -394,7 +394,7 @@ static void key_count_take_stats(struct counting *counting, const redisReply *re
         counting->count->slots.bits[b] |= counting->span->bits[b];
 }
 
-/* Asks the owner of the slot for it, and for its other slots in the same span. */
+/* Asks the slot's owner about it, and about the owner's other slots in the same span. */
 static void key_count_ask_stats(struct model_key_count *count, unsigned first)
 {
     char from[16], to[16];
@@ -417,7 +417,7 @@ static void key_count_ask_stats(struct model_key_count *count, unsigned first)
     }
 }
 
-/* --- the whole --- */
+/* --- the whole count --- */
 
 static bool key_count_take_first(struct slot_set *set, unsigned *slot)
 {
@@ -545,11 +545,11 @@ static int key_count_compare_nodes(const void *a, const void *b)
     return one->due < other->due ? -1 : one->due > other->due;
 }
 
-/* Where keys come and go, the keys of a node and those of its slots are of different moments. So a
- * node that seems to have fewer keys than its slots may have some of other slots, too.
+/* While keys are being added and deleted, a node's total and its per-slot counts are from different
+ * moments. So a node that seems to have fewer keys than its slots may still have strays.
  *
- * Nodes take turns. Those with strays come sooner, since somebody may have moved them to their
- * owner, but not so soon that the others never have their turn. */
+ * Nodes take turns. Those with strays are checked sooner, since the keys may have been moved to
+ * their owner, but not so often that the other nodes starve. */
 struct model_key_count *model_key_count_start_elsewhere(
     struct model *model, size_t most, void (*done)(void *context, unsigned failed), void *context)
 {

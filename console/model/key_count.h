@@ -17,7 +17,7 @@ enum { MODEL_KEY_COUNT_NODES = 8 };
  * they have no owner or it doesn't answer. */
 struct model_key_count *model_key_count_start(struct model *model, const struct slot_set *set,
     bool bytes, void (*done)(void *context, unsigned failed), void *context);
-/* Reads what the slots cost (slot_load.h), and their keys where the same answer has them. */
+/* Reads the load of the slots (slot_load.h), and their key counts if the same answer has them. */
 struct model_key_count *model_key_count_start_loads(struct model *model, const struct slot_set *set,
     void (*done)(void *context, unsigned failed), void *context);
 /* Counts misplaced keys: on all reachable primaries for slots without an owner, and for all slots
@@ -32,12 +32,12 @@ void model_key_count_outdated(const struct model *model, const struct slot_set *
     int64_t max_age_ms, struct slot_set *outdated);
 /* Stops and frees a count; `done` isn't called. Needed before model_free. NULL is fine. */
 void model_key_count_cancel(struct model_key_count *count);
-/* How many slots are to be counted, and how many are. */
+/* How many slots are to be counted, and how many have been. */
 void model_key_count_progress(
     const struct model_key_count *count, unsigned *wanted, unsigned *answered);
 
-/* The keys that the slots of the set had when they were last counted; -1 where one of them never
- * was. */
+/* The keys that the slots of the set had when they were last counted; -1 if any of them has never
+ * been counted. */
 int64_t model_key_count_sum(const struct model *model, const struct slot_set *set);
 
 #endif

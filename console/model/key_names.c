@@ -1,4 +1,4 @@
-/* Names are in blocks of memory that never move; what is sorted are pointers to them. */
+/* Names are stored in blocks of memory that never move; only pointers to them are sorted. */
 #include "console/model/key_names.h"
 
 #include "common/memory.h"

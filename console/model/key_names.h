@@ -18,8 +18,7 @@ size_t key_names_unsorted(const struct key_names *names);
 void key_names_sort(struct key_names *names);
 /* Does nothing if there is no such name among the sorted ones. */
 void key_names_remove(struct key_names *names, struct bytes name);
-/* How many there are, and each of them in the order of their bytes. Valid until the next
- * key_names_sort. */
+/* The number of names, and each name in byte order. Valid until the next key_names_sort. */
 size_t key_names_count(const struct key_names *names);
 struct bytes key_names_at(const struct key_names *names, size_t index);
 /* The first name that begins with `prefix` or, if there is none, sorts after it. */

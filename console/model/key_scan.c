@@ -8,13 +8,13 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { STEP = 1000 }; /* keys that a node looks at for one SCAN: some 0.3 ms */
+enum { STEP = 1000 }; /* keys that a node examines per SCAN: about 0.3 ms */
 
 /* One primary. */
 struct key_scan_node {
     struct key_scan *scan;
     struct client_node *connection; /* NULL: it is done */
-    int64_t keys, seen;             /* that it had at the start; looked at since */
+    int64_t keys, seen;             /* its keys at the start; keys scanned so far */
     redisReply *found;              /* owned; its last answer to SCAN */
     size_t place, unanswered;       /* the next name in it; keys whose expiry isn't known yet */
 };
@@ -60,7 +60,7 @@ static bool key_scan_take_name(struct key_scan_node *node, struct bytes *name)
     return false;
 }
 
-/* After all that the last SCAN has found. */
+/* Called when all keys from the last SCAN have been processed. */
 static void key_scan_go_on(struct key_scan_node *node)
 {
     struct key_scan *scan = node->scan;
@@ -70,7 +70,7 @@ static void key_scan_go_on(struct key_scan_node *node)
     else if (key_names_count(scan->names) + key_names_unsorted(scan->names) > KEY_SCAN_MAX)
         key_scan_end(node, "there are more than 2 million keys; use a pattern");
     else
-        key_scan_ask(node, cursor.data); /* hiredis ends each string with a zero */
+        key_scan_ask(node, cursor.data); /* hiredis NUL-terminates strings */
     scan->changed(scan->context);
 }
 

@@ -8,16 +8,17 @@
 
 struct key_scan;
 
-enum { KEY_SCAN_MAX = 2000000 }; /* names; it ends when there are more */
+enum { KEY_SCAN_MAX = 2000000 }; /* names; the scan stops beyond this */
 
-/* When keys expire: the least and the most that PTTL may answer, in milliseconds; -1: never. */
+/* When keys expire: the lowest and highest PTTL to accept, in milliseconds; -1: never. */
 struct key_scan_expiry {
     int64_t least, most;
 };
 
-/* Starts, and adds what it finds to `names`: keys of these slots in one database. pattern: as for KEYS. type:
- * "hash" and so on; "": all. expiry NULL: all; else each key that fits the rest is asked for its
- * own. All of it is copied. `changed` is called after each answer to SCAN. */
+/* Starts a scan, and adds what it finds to `names`: keys of these slots in one database. pattern:
+ * as for KEYS. type: "hash" and so on; "": all. expiry NULL: all; otherwise the expiry of each
+ * matching key is requested. All arguments are copied. `changed` is called after each answer to
+ * SCAN. */
 struct key_scan *key_scan_start(struct model *model, struct key_names *names, unsigned database,
     const struct slot_set *slots, const char *pattern, const char *type,
     const struct key_scan_expiry *expiry, void (*changed)(void *context), void *context);
@@ -25,8 +26,7 @@ void key_scan_free(struct key_scan *scan); /* stops it; NULL is fine */
 bool key_scan_is_running(const struct key_scan *scan);
 /* The approximate progress, in percent. */
 unsigned key_scan_percent(const struct key_scan *scan);
-/* Why not all keys were found: a node doesn't answer, or there are too many; "": there is no such
- * reason. */
+/* Why not all keys were found: a node doesn't answer, or there are too many; "": no error. */
 const char *key_scan_trouble(const struct key_scan *scan);
 
 #endif

@@ -1,4 +1,4 @@
-/* A sample is a list of steps. Each of them lets the timer fire when the next one can begin. */
+/* A sample is a list of steps. Each step makes the timer fire when the next one can begin. */
 #include "console/model/load_sample.h"
 
 #include "common/memory.h"
@@ -19,17 +19,17 @@
 
 enum {
     PART_COMMANDS =
-        250, /* a client may send many commands for one key at once: parts show that it goes on */
+        250, /* a client may send a burst for one key: several parts show that it persists */
     PART_MS = 250,
     PAUSE_MS = 150,
     COMMANDS_MAX = 4 * PART_COMMANDS,
-    COMMANDS_LEAST = 500, /* fewer say little */
+    COMMANDS_LEAST = 500, /* fewer are not significant */
     AGAIN_MS = 60000,
-    MONITOR_MS = 60000, /* no longer than AGAIN_MS, so that MONITOR runs once at each node */
-    READING_MS = 500,   /* least time between two readings of what slots cost */
+    MONITOR_MS = 60000, /* no longer than AGAIN_MS, so that MONITOR runs once per node */
+    READING_MS = 500,   /* minimum time between two readings of the slot load */
     NAME_SIZE = 32,
     WORD_SIZE = 200,
-    WORDS = 2,       /* behind the name; one of them is the first key, in nearly all commands */
+    WORDS = 2,       /* after the name; for nearly all commands, one of them is the first key */
     LINE_SIZE = 600, /* the rest of a line isn't kept: values may be large */
     NAMES_MAX = 64,  /* different commands */
 };
@@ -43,15 +43,15 @@ struct load_command {
 
 struct load_sample {
     struct model *model;
-    struct node_id id; /* of the node; empty: none is looked at */
+    struct node_id id; /* of the node being sampled; empty: none */
     struct address address;
     unsigned step;
     int64_t monitor_until; /* client_now(); no HOTKEYS or MONITOR begins after that */
     struct event *timer;
     struct client_node *connection;  /* for MONITOR, and then for COMMAND INFO */
-    struct model_key_count *reading; /* of what slots cost */
+    struct model_key_count *reading; /* of the slot load */
     struct hot_keys *search;         /* with HOTKEYS */
-    struct model_load found;         /* by it; `at` is 0 if MONITOR is needed */
+    struct model_load found;         /* by the search; `at` is 0 if MONITOR is needed */
     struct load_command *commands;
     size_t count, part_end;
     char line[LINE_SIZE];
@@ -66,7 +66,7 @@ static void load_sample_wait(struct load_sample *sample, int ms)
     event_add(sample->timer, &time);
 }
 
-/* --- what slots cost, where nodes count it --- */
+/* --- slot load, on nodes that track it --- */
 
 static void load_sample_slots_read(void *context, unsigned failed)
 {
@@ -128,7 +128,7 @@ static void load_sample_ask_hot_keys(struct load_sample *sample)
 
 /* --- MONITOR --- */
 
-/* Takes the next "word" off the line. False: it has none, or not to its end. */
+/* Takes the next "word" off the line. False: there is none, or it is cut off. */
 static bool load_sample_take_word(const char **line, char *word, size_t size)
 {
     const char *start = strchr(*line, '"');
@@ -215,7 +215,7 @@ static void load_sample_find_keys(struct load_sample *sample, const char *name, 
     }
 }
 
-/* Of each command: its name, arity, flags, and the place of its first key. */
+/* For each command: its name, arity, flags, and the position of its first key. */
 static void load_sample_take_positions(void *context, struct client_answer *answer)
 {
     struct load_sample *sample = context;
@@ -374,11 +374,11 @@ void load_sample_next(struct load_sample *sample)
     const struct model_node *next = NULL;
     for (size_t i = 0; i < sample->model->node_count; i++) {
         struct model_node *node = sample->model->nodes[i];
-        /* What comes after a pause may be other work. But a request allows only one sample. */
+        /* The workload may be different after a pause. But a request allows only one sample. */
         if (node->ops < LOAD_SAMPLE_BUSY && client_now() >= sample->monitor_until)
             node->load.at = 0;
         bool again = node->load.at != 0 && client_now() - node->load.at > AGAIN_MS;
-        /* Its first rate may be that of our own requests. */
+        /* Its first rate may reflect only our own requests. */
         if ((load_sample_is_due(node) || again) && node->ops_history.count > 0 &&
             (next == NULL || node->ops > next->ops))
             next = node;
@@ -396,7 +396,7 @@ void load_sample_next(struct load_sample *sample)
 
 void load_sample_monitor(struct load_sample *sample)
 {
-    if (sample->search == NULL) /* else it would leave its session at the node */
+    if (sample->search == NULL) /* otherwise it would leave its session on the node */
         load_sample_stop(sample);
     sample->monitor_until = client_now() + MONITOR_MS;
     for (size_t i = 0; i < sample->model->node_count; i++) {

@@ -10,11 +10,11 @@
 struct load_sample;
 struct model;
 
-enum { LOAD_SAMPLE_BUSY = 1000 /* operations per second of a node that is worth it */ };
+enum { LOAD_SAMPLE_BUSY = 1000 /* operations per second at which a node is sampled */ };
 
 struct load_sample *load_sample_new(struct model *model);
 void load_sample_free(struct load_sample *sample); /* before the model; NULL is fine */
-/* Lets HOTKEYS or MONITOR run once at each busy primary, within the next minute. */
+/* Runs HOTKEYS or MONITOR once on each busy primary, within the next minute. */
 void load_sample_monitor(struct load_sample *sample);
 /* Starts sampling the next node, if one is due and no other is being sampled. Must be called after
  * each round. */

@@ -8,18 +8,18 @@
 
 enum {
     SETTLE_MS = 5000, /* within this time, a replica with all data can take over */
-    SLEPT_MS = 15000, /* without a merge, this console was suspended: anything may have happened */
-    FEW = 10,         /* fewer may have been deleted between two questions */
-    FEW_OF = 20,      /* the same for one of so many */
+    SLEPT_MS = 15000, /* no merge for this long: we were suspended and may have missed anything */
+    FEW = 10,         /* this many keys may have been deleted between two polls */
+    FEW_OF = 20,      /* or one key in this many, if that is more */
 };
 
-/* By the number of the shard, which no other one ever gets. */
+/* Indexed by shard number, which is never reused. */
 struct model_shard_keys {
     char run_id[41];               /* of the primary's process; empty: not known yet */
     struct node_id primary;        /* the same */
-    int64_t keys, expires, offset; /* as it said last */
+    int64_t keys, expires, offset; /* as last reported */
     unsigned slots;
-    int64_t missing_since; /* client_now() when another process had fewer; 0: none has */
+    int64_t missing_since; /* client_now() when a new process had fewer keys; 0: none has */
 };
 
 static struct model_shard_keys *lost_keys_of(struct model *model, unsigned number)
@@ -34,8 +34,7 @@ static struct model_shard_keys *lost_keys_of(struct model *model, unsigned numbe
     return &model->shard_keys[number];
 }
 
-/* How many of the keys another process can have at most. If it has started empty, all its keys are
- * new ones. */
+/* The most keys that a new process can have retained. If it started empty, all its keys are new. */
 static int64_t lost_keys_count_kept(
     const struct model_shard_keys *had, const struct model_node *primary)
 {
@@ -45,7 +44,7 @@ static int64_t lost_keys_count_kept(
 }
 
 /* Keys with an expiry may have expired meanwhile. A replica that has followed the old primary
- * beyond its last answer has deleted what clients have deleted there. */
+ * beyond its last answer has also applied the clients' deletions. */
 static bool lost_keys_lacks(const struct model_shard_keys *had, const struct model_node *primary)
 {
     if (!node_id_equal(&had->primary, &primary->id) && had->missing_since == 0 &&
@@ -106,9 +105,9 @@ void lost_keys_find(struct model *model, int64_t now, int64_t wall)
 
 /* --- Between two runs of slotctl ---
  *
- * Clients may have done anything meanwhile, so fewer keys alone mean nothing. A shard is reported if
- * it lacks most of its keys, and its primary is another process, which doesn't show that it has
- * received them: by a file that it has loaded, or by its replication history. */
+ * Clients may have done anything meanwhile, so fewer keys alone mean nothing. A shard is reported
+ * if it lacks most of its keys, and its primary is a different process that shows no sign of having
+ * received them, either from a loaded file or in its replication history. */
 
 unsigned lost_keys_first_slot(const struct model_node *node)
 {
@@ -161,7 +160,7 @@ static int64_t lost_keys_shared_offset(
                : -1;
 }
 
-/* Whether the primary has had the keys that were seen: then clients have deleted what it lacks. */
+/* Whether the primary once had the keys that were seen. If so, clients deleted the missing ones. */
 static bool lost_keys_has_received(
     const struct model_last_seen *seen, const struct model_node *node)
 {
@@ -170,7 +169,8 @@ static bool lost_keys_has_received(
            node->figures.loaded_keys >= (seen->keys - seen->expires) / 2;
 }
 
-/* Whether clients have deleted most keys of some shard: then they have emptied the cluster. */
+/* Whether clients have deleted most keys of some shard, which means that they flushed the
+ * cluster. */
 static bool lost_keys_was_flushed(const struct model *model)
 {
     for (size_t i = 0; i < model->node_count; i++) {
@@ -211,7 +211,7 @@ static enum lost_keys_result lost_keys_decide(
                : LOST_KEYS_LOST;
 }
 
-/* Whether what a former primary had is still needed, to compare its successor with. */
+/* Whether a former primary's figures are still needed for comparison with its successor. */
 static bool lost_keys_is_awaited(const struct model *model, const struct model_node *former)
 {
     for (size_t i = 0;
@@ -239,7 +239,7 @@ enum lost_keys_result lost_keys_compare(const struct model *model, int index,
     struct format lost, keys, age;
     int64_t unseen =
         model_last_seen_age(model, owner) - (owner == node ? node->figures.uptime * 1000 : 0);
-    bool certain = lost_keys_shared_offset(seen, node) >= 0; /* it ends before they were seen */
+    bool certain = lost_keys_shared_offset(seen, node) >= 0; /* its history ends too early */
     *loss = lost_keys_event(model->merged_wall, certain);
     text_print(loss->text, sizeof loss->text,
         "%shas lost %s of %s%s: %s %s without them within %s after they were last seen", shard,

@@ -1,5 +1,5 @@
-/* Notices when a shard has lost keys: its primary was restarted without them, or a replica without
- * them took over. Part of the merge. Such an event stays a finding until somebody dismisses it. */
+/* Detects when a shard has lost keys: its primary was restarted without them, or a replica without
+ * them took over. Part of the merge. Such an event stays a finding until a user dismisses it. */
 #ifndef CONSOLE_MODEL_LOST_KEYS_H
 #define CONSOLE_MODEL_LOST_KEYS_H
 
@@ -7,21 +7,22 @@
 
 struct model_shard_keys;
 
-/* Compares the keys of all shards with those that they had under their last process. Needs the sums
- * of the shards. Logs an event for each loss. */
+/* Compares the keys of all shards with those that their previous primary process had. Needs the
+ * sums of the shards. Logs an event for each loss. */
 void lost_keys_find(struct model *model, int64_t now, int64_t wall);
 
 enum lost_keys_result {
-    LOST_KEYS_NONE,      /* or none that can be told from keys that clients have deleted */
-    LOST_KEYS_UNDECIDED, /* it has to be compared with the same again later */
+    LOST_KEYS_NONE,      /* or none that is distinguishable from deletions by clients */
+    LOST_KEYS_UNDECIDED, /* the comparison has to be repeated later */
     LOST_KEYS_LOST,
 };
 /* The lowest slot of the node; 0 if it has none. */
 unsigned lost_keys_first_slot(const struct model_node *node);
-/* Whether the node has the slots that were seen, as far as their number and the lowest one tell. */
+/* Whether the node has the slots that were seen, judging by their number and the lowest one. */
 bool lost_keys_has_same_slots(const struct model_last_seen *seen, const struct model_node *node);
 /* Compares what a primary has with last_seen of the node that had its slots, which may be of any
- * age. For LOST_KEYS_LOST, sets *loss. known: the losses that have been found already, which aren't found a second time. */
+ * age. For LOST_KEYS_LOST, sets *loss. known: the losses already found, which aren't reported
+ * again. */
 enum lost_keys_result lost_keys_compare(const struct model *model, int index,
     const struct model_event *known, unsigned known_count, struct model_event *loss);
 /* The event of a loss, without its text. certain: clients can't have deleted the keys. */

@@ -23,7 +23,7 @@
 #include <stdlib.h>
 
 /* A node that has died may have sent its last pongs shortly before, so only pongs that are this
- * much newer than those known when it stopped answering us show that it lives. */
+ * much newer than those known when it stopped answering us show that it is alive. */
 enum { HIDDEN_MS = 3000, TOLD_LAG_MS = 3000 };
 
 /* The node knows no other, and no other knows it. */
@@ -73,7 +73,7 @@ static const struct model_view_line *merge_best_line(
     return best;
 }
 
-/* Nodes that were taken out of a cluster which still exists go, even if a user named them. */
+/* Drops nodes that were removed from a cluster that still exists, even if a user named them. */
 static void merge_drop_seeds_that_left(struct model *model, const bool *known)
 {
     if (memchr(known, true, model->node_count) == NULL)
@@ -209,8 +209,8 @@ static int64_t merge_newest_pong(const struct model *model, int index)
     return newest;
 }
 
-/* Whether the node has replicas that answer, and none of them is connected to it. *ms: for how long,
- * at least; 0: not known. */
+/* Whether the node has replicas that answer, and none of them is connected to it. *ms: for at least
+ * how long; 0: not known. */
 static bool merge_has_lost_replicas(const struct model *model, int index, int64_t *ms)
 {
     bool lost = false;
@@ -229,9 +229,10 @@ static bool merge_has_lost_replicas(const struct model *model, int index, int64_
     return lost;
 }
 
-/* Whether the client port that a running node announces is not its own. Its host refuses connections
- * there, or another node answers, while other nodes are reached as they announce. A firewall may
- * refuse them only for us, so that counts only if the port isn't the usual one for its bus port. */
+/* Whether the client port that a running node announces is not its own. Its host refuses
+ * connections there, or another node answers, while other nodes are reachable at their announced
+ * addresses. A firewall may refuse them only for us, so that counts only if the port isn't the
+ * usual one for its bus port. */
 static bool merge_has_wrong_port(const struct model *model, const struct model_node *node)
 {
     bool refused = node->contact == MODEL_PORT_CLOSED &&
@@ -241,8 +242,8 @@ static bool merge_has_wrong_port(const struct model *model, const struct model_n
            model_reaches_announced_address(model);
 }
 
-/* Whether other nodes go on getting pongs from a node that has stopped answering us, or that has
- * lost its replicas. */
+/* Whether other nodes still get pongs from a node that has stopped answering us, or that has lost
+ * its replicas. */
 static bool merge_is_hidden(const struct model *model, int index, int64_t wall)
 {
     struct model_node *node = model->nodes[index];
@@ -259,7 +260,7 @@ static bool merge_is_hidden(const struct model *model, int index, int64_t wall)
 }
 
 /* Whether the viewer has had no pong from a node for twice its node timeout, and still doesn't
- * suspect it. Its other pongs tell the time, so clocks don't matter. */
+ * suspect it. Its other pongs serve as the time reference, so clocks don't matter. */
 static bool merge_is_still_heard(
     const struct model_node *viewer, const struct model_view_line *line)
 {
@@ -272,7 +273,7 @@ static bool merge_is_still_heard(
     return false;
 }
 
-/* Whether the node goes on sending to the others, of which none can connect to it. Redis and Valkey
+/* Whether the node keeps sending to the others, none of which can connect to it. Redis and Valkey
  * show a link as connected during each attempt, so that counts only with a recent pong. */
 static bool merge_only_sends(const struct model *model, int index)
 {
@@ -296,7 +297,7 @@ static bool merge_only_sends(const struct model *model, int index)
     return 2 * hearing > viewers;
 }
 
-/* Whether a replica to which we can't connect goes on replicating from another IP address. */
+/* Whether a replica that we can't connect to is still replicating from another IP address. */
 static bool merge_only_replicates(const struct model *model, const struct model_node *node)
 {
     int primary = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
@@ -412,7 +413,7 @@ static void merge_totals(struct model *model, int64_t now, int64_t fresh_ms)
         node->fresh_until = node->heard_at + fresh_ms;
         if (node->figures_at != 0) {
             model->memory += node->figures.memory > 0 ? node->figures.memory : 0;
-            /* Whoever has taken over from a lost primary has its keys. */
+            /* The node that took over from a lost primary has its keys. */
             bool counts = !node->replica && (node->slot_count > 0 || !model_node_is_lost(node));
             model->keys += counts && node->figures.keys > 0 ? node->figures.keys : 0;
             model->ops += node->ops > 0 ? node->ops : 0;

@@ -108,8 +108,8 @@ const char *model_opinion_text(enum model_opinion opinion)
     return texts[opinion];
 }
 
-/* Between two replication offsets there are at most so many keys that were created or deleted: a key
- * takes 7 bytes or more in the stream. */
+/* An upper bound on the keys created or deleted between two replication offsets: a key takes at
+ * least 7 bytes in the stream. */
 int64_t model_missing_between(
     const struct model_figures *primary, const struct model_figures *replica)
 {
@@ -134,7 +134,7 @@ int64_t model_missing_keys(const struct model *model, const struct model_node *r
     return model_missing_between(its, own);
 }
 
-/* Until then, it has the replication ID of its earlier primary. */
+/* Until it has synchronized, it has the replication ID of its previous primary. */
 bool model_has_other_data(const struct model *model, const struct model_node *replica)
 {
     const struct model_figures *own = &replica->figures;
@@ -147,7 +147,7 @@ bool model_has_other_data(const struct model *model, const struct model_node *re
     return found;
 }
 
-/* Whether replica a should rather take over from the primary than b. */
+/* Whether replica a is a better candidate than b to take over from the primary. */
 static bool model_is_better_replica(
     const struct model *model, const struct model_node *a, const struct model_node *b)
 {
@@ -161,7 +161,7 @@ static bool model_is_better_replica(
         return b_lacks;
     if (a->figures.link_up != b->figures.link_up)
         return a->figures.link_up;
-    /* Who has never been connected may have the data and the offset of another shard. */
+    /* A replica that has never been connected may have the data and offset of another shard. */
     if ((a->figures.link_down_for >= 0) != (b->figures.link_down_for >= 0))
         return a->figures.link_down_for >= 0;
     return a->figures.offset > b->figures.offset;

@@ -25,25 +25,25 @@ enum {
     MODEL_REPLICAS_MAX = 64, /* of one shard, in the shard's list */
 };
 
-/* One slot, as all views together have it. Its owner is the node that claims it with the highest
- * config epoch. Nodes are indexes in model->nodes, or MODEL_NOBODY. */
+/* One slot, as merged from all views. Its owner is the node that claims it with the highest config
+ * epoch. Nodes are indexes in model->nodes, or MODEL_NOBODY. */
 struct model_slot {
     int16_t owner;
-    int16_t migrating_to; /* the target that a node names for the slot that it migrates */
-    int16_t importing_at; /* the node that says that it imports the slot */
+    int16_t migrating_to; /* the target named by the migrating node */
+    int16_t importing_at; /* the node that reports the slot as importing */
     int16_t source; /* the node that migrates the slot, or the one named by the importing node */
     /* Another node that claims the slot. It deletes its keys when it learns of the owner. */
     int16_t second_owner;
     bool disputed; /* nodes that answer name different owners */
-    bool denied;   /* its owner, as the other nodes say, doesn't have it itself */
+    bool denied;   /* the owner that other nodes name doesn't claim it */
     bool served;   /* it has an owner, which is neither lost nor loading */
 };
 
-/* A primary with its replicas. A shard keeps its letter and its place for as long as the model
- * lives: after a failover, the same shard has another primary. */
+/* A primary with its replicas. A shard keeps its letter and its position for the lifetime of the
+ * model: after a failover, the same shard has another primary. */
 struct model_shard {
     char letter[4];                  /* "A" to "Z", then "AA" ...; see shards.c */
-    unsigned number;                 /* 0, 1, 2 ...; the dashboard's colours go by it */
+    unsigned number;                 /* 0, 1, 2 ...; determines its colour in the dashboard */
     int primary;                     /* index in nodes; MODEL_NOBODY: it has none any more */
     int members[MODEL_REPLICAS_MAX]; /* all other nodes: replicas, and former primaries */
     unsigned member_count;
@@ -56,7 +56,7 @@ struct model_shard {
 
 enum model_level { MODEL_WAITING, MODEL_OK, MODEL_WARNING, MODEL_FAIL };
 
-/* The state of the cluster in a word and a sentence, which is that of the worst finding;
+/* The state of the cluster in a word and a sentence, which comes from the worst finding;
  * MODEL_WAITING until the first round is complete. */
 struct model_verdict {
     enum model_level level;
@@ -77,10 +77,10 @@ struct model {
     struct model_slot slots[SLOT_COUNT];
     int32_t slot_keys[SLOT_COUNT]; /* when last counted, see key_count.h; or MODEL_KEYS_UNKNOWN */
     int64_t slot_keys_at[SLOT_COUNT]; /* client_now() of that; 0: never */
-    int32_t open_keys[SLOT_COUNT];    /* of an open slot, at the same time: keys at its other end */
+    int32_t open_keys[SLOT_COUNT];    /* for an open slot: keys at its other end at that time */
     int64_t slot_bytes[SLOT_COUNT];   /* of these keys and their values; or MODEL_KEYS_UNKNOWN */
     struct slot_set slots_sampled;    /* whose bytes are estimated from some of their keys */
-    struct slot_load *slot_loads;     /* see slot_load.h; NULL: none was asked for yet */
+    struct slot_load *slot_loads;     /* see slot_load.h; NULL: none requested yet */
 
     /* Numbers of slots: with an owner; with an owner that serves them; with several owners named;
      * with a move that has begun and not ended. */
@@ -96,13 +96,13 @@ struct model {
 
     int64_t merged_at, merged_wall; /* client_now() and client_wall_clock() of the last merge */
     uint64_t change;                /* number of merges so far */
-    /* Since the last merge, a node has said more than new figures and times. */
+    /* Since the last merge, a node has reported a change other than in figures and times. */
     bool cluster_changed;
     char changing[1000];      /* the name of this console's connections, see changes.h */
-    int64_t changes_known_at; /* client_now() of the last look at those of other consoles */
-    uint64_t rounds; /* complete rounds: all known nodes have answered or run into the time limit */
+    int64_t changes_known_at; /* client_now() when other consoles' names were last checked */
+    uint64_t rounds; /* complete rounds: all known nodes have answered or timed out */
 
-    /* The model's own: */
+    /* Private to the model: */
     int *by_id;                                /* indexes of nodes, sorted by ID */
     struct model_known_shards *known_shards;   /* which nodes were in which shard */
     struct model_pending_moves *pending_moves; /* slots that have moved and aren't logged yet */
@@ -117,7 +117,7 @@ struct model *model_new(struct client *client, const struct address *seeds, size
 void model_free(struct model *model); /* not from inside its callback; NULL is fine */
 
 /* Adds a node that the user named. Unlike other nodes it stays in the model even if no node of the
- * cluster knows it. False: it was there already. */
+ * cluster knows it. False: it was already there. */
 bool model_add_seed(struct model *model, const struct address *address);
 /* From now on, the node stays in the model only as long as another node knows it. */
 void model_drop_seed(struct model *model, const struct address *address);
@@ -128,10 +128,10 @@ bool model_reaches_announced_address(const struct model *model);
 /* --- finding nodes (model_names.c); all return an index, or MODEL_NOBODY --- */
 
 /* A node that answers, if possible one with slots: others may have left the cluster a moment ago,
- * or were never in it. Where none answers, the first. */
+ * or were never in it. If none answers, the first node. */
 int model_any_node(const struct model *model);
 int model_find_id(const struct model *model, const struct node_id *id);
-/* The same for a node in a view's line of that number. In large clusters it is much faster. */
+/* The same for the node in that line of a view. This is much faster in large clusters. */
 int model_find_line_node(const struct model *model, const struct model_view *view, size_t line);
 int model_find_address(const struct model *model, const struct address *address);
 /* Finds the only node that matches the name: an address ("127.0.0.1:7001"), a port (":7001" or
@@ -139,7 +139,7 @@ int model_find_address(const struct model *model, const struct address *address)
  * valid forms. */
 int model_find_node(const struct model *model, struct bytes name, struct error *error);
 /* Finds several nodes, "A,B", each once. `nodes` has room for all nodes of the model. False with
- * the error of the first name that doesn't fit. */
+ * the error of the first name that doesn't match. */
 bool model_find_nodes(
     const struct model *model, struct bytes names, int *nodes, size_t *count, struct error *error);
 /* Finds a shard by its letter, or by the name of one of its nodes. Returns an index in
@@ -150,12 +150,12 @@ int model_find_shard(const struct model *model, struct bytes name, struct error 
 int64_t model_last_seen_age(const struct model *model, const struct model_node *node);
 
 /* How many keys this replica lacks although its primary has sent them: if it took over, they would
- * be lost. Redis up to 7.0 loses them where a primary is cut off during a reshard and replaced. When
- * it is back, and has a slot left that the others know to be elsewhere, it first deletes the keys of
- * all its other slots, and then follows the new primary without copying its data. 0: none, or not
- * known. */
+ * be lost. Redis up to 7.0 loses them when a primary is cut off during a reshard and replaced. When
+ * it is back, and has a slot left that the others know to be elsewhere, it first deletes the keys
+ * of all its other slots, and then follows the new primary without copying its data. 0: none, or
+ * not known. */
 int64_t model_missing_keys(const struct model *model, const struct model_node *replica);
-/* The same from the figures of both, which may be of different moments. */
+/* The same, from the figures of both nodes, which may be from different moments. */
 int64_t model_missing_between(
     const struct model_figures *primary, const struct model_figures *replica);
 /* Whether the replica has the data of another shard, because it has not synchronized with its new
@@ -170,9 +170,9 @@ int model_best_replica(const struct model *model, const struct model_node *prima
 unsigned model_shard_replicas(
     const struct model *model, int shard, int replicas[MODEL_REPLICAS_MAX]);
 
-/* Writes the node's short name: its port if all nodes have the same IP address, else ip:port; the
- * first 8 digits of its ID if the address isn't known, or is another node's. Returns `name`. 64 bytes are always
- * enough. */
+/* Writes the node's short name: its port if all nodes have the same IP address, otherwise ip:port;
+ * the first 8 digits of its ID if the address isn't known, or is another node's. Returns `name`. 64
+ * bytes are always enough. */
 const char *model_node_name(const struct model *model, int node, char *name, size_t size);
 
 /* --- what nodes report about each other --- */

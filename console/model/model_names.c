@@ -70,7 +70,7 @@ int model_find_id(const struct model *model, const struct node_id *id)
     return MODEL_NOBODY;
 }
 
-/* How many nodes fit a name, and the index of the last of them. */
+/* How many nodes match a name, and the index of the last of them. */
 struct matches {
     unsigned count;
     int last;
@@ -93,8 +93,8 @@ static bool model_parse_port(struct bytes name, uint64_t *port)
     return number_parse_unsigned(name, port) && *port > 0 && *port <= 65535;
 }
 
-/* Somebody has read the letter in the dashboard. It may also begin the ID of some other node, and
- * another console may have other letters. */
+/* The user has seen the letter in the dashboard. But it may also be the start of another node's ID,
+ * and another console may use different letters. */
 static bool model_refuse_letter(const struct model *model, struct bytes name, struct error *error)
 {
     char primary[64];

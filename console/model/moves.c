@@ -1,6 +1,6 @@
 /* A reshard moves slots one by one. To log a thousand of them as one event, moves between the same
- * two shards are gathered. They are logged when no more have come for QUIET_MS, or when slots move
- * between two other shards. */
+ * two shards are batched. They are logged when no more have been seen for QUIET_MS, or when slots
+ * move between two other shards. */
 #include "console/model/moves.h"
 
 #include "common/memory.h"
@@ -32,7 +32,7 @@ void model_moves_remember_owners(struct model *model)
     if (model->pending_moves == NULL)
         model->pending_moves = memory_alloc_zeroed(1, sizeof *model->pending_moves);
     if (model->covered == 0 && model->rounds == 0)
-        return; /* the first owners that are seen are no moves */
+        return; /* the first owners seen don't count as moves */
     struct model_pending_moves *pending = model->pending_moves;
     for (unsigned s = 0; s < SLOT_COUNT; s++)
         pending->owners[s] = moves_owner_shard(model, s);

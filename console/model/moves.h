@@ -6,7 +6,7 @@
 
 struct model_pending_moves;
 
-/* Before the merge: keeps the shard that owns each slot. */
+/* Before the merge: remembers the shard that owns each slot. */
 void model_moves_remember_owners(struct model *model);
 /* After the merge, compares the owners, and logs the moves once there has been none for two
  * seconds. */

@@ -61,8 +61,8 @@ bool model_node_fail(const struct model_node *node, struct error *error)
 
 bool model_node_is_serving(const struct model_node *node)
 {
-    /* Who can't connect from here is well for others. Who takes connections and doesn't answer,
-     * isn't. */
+    /* A node that we can't connect to may still serve other clients. One that accepts connections
+     * but doesn't answer can't. */
     bool answers =
         !model_node_is_lost(node) ||
         (node->health == MODEL_HIDDEN && node->contact >= MODEL_NO_CONNECTION && !node->misplaced);

@@ -9,39 +9,39 @@
 enum {
     MODEL_HISTORY = 120,
     MODEL_VERSION_MAX = 48,
-    MODEL_DATABASES_MAX = 64,                  /* with keys, at one node */
-    MODEL_CERTIFICATE_NEAR_S = 14 * 24 * 3600, /* one that ends earlier has to be renewed */
+    MODEL_DATABASES_MAX = 64,                  /* databases with keys, per node */
+    MODEL_CERTIFICATE_NEAR_S = 14 * 24 * 3600, /* one that expires sooner has to be renewed */
 };
 
-/* What came of the last attempt to ask a node. Recordings have these numbers. */
+/* The outcome of the last attempt to poll a node. These numbers are stored in recordings. */
 enum model_contact {
-    MODEL_CLIENTS_FULL = -1, /* it takes no more clients (maxclients) */
+    MODEL_CLIENTS_FULL = -1, /* it accepts no more clients (maxclients) */
     MODEL_NOT_ASKED,         /* not yet, or slotctl may not open more files */
     MODEL_ANSWERED,
-    MODEL_LOGIN_REFUSED,   /* it wants another user or password */
+    MODEL_LOGIN_REFUSED,   /* it rejects the user or password */
     MODEL_COMMAND_REFUSED, /* the user may not run the commands that the console needs, or the node
-                              takes no clients from here (protected-mode) */
-    MODEL_TLS_REFUSED,     /* one side refuses the other's certificate, or speaks no TLS */
-    MODEL_SCRIPT_RUNS,     /* a script or function runs for so long that it answers BUSY */
-    MODEL_NO_ANSWER,       /* it takes connections, but doesn't answer within the limit */
-    MODEL_NO_CONNECTION,   /* for another reason than the following */
-    MODEL_PORT_CLOSED,     /* its host refuses connections; not said of a mapped address */
+                              accepts no clients from here (protected-mode) */
+    MODEL_TLS_REFUSED,     /* one side refuses the other's certificate, or doesn't use TLS */
+    MODEL_SCRIPT_RUNS,     /* a long-running script or function makes it answer BUSY */
+    MODEL_NO_ANSWER,       /* it accepts connections, but doesn't answer within the limit */
+    MODEL_NO_CONNECTION,   /* for a reason other than those below */
+    MODEL_PORT_CLOSED,     /* its host refuses connections; not used for a mapped address */
     MODEL_OTHER_NODE,      /* another node answers at its address */
 };
 
-/* What was found at the address that a node announces, if it is polled at another one. Recordings
- * have these numbers. */
+/* What was found at the address that a node announces, if it is polled at another one. These
+ * numbers are stored in recordings. */
 enum model_announced {
     MODEL_ANNOUNCED_NO_FAULT,
     MODEL_ANNOUNCED_REFUSES,    /* the port is closed */
     MODEL_ANNOUNCED_OTHER_NODE, /* a node with another ID answers */
 };
 
-/* How a node is, worst last. */
+/* The health of a node, worst last. */
 enum model_health {
     MODEL_UNKNOWN,   /* not asked, see MODEL_NOT_ASKED */
     MODEL_UP,        /* answers us, and no node reports it as pfail or fail */
-    MODEL_LOADING,   /* answers, but is loading its data, or copies that of its primary */
+    MODEL_LOADING,   /* answers, but is loading its data or syncing from its primary */
     MODEL_CUT_OFF,   /* answers, but is a replica without a connection to its primary */
     MODEL_REFUSING,  /* answers, but refuses slotctl or its commands, or is busy with a script */
     MODEL_SUSPECTED, /* answers us, but another node reports it as pfail or fail */
@@ -55,38 +55,38 @@ struct model_history {
     float samples[MODEL_HISTORY];
     unsigned next, count;
 };
-/* The sample from `ago` polls ago, where the newest has 0. Returns 0 where there is none. */
+/* The sample from `ago` polls ago, where the newest is 0. Returns 0 if there is none. */
 float model_history_at(const struct model_history *history, unsigned ago);
 void model_history_add(struct model_history *history, double sample);
 
-/* Figures from INFO; -1 where the node doesn't report one. */
+/* Figures from INFO; -1 if the node doesn't report one. */
 struct model_figures {
     int64_t keys, expires;                               /* of all databases */
     int64_t memory, memory_peak, memory_max, memory_rss; /* bytes; max 0: no limit */
     int64_t host_memory;                                 /* bytes that its host has */
     int64_t dataset;                                     /* bytes of keys and values alone */
-    int64_t not_evictable;                               /* bytes that don't count for max */
+    int64_t not_evictable;                               /* bytes that don't count toward max */
     int64_t client_memory, replica_memory;               /* bytes of their buffers */
     int64_t clients, clients_max, connections_total, connections_rejected;
-    int64_t commands_total; /* that clients have sent; not those that come from a primary */
+    int64_t commands_total; /* sent by clients; excludes those from a primary */
     int64_t hits, misses, evicted;
     int64_t offset;        /* replication offset; of a replica, how much it has processed */
     int64_t uptime;        /* seconds */
     int64_t clock_us;      /* since 1970, by the node's clock */
     bool loading, syncing; /* reading its data; getting a full sync */
     int64_t loading_percent, loading_left; /* while loading; seconds */
-    int64_t replicas;                      /* that are connected to it */
-    int64_t full_syncs;                    /* that it has given to its replicas */
+    int64_t replicas;                      /* connected replicas */
+    int64_t full_syncs;                    /* served to its replicas */
     int64_t backlog_size;                  /* bytes */
-    int64_t good_replicas;                 /* as min-replicas-to-write counts; -1: it doesn't */
+    int64_t good_replicas;                 /* as min-replicas-to-write counts; -1: not counted */
     int64_t noreplicas_errors;             /* writes that it has refused for that reason */
     bool writes_paused;                    /* by CLIENT PAUSE, or for a failover */
     bool save_failed, append_failed;       /* the last RDB file; the last write to the AOF */
     int64_t saved_at, unsaved_changes;     /* seconds since 1970; since the last RDB file */
     int64_t loaded_keys; /* from the last RDB file or full sync that it has read */
-    int64_t slow_fsyncs; /* times that writes have waited for an fsync */
-    /* Of its atomic slot migrations to other nodes: their slots (slotd), the bytes of their
-     * buffers (Valkey), and why the last one failed, if that was lately. */
+    int64_t slow_fsyncs; /* how often writes have waited for an fsync */
+    /* For its atomic slot migrations to other nodes: their slots (slotd), the bytes of their
+     * buffers (Valkey), and why the last one failed, if that was recent. */
     int64_t exporting_slots, export_memory;
     char export_failure[160];
     bool replica;
@@ -96,10 +96,10 @@ struct model_figures {
     int64_t link_down_for;  /* seconds; -1: it is up */
     int64_t link_idle;      /* seconds since the primary last sent something */
     char busy_script[12];   /* "script" or "function": it keeps some slots busy; empty: none does */
-    char link_failure[160]; /* why a replica isn't connected, as it says; empty: it doesn't */
+    char link_failure[160]; /* the reason that a disconnected replica reports; empty: none */
     char version[MODEL_VERSION_MAX]; /* "slotd 0.1.0", "redis 7.0.15" */
     char replid[41];  /* of the replication history to which the offset belongs; empty: none */
-    char replid2[41]; /* of the history that it had before, which it has left at second_offset */
+    char replid2[41]; /* of its previous history, which it left at second_offset */
     int64_t second_offset; /* of the first byte of that history that it lacks */
     /* The databases that have keys; a cluster can have several. The count is higher than
      * MODEL_DATABASES_MAX if not all of them are listed. */
@@ -112,7 +112,7 @@ struct model_stray {
     int32_t keys;
 };
 
-/* A slot that the node is migrating. While its keys get fewer, somebody is moving it. */
+/* A slot that the node is migrating. As long as its key count falls, the move is in progress. */
 struct model_migration {
     bool known; /* false: nothing is known about any slot */
     uint16_t slot;
@@ -122,15 +122,15 @@ struct model_migration {
 
 enum { MODEL_MIGRATIONS = 16 };
 
-/* What some of the commands of a busy node were for, see load_sample.h. */
+/* The result of sampling a busy node's commands, see load_sample.h. */
 struct model_load {
-    int64_t at; /* client_now() of that; 0: it wasn't looked at lately */
+    int64_t at; /* client_now() of the sample; 0: not sampled recently */
     unsigned key_percent,
-        slot_percent;   /* of the commands: for the key and for the slot with most */
+        slot_percent;   /* share of the commands for the busiest key and the busiest slot */
     bool is_of_traffic; /* the percentages are of the bytes of requests and replies instead */
     unsigned key_slot, slot;
-    char key[64];            /* with escapes for unusual bytes; its begin */
-    char client[160];        /* that has most traffic, see busiest_client.h; empty: not known */
+    char key[64];            /* its beginning, with escapes for unusual bytes */
+    char client[160];        /* with the most traffic, see busiest_client.h; empty: not known */
     unsigned client_percent; /* of the traffic of all clients */
     char obstacle[160];      /* why HOTKEYS could not be used, although the node has it; or empty */
 };
@@ -167,8 +167,8 @@ struct model_node {
     int64_t health_since; /* client_now() when health last changed */
     enum model_contact contact;
     int64_t contact_since; /* client_now() when contact last changed */
-    /* While it doesn't answer us: the newest pong that other nodes had from it when that began, by
-     * their clocks; 0: not known. */
+    /* While it doesn't answer us: the newest pong that other nodes had from it when it stopped
+     * answering, by their clocks; 0: not known. */
     int64_t last_pong;
     /* It doesn't answer us, and no other node reports it as pfail or fail: they may still reach it,
      * or may not have noticed yet. */
@@ -176,14 +176,14 @@ struct model_node {
     /* It is hidden, and its replicas or all other nodes can't connect to it either, or it doesn't
      * listen on the client port that it announces: that address is wrong. */
     bool misplaced;
-    /* Of a replica: its primary gets acknowledgements from its port at an IP address that no node
-     * announces, and from as many replicas as it has. */
+    /* For a replica: its primary gets acknowledgements from this replica's port at an IP address
+     * that no node announces, and gets them from as many replicas as it has. */
     bool listed_elsewhere;
     enum model_announced at_announced;
     char trouble[400];   /* why it doesn't answer; empty: it does */
     int64_t lost_at;     /* client_now() when it became silent or failed; 0: it is neither */
     int64_t heard_at;    /* client_now() of the last answer; 0: never */
-    int64_t fresh_until; /* client_now() when its answers become old unless there are new ones */
+    int64_t fresh_until; /* client_now() when its answers go stale unless new ones arrive */
     int64_t latency_us;  /* of the last PING; -1: no answer */
     bool no_failover;
 
@@ -192,7 +192,7 @@ struct model_node {
     /* client_wall_clock() of that; the view's pong times are on the same clock. */
     int64_t view_wall;
     struct model_view view; /* its CLUSTER NODES */
-    /* Another node has said that this one has a new role or epoch; poll.c asks it then. */
+    /* Another node has reported a new role or epoch for this one, so poll.c polls it early. */
     bool outdated;
     bool says_ok;        /* its cluster_state is ok */
     uint64_t says_epoch; /* its current epoch */
@@ -208,29 +208,29 @@ struct model_node {
     char run_id[41];
     struct model_last_seen last_seen; /* set by console/operation/last_seen.h */
     struct model_settings settings;
-    struct model_migration migrations[MODEL_MIGRATIONS]; /* some of those under way */
+    struct model_migration migrations[MODEL_MIGRATIONS]; /* some of those in progress */
     struct model_stray *strays; /* owned; by slot; as last counted, see key_count.h */
     size_t stray_count, stray_capacity;
     int64_t strays_at; /* client_now() when it was last asked for all slots, or became known */
-    /* The slots without an owner for which it has said how many keys it has. They may be among the
+    /* The slots without an owner for which it has reported a key count. They may be among the
      * strays. */
     struct slot_set counted;
     struct model_load load;
     char refusal[160];  /* why the primary of this replica refuses it, see refusals.h */
-    int64_t changed_at; /* client_now() when a console last said that it changes the node */
+    int64_t changed_at; /* client_now() when a console last announced a change to the node */
     unsigned refused;   /* commands that the user may not run, see permission.h */
     struct model_figures
         rated;               /* the figures at rated_at, from which the next rates are measured */
     int64_t rated_at;        /* client_now() */
     int64_t own_requests;    /* of this console, answered since rated_at; not counted in ops */
     int64_t client_commands; /* of a replica, see probe_commands.h; -1: not known */
-    double ops;              /* operations per second that clients ask for; -1: not known */
+    double ops;              /* client operations per second; -1: not known */
     int64_t lag;             /* of a replica: bytes behind its primary; -1: not known */
     int64_t lag_earlier;     /* the same some time ago; -1: not known */
     int64_t clock_ahead;     /* ms that its clock is ahead of ours; 0: not known */
-    int64_t told_lag;        /* the same as its primary tells; -1: it waits for a full sync */
-    int64_t told_lag_at;     /* client_now(); 0: its primary tells nothing */
-    bool syncs;              /* a replica that gets a full sync, or waits for it */
+    int64_t told_lag;        /* `lag` as its primary reports it; -1: waiting for a full sync */
+    int64_t told_lag_at;     /* client_now(); 0: its primary reports nothing */
+    bool syncs;              /* a replica that is receiving or waiting for a full sync */
     struct model_history ops_history, latency_history; /* latency in ms */
     /* Owned; see setting_write_others. Empty unless there is a recording. */
     struct buffer other_settings;
@@ -240,8 +240,8 @@ struct model_node {
 
 enum {
     MODEL_WINDOW_MS = 10000,
-    MODEL_RATE_MS = 500, /* rates are measured over at least this time: a few commands within some
-                            milliseconds would look like thousands a second */
+    MODEL_RATE_MS = 500, /* rates are measured over at least this time: a few commands within a few
+                            milliseconds would look like thousands per second */
 };
 
 void model_node_free(struct model_node *node); /* all but its probe */
@@ -253,7 +253,7 @@ bool model_node_is_usable(const struct model_node *node, int64_t now, int64_t fr
 bool model_node_responds(const struct model_node *node);
 /* Whether the node is hidden, silent or failed, so that it can't be asked for anything. */
 bool model_node_is_lost(const struct model_node *node);
-/* Sets the error to why the node doesn't answer as one should, with its address. Returns false. */
+/* Sets the error to the node's address and why it doesn't answer properly. Returns false. */
 bool model_node_fail(const struct model_node *node, struct error *error);
 /* Whether clients can use the node's slots, as far as the console can know. */
 bool model_node_is_serving(const struct model_node *node);
@@ -270,7 +270,7 @@ bool model_node_lacks_json(const struct model_node *node, const struct model_nod
 bool model_node_keeps_unclaimed_slots(const struct model_node *node);
 /* How many keys the node had in those of these slots that it doesn't own, when last counted. */
 int64_t model_node_count_strays(const struct model_node *node, const struct slot_set *slots);
-/* Whether the node has keys in other databases than 0. */
+/* Whether the node has keys in databases other than 0. */
 bool model_node_has_databases(const struct model_node *node);
 /* "up", "loading", "refusing", "suspected", "hidden", "silent", "failed", "not asked" */
 const char *model_health_text(enum model_health health);

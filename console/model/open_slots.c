@@ -1,10 +1,10 @@
 /* Where the move of an open slot can be finished.
  *
- * A migrating slot names its target. When the console looks, that node may have become a replica,
- * or may be lost. The keys that had arrived there are in its whole shard, so a replica that took
- * over has them, too. That is why the move is finished at the primary that this shard has now. It
- * can't be finished where the shard has no primary that answers, or where that primary is the
- * slot's own source. */
+ * A migrating slot names its target. By the time the console polls, that node may have become a
+ * replica, or may be lost. The keys that had arrived there have been replicated to its whole shard,
+ * so a replica that took over has them, too. That is why the move is finished at the primary that
+ * this shard has now. It can't be finished if the shard has no primary that answers, or if that
+ * primary is the slot's own source. */
 #include "console/model/open_slots.h"
 
 #include "console/model/model.h"

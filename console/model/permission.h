@@ -1,4 +1,4 @@
-/* What the user of slotctl may not ask the nodes, so that something isn't seen. */
+/* Commands that slotctl's user may not run on the nodes, and what can't be shown as a result. */
 #ifndef CONSOLE_MODEL_PERMISSION_H
 #define CONSOLE_MODEL_PERMISSION_H
 
@@ -26,7 +26,7 @@ struct permission_row {
 };
 extern const struct permission_row permissions[PERMISSION_COUNT];
 
-/* Keeps whether the node refuses this command to the user. */
+/* Stores whether the node refuses this command to the user. */
 void permission_keep(struct model_node *node, enum permission permission, bool refused);
 /* Whether the reply, which may be NULL, says that the user may not run the command, or that it has
  * been renamed or disabled. */

@@ -1,4 +1,4 @@
-/* Each node has a probe, which polls it and puts its answers into the model. The merge comes some
+/* Each node has a probe, which polls it and puts its answers into the model. The merge comes a few
  * milliseconds later, so that one merge serves the answers of many nodes.
  *
  * A round is complete when every node has finished a poll that began after the round did. */
@@ -18,17 +18,17 @@
 enum {
     INTERVAL_MS = 1000,
     LIMIT_MS = 2000,
-    MERGE_DELAY_MS = 15, /* from an answer to the merge, and half a millisecond for each node */
-    NODES_A_MS = 2, /* that are polled when all are: the answers of 200 at once would be 10 MB */
+    MERGE_DELAY_MS = 15, /* from an answer to the merge, plus half a millisecond per node */
+    NODES_A_MS = 2, /* paces a poll of all nodes: 200 answers at once would be 10 MB */
 };
 
 struct model_poll {
-    struct probing probing; /* the first, see poll_schedule_merge */
+    struct probing probing; /* must be first, see poll_schedule_merge */
     struct event *merge_timer;
     int64_t merge_at; /* client_now() when it fires, if it is set */
     bool running;
     int64_t round_started;
-    struct load_sample *load;       /* NULL: nobody wants to know it */
+    struct load_sample *load;       /* NULL: load sampling is off */
     void (*changed)(void *context); /* may be NULL */
     void *context;
 };
@@ -43,7 +43,7 @@ static bool poll_is_round_complete(const struct model_poll *poll)
     return true;
 }
 
-/* What has happened in the cluster is merged at once. New figures alone wait for those of the other
+/* Changes in the cluster are merged at once. If only figures are new, the merge waits for the other
  * nodes, but not for one that doesn't answer. */
 static void poll_schedule_merge(struct probing *probing)
 {
@@ -109,7 +109,7 @@ static void poll_merge_timer_fired(evutil_socket_t fd, short what, void *context
         poll->changed(poll->context);
 }
 
-/* --- What others use --- */
+/* --- Public interface --- */
 
 struct model_poll *model_poll_new(
     struct client *client, struct model *model, const struct model_options *options)

@@ -1,4 +1,4 @@
-/* Asks all nodes again and again, and merges what they answer into the model. */
+/* Polls all nodes repeatedly, and merges their answers into the model. */
 #ifndef CONSOLE_MODEL_POLL_H
 #define CONSOLE_MODEL_POLL_H
 
@@ -11,25 +11,26 @@ struct model_poll *model_poll_new(
     struct client *client, struct model *model, const struct model_options *options);
 void model_poll_free(struct model_poll *poll); /* while the model still has its nodes */
 
-/* Starts polling. Does nothing if it has started already. */
+/* Starts polling. Does nothing if it has already started. */
 void model_poll_start(struct model *model);
-/* Polls all nodes now, without waiting for the interval. A node whose answers are still awaited is
- * polled again when they have come. */
+/* Polls all nodes now, without waiting for the interval. A node with a poll in flight is polled
+ * again when that finishes. */
 void model_poll_now(struct model *model);
 /* The next poll of each node also asks for its directives (settings.h), because some were
  * changed. */
 void model_poll_ask_settings(struct model *model);
 /* Polls all nodes now and begins a new round. Returns the value that model->rounds will have
- * reached when every node has answered a poll sent from now on, or has run into its time limit. */
+ * reached when every node has answered a poll sent from now on, or has timed out. */
 uint64_t model_poll_request_round(struct model *model);
-/* For code without a loop of its own: runs the loop until such a round is complete. False where no
+/* For code without a loop of its own: runs the loop until such a round is complete. False if no
  * node answered; the error is that of the first node. */
 bool model_poll_refresh(struct model *model, struct error *error);
 
-/* Keeps all answers in this recording from now on, which must outlive the model. NULL: no more. */
+/* Adds all further answers to this recording, which must outlive the model. NULL stops
+ * recording. */
 void model_poll_record(struct model *model, struct recording *recording);
 
-/* From now on also looks what busy nodes have most to do for, see load_sample.h. */
+/* From now on, also samples the load of busy nodes, see load_sample.h. */
 void model_poll_sample_load(struct model *model);
 /* The same, once with HOTKEYS or MONITOR. Only for users who have asked for it;
  * model_poll_monitor_notice tells them what it does. */

@@ -1,7 +1,7 @@
-/* A probe is a connection, a timer, and the state of its present poll. A poll sends PING for the
- * latency and, behind its answer, CLUSTER NODES, CLUSTER INFO and INFO at once. The directives that
- * settings.h names are asked less often, and replicas also for their commands (probe_commands.h).
- * Each answer is put into the model (build.h). */
+/* A probe is a connection, a timer, and the state of its current poll. A poll sends PING for the
+ * latency and, after its answer, CLUSTER NODES, CLUSTER INFO and INFO at once. The directives that
+ * settings.h names are requested less often, and replicas are also asked for their command counts
+ * (probe_commands.h). Each answer is put into the model (build.h). */
 #include "console/model/probe.h"
 
 #include "common/memory.h"
@@ -24,8 +24,8 @@
 #include <string.h>
 
 enum {
-    INTERVAL_NODE_MS = 5, /* for each node: at most 200 nodes per second are polled */
-    OUTDATED_MS = 250, /* at least, between two polls of a node of which others say something new */
+    INTERVAL_NODE_MS = 5, /* per node: at most 200 nodes are polled per second */
+    OUTDATED_MS = 250, /* minimum between two polls of a node for which others report a change */
     REFUSAL_MS = 250,  /* see probe_try_announced */
     LETTERS_CLIENTS_MAX = 1000, /* see probe_ask_letters */
 };
@@ -57,9 +57,9 @@ static int probe_node_index(const struct model *model, const struct model_node *
 
 static void probe_begin(struct model_probe *probe);
 
-/* All nodes are first polled at nearly the same moment. The second time comes earlier, for each
- * node another bit: then some node soon tells what has changed, and no key waits for the answers of
- * 200 nodes. */
+/* All nodes are first polled at nearly the same moment. The second poll comes early, by a different
+ * amount for each node. That way some node soon reports any change, and no keystroke has to wait
+ * for the answers of 200 nodes. */
 static int64_t probe_pause(const struct model_probe *probe)
 {
     const struct model *model = probe->probing->model;
@@ -118,7 +118,8 @@ static const char *probe_trouble(const struct client_answer *answer)
                  "its keys into a cluster";
 }
 
-/* The text of an answer. Where there is none, its data is NULL, and the node keeps the reason. */
+/* The text of an answer. If there is none, its data is NULL, and the reason is stored in the
+ * node. */
 static struct bytes probe_take_text(struct model_probe *probe, const struct client_answer *answer)
 {
     struct bytes text = { NULL, 0 };
@@ -162,7 +163,7 @@ static void probe_poll_outdated(const struct model *model)
     }
 }
 
-/* The answer is to CLUSTER NODES, which the user may run, unlike perhaps CLUSTER MYID. */
+/* The request was CLUSTER NODES, because the user may be denied CLUSTER MYID. */
 static enum model_announced probe_judge_announced(
     const struct model_node *node, const struct client_answer *answer)
 {
@@ -182,7 +183,7 @@ static enum model_announced probe_judge_announced(
 static void probe_take_announced(void *context, struct client_answer *answer)
 {
     struct model_probe *probe = context;
-    if (answer->result != CLIENT_TIMEOUT) /* that says nothing, as the limit is short */
+    if (answer->result != CLIENT_TIMEOUT) /* a timeout proves nothing: the limit is short */
         probe->node->at_announced = probe_judge_announced(probe->node, answer);
     probe_record_number(probe, RECORDING_ANNOUNCED, probe->node->at_announced, "");
     client_node_free(probe->announced);
@@ -255,8 +256,9 @@ static void probe_take_letters(void *context, struct client_answer *answer)
     probe_count_answer(probe);
 }
 
-/* Once, at the start. A command that a script may run every few seconds doesn't ask a node with many
- * clients; a console that records, such as the dashboard, runs for long and does. */
+/* Runs once, at the start. Short commands, which a script may run every few seconds, skip nodes
+ * with many clients. A console that records, such as the dashboard, is long-running and doesn't
+ * skip them. */
 static void probe_ask_letters(struct model_probe *probe)
 {
     const struct probing *probing = probe->probing;
@@ -305,7 +307,7 @@ static void probe_take_command_stats(void *context, struct client_answer *answer
     probe_count_answer(probe);
 }
 
-/* Of a replica, and of a node whose role isn't known yet. */
+/* Only for replicas, and for nodes whose role isn't known yet. */
 static void probe_ask_commands(struct model_probe *probe, int64_t limit, bool writes)
 {
     const struct model_node *node = probe->node;
@@ -340,7 +342,7 @@ static void probe_take_nothing(void *context, struct client_answer *answer)
     probe_count_answer(context);
 }
 
-/* Tells other consoles what this one changes, and asks what they do. */
+/* Tells other consoles what this one is changing, and asks what they are changing. */
 static void probe_exchange_changes(struct model_probe *probe, int64_t limit)
 {
     const struct model *model = probe->probing->model;
@@ -357,7 +359,7 @@ static void probe_exchange_changes(struct model_probe *probe, int64_t limit)
     probe->named = probe->named && !changes;
 }
 
-/* The connection may be a new one each time that the directives are asked for. */
+/* Repeated whenever the directives are requested, because the connection may be a new one. */
 static void probe_name_connection(struct model_probe *probe, bool settings)
 {
     const struct probing *probing = probe->probing;
@@ -412,7 +414,7 @@ static void probe_take_shards(void *context, struct client_answer *answer)
     probe_count_answer(probe);
 }
 
-/* Later the model knows by itself which node was in which shard. */
+/* Later on, the model itself remembers which node was in which shard. */
 static void probe_ask_shards(struct model_probe *probe, int64_t limit)
 {
     if (probe->finished != 0 || !probe->node->seed)
@@ -432,8 +434,8 @@ static void probe_take_migration(void *context, struct client_answer *answer)
     probe_count_answer(probe);
 }
 
-/* Asks how many keys are left in slots that the node is migrating, to see whether somebody moves
- * them. */
+/* Asks how many keys are left in slots that the node is migrating, to see whether they are being
+ * moved. */
 static void probe_ask_migrations(struct model_probe *probe, int64_t limit)
 {
     const struct model_view *view = &probe->node->view;
@@ -473,7 +475,7 @@ static void probe_begin(struct model_probe *probe)
     probe_ask_commands(probe, limit, settings);
     probe_ask_acl_log(probe, limit);
     probe_exchange_changes(probe, limit);
-    /* The last, so that its totals have all the others. */
+    /* Sent last, so that its totals include all the other requests. */
     client_node_send_words(probe->connection, limit, probe_take_info, probe, "INFO", NULL);
 }
 

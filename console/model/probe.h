@@ -1,4 +1,4 @@
-/* Asks one node again and again for all that the model keeps of it. */
+/* Polls one node repeatedly for everything that the model stores about it. */
 #ifndef CONSOLE_MODEL_PROBE_H
 #define CONSOLE_MODEL_PROBE_H
 
@@ -13,30 +13,31 @@ struct probing {
     struct recording *recording; /* of all answers; NULL: none */
     int64_t interval_ms;         /* from one poll of a node to the next, in a small cluster */
     int64_t limit_ms;            /* for each answer */
-    /* Is called when a poll is finished: all its answers are in the model. */
+    /* Called when a poll is finished: all its answers are in the model. */
     void (*finished)(struct probing *probing);
 };
 
 /* From one poll of a node to the next: longer if there are many nodes. */
 int64_t probing_interval(const struct probing *probing);
 
-/* Connects to the node after so many milliseconds and polls it from then on, as node->probe. */
+/* Connects to the node after this many milliseconds and polls it from then on, as node->probe. */
 void probe_start(struct probing *probing, struct model_node *node, int64_t wait);
-/* Ends that and frees the probe, if the node has one. */
+/* Stops polling and frees the probe, if the node has one. */
 void probe_free(struct model_node *node);
 /* The same for a node that has left the cluster: requests that other code has sent on its
  * connection are answered with an error first. */
 void probe_release(struct model_node *node);
 
-/* Polls the node after so many milliseconds, or before, or when the present poll is finished. */
+/* Polls the node within this many milliseconds, or when the current poll is finished. */
 void probe_soon(struct model_probe *probe, int64_t wait);
 /* Whether it has finished a poll that began at this client_now() or later. */
 bool probe_has_finished(const struct model_probe *probe, int64_t since);
 /* The next poll also asks for the directives (settings.h). */
 void probe_ask_settings(struct model_probe *probe);
-/* Each request of a poll ends with this, also without an answer. The last one finishes the poll. */
+/* Every request of a poll ends with this call, even if unanswered. The last one finishes the
+ * poll. */
 void probe_count_answer(struct model_probe *probe);
-/* Stays the probe's. */
+/* The probe keeps ownership. */
 struct client_node *probe_connection(const struct model_probe *probe);
 
 #endif

@@ -1,6 +1,7 @@
-/* When the certificate of a polled node expires. A connection only knows the one that it began
- * with. So while that has to be renewed, a second connection looks now and then whether it was. The
- * first one stays: if the certificate expires, the node could not be polled on a new one. */
+/* When the certificate of a polled node expires. A connection knows only the certificate that it
+ * was opened with. So while that one is due for renewal, a second connection checks periodically
+ * whether it has been renewed. The first connection stays open: if the certificate expires, the
+ * node could not be polled on a new one. */
 #ifndef CONSOLE_MODEL_PROBE_CERTIFICATE_H
 #define CONSOLE_MODEL_PROBE_CERTIFICATE_H
 
@@ -11,8 +12,8 @@ struct client_node;
 /* All zeroes at first. Must not move. */
 struct probe_certificate {
     struct client_node *connection; /* owned; NULL: nothing is being looked up */
-    int64_t first;                  /* with which the polled connection began */
-    int64_t end;                    /* of the newest that was seen */
+    int64_t first;                  /* expiry of the polled connection's certificate */
+    int64_t end;                    /* expiry of the newest certificate seen */
     int64_t looked_at;              /* client_now() */
 };
 

@@ -3,7 +3,7 @@
 #include "console/client/reply.h"
 #include <stdlib.h>
 
-/* These come from the primary, too: a script's writes are a transaction there. */
+/* These come from the primary, too: a script's writes are replicated as a transaction. */
 static const char *const probe_commands_of_stream[] = { "multi", "exec", "select", "replconf" };
 
 void probe_commands_take_writes(struct probe_commands *commands, struct client_answer *answer)

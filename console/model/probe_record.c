@@ -54,8 +54,8 @@ static bool probe_has_lost_node(const struct model *model)
     return false;
 }
 
-/* The times of pongs tell something only about nodes that don't answer. Where there are none, and
- * room is short, they are made equal, so that what all nodes say can be compressed. */
+/* Pong times matter only for nodes that don't answer. If all nodes answer and space is short, the
+ * times are made equal, so that the views of all nodes compress well. */
 void probe_record_view(struct model_probe *probe, struct bytes text)
 {
     const struct probing *probing = probe->probing;
@@ -71,7 +71,7 @@ void probe_record_view(struct model_probe *probe, struct bytes text)
     buffer_free(&even);
 }
 
-/* Where room is short, only what the model reads is kept. */
+/* If space is short, only what the model reads is kept. */
 void probe_record_info(const struct model_probe *probe, struct bytes text)
 {
     const struct probing *probing = probe->probing;

@@ -8,7 +8,7 @@
 #include "console/model/probe_state.h"
 #include <string.h>
 
-enum { SETTINGS_MS = 30000 /* between two questions for a node's directives */ };
+enum { SETTINGS_MS = 30000 /* between two requests for a node's directives */ };
 
 /* A user without the permission for CONFIG gets an error, and the values stay unknown. */
 static void probe_take_setting(void *context, struct client_answer *answer)
@@ -26,7 +26,7 @@ static void probe_take_setting(void *context, struct client_answer *answer)
     probe_count_answer(probe);
 }
 
-/* Takes over `text`, which replaces `kept` unless it is empty. */
+/* Takes ownership of `text`, which replaces `kept` unless it is empty. */
 static void probe_keep_text(struct model_probe *probe, struct buffer *kept, struct buffer text)
 {
     if (text.len > 0 && !bytes_equal(buffer_bytes(&text), buffer_bytes(kept))) {

@@ -8,10 +8,10 @@
 
 struct model_probe;
 
-/* Whether the poll that begins has to read them: they are old, or the node has restarted. A restart
- * may have changed them, and what the node has loaded is judged by them. */
+/* Whether the poll that is starting has to read them: they are old, or the node has restarted. A
+ * restart may have changed them, and they are needed to judge what the node has loaded. */
 bool probe_has_old_settings(const struct model_probe *probe);
-/* Adds the requests to the present poll. limit: milliseconds for each answer. */
+/* Adds the requests to the current poll. limit: milliseconds for each answer. */
 void probe_ask_directives(struct model_probe *probe, int64_t limit);
 
 #endif

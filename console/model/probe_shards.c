@@ -3,7 +3,7 @@
 #include "common/node_id.h"
 #include "console/client/reply.h"
 
-/* A map, as RESP2 has it: names and values take turns. NULL: it has no such name. */
+/* Looks up a name in a RESP2 map, in which names and values alternate. NULL: not found. */
 static const redisReply *probe_shards_value(const redisReply *map, const char *name)
 {
     struct bytes text;

@@ -1,5 +1,5 @@
-/* Which shard a lost primary was in. A node that was down when its replica took over follows nobody
- * yet, so CLUSTER NODES doesn't tell it. CLUSTER SHARDS does, except with Redis 7.0. */
+/* Which shard a lost primary was in. A node that was down when its replica took over has no primary
+ * yet, so CLUSTER NODES doesn't show its shard. CLUSTER SHARDS does, except with Redis 7.0. */
 #ifndef CONSOLE_MODEL_PROBE_SHARDS_H
 #define CONSOLE_MODEL_PROBE_SHARDS_H
 

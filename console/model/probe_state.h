@@ -7,7 +7,7 @@
 #include "console/model/probe_certificate.h"
 #include "console/model/probe_commands.h"
 
-/* A question about a slot that the node is migrating. The answer doesn't name the slot. */
+/* A request about a slot that the node is migrating. The answer doesn't name the slot. */
 struct probe_migration {
     struct model_probe *probe;
     unsigned slot;
@@ -18,21 +18,21 @@ struct model_probe {
     struct model_node *node;
     struct client_node *connection;
     struct client_node *announced; /* see probe_try_announced; NULL: it isn't being tried */
-    struct address tried;          /* the last one that was */
+    struct address tried;          /* the last address tried */
     struct probe_certificate certificate;
     struct probe_commands commands;                      /* of a replica */
-    struct probe_migration migrations[MODEL_MIGRATIONS]; /* of the present poll */
+    struct probe_migration migrations[MODEL_MIGRATIONS]; /* of the current poll */
     struct event *timer;                                 /* begins the next poll, at `due` */
     int64_t due;                                         /* client_now() */
     int64_t started;                                     /* client_now() when the last poll began */
-    int64_t finished;    /* client_now() when the last poll that is finished began */
+    int64_t finished;    /* client_now() when the last finished poll began */
     int64_t settings_at; /* client_now() when the node was last asked for its directives */
-    unsigned waiting;    /* answers that the present poll still waits for */
+    unsigned waiting;    /* answers outstanding in the current poll */
     bool named;          /* the connection has the usual name, see client_node_name */
     unsigned letters;    /* model_shards_used if the name has the letters; otherwise 0 */
     bool again;          /* the next poll begins as soon as this one is finished */
-    bool kept;           /* the present poll is recorded */
-    int64_t kept_at, settings_kept_at; /* client_now() of the last such, and with the directives */
+    bool kept;           /* the current poll is recorded */
+    int64_t kept_at, settings_kept_at; /* client_now() of the last recorded poll and directives */
 };
 
 #endif

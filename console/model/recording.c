@@ -10,7 +10,7 @@
 enum {
     BLOCK_MS = 60000,
     BLOCK_BYTES = 16 * 1024 * 1024,
-    BLOCKS_MIN = 8, /* that the limit has room for, since only whole blocks are dropped */
+    BLOCKS_MIN = 8, /* must fit in the limit, since only whole blocks are dropped */
     ADDRESS_SIZE = 80,
     TEXT_MAX = 16 * 1024 * 1024, /* of one entry: CLUSTER NODES of a thousand nodes is 150 KB */
     FILE_MAX = 1 << 30,
@@ -36,7 +36,7 @@ struct recording_text {
 struct recording_texts {
     struct recording_text *items;
     size_t count, capacity;
-    /* The place of each kind's newest text in items, from 1; 0: there is none. */
+    /* The position of each kind's newest text in items, from 1; 0: there is none. */
     size_t newest[RECORDING_KINDS];
 };
 
@@ -49,8 +49,8 @@ struct recording {
     struct recording_block *blocks; /* owned; the newest is the last */
     size_t count, capacity;
     size_t bytes, limit;
-    uint64_t polls, poll_bytes;   /* that were added so far, also if they were dropped since */
-    unsigned readers;             /* while there are some, nothing is dropped */
+    uint64_t polls, poll_bytes;   /* added so far, including those dropped since */
+    unsigned readers;             /* nothing is dropped while there are any */
     struct recording_texts texts; /* of the newest block */
     char address
         [ADDRESS_SIZE]; /* of the node that the last entry is about; empty: none in this block */
@@ -270,7 +270,7 @@ int64_t recording_spacing(const struct recording *recording, size_t nodes)
 
 /* --- Loading --- */
 
-/* The header at the begin of the bytes, if a whole entry is there. */
+/* The header at the start of the bytes, if a whole entry is there. */
 static bool recording_parse_header(struct bytes bytes, struct recording_header *header)
 {
     if (bytes.len < sizeof *header)

@@ -1,12 +1,12 @@
-/* Everything that nodes have told the model, with its time, so that the cluster can be seen again
- * as it was. It is kept in memory, and written to a file if wanted.
+/* Everything that nodes have reported to the model, with timestamps, so that the cluster's history
+ * can be replayed. It is kept in memory, and written to a file if wanted.
  *
- * A file begins with the line "slotctl recording 2". Then follow entries: a header (struct
+ * A file begins with the line "slotctl recording 2". Entries follow: a header (struct
  * recording_header, little endian), the node's address unless it is that of the entry before, and
  * the text, compressed with an earlier text of the same kind as its dictionary (RFC 1951). So what
- * doesn't change takes no room. The dictionary is what the node sent before; for its first text,
- * and for CLUSTER NODES, what any node sent before. The first entry of a minute, or of some MB,
- * begins a block: no entry behind it needs one before it. */
+ * doesn't change takes no space. The dictionary is what the node sent before; for its first text,
+ * and for CLUSTER NODES, what any node sent before. The first entry of a minute, or after a few MB,
+ * begins a block: no later entry depends on one before it. */
 #ifndef CONSOLE_MODEL_RECORDING_H
 #define CONSOLE_MODEL_RECORDING_H
 
@@ -17,7 +17,7 @@
 struct recording;
 struct recording_reader;
 
-/* The text of an entry depends on its kind. The numbers are those of the file. */
+/* The text of an entry depends on its kind. The numbers are stored in the file. */
 enum recording_kind {
     RECORDING_PING = 1,        /* microseconds; "-1": no answer */
     RECORDING_CLUSTER_NODES,   /* the node's answer */
@@ -26,7 +26,7 @@ enum recording_kind {
     RECORDING_SETTINGS,        /* lines "NAME VALUE", see setting_write_all */
     RECORDING_CONTACT,         /* empty: the node has answered, but is loading */
     RECORDING_TROUBLE,         /* "CONTACT SENTENCE": the number of enum model_contact, and why */
-    RECORDING_MERGE,           /* milliseconds for which answers count as new; without an address */
+    RECORDING_MERGE,           /* milliseconds for which answers stay fresh; without an address */
     RECORDING_ROUND,           /* empty: all nodes have been asked; without an address */
     RECORDING_CLIENT_COMMANDS, /* that clients have sent to a replica, see probe_commands.h */
     RECORDING_SHARDS,          /* of lost nodes, see probe_shards.h */
@@ -46,11 +46,11 @@ const char *recording_trouble(const struct recording *recording);
 /* address: "IP:PORT", or "". wall: milliseconds since 1970. */
 void recording_add(struct recording *recording, enum recording_kind kind, const char *address,
     int64_t wall, struct bytes text);
-/* How many milliseconds should lie between two polls of a node that are added, so that the limit
- * has room for an hour of so many nodes; at most 120 s. 0: all of them, because there is a file, or
- * no limit. */
+/* The milliseconds to leave between two recorded polls of a node, so that an hour of this many
+ * nodes fits in the limit; at most 120 s. 0: record all polls, because there is a file, or no
+ * limit. */
 int64_t recording_spacing(const struct recording *recording, size_t nodes);
-/* Reads a file. A damaged or missing end is left out. NULL: it is no recording. */
+/* Reads a file. A damaged or missing end is left out. NULL: it is not a recording. */
 struct recording *recording_load(const char *path, struct error *error);
 
 /* The times of the first and the last entry, in milliseconds since 1970; 0: there is none. */

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Replicas tell whole seconds, and notice a lost primary at different times. */
+/* Replicas report whole seconds, and notice a lost primary at different times. */
 enum { SLACK_MS = 3000 };
 
 /* --- what a node has --- */
@@ -16,8 +16,8 @@ bool recovery_saves_nothing(const struct model_node *node)
     return setting_saving(&node->settings) == MODEL_SAVES_NOTHING;
 }
 
-/* Whether it has written an RDB file since its start, for BGSAVE or a replica. Before the first one,
- * nodes tell the time of their start instead. */
+/* Whether it has written an RDB file since its start, for BGSAVE or a replica. Before the first
+ * one, nodes report their start time instead. */
 static bool recovery_has_rdb(const struct model_node *node)
 {
     const struct model_figures *figures = &node->figures;
@@ -44,8 +44,8 @@ static bool recovery_may_have_data(const struct model *model, const struct model
                !model_node_is_slotd(replica));
 }
 
-/* For how many milliseconds the primary has been lost. If this console has never had an answer from
- * it, the newest pong that another node has got tells that. */
+/* How many milliseconds the primary has been lost. If this console has never had an answer from it,
+ * this is derived from the newest pong that another node has received. */
 static int64_t recovery_lost_for(const struct model *model, const struct model_node *primary)
 {
     int64_t noticed = primary->lost_at != 0 ? model->merged_at - primary->lost_at : 0,
@@ -88,9 +88,9 @@ static bool recovery_has_followed(
     return known.replid[0] != '\0' && strcmp(known.replid, replica->figures.replid) == 0;
 }
 
-/* Whether the replica may have replaced its keys with those of a process that lacked them. A replica
- * of Redis or Valkey copies whichever node has the address of its primary, so its connection proves
- * nothing. That node may have been stopped again since. */
+/* Whether the replica may have replaced its keys with those of a process that lacked them. A
+ * replica of Redis or Valkey syncs from whichever node has the address of its primary, so its
+ * connection proves nothing. That node may have been stopped again since. */
 static bool recovery_may_be_overwritten(
     const struct model_node *primary, const struct model_node *replica)
 {
@@ -102,8 +102,9 @@ static bool recovery_may_be_overwritten(
                (replica->figures.link_up || !model_node_is_slotd(replica)));
 }
 
-/* A replica deletes its keys before it loads those of its primary, which may fail. So one that has
- * none has a copy only if it was connected to the end: then the shard is empty. */
+/* A replica deletes its keys before it loads those of its primary, and the load may fail. So an
+ * empty replica counts as a copy only if it was connected to the end, which means that the shard is
+ * empty. */
 static enum recovery_copy recovery_copy_of(
     const struct model *model, const struct model_node *primary, const struct model_node *replica)
 {
@@ -146,8 +147,8 @@ bool recovery_came_back_empty(const struct model_node *primary, const struct mod
 }
 
 /* Whether the primary has been restarted without writes that it had sent to the replica. A replica
- * of slotd says so. Otherwise, an RDB file has told the primary where in the stream it ends. The
- * rest of the stream may be only PINGs, so the file must also have had fewer keys. */
+ * of slotd says so. Otherwise, the primary knows from its RDB file where in the stream that file
+ * ends. The rest of the stream may be only PINGs, so the file must also have had fewer keys. */
 static bool recovery_has_gone_back(
     const struct model_figures *primary, const struct model_figures *replica)
 {
@@ -162,8 +163,8 @@ static bool recovery_has_gone_back(
 }
 
 /* A primary with the same replication ID has deleted its keys because clients told it to. Keys with
- * an expiry may have expired there, unless it has come back empty. Keys that it has got since its
- * restart don't replace the old ones, however many they are. */
+ * an expiry may have expired there, unless it has come back empty. Keys that it has received since
+ * its restart don't replace the old ones, however many there are. */
 bool recovery_is_last_copy(const struct model *model, int replica)
 {
     const struct model_node *node = model->nodes[replica];
@@ -274,7 +275,7 @@ struct recovery recovery_find(const struct model *model, int primary, int replic
     }
     if (recovery.replica != MODEL_NOBODY)
         recovery.copy = recovery_copy_of(model, node, model->nodes[recovery.replica]);
-    /* A replica of Redis or Valkey copies whichever node has the address of its primary now. */
+    /* A replica of Redis or Valkey syncs from whichever node has the address of its primary now. */
     if (recovery.copy == RECOVERY_FULL_COPY && node->address.port == 0 &&
         recovery.lost_replica != MODEL_NOBODY && model->nodes[recovery.replica]->figures.link_up)
         recovery.copy = RECOVERY_OLD_COPY;
@@ -316,9 +317,9 @@ static bool recovery_knows_owner(const struct model_view *view, unsigned slot)
     return false;
 }
 
-/* Whether the node has the data of the lost primary's slots: it has keys in each of them, or this is
- * the one slot that step_failover.c has made it forget. To have been its replica proves nothing: it
- * may have been down while the primary got these slots. */
+/* Whether the node has the data of the lost primary's slots: it has keys in each of them, or this
+ * is the one slot that step_failover.c has made it forget. Having been its replica proves nothing:
+ * it may have been down while the primary got these slots. */
 static bool recovery_has_remainder(const struct model_node *node, const struct model_node *lost)
 {
     struct model_last_seen known = recovery_last_known(lost);
@@ -440,9 +441,10 @@ struct finding_text recovery_describe_loss(
     return text;
 }
 
-/* "start 7001 again". CONFIG SET may have enabled the append-only file after the start of the node:
- * then it is only loaded if the configuration file is changed as well. That such a file exists says
- * nothing: one from before it was disabled stays on the disk, and would replace newer data. */
+/* "start 7001 again". CONFIG SET may have enabled the append-only file after the node started, in
+ * which case it is loaded only if the configuration file is changed as well. The existence of such
+ * a file proves nothing: one from before it was disabled stays on the disk, and would replace newer
+ * data. */
 static struct finding_text recovery_describe_start(const struct model *model, int node)
 {
     struct finding_text text;

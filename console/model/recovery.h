@@ -1,5 +1,5 @@
-/* What to do about a lost primary, so that no key is missing afterwards that any node still has.
- * The advice of `check` and the dashboard goes by this, and so does guard.h for all operations. */
+/* What to do about a lost primary, so that no key that any node still has is lost. The advice of
+ * `check` and the dashboard is based on this, and so does guard.h for all operations. */
 #ifndef CONSOLE_MODEL_RECOVERY_H
 #define CONSOLE_MODEL_RECOVERY_H
 
@@ -9,37 +9,38 @@
 enum recovery_copy {
     RECOVERY_NO_COPY,   /* it never completed a synchronization */
     RECOVERY_OLD_COPY,  /* it lost its connection some time before the primary failed */
-    RECOVERY_FULL_COPY, /* all but writes of the last moment */
+    RECOVERY_FULL_COPY, /* all but the very last writes */
 };
 
 /* What the primary has when it is started again. */
 enum recovery_disk {
     RECOVERY_DISK_EMPTY,
     RECOVERY_DISK_OLD,     /* its last RDB file */
-    RECOVERY_DISK_UNKNOWN, /* nobody has asked it for its directives while it answered */
+    RECOVERY_DISK_UNKNOWN, /* its directives were never read while it answered */
     RECOVERY_DISK_FULL,    /* its append-only file */
 };
 
 struct recovery {
-    int replica; /* that is to take over; MODEL_NOBODY: none answers */
-    /* Of the replicas that don't answer, the one that may have most on its disk; MODEL_NOBODY. */
+    int replica; /* the one to take over; MODEL_NOBODY: none answers */
+    /* Of the replicas that don't answer, the one that may have the most data on disk; or
+     * MODEL_NOBODY. */
     int lost_replica;
-    /* It may have keys that `replica` lacks: that one has no full copy, or a lower offset. */
+    /* It may have keys that `replica` lacks: `replica` has no full copy, or a lower offset. */
     bool lost_has_more;
-    /* Another replica that answers, and may have keys that `replica` lacks; MODEL_NOBODY. */
+    /* Another replica that answers, and may have keys that `replica` lacks; or MODEL_NOBODY. */
     int rival;
     enum recovery_copy copy;
     enum recovery_disk disk;
-    bool has_ended; /* the host of the primary says so; else it may go on taking writes */
+    bool has_ended; /* the primary's host confirms it; otherwise it may still accept writes */
     bool has_votes; /* most primaries answer, so a replica can be elected */
-    /* The replica takes over before the primary is started again: that one has less, or may have
-     * less. */
+    /* The replica should take over before the primary is restarted, which has or may have less
+     * data. */
     bool takes_over;
-    /* No node can have keys that are lost when the replica takes over now. */
+    /* No node can have keys that would be lost if the replica took over now. */
     bool is_harmless;
 };
 
-/* replica: that is to take over, or MODEL_NOBODY for the best one. */
+/* replica: the one to take over, or MODEL_NOBODY for the best one. */
 struct recovery recovery_find(const struct model *model, int primary, int replica);
 /* A replica of Redis or Valkey takes over only the slots that it knows as its primary's. The others
  * stay with the lost primary, although their keys are on its successor. Returns that successor, or
@@ -52,7 +53,7 @@ bool recovery_lacks_most(const struct model_node *primary, int64_t keys);
 bool recovery_has_more(const struct model *model, int primary, int a, int b);
 /* Whether any replica of the primary answers, has data, and may start an election by itself. */
 bool recovery_has_candidate(const struct model *model, int primary);
-/* Whether the other primaries will elect a replica soon, without anybody's help. */
+/* Whether the other primaries will elect a replica soon, without intervention. */
 bool recovery_is_automatic(const struct model *model, int primary, const struct recovery *recovery);
 /* What the replica has: "7004 has 6,663 of 6,663 keys". */
 struct finding_text recovery_describe_copy(
@@ -63,7 +64,8 @@ struct finding_text recovery_describe_loss(
 /* The alternative to promoting the replica now: "it is safer to start 7001 again". */
 struct finding_text recovery_describe_alternative(
     const struct model *model, int primary, const struct recovery *recovery);
-/* What to do, the safe way first, and what each way loses. `command` lets the replica take over. */
+/* What to do, the safe way first, and what each way loses. `command` makes the replica take
+ * over. */
 void recovery_advise(const struct model *model, int primary, const struct recovery *recovery,
     const char *command, char *text, size_t size);
 /* Whether the replica isn't connected to its primary, which answers but lacks most of the replica's
@@ -82,7 +84,7 @@ struct finding_text recovery_describe_last_copy(const struct model *model, int r
 /* What to do if the only known node may have come back without its nodes.conf: it has no config epoch,
  * and some of the slots, with enough keys for each of them. Empty otherwise. */
 struct finding_text recovery_advise_lone_node(const struct model *model);
-/* Whether this node saves neither an RDB file nor an append-only file. False where that isn't
+/* Whether this node saves neither an RDB file nor an append-only file. False if that isn't
  * known. */
 bool recovery_saves_nothing(const struct model_node *node);
 

@@ -5,9 +5,9 @@
 #include "console/model/permission.h"
 #include <stdlib.h>
 
-enum { LATELY_S = 3 }; /* replicas try again each second */
+enum { LATELY_S = 3 }; /* replicas retry every second */
 
-/* One entry of the log. What is missing is empty. */
+/* One entry of the log. Missing fields are empty. */
 struct refusal {
     struct bytes reason, object, user, age, client;
 };
@@ -40,8 +40,8 @@ static bool refusals_is_from(const struct refusal *refusal, const char *ip)
     return false;
 }
 
-/* Other clients of the same host may have given a wrong password, too, but hardly as this user. A
- * replica without a password gives none. */
+/* Other clients on the same host may have sent a wrong password, too, but probably not as this
+ * user. A replica without a password sends none. */
 static bool refusals_is_login_of(const struct refusal *refusal, const struct model_node *replica)
 {
     struct model_settings user = { 0 };

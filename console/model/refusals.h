@@ -1,5 +1,5 @@
-/* Why a primary refuses its replicas. slotd's replicas say it themselves; of the others, only the
- * ACL LOG of their primary knows. */
+/* Why a primary refuses its replicas. slotd's replicas report it themselves; for other servers,
+ * only the primary's ACL LOG has the reason. */
 #ifndef CONSOLE_MODEL_REFUSALS_H
 #define CONSOLE_MODEL_REFUSALS_H
 

@@ -9,8 +9,8 @@
 #include <stdlib.h>
 
 enum {
-    BEFORE_MS = 180000, /* is read before the moment that is shown */
-    NEAR_MS = 30000,    /* forwards by less, reading just goes on */
+    BEFORE_MS = 180000, /* how much is read before the moment that is shown */
+    NEAR_MS = 30000,    /* for a shorter step forward, reading just continues */
 };
 
 struct replay {
@@ -18,7 +18,7 @@ struct replay {
     struct recording *recording;
     struct recording_reader *reader;
     int64_t at;    /* 0: nowhere yet */
-    int64_t fresh; /* for how many milliseconds answers counted as new in the last merge */
+    int64_t fresh; /* for how many milliseconds answers counted as fresh in the last merge */
 };
 
 struct replay *replay_new(
@@ -62,7 +62,7 @@ static int replay_find_node(struct model *model, const char *address)
     return node;
 }
 
-/* The number before the first blank. *rest: what is behind it. */
+/* The number before the first space. *rest: what follows it. */
 static int64_t replay_number(struct bytes text, struct bytes *rest)
 {
     const char *blank = text.len > 0 ? memchr(text.data, ' ', text.len) : NULL;
@@ -135,7 +135,7 @@ static void replay_take(struct replay *replay, const struct recording_entry *ent
         replay->fresh = replay_number(entry->text, &rest);
         model_merge(model, entry->wall, entry->wall, replay->fresh, NULL);
     } else if (entry->kind == RECORDING_ROUND) {
-        if (model->rounds++ == 0) /* there is no verdict before */
+        if (model->rounds++ == 0) /* there is no verdict before the first round */
             model_merge(model, entry->wall, entry->wall, replay->fresh, NULL);
         model_shards_sample(model);
     } else {

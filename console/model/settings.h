@@ -21,41 +21,41 @@ enum setting {
     SETTING_TIMEOUT,
     SETTING_ENDPOINT_TYPE,
     /* Of the values from here on, only checksums are kept. */
-    SETTING_PASSWORD,         /* that the node wants */
-    SETTING_PRIMARY_PASSWORD, /* that it gives its primary */
+    SETTING_PASSWORD,         /* that the node requires */
+    SETTING_PRIMARY_PASSWORD, /* that it sends to its primary */
     SETTING_PRIMARY_USER,
     SETTING_COUNT,
 };
 
 struct model_settings {
-    char values[SETTING_COUNT][48]; /* as CONFIG GET shows them, cut where they are longer */
+    char values[SETTING_COUNT][48]; /* as CONFIG GET shows them, truncated if too long */
     bool known[SETTING_COUNT];
 };
 
 /* The name of the directive, "cluster-node-timeout". */
 const char *setting_name(enum setting setting);
-/* Writes the usual name of a directive that has another one, too: "replica-priority" for
- * "slave-priority". False: the name is no such second one. */
+/* Writes the usual name of a directive for its alias: "replica-priority" for "slave-priority".
+ * False: the name is not an alias. */
 bool setting_usual_name(const char *name, char *usual, size_t size);
 /* Whether its value must not be shown. */
 bool setting_is_secret(enum setting setting);
-/* Keeps the value of a directive; others than those above are left out. */
+/* Stores the value of a directive; those not listed above are ignored. */
 void setting_keep(struct model_settings *settings, struct bytes name, struct bytes value);
 /* Writes lines "NAME VALUE" of those that are known. Of secrets, only 8 bits of the checksum are
- * written: that shows whether nodes differ, but helps nobody to guess a password. */
+ * written: that shows whether nodes differ, but doesn't help to guess a password. */
 void setting_write_all(const struct model_settings *settings, struct buffer *out);
-/* Reads such lines; others are left out. */
+/* Reads such lines; others are ignored. */
 void setting_read_all(struct model_settings *settings, struct bytes text);
-/* Writes sorted lines "NAME VALUE" of the other directives in a reply to CONFIG GET *, with the value
- * quoted as a word, and at most 64 KB of them. Passwords and second names are left out. */
+/* Writes sorted lines "NAME VALUE" of the other directives in a reply to CONFIG GET *, with the
+ * value quoted as a word, and at most 64 KB of them. Passwords and aliases are left out. */
 void setting_write_others(const struct redisReply *reply, struct buffer *out);
 /* Stands for that text if CONFIG GET is refused. It has no complete line. */
 #define SETTING_OTHERS_DENIED "denied"
-/* The value as a number; `otherwise` where it isn't known or no number. */
+/* The value as a number; `otherwise` if it isn't known or isn't a number. */
 int64_t setting_number(
     const struct model_settings *settings, enum setting setting, int64_t otherwise);
 
-/* What a node writes to disk by itself. State files have these numbers. */
+/* What a node writes to disk by itself. These numbers are stored in state files. */
 enum model_saving { MODEL_SAVES_UNKNOWN, MODEL_SAVES_NOTHING, MODEL_SAVES_RDB, MODEL_SAVES_AOF };
 enum model_saving setting_saving(const struct model_settings *settings);
 

@@ -1,7 +1,7 @@
 /* A shard must stay the same shard after a failover. So for each shard that was ever seen, the
- * console keeps which nodes were in it, and which of them was its primary.
+ * console remembers which nodes were in it, and which of them was its primary.
  *
- * Each merge matches the present primaries with these known shards. After a failover two of them
+ * Each merge matches the current primaries with these known shards. After a failover two of them
  * match one shard: the primary that failed and the replica that took over. The one that has slots
  * becomes the shard's primary, and the other stays a member. */
 #include "console/model/shards.h"
@@ -13,7 +13,7 @@
 #include <string.h>
 
 struct known_shard {
-    unsigned number; /* never used again for another shard once this one has had slots */
+    unsigned number; /* never reused once this shard has had slots */
     struct model_saved_shard saved; /* see model_shards_restore */
     struct node_id primary;         /* at the last merge; empty: none yet */
     struct node_id *members;        /* owned; all nodes at the last merge, the primary first */
@@ -123,8 +123,8 @@ static bool shards_has_slots(const struct model *model, const struct known_shard
     return false;
 }
 
-/* The shard in which a primary is. A new node begins with a shard of its own. If it has taken over
- * from another node before it was seen as a replica, it is in the shard of that one. */
+/* The shard of a primary. A new node starts with a shard of its own. If it took over from another
+ * node before it was seen as a replica, it is in that node's shard. */
 static struct known_shard *shards_find_own(
     const struct model *model, struct model_known_shards *known, const struct model_node *node)
 {
@@ -144,7 +144,7 @@ static struct known_shard *shards_find_own(
 }
 
 /* A new node is a primary without slots until it becomes a replica. Only some consoles see that, so
- * the number that it had meanwhile is used again. */
+ * the number that it had meanwhile is reused. */
 static struct known_shard *shards_add(struct model_known_shards *known)
 {
     unsigned next = known->count > 0 ? known->items[known->count - 1].number + 1 : 0;
@@ -189,8 +189,8 @@ static bool shards_add_dissolved(
     return false;
 }
 
-/* Whether a, of two nodes that are primaries and members of the shard, is the shard's primary
- * rather than b. */
+/* Given two primaries that are members of the shard, whether a rather than b is the shard's
+ * primary. */
 static bool shards_is_better_primary(
     const struct model *model, const struct known_shard *shard, int a, int b)
 {
@@ -201,7 +201,7 @@ static bool shards_is_better_primary(
         return other->health == MODEL_FAILED;
     if (node_id_is_set(&shard->primary) || shard->member_count == 0)
         return node_id_equal(&one->id, &shard->primary);
-    /* The members are those of another moment. The letter goes with their primary. */
+    /* The members are from another moment. The letter follows their primary. */
     return shards_leads(model, a, &shard->members[0]);
 }
 
@@ -229,7 +229,7 @@ static int shards_first_node(const struct model *model, int primary)
 }
 
 /* Where most of its slots are: the start of the range that has more than half of them. Shards with
- * scattered slots come behind the others, as they have mostly joined later; then those without any. */
+ * scattered slots come after the others, as they usually joined later; then those without any. */
 static int shards_place(const struct model_node *primary)
 {
     unsigned first = 0, last;
@@ -249,7 +249,7 @@ static int shards_compare(const void *a, const void *b, void *context)
 
 /* Makes a new shard for each of these primaries, in the order of their slots. That stays the same
  * when nodes leave, join or change roles, and when some slots move, so consoles on other machines
- * give the same letters. */
+ * assign the same letters. */
 static void shards_add_new(
     struct model *model, struct model_known_shards *known, int *unplaced, size_t count)
 {
@@ -425,7 +425,7 @@ static void shards_follow_slot(
         shards_add_member(shard, &model->nodes[owner]->id);
 }
 
-/* Keeps those of this cluster. Where two clusters have become one, a letter may be there twice. */
+/* Keeps only the shards of this cluster. If two clusters were merged, a letter may occur twice. */
 static void shards_choose_restored(const struct model *model, struct model_known_shards *known)
 {
     known->restored = false;
@@ -479,7 +479,7 @@ static int shards_find_offered(
     return -1;
 }
 
-/* An offer that names none of our shards is that of another cluster. */
+/* An offer that names none of our shards comes from another cluster. */
 static void shards_take_offer(struct model_known_shards *known)
 {
     unsigned next = known->offered[known->offered_count - 1].number + 1;
@@ -556,8 +556,8 @@ void model_shards_group(struct model *model, int64_t now, int64_t wall)
         if (node_id_is_set(&shard->primary) && !node_id_equal(&shard->primary, id))
             shards_log_failover(model, shard, now, wall);
         shard->primary = *id;
-        /* A node that knows no others may be one without its nodes.conf, which has taken only some
-         * of its slots so far. When it has all, it belongs in its old shard. */
+        /* A node that knows no others may be one without its nodes.conf, which has been given only
+         * some of its slots so far. When it has all, it belongs in its old shard. */
         const struct model_node *primary = model->nodes[shard->primary_index];
         if (primary->slot_count == 0 || (primary->view.line_count == 1 && model->node_count > 1))
             continue;

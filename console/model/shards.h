@@ -6,19 +6,19 @@
 
 struct model_known_shards;
 
-/* Fills model->shards anew and logs failovers. Nodes must have their slots, see
- * model_slots_count. */
+/* Rebuilds model->shards and logs failovers. Nodes must have their slots, see model_slots_count. */
 void model_shards_group(struct model *model, int64_t now, int64_t wall);
 /* Computes the figures of all shards: slots, keys, memory, operations per second. */
 void model_shards_sum(struct model *model);
-/* Adds the present operations per second to the histories of the cluster and of each shard. */
+/* Adds the current operations per second to the histories of the cluster and of each shard. */
 void model_shards_sample(struct model *model);
 /* Takes what a node has said about the shards of lost nodes, see probe_shards.h. */
 void model_shards_add_lost(struct model *model, struct bytes lines);
-/* Gives a model that knows no shards yet the letters of one of the same cluster. */
+/* Copies the letters from another model of the same cluster to a model that knows no shards yet. */
 void model_shards_copy_letters(struct model *model, const struct model *from);
-/* Gives a model that knows no shards yet one that an earlier console has seen, with its number. It
- * may be of any cluster: those of other clusters are forgotten. The first member was its primary. */
+/* Adds a shard that an earlier console has seen, with its number, to a model that knows no shards
+ * yet. It may be from any cluster: shards of other clusters are dropped. The first member was its
+ * primary. */
 struct model_saved_shard {
     unsigned number;
     unsigned used;          /* what model_shards_used returned then */

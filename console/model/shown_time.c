@@ -1,4 +1,4 @@
-/* A model that is made from a recording has milliseconds since 1970 as its `now`, too. */
+/* A model that is built from a recording also uses milliseconds since 1970 as its `now`. */
 #include "console/model/shown_time.h"
 
 #include "console/client/client.h"

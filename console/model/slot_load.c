@@ -10,7 +10,7 @@ struct slot_load slot_load_of(const struct model *model, unsigned slot)
                                      : (struct slot_load){ .cpu = -1, .bytes = -1 };
 }
 
-/* A node counts from 0 again after a restart, and a new owner does. */
+/* Counters start from 0 again after a restart, and on a new owner. */
 static float slot_load_rate(uint64_t before, uint64_t now, int64_t ms)
 {
     return ms > 0 && now >= before ? (float)(now - before) * 1000 / (float)ms : -1;

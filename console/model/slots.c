@@ -1,8 +1,8 @@
 /* Every usable view claims slots for their owners. As between the nodes themselves, the claim with
  * the highest config epoch wins. Between equal epochs, a node's claim for itself wins. If the
  * winner says that it doesn't have the slot, the others are wrong about it, and the owner is the
- * node that claims the slot for itself. A slot is disputed if a usable view names another owner
- * than that. */
+ * node that claims the slot for itself. A slot is disputed if a usable view names a different
+ * owner. */
 #include "console/model/slots.h"
 
 #include "common/memory.h"
@@ -15,8 +15,8 @@ struct claim {
     bool self; /* by the owner itself */
 };
 
-/* Whether the view that was looked at before says the same in this line. With 200 nodes, nearly all
- * lines are such. */
+/* Whether the previous view has the same content in this line. With 200 nodes, that is true of
+ * nearly all lines. */
 static bool slots_is_said_again(
     const struct model_view *view, const struct model_view *before, size_t line)
 {
@@ -88,7 +88,7 @@ static int *slots_find_claimers(const struct model *model, const bool *usable)
     return claimers;
 }
 
-/* Finds slots that others give to a node, although it says that it doesn't have them. */
+/* Finds slots that other nodes attribute to a node that doesn't claim them. */
 static void slots_correct_denied(struct model *model, const bool *usable)
 {
     int *claimers = slots_find_claimers(model, usable);
@@ -142,7 +142,7 @@ static void slots_forget_strays(const struct model *model)
     }
 }
 
-/* In Valkey, replicas tell their primary's moves as if they were their own. */
+/* In Valkey, replicas report their primary's moves as if they were their own. */
 static void slots_apply_moves(struct model *model, int node, const struct model_view *view)
 {
     if (model_view_own(view)->flags & NODE_REPLICA)

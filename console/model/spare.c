@@ -9,8 +9,9 @@ static bool spare_works(const struct model_node *node)
            (node->figures_at == 0 || node->figures.link_up);
 }
 
-/* Whether the replica could copy the data of this primary: it reads its version, and the password is
- * that of its present primary. Otherwise, moving it would leave both shards without a replica. */
+/* Whether the replica could copy the data of this primary: it can read that version's format, and
+ * the password is the same as its current primary's. Otherwise, moving it would leave both shards
+ * without a replica. */
 static bool spare_can_follow(
     const struct model *model, const struct model_node *node, const struct model_node *primary)
 {

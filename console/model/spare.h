@@ -4,12 +4,12 @@
 
 #include "console/model/model.h"
 
-/* The replica that should come to this shard, because its own shard has others; if possible one
+/* The replica that should move to this shard, because its own shard has others; if possible one
  * that isn't on the host of the shard's primary. MODEL_NOBODY: there is none. */
 int spare_find_replica(const struct model *model, int shard);
-/* For a shard that is on one host as a whole: a replica of it, and one of another shard on
- * another host, that can change places so that no shard of the two is on one host. False: there
- * are none. */
+/* For a shard that is entirely on one host: finds one of its replicas, and a replica of another
+ * shard on another host, that can be swapped so that neither shard is on a single host. False:
+ * there are none. */
 bool spare_find_swap(const struct model *model, int shard, int *own, int *other);
 
 #endif

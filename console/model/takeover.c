@@ -2,7 +2,7 @@
 #include "console/model/takeover.h"
 
 enum {
-    NODE_TIMEOUT_MS = 15000, /* where no node has told its own */
+    NODE_TIMEOUT_MS = 15000, /* if no node has reported its own */
     ELECTION_TIMEOUTS = 3,   /* node timeouts after which an election would have ended */
 };
 
@@ -17,7 +17,7 @@ bool takeover_can_be_elected(const struct model *model, const struct model_node 
 }
 
 /* The longest node timeout of all: the lost primary may never have told us its own, and the other
- * nodes go by theirs anyway. */
+ * nodes use theirs anyway. */
 static int64_t takeover_node_timeout(const struct model *model)
 {
     int64_t longest = 0;

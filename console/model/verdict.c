@@ -1,4 +1,4 @@
-/* The verdict is the worst finding. What is a finding, and how bad it is, findings.c decides. */
+/* The verdict is the worst finding. findings.c decides what is a finding, and how severe it is. */
 #include "console/model/verdict.h"
 
 #include "common/text.h"

@@ -1,6 +1,6 @@
 /* A console reads n views of n lines again and again, and almost nothing changes but the times. So
- * the text of a line without its times is looked up among the lines that are known already. Only
- * new ones are parsed, by common/topology.c. */
+ * the text of a line without its times is looked up among the lines already known. Only new ones
+ * are parsed, by common/topology.c. */
 #include "console/model/view.h"
 #include "common/memory.h"
 #include "common/number.h"
@@ -9,7 +9,7 @@
 
 /* What lines say about a node, and their text without times. */
 struct view_known {
-    struct model_view_node node; /* first, so that a pointer to it is one to this */
+    struct model_view_node node; /* first, so that pointers to both are interchangeable */
     size_t references;           /* of lines */
     struct bytes text;           /* owned */
 };
@@ -81,7 +81,7 @@ struct view_reader {
     struct buffer text; /* of one line, without times */
 };
 
-/* Numbers of fields in a line. */
+/* Indexes of the fields in a line. */
 enum { PING_SENT = 4, PONG_RECEIVED, CONFIG_EPOCH, FIELDS };
 
 /* Finds where fields begin, up to CONFIG_EPOCH. */
@@ -117,8 +117,8 @@ static bool view_cut_times(struct bytes line, struct buffer *text, int64_t *pong
     return view_read_pong(fields, pong_received);
 }
 
-/* The line of the node itself says more than other nodes do: which slots move. Without that, and
- * without "myself", it is like theirs. */
+/* A node's own line has more than other nodes report about it: which slots are moving. Without
+ * that, and without "myself", it is like their lines. */
 static void view_take_self(struct view_reader *reader, struct topology_node *node)
 {
     struct model_view *view = reader->view;
@@ -136,8 +136,7 @@ static void view_take_self(struct view_reader *reader, struct topology_node *nod
     buffer_free(&line);
 }
 
-/* What a line says that isn't known yet, or is that of the node itself. NULL: there are two of
- * those. */
+/* The content of a line that is new, or is the node's own. NULL: there are two lines of its own. */
 static struct view_known *view_know_node(struct view_reader *reader, struct topology_node *node)
 {
     bool self = (node->flags & NODE_MYSELF) != 0;
@@ -153,7 +152,7 @@ static struct view_known *view_know_node(struct view_reader *reader, struct topo
     return known;
 }
 
-/* Finds what the line says, from which reader->text was made. NULL: it is malformed. */
+/* Finds the content of the line from which reader->text was made. NULL: it is malformed. */
 static struct view_known *view_know_line(struct view_reader *reader, struct bytes line)
 {
     struct topology topology;

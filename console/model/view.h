@@ -40,7 +40,7 @@ struct model_view {
 
 /* Reads an answer to CLUSTER NODES. On failure nothing is allocated. */
 bool model_view_parse(struct bytes text, struct model_view *view, struct error *error);
-void model_view_free(struct model_view *view); /* and sets it to zeroes */
+void model_view_free(struct model_view *view); /* and zeroes it */
 /* The line with that ID; NULL: the node doesn't know it. `guess`: the index where it probably is;
  * any number is fine. */
 const struct model_view_line *model_view_find(
@@ -50,8 +50,8 @@ static inline const struct model_view_node *model_view_own(const struct model_vi
 {
     return view->lines[view->self].node;
 }
-/* Copies an answer to CLUSTER NODES and sets all pongs of the last seconds to the same time, which
- * is `wall` or a little later. */
+/* Copies an answer to CLUSTER NODES and sets all pongs from the last few seconds to the same time,
+ * which is `wall` or a little later. */
 void model_view_even_times(struct bytes text, int64_t wall, struct buffer *out);
 /* Whether both say the same, apart from times. */
 bool model_view_equal(const struct model_view *a, const struct model_view *b);

@@ -1,4 +1,4 @@
-/* What the user can do from keys, the mouse and commands. Actions that change the cluster ask for
+/* What the user can do with keys, the mouse and commands. Actions that change the cluster ask for
  * what isn't known yet, show a plan, and run it when the user confirms. Shards and nodes are
  * indexes in the model. */
 #ifndef CONSOLE_TUI_ACTION_H
@@ -21,9 +21,9 @@ void action_add(struct tui *tui, const struct address *address, int to);
 /* Removes the node from the cluster. */
 void action_remove(struct tui *tui, int node);
 
-/* Lets a replica of the shard take over; the user chooses which. */
+/* Promotes a replica of the shard; the user chooses which. */
 void action_failover(struct tui *tui, int shard);
-/* Lets this replica take over; for a primary, as action_failover. */
+/* Promotes this replica; for a primary, the same as action_failover. */
 void action_failover_node(struct tui *tui, int node, enum plan_failover_mode mode);
 /* For bindings: a failover of the shard under the cursor, and whether it has a replica. */
 void action_failover_current(struct tui *tui, void *state);
@@ -43,7 +43,7 @@ void action_show_problem(struct tui *tui, const struct finding *finding);
 /* Pages of text: details of a node; keys and commands. */
 void action_show_node(struct tui *tui, int node);
 void action_help(struct tui *tui);
-/* Lists what the keys of the view can do now, to choose from. */
+/* Lists the actions that are currently available in the view, for the user to choose from. */
 void action_list_actions(struct tui *tui);
 
 #endif

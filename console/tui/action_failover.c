@@ -1,5 +1,5 @@
-/* A failover asks which replica takes over, if there are several; and then, with the plan and what
- * clients will notice, yes or no. */
+/* A failover asks which replica takes over, if there are several. Then it shows the plan and the
+ * effect on clients, and asks for confirmation. */
 #include "console/tui/action.h"
 
 #include "common/memory.h"
@@ -12,8 +12,8 @@
 #include "console/tui/tasks.h"
 #include <stdio.h>
 
-/* A replica that can be chosen, or was. By its ID, because indexes may change while a dialog is
- * open. */
+/* A replica that can be chosen, or has been. It is identified by ID, because indexes may change
+ * while a dialog is open. */
 struct candidate {
     struct node_id id;
 };

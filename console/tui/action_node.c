@@ -28,7 +28,7 @@ struct node_page {
     int field_count, field_capacity;
     struct list list;
     struct tui *tui;
-    struct client_request *request; /* that waits for its answer; NULL: none */
+    struct client_request *request; /* in flight; NULL: none */
     int64_t asked_at;               /* client_now() */
     char trouble[400];              /* why there is no answer; empty: there is one */
 };
@@ -146,7 +146,7 @@ static void node_page_ask(struct node_page *page, int node)
         connection, 0, node_page_take_info, page, "INFO", "EVERYTHING", NULL);
 }
 
-/* What is wrong with the node stands above already. */
+/* What is wrong with the node is already shown above. */
 static const char *node_page_why_empty(const struct node_page *page, const struct model_node *node)
 {
     if (past_is_shown(page->tui->past))

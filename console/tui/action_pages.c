@@ -1,4 +1,4 @@
-/* The help, the list of what can be done here, and the questions before an operation is
+/* The help, the list of available actions, and the confirmations before an operation is
  * cancelled. */
 #include "console/tui/action.h"
 
@@ -120,7 +120,7 @@ void action_cancel(struct tui *tui)
     choice_dialog_open(tui, dialog, action_stop, NULL);
 }
 
-/* Ends the dashboard, after a question if an operation is running. */
+/* Quits the dashboard, after confirmation if an operation is running. */
 static void action_end(struct tui *tui)
 {
     const char *command = program_running(tui->programs);

@@ -1,6 +1,6 @@
 /* A problem is opened with a dialog: what is wrong, what clients notice, and what can be done. The
- * first answer loses nothing: it is the repair, if there is a safe one, and else to see more of it.
- * Each repair shows its plan before it runs. */
+ * first choice loses nothing: it is the repair if there is a safe one, and otherwise shows more
+ * details. Each repair shows its plan before it runs. */
 #include "console/tui/action.h"
 
 #include "common/memory.h"
@@ -24,7 +24,7 @@ enum repair_answer {
     REPAIR_SHOW_VIEW,
 };
 
-/* By enum finding_place. */
+/* Indexed by enum finding_place. */
 static const struct {
     const char *row; /* of the dialog; NULL: there is no such view */
     enum tui_view view;
@@ -39,7 +39,7 @@ static const struct {
     [FINDING_IN_CONFIG] = { "Show the configuration", VIEW_CONFIG },
 };
 
-/* Names a finding, which is another value after each merge. */
+/* Identifies a finding across merges, each of which creates new findings. */
 struct request {
     const struct finding_row *row;
     struct node_id node;
@@ -126,12 +126,12 @@ static void action_add_sentence(
     choice_dialog_add_text(dialog, "%s%c%s%s", introduction, first, text + 1, ends ? "" : ".");
 }
 
-/* Says what the problem causes: a dead primary is one problem, and not six. What it causes at
- * several nodes is said of the first. */
+/* Lists the problem's effects: a dead primary is one problem, not six. An effect on several nodes
+ * is described only for the first. */
 static void action_add_effects(
     struct choice_dialog *dialog, const struct findings *all, const struct finding *finding)
 {
-    const struct finding_row *told = NULL; /* findings of one kind stand together */
+    const struct finding_row *told = NULL; /* findings of one kind are adjacent */
     for (size_t i = 0; i < all->count; i++) {
         const struct finding *effect = all->items[i];
         size_t others = 0;
@@ -149,7 +149,7 @@ static void action_add_effects(
     }
 }
 
-/* Adds where one sees more about the problem. */
+/* Adds the choices that show more about the problem. */
 static void action_add_places(
     struct choice_dialog *dialog, const struct model *model, const struct finding *finding)
 {
@@ -175,7 +175,7 @@ static void action_add_removal(
     }
 }
 
-/* The first answer is chosen by Enter alone. safe: there is a repair that loses nothing. */
+/* Enter alone selects the first choice. safe: there is a repair that loses nothing. */
 static void action_add_answers(struct choice_dialog *dialog, const struct model *model,
     const struct finding *finding, bool safe)
 {

@@ -38,7 +38,7 @@ enum tui_view {
 };
 
 enum {
-    TUI_FRAME_MS = 33, /* at least, from one drawing to the next */
+    TUI_FRAME_MS = 33, /* minimum time between two redraws */
     TUI_MIN_ROWS = 10,
     TUI_MIN_COLS = 40,
     TUI_MESSAGE_MAX = 320,
@@ -66,7 +66,7 @@ struct tui {
     struct event_file *event_file; /* NULL: there is only a recording */
     uint64_t letters_kept; /* model->log.total when the letters of shards were last remembered */
     int64_t remembered_at; /* client_now() of the last last_seen_update */
-    struct members_search *search; /* owned; for forgotten nodes; NULL: none is under way */
+    struct members_search *search; /* owned; for forgotten nodes; NULL: none is running */
     int64_t searched_at;           /* client_now() when the last one began; 0: never */
     struct prompt *prompt;
     const struct tui_commands *commands; /* NULL: there is only a recording */
@@ -75,10 +75,10 @@ struct tui {
     struct watched_node *watched_node;
     struct programs *programs;
     struct click_areas *click_areas;
-    struct key_change *key_change;  /* that the user is asked about, see key_change.h; NULL: none */
-    struct editor *editor;          /* that has the terminal now; NULL: none */
+    struct key_change *key_change;  /* awaiting the user's answer, see key_change.h; NULL: none */
+    struct editor *editor;          /* currently has the terminal; NULL: none */
     const char *name;               /* of the cluster, as the user calls it; NULL: it has none */
-    char next[SAVED_NAME_MAX];      /* the saved cluster to show after the end; empty: none */
+    char next[SAVED_NAME_MAX];      /* the saved cluster to show next; empty: none */
     struct layer views[VIEW_COUNT]; /* without a view where tui_views has none */
     struct layer not_kept;          /* view_not_kept */
     enum tui_view current;
@@ -92,19 +92,19 @@ struct tui {
     /* For the event loop (tui.c, input.c, screen.c): */
     struct event *input;              /* keys and the mouse */
     bool away;                        /* another program has the terminal */
-    struct event *frame;              /* timer of the next drawing; NULL: the loop doesn't run */
+    struct event *frame;              /* timer of the next redraw; NULL: the loop doesn't run */
     bool frame_pending;               /* the timer is set */
-    int64_t drawn_at;                 /* client_now() of the last drawing */
-    int64_t input_drawn_at;           /* the same, of the last one for a key or the mouse */
+    int64_t drawn_at;                 /* client_now() of the last redraw */
+    int64_t input_drawn_at;           /* likewise, of the last redraw for a key or the mouse */
     bool pasting;                     /* a paste has begun, and its end hasn't come yet */
-    struct buffer pasted;             /* what has come of it */
+    struct buffer pasted;             /* the text received so far */
     bool undrawn;                     /* a view or dialog was opened and hasn't been drawn yet */
     bool dialog_opened;               /* since keys were last read */
     const struct layer *mouse_target; /* where the mouse button was pressed; NULL: nowhere */
-    int press_y, press_x;             /* and at which place of the screen */
+    int press_y, press_x;             /* and at which screen position */
     int64_t pressed_at;               /* client_now() of that; 0: no double click can follow */
     bool button_down;
-    bool quits; /* as soon as no operation runs */
+    bool quits; /* quit as soon as no operation is running */
     bool ended;
     int exit_code;
 };
@@ -133,7 +133,7 @@ void tui_show_message(struct tui *tui, enum model_severity severity, const char 
  * back. */
 void tui_hand_over_terminal(struct tui *tui);
 void tui_take_back_terminal(struct tui *tui);
-/* Ends the dashboard as soon as no operation runs. */
+/* Ends the dashboard as soon as no operation is running. */
 void tui_quit(struct tui *tui);
 /* Ends the dashboard now. */
 void tui_end(struct tui *tui, int exit_code);
@@ -145,8 +145,8 @@ int tui_current_shard(struct tui *tui);
 void tui_go_to(struct tui *tui, int slot, int node);
 
 extern const struct view *const tui_views[VIEW_COUNT]; /* NULL: there is no such view yet */
-/* The keys that work everywhere; those that work where no dialog in a box is open; and among these,
- * those of the running operation. In app_bindings.c. */
+/* The keys that work everywhere; those that work while no boxed dialog is open; and among these,
+ * those for the running operation. In app_bindings.c. */
 extern const struct binding tui_bindings[], tui_view_bindings[], tui_task_bindings[];
 /* The bindings for the recording. They take precedence unless a boxed dialog is open. */
 extern const struct binding tui_past_bindings[];

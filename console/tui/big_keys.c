@@ -1,5 +1,5 @@
-/* The names are visited in steps of a fixed width, round and round, which meets each of them once.
- * The array of names is a copy, because that of key_names changes when a key is deleted. */
+/* The names are visited with a fixed stride, wrapping around, which reaches each of them once. The
+ * array of names is a copy, because the one in key_names changes when a key is deleted. */
 #include "console/tui/big_keys.h"
 
 #include "common/memory.h"
@@ -11,8 +11,8 @@
 #include <stdlib.h>
 
 enum {
-    WINDOW = 16,      /* requests that wait for an answer, for each primary */
-    SHOWN_MS = 3000,  /* it pauses so long after it was last shown */
+    WINDOW = 16,      /* requests in flight per primary */
+    SHOWN_MS = 3000,  /* it pauses this long after it was last shown */
     CHANGED_MS = 500, /* between two calls of `changed` */
 };
 
@@ -21,7 +21,7 @@ struct big_key {
     int64_t memory;
 };
 
-/* A request that waits for its answer. */
+/* A request in flight. */
 struct big_keys_question {
     struct big_keys_question *next, **previous;
     struct big_keys *keys;
@@ -98,7 +98,7 @@ static void big_keys_keep(struct big_keys *keys, struct bytes name, int64_t memo
 
 static void big_keys_ask(struct big_keys *keys);
 
-/* A key that is gone has no memory, and its answer is nil. */
+/* A key that is gone uses no memory, and its answer is nil. */
 static void big_keys_on_answer(void *context, struct client_answer *answer)
 {
     struct big_keys_question *question = context;
@@ -156,7 +156,7 @@ void big_keys_go_on(struct big_keys *keys)
     big_keys_ask(keys);
 }
 
-/* Rows that were there before keep what is known about their keys. */
+/* Existing rows keep what is known about their keys. */
 void big_keys_read(
     const struct big_keys *keys, const struct key_names *names, struct key_tree *tree)
 {

@@ -60,7 +60,7 @@ const struct binding *binding_find(
     return NULL;
 }
 
-/* The binding's word in the line of keys; NULL: it isn't shown there, or isn't available. */
+/* The binding's word in the footer; NULL: it isn't shown there, or isn't available. */
 static const char *binding_shown_word(struct tui *tui, void *state, const struct binding *binding)
 {
     if (binding->is_available != NULL && !binding->is_available(tui, state))

@@ -1,5 +1,5 @@
-/* A binding says what a key does. Each view and dialog has a table of them. The line of keys at the
- * bottom and the help are made from these tables. */
+/* A binding says what a key does. Each view and dialog has a table of them. The key hints in the
+ * footer and the help are made from these tables. */
 #ifndef CONSOLE_TUI_BINDING_H
 #define CONSOLE_TUI_BINDING_H
 
@@ -11,15 +11,15 @@ enum { KEY_ESCAPE = 27, BINDING_NAME_MAX = 16 };
 
 struct binding {
     int key;           /* a character, or ncurses' number of a function key; 0 ends a table */
-    int other_key;     /* a second key for the same; 0: none */
+    int other_key;     /* an alternative key; 0: none */
     const char *label; /* the name of the key or keys; NULL: as binding_key_name writes it */
-    /* What the key does, in the line of keys: "mark"; NULL: it isn't shown there. */
+    /* What the key does, in the footer: "mark"; NULL: it isn't shown there. */
     const char *word;
     /* The same for the help, as a sentence without a full stop; NULL: not there. */
     const char *help;
     void (*run)(struct tui *tui, void *state); /* NULL: the view's function `key` does it */
     bool (*is_available)(struct tui *tui, void *state); /* NULL: always */
-    /* The word, where it depends on the state; NULL: `word` */
+    /* The word, if it depends on the state; NULL: `word` */
     const char *(*current_word)(struct tui *tui, void *state);
 };
 

@@ -92,7 +92,7 @@ static void choice_dialog_size(struct tui *tui, void *state, int *rows, int *col
     *rows = choice_dialog_text_rows(dialog, *cols - 4) + 1 + dialog->row_count + 2;
 }
 
-/* On a low screen the text and the rows have half of it each, and scroll. */
+/* On a short screen, the text and the rows get half of it each, and scroll. */
 static void choice_dialog_show_text(struct choice_dialog *dialog, struct area area)
 {
     struct style style = theme_style(ROLE_TEXT);

@@ -14,15 +14,15 @@ struct choice_dialog *choice_dialog_new(const char *title);
 /* Adds a paragraph of the text above the rows. */
 void choice_dialog_add_text(struct choice_dialog *dialog, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
-/* Adds a row. value: what the answer function gets. shard: the shard whose letter stands before the
- * text, as an index in the model; -1: none. */
+/* Adds a row. value: what the answer function gets. shard: the shard whose letter is shown before
+ * the text, as an index in the model; -1: none. */
 void choice_dialog_add_row(struct choice_dialog *dialog, int value, int shard, const char *format,
     ...) __attribute__((format(printf, 4, 5)));
-/* Puts the cursor on the last row that was added, where that is the best answer and changes nothing
- * yet. */
+/* Puts the cursor on the last row that was added, for when that is the best answer and changes
+ * nothing yet. */
 void choice_dialog_prefer_row(struct choice_dialog *dialog);
 /* Opens the dialog, which is freed when it is closed. After that, `answer` is called with the value
- * of the chosen row; it isn't called if the user chose nothing. In the end `context` is freed with
+ * of the chosen row; it isn't called if the user chose nothing. Finally, `context` is freed with
  * free(). */
 void choice_dialog_open(struct tui *tui, struct choice_dialog *dialog,
     void (*answer)(struct tui *tui, void *context, int value), void *context);

@@ -1,4 +1,4 @@
-/* A screen has some dozens of them at most, so a list is enough. */
+/* A screen has a few dozen of them at most, so a list is enough. */
 #include "console/tui/click_areas.h"
 
 #include "common/memory.h"

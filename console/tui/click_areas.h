@@ -10,9 +10,9 @@ struct click_areas;
 struct click_areas *click_areas_new(void);
 void click_areas_free(struct click_areas *areas);
 void click_areas_clear(struct click_areas *areas);
-/* Adds `width` columns of the row y. */
+/* Adds `width` columns of row y. */
 void click_areas_add(struct click_areas *areas, int y, int x, int width, int key);
-/* The key at that place; 0: none. Of areas that overlap, the one added last counts. */
+/* The key at that position; 0: none. If areas overlap, the one added last wins. */
 int click_areas_find(const struct click_areas *areas, int y, int x);
 
 #endif

@@ -1,5 +1,5 @@
-/* Lines of CLIENT LIST are fields "name=value" with blanks between them. Names and addresses of
- * clients have no blanks: the server refuses them. */
+/* Lines of CLIENT LIST are space-separated "name=value" fields. Client names and addresses contain
+ * no spaces: the server refuses them. */
 #include "console/tui/clients.h"
 
 #include "common/memory.h"
@@ -49,7 +49,7 @@ static void clients_read_field(struct client_row *client, struct bytes name, str
     }
 }
 
-/* Moves the connections of slotctl, several for each node, behind all others. */
+/* Moves slotctl's own connections, several per node, to the end. */
 static void clients_put_slotctl_last(struct clients *clients)
 {
     size_t size = (size_t)clients->count * sizeof *clients->items;
@@ -68,7 +68,7 @@ static int clients_compare_keys(const void *a, const void *b)
     return (one > other) - (one < other);
 }
 
-/* What slotctl itself does isn't what the user looks for. */
+/* The user isn't interested in slotctl's own activity. */
 static void clients_measure(struct client_row *client, const struct client_row *before)
 {
     int64_t ms = before != NULL ? client->told_at - before->told_at : -1;
@@ -82,7 +82,8 @@ static void clients_measure(struct client_row *client, const struct client_row *
     }
 }
 
-/* before: the clients at the last call, which get sorted here. The nodes that they name may be gone. */
+/* before: the clients from the previous call, which get sorted here. The nodes that they name may
+ * be gone. */
 static void clients_measure_all(struct clients *clients, struct client_row *before, int count)
 {
     clients->has_rates = false;
@@ -209,7 +210,7 @@ static void clients_write_size(struct list_cell *cell, int64_t size)
     snprintf(cell->text, sizeof cell->text, "%s", format_bytes(&text, size));
 }
 
-/* Nothing where it isn't known. */
+/* Writes nothing if the rate isn't known. */
 static void clients_write_ops_of(struct list_cell *cell, double ops)
 {
     struct format text;

@@ -10,11 +10,12 @@
 /* A line of CLIENT LIST. */
 struct client_row {
     const struct node_answer *node;
-    uint64_t id, key; /* the key is that of no client of another node */
+    uint64_t id, key; /* the key is unique across all nodes */
     struct bytes address, name, user, command, flags;
     int64_t age, idle;      /* seconds */
-    int64_t memory, output; /* bytes in all; of replies that wait; -1: not known */
-    /* Since it has connected: commands, bytes from it and to it; -1: the node doesn't tell. */
+    int64_t memory, output; /* bytes: total, and pending replies; -1: not known */
+    /* Since it connected: commands, and bytes from it and to it; -1: the node doesn't report
+     * them. */
     int64_t commands, received, sent;
     int64_t told_at;     /* client_now() */
     double ops, traffic; /* commands and bytes per second between two answers; -1: not known */
@@ -23,16 +24,16 @@ struct client_row {
 struct clients {
     struct client_row *items; /* owned */
     int count, capacity;
-    bool has_rates; /* of some client */
+    bool has_rates; /* at least one client has rates */
 };
 
-/* All clients from one address without its port. */
+/* All clients from one address regardless of port. */
 struct client_host {
     struct bytes host;
     int clients, nodes;
-    int64_t idle; /* seconds since one of them has sent something */
+    int64_t idle; /* seconds since any of them last sent something */
     int64_t memory, output;
-    double ops, traffic; /* of those that are known; -1: of none */
+    double ops, traffic; /* sums of the known rates; -1: none is known */
 };
 
 struct client_hosts {

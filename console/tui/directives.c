@@ -13,7 +13,7 @@ const char *const directives_query[NODE_QUERY_COMMANDS][NODE_QUERY_WORDS] = { { 
 
 /* --- Reading --- */
 
-/* A pair of name and value, and the place of the node, by which pairs with one name are sorted. */
+/* A name-value pair, and the position of the node, by which pairs with the same name are sorted. */
 struct directive_pair {
     const char *name;
     struct bytes value;
@@ -39,7 +39,7 @@ static size_t directives_collect(const struct node_query *answers, struct direct
             if (!reply_text(reply->element[e], &name) ||
                 !reply_text(reply->element[e + 1], &pair.value))
                 continue;
-            pair.name = name.data; /* hiredis ends each string with a zero */
+            pair.name = name.data; /* hiredis NUL-terminates strings */
             MEMORY_RESERVE(*pairs, capacity, count + 1);
             (*pairs)[count++] = pair;
         }
@@ -67,7 +67,7 @@ static int directives_count_value(
     return same;
 }
 
-/* Makes a directive of its pairs. Its value is the one that most nodes have. */
+/* Builds a directive from its pairs. Its value is the one that most nodes have. */
 static struct directive directives_make(const struct directive_pair *pairs, size_t count)
 {
     struct directive directive = { .name = pairs->name,
@@ -93,7 +93,7 @@ static int directives_compare_names(const void *a, const void *b)
 }
 
 /* Nodes show some directives under two names. The usual one is enough if as many nodes have it: in
- * a cluster of several programs, some may know only one. The items are sorted by name. */
+ * a cluster of different servers, some may know only one. The items are sorted by name. */
 static void directives_drop_second_names(struct directives *directives)
 {
     struct directive *items = directives->items;

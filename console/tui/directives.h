@@ -11,9 +11,9 @@
 struct directive {
     const char *name;
     struct bytes value; /* of the first node that has it */
-    int nodes;          /* that have the directive */
-    int others;         /* that have it with another value than the first */
-    bool second;        /* there is a usual name for the same directive */
+    int nodes;          /* how many have the directive */
+    int others;         /* how many have a different value than the first */
+    bool second;        /* it is an alias of another directive */
     bool own, secret;   /* see config_change_is_own and secret_words_is_directive */
 };
 
@@ -28,7 +28,7 @@ extern const struct list_kind directives_kind;
 void directives_read(struct directives *directives, const struct node_query *answers);
 /* The value at one node; false: it has no such directive, or hasn't answered. */
 bool directives_value(const struct node_answer *node, const char *name, struct bytes *value);
-/* How a value is shown: passwords aren't, and an empty one is "". */
+/* The value as it is displayed: passwords are hidden, and an empty value is "". */
 struct bytes directives_shown(const struct directive *directive, struct bytes value);
 
 #endif

@@ -61,7 +61,7 @@ void document_append_step(struct buffer *path, struct bytes name, size_t index)
         buffer_printf(path, "[%zu]", index);
 }
 
-/* --- Spaces --- */
+/* --- Whitespace --- */
 
 static void document_break_line(struct buffer *out, int depth)
 {

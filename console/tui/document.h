@@ -1,6 +1,6 @@
 /* JSON documents as text. They are not converted to jansson's values, which would change numbers
- * such as 1.10 or 100000000000000000000. A compact text has no space outside its strings. These
- * functions accept any bytes, but only valid JSON gives a useful result. */
+ * such as 1.10 or 100000000000000000000. A compact text has no whitespace outside its strings.
+ * These functions accept any bytes, but only valid JSON gives a useful result. */
 #ifndef CONSOLE_TUI_DOCUMENT_H
 #define CONSOLE_TUI_DOCUMENT_H
 
@@ -17,9 +17,9 @@ struct document_child {
 
 bool document_is_container(struct bytes value);
 /* Moves to the next child of a compact value; `child` is all zeroes before the first one. False:
- * there is no more. */
+ * there are no more. */
 bool document_next_child(struct bytes value, struct document_child *child);
-/* Appends the step to a child to a path in the legacy syntax, in which the root is ".". */
+/* Appends a child's step to a path in the legacy syntax, in which the root is ".". */
 void document_append_step(struct buffer *path, struct bytes name, size_t index);
 
 /* Appends a compact value with line breaks and indentation. */
@@ -35,7 +35,7 @@ struct document_change {
     struct bytes value;  /* a view into the new text; empty: it has none */
 };
 
-/* Finds the one command that turns the value at a path from one compact text into another; of
+/* Finds the one command that turns the value at a path from one compact text into another. With
  * several commands, a later one could fail after an earlier one has removed something. If there are
  * several differences, it replaces the smallest container that has them all. The order of members
  * doesn't count. The caller frees the path of the result. */

@@ -57,7 +57,7 @@ void draw_wide(struct area area, int row, int col, struct style style, wchar_t c
     mvadd_wch(area.y + row, area.x + col, &cell);
 }
 
-/* Returns the next character of the text and moves the pointer behind it. An invalid byte gives
+/* Returns the next character of the text and advances the pointer past it. An invalid byte gives
  * '?'. */
 static wchar_t draw_next_character(const char **text, mbstate_t *state)
 {
@@ -114,7 +114,7 @@ int draw_format(struct area area, int row, int col, struct style style, const ch
     return draw_text(area, row, col, style, text);
 }
 
-/* How many bytes of the text fit into so many columns, but at least one character. */
+/* How many bytes of the text fit into this many columns, but at least one character. */
 static size_t draw_fitting(const char *text, size_t len, int cols)
 {
     mbstate_t state = { 0 };
@@ -219,7 +219,7 @@ struct area draw_box(struct area area, struct style style, const char *title)
     return (struct area){ area.y + 1, area.x + 2, area.rows - 2, area.cols - 4 };
 }
 
-/* A thick line that goes on as a thin one: bars in rows below each other stay apart. */
+/* A thick line that continues as a thin one, so that bars in adjacent rows stay apart. */
 void draw_bar(
     struct area area, int row, int col, int width, double part, double whole, struct style style)
 {
@@ -228,7 +228,7 @@ void draw_bar(
     int halves = (int)(fraction * width * 2 + 0.5);
     if (part > 0 && halves == 0)
         halves = 1;
-    struct style rest = theme_style(ROLE_DIM); /* on the same ground: the row may have the cursor */
+    struct style rest = theme_style(ROLE_DIM); /* same background: the row may have the cursor */
     rest.bg = style.bg;
     rest.attrs |= style.attrs & A_REVERSE;
     for (int i = 0; i < width; i++) {

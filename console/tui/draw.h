@@ -12,7 +12,7 @@ struct area {
     int rows, cols; /* may be 0 */
 };
 
-/* Characters for which there is a replacement in ASCII. */
+/* Characters that have an ASCII fallback. */
 enum glyph {
     GLYPH_VERTICAL,
     GLYPH_HORIZONTAL,
@@ -24,13 +24,13 @@ enum glyph {
     GLYPH_ARROW,
     GLYPH_DOT,
     GLYPH_FULL,
-    GLYPH_BAR, /* a thick line, its end, and the thin one behind it */
+    GLYPH_BAR, /* a thick line, its end, and the thin one after it */
     GLYPH_BAR_END,
     GLYPH_BAR_REST,
     GLYPH_HATCH,
     GLYPH_DOWN,
     GLYPH_UP,
-    GLYPH_MORE, /* the text goes on */
+    GLYPH_MORE, /* the text continues */
     GLYPH_PROBLEM,
     GLYPH_WARNING,
 };

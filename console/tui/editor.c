@@ -1,5 +1,5 @@
-/* The text is in a file in a folder of its own, which only the user can read. Editors put more into
- * it (a copy, a file to recover from), so the whole folder is removed in the end. */
+/* The text is in a file in a directory of its own, which only the user can read. Editors add files
+ * to it (backups, swap files), so the whole directory is removed at the end. */
 #include "console/tui/editor.h"
 
 #include "common/buffer.h"
@@ -26,7 +26,7 @@ struct editor {
     pid_t pid;
     int process; /* becomes readable when the editor ends; -1: it isn't watched */
     struct event *ended;
-    char last;     /* the last byte of the text before; 0: it was empty */
+    char last;     /* the last byte of the original text; 0: it was empty */
     bool has_crlf; /* it had a line that ended with CR LF */
     void (*done)(struct tui *tui, void *context, struct bytes text);
     void *context;
@@ -34,7 +34,7 @@ struct editor {
 
 /* --- The file --- */
 
-/* Where XDG_RUNTIME_DIR is, it is in memory, and the system empties it when the user logs out. */
+/* If XDG_RUNTIME_DIR exists, it is in memory, and the system empties it when the user logs out. */
 static bool editor_make_file(struct editor *editor, struct bytes text)
 {
     const char *parents[] = { getenv("XDG_RUNTIME_DIR"), getenv("TMPDIR"), "/tmp" };
@@ -75,7 +75,7 @@ static void editor_remove_folder(const struct editor *editor)
 /* Appends the file to `out`. False: errno says why not. */
 static bool editor_read_file(const struct editor *editor, struct buffer *out)
 {
-    int fd = open(editor->file, O_RDONLY | O_CLOEXEC | O_NONBLOCK); /* it may be anything now */
+    int fd = open(editor->file, O_RDONLY | O_CLOEXEC | O_NONBLOCK); /* could be any file type now */
     ssize_t got = fd >= 0 ? 1 : -1;
     while (got > 0 && out->len <= EDITOR_TEXT_MAX) {
         buffer_reserve(out, 64 * 1024);
@@ -132,8 +132,8 @@ static bool editor_spawn(struct editor *editor)
     return editor->process >= 0;
 }
 
-/* Removes the line end that editors add to a last line without one. They add CR LF if the other lines
- * end so, but a CR with which the text ended before is part of it. */
+/* Removes the line ending that editors add to a last line without one. They add CR LF if the other
+ * lines end that way, but a CR at the end of the original text is kept. */
 static void editor_drop_line_end(const struct editor *editor, struct buffer *text)
 {
     size_t own = editor->last == '\r', returns = 0;

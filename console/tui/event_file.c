@@ -1,7 +1,7 @@
-/* A cluster has no name that stays the same forever, only nodes that come and go. So the first
- * line of a file has the IDs of nodes, padded to a fixed length, and is written over when they
- * change. The file that names most of the nodes that are there now is that of their cluster. Behind
- * it, each event is a line of JSON. Lines that make no sense are skipped.
+/* A cluster has no name that stays the same forever, only nodes that come and go. So the first line
+ * of a file has the IDs of nodes, padded to a fixed length, and is overwritten when they change.
+ * The file that names most of the nodes that are there now belongs to their cluster. After the
+ * first line, each event is a line of JSON. Invalid lines are skipped.
  *
  * Two dashboards see the same events. The one that holds a lock writes them. The other one writes
  * only what it alone knows: the operations that it runs. A second lock is held for a moment, while
@@ -22,10 +22,10 @@
 
 enum {
     HEAD = 1024,               /* bytes of the first line */
-    NODES_NAMED = 24,          /* in it */
+    NODES_NAMED = 24,          /* in that line */
     EVENTS_BYTES = 256 * 1024, /* when there are more, the older half is removed */
     FILES_KEPT = 50,           /* the oldest are removed when a new one is made */
-    SAME_MS = 10000,           /* two dashboards may notice an event so much apart */
+    SAME_MS = 10000,           /* two dashboards may notice an event this far apart */
 };
 
 /* Bytes of the file that are locked. */
@@ -37,7 +37,7 @@ struct event_file {
     bool failed;      /* the last attempt to open or to write it */
     char head[HEAD];  /* as it is in the file */
     uint64_t written; /* model->log.total, when last written */
-    bool writes_all;  /* has the lock of the shared events */
+    bool writes_all;  /* holds the lock for shared events */
 };
 
 static bool event_file_set_lock(const struct event_file *file, enum event_file_lock which, int type)
@@ -50,7 +50,7 @@ static bool event_file_set_lock(const struct event_file *file, enum event_file_l
 
 /* --- Which file --- */
 
-/* The first line: IDs, blanks, and the end of the line. */
+/* The first line: IDs, padding, and a newline. */
 static void event_file_make_head(const struct model *model, char head[HEAD])
 {
     size_t len = 0;
@@ -82,7 +82,7 @@ static unsigned event_file_count_nodes(int folder, const char *name, const struc
 }
 
 /* Writes the name of the cluster's file. If there is none yet, that is the ID of a node, and the
- * oldest file is removed where there are many. */
+ * oldest file is removed if there are many. */
 static void event_file_choose(int folder, const struct model *model, char name[NAME_MAX + 1])
 {
     DIR *entries = fdopendir(dup(folder));
@@ -166,7 +166,7 @@ static bool event_file_parse(const char *line, size_t len, struct model_event *e
     return valid;
 }
 
-/* Reads the end of the file, which is all of it unless somebody else has written there. */
+/* Reads the end of the file, which is all of it unless another program has written there. */
 static struct bytes event_file_read(const struct event_file *file)
 {
     struct stat status;
@@ -188,7 +188,7 @@ static int event_file_compare(const void *a, const void *b)
     return strcmp(one->text, other->text);
 }
 
-/* Reads the events, sorted; without doubled ones, which a crash can leave behind. */
+/* Reads the events, sorted; without duplicates, which a crash can leave behind. */
 static struct model_event *event_file_load(const struct event_file *file, size_t *count)
 {
     struct bytes text = event_file_read(file);
@@ -213,7 +213,7 @@ static struct model_event *event_file_load(const struct event_file *file, size_t
     return events;
 }
 
-/* Finds the event that tells of a trouble, if nothing has got better since. NULL: there is none. */
+/* Finds the event that reports a fault, if nothing has improved since. NULL: there is none. */
 static const struct model_event *event_file_find_trouble(
     const struct model_event *events, size_t count, enum model_event_kind kind, const char *text)
 {
@@ -239,7 +239,7 @@ static void event_file_date_findings(
     }
 }
 
-/* Puts the events of the file before those that the log has already. */
+/* Puts the events of the file before those already in the log. */
 static void event_file_fill_log(struct event_file *file)
 {
     struct model_log *log = &file->model->log, now = *log;
@@ -278,7 +278,7 @@ static void event_file_shorten(const struct event_file *file)
     free((char *)text.data);
 }
 
-/* On a full disk, a part may be written without an error. */
+/* On a full disk, a write may be partial without reporting an error. */
 static bool event_file_write_at(const struct event_file *file, struct bytes text, off_t at)
 {
     for (size_t done = 0; done < text.len;) {
@@ -361,7 +361,7 @@ static bool event_file_write(struct event_file *file, struct error *error)
     return written;
 }
 
-/* --- The whole --- */
+/* --- Public interface --- */
 
 struct event_file *event_file_new(struct model *model)
 {

@@ -1,5 +1,5 @@
-/* The log of the model as a list. In the past, that of the live model is shown up to that moment,
- * because the model of the past knows only the minutes before it. */
+/* The log of the model as a list. While the past is shown, the log of the live model is shown up to
+ * that moment, because the model of the past knows only the minutes before it. */
 #include "console/tui/events_page.h"
 
 #include "common/memory.h"
@@ -22,7 +22,7 @@ enum { NEWEST_MAX = 200 /* rows of a screen */ };
 
 struct events {
     const struct model_log *log;
-    size_t later; /* than the moment that is shown */
+    size_t later; /* events after the moment that is shown */
 };
 
 struct events_state {
@@ -66,7 +66,7 @@ static double events_rank_time(const void *items, int item)
     return (double)events_at(items, item)->wall;
 }
 
-/* Within the last hour, when the time of the day says less. */
+/* Only within the last hour, when the age is more useful than the time of day. */
 static void events_write_moment(const void *items, int item, struct list_cell *cell)
 {
     enum { HOUR_MS = 3600000 };
@@ -168,8 +168,7 @@ void events_page_open(struct tui *tui, const char *filter)
     tui_open_dialog(tui, &events_page, page);
 }
 
-/* Whether the event says that something is wrong which is wrong still: the list of problems above
- * has it. */
+/* Whether the event reports a fault that persists, and so is in the list of problems above. */
 static bool events_is_listed(const struct tui *tui, const struct model_event *event)
 {
     const struct findings *findings = &tui->model->findings;
@@ -180,7 +179,7 @@ static bool events_is_listed(const struct tui *tui, const struct model_event *ev
     return false;
 }
 
-/* Whether it only says again that all is well, beside the end of the last problem. */
+/* Whether it only repeats that all is well, next to the end of the last problem. */
 static bool events_is_repeated(const struct events *events, int item)
 {
     const struct model_event *event = events_at(events, item);
@@ -213,7 +212,7 @@ void events_draw_newest(struct tui *tui, struct area area)
         events_choose_newest(tui, &events, newest, area.rows < NEWEST_MAX ? area.rows : NEWEST_MAX);
     if (events_at(&events, 0) == NULL)
         events_draw_none(area, 0);
-    int behind = 0; /* the times of all rows */
+    int behind = 0; /* the column after the widest time */
     for (int row = 0; row < rows; row++) {
         struct format clock;
         int col = draw_text(area, row, 1, theme_style(ROLE_DIM),

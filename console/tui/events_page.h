@@ -1,4 +1,4 @@
-/* All events, newest first, in the place of the view. */
+/* All events, newest first, in place of the view. */
 #ifndef CONSOLE_TUI_EVENTS_PAGE_H
 #define CONSOLE_TUI_EVENTS_PAGE_H
 

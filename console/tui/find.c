@@ -1,6 +1,6 @@
-/* A number may be a slot or a port. In the views of nodes and gossip it is first taken for a port,
- * in the others for a slot. ":7001" is always a node, and "key:7001" always the key "7001". Text
- * that names neither a slot nor a node is a key, and the cursor goes to its slot. */
+/* A number may be a slot or a port. In the node and gossip views it is first tried as a port, in
+ * the others as a slot. ":7001" is always a node, and "key:7001" always the key "7001". Text that
+ * names neither a slot nor a node is a key, and the cursor goes to its slot. */
 #include "console/tui/find.h"
 
 #include "console/tui/app.h"

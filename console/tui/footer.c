@@ -16,7 +16,7 @@ static enum role footer_severity_role(enum model_severity severity)
     return severity == MODEL_GOOD ? ROLE_GOOD_TEXT : ROLE_TEXT;
 }
 
-/* Returns the column behind it. */
+/* Returns the next free column. */
 static int footer_draw_progress(const struct task *task, struct area line)
 {
     const struct operation_progress *p = &task->progress;
@@ -42,7 +42,7 @@ static void footer_draw_keys(struct tui *tui, struct area line)
 {
     const struct layer *top = tui_top(tui);
     bool in_box = tui->dialog_count > 0 && top->view->size != NULL;
-    /* Help and quit always have room, except in a box: there one has to see how to close it. */
+    /* Help and quit always get room, except in a boxed dialog, which must show how to close it. */
     int last = line.cols - (in_box ? 0 : binding_line_width(tui, NULL, tui_bindings));
     struct area own = { line.y, line.x, 1, last };
     int col = 1;

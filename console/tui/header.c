@@ -12,7 +12,7 @@
 enum {
     NAME_COLUMNS = 24,
     TOTALS_TEXT = 160,
-    TOTALS_LINE_ROWS = 20 /* lower screens have no line for the totals alone */
+    TOTALS_LINE_ROWS = 20 /* shorter screens have no separate line for the totals */
 };
 
 static const struct {
@@ -102,8 +102,8 @@ static int header_write_totals(const struct model *model, int room, char text[TO
 
 /* --- The first line --- */
 
-/* Draws the state and the totals. Where the line is too short, first the time of day is left out,
- * then the cluster's name. */
+/* Draws the state and the totals. If the line is too short, the time of day is dropped first, then
+ * the cluster's name. */
 static void header_draw_state(const struct model *model, struct area line, const char *name)
 {
     enum model_level level = model->verdict.level;
@@ -128,8 +128,8 @@ static void header_draw_state(const struct model *model, struct area line, const
         draw_text(line, 0, col + 1, theme_style(ROLE_DIM), "polling the nodes");
 }
 
-/* Draws the state and the worst problem. Where the line is too short, first the time of day is left
- * out, then the cluster's name, then what stands in parentheses. */
+/* Draws the state and the worst problem. If the line is too short, the time of day is dropped
+ * first, then the cluster's name, then the text in parentheses. */
 static void header_draw_problem(const struct model *model, struct area line, const char *name)
 {
     const struct model_verdict *verdict = &model->verdict;
@@ -189,7 +189,7 @@ static bool header_tab_is_named(const struct tui *tui, enum tabs form, int view)
     return form == TABS_NAMED || (form == TABS_CURRENT_NAMED && view == (int)tui->current);
 }
 
-/* Without the blank behind the last, which may be cut off. */
+/* Excludes the space after the last tab, which may be cut off. */
 static int header_tabs_width(const struct tui *tui, enum tabs form)
 {
     int width = -1;
@@ -206,7 +206,7 @@ static bool header_has_problem(const struct tui *tui)
     return tui->model->verdict.level >= MODEL_WARNING;
 }
 
-/* Whether the totals, at least those of all keys, fit behind the tabs. */
+/* Whether the totals, at least those of all keys, fit after the tabs. */
 static bool header_fits_beside(const struct tui *tui, enum tabs form, int columns)
 {
     char totals[TOTALS_TEXT];
@@ -229,7 +229,7 @@ void header_draw_totals(struct tui *tui, struct area line)
     draw_text(line, 0, 1, theme_style(ROLE_TAB), totals);
 }
 
-/* Tabs lose their names where the line has no room for them, or for the totals behind them. */
+/* Tabs lose their names if the line has no room for them, or for the totals after them. */
 static enum tabs header_choose_tabs(const struct tui *tui, int columns, bool totals)
 {
     enum tabs form = TABS_NAMED;

@@ -8,12 +8,12 @@
 struct model;
 struct tui;
 
-/* The verdict on the cluster, with the totals if all is well, else with the problem. */
+/* The verdict on the cluster, with the totals if all is well, otherwise with the problem. */
 void header_draw_verdict(struct tui *tui, struct area line);
 /* Draws the tabs. If `totals` is set and the first line shows a problem, the totals follow them. */
 void header_draw_tabs(struct tui *tui, struct area line, bool totals);
-/* Whether the totals need a line of their own, because neither the first line nor that of the tabs
- * has room for them; on a screen of this size. */
+/* Whether the totals need a line of their own on a screen of this size, because neither the first
+ * line nor the tab line has room for them. */
 bool header_has_totals_line(const struct tui *tui, int rows, int columns);
 void header_draw_totals(struct tui *tui, struct area line);
 

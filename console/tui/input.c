@@ -2,8 +2,8 @@
  * top, or else of the view; its list; its function `key`; the bindings that work everywhere. If
  * nothing does, the last line says so.
  *
- * A click on something that stands for a key (a tab, or a word in the line of keys) works like that
- * key. Other clicks go to the dialog on top, or else to the view. A double click is a click and
+ * A click on something that stands for a key (a tab, or a word in the footer) works like that key.
+ * Other clicks go to the dialog on top, or else to the view. A double click is a click and
  * Enter. */
 #include "console/tui/input.h"
 
@@ -32,7 +32,7 @@ static bool input_run_binding(struct tui *tui, const struct binding *bindings, i
     return true;
 }
 
-/* The keys of vi move as the arrows do, in every view. */
+/* The vi keys work like the arrow keys, in every view. */
 static int input_translate(int key)
 {
     static const struct {
@@ -45,7 +45,7 @@ static int input_translate(int key)
     return key;
 }
 
-/* Whether the dialog on top is in a box, so that the view under it is seen, but has no keys. */
+/* Whether the dialog on top is in a box, so that the view under it is visible but gets no keys. */
 static bool input_is_in_box(struct tui *tui)
 {
     const struct layer *top = tui_top_dialog(tui);
@@ -107,7 +107,7 @@ static void input_send_mouse(struct tui *tui, const struct layer *layer, const s
         layer->view->mouse(tui, layer->state, mouse);
 }
 
-/* Whether the button was pressed twice at one place. */
+/* Whether the button was pressed twice at the same position. */
 static bool input_is_double_click(struct tui *tui, const struct mouse *mouse)
 {
     int64_t now = client_now();
@@ -204,8 +204,8 @@ static void input_read_mouse(struct tui *tui)
 
 /* --- Keys --- */
 
-/* key: a byte, or above UCHAR_MAX the number of a function key. Characters come byte by byte, as
- * they are sent to the nodes: ncurses would drop those that the locale doesn't have. */
+/* key: a byte, or above UCHAR_MAX the number of a function key. Characters are read byte by byte,
+ * as they are sent to the nodes: ncurses would drop those that the locale doesn't have. */
 static void input_take_key(struct tui *tui, int key)
 {
     /* Views know what is under the cursor only when they have been drawn. */
@@ -227,7 +227,7 @@ static void input_take_key(struct tui *tui, int key)
         key = '\r';
     if (key == DELETE || key == BACKSPACE)
         key = KEY_BACKSPACE;
-    /* Keys that were typed before a dialog could be seen are no answer to it. */
+    /* Keys typed before a dialog was visible must not answer it. */
     if (key == KEY_RESIZE || tui->dialog_opened)
         return;
     if (key > DELETE && key <= UCHAR_MAX && !prompt_is_open(tui->prompt))
@@ -245,9 +245,9 @@ static void input_take_key(struct tui *tui, int key)
     }
 }
 
-/* Most terminals send each pasted LF as CR, so a CR is taken for an LF, unless an LF in the text shows
- * that this terminal doesn't. As in an editor, a line end after the last line is no text. Returns what
- * the user must know about the result, or NULL. */
+/* Most terminals send each pasted LF as CR, so a CR is treated as an LF, unless an LF in the text
+ * shows that this terminal doesn't. As in an editor, a final line ending is not part of the text.
+ * Returns what the user must know about the result, or NULL. */
 static const char *input_convert_paste(struct buffer *text)
 {
     if (text->len == 0 || text->len > PROMPT_MAX) /* its end is missing, so it must stay too long */
@@ -268,7 +268,8 @@ static const char *input_convert_paste(struct buffer *text)
     return dropped ? "last line end dropped" : NULL;
 }
 
-/* Pasted text isn't taken for keys, but goes into the open line. Returns whether all of it is there. */
+/* Pasted text isn't treated as keys, but goes into the open prompt. Returns whether it is
+ * complete. */
 static bool input_take_paste(struct tui *tui)
 {
     struct buffer *text = &tui->pasted;
@@ -293,8 +294,8 @@ static bool input_take_paste(struct tui *tui)
     return true;
 }
 
-/* Shows at once what the user has done. Without this, it would wait for a frame whenever an answer
- * of a node was drawn just before. */
+/* Shows at once what the user has done. Without this, it would wait for a frame whenever a node's
+ * answer was drawn just before. */
 static void input_draw(struct tui *tui)
 {
     int64_t now = client_now();
@@ -306,8 +307,8 @@ static void input_draw(struct tui *tui)
     }
 }
 
-/* Reads the rest of what a key sends that ncurses doesn't know, for example Ctrl-Right: ESC [ 1 ; 5
- * C. Its characters are no keys that the user has pressed. False: it was the Esc key. */
+/* Consumes the rest of an escape sequence that ncurses doesn't know, for example Ctrl-Right: ESC [
+ * 1 ; 5 C. Its characters are not keystrokes. False: it was the Esc key. */
 static bool input_skip_sequence(void)
 {
     int next = getch();

@@ -6,7 +6,7 @@
 
 struct tui;
 
-/* Reads all keys and mouse events that have come, and runs what they are bound to. False: the
+/* Reads all keys and mouse events that are pending, and runs what they are bound to. False: the
  * terminal is gone. */
 bool input_read(struct tui *tui);
 

@@ -1,10 +1,10 @@
-/* WATCH, reading the key, a text if one is needed, a question, and then the commands between MULTI
- * and EXEC. All of that is on one connection, which is never made again: a new one would not know
- * of the WATCH.
+/* A change consists of WATCH, reading the key, entering a text if one is needed, a confirmation,
+ * and then the commands between MULTI and EXEC. All of it uses one connection, which is never
+ * reopened: a new one would not have the WATCH.
  *
  * A short text is typed in the last line, others are written in an editor. What was written there
  * is kept until it has been saved, because that may fail: when the same text is edited again, the
- * editor goes on with it. */
+ * editor resumes with it. */
 #include "console/tui/key_change.h"
 
 #include "common/memory.h"
@@ -111,7 +111,7 @@ static bool key_change_is_element(const struct key_change *change, const char *t
     return good;
 }
 
-/* Takes a text that was typed in quotes: "\x00". Without quotes, it is as it was typed. */
+/* Takes a text that was typed in quotes: "\x00". Without quotes, it is used as typed. */
 static bool key_change_unquote(struct key_change *change, const char *text)
 {
     struct words words = { 0 };
@@ -126,7 +126,7 @@ static bool key_change_unquote(struct key_change *change, const char *text)
     return good;
 }
 
-/* Whether the user hasn't gone on to something else while a node was asked. */
+/* Whether the user is still waiting, and hasn't moved on while a node was queried. */
 static bool key_change_is_wanted(const struct key_change *change)
 {
     const struct tui *tui = change->tui;
@@ -151,7 +151,8 @@ static void key_change_on_taken(void *context, struct client_answer *answer)
     key_change_end(tui);
 }
 
-/* Finds the command for an edited JSON value. False: the text is invalid, which has been shown. */
+/* Finds the command for an edited JSON value. False: the text is invalid, and an error has been
+ * shown. */
 static bool key_change_compare_json(struct key_change *change)
 {
     struct error error;
@@ -167,7 +168,7 @@ static bool key_change_compare_json(struct key_change *change)
     return true;
 }
 
-/* Goes on with the text that the user has given. */
+/* Continues with the text that the user has entered. */
 static void key_change_take(struct key_change *change)
 {
     struct tui *tui = change->tui;
@@ -333,7 +334,7 @@ static const char *key_change_edit(struct key_change *change, struct bytes text)
     return why;
 }
 
-/* The reply is that of the last question: the value or the element if that is edited, else whether
+/* The reply is to the last request: the value or the element if that is edited, otherwise whether
  * the key exists. */
 static void key_change_on_read(void *context, struct client_answer *answer)
 {
@@ -364,7 +365,7 @@ static void key_change_on_read(void *context, struct client_answer *answer)
         key_change_end(tui);
 }
 
-/* Makes the key the one that is changed. NULL: no node serves it. */
+/* Starts a change of this key. NULL: no node serves it. */
 static struct key_change *key_change_new(struct tui *tui, enum key_change_kind kind,
     struct bytes key, key_change_done *done, void *context)
 {
@@ -391,7 +392,7 @@ static struct key_change *key_change_new(struct tui *tui, enum key_change_kind k
     change->node = client_node_new(tui->client, &tui->model->nodes[owner]->address);
     client_node_select(change->node, tui->database);
     client_node_connect_once(change->node);
-    /* If MULTI is denied, the commands after it run anyway. An empty transaction finds that out. */
+    /* If MULTI is denied, the commands after it run anyway. An empty transaction detects that. */
     client_node_send_words(change->node, 0, key_change_on_queued, change, "MULTI", NULL);
     client_node_send_words(change->node, 0, key_change_on_queued, change, "EXEC", NULL);
     change->last = tui->key_change;

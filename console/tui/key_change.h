@@ -13,7 +13,7 @@ struct tui;
 
 enum key_change_kind { KEY_DELETE, KEY_RENAME, KEY_EXPIRE, KEY_EDIT, KEY_ADD };
 
-/* Called when a key was changed. text: what it has got, for example its new name. */
+/* Called when a key was changed. text: the new text, for example its new name. */
 typedef void key_change_done(
     void *context, enum key_change_kind kind, struct bytes key, struct bytes text);
 
@@ -22,7 +22,7 @@ typedef void key_change_done(
 void key_change_start(struct tui *tui, enum key_change_kind kind, struct bytes key,
     key_change_done *done, void *context);
 /* The same for an element of the value. text: what was shown of it (see key_type.text); nothing is
- * done if it has another one now. kind: KEY_EDIT or KEY_DELETE; or KEY_ADD for a new element, with
+ * done if that has changed since. kind: KEY_EDIT or KEY_DELETE; or KEY_ADD for a new element, with
  * "" for element and text. Everything is copied. */
 void key_change_start_element(struct tui *tui, enum key_change_kind kind, struct bytes key,
     const struct key_type *type, struct bytes element, struct bytes text, key_change_done *done,

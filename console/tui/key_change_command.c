@@ -24,7 +24,7 @@ static const char *key_change_find_error(
             return reply->element[i]->str;
     const redisReply *last = reply->element[reply->elements - 1];
     if (last->type == REDIS_REPLY_ARRAY && last->elements == 1 && last->element[0]->integer == 2)
-        return "this element has expired in the meantime"; /* so says HPEXPIREAT */
+        return "this element has expired in the meantime"; /* as HPEXPIREAT reports */
     if (last->type == REDIS_REPLY_NIL)
         return "nothing was done, because this key no longer exists";
     bool none = reply->elements == 1 && reply->element[0]->type == REDIS_REPLY_INTEGER &&

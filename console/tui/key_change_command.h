@@ -1,4 +1,4 @@
-/* The commands of a change of a key. All are sent on the change's own connection. */
+/* The commands that change a key. All are sent on the change's own connection. */
 #ifndef CONSOLE_TUI_KEY_CHANGE_COMMAND_H
 #define CONSOLE_TUI_KEY_CHANGE_COMMAND_H
 

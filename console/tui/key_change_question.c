@@ -13,7 +13,7 @@ enum {
     SHOWN_MAX = 2000 /* bytes of a text in a question */
 };
 
-/* A text as it is shown in a question, which needn't have all of a long one. */
+/* A text as it is shown in a confirmation, where a long one may be truncated. */
 static struct buffer key_change_show(struct bytes text, bool quoted)
 {
     struct buffer shown = { 0 };

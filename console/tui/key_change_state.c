@@ -19,7 +19,7 @@ static bool key_change_has_last_key(const struct key_change *change)
            bytes_equal(key_change_key(change), key_change_key(change->last));
 }
 
-/* Whether the element is named by its position, at which another one may be later. */
+/* Whether the element is identified by its position, which may hold a different element later. */
 static bool key_change_has_index(const struct key_change *change)
 {
     for (size_t i = 1; key_change_is_json(change) && i < change->element_len; i++)

@@ -17,13 +17,13 @@ struct key_change {
     char *element, *shown;       /* owned; the element, and the text that the user has seen of it */
     size_t element_len, shown_len;
     char element_name[200];
-    int dialogs;              /* that were open at the start */
+    int dialogs;              /* how many were open at the start */
     struct client_node *node; /* NULL: it has ended, and is kept only for its text */
-    struct buffer text;       /* new name, expiry in milliseconds or "", or value; terminated */
+    struct buffer text;       /* new name, expiry in milliseconds or "", or value; NUL-terminated */
     struct buffer before;     /* the value that is edited */
     struct buffer expiry;     /* of the element, milliseconds since 1970; empty: it has none */
     bool written;             /* `text` was written in the editor, and isn't saved yet */
-    bool quoted;              /* the text is typed in quotes, because it was no text before */
+    bool quoted;              /* the text is typed in quotes, because the original was binary */
     struct key_change *last;  /* owned; an earlier change that is kept for its text; may be NULL */
     char refused[200];        /* why a command failed before EXEC; "": none did */
     /* Of a JSON value: `text` without spaces, and the command, which refers to that. */
@@ -35,9 +35,9 @@ struct key_change {
 
 /* The change that the user is being asked about; NULL: there is none any more. */
 struct key_change *key_change_current(const struct tui *tui);
-/* Whether the earlier change was one of the same text. */
+/* Whether the earlier change edited the same text. */
 bool key_change_goes_on(const struct key_change *change);
-/* Whether the change deletes or renames what the earlier change has kept a text for. */
+/* Whether the change deletes or renames the target of the earlier change's unsaved text. */
 bool key_change_removes_last(const struct key_change *change);
 /* The bytes belong to the change. */
 struct bytes key_change_key(const struct key_change *change);

@@ -1,7 +1,7 @@
 /* Slots that are requested while a count runs are gathered in `requested`, and counted next. Once a
  * minute all are counted, to find keys in slots that their node doesn't own. In a small cluster
- * that is done soon after the start, too, and more often while there are such keys, because
- * somebody may move them to their owner. In a large one it takes too many requests for that. */
+ * that is done soon after the start, too, and more often while there are such keys, because they
+ * may be moved to their owner. In a large one it takes too many requests for that. */
 #include "console/tui/key_counter.h"
 
 #include "common/memory.h"
@@ -13,11 +13,12 @@
 #include <event2/event.h>
 #include <stdlib.h>
 
-/* A count at all nodes goes on to the others when the owners of all slots have been asked. */
+/* A count on all nodes continues with the other nodes once the owners of all slots have been
+ * asked. */
 enum everywhere { EVERYWHERE_NO, EVERYWHERE_OWNERS, EVERYWHERE_OTHERS };
 enum {
     LOAD_AGE_MS = 10000,
-    FIRST_LOAD_AGE_MS = 2000, /* so that there is a first difference soon */
+    FIRST_LOAD_AGE_MS = 2000, /* so that the first difference is available soon */
     EVERYWHERE_MS = 60000,
     STRAYS_S = 10,
     SMALL = 20, /* nodes */
@@ -26,12 +27,12 @@ enum {
 struct key_counter {
     struct tui *tui;
     enum everywhere everywhere;
-    size_t others_max; /* of a count at all nodes, see model_key_count_start_elsewhere */
+    size_t others_max; /* for a count on all nodes, see model_key_count_start_elsewhere */
     struct model_key_count *running, *loads; /* loads: reads the load of slots; both may be NULL */
     struct slot_set requested;
-    bool bytes;            /* those of the requested slots are wanted, too */
+    bool bytes;            /* the bytes of the requested slots are wanted, too */
     int64_t everywhere_at; /* client_now() when all were last counted, or at the start */
-    bool counted;          /* all were, once */
+    bool counted;          /* all have been counted at least once */
     struct event *timer;   /* counts everywhere; NULL: the dashboard shows a recording only */
 };
 
@@ -121,7 +122,7 @@ static void key_counter_add(
     struct key_counter *counter, const struct slot_set *slots, bool bytes, int64_t max_age_ms)
 {
     struct slot_set outdated;
-    if (past_is_shown(counter->tui->past)) /* what the slots had then can't be asked any more */
+    if (past_is_shown(counter->tui->past)) /* past key counts can't be requested */
         return;
     model_key_count_outdated(counter->tui->live, slots, bytes, max_age_ms, &outdated);
     counter->bytes |= bytes && !slot_set_is_empty(&outdated);

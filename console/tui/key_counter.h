@@ -13,14 +13,14 @@ void key_counter_free(struct key_counter *counter); /* before the model is freed
 /* Counts the keys of these slots, except where the last count is at most max_age_ms old. */
 void key_counter_request(
     struct key_counter *counter, const struct slot_set *slots, int64_t max_age_ms);
-/* The same, and measures what the keys take in memory. */
+/* The same, and measures the memory usage of the keys. */
 void key_counter_request_bytes(
     struct key_counter *counter, const struct slot_set *slots, int64_t max_age_ms);
 /* Reads the load of all slots again (slot_load.h), where the last reading is old. */
 void key_counter_request_loads(struct key_counter *counter);
-/* Counts the keys of all slots, also at nodes that don't own them. Repairs need that. */
+/* Counts the keys of all slots, even on nodes that don't own them. Repairs need that. */
 void key_counter_request_everywhere(struct key_counter *counter);
-/* Whether a count is running, how many slots it is about, and how many are counted. */
+/* Whether a count is running, how many slots it covers, and how many have been counted. */
 bool key_counter_progress(const struct key_counter *counter, unsigned *asked, unsigned *answered);
 
 #endif

@@ -1,6 +1,6 @@
-/* The rows are views into the document's text, and are made anew when a container is opened or
- * closed. A row's id is a hash of its path, so the cursor and the open containers stay the same when
- * the document is read again. */
+/* The rows are views into the document's text, and are rebuilt when a container is opened or
+ * closed. A row's id is a hash of its path, so the cursor and the open containers stay the same
+ * when the document is read again. */
 #include "console/tui/key_document.h"
 
 #include "common/memory.h"

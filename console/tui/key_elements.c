@@ -1,4 +1,4 @@
-/* The first elements are read at once, and more when the cursor comes to the last one. */
+/* The first elements are read at once, and more when the cursor reaches the last one. */
 #include "console/tui/key_elements.h"
 
 #include "common/memory.h"
@@ -22,7 +22,7 @@ enum { ELEMENTS_READ_MAX = 10000, HEAD_ROWS = 2, INDEX_MAX = 24, CURSOR_MAX = 48
 
 /* Texts belong to the pages, unless `own` has the memory. */
 struct key_item {
-    struct bytes name, text; /* without a name, it is called by its index */
+    struct bytes name, text; /* without a name, it is identified by its index */
     char *own;
 };
 
@@ -39,9 +39,9 @@ struct key_elements {
     size_t page_count, page_capacity;
     struct key_item *items; /* owned */
     int count, capacity;
-    char cursor[CURSOR_MAX]; /* where the next page begins, if that is no index */
+    char cursor[CURSOR_MAX]; /* where the next page begins, if that isn't an index */
     bool waits, complete;
-    bool again;    /* the next answer takes the place of all before */
+    bool again;    /* the next answer replaces all earlier ones */
     bool to_start; /* and moves the cursor to its first row, which is new */
     struct list list;
 };
@@ -51,7 +51,7 @@ static struct bytes key_elements_key(const struct key_elements *elements)
     return (struct bytes){ elements->key, elements->key_len };
 }
 
-/* What the element is called by the commands that change it. */
+/* The name by which commands refer to the element. */
 static struct bytes key_elements_name(
     const struct key_elements *elements, int item, char index[INDEX_MAX])
 {
@@ -105,7 +105,7 @@ static void key_elements_copy_text(const void *items, int item, struct buffer *o
     words_quote(out, ((const struct key_elements *)items)->items[item].text);
 }
 
-/* Its words are quoted already. */
+/* Its words are already quoted. */
 static void key_elements_write_entry(const void *items, int item, struct list_cell *cell)
 {
     struct bytes text = ((const struct key_elements *)items)->items[item].text;
@@ -121,7 +121,7 @@ static void key_elements_copy_entry(const void *items, int item, struct buffer *
 static double key_elements_rank_text(const void *items, int item)
 {
     struct bytes text = ((const struct key_elements *)items)->items[item].text;
-    return text.data != NULL ? strtod(text.data, NULL) : 0; /* hiredis ends texts with a zero */
+    return text.data != NULL ? strtod(text.data, NULL) : 0; /* hiredis NUL-terminates it */
 }
 
 static const struct list_column key_elements_fields[] = {

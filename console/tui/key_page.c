@@ -1,6 +1,6 @@
-/* Asks what the key is, then how long its value is, and then for the beginning of the value: as
- * many elements as are some 64 KB. So a value of a gigabyte costs no more than a small one.
- * Elements that can be changed are read and shown by key_elements.c. */
+/* Asks what the key is, then how long its value is, and then for the beginning of the value: about
+ * 64 KB of elements. So a value of a gigabyte costs no more than a small one. Elements that can be
+ * changed are read and shown by key_elements.c. */
 #include "console/tui/key_page.h"
 
 #include "common/memory.h"
@@ -167,7 +167,7 @@ static void key_page_add_facts(const struct key_page *key, struct page *page)
             expires->integer < 0 ? "" : format_duration(&ttl, expires->integer));
 }
 
-/* Whether the user still waits for it. */
+/* Whether the user is still waiting for it. */
 static bool key_page_is_wanted(const struct key_page *page)
 {
     return tui_top(page->tui) == &page->tui->views[VIEW_KEYS];
@@ -200,7 +200,7 @@ static void key_page_show(const struct key_page *key)
     page_show_with(tui, page, key->bindings);
 }
 
-/* --- Questions --- */
+/* --- Requests --- */
 
 /* last: the number of the last element that is wanted. */
 static void key_page_ask(struct key_page *page, const struct key_command *command, int last,

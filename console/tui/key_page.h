@@ -9,14 +9,14 @@ struct key_page;
 struct page;
 struct tui;
 
-/* Asks the key's owner, and opens the page when it has answered. If that takes long and the user
- * has gone on, it doesn't open any more. The name is copied. bindings: the keys of the page, if its
- * value has no elements (key_elements.h). */
+/* Asks the key's owner, and opens the page when it has answered. If the user has moved on by then,
+ * the page isn't opened. The name is copied. bindings: the keys of the page, if its value has no
+ * elements (key_elements.h). */
 struct key_page *key_page_open(struct tui *tui, struct bytes name, const struct binding *bindings);
 struct bytes key_page_name(const struct key_page *page);
 /* Adds a text to a page, line by line; quoted if it isn't text. */
 void key_page_add_text(struct page *page, struct bytes text);
-/* Drops what is still to come; an open page stays. NULL is fine. */
+/* Discards outstanding answers; an open page stays. NULL is fine. */
 void key_page_free(struct key_page *page);
 
 #endif

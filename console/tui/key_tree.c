@@ -75,7 +75,7 @@ struct bytes key_tree_name(const struct key_tree *tree, int row)
 /* --- Type, expiry and memory --- */
 
 enum key_tree_fact { FACT_TYPE, FACT_TTL, FACT_MEMORY, FACT_SAMPLE };
-enum { WINDOW = 50 /* requests that wait for an answer, for each primary */ };
+enum { WINDOW = 50 /* requests in flight per primary */ };
 
 /* The context of a request. */
 struct key_tree_question {
@@ -124,7 +124,7 @@ static void key_tree_learn(
     }
 }
 
-/* Nobody waits for answers about this row any more. */
+/* Answers about this row are no longer needed. */
 static void key_tree_end_row(struct key_tree *tree, const struct key_tree_row *row)
 {
     tree->answered++;
@@ -246,7 +246,7 @@ static void key_tree_write_type(const void *items, int item, struct list_cell *c
     snprintf(cell->text, sizeof cell->text, "%s", row->group ? "" : row->type);
 }
 
-/* About what a group of keys needs, after a sample. */
+/* For a group of keys, this is an estimate from a sample. */
 static void key_tree_write_memory(const void *items, int item, struct list_cell *cell)
 {
     const struct key_tree_row *row = key_tree_at(items, item);

@@ -15,14 +15,14 @@ enum { KEY_TREE_ROWS_MAX = 10000, KEY_TREE_SAMPLE = 20 };
 struct key_tree_row {
     bool group;
     size_t first, count; /* its names */
-    /* Asked when the row is shown: */
+    /* Requested when the row is shown: */
     bool asked;
     char type[12];    /* of a key; empty: not known yet */
     int64_t ttl;      /* of a key, milliseconds; -1: it doesn't expire, -2: not known */
     int64_t memory;   /* bytes, of a group estimated from samples; -1: not known */
-    unsigned sampled; /* keys of a group that have answered, with sampled_memory in all */
+    unsigned sampled; /* keys of a group measured so far; sampled_memory is their total */
     int64_t sampled_memory;
-    unsigned waiting; /* for so many answers */
+    unsigned waiting; /* answers outstanding */
 };
 
 struct key_tree {
@@ -30,32 +30,32 @@ struct key_tree {
     struct buffer prefix;      /* what all keys of the level begin with */
     struct key_tree_row *rows; /* owned */
     int count, capacity;
-    int answered;    /* rows about which the owners have answered, also with an error */
+    int answered;    /* rows about which the owners have answered, even with an error */
     int measured;    /* of these, rows whose memory is known */
     int unasked;     /* all rows before this one were asked about */
-    size_t hidden;   /* keys behind the last row */
+    size_t hidden;   /* keys after the last row */
     unsigned number; /* of the reading: answers about the rows of an earlier one are dropped */
     struct connections connections;
-    struct key_tree_question *questions; /* owned; that wait for an answer */
-    unsigned waiting;                    /* how many they are */
+    struct key_tree_question *questions; /* owned; requests in flight */
+    unsigned waiting;                    /* how many there are */
 };
 
 /* key_tree_keys_kind: for a tree that has only single keys. */
 extern const struct list_kind key_tree_kind, key_tree_keys_kind;
 
-/* Removes all rows; and adds one. */
+/* key_tree_clear removes all rows, and key_tree_add adds one. */
 void key_tree_clear(struct key_tree *tree, const struct key_names *names);
 void key_tree_add(struct key_tree *tree, const struct key_tree_row *row);
-/* Makes the rows anew. */
+/* Rebuilds the rows. */
 void key_tree_read(struct key_tree *tree, const struct key_names *names);
-/* How many keys the level has, with those in its groups. */
+/* How many keys the level has, including those in its groups. */
 size_t key_tree_count_keys(const struct key_tree *tree);
 /* The name of a key, or the prefix of a group. Valid until the names are sorted again. */
 struct bytes key_tree_name(const struct key_tree *tree, int row);
 /* Asks the owners for type, expiry and memory of these rows, if that hasn't been done. */
 void key_tree_ask(struct key_tree *tree, struct tui *tui, const struct list_row *rows, int count);
-/* Whether the list, sorted by this column, needs that of all rows; and asks for the next of them,
- * but only a few at a time, so it is called with each drawing. */
+/* Whether sorting by this column needs that data for all rows. key_tree_ask_all requests it, but
+ * only for a few rows at a time, so it is called on every redraw. */
 bool key_tree_sorts_by_facts(int column);
 void key_tree_ask_all(struct key_tree *tree, struct tui *tui);
 /* All zeroes is an empty tree. */

@@ -4,8 +4,7 @@
 #include "console/client/reply.h"
 #include "console/tui/document.h"
 
-/* An item of a list is removed by its index: it gets a text that nobody else uses, and then that is
- * removed. */
+/* To remove a list element by index, it is set to a unique text, and then that text is removed. */
 #define REMOVED "removed by slotctl 5d1f0c7be2964a8b"
 
 static const struct key_type key_types[] = {

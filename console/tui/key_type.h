@@ -16,7 +16,7 @@ enum {
     KEY_COMMANDS = 2
 };
 
-/* The last word is followed by NULL where there are fewer than KEY_WORDS. */
+/* The last word is followed by NULL if there are fewer than KEY_WORDS. */
 struct key_command {
     const char *words[KEY_WORDS];
 };
@@ -30,10 +30,10 @@ struct key_values {
 };
 
 struct key_type {
-    const char *name;    /* as TYPE says it */
+    const char *name;    /* as TYPE reports it */
     const char *element; /* what one is called: "field" */
     const char *several; /* "fields" */
-    const char *text;    /* what can be changed of it: "value"; NULL: nothing */
+    const char *text;    /* which part of it can be changed: "value"; NULL: none */
     /* Reads a page of elements: those from AT to LAST; or, with `scan`, about LAST of them from the
      * cursor AT on, and the answer begins with the next cursor; or, with `newest_first`, LAST of
      * them before the ID AT. */
@@ -42,13 +42,13 @@ struct key_type {
     bool pairs;                 /* the page has two texts for each element */
     struct key_command present; /* asks for the text; or whether there is such an element: 1 */
     struct key_command taken;   /* whether another element is called TEXT: 1 */
-    struct key_command expiry;  /* asks when the element expires; old servers don't know that */
-    /* All else must stay as it is: also the key's expiry, which is lost when the key is empty for a
-     * moment, and that of the element. */
+    struct key_command expiry;  /* asks when the element expires; old servers don't support this */
+    /* Everything else must stay as it is, including the element's expiry and the key's, which is
+     * lost if the key is empty for a moment. */
     struct key_command change[KEY_COMMANDS], remove[KEY_COMMANDS];
-    struct key_command add; /* replies 0 where there is such an element already */
+    struct key_command add; /* replies 0 if the element already exists */
     const char *added;      /* what the user types for it: "field value" */
-    size_t added_words;     /* ADDED has so many words, or in a stream a multiple */
+    size_t added_words;     /* ADDED has this many words, or in a stream a multiple */
 };
 
 /* NULL: it isn't shown as a list of elements. */

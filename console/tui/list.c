@@ -1,5 +1,5 @@
-/* The rows are the items that the filter lets through, sorted. They are made anew when the items,
- * the filter or the order change, and not with each drawing. */
+/* The rows are the items that pass the filter, sorted. They are rebuilt when the items, the filter
+ * or the order change, not on every redraw. */
 #include "console/tui/list.h"
 
 #include "common/memory.h"
@@ -131,7 +131,7 @@ static void list_sort(struct list *list, struct list_row *rows, int count)
         qsort_r(rows, (size_t)count, sizeof *rows, list_compare, list);
 }
 
-/* Puts the new rows into the order of the old ones. False, and the rows are as they were, if some
+/* Puts the new rows into the order of the old ones. Returns false and leaves them unchanged if some
  * weren't there before. */
 static bool list_keep_order(const struct list *list, struct list_row *rows, int count)
 {
@@ -167,7 +167,7 @@ static void list_restore_cursor(struct list *list, uint64_t id)
     }
 }
 
-/* Makes the rows anew. sorted: also if there are no new ones. */
+/* Rebuilds the rows. sorted: sort them even if there are no new ones. */
 static void list_make_rows(struct list *list, bool sorted)
 {
     struct list_row *rows = memory_alloc((size_t)list->item_count * sizeof *rows + 1);
@@ -208,8 +208,8 @@ static bool list_is_unused(const struct list *list, int column)
     return cell.text[0] == '\0';
 }
 
-/* Finds the widths of the columns that fit their texts. That of the rest goes in steps, so that the
- * columns behind it seldom move. */
+/* Finds the widths of the LIST_FIT columns. The width of the LIST_REST column changes in steps, so
+ * that the columns after it seldom move. */
 static void list_measure(struct list *list)
 {
     enum { STEP = 8 };
@@ -287,8 +287,8 @@ struct list_span {
     int col, width; /* width 0: it isn't drawn */
 };
 
-/* The blanks behind a column: one where a column that is aligned to the right follows, because that
- * begins with blanks in most rows. */
+/* The gap after a column: one space if a right-aligned column follows, because that begins with
+ * spaces in most rows. */
 static int list_gap(const struct list *list, const struct list_span *spans, int count, int column)
 {
     for (int i = column + 1; i < count; i++)
@@ -314,7 +314,7 @@ static int list_needed_width(const struct list *list, const struct list_span *sp
     return width;
 }
 
-/* The column that has to go first, if not all fit; -1: all that are left must stay. */
+/* The column to drop first if not all fit; -1: all remaining columns must stay. */
 static int list_least_column(const struct list *list, const struct list_span *spans, int count)
 {
     int least = -1;
@@ -327,7 +327,7 @@ static int list_least_column(const struct list *list, const struct list_span *sp
     return least;
 }
 
-/* The column that is cut where too much is left: the widest of those that fit their texts. */
+/* The column to truncate if the rest still doesn't fit: the widest LIST_FIT column. */
 static int list_widest_column(const struct list *list, const struct list_span *spans, int count)
 {
     int widest = -1;
@@ -436,7 +436,7 @@ static void list_sort_by(struct list *list, int column)
     list_sort_again(list);
 }
 
-/* The next match of the filter is the next row; behind the last comes the first again. */
+/* The next match of the filter is the next row; it wraps around after the last. */
 static void list_next_match(struct list *list, int by)
 {
     int to = list->scroll.cursor + by;

@@ -19,7 +19,8 @@ enum {
     LIST_FIT = 0,   /* width: as wide as the longest text, at most LIST_FIT_MAX */
     LIST_REST = -1, /* width: what the others leave, as far as it is needed; for one column */
     LIST_FIT_MAX = 40,
-    /* Columns that can be left out go before that one gets narrower, and then wide ones are cut. */
+    /* Before that column gets narrower than this, other columns are dropped, then wide ones are
+     * cut. */
     LIST_REST_LEAST = 16,
     LIST_GIVEN_ORDER = -1, /* list.sort: the order of the view's array */
 };
@@ -33,10 +34,10 @@ struct list_column {
     const char *title;
     int width;     /* in columns of the screen, or LIST_FIT, or LIST_REST */
     bool right;    /* the text is aligned to the right */
-    bool down;     /* sorted, the greatest comes first */
+    bool down;     /* sorts in descending order */
     bool optional; /* it is left out while no item has a text for it */
-    int drop; /* where not all fit, the column with the highest number goes first; 0: it stays */
-    /* Writes the text. The style is that of normal text before. */
+    int drop; /* if not all fit, the highest number is dropped first; 0: never dropped */
+    /* Writes the text. The style is preset to normal text. */
     void (*write)(const void *items, int item, struct list_cell *cell);
     /* Appends the whole text, to be copied; NULL: a cell has room for it. */
     void (*copy)(const void *items, int item, struct buffer *out);
@@ -49,7 +50,7 @@ struct list_column {
 
 struct list_kind {
     const struct list_column *columns; /* ends with one without a title */
-    /* A number that only this item has, as long as it exists. */
+    /* A number that is unique to this item for as long as it exists. */
     uint64_t (*id)(const void *items, int item);
     bool untitled; /* the columns' titles aren't drawn */
     bool marks;    /* rows can be marked with Space */
@@ -110,7 +111,7 @@ uint64_t list_id_add_text(uint64_t id, const char *text);
 /* Arrows, PgUp, PgDn, Home, End, Space, s, n, N; Esc, which removes the filter and then the marks.
  * False: it was another key, or has no effect here. */
 bool list_key(struct list *list, int key);
-/* Moves the cursor to the row that was clicked, or sorts by the title that was. */
+/* Moves the cursor to the row that was clicked, or sorts by the title that was clicked. */
 void list_mouse(struct list *list, const struct mouse *mouse);
 /* Shows only rows with this text in one of their cells; "": all. */
 void list_filter(struct list *list, const char *text);

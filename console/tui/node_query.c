@@ -12,7 +12,7 @@ struct node_query {
     struct tui *tui;
     const char *const (*commands)[NODE_QUERY_WORDS];
     int64_t interval;
-    struct node_answer **answers; /* owned, and each of them */
+    struct node_answer **answers; /* owned, as is each answer */
     size_t count, capacity;
     uint64_t changes;
 };

@@ -14,10 +14,10 @@ struct tui;
 
 enum { NODE_QUERY_COMMANDS = 3, NODE_QUERY_WORDS = 4 };
 
-/* A command on its way to a node. */
+/* A command in flight to a node. */
 struct node_question {
     struct node_answer *answer;
-    redisReply *reply;   /* owned; the last that was no error; NULL: there was none yet */
+    redisReply *reply;   /* owned; the last that wasn't an error; NULL: none yet */
     int64_t answered_at; /* client_now() of that */
     bool waits;          /* for an answer */
 };
@@ -30,12 +30,12 @@ struct node_answer {
     struct node_question questions[NODE_QUERY_COMMANDS]; /* one for each command */
     int64_t asked_at;                                    /* client_now(); 0: not yet */
     char
-        error[160]; /* why it has not answered, or refused, the last time; empty: it answered all */
+        error[160]; /* why the last query failed or was refused; empty: it answered all commands */
     struct client_node *connection; /* owned */
 };
 
-/* commands: zero-terminated words, with NULL behind the last; they must stay valid. A command
- * without words ends the list if there are fewer than NODE_QUERY_COMMANDS. */
+/* commands: NUL-terminated words, with NULL after the last; they must stay valid. A command without
+ * words ends the list if there are fewer than NODE_QUERY_COMMANDS. */
 struct node_query *node_query_new(struct tui *tui,
     const char *const commands[NODE_QUERY_COMMANDS][NODE_QUERY_WORDS], int64_t interval_ms);
 void node_query_free(struct node_query *query);
@@ -50,7 +50,7 @@ const struct node_answer *node_query_at(const struct node_query *query, size_t i
 /* The connection to that node, for other commands about what it answered; NULL: it has left. */
 struct client_node *node_query_connection(
     const struct node_query *query, const struct node_id *node);
-/* Whether a node has answered already. */
+/* Whether any node has answered yet. */
 bool node_query_has_answers(const struct node_query *query);
 /* Draws a line about the nodes that have not answered. Returns how many rows that took: 0 or 1. */
 int node_query_draw_errors(const struct node_query *query, struct area area, int row);

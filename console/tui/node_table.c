@@ -1,9 +1,9 @@
 /* Figures that stand out are highlighted: those that differ by a factor of more than two from what
  * is usual for primaries, or for replicas.
  *
- * In a large cluster nearly every row has new figures all the time, and who is connected over a
- * slow line would get little else. So there they are taken only every few seconds, and graphs are
- * slower. */
+ * In a large cluster nearly every row has new figures all the time, which would saturate a slow
+ * terminal connection. So there the figures are updated only every few seconds, and graphs move
+ * more slowly. */
 #include "console/tui/node_table.h"
 
 #include "common/memory.h"
@@ -17,10 +17,10 @@
 
 enum {
     SPARK_CELLS = 10,
-    FIGURES_MS = 100, /* for each node: how long figures are shown before new ones are taken */
+    FIGURES_MS = 100, /* per node: how long figures are shown before they are updated */
     FIGURES_MS_MAX = 6000,
     LARGE = 12,       /* nodes */
-    SPARK_LEAST = 20, /* operations per second: what is less looks small */
+    SPARK_LEAST = 20, /* operations per second: lower values look small */
     BAR_CELLS = 8,
     FULL_PERCENT = 90,
     USUAL_OPS_LEAST = 50,
@@ -42,8 +42,8 @@ static int node_table_compare(const void *a, const void *b, void *context)
     return x_first != y_first ? (x_first ? -1 : 1) : one - other;
 }
 
-/* Counts for each node the others that answer and report it as well. Takes a while in large
- * clusters, so it isn't done with each merge there. */
+/* Counts, for each node, the other nodes that answer and report it as healthy. This is slow in
+ * large clusters, so there it isn't done on every merge. */
 static void node_table_count_seen(struct node_table *table, const struct model *model)
 {
     int64_t now = client_now();
@@ -216,7 +216,7 @@ static uint64_t node_table_item_id(const void *items, int item)
     return node_table_id(node_table_node(items, item));
 }
 
-/* The style of a figure: grey if it is old, highlighted if it isn't what is usual. */
+/* The style of a figure: grey if it is old, highlighted if it is unusual. */
 static struct style node_table_figure_style(
     const struct model_node *node, double figure, const double usual[2], double least)
 {
@@ -236,7 +236,7 @@ static void node_table_write_letter(const void *items, int item, struct list_cel
         snprintf(cell->text, sizeof cell->text, "%s", table->model->shards[shard].letter);
 }
 
-/* Only the primary's letter is on the shard's colour, so that one sees where a shard begins. */
+/* Only the primary's letter is on the shard's colour, to show where a shard begins. */
 static void node_table_draw_letter(const void *items, int item, struct area area, bool here)
 {
     const struct node_table *table = items;
@@ -258,7 +258,7 @@ static void node_table_write_name(const void *items, int item, struct list_cell 
     model_node_name(table->model, table->nodes[item], cell->text, sizeof cell->text);
 }
 
-/* The role; or, if the node isn't well, what is wrong with it. */
+/* The role; or, if the node isn't healthy, what is wrong with it. */
 static void node_table_write_role(const void *items, int item, struct list_cell *cell)
 {
     const struct model_node *node = node_table_node(items, item);
@@ -320,14 +320,14 @@ static bool node_table_is_full(const struct model_node *node)
            (double)node->figures.memory * 100 >= (double)node->figures.memory_max * FULL_PERCENT;
 }
 
-/* Whether the memory of a node is shown as a part of its limit: where all nodes have one, and where
- * it is nearly reached. */
+/* Whether a node's memory is shown as a fraction of its limit: if all nodes have one, or if it is
+ * nearly reached. */
 static bool node_table_shows_limit(const struct node_table *table, const struct model_node *node)
 {
     return node->figures_at != 0 && (table->limited || node_table_is_full(node));
 }
 
-/* The part of the node's limit that is used, or of what the largest node uses. */
+/* The fraction of the node's limit that is used, or of what the largest node uses. */
 static double node_table_memory_part(const struct node_table *table, const struct model_node *node)
 {
     double whole = (double)(node_table_shows_limit(table, node) ? node->figures.memory_max
@@ -492,7 +492,7 @@ static void node_table_write_version(const void *items, int item, struct list_ce
     snprintf(cell->text, sizeof cell->text, "%s", node_table_node(items, item)->figures.version);
 }
 
-/* Where the screen is narrow, first what only a wide one has room for goes, then the graphs, then
+/* On a narrow screen, the columns meant for wide screens are dropped first, then the graphs, then
  * the clients. */
 static const struct list_column node_table_columns[] = {
     { " ", LIST_FIT, .write = node_table_write_letter, .draw = node_table_draw_letter },

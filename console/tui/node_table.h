@@ -8,9 +8,9 @@
 struct model;
 struct model_node;
 
-/* Figures that are new with each poll. */
+/* Figures that change with each poll. */
 struct node_table_figures {
-    double ops; /* a second */
+    double ops; /* per second */
     int64_t lag;
 };
 
@@ -19,9 +19,9 @@ struct node_table {
     const struct model *model;
     int *nodes; /* owned; indexes in the model, in the order of their shards */
     int count;
-    int *seen; /* owned; by index in the model: how many other nodes report that it is well */
+    int *seen; /* owned; by index in the model: how many other nodes report it as healthy */
     size_t seen_count;
-    int viewers;                        /* nodes that answer and so have a say in that */
+    int viewers;                        /* nodes that answer, and so count in `seen` */
     uint64_t seen_change;               /* model->change when they were last counted */
     int64_t seen_at;                    /* client_now() of that */
     struct node_table_figures *figures; /* owned; by index in the model */

@@ -7,11 +7,11 @@
 
 enum { NODE_TEXT_NAME_MAX = 64, NODE_TEXT_KEY_MAX = 64 };
 
-/* Draws the shard's letter on the shard's colour, or a blank for -1. Returns the column behind
- * it. */
+/* Draws the shard's letter on the shard's colour, or a blank for -1. Returns the next free
+ * column. */
 int node_text_draw_letter(const struct model *model, struct area area, int row, int col, int shard);
 struct style node_text_health_style(enum model_health health);
-/* "up"; or "silent 12s", "failed 3m" and so on, with the time since the node is in that state.
+/* "up"; or "silent 12s", "failed 3m" and so on, with how long the node has been in that state.
  * Returns out. */
 const char *node_text_health(const struct model_node *node, char *out, size_t size);
 /* Whether the node's figures are so old that they are shown in grey. */

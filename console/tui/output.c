@@ -1,4 +1,4 @@
-/* A simple terminal: a carriage return begins the row again, long rows are wrapped, and escape
+/* A simple terminal: a carriage return restarts the row, long rows are wrapped, and escape
  * sequences and other control characters are left out. */
 #include "console/tui/output.h"
 
@@ -41,7 +41,7 @@ static bool output_continues(char c) /* a character in UTF-8 */
 }
 
 /* The row is full. Its last word goes to the next one, unless that is more than half of the row.
- * The text keeps the blank between them. */
+ * The text keeps the space between them. */
 static void output_wrap(struct output *output)
 {
     size_t begin = output->rows[output->row_count - 1], end = output->text.len, at = end;

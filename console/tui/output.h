@@ -5,7 +5,7 @@
 #include "common/buffer.h"
 
 enum {
-    OUTPUT_MAX = 2 * 1024 * 1024 /* bytes that are kept; when there are more, the older half goes */
+    OUTPUT_MAX = 2 * 1024 * 1024 /* bytes that are kept; beyond that, the older half is dropped */
 };
 
 struct output {
@@ -24,7 +24,7 @@ void output_free(struct output *output);
 int output_add(struct output *output, struct bytes bytes);
 /* Removes the last row if it is empty: the program has ended. */
 void output_end(struct output *output);
-/* The text of a row, until the next call. It may have bytes that are no UTF-8. */
+/* The text of a row, valid until the next call. It may contain invalid UTF-8. */
 const char *output_row(const struct output *output, int row);
 
 #endif

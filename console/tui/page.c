@@ -1,4 +1,4 @@
-/* The lines are wrapped anew with each drawing, because the width may have changed. */
+/* The lines are rewrapped on every redraw, because the width may have changed. */
 #include "console/tui/page.h"
 
 #include "common/memory.h"

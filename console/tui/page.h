@@ -1,4 +1,4 @@
-/* A page of text that scrolls, in the place of the view: the help, for example. */
+/* A page of text that scrolls, in place of the view: the help, for example. */
 #ifndef CONSOLE_TUI_PAGE_H
 #define CONSOLE_TUI_PAGE_H
 
@@ -9,7 +9,7 @@ struct page;
 struct tui;
 
 struct page *page_new(const char *title);
-/* Adds a line, which is wrapped if it is long. `label` stands before the text, in a column of its
+/* Adds a line, which is wrapped if it is long. `label` is shown before the text, in a column of its
  * own and in the style of `role`. If label is NULL, the text is in that style. */
 void page_add(struct page *page, enum role role, const char *label, const char *format, ...)
     __attribute__((format(printf, 4, 5)));

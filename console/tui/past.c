@@ -15,10 +15,10 @@
 struct past {
     struct tui *tui;
     struct recording *recording;
-    struct replay *replay; /* NULL: now is shown */
+    struct replay *replay; /* NULL: the present is shown */
     bool playing;
     int64_t at;        /* the moment, in milliseconds since 1970 */
-    int64_t played_at; /* client_now() when it was last moved on */
+    int64_t played_at; /* client_now() when it was last advanced */
 };
 
 /* --- Moving --- */
@@ -30,7 +30,7 @@ static void past_show(struct past *past, int64_t at)
         if (past->tui->live == NULL)
             shard_letters_recall(replay_model(past->replay));
         if (tui_views[past->tui->current]->only_now)
-            tui_show_view(past->tui, past->tui->current); /* closes its pages, which show now */
+            tui_show_view(past->tui, past->tui->current); /* closes its pages: they are live */
     }
     past->at = replay_go_to(past->replay, at);
     past->played_at = client_now();

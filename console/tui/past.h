@@ -12,7 +12,7 @@ struct tui;
 
 enum { PAST_STEP_MS = 10000, PAST_LEAP_MS = 300000 };
 
-/* From the recording that the live model is kept in, or of a file; it must outlive this. */
+/* The recording is the live model's, or was loaded from a file; it must outlive the result. */
 struct past *past_new(struct tui *tui, struct recording *recording);
 void past_free(struct past *past);
 bool past_is_shown(const struct past *past);
@@ -22,7 +22,7 @@ void past_move(struct past *past, int64_t ms);
 void past_play(struct past *past); /* or stops */
 /* Returns to the present. Returns false if the recording is a file. */
 bool past_leave(struct past *past);
-/* Opens a page with what is different since that time (see comparison_read_time). */
+/* Opens a page with what has changed since that time (see comparison_read_time). */
 void past_compare(struct past *past, const char *time);
 /* Called once per second. */
 void past_tick(struct past *past);

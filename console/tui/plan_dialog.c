@@ -31,17 +31,17 @@ struct plan_dialog {
     const char *title;
     plan_dialog_planner *make;
     void *request;    /* owned */
-    struct plan plan; /* without steps where there is no plan; the reason is in `error` */
+    struct plan plan; /* without steps if there is no plan; the reason is in `error` */
     struct error error;
-    struct address new_node; /* that is asked before there is a plan */
+    struct address new_node; /* polled before the plan is made */
     bool added_seed;         /* the node is in the model only for this dialog */
-    uint64_t round;       /* model->rounds when the node has answered, or run into its time limit */
+    uint64_t round;       /* model->rounds when the node has answered or timed out */
     bool asking;          /* the node hasn't done either yet */
     bool counting;        /* keys are being counted; then the plan is made again */
-    int recounts;         /* how often that was in vain */
+    int recounts;         /* how often that has failed */
     struct scroll scroll; /* its cursor is the first row that is shown */
     int shown;            /* rows for which there is room */
-    int rows;             /* of the dialog, at most so far: it doesn't shrink while it is open */
+    int rows;             /* the dialog's greatest height so far: it doesn't shrink while open */
 };
 
 static bool plan_dialog_make(struct tui *tui, struct plan_dialog *dialog)
@@ -60,7 +60,7 @@ static bool plan_dialog_has_plan(struct tui *tui, void *state)
     return ((struct plan_dialog *)state)->plan.step_count > 0;
 }
 
-/* Counts what isn't known of all slots. False: all is known. */
+/* Counts whatever is still unknown for any slot. False: everything is known. */
 static bool plan_dialog_count_all(struct tui *tui, struct plan_dialog *dialog)
 {
     struct slot_set all = { { 0 } };
@@ -139,8 +139,7 @@ static int plan_dialog_node_shard(const struct model *model, const struct plan_n
     return index == MODEL_NOBODY ? -1 : model->nodes[index]->shard;
 }
 
-/* Where the columns of the table begin. Behind each number stands its bar, where there is room for
- * it. */
+/* Where the columns of the table begin. Each number is followed by its bar, if there is room. */
 struct plan_columns {
     int before, bar, arrow, after;
 };
@@ -152,7 +151,7 @@ static struct plan_columns plan_dialog_columns(struct area area)
     return area.cols > wide.after + 7 + PLAN_BAR ? wide : narrow;
 }
 
-/* What a node has of what the plan spreads. */
+/* A node's share of whatever the plan balances. */
 static const char *plan_dialog_load(const struct plan *plan, int64_t load, struct format *text)
 {
     if (plan->by == PLAN_BY_BYTES)
@@ -219,8 +218,8 @@ static void plan_dialog_draw_duration(
             format_duration(&time, (plan->seconds > 0 ? plan->seconds : 1) * 1000));
 }
 
-/* Draws all from `row` on, and returns how many rows it needs. The notes come before the table,
- * because they say what may be lost. */
+/* Draws everything from `row` on, and returns how many rows it needs. The notes come before the
+ * table, because they say what may be lost. */
 static int plan_dialog_draw_all(
     struct tui *tui, const struct plan_dialog *dialog, struct area area, int row)
 {
@@ -257,7 +256,7 @@ static void plan_dialog_size(struct tui *tui, void *state, int *rows, int *cols)
     dialog->rows = *rows;
 }
 
-/* What has no room can be scrolled to. */
+/* What doesn't fit can be reached by scrolling. */
 static void plan_dialog_draw(struct tui *tui, void *state, struct area area)
 {
     struct plan_dialog *dialog = state;
@@ -296,7 +295,7 @@ static void plan_dialog_name_file(const char *command, char name[FILE_MAX])
     snprintf(name, FILE_MAX, "%.*s-%s.slotctl", (int)strcspn(command, " "), command, when);
 }
 
-/* Writes the summary as a comment, and the command. False with errno. */
+/* Writes the summary as a comment, and the command. False: errno is set. */
 static bool plan_dialog_write_file(const char *name, const char *summary, const char *command)
 {
     FILE *file = fopen(name, "wx");

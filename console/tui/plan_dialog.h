@@ -7,7 +7,7 @@
 
 struct tui;
 
-/* Makes the plan for a request from the present model. It is called again when the model knows
+/* Makes the plan for a request from the current model. It is called again when the model knows
  * more. */
 typedef bool plan_dialog_planner(
     const struct tui *tui, const void *request, struct plan *plan, struct error *error);

@@ -1,4 +1,4 @@
-/* A row is a sign, the problem in words, and how long it lasts. */
+/* A row is a symbol, the problem in words, and how long it has lasted. */
 #include "console/tui/problem_list.h"
 
 #include "common/memory.h"
@@ -33,7 +33,7 @@ static const struct finding *problem_list_at(const void *items, int item)
     return ((const struct problem_list *)items)->findings[item];
 }
 
-/* Of the kind, and the node or the first slot. */
+/* Computed from the kind, and the node or the first slot. */
 static uint64_t problem_list_id(const void *items, int item)
 {
     const struct finding *finding = problem_list_at(items, item);
@@ -73,6 +73,6 @@ static const struct list_column problem_list_columns[] = {
     { 0 },
 };
 
-/* A cursor on the first problem stays on the first: it may be worse. */
+/* A cursor on the first row stays there when a worse problem appears. */
 const struct list_kind problem_list_kind = { problem_list_columns, problem_list_id,
     .keeps_top = true, .untitled = true };

@@ -1,6 +1,6 @@
 /* Each command has a pseudo-terminal. What it prints is text on a page. A question at the end ("...
- * [y/N] ") becomes a dialog, with all that the command has said before, because on a small screen
- * the dialog covers the page. */
+ * [y/N] ") becomes a dialog, with the command's preceding output, because on a small screen the
+ * dialog covers the page. */
 #include "console/tui/program.h"
 
 #include "common/memory.h"
@@ -43,7 +43,7 @@ struct program {
     int terminal;           /* our end of it; -1: closed */
     struct event *ready;    /* there is output */
     int status;             /* its exit code, once it has ended */
-    int64_t started, ended; /* client_wall_clock(); ended 0: it runs */
+    int64_t started, ended; /* client_wall_clock(); ended 0: still running */
     struct output output;
     bool shown;  /* its page is open */
     bool follow; /* the page shows the newest rows */
@@ -59,7 +59,7 @@ struct programs {
 
 static const struct bytes program_question_end = BYTES(" [y/N] ");
 
-/* Whether the command waits for an answer. */
+/* Whether the command is waiting for an answer. */
 static bool program_asks(const struct program *program)
 {
     const struct buffer *text = &program->output.text;
@@ -157,7 +157,7 @@ static void program_ready(evutil_socket_t fd, short what, void *context)
     ssize_t got = read(fd, bytes, sizeof bytes);
     if (got < 0 && (errno == EINTR || errno == EAGAIN))
         return;
-    if (got <= 0) /* EIO: nobody has the other end any more */
+    if (got <= 0) /* EIO: the other end has been closed */
         program_ended(program);
     else
         scroll_move(
@@ -172,7 +172,7 @@ static void program_ready(evutil_socket_t fd, short what, void *context)
     tui_redraw(program->tui);
 }
 
-/* Replaces the process by slotctl, which reads all that it needs from the file. */
+/* Replaces the process with slotctl, which reads all that it needs from the file. */
 static void program_exec(int file)
 {
     char *argv[] = { "slotctl", TUI_COMMAND_OPTION, NULL };
@@ -233,8 +233,7 @@ const char *program_running(const struct programs *programs)
     return NULL;
 }
 
-/* Forgets the oldest command that has ended where there is no room. False: all of them still
- * run. */
+/* If there is no room, drops the oldest finished command. False: all are still running. */
 static bool programs_make_room(struct programs *programs)
 {
     for (int i = 0; i < programs->count && programs->count == PROGRAMS_MAX; i++)
@@ -252,7 +251,7 @@ static void program_page_close(struct tui *tui, void *state)
 
 static const char *program_state(const struct program *program)
 {
-    static char failed[40]; /* until the next call */
+    static char failed[40]; /* valid until the next call */
     if (program->pid != 0)
         return program_asks(program) ? "waiting for input" : "running";
     snprintf(failed, sizeof failed, "exit code %d", program->status);
@@ -319,7 +318,7 @@ static void program_page_leave(struct tui *tui, void *state)
             tui, MODEL_NEUTRAL, "%s is still running; :output shows it", program->title);
 }
 
-/* As Ctrl-C at its terminal. */
+/* Like Ctrl-C on its terminal. */
 static void program_page_cancel(struct tui *tui, void *state)
 {
     const struct program *program = state;

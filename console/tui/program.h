@@ -22,20 +22,20 @@ void program_show_last(struct tui *tui);
 /* A command as the Tasks view shows it. */
 struct program_facts {
     const char *title;      /* as it was typed */
-    int64_t started, ended; /* milliseconds since 1970; ended 0: it runs */
+    int64_t started, ended; /* milliseconds since 1970; ended 0: still running */
     bool asks;              /* it waits for an answer */
     int status;             /* its exit code, once it has ended */
-    char last_row[200];     /* that it has printed and isn't empty: its progress, or its result */
+    char last_row[200];     /* the last non-empty row printed: its progress, or its result */
 };
 
-/* How many commands are kept, also ended ones. */
+/* How many commands are kept, including finished ones. */
 int program_count(const struct tui *tui);
 /* index: 0 is the newest. */
 void program_describe(const struct tui *tui, int index, struct program_facts *facts);
 void program_show_page(struct tui *tui, int index);
-/* Whether this process is one of the commands that run. */
+/* Whether this process is one of the running commands. */
 bool program_has_process(const struct tui *tui, pid_t pid);
-/* A command that still runs, as it was typed; NULL: none does. */
+/* A command that is still running, as it was typed; NULL: none. */
 const char *program_running(const struct programs *programs);
 
 #endif

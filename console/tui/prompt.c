@@ -1,8 +1,8 @@
 /* Edits one line: Left, Right, Home, End, Backspace and Ctrl-U work as in a shell, and Up and Down
  * go through the history. The text is kept as the terminal sends it.
  *
- * What is typed may be a command or the name of a key, so half of it would do harm. If a part can't
- * be taken, Enter has no effect until the user begins again. */
+ * What is typed may be a command or the name of a key, so a partial text would do harm. If part of
+ * the input is rejected, Enter has no effect until the user starts over. */
 #include "console/tui/prompt.h"
 
 #include "common/memory.h"
@@ -17,7 +17,7 @@ enum { PROMPT_HISTORY = 30, CTRL_A = 1, CTRL_E = 5, CTRL_U = 21 };
 struct prompt {
     const struct prompt_kind *kind; /* NULL: closed */
     void *context;                  /* owned */
-    struct buffer text;             /* terminated */
+    struct buffer text;             /* NUL-terminated */
     size_t at;                      /* the cursor, in bytes */
     const char *refused;            /* why a part of the text isn't there; NULL: it is complete */
     const char *note;               /* how pasted text was changed; NULL: it wasn't */
@@ -237,8 +237,8 @@ void prompt_paste(struct prompt *prompt, struct tui *tui, struct bytes text, con
     prompt_tell(prompt, tui);
 }
 
-/* Appends the part of the text that is visible in so many columns: it is scrolled so that the cursor
- * is. Returns the cursor's column. */
+/* Appends the part of the text that fits in this many columns, scrolled so that the cursor is
+ * visible. Returns the cursor's column. */
 static int prompt_cut_visible(const struct prompt *prompt, int cols, struct buffer *out)
 {
     const char *text = prompt->text.data;

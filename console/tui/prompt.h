@@ -11,20 +11,20 @@ struct tui;
 
 enum { PROMPT_MAX = 1024 * 1024 /* bytes of a text */ };
 
-/* What a text is typed for. A constant; each has a history of its own. Functions that aren't needed
+/* The purpose of a prompt. A constant; each has a history of its own. Functions that aren't needed
  * are NULL. */
 struct prompt_kind {
-    const char *label; /* stands before the text: ":" */
+    const char *label; /* shown before the text: ":" */
     size_t most;       /* bytes of the text; 0: PROMPT_MAX. A longer one is refused, never cut */
     bool lines;        /* it may have several lines, which can only be pasted */
     bool no_history;   /* it is a password, which Up must not show again */
     /* Gets the text when Enter is pressed. */
     void (*run)(struct tui *tui, void *context, const char *text);
-    /* Called after each change of the text, and with "" when it is given up with Esc. */
+    /* Called after each change of the text, and with "" when it is cancelled with Esc. */
     void (*changed)(struct tui *tui, void *context, const char *text);
     /* A hint of what can follow the text typed so far; it is shown after the text. */
     const char *(*hint)(struct tui *tui, const char *text);
-    /* Completes the text for Tab; it is terminated, also afterwards. */
+    /* Completes the text for Tab. The text is NUL-terminated before and after the call. */
     void (*complete)(struct tui *tui, struct buffer *text);
 };
 

@@ -93,7 +93,7 @@ void prompt_candidates_complete(const struct prompt_candidates *candidates, stru
             if (first[i] != other[i])
                 common = i;
     bool ends = candidates->count == 1 && first[common - 1] != '/' && first[common - 1] != '=';
-    /* Nothing can be appended to a word in quotes, so only a complete name gets them. */
+    /* Nothing can be appended to a word in quotes, so only a complete name is quoted. */
     size_t plain = strcspn(first, " \t\n\"'");
     line->len -= candidates->typed.len;
     if (plain < common && candidates->count == 1)

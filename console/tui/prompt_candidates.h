@@ -9,7 +9,7 @@ struct tui;
 
 struct prompt_candidates {
     struct bytes typed;  /* the last word so far */
-    struct buffer words; /* those that begin with it; each ends with a zero */
+    struct buffer words; /* those that begin with it; each ends with a NUL */
     unsigned count;
 };
 
@@ -26,7 +26,7 @@ void prompt_offer_files(struct prompt_candidates *candidates);
 
 /* Extends the line to the longest common prefix of the candidates. */
 void prompt_candidates_complete(const struct prompt_candidates *candidates, struct buffer *line);
-/* Writes the candidates with blanks between them. Returns `out`. */
+/* Writes the candidates separated by spaces. Returns `out`. */
 const char *prompt_candidates_list(
     const struct prompt_candidates *candidates, char *out, size_t size);
 

@@ -1,9 +1,9 @@
 /* Commands of the dashboard come first, then those of slotctl, which run as in a shell (program.h),
- * then those of Redis, which slotctl's `exec` sends to the node that has the key. In capitals, a
- * word is always a command of Redis.
+ * then Redis commands, which slotctl's `exec` sends to the node that has the key. A word in upper
+ * case is always a Redis command.
  *
- * What slotctl knows comes from slotctl itself (struct tui_commands), and what Redis knows from the
- * connected nodes. */
+ * Information about slotctl's commands comes from slotctl itself (struct tui_commands), and about
+ * Redis commands from the connected nodes. */
 #include "console/tui/prompt_line.h"
 
 #include "common/memory.h"
@@ -24,15 +24,15 @@ enum { HINT_MAX = 600 };
 /* Who runs a line. */
 enum prompt_owner { OWNER_NOBODY, OWNER_DASHBOARD, OWNER_SLOTCTL, OWNER_REDIS };
 
-/* A line that is typed, taken apart. */
+/* The typed line, parsed. */
 struct prompt_line {
     struct tui *tui;
     struct words words;
-    size_t whole; /* words with a blank behind them, so that they are complete */
+    size_t whole; /* words followed by a space, which are therefore complete */
     struct prompt_candidates candidates;
     enum prompt_owner owner;
     const struct prompt_command *command; /* of the dashboard */
-    /* Where a command of Redis begins, also behind `exec`; there may be no word yet. */
+    /* Where a Redis command begins, possibly after `exec`; there may be no word yet. */
     size_t redis;
 };
 
@@ -49,8 +49,8 @@ static bool prompt_line_is_capital(struct bytes word)
     return letters;
 }
 
-/* Whether the dashboard's command knows these arguments. If not, slotctl's of the same name gets
- * them. */
+/* Whether the dashboard's command accepts these arguments. If not, slotctl's command of the same
+ * name gets them. */
 static bool prompt_line_fits(const struct prompt_command *command, const struct words *words)
 {
     int given = (int)words->count - 1;
@@ -133,7 +133,7 @@ static void prompt_line_free(struct prompt_line *line)
 
 /* --- What can be typed --- */
 
-/* Adds names of Redis's commands as the user writes them: small, or in capitals. */
+/* Adds Redis command names in the case that the user is typing: lower or upper. */
 static void prompt_line_offer_name(struct prompt_line *line, const char *name)
 {
     char word[COMMAND_NAME_MAX];
@@ -151,7 +151,7 @@ static void prompt_line_offer_redis(struct prompt_line *line)
         prompt_line_offer_name(line, name);
 }
 
-/* What slotctl would offer a shell. Where it knows nothing, a node may be meant. */
+/* slotctl's shell completions. If there are none, the word may be a node. */
 static void prompt_line_offer_slotctl(struct prompt_line *line)
 {
     struct buffer offered = { 0 };
@@ -172,8 +172,8 @@ static void prompt_line_offer_slotctl(struct prompt_line *line)
         prompt_offer_nodes(line->tui, &line->candidates);
 }
 
-/* The name of the command of Redis, with its subcommand if it has some: "config|get". NULL: it
- * isn't known or not complete yet. */
+/* The name of the Redis command, with its subcommand if it has any: "config|get". NULL: it isn't
+ * known or not complete yet. */
 static const struct command_doc *prompt_line_doc(const struct prompt_line *line, size_t *behind)
 {
     char name[COMMAND_NAME_MAX], sub[COMMAND_NAME_MAX], both[2 * COMMAND_NAME_MAX];
@@ -227,7 +227,7 @@ void prompt_line_complete(struct tui *tui, struct buffer *text)
 
 /* --- Hints --- */
 
-/* The arguments that are still missing, and what the command does before there are any. */
+/* The arguments that are still missing and, until one is typed, what the command does. */
 static void prompt_line_hint_redis(const struct prompt_line *line, char *out)
 {
     size_t behind, len = 0;
@@ -295,7 +295,7 @@ static void prompt_line_run_redis(struct tui *tui, const struct words *words)
     free(all);
 }
 
-/* A name may be shortened if only one command begins like it. */
+/* A name may be shortened if only one command begins with it. */
 static void prompt_line_run_short(struct tui *tui, struct prompt_line *line)
 {
     struct bytes name = line->words.items[0];
@@ -328,7 +328,7 @@ static bool prompt_line_has_zero(const struct words *words)
     return false;
 }
 
-/* Whether the line is a Redis command, or a batch, which may have some. */
+/* Whether the line is a Redis command, or a batch, which may contain some. */
 static bool prompt_line_runs_redis(const struct prompt_line *line)
 {
     return line->owner == OWNER_REDIS || line->words.count > line->redis ||

@@ -10,7 +10,7 @@ struct tui;
 void prompt_line_run(struct tui *tui, const char *line);
 /* Extends the last word to the longest common prefix of its completions. */
 void prompt_line_complete(struct tui *tui, struct buffer *line);
-/* What can be typed after the text so far; until the next call. */
+/* What can be typed after the text so far; valid until the next call. */
 const char *prompt_line_hint(struct tui *tui, const char *line);
 /* Adds a line about each command of the dashboard to the page, and how to run others. */
 void prompt_line_help(struct page *page);

@@ -1,5 +1,5 @@
-/* Names come from COMMAND LIST, which Redis has since 7.0, without those of subcommands; details of
- * one command at a time from COMMAND DOCS, and the last few are kept. */
+/* Names come from COMMAND LIST, which Redis has had since 7.0, without those of subcommands;
+ * details of one command at a time from COMMAND DOCS, and the last few are kept. */
 #include "console/tui/redis_commands.h"
 
 #include "common/memory.h"
@@ -94,7 +94,7 @@ static void redis_commands_take_doc(void *context, struct client_answer *answer)
     if (answer->result == CLIENT_ANSWERED)
         newest->known = command_doc_read(answer->reply, &newest->doc);
     else
-        newest->name[0] = '\0'; /* is asked again */
+        newest->name[0] = '\0'; /* will be requested again */
     tui_redraw(commands->tui);
 }
 

@@ -1,4 +1,4 @@
-/* A cell stands for some 200 slots at 80 columns. With colours it is a coloured blank, and each
+/* A cell stands for about 200 slots at 80 columns. With colours it is a coloured blank, and each
  * stretch of one shard has the shard's letter in its middle. Without colours each cell is a
  * letter. */
 #include "console/tui/ribbon.h"
@@ -7,7 +7,7 @@
 
 enum { LETTER_ROOM = 3 }; /* cells that a stretch needs to have a letter */
 
-/* cell: counted from the left, and on in the next row. */
+/* cell: counted from the left, continuing in the next row. */
 static unsigned ribbon_first(struct area area, int cell)
 {
     return (unsigned)((uint64_t)SLOT_COUNT * (unsigned)cell / (unsigned)(area.cols * area.rows));

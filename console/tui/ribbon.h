@@ -5,7 +5,7 @@
 #include "console/tui/slotmap.h"
 
 void ribbon_draw(struct area area, const struct slotmap_slot *slots);
-/* The first slot of the cell at that place of the screen, which must be in the area. */
+/* The first slot of the cell at that screen position, which must be in the area. */
 unsigned ribbon_slot_at(struct area area, int y, int x);
 
 #endif

@@ -1,4 +1,4 @@
-/* Each drawing draws everything. ncurses finds out which cells have changed, and sends only
+/* Every redraw draws everything. ncurses finds out which cells have changed, and sends only
  * those. */
 #include "console/tui/screen.h"
 

@@ -1,5 +1,4 @@
-/* Lays out the screen and draws all of it: the verdict, the tabs, the view, and the line of
- * keys. */
+/* Lays out the screen and draws all of it: the verdict, the tabs, the view, and the footer. */
 #ifndef CONSOLE_TUI_SCREEN_H
 #define CONSOLE_TUI_SCREEN_H
 

@@ -1,5 +1,5 @@
-/* Each shard takes the same number of columns, so they stand in columns, too. Where there are too
- * many for that, the names of their primaries go first, then the numbers of slots. */
+/* Each shard takes the same width, so they line up in columns. If there are too many for that, the
+ * names of their primaries are dropped first, then the slot counts. */
 #include "console/tui/shard_legend.h"
 
 #include "console/tui/node_text.h"
@@ -28,7 +28,7 @@ struct legend_layout {
     int width, in_row; /* the columns that a shard takes; the shards in a row */
 };
 
-/* Chooses the form that fits into so many rows, but takes no more than two for text. */
+/* Chooses the form that fits into this many rows, but takes no more than two for text. */
 static struct legend_layout shard_legend_lay_out(const struct model *model, int cols, int rows)
 {
     int count = (int)model->shard_count;
@@ -41,7 +41,7 @@ static struct legend_layout shard_legend_lay_out(const struct model *model, int 
             widest = width > widest ? width : widest;
         }
         int one = widest + LEGEND_LETTER + LEGEND_GAP;
-        int in_row = (cols + LEGEND_GAP) / one; /* there is no gap behind the last */
+        int in_row = (cols + LEGEND_GAP) / one; /* there is no gap after the last */
         if (in_row > 0 && (count + in_row - 1) / in_row <= rows)
             return (struct legend_layout){ form, one, in_row };
     }

@@ -9,9 +9,8 @@
 #include "console/tui/past.h"
 #include <stdio.h>
 
-/* Where there is no CLUSTER SLOT-STATS, keys are counted slot by slot, and memory is estimated with
- * MEMORY USAGE of some keys of each slot. That is more work for the nodes, so it isn't done as
- * often. */
+/* Without CLUSTER SLOT-STATS, keys are counted slot by slot, and memory is estimated with MEMORY
+ * USAGE of some keys of each slot. That is more work for the nodes, so it isn't done as often. */
 enum { KEYS_AGE_MS = 15000, MEMORY_AGE_MS = 60000 };
 
 static double slot_heat_keys(const struct model *model, unsigned slot)
@@ -45,7 +44,7 @@ static const char *slot_heat_write_bytes(struct format *out, double bytes)
 }
 
 static const struct slot_heat_row {
-    const char *word, *title, *unit;                          /* unit: behind the written figure */
+    const char *word, *title, *unit;                          /* unit: after the written figure */
     double (*read)(const struct model *model, unsigned slot); /* below 0: not known */
     const char *(*write)(struct format *out, double figure);
     bool load; /* a figure of slot_load.h */
@@ -59,7 +58,7 @@ static const struct slot_heat_row {
         slot_heat_write_bytes, true },
 };
 
-/* Instead of CPU time, where no node counts that. */
+/* Replaces CPU time if no node tracks that. */
 static const struct slot_heat_row slot_heat_sampled = { "by CPU",
     "commands per slot, estimated from a sample", "/s", slot_load_commands, format_short, true };
 
@@ -92,8 +91,8 @@ void slot_heat_ask(struct tui *tui, enum slot_heat heat)
         key_counter_request_loads(tui->key_counter);
 }
 
-/* The slot with the highest figure; -1: no figure is known. *complete: those of all served slots
- * are. */
+/* The slot with the highest figure; -1: no figure is known. *complete: the figures of all served
+ * slots are known. */
 static int slot_heat_find_most(
     const struct model *model, const struct slot_heat_row *row, bool *complete)
 {
@@ -121,7 +120,7 @@ void slot_heat_fill(const struct tui *tui, enum slot_heat heat, struct slotmap_s
         double figure = row->read(tui->model, s);
         if (figure == 0)
             looks[s].heat = 0;
-        else if (figure > 0) /* more than nothing is never shown as nothing */
+        else if (figure > 0) /* a nonzero figure is never shown as zero */
             looks[s].heat = (int8_t)(THEME_HEAT_STEP +
                                      figure / highest * (THEME_HEAT_LEVELS - THEME_HEAT_STEP - 1));
     }

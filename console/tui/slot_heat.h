@@ -16,7 +16,7 @@ enum slot_heat {
     SLOT_HEAT_COUNT,
 };
 
-/* What the map shows, in the line of keys: "by keys". */
+/* What the map shows, in the footer: "by keys". */
 const char *slot_heat_word(enum slot_heat heat);
 /* Asks the nodes for figures that are old. Called whenever the map is drawn. */
 void slot_heat_ask(struct tui *tui, enum slot_heat heat);
@@ -24,8 +24,8 @@ void slot_heat_ask(struct tui *tui, enum slot_heat heat);
 void slot_heat_fill(const struct tui *tui, enum slot_heat heat, struct slotmap_slot *looks);
 /* Draws what the colours mean: the figure, its scale, and what isn't known or only estimated. */
 void slot_heat_draw_scale(struct tui *tui, enum slot_heat heat, struct area line);
-/* Draws the figure of some slots together, where it is known and not their keys. Returns the column
- * behind it. */
+/* Draws the total figure of some slots, if it is known and isn't the key count. Returns the next
+ * free column. */
 int slot_heat_draw_sum(const struct tui *tui, enum slot_heat heat, unsigned first, unsigned last,
     struct area line, int col);
 

@@ -1,5 +1,5 @@
-/* Draws the map of all 16384 slots, and finds the slot at a place of the screen. It is given what
- * to show about each slot in an array. */
+/* Draws the map of all 16384 slots, and finds the slot at a screen position. It is given what to
+ * show about each slot in an array. */
 #ifndef CONSOLE_TUI_SLOTMAP_H
 #define CONSOLE_TUI_SLOTMAP_H
 
@@ -36,7 +36,7 @@ struct slotmap {
 };
 
 /* How many zoom levels there are. Level 0 shows all slots at once. Each further level has about
- * half as many slots in a point. The last one shows the number of each slot. */
+ * half as many slots per point. The last one shows the number of each slot. */
 int slotmap_zoom_levels(struct area area, bool blocks);
 /* Computes the layout, scrolled so that the cursor is visible. first: map->first of the last
  * layout, which is kept if possible. */
@@ -52,7 +52,7 @@ unsigned slotmap_point_last(const struct slotmap *map, unsigned slot);
 /* The slot that is `dx` points to the right and `dy` rows of points further down, at most the first
  * or last slot. */
 unsigned slotmap_step(const struct slotmap *map, unsigned slot, int dx, int dy);
-/* The slot at a place of the screen: the first slot of its cell. False: there is none. */
+/* The slot at a screen position: the first slot of its cell. False: there is none. */
 bool slotmap_at(const struct slotmap *map, int y, int x, unsigned *slot);
 /* The last slot of the cell at that place. */
 unsigned slotmap_cell_last(const struct slotmap *map, int y, int x);

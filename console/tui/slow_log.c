@@ -14,7 +14,8 @@ const char *const slow_log_query[NODE_QUERY_COMMANDS][NODE_QUERY_WORDS] = {
     [SLOW_LOG_LATEST] = { "LATENCY", "LATEST" },
 };
 
-/* An entry has 4 elements before Redis 4, and then 6: with the client's address and name. */
+/* An entry has 4 elements before Redis 4, and 6 since then, adding the client's address and
+ * name. */
 static bool slow_log_parse(const redisReply *reply, struct slow_log_entry *entry)
 {
     if (reply->type != REDIS_REPLY_ARRAY || reply->elements < 4 ||

@@ -26,7 +26,7 @@ struct slow_log_command {
     char name[32];
     int64_t slow, total_us, worst_us; /* from the slow logs */
     const char *node;                 /* that ran the slowest; NULL: none was slow */
-    /* Of all calls, p50, p99 and p99.9 in microseconds, at the node where they are highest; 0: not
+    /* p50, p99 and p99.9 of all calls in microseconds, from the node where they are highest; 0: not
      * known, as before Redis 7. */
     double percentiles[3];
 };
@@ -57,7 +57,7 @@ extern const struct list_kind slow_log_kind, slow_log_commands_kind, slow_log_ev
 enum { SLOW_LOG_GET, SLOW_LOG_LATENCYSTATS, SLOW_LOG_LATEST };
 extern const char *const slow_log_query[NODE_QUERY_COMMANDS][NODE_QUERY_WORDS];
 
-/* Each reads its items anew. */
+/* Each rebuilds its items. */
 void slow_log_read(struct slow_log *log, const struct node_query *answers);
 void slow_log_read_commands(struct slow_log_commands *commands, const struct slow_log *log,
     const struct node_query *answers);

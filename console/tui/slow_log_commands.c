@@ -11,7 +11,7 @@
 
 enum { P50, P99, P999 };
 
-/* Finds the command, or adds it. A subcommand ("config|get") counts for its command. */
+/* Finds the command, or adds it. A subcommand ("config|get") counts toward its command. */
 static struct slow_log_command *slow_log_find_command(
     struct slow_log_commands *commands, struct bytes name)
 {
@@ -79,7 +79,7 @@ void slow_log_read_commands(struct slow_log_commands *commands, const struct slo
         struct bytes info;
         if (!reply_text(node_query_at(answers, i)->questions[SLOW_LOG_LATENCYSTATS].reply, &info))
             continue;
-        /* hiredis ends each string with a zero. */
+        /* hiredis NUL-terminates strings. */
         for (const char *line = info.data; line != NULL; line = strchr(line, '\n')) {
             line += line != info.data;
             slow_log_add_percentiles(commands, line);
@@ -118,7 +118,7 @@ static double slow_log_rank_count(const void *items, int item)
     return (double)slow_log_command_at(items, item)->slow;
 }
 
-/* Nothing where there is no figure. */
+/* Writes nothing if there is no figure. */
 static void slow_log_write_us(struct list_cell *cell, double us)
 {
     struct format text;

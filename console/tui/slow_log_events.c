@@ -1,5 +1,5 @@
 /* What the latency monitor of each node has seen (latency-monitor-threshold): commands, forks,
- * fsyncs and so on that took long. */
+ * fsyncs and so on that took a long time. */
 #include "console/tui/slow_log.h"
 
 #include "common/memory.h"
@@ -8,7 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-/* Name, time of the last one, its milliseconds, and those of the longest. */
+/* Event name, time of the latest occurrence, its duration, and the longest duration, both in ms. */
 static bool slow_log_parse_event(const redisReply *reply, struct slow_log_event *event)
 {
     if (reply->type != REDIS_REPLY_ARRAY || reply->elements < 4 ||

@@ -27,7 +27,7 @@ struct tasks {
     struct task *list;       /* owned; TASKS_MAX of them; the newest is at count - 1 */
     unsigned count;
     int64_t polled_at; /* client_now() */
-    bool told;         /* of interrupted operations */
+    bool told;         /* interrupted operations have been reported */
 };
 
 static void tasks_free_finished(evutil_socket_t fd, short what, void *context)

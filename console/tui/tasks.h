@@ -41,6 +41,6 @@ bool tasks_moving_slot(const struct tasks *tasks, unsigned *slot, int *target);
  * before the model knows the cluster. */
 void tasks_tell_interrupted(struct tasks *tasks);
 void tasks_cancel(struct tasks *tasks);
-void tasks_pause(struct tasks *tasks); /* or continues, if it is paused */
+void tasks_pause(struct tasks *tasks); /* or resumes it, if it is paused */
 
 #endif

@@ -24,7 +24,7 @@ enum { RESTORE_MAX = 256, COPY_MAX = 48 * 1024, CRASH_STACK = 64 * 1024, ESCAPE_
 static const char drag_on[] = "\033[?1002h";
 static const char drag_off[] = "\033[?1002l";
 static const char mouse_off[] = "\033[?1002l\033[?1000l\033[?1006l";
-/* The terminal marks what is pasted, so that it isn't taken for keys. */
+/* The terminal marks what is pasted, so that it isn't mistaken for keys. */
 static const char paste_on[] = "\033[?2004h";
 static const char paste_off[] = "\033[?2004l";
 
@@ -40,7 +40,7 @@ static struct {
     bool mouse;
     char restore[RESTORE_MAX]; /* what to write in a crash */
     size_t restore_len;
-    size_t paste_end; /* so many of the bytes that end a paste have been read */
+    size_t paste_end; /* how many bytes of the paste terminator have been read */
     void *crash_stack;
 } terminal;
 
@@ -164,7 +164,7 @@ static SCREEN *terminal_start_screen(void)
 }
 
 /* What terminals send for a key often differs from what terminfo says about TERM: inside tmux, with
- * PuTTY, or when another program has left the other mode of the cursor keys. */
+ * PuTTY, or when another program has left the cursor keys in the other mode. */
 static void terminal_define_keys(void)
 {
     static const struct {
@@ -201,9 +201,9 @@ static void terminal_define_keys(void)
         define_key(keys[i].sequence, keys[i].key);
 }
 
-/* Ctrl-C, Ctrl-Z, Ctrl-S and the like come as keys, because pasted text may contain them. As a
- * signal, Ctrl-Z would also stop the processes of the job in any order, and the shell would take the
- * terminal while it still shows the dashboard. */
+/* Ctrl-C, Ctrl-Z, Ctrl-S and the like are read as keys, because pasted text may contain them. As a
+ * signal, Ctrl-Z would also stop the processes of the job in any order, and the shell would take
+ * the terminal while it still shows the dashboard. */
 static void terminal_take_control_keys(void)
 {
     struct termios modes;
@@ -240,7 +240,7 @@ bool terminal_open(bool mouse, struct error *error)
     }
     set_term(terminal.screen);
     /* Before its first endwin(), ncurses writes after each move of the cursor. Afterwards it writes
-     * a paint as a whole, which is one packet through ssh instead of a hundred. */
+     * each refresh in one piece, which is one packet through ssh instead of a hundred. */
     endwin();
     cbreak();
     noecho();
@@ -295,10 +295,10 @@ void terminal_return(void)
     terminal_resize();
     clearok(curscr, TRUE);
     refresh();
-    keypad(stdscr, TRUE); /* else ncurses does that only when it has read the first key */
+    keypad(stdscr, TRUE); /* otherwise ncurses does this only after reading the first key */
 }
 
-/* The job may also have the make or the script that started this process, and the shell takes the
+/* The job may also include the make or script that started this process, and the shell takes the
  * terminal back as soon as one of them has stopped. So the terminal is restored first. */
 void terminal_suspend(void)
 {
@@ -318,7 +318,7 @@ void terminal_resize(void)
     clearok(curscr, TRUE);
 }
 
-/* Reads single bytes, because those behind the end are for ncurses. */
+/* Reads single bytes, because those after the end are for ncurses. */
 bool terminal_read_paste(struct buffer *text, size_t most)
 {
     static const struct bytes end = BYTES("\033[201~");

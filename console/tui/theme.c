@@ -21,7 +21,7 @@ struct look {
 
 struct theme {
     const char *name;
-    short text, ground, text_8, ground_8; /* instead of the terminal's own; -1: these */
+    short text, ground, text_8, ground_8; /* instead of the terminal's defaults; -1: keep those */
     struct look roles[ROLE_COUNT];
     short shards[SHARD_COLOURS];
     short shards_8[SHARD_COLOURS_8];
@@ -168,7 +168,7 @@ static struct {
     enum theme_level level;
 } current = { &themes[0], THEME_NONE };
 
-/* The red, green and blue of a colour of the 256, as 0xRRGGBB. */
+/* The red, green and blue of one of the 256 colours, as 0xRRGGBB. */
 static int theme_rgb(int colour)
 {
     if (colour < 0)
@@ -182,8 +182,8 @@ static int theme_rgb(int colour)
     return rgb;
 }
 
-/* The colour as the terminal wants it. The themes have no colours below 16 for 256, because users
- * change these. */
+/* The colour as the terminal wants it. The 256-colour themes use no colours below 16, because users
+ * redefine those. */
 static int theme_colour(short colour)
 {
     return current.level == THEME_TRUE ? theme_rgb(colour) : colour;

@@ -27,7 +27,7 @@ enum role {
     ROLE_BAR,        /* the filled part of a bar that shows a figure */
     ROLE_TAB,
     ROLE_TAB_ACTIVE,
-    ROLE_KEY,        /* the name of a key, in the line of keys */
+    ROLE_KEY,        /* the name of a key, in the footer */
     ROLE_SELECT,     /* the row under the cursor */
     ROLE_MARKED_ROW, /* of a list */
     ROLE_CURSOR,     /* the slots under the cursor of the slot map */
@@ -40,11 +40,11 @@ enum role {
 /* How many colours the terminal has. */
 enum theme_level { THEME_NONE, THEME_8, THEME_256, THEME_TRUE };
 
-/* With 256 colours, THEME_HEAT_STEP levels have the same one. */
+/* With 256 colours, THEME_HEAT_STEP levels share one colour. */
 enum { THEME_HEAT_LEVELS = 64, THEME_HEAT_STEP = 8 };
 
-/* Chooses a theme by its name; NULL: keeps the present one, at first that of the first row. False:
- * there is no such theme. */
+/* Chooses a theme by its name; NULL: keeps the current one, initially the first in the table.
+ * False: there is no such theme. */
 bool theme_choose(const char *name);
 /* Finds out how many colours there are; NO_COLOR means none. Called after terminal_open. */
 void theme_start(void);
@@ -53,7 +53,7 @@ const char *theme_name(size_t index);
 
 enum theme_level theme_level(void);
 struct style theme_style(enum role role);
-/* The style for the row under the cursor: it keeps its foreground where there are 256 colours. */
+/* The style for the row under the cursor: it keeps its foreground if there are 256 colours. */
 struct style theme_selected_style(struct style style);
 /* The style of everything about a shard. These functions take model_shard.number. */
 struct style theme_shard(unsigned shard);

@@ -10,7 +10,7 @@ enum { TIPS = 3, TIPS_EVENT_ROWS = 2, TIPS_LABEL = 16 };
 
 static const struct {
     const char *what, *how;
-    const char *behind; /* the rest of `how`, behind the name of a node; NULL: none is named */
+    const char *behind; /* the rest of `how`, after the name of a node; NULL: none is named */
     enum model_event_kind done; /* shows that the user has tried it */
     bool only_demo;             /* nobody should try it with data that matters */
 } tips[TIPS] = {

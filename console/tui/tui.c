@@ -1,4 +1,4 @@
-/* Start, event loop and end of the dashboard. Keys, signals, timers and answers of nodes all come
+/* Start, event loop and end of the dashboard. Keys, signals, timers and the nodes' answers all come
  * through the event loop of the model's client. Whatever changes something visible calls
  * tui_redraw. */
 #include "console/tui/tui.h"
@@ -59,7 +59,7 @@ static void tui_model_changed(void *context)
     tui_redraw(tui);
 }
 
-/* What counting keys or many answers at once needed for a moment isn't kept. */
+/* Releases memory that was needed only briefly, for counting keys or for a burst of answers. */
 static void tui_give_memory_back(void)
 {
     enum { EVERY_TICKS = 10 };
@@ -109,8 +109,8 @@ static void tui_keep_events(struct tui *tui)
         tui_show_message(tui, MODEL_GOOD, "events are being saved again");
 }
 
-/* Ages and the time of day grow even if nothing happens. Mostly new figures have just been drawn, and
- * these with them. */
+/* Ages and the time of day advance even if nothing happens. Usually they have just been redrawn
+ * along with new figures. */
 static void tui_tick_fired(evutil_socket_t fd, short what, void *context)
 {
     struct tui *tui = context;
@@ -125,8 +125,8 @@ static void tui_tick_fired(evutil_socket_t fd, short what, void *context)
         tui_redraw(tui);
 }
 
-/* A running operation is cancelled, and ends in a clear state first. The second time, the dashboard
- * ends at once; but when its terminal is closed, that is told twice. */
+/* A running operation is cancelled, and first stops in a consistent state. On a second request the
+ * dashboard exits at once, except for SIGHUP, because a closed terminal is reported twice. */
 static void tui_end_in_order(struct tui *tui, int exit_code)
 {
     if (tasks_running(tui->tasks) == NULL || (tui->quits && exit_code != 128 + SIGHUP)) {
@@ -148,7 +148,7 @@ static void tui_input_ready(evutil_socket_t fd, short what, void *context)
 }
 
 /* While another program has the terminal, its keys Ctrl-C and Ctrl-\ are not for the dashboard, but
- * Ctrl-Z stops both. False: the signal means the same as else. */
+ * Ctrl-Z stops both. False: the signal has its usual meaning. */
 static bool tui_take_signal_away(struct tui *tui, int number)
 {
     if (number == SIGTSTP) {

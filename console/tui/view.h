@@ -26,8 +26,8 @@ struct view {
     /* Returns the state, which close frees. Dialogs have no open: they come with their state. */
     void *(*open)(struct tui *tui);
     void (*close)(struct tui *tui, void *state);
-    /* For a dialog in a box: how many rows and columns it would like to have, with the frame. A
-     * dialog without this function takes the place of the view. */
+    /* For a dialog in a box: how many rows and columns it wants, including the frame. A dialog
+     * without this function takes the place of the view. */
     void (*size)(struct tui *tui, void *state, int *rows, int *cols);
     /* Draws into the area, which is blank and can be as small as 40x7. Called at least once per
      * second while the view is shown, so this is also where a view requests data from the nodes. */
@@ -36,7 +36,7 @@ struct view {
      * know, and the mouse. */
     struct list *(*list)(struct tui *tui, void *state);
     /* The view where the button was pressed also gets the drag and the release, wherever they
-     * happen. For a view with a list: only what the list has no use for. */
+     * happen. For a view with a list: only events that the list doesn't use. */
     void (*mouse)(struct tui *tui, void *state, const struct mouse *mouse);
     /* Gets the keys that have no binding. Returns whether the key was used. h, j, k, l, g and G
      * come as arrows, Home and End. */

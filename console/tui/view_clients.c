@@ -20,7 +20,7 @@ struct view_clients {
     struct client_hosts hosts;
     struct list list, host_list;
     /* Of the connections that the user closes: */
-    size_t waiting, closed; /* without an answer yet; closed */
+    size_t waiting, closed; /* still unanswered; closed */
     char error[160];        /* the last; empty: none */
 };
 
@@ -157,8 +157,8 @@ static void view_clients_close_all(struct tui *tui, void *context, int answer)
     }
 }
 
-/* Whether the client is among those that the key is for: of the host under the cursor; else the
- * marked ones, or without marks that under the cursor. */
+/* Whether the key applies to this client: it applies to all clients of the host under the cursor;
+ * otherwise to the marked ones, or if none is marked, to the one under the cursor. */
 static bool view_clients_is_chosen(const struct view_clients *view, int client, int current)
 {
     const struct client_row *row = &view->clients.items[client];

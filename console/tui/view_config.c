@@ -1,5 +1,5 @@
-/* The directives of all nodes. They can be changed at all nodes or at one, and changes can be taken
- * back: operation/config_change.h. */
+/* The directives of all nodes. They can be changed on all nodes or on one, and changes can be
+ * undone: operation/config_change.h. */
 #include "common/memory.h"
 #include "console/client/read_only.h"
 #include "console/client/secret_words.h"
@@ -24,7 +24,7 @@ struct view_config {
     uint64_t changes; /* of the answers that the items were read from */
     struct directives directives;
     struct list list;
-    struct config_change *change; /* that runs; NULL: none */
+    struct config_change *change; /* in progress; NULL: none */
 };
 
 static void *view_config_open(struct tui *tui)
@@ -99,10 +99,11 @@ static void view_config_open_item(struct tui *tui, void *state)
 
 /* --- Changes --- */
 
-/* What the user is asked about. It is one block of memory: behind the nodes are the texts. */
+/* The change that the user is asked to confirm. It is one allocation: the texts follow the
+ * nodes. */
 struct config_wish {
     const char *directive, *value;
-    size_t count; /* of nodes that can be changed alone */
+    size_t count; /* of nodes that can be changed individually */
     struct node_id nodes[];
 };
 
@@ -151,7 +152,7 @@ static void view_config_start(struct view_config *view, struct config_request *r
     free(nodes);
 }
 
-/* The present values of a directive: {"ID of a node": "value"}. */
+/* The current values of a directive: {"ID of a node": "value"}. */
 static json_t *view_config_values(const struct view_config *view, const char *directive)
 {
     json_t *values = json_object();
@@ -235,7 +236,7 @@ static void view_config_edit(struct tui *tui, void *state)
     free(value);
 }
 
-/* --- Taking a change back --- */
+/* --- Undoing a change --- */
 
 static json_t *view_config_last_change(struct view_config *view, struct error *error)
 {
@@ -276,7 +277,7 @@ static void view_config_undo(struct tui *tui, void *context, int answer)
     json_decref(last);
 }
 
-/* Whether a node announces another address than before the change. */
+/* Whether a node announces a different address than before the change. */
 static bool view_config_has_moved(const struct model *model, const json_t *change)
 {
     char now[ADDRESS_TEXT_MAX];
@@ -303,7 +304,7 @@ static void view_config_ask_to_undo(struct tui *tui, void *state)
         tui_show_message(tui, MODEL_NEUTRAL, "%s", error.text);
         return;
     }
-    if (view_config_has_moved(tui->model, last)) { /* the command looks for it at the old one */
+    if (view_config_has_moved(tui->model, last)) { /* the command tries the old address */
         program_run(tui, (struct bytes[]){ BYTES("config"), BYTES("undo") }, 2);
         json_decref(last);
         return;

@@ -1,6 +1,6 @@
 /* What each node reports about each other node: ok, pfail, fail and so on. A row has the reports of
  * one node, and a column the reports about one node. A cell also shows how long ago the last pong
- * came, or only a sign if there are many nodes. Below stands what the nodes disagree about: owners
+ * came, or only a symbol if there are many nodes. The nodes' disagreements are listed below: owners
  * of slots, roles and epochs. */
 #include "common/memory.h"
 #include "console/model/disagreement.h"
@@ -22,7 +22,7 @@ enum {
     TITLE_ROWS = 1,
     NAME_LIMIT = 20,
     EPOCH_COLUMNS = 7,
-    EPOCH_ROOM = 40,    /* for cells, where they scroll */
+    EPOCH_ROOM = 40,    /* room needed for cells, if they scroll */
     DISAGREEMENTS = 50, /* that are marked and listed */
     LIST_SHARE = 3      /* the list may take a third of the rows from the table */
 };
@@ -31,7 +31,7 @@ struct gossip {
     struct scroll rows, columns;
     int letter_width, name_width, cell_width;
     int epoch_width;              /* 0: there is no room for epochs */
-    const struct model *compared; /* the model and its `change` that the disagreements are of */
+    const struct model *compared; /* the model and `change` for which disagreements were computed */
     uint64_t change;
     struct disagreement disagreements[DISAGREEMENTS];
     size_t disagreement_count; /* may be more than are kept */

@@ -1,6 +1,5 @@
-/* The keys of the whole cluster: as a tree, or the biggest of them as a list. They are looked for
- * when the view is first shown, and again when the user wants it: with SCAN on all primaries, never
- * with KEYS. */
+/* The keys of the whole cluster: as a tree, or the biggest of them as a list. They are read when
+ * the view is first shown, and again on request: with SCAN on all primaries, never with KEYS. */
 #include "console/tui/view_keys.h"
 
 #include "common/memory.h"
@@ -38,8 +37,8 @@ struct view_keys {
     struct tui *tui;
     struct key_names *names;
     struct key_scan *scan;                 /* the last; NULL: there was none yet */
-    char *pattern;                         /* owned; of the keys that are looked for */
-    const char *type;                      /* of the keys that are looked for; "": all */
+    char *pattern;                         /* owned; the pattern to scan for */
+    const char *type;                      /* the type to scan for; "": all */
     const struct view_keys_expiry *expiry; /* of these keys; the first row: all */
     struct slot_set slots;                 /* of these keys */
     struct key_tree tree;
@@ -47,7 +46,7 @@ struct view_keys {
     int sorted;           /* tree.answered when the list was last sorted by that */
     int64_t sorted_at;    /* client_now() */
     bool biggest;         /* the list of the biggest keys is shown, and not the tree */
-    struct big_keys *big; /* NULL: none are looked for yet, or there are other names now */
+    struct big_keys *big; /* NULL: not started yet, or the names have changed */
     struct key_tree big_tree;
     struct list big_list;
     struct key_page *page; /* the last that was asked for; NULL: none */
@@ -91,8 +90,8 @@ static void view_keys_read(struct view_keys *view)
     list_update(&view->list, &view->tree, view->tree.count);
 }
 
-/* While keys are being found, the tree is made anew each time that their number has doubled, so
- * that a million keys cost little. */
+/* During the scan, the tree is rebuilt each time the number of keys has doubled, so that a million
+ * keys cost little. */
 static void view_keys_found(void *context)
 {
     struct view_keys *view = context;
@@ -183,13 +182,13 @@ static struct list *view_keys_list(struct tui *tui, void *state)
 
 /* --- Drawing --- */
 
-/* Whether only keys of some slots are looked for. */
+/* Whether the scan is limited to some slots. */
 static bool view_keys_has_slots(struct tui *tui, void *state)
 {
     return slot_set_count(&((const struct view_keys *)state)->slots) < SLOT_COUNT;
 }
 
-/* Whether there is another database than 0 to choose or to leave. */
+/* Whether there is a database other than 0 to choose or to leave. */
 static bool view_keys_has_databases(struct tui *tui, void *state)
 {
     bool has = tui->database != 0;
@@ -198,8 +197,8 @@ static bool view_keys_has_databases(struct tui *tui, void *state)
     return has;
 }
 
-/* How many keys the biggest are chosen from, or how many rows were sorted by what their keys are;
- * "" while nothing is measured. */
+/* How many keys the biggest are chosen from, or how many rows were sorted by the properties of
+ * their keys; "" while nothing is measured. */
 static const char *view_keys_write_measured(const struct view_keys *view, char *text, size_t size)
 {
     struct format part, all;
@@ -223,7 +222,7 @@ static const char *view_keys_trouble(const struct view_keys *view)
     return trouble[0] != '\0' ? trouble : key_scan_trouble(view->scan);
 }
 
-/* Which keys are looked for. */
+/* Describes which keys the scan looks for. */
 static void view_keys_write_kind(const struct view_keys *view, struct buffer *out)
 {
     char prefix[200];
@@ -243,8 +242,8 @@ static void view_keys_write_kind(const struct view_keys *view, struct buffer *ou
     buffer_terminate(out);
 }
 
-/* Where one is in the tree, and how far the search is. Where the line is too short for all, the
- * number of keys that were found is left out, and then the rest is cut, but no figure. */
+/* The position in the tree, and the progress of the scan. If the line is too short, the number of
+ * keys found is dropped, and then the rest is truncated, but never a figure. */
 static void view_keys_draw_place(const struct view_keys *view, struct area line)
 {
     struct buffer kind = { 0 };
@@ -274,8 +273,8 @@ static void view_keys_draw_place(const struct view_keys *view, struct area line)
     buffer_free(&kind);
 }
 
-/* Where the tree is sorted by what the owners answer, it is sorted again from time to time until
- * they have answered about all rows. */
+/* If the tree is sorted by data from the owners, it is sorted again from time to time until they
+ * have answered about all rows. */
 static void view_keys_sort_all(struct view_keys *view)
 {
     if (!key_tree_sorts_by_facts(view->list.sort) || view->sorted == view->tree.answered)
@@ -348,7 +347,7 @@ static bool view_keys_is_inside(struct tui *tui, void *state)
     return !view->biggest && view->tree.prefix.len > 0 && view->list.filter[0] == '\0';
 }
 
-/* One level up, to the group that one comes from. */
+/* Goes one level up, and puts the cursor on the group that was just left. */
 static void view_keys_leave(struct tui *tui, void *state)
 {
     struct view_keys *view = state;
@@ -564,7 +563,7 @@ static const struct binding view_keys_page_bindings[6] = {
     { 0 },
 };
 
-/* The whole name, also within a group. */
+/* The whole name, even within a group. */
 static void view_keys_copy(struct tui *tui, void *state, struct buffer *out)
 {
     struct view_keys *view = state;

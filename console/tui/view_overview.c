@@ -1,6 +1,6 @@
 /* What an operator sees first: the ribbon of slots, the table of nodes, what is wrong, and the
  * newest events. Until a key is pressed, the cursor is on the worst problem if there is one, so
- * that Enter opens it; else on the first node. */
+ * that Enter opens it; otherwise on the first node. */
 #include "common/memory.h"
 #include "console/model/slots.h"
 #include "console/tui/action.h"
@@ -18,10 +18,10 @@
 #include <stdlib.h>
 
 enum {
-    MAP_COLUMNS = 140,     /* from here on the slot map stands beside the table */
-    TABLE_COLUMNS = 150,   /* the table and what stands below it need no more beside the map */
-    RIBBON_ROWS_LEAST = 9, /* of the view: lower ones have no ribbon */
-    TWO_RIBBON_ROWS = 27,  /* from here on it has two rows */
+    MAP_COLUMNS = 140,     /* from this width on, the slot map is beside the table */
+    TABLE_COLUMNS = 150,   /* beside the map, the table and the lists below it need no more */
+    RIBBON_ROWS_LEAST = 9, /* of the view: shorter ones have no ribbon */
+    TWO_RIBBON_ROWS = 27,  /* from this height on, it has two rows */
     LEFT_ALONE_MS = 120000,
 };
 
@@ -70,7 +70,7 @@ static struct list *view_overview_list(struct tui *tui, void *state)
 {
     struct overview *overview = state;
     if (client_now() - tui->input_drawn_at > LEFT_ALONE_MS)
-        overview->focus = FOCUS_AUTO; /* who comes back later begins with what is wrong then */
+        overview->focus = FOCUS_AUTO; /* on returning, start at the problems of that time */
     node_table_update(&overview->table, tui->model);
     list_update(&overview->nodes, &overview->table, overview->table.count);
     problem_list_update(&overview->problems, tui->model);
@@ -96,7 +96,7 @@ static int view_overview_min(int a, int b)
     return a < b ? a : b;
 }
 
-/* The map stands at the right of everything else. Returns the rest of the area. */
+/* The map is to the right of everything else. Returns the rest of the area. */
 static struct area view_overview_draw_map(struct overview *overview, struct area area)
 {
     int left = view_overview_min(area.cols * 11 / 20, TABLE_COLUMNS);
@@ -127,9 +127,9 @@ static int view_overview_ribbon_rows(struct area area)
     return area.rows < RIBBON_ROWS_LEAST ? 0 : area.rows < TWO_RIBBON_ROWS ? 1 : 2;
 }
 
-/* The rows that the problems would like to have, with their title. On a low screen it is one row
- * without a title, because the first line has the worst problem already; and none while there are
- * only notes and the cursor is elsewhere. */
+/* The rows that the problems want, including their title. On a short screen it is one row without a
+ * title, because the first line already has the worst problem; and none while there are only notes
+ * and the cursor is elsewhere. */
 static int view_overview_problem_rows(const struct overview *overview, bool low)
 {
     int count = overview->problems.count;
@@ -139,8 +139,8 @@ static int view_overview_problem_rows(const struct overview *overview, bool low)
                             overview->problems.findings[0]->severity != FINDING_NOTE);
 }
 
-/* From top to bottom: ribbon, nodes, problems, events. Where not all fit, first the events go, then
- * rows of the problems and the nodes, but some of both always stay. */
+/* From top to bottom: ribbon, nodes, problems, events. If not all fit, the events are dropped
+ * first, then rows of the problems and the nodes, but some of both always stay. */
 static void view_overview_draw(struct tui *tui, void *state, struct area area)
 {
     struct overview *overview = state;
@@ -280,7 +280,7 @@ static void view_overview_mouse(struct tui *tui, void *state, const struct mouse
         bool was = view_overview_is_on_problems(overview);
         bool is = area_has(overview->problem_place, mouse->y, mouse->x);
         overview->focus = is ? FOCUS_PROBLEMS : FOCUS_NODES;
-        if (was != is) /* else the list has got the click already */
+        if (was != is) /* otherwise the list has already handled the click */
             list_mouse(is ? &overview->findings : &overview->nodes, mouse);
         return;
     }

@@ -323,8 +323,8 @@ static bool view_slots_go_to(struct tui *tui, void *state, int slot, int node)
     return true;
 }
 
-/* Moves the cursor to the next range of slots with the same owner; behind the last comes the
- * first. */
+/* Moves the cursor to the next range of slots with the same owner; it wraps around after the
+ * last. */
 static void view_slots_go_to_range(struct tui *tui, struct slots *slots, int by)
 {
     const struct model_slot *all = tui->model->slots;

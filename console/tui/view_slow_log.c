@@ -98,7 +98,7 @@ static const char *view_slow_log_turn_word(struct tui *tui, void *state)
     return view_slow_log_pages[(view->page + 1) % PAGE_COUNT].title;
 }
 
-/* All of a command with its arguments; for a sum, its commands. */
+/* Shows a command with all its arguments; for a sum, shows its commands. */
 static void view_slow_log_open_item(struct tui *tui, void *state)
 {
     struct view_slow_log *view = state;

@@ -1,7 +1,7 @@
 /* The operations and commands that this dashboard has started, newest first, and details of the one
- * under the cursor: its progress or its result, and its steps with their times; of a command what
- * it has printed last. Operations that run in a shell are listed, too. Those that were interrupted
- * can go on. */
+ * under the cursor: its progress or its result, and its steps with their times; for a command, its
+ * latest output. Operations that run in a shell are listed, too. Those that were interrupted can be
+ * resumed. */
 #include "common/memory.h"
 #include "common/text.h"
 #include "console/model/format.h"
@@ -18,7 +18,7 @@
 #include <unistd.h>
 
 enum {
-    OTHER_COLUMNS = 26 + LIST_FIT_MAX, /* of the list, at most, beside the title */
+    OTHER_COLUMNS = 26 + LIST_FIT_MAX, /* the most that the list needs besides the title */
     LIST_SHARE = 3, /* the list gets at most a third of the rows, and its titles */
     UNFINISHED_AGE_MS = 3000,
     UNFINISHED_TAKE_BACK = 1 << 30, /* added to the number of an operation, in answers */
@@ -27,8 +27,8 @@ enum {
 /* One of three kinds. */
 struct task_row {
     const struct task *task;
-    int program;                         /* see program_describe; -1: it is none */
-    const struct operation_entry *other; /* of another slotctl, which runs */
+    int program;                         /* see program_describe; -1: not a command */
+    const struct operation_entry *other; /* running in another slotctl */
     int64_t started;                     /* milliseconds since 1970 */
 };
 
@@ -117,7 +117,7 @@ static int64_t view_tasks_number(const struct operation_entry *entry, const char
     return json_integer_value(json_object_get(entry->state, name));
 }
 
-/* How far it is, or what came of it. */
+/* Its progress, or its result. */
 static void view_tasks_write_progress(const void *items, int item, struct list_cell *cell)
 {
     const struct task_row *task_row = view_tasks_at(items, item);
@@ -199,7 +199,7 @@ static void view_tasks_add(struct tasks_view *view, const struct task_row *task_
     view->items[at] = *task_row;
 }
 
-/* Operations of other processes of slotctl: not of this one, nor of the commands behind ":". */
+/* Operations of other slotctl processes, excluding this one and the commands started at ":". */
 static void view_tasks_add_others(struct tui *tui, struct tasks_view *view)
 {
     for (size_t i = 0; i < view->unfinished.count; i++) {
@@ -242,7 +242,7 @@ static bool view_tasks_has_unfinished(struct tui *tui, void *state)
     return view_tasks_count_unfinished(state) > 0;
 }
 
-/* The command shows its plan, and asks. */
+/* The command shows its plan, and asks for confirmation. */
 static void view_tasks_resume(struct tui *tui, void *context, int answer)
 {
     char number[16];
@@ -317,7 +317,7 @@ static int view_tasks_draw_report(const struct task *task, struct area area, int
     return row;
 }
 
-/* What the operation has reported; only the end of it if not all fits. */
+/* What the operation has reported; only the end of it if it doesn't all fit. */
 static void view_tasks_draw_phases(const struct task *task, struct area area, int row)
 {
     enum { COLUMN = 11 };
@@ -357,7 +357,7 @@ static struct area view_tasks_last_row(struct area *area)
     return (struct area){ area->y + area->rows, area->x, 1, area->cols };
 }
 
-/* What a command has printed last is in the list; its page has the rest. */
+/* A command's latest output is in the list; its page has the rest. */
 static void view_tasks_draw_command(const struct program_facts *facts, struct area area)
 {
     struct format took;
