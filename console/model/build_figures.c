@@ -68,6 +68,7 @@ static const char *const info_texts[] = {
     "master_sync_total_bytes",
     "busy_script",
     "json_used",
+    "unexpected_error_replies",
     "module",
     "cluster_slot_export_failure",
     "loading",
@@ -188,6 +189,7 @@ static void build_read_figures(struct bytes info, struct model_figures *figures)
         text_print(figures->link_failure, sizeof figures->link_failure, "%.*s", (int)value.len,
             value.data);
     figures->json_used = reply_field_number(info, "json_used", 0) != 0;
+    figures->has_rejected = reply_field_number(info, "unexpected_error_replies", 0) > 0;
     figures->json_module = build_has_module(info, "ReJSON") || build_has_module(info, "json");
     figures->export_failure[0] = '\0';
     if (reply_field(info, "cluster_slot_export_failure", &value))

@@ -195,9 +195,11 @@ static void findings_find_without_json(
         if (primary == MODEL_NOBODY || !model_node_lacks_json(node, model->nodes[primary]))
             continue;
         struct finding *finding = finding_add(findings, row, model, i,
-            "replica %s runs %s without JSON, so it doesn't have the JSON documents of its primary "
-            "%s",
+            "replica %s runs %s %s the JSON documents of its primary %s",
             finding_node_name(model, i).text, node->figures.version,
+            node->figures.json_module
+                ? "and has rejected a replicated command, so it may lack changes to"
+                : "without JSON, so it doesn't have",
             finding_node_name(model, primary).text);
         finding_advise(finding, "replace it with a node that runs slotd: slotctl replace %s NEW",
             finding_node_name(model, i).text);

@@ -150,7 +150,8 @@ static bool guard_check_json(
     return !model_node_lacks_json(model->nodes[replica], model->nodes[primary]) ||
            model_node_is_lost(model->nodes[primary]) ||
            error_set(error,
-               "the JSON documents of %s would be lost, because %s doesn't support JSON: choose a "
+               "the JSON documents of %s would be lost, because %s doesn't support their commands: "
+               "choose a "
                "replica that runs slotd. If all documents have been deleted, restart the primary "
                "first",
                finding_node_name(model, primary).text, finding_node_name(model, replica).text);

@@ -77,7 +77,7 @@ bool model_node_is_slotd(const struct model_node *node)
 bool model_node_lacks_json(const struct model_node *node, const struct model_node *other)
 {
     return other->figures.json_used && node->figures.version[0] != '\0' &&
-           !model_node_is_slotd(node) && !node->figures.json_module;
+           !model_node_is_slotd(node) && (!node->figures.json_module || node->figures.has_rejected);
 }
 
 bool model_node_reads(const struct model_node *node, const struct model_node *other)

@@ -93,13 +93,14 @@ struct model_figures {
     bool link_up;           /* a replica is connected to its primary */
     bool json_used;         /* slotd: it has stored JSON documents since it started */
     bool json_module;       /* Redis or Valkey: it has a module for them */
+    bool has_rejected;      /* since its start, a command from its primary has failed */
     int64_t link_down_for;  /* seconds; -1: it is up */
     int64_t link_idle;      /* seconds since the primary last sent something */
     char busy_script[12];   /* "script" or "function": it keeps some slots busy; empty: none does */
     char link_failure[160]; /* the reason that a disconnected replica reports; empty: none */
     char version[MODEL_VERSION_MAX]; /* "slotd 0.1.0", "redis 7.0.15" */
-    char replid[41];  /* of the replication history to which the offset belongs; empty: none */
-    char replid2[41]; /* of its previous history, which it left at second_offset */
+    char replid[41];       /* of the replication history to which the offset belongs; empty: none */
+    char replid2[41];      /* of its previous history, which it left at second_offset */
     int64_t second_offset; /* of the first byte of that history that it lacks */
     /* The databases that have keys; a cluster can have several. The count is higher than
      * MODEL_DATABASES_MAX if not all of them are listed. */

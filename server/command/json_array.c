@@ -158,7 +158,8 @@ static void json_command_arrindex(struct call *call)
         return;
     lookup.value = json_argument_value(call, 3, NULL);
     struct json_query query = { JSON_KIND_ARRAY, 0, true, json_reply_index, &lookup,
-        .steps_per_child = 2 + json_size(lookup.value) / 16 };
+        .steps_per_child =
+            2 + json_size(lookup.value) / (json_kind(lookup.value) == JSON_KIND_STRING ? 16 : 1) };
     if (!json_is(lookup.value, JSON_NONE))
         json_command_query(call, 1, &query);
     json_release(lookup.value);

@@ -124,7 +124,7 @@ static void json_command_strappend(struct call *call)
         return;
     struct json more =
         json_argument_of_kind(call, call->argc - 1, JSON_KIND_STRING, "a string in double quotes");
-    struct json_edit edit = { json_append_string, &more, JSON_KIND_STRING };
+    struct json_edit edit = { json_append_string, &more, JSON_KIND_STRING, false, &more, 1 };
     if (!json_is(more, JSON_NONE))
         json_command_edit(call, call->argc == 4 ? 2 : call->argc, &edit, json_reply_number);
     json_release(more);

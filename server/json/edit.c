@@ -9,6 +9,7 @@
 
 #include "common/memory.h"
 #include <stdlib.h>
+#include <sys/param.h>
 
 static int json_edit_compare_places(const void *first, const void *second, void *arg)
 {
@@ -29,8 +30,10 @@ static bool json_edit_visit_children(struct json_edit *edit, struct json *contai
     struct json_match **matches, size_t count)
 {
     const uint32_t *positions = edit->search->positions + depth;
-    size_t first_removed = SIZE_MAX;
-    bool ok = true;
+    size_t first_removed = SIZE_MAX, last_removed = 0;
+    /* JSON.MSET may copy a large container for each of its keys. */
+    bool ok = !edit->search->is_draft || !json_is_shared(*container) ||
+              json_search_charge(edit->search, json_count(*container));
     for (size_t i = 0, end; ok && i < count; i = end) {
         uint32_t position = positions[matches[i]->trail];
         for (end = i + 1; end < count && positions[matches[end]->trail] == position;)
@@ -39,11 +42,13 @@ static bool json_edit_visit_children(struct json_edit *edit, struct json *contai
         ok = json_edit_visit(
             edit, child, depth + 1, json_tag(*container) == JSON_TAG_OBJECT, matches + i, end - i);
         json_close_child(*container, position);
-        if (json_is(*child, JSON_NONE) && first_removed == SIZE_MAX)
-            first_removed = position;
+        if (json_is(*child, JSON_NONE)) {
+            first_removed = MIN(first_removed, position);
+            last_removed = position;
+        }
     }
     if (first_removed != SIZE_MAX)
-        json_sweep(container, first_removed);
+        json_sweep(container, first_removed, last_removed);
     return ok;
 }
 
@@ -128,7 +133,7 @@ bool json_edit_allows(struct json_edit *edit, size_t bytes, unsigned depth)
 /* Removes the members that are null in the patch. */
 static void json_merge_remove(struct json *object, struct json patch)
 {
-    size_t first = SIZE_MAX;
+    size_t first = SIZE_MAX, last = 0;
     for (uint32_t i = 0; i < json_count(patch); i++) {
         if (!json_is(*json_child(patch, i), JSON_NULL))
             continue;
@@ -139,10 +144,11 @@ static void json_merge_remove(struct json *object, struct json patch)
         json_release(*child);
         *child = JSON_NONE;
         json_close_child(*object, (size_t)position);
-        first = (size_t)position < first ? (size_t)position : first;
+        first = MIN(first, (size_t)position);
+        last = MAX(last, (size_t)position);
     }
     if (first != SIZE_MAX)
-        json_sweep(object, first);
+        json_sweep(object, first, last);
 }
 
 void json_merge(struct json *value, struct json patch)

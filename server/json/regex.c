@@ -8,8 +8,10 @@
 
 #include "common/memory.h"
 #include "server/json/text.h"
+#include <ctype.h>
 #include <pcre2.h>
 #include <stdlib.h>
+#include <sys/param.h>
 #include <time.h>
 
 enum {
@@ -116,29 +118,37 @@ static bool json_regex_fail(struct json_search *search, const char *what, int co
 
 struct json_regex_survey {
     struct json_compiled *compiled;
-    const char *pattern;
+    struct bytes pattern;
 };
 
-/* An item such as `a{100}` fails only after it has read that far. `\X` and a script run have no
- * such bound. */
+/* An item such as `a{100}` fails only after it has read that far; a comment after it may have more
+ * braces. A script run has no such bound. Returns 1 for `\X`, which can take quadratic time. */
 static int json_regex_survey_item(pcre2_callout_enumerate_block *block, void *arg)
 {
     const struct json_regex_survey *survey = arg;
     struct json_compiled *compiled = survey->compiled;
-    struct bytes item = { survey->pattern + block->pattern_position, block->next_item_length };
-    const char *end = item.data + item.len, *brace = memrchr(item.data, '{', item.len);
-    size_t least = 0;
-    if (brace && !memchr(brace, ']', (size_t)(end - brace)))
-        while (++brace < end && *brace >= '0' && *brace <= '9' && least <= UINT16_MAX)
-            least = least * 10 + (size_t)(*brace - '0');
-    if (bytes_start_with(item, BYTES("\\X")) || bytes_start_with(item, BYTES("(*")))
-        least = SIZE_MAX;
+    /* After a final `(?i)`, PCRE2 10.42 reports an item that ends beyond the pattern. */
+    size_t start = MIN(block->pattern_position, survey->pattern.len);
+    struct bytes item = { survey->pattern.data + start,
+        MIN(block->next_item_length, survey->pattern.len - start) };
+    if (bytes_start_with(item, BYTES("\\X")))
+        return 1;
+    size_t least = bytes_start_with(item, BYTES("(*")) ? SIZE_MAX : 0;
+    for (size_t i = 0; i < item.len; i++) {
+        size_t count = 0;
+        for (size_t k = i + 1; item.data[i] == '{' && k < item.len &&
+                               isdigit((uint8_t)item.data[k]) && count <= UINT16_MAX;
+             k++)
+            count = count * 10 + (size_t)(item.data[k] - '0');
+        least = MAX(least, count);
+    }
     compiled->reach = least > compiled->reach ? least : compiled->reach;
     compiled->longest_item = item.len > compiled->longest_item ? item.len : compiled->longest_item;
     return 0;
 }
 
-static void json_regex_estimate_costs(struct json_compiled *compiled, struct bytes pattern)
+/* False: the pattern has an item whose cost can't be limited. */
+static bool json_regex_estimate_costs(struct json_compiled *compiled, struct bytes pattern)
 {
     uint32_t references, lookbehind;
     size_t frame;
@@ -147,8 +157,8 @@ static void json_regex_estimate_costs(struct json_compiled *compiled, struct byt
     pcre2_pattern_info(compiled->code, PCRE2_INFO_FRAMESIZE, &frame);
     compiled->item_steps = 1 + frame / FRAME_BYTES_PER_STEP;
     compiled->reach = references > 0 ? SIZE_MAX : lookbehind;
-    pcre2_callout_enumerate(compiled->code, json_regex_survey_item,
-        &(struct json_regex_survey){ compiled, pattern.data });
+    return pcre2_callout_enumerate(compiled->code, json_regex_survey_item,
+               &(struct json_regex_survey){ compiled, pattern }) == 0;
 }
 
 /* Returns a pattern that the search owns, or NULL after an error. */
@@ -177,8 +187,12 @@ static const struct json_compiled *json_regex_compile(
     struct json_compiled *kept = &regex->compiled[regex->compilations++ % PATTERNS_KEPT];
     json_release(kept->pattern);
     pcre2_code_free(kept->code);
-    *kept = (struct json_compiled){ json_hold(pattern), code };
-    json_regex_estimate_costs(kept, text);
+    *kept = (struct json_compiled){ JSON_NONE, code };
+    if (!json_regex_estimate_costs(kept, text)) {
+        error_set(search->error, "\\X is not supported in regular expressions");
+        return NULL;
+    }
+    kept->pattern = json_hold(pattern);
     if (json_regex_charge(search, (text.len + 1) * STEPS_PER_COMPILED_BYTE))
         return kept;
     json_regex_fail(search, "was stopped", PCRE2_ERROR_MATCHLIMIT);

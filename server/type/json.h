@@ -252,6 +252,7 @@ void json_release(struct json value); /* also accepts JSON_NONE */
 /* --- Changing. A value that is shared or packed is first replaced by a copy, which shares its
  * children. The caller keeps documents within JSON_SIZE_MAX and JSON_DEPTH_MAX. --- */
 
+bool json_is_shared(struct json container);
 /* Replaces a small container by its packed form; to be called when its changes are complete. */
 void json_pack(struct json *value);
 
@@ -267,9 +268,9 @@ void json_put(struct json *object, struct json name, struct json value);
  * remove the child, release it, store JSON_NONE, and call json_sweep after the last one. */
 struct json *json_open_child(struct json *container, size_t position);
 void json_close_child(struct json container, size_t position);
-/* Removes the children that are JSON_NONE. `first` is the position of the first one. Elements keep
+/* Removes the children that are JSON_NONE. They are between `first` and `last`. Elements keep
  * their order; in an object, the last member fills each gap. */
-void json_sweep(struct json *container, size_t first);
+void json_sweep(struct json *container, size_t first, size_t last);
 
 /* --- For json*.c in this folder. --- */
 

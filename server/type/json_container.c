@@ -159,9 +159,14 @@ struct json json_container_copy(struct json container, struct json (*take)(struc
     return copy;
 }
 
+bool json_is_shared(struct json container)
+{
+    return refs_are_shared(json_refs(container));
+}
+
 static struct json_container *json_own(struct json *container)
 {
-    if (json_is_packed(*container) || refs_are_shared(json_refs(*container))) {
+    if (json_is_packed(*container) || json_is_shared(*container)) {
         struct json copy = json_container_copy(*container, json_hold);
         json_release(*container);
         *container = copy;
@@ -263,11 +268,11 @@ void json_close_child(struct json container, size_t position)
 
 /* The last member takes the place of a removed one. RedisJSON does the same, and tests of its
  * clients expect that order. */
-static void json_sweep_object(struct json object, size_t position)
+static void json_sweep_object(struct json object, size_t position, size_t end)
 {
     struct json_container *node = json_node(object);
     struct json_index index = json_index_of(object);
-    while (position < node->count) {
+    while (position < node->count && position < end) {
         struct json *member = node->items + 2 * position;
         if (!json_is(member[1], JSON_NONE)) {
             position++;
@@ -294,10 +299,10 @@ static void json_sweep_array(struct json_container *node, size_t first)
     json_set_count(node, kept);
 }
 
-void json_sweep(struct json *container, size_t first)
+void json_sweep(struct json *container, size_t first, size_t last)
 {
     if (json_tag(*container) == JSON_TAG_OBJECT)
-        json_sweep_object(*container, first);
+        json_sweep_object(*container, first, last + 1);
     else
         json_sweep_array(json_node(*container), first);
     json_fit(container, json_count(*container));

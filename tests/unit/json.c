@@ -127,7 +127,7 @@ Test(json, regular_expressions_are_charged_for_the_bytes_that_they_read)
 {
     const char *letters = repeat("[\"", "a", 2000, "!\"]");
     const char *const patterns[] = { "a*+[0-9]", "a{2001}|[0-9]", "(?<=a{1000})a[0-9]",
-        "^(a{999})a*?\\\\1[0-9]", "\\\\X{2}[0-9]", repeat("^[", "a", 500, "]*+[0-9]") };
+        "^(a{999})a*?\\\\1[0-9]", "a{2001}(?#{)|[0-9]", repeat("^[", "a", 500, "]*+[0-9]") };
     for (size_t i = 0; i < sizeof(patterns) / sizeof(*patterns); i++) {
         const char *path = scratch_printf("$[?(@=~'%s')]", patterns[i]);
         cr_expect_not_null(strstr(find(letters, path, 50000), "was stopped"), "%s", path);
@@ -135,6 +135,8 @@ Test(json, regular_expressions_are_charged_for_the_bytes_that_they_read)
     }
     cr_expect_str_eq(find(letters, "$[?(@=~'[a-z]{3}-[0-9]+')]", 50000), "[]");
     cr_expect_str_eq(find(letters, "$[?(@=~'^[a-z]+!$')]", 50000), letters);
+    cr_expect_str_eq(find(letters, "$[?(@=~'[abcdefgh](?-i)')]", 50000), letters);
+    cr_expect_not_null(strstr(find(letters, "$[?(@=~'\\\\X+')]", 50000), "not supported"));
 }
 
 static struct json name_of(int number)
@@ -156,7 +158,7 @@ Test(json, large_objects_keep_their_index)
             *json_open_child(&object, position) = JSON_NONE;
             json_close_child(object, position);
         }
-        json_sweep(&object, first);
+        json_sweep(&object, first, first + 1);
         left -= 1 + (round % 5 == 0);
         cr_assert_eq(json_count(object), left);
         for (uint32_t i = 0; i < json_count(object); i++) {
