@@ -499,6 +499,15 @@ static void dispatch_end_asking(struct session *session, const struct request *r
         session->flags &= ~(unsigned)SESSION_ASKING;
 }
 
+/* The commands of a pipeline or of the primary's stream wait only once for each slot. */
+static void dispatch_update_queues(const struct call *call, enum dispatch_result result)
+{
+    if (result != DISPATCH_RETRY)
+        session_keep_queues(call->session, call->slot ? &call->slot->lock : NULL);
+    else if (!call->queued)
+        session_leave_queues(call->session, false);
+}
+
 bool dispatch_may_suspend(const struct request *request)
 {
     if (!request->entry || !request->entry->may_suspend)
@@ -555,8 +564,7 @@ enum dispatch_result dispatch_run(struct executor *executor, struct request *req
         dispatch_count_refusal(executor, request->session, request->entry);
     if (asking && result != DISPATCH_RETRY)
         dispatch_end_asking(session, request);
-    if (__builtin_expect(session->queued != NULL, 0) && !(result == DISPATCH_RETRY && call.queued))
-        session_leave_queues(
-            session, result != DISPATCH_RETRY && !executor->post); /* see pipeline.c */
+    if (__builtin_expect(session->queued != NULL, 0))
+        dispatch_update_queues(&call, result);
     return result;
 }

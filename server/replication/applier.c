@@ -179,6 +179,7 @@ static enum applier_result applier_run_turns(
         turn_begin(applier->executor->turn);
         if (role_generation() != generation) {
             turn_end(applier->executor->turn);
+            session_leave_queues(&applier->session, true);
             return APPLY_STOPPED;
         }
         if (pause_is_on()) {
@@ -200,6 +201,8 @@ static enum applier_result applier_run_turns(
         if (!more)
             break;
     } while (result == APPLY_OK);
+    if (result != APPLY_WAIT)
+        session_leave_queues(&applier->session, true);
     return result;
 }
 

@@ -173,6 +173,11 @@ void session_begins_script(struct session *session)
     session_leave_queue(session, &session->executor->scripts_full);
 }
 
+void session_keep_queues(struct session *session, const struct slot_lock *lock)
+{
+    slot_queue_keep(&session->queued->waiter, lock);
+}
+
 void session_leave_queues(struct session *session, bool for_good)
 {
     if (!session->queued)

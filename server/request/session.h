@@ -105,6 +105,9 @@ bool session_waits_behind(struct session *session, struct slot_lock *lock);
 void session_leave_queue(struct session *session, const struct slot_lock *lock);
 /* A script of the session begins: it may do so even while others wait for slot_queue_all. */
 void session_begins_script(struct session *session);
+/* A command of a session with `queued` has run: see slot_queue_keep. Whoever runs its commands must
+ * call session_leave_queues at the end of the batch. */
+void session_keep_queues(struct session *session, const struct slot_lock *lock);
 /* Leaves the queues. for_good: its request has been served or abandoned. Otherwise the request
  * keeps its place in the order of arrival. */
 void session_leave_queues(struct session *session, bool for_good);

@@ -220,6 +220,7 @@ void script_become_slow(struct script *script)
     acl_rights_keep(&script->rights);
     busy_script_enter(&script->run.script);
     script_run_mark_slots(script->call);
+    session_leave_queues(script->call->session, false); /* those that earlier commands have kept */
 }
 
 static void script_run_report_busy(struct script *script)

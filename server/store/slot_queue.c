@@ -11,6 +11,7 @@ struct slot_place {
     struct slot_waiter *waiter;
     struct slot_lock *lock;
     bool needs_all;                     /* of slot_queue_all: no script begins before it */
+    bool is_kept;                       /* see slot_queue_keep */
     struct slot_place *next, *previous; /* in its chain */
     struct slot_place *next_of_waiter;
 };
@@ -207,34 +208,49 @@ bool slot_queue_is_awaited(const struct slot_lock *lock)
     return is_awaited;
 }
 
-/* `only`: the lock whose queue it leaves; NULL: all. */
-static void slot_queue_remove_places(struct slot_waiter *waiter, const struct slot_lock *only)
+/* Frees the waiter's place at *link. */
+static void slot_queue_drop_place(struct slot_waiter *waiter, struct slot_place **link)
 {
-    struct slot_place **link = &waiter->places, *place;
-    pthread_mutex_lock(&mutex);
-    while ((place = *link)) {
-        if (only && place->lock != only) {
-            link = &place->next_of_waiter;
-            continue;
-        }
-        *link = place->next_of_waiter;
-        slot_queue_remove_place(place);
-        if (waiter->awaited == place->lock)
-            waiter->awaited = NULL;
-        slot_queue_wake_next(place->lock);
-        free(place);
-    }
-    pthread_mutex_unlock(&mutex);
+    struct slot_place *place = *link;
+    *link = place->next_of_waiter;
+    slot_queue_remove_place(place);
+    if (waiter->awaited == place->lock)
+        waiter->awaited = NULL;
+    slot_queue_wake_next(place->lock);
+    free(place);
 }
 
 void slot_queue_leave(struct slot_waiter *waiter)
 {
-    slot_queue_remove_places(waiter, NULL);
+    pthread_mutex_lock(&mutex);
+    while (waiter->places)
+        slot_queue_drop_place(waiter, &waiter->places);
+    pthread_mutex_unlock(&mutex);
 }
 
 void slot_queue_leave_one(struct slot_waiter *waiter, const struct slot_lock *lock)
 {
-    slot_queue_remove_places(waiter, lock);
+    pthread_mutex_lock(&mutex);
+    struct slot_place **link = &waiter->places;
+    while (*link && (*link)->lock != lock)
+        link = &(*link)->next_of_waiter;
+    if (*link)
+        slot_queue_drop_place(waiter, link);
+    pthread_mutex_unlock(&mutex);
+}
+
+void slot_queue_keep(struct slot_waiter *waiter, const struct slot_lock *lock)
+{
+    pthread_mutex_lock(&mutex);
+    for (struct slot_place **link = &waiter->places; *link;) {
+        (*link)->is_kept |= (*link)->lock == lock;
+        if ((*link)->is_kept)
+            link = &(*link)->next_of_waiter;
+        else
+            slot_queue_drop_place(waiter, link);
+    }
+    slot_queue_await(waiter, NULL, false);
+    pthread_mutex_unlock(&mutex);
 }
 
 void slot_queue_released(struct slot_lock *lock)

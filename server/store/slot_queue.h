@@ -26,8 +26,8 @@ struct slot_waiter {
     void (*wake)(struct slot_waiter *waiter);
     uint64_t ticket;                 /* order of arrival; 0: not assigned yet */
     const struct slot_lock *awaited; /* through whose queue it is woken; NULL: none */
-    bool is_script; /* it waits there for earlier waiters, not only for the lock */
-    bool woken;     /* since it last joined a queue */
+    bool is_script;                  /* it waits there for earlier waiters, not only for the lock */
+    bool woken;                      /* since it last joined a queue */
     struct slot_place *places;
 };
 
@@ -51,6 +51,10 @@ bool slot_queue_is_awaited(const struct slot_lock *lock);
  * waiter keeps its ticket: if it joins a queue again, it regains its position. */
 void slot_queue_leave(struct slot_waiter *waiter);
 void slot_queue_leave_one(struct slot_waiter *waiter, const struct slot_lock *lock);
+/* For a waiter whose command has run, and that has more: it leaves all queues but that of this lock
+ * (NULL: none) and those that it has kept before. These places only hold back later scripts, so its
+ * next commands don't have to wait for the same slots again. */
+void slot_queue_keep(struct slot_waiter *waiter, const struct slot_lock *lock);
 
 /* For threads with nothing else to do: waits in the kernel until take(lock) returns true. It is
  * called whenever it is this thread's turn in the queue. */

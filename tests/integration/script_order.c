@@ -396,3 +396,25 @@ Test(script_order, a_script_in_a_transaction_does_not_keep_a_replica_from_being_
     node_expect(replica, "OK", "REPLICAOF NO ONE");
     client_expect_next(client, "[-ERR Script killed*");
 }
+
+Test(script_order, a_pipeline_waits_only_once_for_each_slot)
+{
+    struct node *node = node_start("%s", config);
+    struct client *pipeline = open_client(node), *later = open_client(node);
+    struct client *first = start_script(node, HOLD, "a", "a");
+    start_script(node, HOLD, "b", "b");
+    cr_assert(client_queue(pipeline, "INCR a") && client_queue(pipeline, "INCR b"));
+    send(pipeline, "INCR a");
+    await_requests(node);
+    send(later, "EVAL %s 1 a later", HOLD);
+    await_requests(node);
+    end_script(node, "a");
+    client_expect_next(first, "(nil)");
+    client_expect_next(pipeline, "1");
+    node_expect(node, "1", "GET a");
+    end_script(node, "b");
+    client_expect_next(pipeline, "1");
+    client_expect_next(pipeline, "2");
+    end_script(node, "later");
+    client_expect_next(later, "(nil)");
+}

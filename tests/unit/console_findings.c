@@ -155,6 +155,9 @@ Test(console_findings, a_replica_without_json_would_lose_documents)
     replica->figures.json_module = true;
     fake_cluster_update(model);
     cr_expect_null(fake_cluster_finding(model, "replica-without-json"));
+    replica->figures.has_rejected = true;
+    fake_cluster_update(model);
+    cr_expect_not_null(fake_cluster_finding(model, "replica-without-json"));
 }
 
 /* Its primary waits some seconds for more replicas, and only it says so. */
