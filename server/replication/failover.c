@@ -31,7 +31,9 @@ static struct {
     char host[REPLICA_IP_MAX]; /* empty: any replica */
     int port;
     bool force;
-    int64_t deadline; /* monotonic ms; 0: none */
+    int64_t timeout_ms; /* 0: none */
+    int64_t
+        paused_at; /* monotonic ms; the timeout begins here, because scripts can delay the pause */
 } failover;
 
 static enum state failover_get_state(void)
@@ -63,6 +65,8 @@ static bool failover_change_state(enum state from, enum state to)
     bool moved = failover.state == from;
     if (moved)
         failover.state = to;
+    if (moved && to == WAITING)
+        failover.paused_at = clock_monotonic_ms();
     pthread_mutex_unlock(&mutex);
     return moved;
 }
@@ -166,7 +170,8 @@ static void failover_wait_for_target(int64_t now)
     char host[REPLICA_IP_MAX];
     memcpy(host, failover.host, sizeof(host));
     int port = failover.port;
-    bool force = failover.force, late = failover.deadline && now >= failover.deadline;
+    bool force = failover.force,
+         late = failover.timeout_ms && now - failover.paused_at >= failover.timeout_ms;
     pthread_mutex_unlock(&mutex);
     if (replicas_find(host, port, replicas_needed_offset(), &target))
         failover_hand_over(target.ip, target.port);
@@ -263,7 +268,7 @@ static void failover_begin(const struct options *options)
     failover.state = ASKED;
     failover.force = options->force;
     failover.port = (int)options->port;
-    failover.deadline = options->has_timeout ? clock_monotonic_ms() + options->timeout_ms : 0;
+    failover.timeout_ms = options->timeout_ms;
     memcpy(failover.host, options->host, sizeof(failover.host));
     pthread_mutex_unlock(&mutex);
     log_write(LOG_NOTICE, "Failover started: writes are paused");
