@@ -175,7 +175,8 @@ static struct block_waiter *block_serve_queue(
         const struct entry *entry = block_find_entry(executor, mark);
         if (!entry && queue->also_gone == 0)
             break;
-        if (!block_is_ready(waiter, entry) || !block_may_serve(waiter))
+        if (atomic_load(&waiter->state) == BLOCK_LEAVING || !block_is_ready(waiter, entry) ||
+            !block_may_serve(waiter))
             continue;
         if (!block_holds_slots(held, waiter))
             return waiter;

@@ -145,6 +145,8 @@ void block_waiter_leave(void *arg)
     if (busy) {
         if (!waiter->queued.wake)
             waiter->queued.wake = block_waiter_wake;
+        if (waiter->async_reply) /* the client is still there */
+            slot_queue_reserve(&waiter->queued, waiter->slots, waiter->slot_count);
         slot_queue_join(&waiter->queued, &busy->lock);
         return;
     }

@@ -93,8 +93,9 @@ static const struct running_script *busy_script_find_oldest(void)
     for (const struct running_script *script = busy_list; script; script = script->next)
         if (script->start_us < oldest->start_us)
             oldest = script;
-    bool is_spared =
-        oldest && oldest->must_finish && clock_monotonic_us() - oldest->start_us < 1000000;
+    bool is_spared = oldest && oldest->must_finish &&
+                     config_number(CONFIG_BUSY_REPLY_THRESHOLD) > 0 &&
+                     clock_monotonic_us() - oldest->start_us < 1000000;
     return is_spared ? NULL : oldest;
 }
 

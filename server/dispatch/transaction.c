@@ -543,6 +543,8 @@ static void transaction_exec(struct call *call)
                 transaction_lock_and_exec(call, &all, first, every);
             if (uses_scripts)
                 slot_locks_end_undeclared(call->executor);
+        } else {
+            session_reserve(session, all.slots, all.count);
         }
     }
     free(all.slots);

@@ -112,7 +112,7 @@ Test(cluster, replica_that_is_reset_has_no_keys)
     cr_expect_eq(node_integer(replica, "DBSIZE"), 0);
 }
 
-/* The role cannot change while the script runs, so the replica goes on applying writes. */
+/* The role cannot change until the script is killed, so the replica continues to apply writes. */
 Test(cluster, replica_that_is_reset_during_a_script_has_no_keys)
 {
     struct cluster *cluster = cluster_start(3, 1, "busy-reply-threshold 0\n");
@@ -128,8 +128,7 @@ Test(cluster, replica_that_is_reset_during_a_script_has_no_keys)
     cr_assert(client_queue(admin, "CLUSTER RESET") && client_flush(admin));
     wait_until(20000, info_number(node_text(replica, "CLUSTER INFO"), "cluster_known_nodes") == 1);
     node_expect(primary, "OK", "SET k v");
-    wait_until(20000, node_integer(replica, "DBSIZE") == 1);
-    node_expect(replica, "OK", "SCRIPT KILL");
+    client_expect_next(script, "-ERR Script killed*");
     client_expect_next(admin, "OK");
     client_expect(admin, "[master, *", "ROLE");
     client_expect(admin, "0", "DBSIZE");

@@ -563,7 +563,7 @@ Test(long_scripts, functions_have_their_names_from_the_start)
         name = name ? name + 6 : "";
         cr_assert(!*name || strncmp(name, "short,", 6) == 0 || *name == 'e', "%.20s", name);
     }
-    node_expect(node, "OK", "FUNCTION KILL");
+    wait_until(20000, strcmp(node_text(node, "FUNCTION KILL"), "OK") == 0);
     client_expect_success(client, 1 + CALLS + 2);
     client_close(client);
 }

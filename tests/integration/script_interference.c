@@ -340,7 +340,10 @@ Test(script_interference, a_script_that_has_waited_for_a_full_worker_keeps_no_ot
                   client_flush(clients[i]));
         node_expect(node, "PONG", "PING");
     }
-    node_expect(node, "OK", "SCRIPT KILL");
+    for (int i = 0; i < 2; i++) {
+        node_expect(node, "OK", "SCRIPT KILL");
+        client_expect_next(clients[i], "-ERR Script killed*");
+    }
     client_expect_next(clients[SCRIPTS_MAX + 1], "1");
 }
 

@@ -418,3 +418,40 @@ Test(script_order, a_pipeline_waits_only_once_for_each_slot)
     end_script(node, "later");
     client_expect_next(later, "(nil)");
 }
+
+Test(script_order, a_client_that_has_gone_does_not_hold_up_the_next_blocked_client)
+{
+    struct node *node = node_start("%s", config);
+    struct client *gone = open_client(node), *waiter = open_client(node);
+    send(gone, "BLPOP queue other 0");
+    node_wait_blocked(node, 1);
+    send(waiter, "BLPOP queue 0");
+    node_wait_blocked(node, 2);
+    start_script(node, HOLD, "other", "other");
+    int64_t clients = node_info_number(node, "connected_clients");
+    client_close(gone);
+    wait_until(20000, node_info_number(node, "connected_clients") < clients);
+    node_expect(node, "1", "RPUSH queue job");
+    client_expect_next(waiter, "[queue, job]");
+    node_expect(node, "1", "EVAL %s 1 queue", "return 1");
+    end_script(node, "other");
+}
+
+/* The replica can't acknowledge the script's write until after the script. */
+Test(script_order, the_timeout_of_failover_begins_after_a_writing_script, LONG_TEST)
+{
+    struct node *node = node_start("%s", config);
+    struct node *replica = node_start_replica(node, "");
+    wait_until(20000, node_in_sync(replica, node));
+    struct client *script = start_script(node, "redis.call('set', 'k', 1)" HOLD, "k", "writer");
+    node_expect(node, "OK", "FAILOVER TIMEOUT 1000");
+    int64_t asked_us = node_info_number(node, "server_time_usec");
+    wait_until(20000, node_info_number(node, "server_time_usec") - asked_us > 1000 * 1000);
+    node_pause(replica);
+    int64_t before_us = node_info_number(node, "server_time_usec");
+    end_script(node, "writer");
+    client_expect_next(script, "(nil)");
+    wait_until(20000, node_log_has(node, "Failover cancelled"));
+    cr_expect_gt(node_info_number(node, "server_time_usec") - before_us, 900 * 1000);
+    node_resume(replica);
+}
