@@ -4,6 +4,7 @@
 #include "server/cluster/current_view.h"
 #include "server/cluster/endpoint.h"
 #include "server/command/cluster_admin.h"
+#include "server/command/cluster_migration.h"
 #include "server/command/cluster_slot_stats.h"
 #include "server/command/flush.h"
 #include "server/command/slot_migration.h"
@@ -351,6 +352,12 @@ static const struct command_arg range_args[] = { ARG("start-slot", ARG_INTEGER),
 static const struct command_arg migration_args[] = { { "range", ARG_BLOCK, ARG_MULTIPLE,
                                                          "SLOTSRANGE", 0, NULL, range_args },
     WITH("node-id", ARG_STRING, "NODE"), { 0 } };
+static const struct command_arg task_args[] = { WITH("task-id", ARG_STRING, "ID"),
+    TOKEN("all", "ALL"), { 0 } };
+static const struct command_arg task_verbs[] = { { "import", ARG_BLOCK, ARG_MULTIPLE, "IMPORT", 0,
+                                                     NULL, range_args },
+    { "cancel", ARG_ONEOF, 0, "CANCEL", 0, NULL, task_args },
+    { "status", ARG_ONEOF, 0, "STATUS", 0, NULL, task_args }, { 0 } };
 static const struct command_arg failover_args[] = { TOKEN("force", "FORCE"),
     TOKEN("takeover", "TAKEOVER"), { 0 } };
 static const struct command_arg flush_args[] = { TOKEN("async", "ASYNC"), TOKEN("sync", "SYNC"),
@@ -431,6 +438,11 @@ static const struct command cluster_subcommands[] = {
         "O(N), N slots; the keys are moved in the background",
         "Moves slots with their keys to other primaries, atomically",
         .args = ARGS({ "migration", ARG_BLOCK, ARG_MULTIPLE, NULL, 0, NULL, migration_args })),
+    ROW("migration", cluster_migration, -4,
+        CMD_ADMIN | CMD_STALE | CMD_NO_ASYNC_LOADING | CMD_AFTER_PARKED, "8.4.0",
+        "O(N), N slots; the keys are moved in the background",
+        "Imports slots atomically from another slotd node, or lists or cancels migrations",
+        .args = ARGS(CHOICE("subcommand", 0, task_verbs))),
     ROW("myid", cluster_command_myid, 2, VIEW, "3.0.0", "O(1)", "Returns the ID of this node"),
     ROW("myshardid", cluster_command_myshardid, 2, VIEW, "7.2.0", "O(1)",
         "Returns the ID of the shard that this node belongs to", .tips = varies),

@@ -124,6 +124,20 @@ void slot_migration_getslotmigrations(struct call *call)
 
 /* ---- CLUSTER SYNCSLOTS ---- */
 
+/* From a target, see migration/import_request.c. */
+static void slot_migration_export(struct call *call)
+{
+    struct job_words words;
+    struct error error;
+    if (!job_record_parse(call->argv + 3, call->argc - 3, &words, NULL) ||
+        !node_id_is_set(&words.spec.name) || slot_set_is_empty(&words.spec.slots))
+        call_error_syntax(call);
+    else if (export_request(&words.spec, &error))
+        reply_ok(call->reply);
+    else
+        reply_error(call->reply, "REFUSED %s", error.text);
+}
+
 void slot_migration_syncslots(struct call *call)
 {
     if (call->session->flags & SESSION_IMPORT)
@@ -134,6 +148,8 @@ void slot_migration_syncslots(struct call *call)
         return;
     else if (bytes_is(call->argv[2], "ESTABLISH"))
         import_establish(call);
+    else if (bytes_is(call->argv[2], "EXPORT"))
+        slot_migration_export(call);
     else
         reply_error(call->reply,
             "CLUSTER SYNCSLOTS %.*s should only be used by slot migration clients",

@@ -38,7 +38,8 @@ struct exporter {
     struct slot **slots;  /* owned; one slot in all databases */
     struct entry **large; /* owned, with their entries; copied under the lock, sent after it */
     size_t large_count, large_capacity;
-    bool ok; /* for export_write_cell */
+    int64_t frozen_at; /* monotonic ms; 0: the slots have not been frozen */
+    bool ok;           /* for export_write_cell */
 };
 
 /* ---- Copying the slots ---- */
@@ -227,6 +228,7 @@ static bool export_prepare_grant(struct exporter *exporter)
         ok = export_follow(exporter);
     while (ok && !slot_job_try_change(job, export_freeze))
         ok = export_follow(exporter);
+    exporter->frozen_at = ok ? clock_monotonic_ms() : 0;
     return ok;
 }
 
@@ -404,6 +406,8 @@ static void export_run(struct slot_job *job)
         exporter.link.deadline_ms = clock_monotonic_ms() + HANDOVER_TAKE_MS;
         result = export_resolve(job, &exporter.link);
     }
+    if (exporter.frozen_at != 0)
+        job->frozen_ms = clock_monotonic_ms() - exporter.frozen_at;
     export_link_close(&exporter.link);
     job->queued = 0;
     export_settle(job, result);
@@ -453,13 +457,13 @@ bool export_start(struct slot_job_spec *specs, size_t count, struct error *error
     const struct cluster_view *view = current_view_hold();
     struct slot_set all = { 0 };
     slot_job_lock();
-    bool ok = slot_job_count_threads() + count <= SLOT_JOBS_MAX ||
-              error_set(error, "At most %d slot migrations can run at a time", SLOT_JOBS_MAX);
+    bool ok = slot_job_check_room(count, error);
     for (size_t i = 0; ok && i < count; i++)
         ok = export_check(view, &specs[i], &all, error);
     for (size_t i = 0; ok && i < count; i++) {
         specs[i].is_export = true;
-        specs[i].name = node_id_random();
+        if (!specs[i].is_requested)
+            specs[i].name = node_id_random();
         specs[i].source = view->nodes[view->myself].id;
         slot_job_start(slot_job_add(&specs[i], JOB_CONNECTING), export_run);
     }
@@ -468,17 +472,25 @@ bool export_start(struct slot_job_spec *specs, size_t count, struct error *error
     return ok;
 }
 
+bool export_request(struct slot_job_spec *spec, struct error *error)
+{
+    slot_job_lock();
+    const struct slot_job *job = slot_job_find_name(&spec->name);
+    bool is_known = job != NULL, has_failed = job && job->state > JOB_SUCCESS;
+    if (has_failed)
+        *error = job->reason;
+    slot_job_unlock();
+    spec->is_requested = true;
+    return is_known ? !has_failed : export_start(spec, 1, error);
+}
+
 size_t export_cancel_all(void)
 {
     size_t count = 0;
     slot_job_lock();
-    for (struct slot_job *job = slot_job_newest(); job; job = job->next) {
-        if (!job->spec.is_export || !job->has_thread || job->state >= JOB_FAILOVER_GRANTED)
-            continue;
-        job->cancelled = job->cancelled || !job->stopped;
-        slot_job_stop_locked(job, "Cancelled by CLUSTER CANCELSLOTMIGRATIONS");
-        count++;
-    }
+    for (struct slot_job *job = slot_job_newest(); job; job = job->next)
+        count += job->spec.is_export &&
+                 slot_job_cancel(job, "Cancelled by CLUSTER CANCELSLOTMIGRATIONS");
     slot_job_unlock();
     return count;
 }

@@ -1,16 +1,10 @@
 #include "server/migration/export_link.h"
 
-#include "common/number.h"
-#include "server/cluster/current_view.h"
-#include "server/config/config.h"
+#include "server/migration/job_connection.h"
 #include "server/migration/job_record.h"
 #include "server/sys/clock.h"
-#include <limits.h>
-#include <stdio.h>
-#include <stdlib.h>
 
 enum {
-    CONNECT_MS = 5000,
     ACK_EVERY_MS = 1000,
     SEND_AT = 64 * 1024,     /* bytes of output */
     OUTPUT_KEPT = 1 << 20,   /* bytes of memory for it */
@@ -19,21 +13,18 @@ enum {
 
 static int export_link_timeout_ms(const struct export_link *link)
 {
-    int64_t ms = config_number(CONFIG_REPL_TIMEOUT) * 1000;
-    if (link->deadline_ms != 0)
-        ms = link->deadline_ms - clock_monotonic_ms();
-    return ms < 1 ? 1 : ms > INT_MAX ? INT_MAX : (int)ms;
+    if (link->deadline_ms == 0)
+        return job_connection_timeout_ms();
+    int64_t ms = link->deadline_ms - clock_monotonic_ms();
+    return ms < 1 ? 1 : (int)ms;
 }
 
 static bool export_link_report(struct export_link *link, enum migrate_connection_status status)
 {
-    if (status == MIGRATE_CONNECTION_BROKEN)
-        return slot_job_fail(link->job, "Connection lost to target. Check CLUSTER "
-                                        "GETSLOTMIGRATIONS on the target node for more "
-                                        "information.");
-    return slot_job_fail(link->job,
-        link->deadline_ms != 0 ? "Timed out waiting for the target while writes were paused"
-                               : "Timed out after too long with no interaction");
+    if (status == MIGRATE_CONNECTION_TIMEOUT && link->deadline_ms != 0)
+        return slot_job_fail(
+            link->job, "Timed out waiting for the target while writes were paused");
+    return job_connection_fail(link->job, status);
 }
 
 static bool export_link_send(struct export_link *link)
@@ -112,7 +103,7 @@ bool export_link_exchange(struct export_link *link, int wait_ms)
     if (status == MIGRATE_CONNECTION_BROKEN)
         return export_link_report(link, status);
     int64_t now = clock_monotonic_ms();
-    if (now - link->heard_ms > config_number(CONFIG_REPL_TIMEOUT) * 1000 ||
+    if (now - link->heard_ms > job_connection_timeout_ms() ||
         (link->deadline_ms != 0 && now > link->deadline_ms))
         return export_link_report(link, MIGRATE_CONNECTION_TIMEOUT);
     return true;
@@ -125,65 +116,30 @@ static bool export_link_drain(struct export_output *output)
 
 /* ---- Opening and closing ---- */
 
-static bool export_link_connect(struct export_link *link)
+/* To a target that has asked for the slots, TARGET says that this is no new job. */
+static bool export_link_establish(struct export_link *link)
 {
-    struct slot_job *job = link->job;
-    const struct cluster_view *view = current_view_hold();
-    uint16_t target = cluster_view_find(view, bytes_of(job->spec.target.text));
-    struct address address =
-        target == CLUSTER_NO_NODE ? (struct address){ 0 } : view->nodes[target].address;
-    current_view_release(view);
-    char port[NUMBER_TEXT_MAX];
-    enum migrate_connection_status status;
-    snprintf(port, sizeof(port), "%d", address.port);
-    link->connection = migrate_connection_open_new(address.ip, port, CONNECT_MS, &status);
-    if (!link->connection)
-        return slot_job_fail(job, "Unable to connect to target node at %s:%s", address.ip, port);
-    slot_job_lock();
-    job->fd = link->connection->transport.fd;
-    slot_job_unlock();
-    return !job->stopped;
-}
-
-/* Sends the output, which is one command, and reads its reply. */
-static bool export_link_ask(struct export_link *link, const char *failure)
-{
+    const struct slot_job_spec *spec = &link->job->spec;
+    struct buffer *command = &link->output.bytes;
     char line[MIGRATE_LINE_MAX];
-    if (!export_link_send(link))
-        return false;
-    enum migrate_connection_status status =
-        migrate_connection_read_line(link->connection, line, export_link_timeout_ms(link));
-    if (status != MIGRATE_CONNECTION_OK)
-        return export_link_report(link, status);
-    return line[0] == '+' || slot_job_fail(link->job, "%s: %s", failure, resp_hide_arguments(line));
-}
-
-static bool export_link_authenticate(struct export_link *link)
-{
-    struct bytes user, password;
-    user.data = config_password(CONFIG_MASTERUSER, &user.len);
-    password.data = config_password(CONFIG_MASTERAUTH, &password.len);
-    struct bytes argv[] = { BYTES("AUTH"), user.len > 0 ? user : password, password };
-    if (password.len > 0)
-        resp_write_command(&link->output.bytes, argv, user.len > 0 ? 3 : 2);
-    free((char *)user.data);
-    free((char *)password.data);
-    slot_job_set_state(link->job, JOB_AUTHENTICATING);
-    return password.len == 0 || export_link_ask(link, "Failed to AUTH to target node");
+    slot_job_set_state(link->job, JOB_ESTABLISHING);
+    slot_job_append_command(command,
+        (const char *const[]){ "ESTABLISH", "SOURCE", spec->source.text, "NAME", spec->name.text,
+            spec->is_requested ? "TARGET" : NULL, spec->target.text, NULL },
+        &spec->slots);
+    bool ok = job_connection_ask(link->job, link->connection, buffer_bytes(command), line);
+    command->len = 0;
+    return ok && (line[0] == '+' ||
+                     slot_job_fail(link->job, "Received error during handshake to target: %s",
+                         resp_hide_arguments(line)));
 }
 
 bool export_link_open(struct export_link *link, struct slot_job *job)
 {
     *link = (struct export_link){ .output.drain = export_link_drain, .job = job };
     link->reader.authenticated = true;
-    if (!export_link_connect(link) || !export_link_authenticate(link))
-        return false;
-    slot_job_set_state(job, JOB_ESTABLISHING);
-    slot_job_append_command(&link->output.bytes,
-        (const char *const[]){
-            "ESTABLISH", "SOURCE", job->spec.source.text, "NAME", job->spec.name.text, NULL },
-        &job->spec.slots);
-    if (!export_link_ask(link, "Received error during handshake to target"))
+    link->connection = job_connection_open(job);
+    if (!link->connection || !export_link_establish(link))
         return false;
     /* Tells a slotd that it may send FINISH here. Valkey ignores it. */
     slot_job_append_command(
@@ -195,11 +151,7 @@ bool export_link_open(struct export_link *link, struct slot_job *job)
 
 void export_link_close(struct export_link *link)
 {
-    slot_job_lock();
-    link->job->fd = -1;
-    slot_job_unlock();
-    if (link->connection)
-        migrate_connection_close(link->connection);
+    job_connection_close(link->job, link->connection);
     link->connection = NULL;
     resp_reader_free(&link->reader);
     buffer_free(&link->output.bytes);

@@ -224,7 +224,7 @@ static void import_leave_source(struct slot_job *job, bool is_taken)
                          "NAME", job->spec.name.text, "MESSAGE", reason.text, NULL });
 }
 
-static void import_run(struct slot_job *job)
+void import_run(struct slot_job *job)
 {
     struct import import = { .job = job };
     if (import_transfer(&import)) {
@@ -303,22 +303,41 @@ static bool import_check_source(struct slot_job_spec *spec, struct error *error)
     return ok;
 }
 
-/* The slots and the list of jobs are locked. Keys that are left over here may be the only copy, so
- * they are not deleted. */
-static bool import_check_room(
-    const struct slot_job_spec *spec, struct slot **slots, size_t count, struct error *error)
+/* The slots are locked. Keys that are left over here may be the only copy, so they are not
+ * deleted. */
+static bool import_check_empty(struct slot **slots, size_t count, struct error *error)
 {
-    if (slot_job_find_overlap(&spec->slots))
-        return error_set(
-            error, "Slot is already being imported on the target by a different migration");
     for (size_t i = 0; i < count; i++)
         if (slots[i]->table.used > 0)
             return error_set(error,
                 "Target node has keys in slot %u, which it does not own. Move them to the owner, "
                 "or delete them with CLUSTER FLUSHSLOT",
                 store_slot_number(slot_job_store(), slots[i]));
-    return slot_job_count_threads() < SLOT_JOBS_MAX ||
-           error_set(error, "At most %d slot migrations can run at a time", SLOT_JOBS_MAX);
+    return true;
+}
+
+/* Whether the job has asked for this export, and still waits for it. The list of jobs is locked. */
+static bool import_is_awaited(const struct slot_job *job, const struct slot_job_spec *spec)
+{
+    return job && job->spec.is_requested && !job->spec.is_export && !job->stopped &&
+           !job->executor && node_id_equal(&job->spec.name, &spec->name) &&
+           node_id_equal(&job->spec.source, &spec->source) &&
+           memcmp(&job->spec.slots, &spec->slots, sizeof(spec->slots)) == 0;
+}
+
+/* Returns the job that the source's session is to join, or NULL. The slots and the list of jobs are
+ * locked. */
+static struct slot_job *import_choose_job(
+    const struct slot_job_spec *spec, struct slot **slots, size_t count, struct error *error)
+{
+    struct slot_job *job = slot_job_find_overlap(&spec->slots);
+    if (spec->is_requested && !import_is_awaited(job, spec))
+        error_set(error, "Target node no longer waits for this migration");
+    else if (!spec->is_requested && job)
+        error_set(error, "Slot is already being imported on the target by a different migration");
+    else if (import_check_empty(slots, count, error) && (job || slot_job_check_room(1, error)))
+        return job ? job : slot_job_add(spec, JOB_WAITING_FOR_ACK);
+    return NULL;
 }
 
 /* The slots are locked. The job's thread can't end the job before they are unlocked. */
@@ -327,9 +346,7 @@ static bool import_begin(struct call *call, const struct slot_job_spec *spec, st
 {
     struct session *session = call->session;
     slot_job_lock();
-    struct slot_job *job = import_check_room(spec, slots, count, error)
-                               ? slot_job_add(spec, JOB_WAITING_FOR_ACK)
-                               : NULL;
+    struct slot_job *job = import_choose_job(spec, slots, count, error);
     if (job) {
         job->access = (struct import_access){ .slots = &job->spec.slots,
             .active_ms = call->now,
@@ -338,7 +355,8 @@ static bool import_begin(struct call *call, const struct slot_job_spec *spec, st
             .gone = import_session_gone };
         job->executor = call->executor;
         job->session_id = session->id;
-        job->open = slot_job_start(job, import_run);
+        job->open = spec->is_requested || slot_job_start(job, import_run);
+        sem_post(&job->wake);
     }
     if (job && !job->open) {
         *error = job->reason;
@@ -364,6 +382,7 @@ void import_establish(struct call *call)
     if (ok && (!node_id_is_set(&spec->name) || !node_id_is_set(&spec->source) ||
                   slot_set_is_empty(&spec->slots)))
         ok = error_set(&error, "syntax error");
+    spec->is_requested = node_id_is_set(&spec->target);
     if (ok && call->in_exec)
         ok = error_set(&error, "Command not allowed inside a transaction");
     if (!ok || !import_check_source(spec, &error)) {

@@ -112,6 +112,14 @@ struct slot_job *slot_job_find_overlap(const struct slot_set *slots)
     return job;
 }
 
+struct slot_job *slot_job_find_name(const struct node_id *name)
+{
+    struct slot_job *job = newest;
+    while (job && !node_id_equal(&job->spec.name, name))
+        job = job->next;
+    return job;
+}
+
 bool slot_job_check_unused(unsigned slot, struct error *error)
 {
     struct slot_set slots = { 0 };
@@ -136,6 +144,15 @@ void slot_job_stop_locked(struct slot_job *job, const char *reason)
     if (job->fd >= 0)
         shutdown(job->fd, SHUT_RDWR);
     sem_post(&job->wake);
+}
+
+bool slot_job_cancel(struct slot_job *job, const char *reason)
+{
+    if (!job->has_thread || job->state >= JOB_FAILOVER_GRANTED)
+        return false;
+    job->cancelled = job->cancelled || !job->stopped;
+    slot_job_stop_locked(job, reason);
+    return true;
 }
 
 void slot_job_stop(struct slot_job *job, const char *reason)
@@ -190,9 +207,10 @@ static void *slot_job_run_thread(void *arg)
     return NULL;
 }
 
-size_t slot_job_count_threads(void)
+bool slot_job_check_room(size_t count, struct error *error)
 {
-    return threads;
+    return threads + count <= SLOT_JOBS_MAX ||
+           error_set(error, "At most %d slot migrations can run at a time", SLOT_JOBS_MAX);
 }
 
 bool slot_job_start(struct slot_job *job, void (*run)(struct slot_job *job))

@@ -35,6 +35,7 @@ enum slot_job_state {
 /* What identifies a job. */
 struct slot_job_spec {
     bool is_export;
+    bool is_requested;             /* it began at the target: see import_request.c */
     struct node_id name;           /* the same at both ends */
     struct node_id source, target; /* empty: not known */
     struct slot_set slots;
@@ -44,10 +45,11 @@ struct slot_job {
     struct slot_job_spec spec; /* constant while the job has a thread; else under slot_job_lock */
     int64_t created_ms;        /* Unix time; constant */
     atomic_int references;
-    _Atomic int64_t acked_ms; /* Unix time of the other end's last ACK */
-    atomic_size_t queued;     /* an export: bytes of writes that it found waiting last */
-    atomic_bool stopped;      /* see slot_job_stop; written under slot_job_lock */
-    sem_t wake;               /* see slot_job_sleep */
+    _Atomic int64_t acked_ms;  /* Unix time of the other end's last ACK */
+    atomic_size_t queued;      /* an export: bytes of writes that it found waiting last */
+    atomic_bool stopped;       /* see slot_job_stop; written under slot_job_lock */
+    _Atomic int64_t frozen_ms; /* an export that has ended: for how long writes had to wait */
+    sem_t wake;                /* see slot_job_sleep */
 
     /* Guarded by slot_job_lock. */
     struct slot_job *next; /* the next older one */
@@ -59,14 +61,15 @@ struct slot_job {
     bool resumed;         /* it was not this node that ran it from its beginning */
     bool open;            /* it is recorded in the data set; written with its slots locked, too */
     bool complete;        /* an open import: all its keys have arrived */
-    int fd;               /* an export's socket, which slot_job_stop shuts down; -1: none */
+    int fd;               /* the socket of its thread, which slot_job_stop shuts down; -1: none */
     struct buffer outbox; /* an import's messages that the session's worker has yet to send */
 
     /* Of its thread. */
     struct slot_waiter waiter;
     int64_t busy_since_ms; /* since when a script holds one of its slots; 0: none does */
 
-    /* Of an import. Constant once the thread runs, unless their comments say otherwise. */
+    /* Of an import. Set under slot_job_lock when the source's session joins the job, and constant
+     * afterwards, unless their comments say otherwise. */
     struct import_access access;
     struct executor *executor; /* of the source's session; NULL: there is none */
     uint64_t session_id;
@@ -97,11 +100,15 @@ struct slot_job *slot_job_add(const struct slot_job_spec *spec, enum slot_job_st
 void slot_job_forget_old(void);
 /* A job that runs or is open, and has one of these slots; or NULL. */
 struct slot_job *slot_job_find_overlap(const struct slot_set *slots);
-size_t slot_job_count_threads(void);
+struct slot_job *slot_job_find_name(const struct node_id *name); /* the newest; NULL: none */
+/* Whether so many more jobs may run. False: the error has the text of the reply. */
+bool slot_job_check_room(size_t count, struct error *error);
 /* Runs the function in a new thread. False: there can be none, and the job has failed. */
 bool slot_job_start(struct slot_job *job, void (*run)(struct slot_job *job));
 /* Asks the job's thread to give up. Only the first reason counts. */
 void slot_job_stop_locked(struct slot_job *job, const char *reason);
+/* The same for an operator. False: the job does not run, or its slots have been granted. */
+bool slot_job_cancel(struct slot_job *job, const char *reason);
 
 /* For these, it is not. */
 

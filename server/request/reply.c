@@ -75,7 +75,7 @@ static bool reply_has_error_code(const char *text)
         "CLUSTERDOWN", "CROSSSLOT", "EXECABORT", "INPROG", "INVALIDOBJ", "IOERR", "LOADING",
         "MASTERDOWN", "MISCONF", "MOVED", "NOAUTH", "NOGOODSLAVE", "NOGROUP", "NOMASTERLINK",
         "NOPERM", "NOPROTO", "NOREPLICAS", "NOSCRIPT", "NOTBUSY", "OOM", "READONLY", "REDIRECT",
-        "TESTFAILED", "TRYAGAIN", "UNBLOCKED", "UNKILLABLE", "WRONGPASS", "WRONGTYPE" };
+        "REFUSED", "TESTFAILED", "TRYAGAIN", "UNBLOCKED", "UNKILLABLE", "WRONGPASS", "WRONGTYPE" };
     size_t len = strcspn(text, " ");
     for (size_t i = 0; i < sizeof(codes) / sizeof(*codes); i++)
         if (strlen(codes[i]) == len && memcmp(codes[i], text, len) == 0)

@@ -1,6 +1,6 @@
-/* CLUSTER MIGRATESLOTS: each slot is whole at the source or whole at the target, whatever happens
- * meanwhile. rdb-key-save-delay holds a job up while it copies keys, and a relay between the two
- * nodes at any later step. */
+/* CLUSTER MIGRATESLOTS and CLUSTER MIGRATION: each slot is whole at the source or whole at the
+ * target, whatever happens meanwhile. rdb-key-save-delay holds a job up while it copies keys, and a
+ * relay between the two nodes at any later step. */
 #include "common/slot.h"
 #include "tests/support/choice.h"
 #include "tests/support/cluster.h"
@@ -471,6 +471,97 @@ Test(atomic_migration, failover_of_either_side_ends_the_job)
     node_expect(nodes[1], scratch_printf("%d", KEYS), "DBSIZE");
 }
 
+/* ---- CLUSTER MIGRATION ---- */
+
+static const char *begin_task(struct node *target, const char *ranges)
+{
+    const char *id = node_text(target, scratch_printf("CLUSTER MIGRATION IMPORT %s", ranges));
+    cr_assert_eq(strspn(id, "0123456789abcdef"), 40, "%s", id);
+    return id;
+}
+
+/* Waits until the task's status has this text. */
+static void await_task(struct node *node, const char *id, const char *text)
+{
+    const char *status;
+    cr_assert(wait_for(LIMIT,
+                  strstr(status = node_text(node, "CLUSTER MIGRATION STATUS ID %s", id), text)),
+        "no \"%s\" in %s", text, status);
+}
+
+Test(atomic_migration, target_starts_and_cancels_tasks)
+{
+    struct cluster *cluster = start_cluster(2, 0, "");
+    struct node *source = cluster->nodes[0], *target = cluster->nodes[1];
+    fill_slot(source);
+    for (int i = 0; i < 2; i++) {
+        node_expect(source, "OK", "CONFIG SET rdb-key-save-delay 200000");
+        const char *id = begin_task(target, "3300 3300");
+        expect_hidden(target);
+        await_task(target, id, "end_time, -1,");
+        node_expect(target, "-ERR overlapping import exists for slot range: 3299-3301",
+            "CLUSTER MIGRATION IMPORT 1 1 3299 3301");
+        node_expect(
+            target, "-ERR another ASM task is already in progress", "CLUSTER MIGRATION IMPORT 1 1");
+        node_expect(cluster->nodes[i], "0", "CLUSTER MIGRATION CANCEL ID %s", node_id(source));
+        node_expect(cluster->nodes[i], "1", "CLUSTER MIGRATION CANCEL ID %s", id);
+        await_task(cluster->nodes[i], id, "state, canceled");
+        await_task(cluster->nodes[!i], id, "state, failed");
+        cr_expect(has_no_keys(target));
+    }
+    node_expect(source, "OK", "CONFIG SET rdb-key-save-delay 0");
+
+    /* The source gets the request only after it has been cancelled. */
+    node_pause(source);
+    const char *id = begin_task(target, "3300 3300");
+    node_expect(target, "1", "CLUSTER MIGRATION CANCEL ALL");
+    await_task(target, id, "state, canceled");
+    node_resume(source);
+    node_expect(source, "*", "CLUSTER SYNCSLOTS EXPORT TARGET %s NAME %s SLOTSRANGE 3300 3300",
+        node_id(target), id);
+    await_task(source, id, "no longer waits for this migration");
+
+    /* The target learns why the source can't connect. */
+    node_expect(target, "OK", "ACL SETUSER default -cluster|syncslots");
+    await_task(target, begin_task(target, "3300 3300"), "handshake to target: -NOPERM");
+    node_expect(target, "OK", "ACL SETUSER default +@all");
+
+    id = begin_task(target, "3300 3300 5 7 8 8");
+    for (int i = 0; i < 2; i++)
+        await_task(cluster->nodes[i], id,
+            scratch_printf("[[id, %s, slots, 5-8 3300-3300, source, %s, dest, %s, operation, %s, "
+                           "state, completed, last_error, , retries, 0, create_time, ",
+                id, node_id(source), node_id(target), i == 0 ? "migrate" : "import"));
+    expect_whole_slot(target);
+    cr_expect(has_no_keys(source));
+}
+
+/* slotd and Redis 8.6 are primaries of one cluster, and are asked the same. */
+Test(atomic_migration, task_errors_are_those_of_redis)
+{
+    static const char *const requests[] = { "IMPORT 1", "IMPORT 1 2 3", "IMPORT 2 1", "IMPORT x y",
+        "IMPORT 1 16384", "IMPORT 1 2 2 3", "IMPORT 1 9000", "FOO BAR", "STATUS", "STATUS ID",
+        "STATUS ALL x", "STATUS FOO", "STATUS ID x", "STATUS ALL", "CANCEL ID", "CANCEL FOO BAR",
+        "CANCEL ID x", "CANCEL ALL" };
+    const char *program = node_find_peer("redis-8.6");
+    struct cluster *cluster = start_cluster(2, 0, "");
+    struct node *slotd = cluster->nodes[0], *redis = add_node(cluster, program);
+    node_expect(redis, "OK", "CLUSTER SETSLOT 0 IMPORTING %s", node_id(slotd));
+    node_expect(slotd, "OK", "CLUSTER SETSLOT 0 MIGRATING %s", node_id(redis));
+    wait_until(LIMIT, strstr(node_text(redis, "CLUSTER INFO"), "cluster_slots_assigned:16384"));
+    node_expect(
+        slotd, node_text(redis, "CLUSTER MIGRATION IMPORT 0 0"), "CLUSTER MIGRATION IMPORT 0 0");
+    node_expect(redis, "OK", "CLUSTER SETSLOT 0 NODE %s", node_id(redis));
+    node_expect(slotd, "OK", "CLUSTER SETSLOT 0 NODE %s", node_id(redis));
+    node_expect(
+        slotd, node_text(redis, "CLUSTER MIGRATION IMPORT 0 0"), "CLUSTER MIGRATION IMPORT 1 1");
+    for (size_t i = 0; i < sizeof(requests) / sizeof(*requests); i++) {
+        const char *request = scratch_printf("CLUSTER MIGRATION %s", requests[i]);
+        node_expect(slotd, node_text(redis, request), request);
+    }
+    await_task(slotd, begin_task(slotd, "0 0"), "failed, last_error, The source is not a slotd");
+}
+
 /* ---- Faults at the last step ---- */
 
 struct relay {
@@ -659,6 +750,7 @@ Test(atomic_migration, slots_move_to_valkey_and_back)
     node_expect(slotd, "OK", "CONFIG SET rdb-key-save-delay 0");
     await_job(slotd, "success");
     wait_until(LIMIT, node_integer(of_valkey, "DBSIZE") == keys && has_no_keys(of_slotd));
+    await_task(slotd, begin_task(slotd, "3300 3300"), "The source is not a slotd");
     move_slots(valkey, slotd, SLOT, SLOT);
     cr_expect(node_same_data(slotd, original));
     node_expect(slotd, "[4000000000000]", "HPEXPIRETIME {b}hash FIELDS 1 f7");
