@@ -89,12 +89,15 @@ static void cli_plan_end_progress(struct plan_run *run)
 static void cli_plan_print_progress(struct plan_run *run)
 {
     struct operation_progress progress;
-    struct format left, keys;
+    struct format left, keys, bytes;
     if (!isatty(STDOUT_FILENO))
         return;
     operation_progress(run->operation, &progress);
-    cli_print(run->cli, "\r  %u of %u slots  %s  %.0f keys/s", progress.slots_done,
-        progress.slots_total, format_keys(&keys, progress.keys_done), progress.keys_rate);
+    cli_print(run->cli, "\r  %u of %u slots  %s", progress.slots_done, progress.slots_total,
+        format_keys(&keys, progress.keys_done));
+    if (progress.bytes_done > 0)
+        cli_print(run->cli, "  about %s", format_bytes(&bytes, progress.bytes_done));
+    cli_print(run->cli, "  %.0f keys/s", progress.keys_rate);
     if (progress.left_ms >= 0)
         cli_print(run->cli, "  %s left", format_duration(&left, progress.left_ms));
     cli_print(run->cli, "\033[K"); /* clears the rest of the line */

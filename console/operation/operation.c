@@ -7,19 +7,9 @@
 #include "console/operation/operation_about.h"
 #include "console/operation/operation_file.h"
 #include "console/operation/step.h"
-#include <event2/event.h>
 #include <stdlib.h>
 
 enum { AGREE_MS = 60000, MIGRATE_KEYS = 100 };
-
-static void operation_on_timer(evutil_socket_t fd, short what, void *context)
-{
-    struct operation *operation = context;
-    void (*next)(struct operation *) = operation->next;
-    operation->next = NULL;
-    if (next != NULL)
-        next(operation);
-}
 
 static void operation_begin(struct operation *operation)
 {
@@ -59,13 +49,10 @@ struct operation *operation_start(struct client *client, const struct plan *plan
         operation->options.migrate_keys = MIGRATE_KEYS;
     operation->on_event = on_event;
     operation->context = context;
-    operation->connections =
-        memory_alloc_zeroed(plan->node_count * STEP_CONNECTIONS, sizeof *operation->connections);
-    LIST_INIT(&operation->requests);
-    operation->timer = evtimer_new(client_base(client), operation_on_timer, operation);
+    operation->whole = operation;
+    step_init(operation);
     operation->started = client_now();
     operation->rate_at = (double)operation->started;
-    operation->slot = -1;
     operation->slots_total = plan_slot_count(plan);
     operation->keys_total = plan_key_count(plan);
     step_later(operation, 0, operation_begin);
@@ -77,21 +64,20 @@ void operation_free(struct operation *operation)
     if (operation == NULL)
         return;
     operation_file_close(operation->file, OPERATION_RUNNING, "");
-    step_close(operation);
-    free(operation->connections);
-    step_move_free(operation->move);
-    step_config_free(operation->config);
-    event_free(operation->timer);
+    step_free(operation);
     plan_free(&operation->plan);
     free(operation);
 }
 
 void operation_cancel(struct operation *operation)
 {
-    if (operation->report.outcome == OPERATION_RUNNING) {
-        operation->cancelling = true;
-        operation_pause(operation, false);
-    }
+    struct operation *const *parts;
+    if (operation->report.outcome != OPERATION_RUNNING)
+        return;
+    operation->cancelling = true;
+    for (size_t i = step_parts_list(operation, &parts); i-- > 0;)
+        parts[i]->cancelling = true;
+    operation_pause(operation, false);
 }
 
 bool operation_can_pause(const struct operation *operation)
@@ -102,6 +88,7 @@ bool operation_can_pause(const struct operation *operation)
 
 void operation_pause(struct operation *operation, bool pause)
 {
+    struct operation *const *parts;
     int64_t now = client_now();
     if (pause && operation->paused_at == 0 && operation_can_pause(operation)) {
         operation->paused_at = now;
@@ -111,8 +98,9 @@ void operation_pause(struct operation *operation, bool pause)
         operation->paused_ms += now - operation->paused_at;
         operation->paused_at = 0;
         operation->sample_count = 0;
-        if (operation->next != NULL)
-            step_later(operation, 0, operation->next); /* a paused step waits there */
+        for (size_t i = step_parts_list(operation, &parts); i-- > 0;)
+            if (parts[i]->next != NULL)
+                step_later(parts[i], 0, parts[i]->next); /* a paused move waits there */
     }
 }
 
@@ -144,13 +132,19 @@ static void operation_fill_rates(
 void operation_progress(const struct operation *operation, struct operation_progress *progress)
 {
     int64_t now = operation->paused_at != 0 ? operation->paused_at : client_now();
-    *progress = (struct operation_progress){ .step = operation->step,
+    struct operation *const *parts;
+    const struct operation *oldest = step_parts_list(operation, &parts) > 0 ? parts[0] : operation;
+    int64_t bytes = plan_byte_count(&operation->plan), keys = operation->keys_total;
+    *progress = (struct operation_progress){ .step = oldest->step,
         .step_count = operation->plan.step_count,
         .slots_done = operation->slots_done,
         .slots_total = operation->slots_total,
         .keys_done = operation->keys_done,
         .keys_total = operation->keys_total,
-        .slot = operation->slot,
+        .bytes_done = bytes < 0 || keys <= 0
+                          ? -1
+                          : (int64_t)((double)bytes / (double)keys * (double)operation->keys_done),
+        .slot = oldest->slot,
         .elapsed_ms = now - operation->started - operation->paused_ms,
         .paused = operation->paused_at != 0,
         .cancelling = operation->cancelling };

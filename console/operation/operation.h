@@ -1,5 +1,5 @@
-/* Runs a plan, step by step, in the client's loop, and reports events. An operation has connections
- * of its own. */
+/* Runs a plan, step by step, in the client's loop, and reports events. Moves of slots that share no
+ * node run at the same time. An operation has connections of its own. */
 #ifndef CONSOLE_OPERATION_OPERATION_H
 #define CONSOLE_OPERATION_OPERATION_H
 
@@ -26,11 +26,12 @@ enum operation_outcome {
 
 /* Figures of the whole operation. */
 struct operation_progress {
-    size_t step, step_count; /* step: the running one */
+    size_t step, step_count; /* step: the running one; of several, the oldest */
     unsigned slots_done, slots_total;
     int64_t keys_done;            /* moved so far */
     int64_t keys_total;           /* planned; -1: not known */
-    int slot;                     /* the lowest that is moving; -1: none */
+    int64_t bytes_done;           /* estimated from the planned keys and bytes; -1: not known */
+    int slot;                     /* the lowest that this step is moving; -1: none */
     int64_t elapsed_ms;           /* without pauses */
     double keys_rate, slots_rate; /* per second, over the last 8 seconds */
     int64_t left_ms;              /* estimated; -1: not known */

@@ -2,12 +2,14 @@
  * the file of its function. */
 #include "console/operation/step.h"
 
+#include "common/memory.h"
 #include "common/text.h"
 #include "console/client/client.h"
 #include "console/model/format.h"
 #include "console/model/model.h"
 #include "console/operation/operation_file.h"
 #include <event2/event.h>
+#include <stdlib.h>
 
 enum { PROGRESS_MS = 50, SAMPLE_MS = 500 };
 
@@ -25,7 +27,7 @@ static void (*const step_functions[PLAN_STEP_KINDS])(struct operation *operation
     [PLAN_AGREE] = step_wait,
     [PLAN_WAIT_OK] = step_wait,
     [PLAN_ROLL_BACK] = step_roll_back,
-    [PLAN_MOVE] = step_move,
+    [PLAN_MOVE] = step_parts,
     [PLAN_FAILOVER_STEP] = step_failover,
     [PLAN_UNPAUSE] = step_command,
     [PLAN_KILL_SCRIPT] = step_command,
@@ -39,6 +41,34 @@ static void (*const step_functions[PLAN_STEP_KINDS])(struct operation *operation
     [PLAN_LOGIN] = step_login,
     [PLAN_SYNC] = step_sync,
 };
+
+static void step_on_timer(evutil_socket_t fd, short what, void *context)
+{
+    struct operation *operation = context;
+    void (*next)(struct operation *) = operation->next;
+    operation->next = NULL;
+    if (next != NULL)
+        next(operation);
+}
+
+void step_init(struct operation *operation)
+{
+    operation->connections = memory_alloc_zeroed(
+        operation->plan.node_count * STEP_CONNECTIONS, sizeof *operation->connections);
+    LIST_INIT(&operation->requests);
+    operation->timer = evtimer_new(client_base(operation->client), step_on_timer, operation);
+    operation->slot = -1;
+}
+
+void step_free(struct operation *operation)
+{
+    step_close(operation);
+    free(operation->connections);
+    step_parts_free(operation->parts);
+    step_move_free(operation->move);
+    step_config_free(operation->config);
+    event_free(operation->timer);
+}
 
 const struct plan_step *step_current(const struct operation *operation)
 {
@@ -60,6 +90,15 @@ static void step_report(
         .step = operation->step,
         .text = text };
     operation->on_event(operation->context, &event);
+}
+
+void step_announce(struct operation *operation)
+{
+    struct buffer text = { 0 };
+    plan_write_step(&operation->plan, operation->step, &text);
+    buffer_terminate(&text);
+    step_report(operation, OPERATION_STEP, text.data);
+    buffer_free(&text);
 }
 
 void step_log(struct operation *operation, const char *format, ...)
@@ -85,6 +124,7 @@ static void step_take_sample(struct operation *operation, int64_t now)
 void step_progress(struct operation *operation)
 {
     int64_t now = client_now();
+    operation = operation->whole;
     step_take_sample(operation, now);
     if (now - operation->progress_at >= PROGRESS_MS) {
         struct operation_progress progress;
@@ -190,6 +230,7 @@ void step_end(struct operation *operation, enum operation_outcome outcome, const
 void step_held_up(struct operation *operation, int64_t since)
 {
     int64_t ms = client_now() - since;
+    operation = operation->whole;
     operation->held_up = ms > operation->held_up ? ms : operation->held_up;
 }
 
@@ -249,11 +290,7 @@ void step_begin(struct operation *operation)
     }
     if (step_cancel(operation))
         return;
-    struct buffer text = { 0 };
-    plan_write_step(&operation->plan, operation->step, &text);
-    buffer_terminate(&text);
-    step_report(operation, OPERATION_STEP, text.data);
-    buffer_free(&text);
+    step_announce(operation);
     step_guard(operation);
 }
 

@@ -13,6 +13,7 @@ struct event;
 struct step_request;
 struct step_config;
 struct step_move;
+struct step_parts;
 
 enum { STEP_SAMPLES = 16, STEP_TRIES = 4, STEP_RETRY_MS = 500 };
 /* Connections to one node. A node answers the requests of one connection in order, so requests that
@@ -28,10 +29,12 @@ struct step_sample {
 
 LIST_HEAD(step_requests, step_request);
 
-/* All times are client_now(). */
+/* An operation, or a part of one that moves slots (step_parts.c). The pause, the rate limit and the
+ * figures of progress are kept only in the whole. All times are client_now(). */
 struct operation {
+    struct operation *whole; /* itself, unless it is a part */
     struct client *client;
-    struct plan plan; /* a copy */
+    struct plan plan; /* a copy, which the whole owns */
     struct operation_options options;
     void (*on_event)(void *context, const struct operation_event *event);
     void *context;
@@ -58,7 +61,7 @@ struct operation {
     int64_t step_started;
     unsigned slots_done, slots_total;
     int64_t keys_done, keys_total;
-    int slot; /* the lowest that is moving; -1: none */
+    int slot; /* of a part: the lowest that is moving; -1: none */
     struct slot_set moved;
     struct step_sample samples[STEP_SAMPLES];
     unsigned sample_count;
@@ -70,7 +73,8 @@ struct operation {
         uint64_t rounds;  /* of the model, when it is complete */
     } guard;
 
-    struct step_move *move;     /* owned; see step_move.h */
+    struct step_parts *parts;   /* owned; see step_parts.c */
+    struct step_move *move;     /* owned; of a part, see step_move.h */
     struct step_config *config; /* owned; see step_config.c */
     unsigned next_slot;         /* of roll-back */
     unsigned waiting;       /* answers that are missing; of a failover: how often it was ordered; of
@@ -94,11 +98,17 @@ struct operation {
     struct operation_report report;
 };
 
+/* Create and free what is needed to run steps, in an operation whose client and plan are set. */
+void step_init(struct operation *operation);
+void step_free(struct operation *operation);
+
 const struct plan_step *step_current(const struct operation *operation);
 const char *step_node_name(const struct operation *operation, int node);
 
 /* --- events --- */
 
+/* Reports that the step operation->step begins. */
+void step_announce(struct operation *operation);
 /* Reports a line of text. */
 void step_log(struct operation *operation, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
@@ -174,7 +184,12 @@ void step_failover_fail(struct operation *operation, const char *why);
 void step_roll_back(struct operation *operation);
 void step_claim(struct operation *operation);
 void step_give_up(struct operation *operation);
-void step_move(struct operation *operation);
-void step_move_free(struct step_move *move); /* NULL is fine */
+void step_parts(struct operation *operation); /* this move and those that follow it */
+/* The parts that run, or have ended early: returns how many. The list is valid until the next turn
+ * of the loop. */
+size_t step_parts_list(const struct operation *operation, struct operation *const **list);
+void step_parts_free(struct step_parts *parts); /* NULL is fine */
+void step_move(struct operation *operation);    /* of a part, which it ends */
+void step_move_free(struct step_move *move);    /* NULL is fine */
 
 #endif

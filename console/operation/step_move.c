@@ -3,14 +3,12 @@
  * its clients meanwhile. Where the nodes can, step_move_atomic.c moves the slots instead.
  *
  * When the operation is cancelled or a slot fails, no new slot is begun. Slots that are moving are
- * finished, or rolled back where none of their keys has moved yet. Then the operation ends, so its
+ * finished, or rolled back where none of their keys has moved yet. Then the step ends, so its
  * report is final. */
 #include "console/operation/step_move.h"
 #include "common/memory.h"
-#include "common/text.h"
 #include "console/client/client.h"
 #include "console/client/reply.h"
-#include "console/model/format.h"
 #include "console/model/model.h"
 #include <event2/event.h>
 #include <math.h>
@@ -47,66 +45,14 @@ bool step_move_is_ending(const struct operation *operation)
     return operation->cancelling || operation->move->failing;
 }
 
-/* --- the report --- */
-
-static void step_move_write_state(struct operation *operation)
-{
-    const struct step_move *move = operation->move;
-    const char *source = step_node_name(operation, move->source);
-    const char *target = step_node_name(operation, move->target);
-    char open[300] = "no slot is open", half[300] = "";
-    if (!slot_set_is_empty(&move->open)) {
-        snprintf(open, sizeof open, "%s %s open: %s migrating, %s importing, %u key%s moved",
-            format_slots(&move->open).text, slot_set_count(&move->open) == 1 ? "is" : "are", source,
-            target, move->open_keys, move->open_keys == 1 ? "" : "s");
-    }
-    if (!slot_set_is_empty(&move->half_rolled_back)) {
-        snprintf(half, sizeof half, "; %s stayed on %s, but %s may still be in the importing state",
-            format_slots(&move->half_rolled_back).text, source, target);
-    }
-    snprintf(operation->report.state, sizeof operation->report.state,
-        "%u of %u slots were moved; %.230s%.230s", operation->slots_done, operation->slots_total,
-        open, half);
-}
-
-static void step_move_end_cancelled(struct operation *operation)
-{
-    const struct step_move *move = operation->move;
-    char finished[160] = "", back[160] = "";
-    bool any_finished = !slot_set_is_empty(&move->finished),
-         any_back = !slot_set_is_empty(&move->rolled_back);
-    if (any_finished)
-        snprintf(finished, sizeof finished, "; finished %s", format_slots(&move->finished).text);
-    if (any_back) {
-        snprintf(back, sizeof back, "%s rolled back %s", any_finished ? "," : ";",
-            format_slots(&move->rolled_back).text);
-    }
-    step_end(operation, OPERATION_CANCELLED, "cancelled after %u of %u slots%s%s%s",
-        operation->slots_done, operation->slots_total, finished, back,
-        any_finished || any_back ? "" : "; no slot is open");
-}
-
 static void step_move_finish(struct operation *operation)
 {
-    struct step_move *move = operation->move;
     step_move_log_conflicts(operation);
-    if (move->failing) {
-        step_move_write_state(operation);
-        int entry = move->failed_at == move->target ? move->source : move->target;
-        if (move->count.are_lost && operation->slots_done == operation->slots_total)
-            text_print(operation->report.resume, sizeof operation->report.resume, "%s check",
-                step_command_line(operation, entry).text); /* nothing is left to resume */
-        else
-            step_write_resume(operation, entry);
-        step_end(operation, OPERATION_FAILED, "%s", move->failure);
-    } else if (operation->cancelling) {
-        step_write_resume(operation, move->target);
-        step_move_end_cancelled(operation);
-    } else {
-        step_move_free(move);
-        operation->move = NULL;
-        step_done(operation);
-    }
+    step_end(operation,
+        operation->move->failing ? OPERATION_FAILED
+        : operation->cancelling  ? OPERATION_CANCELLED
+                                 : OPERATION_SUCCEEDED,
+        "%s", operation->move->failure);
 }
 
 /* --- beginning and ending slots --- */
@@ -138,24 +84,24 @@ static void step_move_update_lowest(struct operation *operation)
 
 static void step_move_resume(struct operation *operation);
 
-/* How many ms the rate limit makes the move wait, for the keys that have moved so far. */
+/* How many ms the rate limit makes the move wait, for the keys that all moves have sent so far. */
 static double step_move_rate_debt(struct operation *operation)
 {
     int64_t rate = client_options(operation->client)->move_rate;
     if (rate == 0 || step_move_is_ending(operation))
         return 0;
     double now = (double)client_now();
-    operation->rate_at =
-        fmax(operation->rate_at, now - RATE_CREDIT_MS) +
-        (double)(operation->keys_done - operation->rate_keys) * 1000 / (double)rate;
-    operation->rate_keys = operation->keys_done;
-    return operation->rate_at - now;
+    struct operation *whole = operation->whole;
+    whole->rate_at = fmax(whole->rate_at, now - RATE_CREDIT_MS) +
+                     (double)(whole->keys_done - whole->rate_keys) * 1000 / (double)rate;
+    whole->rate_keys = whole->keys_done;
+    return whole->rate_at - now;
 }
 
 /* Whether a pause or the rate limit holds the move up. If so, step_move_resume is called later. */
 static bool step_move_must_wait(struct operation *operation)
 {
-    if (operation->paused_at != 0) {
+    if (operation->whole->paused_at != 0) {
         step_later(operation, PAUSE_MS, step_move_resume); /* operation_pause calls it earlier */
         return true;
     }
@@ -237,8 +183,8 @@ void step_move_slot_withdraw(struct moving_slot *slot)
 void step_move_slot_done(struct moving_slot *slot)
 {
     struct operation *operation = slot->operation;
-    slot_set_add(&operation->moved, slot->number);
-    operation->slots_done++;
+    slot_set_add(&operation->whole->moved, slot->number);
+    operation->whole->slots_done++;
     if (step_move_is_ending(operation))
         slot_set_add(&operation->move->finished, slot->number);
     step_move_end_slot(slot);
@@ -295,11 +241,13 @@ static void step_move_on_selected(
     operation->move->databases = reply_is_ok(reply) || reply_error_is(reply, "NOPERM");
 }
 
-/* Whether an earlier step has moved some of the same slots. */
-static bool step_move_is_repeated(const struct operation *operation, const struct plan_step *step)
+/* Whether an earlier step has moved some of the same slots, or others to the source. */
+static bool step_move_follows_arrival(
+    const struct operation *operation, const struct plan_step *step)
 {
     for (const struct plan_step *earlier = operation->plan.steps; earlier < step; earlier++)
-        if (earlier->kind == PLAN_MOVE && slot_set_overlaps(earlier->slots, step->slots))
+        if (earlier->kind == PLAN_MOVE &&
+            (earlier->node == step->peer || slot_set_overlaps(earlier->slots, step->slots)))
             return true;
     return false;
 }
@@ -317,12 +265,13 @@ void step_move(struct operation *operation)
     for (size_t i = 0; i < MOVE_SLOTS; i++)
         move->slots[i].timer =
             evtimer_new(client_base(operation->client), step_move_on_timer, &move->slots[i]);
-    step_close(operation); /* connections of earlier steps look like those of somebody else */
     step_ask_on(operation, move->source, STEP_NAMED_CONNECTION, STEP_TRIES, 0,
         step_move_on_selected, NULL, select, 2);
     /* If Redis 7.0 gets a slot back while the bus messages about its departure are still on their
-     * way, it believes them, and deletes the keys. TCP may hold these back for up to 200 ms. */
-    if (step_move_is_repeated(operation, step))
+     * way, it believes them, and deletes the keys. And two nodes that have received slots at the
+     * same time may have the same epoch, so that one is about to take a new one. TCP may hold bus
+     * messages back for up to 200 ms. */
+    if (step_move_follows_arrival(operation, step))
         step_later(operation, GOSSIP_MS, step_move_look_for_others);
     else
         step_move_look_for_others(operation);

@@ -104,11 +104,11 @@ static void step_atomic_note_moved(struct operation *operation, unsigned slot, i
         return;
     slot_set_remove(&move->atomic.batch, slot);
     slot_set_remove(&move->left, slot);
-    slot_set_add(&operation->moved, slot);
+    slot_set_add(&operation->whole->moved, slot);
     if (operation->cancelling)
         slot_set_add(&move->finished, slot);
-    operation->slots_done++;
-    operation->keys_done += keys;
+    operation->whole->slots_done++;
+    operation->whole->keys_done += keys;
     step_move_replicas_note(operation); /* the target doesn't wait for every replica */
 }
 
@@ -348,13 +348,15 @@ static void step_atomic_on_listed(
                   "until that migration has ended"));
 }
 
-/* A job runs at full speed. So under a rate limit, it gets about the keys of half a second. */
+/* A job runs at full speed. So under a rate limit, the jobs that run at the same time get about
+ * the keys of half a second. */
 static bool step_atomic_has_room(const struct operation *operation, unsigned slot, int64_t *keys)
 {
     int64_t rate = client_options(operation->client)->move_rate;
+    struct operation *const *parts;
     int32_t more = operation->options.model->slot_keys[slot];
     *keys += more != MODEL_KEYS_UNKNOWN ? more : rate;
-    return rate == 0 || *keys <= rate / 2;
+    return rate == 0 || *keys <= rate / 2 / (int64_t)step_parts_list(operation->whole, &parts);
 }
 
 void step_atomic_begin_batch(struct operation *operation)

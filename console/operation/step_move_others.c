@@ -223,7 +223,6 @@ static void step_others_on_list(
         step_crossing_begin(operation);
     } else if (operation->cancelling || ++move->looks == LOOKS) {
         struct bytes who = other.name.len > 0 ? other.name : other.address;
-        step_write_resume(operation, node);
         step_end(operation, OPERATION_FAILED,
             "another slotctl is moving %s from %s: %.*s, connected from %.*s. Wait until it "
             "finishes",

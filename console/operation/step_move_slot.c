@@ -258,7 +258,7 @@ static void step_slot_batch_done(struct moving_slot *slot, bool moved)
 {
     slot->failures = 0;
     slot->keys_moved += moved ? (unsigned)slot->keys : 0;
-    slot->operation->keys_done += moved ? (int64_t)slot->keys : 0;
+    slot->operation->whole->keys_done += moved ? (int64_t)slot->keys : 0;
     if (moved)
         step_count_sent(slot, slot->keys);
     step_move_replicas_note(slot->operation);

@@ -286,6 +286,8 @@ static int view_tasks_draw_progress(const struct task *task, struct area area, i
         int col = draw_format(area, row, 0, text, "%s moved", format_keys(&a, p->keys_done));
         if (p->keys_total >= 0)
             col = draw_format(area, row, col, text, " of %s", format_count(&a, p->keys_total));
+        if (p->bytes_done > 0)
+            col = draw_format(area, row, col, text, ", about %s", format_bytes(&a, p->bytes_done));
         if (p->slot >= 0)
             draw_format(area, row, col, text, ", moving slot %d", p->slot);
         row++;

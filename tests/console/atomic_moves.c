@@ -1,4 +1,5 @@
 /* slotctl moves slots with CLUSTER MIGRATESLOTS where the nodes can, and shows such moves of others. */
+#include "tests/support/choice.h"
 #include "tests/support/file.h"
 #include "tests/support/scratch.h"
 #include "tests/support/slotctl.h"
@@ -178,6 +179,81 @@ Test(atomic_moves, running_migration_is_shown_cancelled_and_taken_over)
     cr_expect(slotctl_printed("moving the keys with MIGRATE"), "%s", slotctl_output);
     cr_expect_eq(cluster_count_wrong(cluster, "k", KEYS), 0);
     cr_expect(slotctl_finds(options, "migration-failed", "note", "NOPERM"));
+}
+
+static int count_exports(struct cluster *cluster)
+{
+    return has_job(cluster->nodes[0], "snapshotting") + has_job(cluster->nodes[1], "snapshotting");
+}
+
+static pid_t start_rebalance(struct cluster *cluster, const char *output)
+{
+    return slotctl_start(output,
+        scratch_printf("-p %d rebalance --weight %d=0,%d=0 --yes", cluster_first_port(cluster),
+            node_port(cluster->nodes[0]), node_port(cluster->nodes[1])));
+}
+
+/* Two nodes give their slots to two others. */
+Test(atomic_moves, pairs_of_nodes_move_at_the_same_time)
+{
+    struct cluster *cluster = cluster_start(4, 0, "%scluster-allow-replica-migration no\n", config);
+    struct node **nodes = cluster->nodes;
+    const char *output = scratch_printf("%s/output", scratch_folder());
+    cluster_fill(cluster, "k", 4 * KEYS);
+    for (int i = 0; i < 2; i++)
+        node_expect(nodes[i], "OK", "CONFIG SET rdb-key-save-delay 600000000");
+    pid_t pid = start_rebalance(cluster, output);
+    wait_until(LIMIT, count_exports(cluster) == 2);
+    kill(pid, SIGINT);
+    cr_expect_neq(await_exit(pid), 0);
+    cr_expect(strstr(file_read(output, NULL), "cancelled after 0 of 8192 slots; no slot is open"),
+        "%s", file_read(output, NULL));
+    cr_expect(has_job(nodes[0], "cancelled") && has_job(nodes[1], "cancelled"));
+
+    /* The failure of one move stops the other. */
+    slotctl_wait_clean(cluster);
+    pid = start_rebalance(cluster, output);
+    wait_until(LIMIT, count_exports(cluster) == 2);
+    node_expect(nodes[1], "OK", "CLUSTER CANCELSLOTMIGRATIONS");
+    cr_expect_eq(await_exit(pid), 1);
+    const char *text = file_read(output, NULL), *resume = strstr(text, " resume ");
+    cr_assert(resume && strstr(text, "it was cancelled at the source; stopping the other moves"),
+        "%s", text);
+    cr_expect_eq(count_exports(cluster), 0);
+
+    /* The rate is that of both together. A busy machine can only make it slower. */
+    for (int i = 0; i < 2; i++)
+        node_expect(nodes[i], "OK", "CONFIG SET rdb-key-save-delay 0");
+    slotctl_wait_clean(cluster);
+    int64_t keys = node_integer(nodes[0], "DBSIZE") + node_integer(nodes[1], "DBSIZE");
+    int64_t start = now_ms();
+    cr_expect_eq(slotctl("-p %d --rate %d --yes resume %d", cluster_first_port(cluster), (int)keys,
+                     atoi(resume + strlen(" resume "))),
+        0, "%s", slotctl_output);
+    cr_expect_geq(now_ms() - start, 950);
+    cr_expect(slotctl_printed("8192 slots with"), "%s", slotctl_output);
+    cr_expect_eq(cluster_count_wrong(cluster, "k", 4 * KEYS), 0);
+    cr_expect_eq(node_integer(nodes[0], "DBSIZE") + node_integer(nodes[1], "DBSIZE"), 0);
+}
+
+/* With MIGRATE between redis-servers, whose epochs collide meanwhile. */
+Test(atomic_moves, pairs_of_other_servers_lose_no_key, LONG_TEST)
+{
+    setenv("SERVER", "redis-server", 1);
+    struct cluster *cluster = cluster_start(4, 0, config);
+    struct node **nodes = cluster->nodes;
+    const char *output = scratch_printf("%s/output", scratch_folder());
+    cluster_fill(cluster, "k", 4 * KEYS);
+    struct writer *writer = writer_start(
+        cluster, &(struct writer_options){ .keys = 200, .reply_ms = (int)wait_limit(LIMIT) });
+    pid_t pid = slotctl_start(
+        output, scratch_printf("-p %d rebalance --weight %d=0.8,%d=0.8 --yes",
+                    cluster_first_port(cluster), node_port(nodes[0]), node_port(nodes[1])));
+    cr_expect_eq(await_exit(pid), 0, "%s", file_read(output, NULL));
+    writer_stop(writer);
+    writer_expect_success(writer);
+    writer_free(writer);
+    cr_expect_eq(cluster_count_wrong(cluster, "k", 4 * KEYS), 0);
 }
 
 /* The nodes don't wait for this replica, because it is outside the cluster. */

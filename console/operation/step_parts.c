@@ -1,0 +1,257 @@
+/* Runs the moves of a plan, several at a time. Each move is a part: an operation of its own, with its
+ * own connections and timer, that runs one step and adds its figures to those of the whole.
+ *
+ * Consecutive moves form a group if no node both gives and receives slots in them, so no node does
+ * both at a time (step_move_crossing.c). Within a group, moves begin as soon as both their nodes are
+ * free. So no node has more to do than with one move after the other.
+ *
+ * When a part fails, the others are cancelled. The operation ends when they all have. */
+#include "common/memory.h"
+#include "common/text.h"
+#include "console/model/format.h"
+#include "console/operation/step_move.h"
+#include <stdlib.h>
+
+enum { PARTS_MAX = 8 }; /* each may have a connection to every primary */
+
+enum part_state { PART_WAITING, PART_RUNNING, PART_ENDED };
+
+/* A group: the steps from operation->step up to `end`. */
+struct step_parts {
+    size_t end;
+    enum part_state *states; /* owned; by step of the plan */
+    /* Owned: those that run, and those that have failed or were cancelled. Oldest first. */
+    struct operation *list[PARTS_MAX];
+    size_t count, running;
+    const struct operation *failed; /* the one whose failure is reported; NULL: none */
+};
+
+static void step_parts_free_part(struct operation *part)
+{
+    step_free(part);
+    free(part);
+}
+
+void step_parts_free(struct step_parts *parts)
+{
+    if (parts == NULL)
+        return;
+    for (size_t i = 0; i < parts->count; i++)
+        step_parts_free_part(parts->list[i]);
+    free(parts->states);
+    free(parts);
+}
+
+size_t step_parts_list(const struct operation *operation, struct operation *const **list)
+{
+    *list = operation->parts != NULL ? operation->parts->list : NULL;
+    return operation->parts != NULL ? operation->parts->count : 0;
+}
+
+/* --- the report --- */
+
+static void step_parts_write_state(struct operation *operation)
+{
+    const struct step_parts *parts = operation->parts;
+    struct buffer open = { 0 }, half = { 0 };
+    for (size_t i = 0; i < parts->count; i++) {
+        const struct step_move *move = parts->list[i]->move;
+        const char *source = step_node_name(operation, move->source);
+        const char *target = step_node_name(operation, move->target);
+        if (!slot_set_is_empty(&move->open))
+            buffer_printf(&open, "; %s %s open: %s migrating, %s importing, %u key%s moved",
+                format_slots(&move->open).text, slot_set_count(&move->open) == 1 ? "is" : "are",
+                source, target, move->open_keys, move->open_keys == 1 ? "" : "s");
+        if (!slot_set_is_empty(&move->half_rolled_back))
+            buffer_printf(&half, "; %s stayed on %s, but %s may still be in the importing state",
+                format_slots(&move->half_rolled_back).text, source, target);
+    }
+    buffer_terminate(&open);
+    buffer_terminate(&half);
+    text_print(operation->report.state, sizeof operation->report.state,
+        "%u of %u slots were moved%s%s", operation->slots_done, operation->slots_total,
+        open.len > 0 ? open.data : "; no slot is open", half.data);
+    buffer_free(&open);
+    buffer_free(&half);
+}
+
+static void step_parts_end_failed(struct operation *operation, const struct operation *part)
+{
+    const struct step_move *move = part->move;
+    int entry = move->failing && move->failed_at != move->target ? move->target : move->source;
+    if (move->failing || operation->parts->count > 1)
+        step_parts_write_state(operation);
+    if (move->count.are_lost && operation->slots_done == operation->slots_total)
+        text_print(operation->report.resume, sizeof operation->report.resume, "%s check",
+            step_command_line(operation, entry).text); /* nothing is left to resume */
+    else
+        step_write_resume(operation, entry);
+    step_end(operation, OPERATION_FAILED, "%s", part->report.text);
+}
+
+static void step_parts_end_cancelled(struct operation *operation)
+{
+    const struct step_parts *parts = operation->parts;
+    struct slot_set finished = { 0 }, rolled_back = { 0 };
+    char finished_text[160] = "", back_text[160] = "";
+    for (size_t i = 0; i < parts->count; i++) {
+        for (size_t at = 0; at < SLOT_BITMAP_SIZE; at++) {
+            finished.bits[at] |= parts->list[i]->move->finished.bits[at];
+            rolled_back.bits[at] |= parts->list[i]->move->rolled_back.bits[at];
+        }
+    }
+    bool any_finished = !slot_set_is_empty(&finished), any_back = !slot_set_is_empty(&rolled_back);
+    if (any_finished)
+        text_print(
+            finished_text, sizeof finished_text, "; finished %s", format_slots(&finished).text);
+    if (any_back)
+        text_print(back_text, sizeof back_text, "%s rolled back %s", any_finished ? "," : ";",
+            format_slots(&rolled_back).text);
+    step_write_resume(operation, step_current(parts->count > 0 ? parts->list[0] : operation)->node);
+    step_end(operation, OPERATION_CANCELLED, "cancelled after %u of %u slots%s%s%s",
+        operation->slots_done, operation->slots_total, finished_text, back_text,
+        any_finished || any_back ? "" : "; no slot is open");
+}
+
+/* --- which moves run together --- */
+
+/* A move that finishes or repairs what an earlier run has left runs alone. */
+static bool step_parts_is_plain(const struct plan *plan, size_t index)
+{
+    const struct plan_step *step = &plan->steps[index];
+    return plan->kind != PLAN_REPAIR && step->kind == PLAN_MOVE && !step->resumed &&
+           !step->left_behind;
+}
+
+/* Whether the move can join those from `first` on, and run before, with or after any of them. Not if
+ * a node would both give and receive slots: it may need the room first, or become a replica with its
+ * last slot. */
+static bool step_parts_can_join(const struct plan *plan, size_t first, size_t index)
+{
+    const struct plan_step *step = &plan->steps[index];
+    if (!step_parts_is_plain(plan, first) || !step_parts_is_plain(plan, index))
+        return false;
+    for (const struct plan_step *other = &plan->steps[first]; other < step; other++)
+        if (other->node == step->peer || other->peer == step->node ||
+            slot_set_overlaps(other->slots, step->slots))
+            return false;
+    return true;
+}
+
+static bool step_parts_has_free_nodes(const struct step_parts *parts, const struct plan_step *step)
+{
+    for (size_t i = 0; i < parts->count; i++) {
+        const struct plan_step *other = step_current(parts->list[i]);
+        if (other->node == step->node || other->peer == step->peer)
+            return false;
+    }
+    return true;
+}
+
+/* --- beginning and ending parts --- */
+
+static void step_parts_on_event(void *context, const struct operation_event *event);
+
+static void step_parts_begin_part(struct operation *operation, size_t index)
+{
+    struct step_parts *parts = operation->parts;
+    struct operation *part = memory_alloc(sizeof *part);
+    *part = (struct operation){ .whole = operation,
+        .client = operation->client,
+        .plan = operation->plan,
+        .options = operation->options,
+        .on_event = step_parts_on_event,
+        .context = part,
+        .started = operation->started,
+        .step = index,
+        .step_started = client_now() };
+    step_init(part);
+    parts->list[parts->count++] = part;
+    parts->states[index] = PART_RUNNING;
+    parts->running++;
+    if (index != operation->step) /* else step_begin has done that */
+        step_announce(part);
+    step_move(part);
+}
+
+/* Begins all moves that can begin, or goes on when there are no more. */
+static void step_parts_continue(struct operation *operation)
+{
+    struct step_parts *parts = operation->parts;
+    bool is_ending = operation->cancelling || parts->failed != NULL, any_waits = false;
+    for (size_t i = operation->step; i < parts->end; i++) {
+        if (parts->states[i] != PART_WAITING)
+            continue;
+        if (!is_ending && parts->count < PARTS_MAX &&
+            step_parts_has_free_nodes(parts, &operation->plan.steps[i]))
+            step_parts_begin_part(operation, i);
+        else
+            any_waits = true;
+    }
+    if (parts->running > 0)
+        return;
+    if (parts->failed != NULL) {
+        step_parts_end_failed(operation, parts->failed);
+    } else if (any_waits || parts->count > 0) {
+        step_parts_end_cancelled(operation);
+    } else {
+        operation->step = parts->end - 1;
+        operation->parts = NULL;
+        step_parts_free(parts);
+        step_done(operation);
+    }
+}
+
+/* Of several failures, a loss of keys or else the first one is reported. All are logged. */
+static void step_parts_note_failure(struct operation *operation, const struct operation *part)
+{
+    struct step_parts *parts = operation->parts;
+    if (parts->running > 0 || parts->failed != NULL)
+        step_log(operation, "%s%s", part->report.text,
+            parts->running > 0 ? "; stopping the other moves" : "");
+    if (parts->failed == NULL || part->move->count.are_lost)
+        parts->failed = part;
+    for (size_t i = 0; i < parts->count; i++)
+        parts->list[i]->cancelling = true;
+}
+
+static void step_parts_remove(struct step_parts *parts, struct operation *part)
+{
+    size_t kept = 0;
+    for (size_t i = 0; i < parts->count; i++)
+        if (parts->list[i] != part)
+            parts->list[kept++] = parts->list[i];
+    parts->count = kept;
+    step_parts_free_part(part);
+}
+
+static void step_parts_on_event(void *context, const struct operation_event *event)
+{
+    struct operation *part = context, *operation = part->whole;
+    struct step_parts *parts = operation->parts;
+    if (event->kind != OPERATION_DONE) {
+        operation->on_event(operation->context, event);
+        return;
+    }
+    if (parts->states[part->step] == PART_ENDED)
+        return;
+    parts->states[part->step] = PART_ENDED;
+    parts->running--;
+    if (part->report.outcome == OPERATION_SUCCEEDED)
+        step_parts_remove(parts, part);
+    else if (part->report.outcome == OPERATION_FAILED)
+        step_parts_note_failure(operation, part);
+    step_parts_continue(operation);
+}
+
+void step_parts(struct operation *operation)
+{
+    const struct plan *plan = &operation->plan;
+    struct step_parts *parts = operation->parts = memory_alloc_zeroed(1, sizeof *parts);
+    parts->states = memory_alloc_zeroed(plan->step_count, sizeof *parts->states);
+    parts->end = operation->step + 1;
+    while (parts->end < plan->step_count && step_parts_can_join(plan, operation->step, parts->end))
+        parts->end++;
+    step_close(operation); /* connections of earlier steps look like those of somebody else */
+    step_parts_continue(operation);
+}
