@@ -29,7 +29,9 @@ bool model_build_view(
     struct model *model, int index, struct bytes cluster_nodes, int64_t now, int64_t wall);
 /* Stores a node's answer to CLUSTER INFO. */
 void model_build_cluster_info(struct model *model, int index, struct bytes info);
-/* Stores a node's answer to INFO, and computes its rates. */
+/* Stores what slotd's INFO, or migration_job_summarize, says about atomic slot migrations. */
+void model_build_jobs(struct model_figures *figures, struct bytes text);
+/* Keeps a node's answer to INFO, and computes its rates. */
 void model_build_info(struct model *model, int index, struct bytes info, int64_t now);
 /* Copies the lines of INFO that model_build_info reads, about a fifth of them. */
 void model_build_cut_info(struct bytes info, struct buffer *out);

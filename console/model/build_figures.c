@@ -45,7 +45,6 @@ static const struct {
     { "aof_delayed_fsync", offsetof(struct model_figures, slow_fsyncs) },
     { "mem_clients_normal", offsetof(struct model_figures, client_memory) },
     { "mem_clients_slaves", offsetof(struct model_figures, replica_memory) },
-    { "cluster_slots_exporting", offsetof(struct model_figures, exporting_slots) },
     { "mem_cluster_slot_export", offsetof(struct model_figures, export_memory) },
     { "server_time_usec", offsetof(struct model_figures, clock_us) },
 };
@@ -70,6 +69,7 @@ static const char *const info_texts[] = {
     "json_used",
     "unexpected_error_replies",
     "module",
+    "cluster_slots_exporting",
     "cluster_slot_export_failure",
     "loading",
     "loading_loaded_perc",
@@ -161,6 +161,16 @@ static bool build_has_module(struct bytes info, const char *name)
     return info.len > 0 && memmem(info.data, info.len, start, len) != NULL;
 }
 
+void model_build_jobs(struct model_figures *figures, struct bytes text)
+{
+    struct bytes value;
+    figures->exporting_slots = reply_field_number(text, "cluster_slots_exporting", 0);
+    figures->export_failure[0] = '\0';
+    if (reply_field(text, "cluster_slot_export_failure", &value))
+        text_print(figures->export_failure, sizeof figures->export_failure, "%.*s", (int)value.len,
+            value.data);
+}
+
 static void build_read_figures(struct bytes info, struct model_figures *figures)
 {
     for (size_t i = 0; i < sizeof info_numbers / sizeof *info_numbers; i++) {
@@ -191,10 +201,6 @@ static void build_read_figures(struct bytes info, struct model_figures *figures)
     figures->json_used = reply_field_number(info, "json_used", 0) != 0;
     figures->has_rejected = reply_field_number(info, "unexpected_error_replies", 0) > 0;
     figures->json_module = build_has_module(info, "ReJSON") || build_has_module(info, "json");
-    figures->export_failure[0] = '\0';
-    if (reply_field(info, "cluster_slot_export_failure", &value))
-        text_print(figures->export_failure, sizeof figures->export_failure, "%.*s", (int)value.len,
-            value.data);
     figures->loading = reply_field_number(info, "loading", 0) != 0;
     /* If there is no size, it has only requested a full sync, which may be refused. */
     figures->syncing = reply_field_number(info, "master_sync_in_progress", 0) != 0 &&
@@ -348,6 +354,8 @@ void model_build_info(struct model *model, int index, struct bytes info, int64_t
 {
     struct model_node *node = model->nodes[index];
     build_read_figures(info, &node->figures);
+    if (model_node_is_slotd(node) || node->figures.replica) /* else see probe_jobs.c */
+        model_build_jobs(&node->figures, info);
     if (node->figures.replica)
         node->figures.commands_total = node->client_commands;
     build_read_run_id(info, node);
@@ -373,6 +381,7 @@ void model_build_cluster_info(struct model *model, int index, struct bytes info)
     bool ok = reply_field(info, "cluster_state", &state) && bytes_is(state, "ok");
     model->cluster_changed |= ok != node->says_ok;
     node->says_ok = ok;
+    node->active_tasks = reply_field_number(info, "cluster_slot_migration_active_tasks", 0);
     int64_t epoch = reply_field_number(info, "cluster_current_epoch", 0);
     node->says_epoch = epoch > 0 ? (uint64_t)epoch : 0;
 }

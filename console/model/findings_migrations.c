@@ -1,5 +1,6 @@
-/* Atomic slot migrations, which CLUSTER NODES does not show. slotd reports them in INFO. On Valkey,
- * INFO shows only that one is running. Neither harms clients, so both findings are notes. */
+/* Atomic slot migrations, which CLUSTER NODES does not show. They don't harm clients, so both
+ * findings are notes. Where the list of jobs may not be read, INFO of Valkey still says that one is
+ * running. */
 #include "console/model/findings.h"
 
 #include "console/model/model.h"
@@ -27,8 +28,7 @@ static void findings_find_failed_migration(
     for (int i = 0; i < (int)model->node_count; i++) {
         const struct model_node *node = model->nodes[i];
         if (finding_has_figures(node) && node->figures.export_failure[0] != '\0')
-            finding_add(findings, row, model, i,
-                "the last atomic slot migration from %s failed: %s",
+            finding_add(findings, row, model, i, "the last atomic slot migration of %s failed: %s",
                 finding_node_name(model, i).text, node->figures.export_failure);
     }
 }

@@ -85,7 +85,7 @@ struct model_figures {
     int64_t saved_at, unsaved_changes;     /* seconds since 1970; since the last RDB file */
     int64_t loaded_keys; /* from the last RDB file or full sync that it has read */
     int64_t slow_fsyncs; /* how often writes have waited for an fsync */
-    /* For its atomic slot migrations to other nodes: their slots (slotd), the bytes of their
+    /* For its atomic slot migrations to other nodes: their slots, the bytes of their
      * buffers (Valkey), and why the last one failed, if that was recent. */
     int64_t exporting_slots, export_memory;
     char export_failure[160];
@@ -195,9 +195,10 @@ struct model_node {
     struct model_view view; /* its CLUSTER NODES */
     /* Another node has reported a new role or epoch for this one, so poll.c polls it early. */
     bool outdated;
-    bool says_ok;        /* its cluster_state is ok */
-    uint64_t says_epoch; /* its current epoch */
-    bool seed;           /* a user named it: it stays even if no other node knows it */
+    int64_t active_tasks; /* atomic slot migrations of Redis, in both directions */
+    bool says_ok;         /* its cluster_state is ok */
+    uint64_t says_epoch;  /* its current epoch */
+    bool seed;            /* a user named it: it stays even if no other node knows it */
     bool member; /* it has been in a cluster with other nodes, or was the only one, with slots */
 
     struct model_figures figures;

@@ -11,6 +11,7 @@
 #include "console/model/build.h"
 #include "console/model/changes.h"
 #include "console/model/permission.h"
+#include "console/model/probe_jobs.h"
 #include "console/model/probe_letters.h"
 #include "console/model/probe_record.h"
 #include "console/model/probe_settings.h"
@@ -282,6 +283,7 @@ static void probe_take_info(void *context, struct client_answer *answer)
         model_build_info(model, probe_node_index(model, probe->node), text, client_now());
         probe_record_info(probe, text);
         probe_ask_letters(probe);
+        probe_jobs_ask(probe);
     }
     permission_keep(probe->node, PERMISSION_NAME, !client_gives_names(probe->probing->client));
     permission_keep(probe->node, PERMISSION_INFO, permission_is_denial(answer->reply));

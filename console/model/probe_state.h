@@ -1,4 +1,4 @@
-/* The state of a probe, which probe.c shares with probe_record.c and probe_settings.c. It belongs
+/* The state of a probe, which probe.c shares with the other probe_*.c. It belongs
  * to the thread of the client's event loop. */
 #ifndef CONSOLE_MODEL_PROBE_STATE_H
 #define CONSOLE_MODEL_PROBE_STATE_H
@@ -31,6 +31,8 @@ struct model_probe {
     bool named;          /* the connection has the usual name, see client_node_name */
     unsigned letters;    /* model_shards_used if the name has the letters; otherwise 0 */
     bool again;          /* the next poll begins as soon as this one is finished */
+    bool jobs_ran;       /* an atomic migration was running at the last poll */
+    bool jobs_refused;   /* the user may not list them */
     bool kept;           /* the current poll is recorded */
     int64_t kept_at, settings_kept_at; /* client_now() of the last recorded poll and directives */
 };

@@ -33,6 +33,7 @@ enum recording_kind {
     RECORDING_OTHER_SETTINGS,  /* see setting_write_others */
     RECORDING_ANNOUNCED,       /* a number: model_node.at_announced */
     RECORDING_USERS,           /* see acl_users_write */
+    RECORDING_JOBS,            /* see migration_job_summarize */
     RECORDING_KINDS
 };
 

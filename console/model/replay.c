@@ -113,6 +113,9 @@ static void replay_take_from_node(
         model->nodes[node]->users.len = 0;
         buffer_append(&model->nodes[node]->users, entry->text.data, entry->text.len);
         break;
+    case RECORDING_JOBS:
+        model_build_jobs(&model->nodes[node]->figures, entry->text);
+        break;
     case RECORDING_CONTACT:
         model_build_contact(model, node, entry->wall);
         break;
