@@ -25,6 +25,13 @@ enum {
     CLIENT_TEXT_MAX = 512, /* bytes of a user name or password, with the final zero */
 };
 
+/* Where slots move atomically, instead of with MIGRATE. */
+enum client_move_method {
+    CLIENT_MOVE_ATOMIC, /* between slotd nodes */
+    CLIENT_MOVE_KEYS,   /* nowhere */
+    CLIENT_MOVE_NATIVE, /* wherever both nodes have the same commands for it */
+};
+
 struct client_options {
     char user[CLIENT_TEXT_MAX];     /* empty: the default user */
     char password[CLIENT_TEXT_MAX]; /* empty: no AUTH */
@@ -32,9 +39,9 @@ struct client_options {
     int64_t request_ms;             /* limit of a request that names none; 0: CLIENT_REQUEST_MS */
     size_t answer_max;              /* bytes of one answer; 0: 64 MB */
     bool read_only;                 /* refuse commands that may change something */
-    bool moves_keys;                /* move slots with MIGRATE, never atomically */
-    int64_t move_rate;              /* keys per second that slot moves may average; 0: no limit */
-    bool offline;                   /* make no connections: a recording is shown */
+    enum client_move_method move_method;
+    int64_t move_rate; /* keys per second that slot moves may average; 0: no limit */
+    bool offline;      /* make no connections: a recording is shown */
     struct tls_options tls;
     struct address_map map; /* where to connect instead of a node's address */
     /* The other connection options that slotctl was given, each preceded by a space: " @prod

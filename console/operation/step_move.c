@@ -127,7 +127,8 @@ void step_move_begin(struct operation *operation)
     step_move_repeat_name(operation);
     if (step_move_must_wait(operation))
         return;
-    if (move->atomic.on && step_move_may_begin(operation) && !slot_set_is_empty(&move->left)) {
+    if (move->atomic.commands != MIGRATION_NONE && step_move_may_begin(operation) &&
+        !slot_set_is_empty(&move->left)) {
         step_atomic_begin_batch(operation);
         return;
     }
@@ -202,6 +203,18 @@ bool step_move_is_cluster_down(const char *error)
     return strstr(error, "CLUSTERDOWN") != NULL;
 }
 
+/* Puts the ways in which servers refuse SETSLOT during an atomic migration in the user's terms. */
+static const char *step_move_explain(const char *error)
+{
+    if (error == NULL)
+        return "unexpected reply";
+    if (strstr(error, "Slot export in progress") || strstr(error, "Slot import in progress") ||
+        strstr(error, "in an active atomic slot migration"))
+        return "it takes part in an atomic slot migration, which slotctl status shows. Wait until "
+               "that has ended";
+    return error;
+}
+
 void step_move_slot_failed(
     struct moving_slot *slot, int node, const char *command, const char *error)
 {
@@ -209,8 +222,7 @@ void step_move_slot_failed(
     struct step_move *move = operation->move;
     if (!move->failing) {
         snprintf(move->failure, sizeof move->failure, "slot %u: %s failed on %s: %.255s",
-            slot->number, command, step_node_name(operation, node),
-            error != NULL ? error : "unexpected reply");
+            slot->number, command, step_node_name(operation, node), step_move_explain(error));
         if (move->busy > 1)
             step_log(operation, "%s; waiting for the other slots that are moving", move->failure);
         /* With these errors the source answers, and the target may not. */
@@ -260,7 +272,7 @@ void step_move(struct operation *operation)
     move->source = step->peer;
     move->target = step->node;
     move->left = *step->slots;
-    move->atomic.on = step_atomic_is_possible(operation);
+    move->atomic.commands = step_atomic_choose(operation);
     move->silent = memory_alloc_zeroed(operation->plan.node_count, sizeof *move->silent);
     for (size_t i = 0; i < MOVE_SLOTS; i++)
         move->slots[i].timer =

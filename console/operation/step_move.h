@@ -3,6 +3,7 @@
 #ifndef CONSOLE_OPERATION_STEP_MOVE_H
 #define CONSOLE_OPERATION_STEP_MOVE_H
 
+#include "console/model/migration_job.h"
 #include "console/operation/step.h"
 
 enum {
@@ -118,15 +119,16 @@ struct move_count {
 /* Where a batch has failed, if it has. */
 enum atomic_failure { ATOMIC_AT_SOURCE, ATOMIC_AT_TARGET, ATOMIC_NOT_BEGUN };
 
-/* A move with CLUSTER MIGRATESLOTS, see step_move_atomic.c. */
+/* An atomic move, see step_move_atomic.c. */
 struct move_atomic {
-    bool on;               /* false: keys move with MIGRATE */
-    bool busy;             /* there is a batch */
-    unsigned size;         /* slots of the next batch */
-    struct slot_set batch; /* those of its slots that aren't known to have moved */
-    int64_t begun_at;      /* client_now() */
-    bool succeeded;        /* the source says that all of them have */
-    char reason[320];      /* why they may not have */
+    enum migration_commands commands; /* MIGRATION_NONE: keys move with MIGRATE */
+    bool busy;                        /* there is a batch */
+    unsigned size;                    /* slots of the next batch */
+    struct slot_set batch;            /* those of its slots that aren't known to have moved */
+    int64_t begun_at;                 /* client_now() */
+    bool succeeded;                   /* its job says that all of them have */
+    bool gave_up;                     /* its job was cancelled because it failed again and again */
+    char reason[320];                 /* why they may not have */
     enum atomic_failure failure;
 };
 
@@ -186,8 +188,8 @@ void step_move_begin(struct operation *operation);
 
 /* --- step_move_atomic.c --- */
 
-/* Whether the slots of the present step can move atomically, as far as the model knows. */
-bool step_atomic_is_possible(const struct operation *operation);
+/* With which commands the slots of the present step can move atomically, as far as the model knows. */
+enum migration_commands step_atomic_choose(const struct operation *operation);
 /* Moves some of the slots that are left. Then it calls step_move_begin. */
 void step_atomic_begin_batch(struct operation *operation);
 

@@ -1,9 +1,9 @@
-/* Moves slots with CLUSTER MIGRATESLOTS, where both shards consist of slotd nodes. No slot is ever
- * open: a job moves all its slots or none. The slots move in batches, one job at a time, so that
- * there is progress to show, and a place to pause.
+/* Moves slots atomically: with CLUSTER MIGRATESLOTS at the source, or between Redis nodes with
+ * CLUSTER MIGRATION at the target. No slot is ever open: a job moves all its slots or none. The
+ * slots move in batches, one job at a time, so that there is progress to show, and a place to pause.
  *
- * Valkey 9 has the command, too, but loses data with it where MIGRATE doesn't: see "With other
- * servers" in server/migration/README.md.
+ * Valkey and Redis lose data with these commands where MIGRATE doesn't (see "With other servers" in
+ * server/migration/README.md), so they get them only on request.
  *
  * When a job is over, the target says which slots it owns. That also covers a job that an earlier
  * run has left behind, and a source that has failed. If the nodes can't begin a job at all, the step
@@ -25,36 +25,75 @@ enum {
     SLOW_MS = 8000,
     POLL_MIN_MS = 2,
     POLL_MAX_MS = 200,
+    RETRIES = 3, /* of Redis, about one per second, after which its job is cancelled */
 };
 
 /* --- whether the nodes can do it --- */
 
-/* A replica that does not answer has no version, and is no obstacle. */
-static bool step_atomic_suits_shard(const struct model *model, const struct node_id *primary)
+/* Valkey can put writes into the wrong database. A replica that does not answer has no version, and
+ * is no obstacle. */
+static bool step_atomic_suits_shard(
+    const struct operation *operation, int primary, enum migration_commands commands)
 {
-    bool found = false;
+    const struct model *model = operation->options.model;
+    const struct node_id *id = &operation->plan.nodes[primary].id;
+    bool is_native = client_options(operation->client)->move_method == CLIENT_MOVE_NATIVE;
+    bool found = false, all_slotd = true, has_databases = false;
     for (size_t i = 0; i < model->node_count; i++) {
         const struct model_node *node = model->nodes[i];
-        bool is_primary = node_id_equal(&node->id, primary);
-        bool is_replica = node->replica && node_id_equal(&node->primary, primary) &&
-                          node->figures.version[0] != '\0';
-        if ((is_primary || is_replica) && !model_node_is_slotd(node))
+        bool is_primary = node_id_equal(&node->id, id);
+        bool is_replica =
+            node->replica && node_id_equal(&node->primary, id) && node->figures.version[0] != '\0';
+        has_databases |= model_node_has_databases(node);
+        if (!is_primary && !is_replica)
+            continue;
+        if (migration_job_commands(&node->figures) != commands)
             return false;
-        if (is_primary && node->stray_count > 0) /* a target refuses slots in which it has keys */
+        if (is_primary && node->stray_count > 0) /* a target refuses or deletes such keys */
             return false;
-        found = found || is_primary;
+        all_slotd &= model_node_is_slotd(node);
+        found |= is_primary;
     }
-    return found;
+    return found && (all_slotd || (is_native && !has_databases));
 }
 
-bool step_atomic_is_possible(const struct operation *operation)
+enum migration_commands step_atomic_choose(const struct operation *operation)
 {
     const struct plan_step *step = step_current(operation);
-    const struct model *model = operation->options.model;
-    return !client_options(operation->client)->moves_keys && !step->resumed && !step->left_behind &&
-           operation->plan.kind != PLAN_REPAIR &&
-           step_atomic_suits_shard(model, &operation->plan.nodes[step->peer].id) &&
-           step_atomic_suits_shard(model, &operation->plan.nodes[step->node].id);
+    if (client_options(operation->client)->move_method == CLIENT_MOVE_KEYS || step->resumed ||
+        step->left_behind || operation->plan.kind == PLAN_REPAIR)
+        return MIGRATION_NONE;
+    for (enum migration_commands commands = MIGRATION_VALKEY; commands <= MIGRATION_REDIS;
+         commands++)
+        if (step_atomic_suits_shard(operation, step->peer, commands) &&
+            step_atomic_suits_shard(operation, step->node, commands))
+            return commands;
+    return MIGRATION_NONE;
+}
+
+static bool step_atomic_is_redis(const struct operation *operation)
+{
+    return operation->move->atomic.commands == MIGRATION_REDIS;
+}
+
+/* The node that begins, lists and cancels the jobs. */
+static int step_atomic_leader(const struct operation *operation)
+{
+    return step_atomic_is_redis(operation) ? operation->move->target : operation->move->source;
+}
+
+static void step_atomic_ask_jobs(struct operation *operation, step_on_reply *on_reply)
+{
+    const struct bytes *argv;
+    size_t argc = migration_job_list_command(operation->move->atomic.commands, &argv);
+    step_ask(operation, step_atomic_leader(operation), STEP_TRIES, operation->options.request_ms,
+        on_reply, NULL, argv, argc);
+}
+
+/* Where a batch has failed if the leader doesn't answer. */
+static enum atomic_failure step_atomic_at_leader(const struct operation *operation)
+{
+    return step_atomic_is_redis(operation) ? ATOMIC_AT_TARGET : ATOMIC_AT_SOURCE;
 }
 
 /* --- the end of a batch --- */
@@ -68,8 +107,9 @@ static enum atomic_failure step_atomic_read_failure(struct bytes text)
         enum atomic_failure failure;
     } signs[] = { { "unknown subcommand", ATOMIC_NOT_BEGUN }, { "NOPERM", ATOMIC_NOT_BEGUN },
         { "handshake", ATOMIC_NOT_BEGUN }, { "AUTH", ATOMIC_NOT_BEGUN },
-        { "manually", ATOMIC_NOT_BEGUN }, { "Unable to connect", ATOMIC_NOT_BEGUN },
-        { "target", ATOMIC_AT_TARGET }, { "Target", ATOMIC_AT_TARGET } };
+        { "manually", ATOMIC_NOT_BEGUN }, { "STABLE", ATOMIC_NOT_BEGUN },
+        { "Unable to connect", ATOMIC_NOT_BEGUN }, { "target", ATOMIC_AT_TARGET },
+        { "Target", ATOMIC_AT_TARGET } };
     for (size_t i = 0; text.len > 0 && i < sizeof signs / sizeof *signs; i++)
         if (memmem(text.data, text.len, signs[i].part, strlen(signs[i].part)) != NULL)
             return signs[i].failure;
@@ -84,7 +124,7 @@ static void step_atomic_fail(struct operation *operation)
     if (atomic->failure == ATOMIC_NOT_BEGUN) {
         step_log(operation, "moving the keys with MIGRATE, because %s can't migrate atomically: %s",
             source, atomic->reason);
-        atomic->on = false;
+        atomic->commands = MIGRATION_NONE;
         for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
             if (slot_set_has(&atomic->batch, slot))
                 step_count_set(&move->count, slot, 0);
@@ -163,58 +203,35 @@ static void step_atomic_on_owned(
     step_move_begin(operation);
 }
 
+static void step_atomic_set_reason(
+    struct move_atomic *atomic, enum atomic_failure failure, struct bytes reason)
+{
+    atomic->failure = failure;
+    text_print(atomic->reason, sizeof atomic->reason, "%.*s", BYTES_SHOWN(reason, 300));
+}
+
 /* reason: why the slots may not have moved. */
 static void step_atomic_end_batch(
     struct operation *operation, enum atomic_failure failure, struct bytes reason)
 {
     struct move_atomic *atomic = &operation->move->atomic;
-    atomic->failure = failure;
-    text_print(atomic->reason, sizeof atomic->reason, "%.*s", BYTES_SHOWN(reason, 300));
+    if (!atomic->gave_up)
+        step_atomic_set_reason(atomic, failure, reason);
     step_atomic_ask_keys(operation, operation->move->target, step_atomic_on_owned);
 }
 
 /* --- following a job --- */
 
-struct atomic_job {
-    struct slot_set slots;
-    struct bytes state, target, message;
-    bool runs;
-};
-
-/* False: it isn't an export. */
-static bool step_atomic_read_job(const redisReply *map, struct atomic_job *job)
-{
-    struct bytes name, value;
-    bool is_export = false;
-    *job = (struct atomic_job){ 0 };
-    for (size_t i = 0; i + 1 < map->elements; i += 2) {
-        if (!reply_text(map->element[i], &name) || !reply_text(map->element[i + 1], &value))
-            continue;
-        if (bytes_is(name, "operation"))
-            is_export = bytes_is(value, "EXPORT");
-        else if (bytes_is(name, "slot_ranges"))
-            slot_set_parse(value, &job->slots, NULL);
-        else if (bytes_is(name, "state"))
-            job->state = value;
-        else if (bytes_is(name, "target_node"))
-            job->target = value;
-        else if (bytes_is(name, "message"))
-            job->message = value;
-    }
-    job->runs = !bytes_is(job->state, "success") && !bytes_is(job->state, "failed") &&
-                !bytes_is(job->state, "cancelled");
-    return is_export;
-}
-
-/* Finds the newest export with some of these slots. *running: all exports that run. */
-static bool step_atomic_find_job(const redisReply *reply, const struct slot_set *slots,
-    bool must_run, struct atomic_job *found, unsigned *running)
+/* Finds the leader's newest job with some of these slots. *running: all its jobs that run. */
+static bool step_atomic_find_job(const struct operation *operation, const redisReply *reply,
+    const struct slot_set *slots, bool must_run, struct migration_job *found, unsigned *running)
 {
     bool any = false;
-    struct atomic_job job;
+    struct migration_job job;
     *running = 0;
     for (size_t i = 0; i < reply->elements; i++) {
-        if (!step_atomic_read_job(reply->element[i], &job))
+        migration_job_read(reply->element[i], &job);
+        if (job.is_export == step_atomic_is_redis(operation))
             continue;
         *running += job.runs;
         if (!any && (job.runs || !must_run) && slot_set_overlaps(&job.slots, slots)) {
@@ -226,7 +243,7 @@ static bool step_atomic_find_job(const redisReply *reply, const struct slot_set 
 }
 
 static bool step_atomic_is_for_target(
-    const struct operation *operation, const struct atomic_job *job)
+    const struct operation *operation, const struct migration_job *job)
 {
     return bytes_is(job->target, operation->plan.nodes[operation->move->target].id.text);
 }
@@ -239,28 +256,40 @@ static void step_atomic_on_cancelled(
     step_later(operation, POLL_MAX_MS, step_atomic_poll);
 }
 
+static void step_atomic_cancel(struct operation *operation, const struct migration_job *job)
+{
+    const struct bytes valkey[] = { BYTES("CLUSTER"), BYTES("CANCELSLOTMIGRATIONS") };
+    const struct bytes redis[] = { BYTES("CLUSTER"), BYTES("MIGRATION"), BYTES("CANCEL"),
+        BYTES("ID"), job->name };
+    bool is_redis = step_atomic_is_redis(operation);
+    step_ask(operation, step_atomic_leader(operation), STEP_TRIES, operation->options.request_ms,
+        step_atomic_on_cancelled, NULL, is_redis ? redis : valkey, is_redis ? 5 : 2);
+}
+
 /* CANCELSLOTMIGRATIONS ends all jobs of a node, so it is sent only if there is no other. */
 static void step_atomic_on_polled(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context)
 {
     struct move_atomic *atomic = &operation->move->atomic;
-    struct atomic_job job;
+    struct migration_job job;
     unsigned running;
     int64_t wait_ms = (client_now() - atomic->begun_at) / 8 + POLL_MIN_MS;
     step_move_repeat_name(operation);
     if (error != NULL) {
-        step_atomic_end_batch(operation, ATOMIC_AT_SOURCE, bytes_of(error));
-    } else if (!step_atomic_find_job(reply, &atomic->batch, false, &job, &running)) {
+        step_atomic_end_batch(operation, step_atomic_at_leader(operation), bytes_of(error));
+    } else if (!step_atomic_find_job(operation, reply, &atomic->batch, false, &job, &running)) {
         step_atomic_end_batch(
-            operation, ATOMIC_AT_SOURCE, BYTES("the source no longer lists the migration"));
+            operation, step_atomic_at_leader(operation), BYTES("it is no longer listed"));
     } else if (!job.runs) {
-        atomic->succeeded = bytes_is(job.state, "success") &&
-                            step_atomic_is_for_target(operation, &job) &&
+        atomic->succeeded = job.has_succeeded && step_atomic_is_for_target(operation, &job) &&
                             memcmp(&job.slots, &atomic->batch, sizeof job.slots) == 0;
         step_atomic_end_batch(operation, step_atomic_read_failure(job.message), job.message);
     } else if (operation->cancelling && running == 1) {
-        step_ask_words(operation, node, step_atomic_on_cancelled, NULL, "CLUSTER",
-            "CANCELSLOTMIGRATIONS", NULL);
+        step_atomic_cancel(operation, &job);
+    } else if (job.has_failed && job.retries >= RETRIES) {
+        step_atomic_set_reason(atomic, step_atomic_read_failure(job.message), job.message);
+        atomic->gave_up = true;
+        step_atomic_cancel(operation, &job);
     } else {
         step_progress(operation);
         step_later(operation, wait_ms < POLL_MAX_MS ? wait_ms : POLL_MAX_MS, step_atomic_poll);
@@ -269,8 +298,7 @@ static void step_atomic_on_polled(
 
 static void step_atomic_poll(struct operation *operation)
 {
-    step_ask_words(operation, operation->move->source, step_atomic_on_polled, NULL, "CLUSTER",
-        "GETSLOTMIGRATIONS", NULL);
+    step_atomic_ask_jobs(operation, step_atomic_on_polled);
 }
 
 /* --- beginning a batch --- */
@@ -293,16 +321,19 @@ static void step_atomic_send_batch(struct operation *operation)
     size_t most = 2 * (size_t)slot_set_count(batch), argc = 0;
     struct bytes *argv = memory_alloc((most + 5) * sizeof *argv);
     char *digits = memory_alloc(most * NUMBER_TEXT_MAX), *at = digits;
+    bool is_redis = step_atomic_is_redis(operation);
     argv[argc++] = BYTES("CLUSTER");
-    argv[argc++] = BYTES("MIGRATESLOTS");
-    argv[argc++] = BYTES("SLOTSRANGE");
+    argv[argc++] = is_redis ? BYTES("MIGRATION") : BYTES("MIGRATESLOTS");
+    argv[argc++] = is_redis ? BYTES("IMPORT") : BYTES("SLOTSRANGE");
     for (unsigned first = 0, last; slot_set_next_range(batch, &first, &last); first = last + 1)
         for (int i = 0; i < 2; i++, at += NUMBER_TEXT_MAX)
             argv[argc++] = (struct bytes){ at, number_format(at, i == 0 ? first : last) };
-    argv[argc++] = BYTES("NODE");
-    argv[argc++] = bytes_of(operation->plan.nodes[move->target].id.text);
-    step_ask(operation, move->source, 1, operation->options.request_ms, step_atomic_on_begun, NULL,
-        argv, argc);
+    if (!is_redis) {
+        argv[argc++] = BYTES("NODE");
+        argv[argc++] = bytes_of(operation->plan.nodes[move->target].id.text);
+    }
+    step_ask(operation, step_atomic_leader(operation), 1, operation->options.request_ms,
+        step_atomic_on_begun, NULL, argv, argc);
     free(digits);
     free(argv);
 }
@@ -326,15 +357,16 @@ static void step_atomic_on_listed(
 {
     struct step_move *move = operation->move;
     struct move_atomic *atomic = &move->atomic;
-    struct atomic_job job;
+    struct migration_job job;
     unsigned running;
     if (error != NULL) {
         step_atomic_end_batch(operation,
-            reply_is_error(reply) ? step_atomic_read_failure(bytes_of(error)) : ATOMIC_AT_SOURCE,
+            reply_is_error(reply) ? step_atomic_read_failure(bytes_of(error))
+                                  : step_atomic_at_leader(operation),
             bytes_of(error));
         return;
     }
-    if (!step_atomic_find_job(reply, &move->left, true, &job, &running)) {
+    if (!step_atomic_find_job(operation, reply, &move->left, true, &job, &running)) {
         step_atomic_ask_keys(operation, move->source, step_atomic_on_counted);
         return;
     }
@@ -363,7 +395,7 @@ void step_atomic_begin_batch(struct operation *operation)
 {
     struct step_move *move = operation->move;
     struct move_atomic *atomic = &move->atomic;
-    *atomic = (struct move_atomic){ .on = true,
+    *atomic = (struct move_atomic){ .commands = atomic->commands,
         .busy = true,
         .size = atomic->size != 0 ? atomic->size : BATCH_FIRST,
         .begun_at = client_now() };
@@ -377,6 +409,5 @@ void step_atomic_begin_batch(struct operation *operation)
             operation->slot = (int)slot;
         slot_set_add(&atomic->batch, slot);
     }
-    step_ask_words(
-        operation, move->source, step_atomic_on_listed, NULL, "CLUSTER", "GETSLOTMIGRATIONS", NULL);
+    step_atomic_ask_jobs(operation, step_atomic_on_listed);
 }
