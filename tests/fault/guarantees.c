@@ -2,9 +2,11 @@
  *
  * Each test is a fault. A primary has a replica on another host (see hosts.h). Clients write to it
  * while the fault happens. When all nodes are back, each acknowledged write has to be there once.
+ * Some faults happen while the clients' slot moves atomically from that primary, or to it.
  *
  * `make test` looks at the weakest settings that promise this, once. `make faults` sets
  * FAULT_ROUNDS: then all settings are tried, with redis-server as well, and a table is printed. */
+#include "tests/support/choice.h"
 #include "tests/support/file.h"
 #include "tests/support/hosts.h"
 #include "tests/support/pushers.h"
@@ -27,6 +29,8 @@ enum {
     DISK_KB = 16 * 1024,
     REPLICA = 3, /* of node 0 */
     SERVERS = 2,
+    PARTNER = 1, /* the other end of a move */
+    SLOT = 2874, /* of {b1} */
 };
 
 enum setting { ALWAYS, EVERYSEC, NO, WAIT, MIN_REPLICAS, SETTINGS };
@@ -56,8 +60,17 @@ enum fault {
     EMPTY,
     UNSYNCED,
     MOST,
+    SOURCE_KILL,
+    SOURCE_PAUSE,
+    SOURCE_PARTITION,
+    TARGET_KILL,
+    TARGET_PAUSE,
+    TARGET_PARTITION,
     FAULTS
 };
+
+/* What node 0 is in a move that runs when the fault happens. */
+enum role { NO_MOVE, SOURCE, TARGET };
 
 /* ---- The faults ---- */
 
@@ -223,6 +236,7 @@ static const struct fault_row {
     unsigned safe;      /* bits: the weakest settings with which slotd loses nothing */
     bool on_both_sides; /* there are clients on the primary's host, too */
     int run_ms;         /* how long clients write before the fault, at least */
+    enum role role;
 } faults[FAULTS] = {
     [KILL] = { "process killed", kill_primary, 1 << NO, false, 0 },
     [KILL_ALL] = { "all processes killed", kill_and_start_all, 1 << NO, false, 0 },
@@ -235,7 +249,94 @@ static const struct fault_row {
     [EMPTY] = { "primary returns empty", empty_primary, 1 << NO, false, 0 },
     [UNSYNCED] = { "replica never synchronized", kill_primary_of_new_replica, 1 << NO, false, 0 },
     [MOST] = { "most primaries lost, then slotctl fix", lose_most_primaries, 1 << NO, false, 0 },
+    [SOURCE_KILL] = { "source of a move killed", kill_primary, 1 << NO, false, 0, SOURCE },
+    [SOURCE_PAUSE] = { "source of a move paused", pause_primary, 1 << NO, false, 0, SOURCE },
+    [SOURCE_PARTITION] = { "source of a move cut off", cut_off_primary, 1 << WAIT, true, 0,
+        SOURCE },
+    [TARGET_KILL] = { "target of a move killed", kill_primary, 1 << NO, false, 0, TARGET },
+    [TARGET_PAUSE] = { "target of a move paused", pause_primary, 1 << NO, false, 0, TARGET },
+    [TARGET_PARTITION] = { "target of a move cut off", cut_off_primary, 1 << WAIT, true, 0,
+        TARGET },
 };
+
+/* ---- Moves ---- */
+
+/* Without one, the partner would refuse writes with some settings. */
+static void add_replica_of_partner(struct cluster *cluster, const char *config)
+{
+    struct node *partner = hosts_node(cluster, PARTNER);
+    struct node *node = cluster->nodes[cluster->count++] = node_start(
+        "bind 127.0.0.1 %s\nprotected-mode no\ncluster-enabled yes\ncluster-node-timeout %d\n%s",
+        hosts_ip(1), NODE_TIMEOUT_MS, config);
+    node_expect(node, "OK", "CLUSTER MEET %s %d", hosts_ip(1), node_port(partner));
+    wait_until(
+        LIMIT_MS, strcmp(node_text(node, "CLUSTER REPLICATE %s", node_id(partner)), "OK") == 0);
+    wait_until(LIMIT_MS, node_info_is(node, "master_link_status", "up"));
+    node_expect(node, "OK", "CONFIG SET cluster-replica-no-failover yes");
+    hosts_wait_ok(cluster, LIMIT_MS);
+}
+
+/* The states of a source at which the faults of successive rounds happen, or a moment later. */
+static const char *const states[] = { "snapshotting", "replicating", "waiting-to-pause",
+    "failover-paused", "failover-granted", "success", "failed" };
+enum { SNAPSHOTTING, PAUSED = 3, SUCCESS = 5 };
+
+/* The index of the state of the newest job; -1: an earlier one. */
+static int read_state(struct node *source)
+{
+    const char *state = strstr(node_text(source, "CLUSTER GETSLOTMIGRATIONS"), "state, ");
+    for (int i = 0; state != NULL && i < (int)(sizeof(states) / sizeof(*states)); i++)
+        if (strncmp(state + strlen("state, "), states[i], strlen(states[i])) == 0)
+            return i;
+    return -1;
+}
+
+/* Returns when the job has reached the state. Most states last less than a millisecond. */
+static void move_until(struct cluster *cluster, int from, int to, int state)
+{
+    const char *id = node_id(hosts_node(cluster, to));
+    struct node *source = hosts_node(cluster, from);
+    node_expect(
+        source, "OK", "CONFIG SET rdb-key-save-delay %d", state == SNAPSHOTTING ? 20000 : 0);
+    node_expect(source, "OK", "CLUSTER MIGRATESLOTS SLOTSRANGE %d %d NODE %s", SLOT, SLOT, id);
+    for (int64_t deadline = wait_deadline(LIMIT_MS); read_state(source) < state; usleep(50))
+        cr_assert_lt(now_ms(), deadline);
+}
+
+/* The number of the only node that accepts writes to the slot, once no job runs and no other primary
+ * has its keys; otherwise -1. */
+static int find_settled_owner(struct cluster *cluster)
+{
+    int owner = -1, owners = 0, copies = 0;
+    for (int i = 0; i < cluster->count; i++) {
+        struct node *node = hosts_node(cluster, i);
+        if (strstr(node_text(node, "INFO cluster"), "cluster_slots_"))
+            return -1;
+        if (!refuses_writes(node)) {
+            owner = i;
+            owners++;
+        }
+        copies += node_has_role(node, "master") && node_integer(node, "DBSIZE") > 0;
+    }
+    return owners == 1 && copies == 1 ? owner : -1;
+}
+
+static int await_owner(struct cluster *cluster)
+{
+    int owner;
+    wait_until(LIMIT_MS, (owner = find_settled_owner(cluster)) >= 0);
+    return owner;
+}
+
+/* Gives the empty slot to the source. A job may fail if the machine is busy. */
+static void prepare_move(struct cluster *cluster, int source)
+{
+    for (int owner, tries = 0; (owner = await_owner(cluster)) != source; tries++) {
+        cr_assert_lt(tries, 10);
+        move_until(cluster, owner, source, SUCCESS);
+    }
+    node_expect(hosts_node(cluster, source), "OK", "FLUSHALL");
+}
 
 /* ---- Rounds ---- */
 
@@ -248,20 +349,22 @@ static const char *results_path(pid_t runner)
     return path;
 }
 
-static struct pushers *start_clients(struct cluster *cluster, int host, enum setting setting)
+/* Clients on a host that write to a node: to node 0 or its replica, or to the partner. */
+static struct pushers *start_clients(
+    struct cluster *cluster, int host, int node, enum setting setting)
 {
     hosts_enter(host);
-    struct pushers_options options = { .list = host == 0 ? "{b1}:here" : "{b1}:there",
+    struct pushers_options options = { .list = scratch_printf("{b1}:%d:%d", host, node),
         .clients = CLIENTS,
         .pipeline = 8,
         .replicas = settings[setting].replicas,
         .pause_us = 1000 };
-    if (host == 1) {
+    if (host == 1 && node == 0) {
         options.ip = hosts_ip(0);
         options.other_ip = hosts_ip(1);
         options.other_port = node_port(cluster->nodes[REPLICA]);
     }
-    return pushers_start(cluster->nodes[0], &options);
+    return pushers_start(cluster->nodes[node], &options);
 }
 
 static void add_result(struct pushers *pushers, struct node *primary, struct pushers_result *sum)
@@ -288,25 +391,33 @@ static void prepare_next_round(struct cluster *cluster)
 }
 
 static void run_round(const struct fault_row *fault, struct cluster *cluster, enum setting setting,
-    struct pushers_result *sum)
+    int round, struct pushers_result *sum)
 {
+    int source = fault->role == TARGET ? PARTNER : 0;
+    if (fault->role != NO_MOVE)
+        prepare_move(cluster, source);
     int64_t begun = now_ms();
-    struct pushers *there = start_clients(cluster, 1, setting), *here = NULL;
-    if (fault->on_both_sides)
-        here = start_clients(cluster, 0, setting);
-    wait_until(LIMIT_MS, pushers_acknowledged(there) >= 500);
-    wait_until(LIMIT_MS, here == NULL || pushers_acknowledged(here) >= 500);
+    struct pushers *there = start_clients(cluster, 1, 0, setting);
+    struct pushers *here = fault->on_both_sides ? start_clients(cluster, 0, 0, setting) : NULL;
+    struct pushers *partner =
+        fault->role != NO_MOVE ? start_clients(cluster, 1, PARTNER, setting) : NULL;
+    struct pushers *all[] = { there, here, partner };
+    wait_until(LIMIT_MS, pushers_acknowledged(source == 0 ? there : partner) >= 500);
+    wait_until(LIMIT_MS, source != 0 || here == NULL || pushers_acknowledged(here) >= 500);
     wait_until(LIMIT_MS, now_ms() - begun >= fault->run_ms);
+    if (fault->role != NO_MOVE)
+        move_until(cluster, source, PARTNER - source, (PAUSED + round) % (SUCCESS + 1));
     fault->inject(cluster);
     hosts_wait_ok(cluster, LIMIT_MS);
-    pushers_stop(there);
-    if (here != NULL)
-        pushers_stop(here);
-    bool is_first = node_has_role(hosts_node(cluster, 0), "master");
-    struct node *primary = hosts_node(cluster, is_first ? 0 : REPLICA);
-    add_result(there, primary, sum);
-    if (here != NULL)
-        add_result(here, primary, sum);
+    int owner = fault->role != NO_MOVE                            ? await_owner(cluster)
+                : node_has_role(hosts_node(cluster, 0), "master") ? 0
+                                                                  : REPLICA;
+    for (size_t i = 0; i < sizeof(all) / sizeof(*all); i++)
+        if (all[i] != NULL)
+            pushers_stop(all[i]);
+    for (size_t i = 0; i < sizeof(all) / sizeof(*all); i++)
+        if (all[i] != NULL)
+            add_result(all[i], hosts_node(cluster, owner), sum);
 }
 
 static struct pushers_result run_cell(
@@ -322,23 +433,31 @@ static struct pushers_result run_cell(
         config_0 = scratch_printf("dir %s\ncluster-config-file %s/nodes-%s-%d.conf\n", disk,
             scratch_folder(), server != NULL ? server : "slotd", setting);
     }
-    struct cluster *cluster = hosts_start_cluster(server, server, NODE_TIMEOUT_MS,
-        scratch_printf(
-            "appendonly yes\nauto-aof-rewrite-percentage 0\nrepl-diskless-sync-delay 0\n%s",
-            settings[setting].config),
-        config_0);
+    const char *config = scratch_printf(
+        "appendonly yes\nauto-aof-rewrite-percentage 0\nrepl-diskless-sync-delay 0\n%s",
+        settings[setting].config);
+    struct cluster *cluster =
+        hosts_start_cluster(server, server, NODE_TIMEOUT_MS, config, config_0);
+    if (faults[fault].role != NO_MOVE)
+        add_replica_of_partner(cluster, config);
     for (int round = 0; round < rounds; round++) {
         if (round > 0)
             prepare_next_round(cluster);
-        run_round(&faults[fault], cluster, setting, &sum);
+        run_round(&faults[fault], cluster, setting, round, &sum);
     }
     kill_all(cluster);
     return sum;
 }
 
+/* redis-server has no atomic moves. */
+static int count_servers(enum fault fault)
+{
+    return faults[fault].role == NO_MOVE ? SERVERS : 1;
+}
+
 static void fill_row(enum fault fault, int rounds)
 {
-    for (int server = 0; server < SERVERS; server++)
+    for (int server = 0; server < count_servers(fault); server++)
         for (enum setting setting = 0; setting < SETTINGS; setting++) {
             struct pushers_result sum = run_cell(fault, setting, servers[server], rounds);
             FILE *results = fopen(results_path(getppid()), "a");
@@ -408,6 +527,30 @@ Test(guarantees, most_primaries_lost)
 {
     inject(MOST);
 }
+Test(guarantees, source_of_a_move_killed, LONG_TEST)
+{
+    inject(SOURCE_KILL);
+}
+Test(guarantees, source_of_a_move_paused, LONG_TEST)
+{
+    inject(SOURCE_PAUSE);
+}
+Test(guarantees, source_of_a_move_cut_off, LONG_TEST)
+{
+    inject(SOURCE_PARTITION);
+}
+Test(guarantees, target_of_a_move_killed, LONG_TEST)
+{
+    inject(TARGET_KILL);
+}
+Test(guarantees, target_of_a_move_paused, LONG_TEST)
+{
+    inject(TARGET_PAUSE);
+}
+Test(guarantees, target_of_a_move_cut_off, LONG_TEST)
+{
+    inject(TARGET_PARTITION);
+}
 
 /* ---- The table ---- */
 
@@ -439,10 +582,10 @@ static void print_table(struct cell cells[FAULTS][SETTINGS][SERVERS])
     for (int fault = 0; fault < FAULTS; fault++) {
         printf("| %s |", faults[fault].name);
         for (int setting = 0; setting < SETTINGS; setting++) {
-            printf(" ");
-            print_cell(&cells[fault][setting][0]);
-            printf(" / ");
-            print_cell(&cells[fault][setting][1]);
+            for (int server = 0; server < count_servers(fault); server++) {
+                printf(server == 0 ? " " : " / ");
+                print_cell(&cells[fault][setting][server]);
+            }
             printf(" |");
         }
         printf("\n");

@@ -96,7 +96,7 @@ static bool hosts_cluster_is_ok(struct cluster *cluster, int number)
 {
     const char *info = node_text(hosts_node(cluster, number), "CLUSTER INFO");
     return strstr(info, "cluster_state:ok") != NULL &&
-           info_number(info, "cluster_known_nodes") == NODES;
+           info_number(info, "cluster_known_nodes") == cluster->count;
 }
 
 /* Whether one of the nodes 0 and 3 is the primary, and the other its replica. */
@@ -114,7 +114,7 @@ static bool hosts_pair_is_ok(struct cluster *cluster)
 
 void hosts_wait_ok(struct cluster *cluster, int limit_ms)
 {
-    for (int i = 0; i < NODES; i++)
+    for (int i = 0; i < cluster->count; i++)
         wait_until(limit_ms, hosts_cluster_is_ok(cluster, i));
     wait_until(limit_ms, hosts_pair_is_ok(cluster));
 }
