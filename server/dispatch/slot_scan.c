@@ -11,6 +11,7 @@ static void slot_scan_add(void *arg, table_cell *cell)
     struct slot_scan *scan = arg;
     MEMORY_RESERVE(scan->entries, scan->capacity, scan->count + 1);
     scan->entries[scan->count++] = table_cell_entry(cell);
+    __builtin_prefetch(table_cell_entry(cell)); /* its key is hashed when the piece is complete */
 }
 
 /* Of the entries from `first` on, keeps those whose hash lies in [from, to). */
@@ -34,7 +35,7 @@ uint64_t slot_scan_piece(const struct store *store, const struct slot *slot, uin
         return TABLE_SCAN_END;
     do {
         size_t first = scan->count;
-        uint64_t next = store_scan(slot, position, 1, slot_scan_add, scan);
+        uint64_t next = store_scan(slot, position, enough - first, slot_scan_add, scan);
         slot_scan_keep_between(store, scan, first, position, next);
         position = next;
     } while (position < TABLE_SCAN_END && scan->count < enough);

@@ -314,9 +314,17 @@ static void table_free_entry(void *arg, table_cell *cell)
     entry_free(table_cell_entry(cell));
 }
 
+static void table_prefetch_cell(void *arg, table_cell *cell)
+{
+    __builtin_prefetch(table_cell_entry(cell));
+}
+
 static void table_free_buckets(struct table_bucket *buckets, uint32_t count)
 {
+    enum { AHEAD = 3 }; /* buckets */
     for (uint32_t i = 0; i < count; i++) {
+        if (i + AHEAD < count)
+            table_chain_visit(&buckets[i + AHEAD], table_prefetch_cell, NULL);
         table_chain_visit(&buckets[i], table_free_entry, NULL);
         for (struct table_bucket *next = table_linked_bucket(buckets[i].cells[TABLE_CELLS - 1]);
              next;) {
