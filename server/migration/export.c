@@ -24,6 +24,7 @@ enum {
     POLL_MS = 1,           /* between two looks at the queue of writes */
     CAUGHT_UP = 64 * 1024, /* bytes of writes in that time with which the slots are frozen */
     CATCH_UP_MS = 1000,    /* after this time they are frozen anyway */
+    ANNOUNCED_KEYS_MIN = 32,
     RESOLVE_EVERY_MAX_MS = 50,
     THAW_EVERY_MS = 5,
 };
@@ -89,22 +90,38 @@ static void export_write_cell(void *arg, table_cell *cell)
     exporter->ok = exporter->ok && export_write_entry(exporter, table_cell_entry(cell));
 }
 
+/* Lets a slotd create the locked slot's table with its final size. Valkey ignores CAPA. */
+static void export_announce_keys(struct exporter *exporter, const struct slot *slot)
+{
+    char number[NUMBER_TEXT_MAX], keys[NUMBER_TEXT_MAX];
+    struct bytes argv[] = { BYTES("CLUSTER"), BYTES("SYNCSLOTS"), BYTES("CAPA"),
+        BYTES("slotd-keys"),
+        { number, number_format(number, store_slot_number(slot_job_store(), slot)) },
+        { keys, number_format(keys, slot->table.used) } };
+    if (slot->table.used >= ANNOUNCED_KEYS_MIN)
+        resp_write_command(&exporter->link.output.bytes, argv, sizeof(argv) / sizeof(*argv));
+}
+
 /* Writes or copies the next entries of the locked slot. Returns the position after them. */
 static uint64_t export_read_piece(struct exporter *exporter, struct slot *slot, uint64_t position)
 {
+    size_t small = 0;
+    if (position == 0)
+        export_announce_keys(exporter, slot);
     position = slot_scan_piece(slot_job_store(), slot, position, PIECE, &exporter->scan);
     for (size_t i = 0; i < exporter->scan.count; i++) {
-        const struct entry *entry = exporter->scan.entries[i];
+        struct entry *entry = exporter->scan.entries[i];
         if (!slot_export_is_unchanged(exporter->capture, slot, entry))
             continue;
         if (export_value_is_small(entry)) {
-            export_value_write(&exporter->link.output, entry);
+            exporter->scan.entries[small++] = entry;
             continue;
         }
         MEMORY_RESERVE(exporter->large, exporter->large_capacity, exporter->large_count + 1);
         exporter->large[exporter->large_count++] =
             entry_copy(entry, entry_key(entry), entry_expiry(entry));
     }
+    export_value_write_small(&exporter->link.output, exporter->scan.entries, small);
     slot_export_advance(exporter->capture, slot, position);
     return position;
 }

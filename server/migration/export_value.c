@@ -1,6 +1,6 @@
-/* A string becomes a SET. A compact collection becomes a RESTORE, whose payload is the listpack as
- * it is stored. A large one is sent in pieces, so that no command holds a lock of the target for
- * long. Streams are always sent whole. */
+/* A string becomes a SET, and small ones that don't expire share an MSET. A compact collection
+ * becomes a RESTORE, whose payload is the listpack as it is stored. A large one is sent in pieces,
+ * so that no command holds a lock of the target for long. Streams are always sent whole. */
 #include "server/migration/export_value.h"
 
 #include "common/resp.h"
@@ -147,4 +147,24 @@ bool export_value_write(struct export_output *output, const struct entry *entry)
     if (expires)
         resp_write_command(&output->bytes, (struct bytes[]){ BYTES("PEXPIREAT"), key, expiry }, 3);
     return piece.ok;
+}
+
+/* Dispatching a command costs the target more than storing a small string. */
+void export_value_write_small(struct export_output *output, struct entry **entries, size_t count)
+{
+    char scratch[NUMBER_TEXT_MAX];
+    size_t plain = 0;
+    for (size_t i = 0; i < count; i++)
+        if (entries[i]->type == TYPE_STRING && !(entries[i]->flags & ENTRY_EXPIRES))
+            entries[plain++] = entries[i];
+        else
+            export_value_write(output, entries[i]);
+    if (plain == 0)
+        return;
+    resp_write_array(&output->bytes, 1 + 2 * plain);
+    resp_write_bulk(&output->bytes, BYTES("MSET"));
+    for (size_t i = 0; i < plain; i++) {
+        resp_write_bulk(&output->bytes, entry_key(entries[i]));
+        resp_write_bulk(&output->bytes, entry_string(entries[i], scratch));
+    }
 }

@@ -19,6 +19,9 @@ static inline bool export_value_is_small(const struct entry *entry)
     return !(entry->flags & ENTRY_OUT_OF_LINE);
 }
 
+/* Writes small entries, which are in one slot. The array is changed. */
+void export_value_write_small(struct export_output *output, struct entry **entries, size_t count);
+
 /* The entry must not change meanwhile. False: `drain` has returned false. */
 bool export_value_write(struct export_output *output, const struct entry *entry);
 

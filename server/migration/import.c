@@ -4,6 +4,7 @@
  * worker. */
 #include "server/migration/import.h"
 
+#include "common/number.h"
 #include "server/cluster/current_view.h"
 #include "server/cluster/handover.h"
 #include "server/config/config.h"
@@ -15,6 +16,9 @@
 #include <stdlib.h>
 
 enum { POLL_MS = 1, TICK_MS = 100, ACK_EVERY_MS = 1000, OUTBOX_MAX = 64 * 1024 };
+enum {
+    RESERVED_KEYS_MAX = 128 * 1024
+}; /* a larger table takes long to clear, and grows in steps */
 
 /* The bits of job->received. */
 enum {
@@ -69,6 +73,22 @@ static void import_deliver(void *arg)
     slot_job_release(job);
 }
 
+/* CLUSTER SYNCSLOTS CAPA slotd-keys slot count: so many keys follow, in the selected database. */
+static void import_reserve(struct call *call, const struct slot_job *job)
+{
+    unsigned number;
+    int64_t keys;
+    if (!slot_parse(call->argv[4], &number) || !slot_set_has(&job->spec.slots, number) ||
+        !number_parse(call->argv[5], &keys) || keys <= 0)
+        return;
+    struct slot *slot = store_slot(call->store, call->session->database, number);
+    if (!slot_lock_acquire_unless_long(&slot->lock))
+        return;
+    if (!job->access.closed)
+        table_reserve(&slot->table, keys < RESERVED_KEYS_MAX ? (uint32_t)keys : RESERVED_KEYS_MAX);
+    slot_lock_release(&slot->lock);
+}
+
 void import_receive(struct call *call)
 {
     static const struct {
@@ -78,6 +98,8 @@ void import_receive(struct call *call)
         { "PAUSED", GOT_PAUSED, GOT_SNAPSHOT }, { "FAILOVER-GRANTED", GOT_GRANT, GOT_PAUSED } };
     struct slot_job *job = import_job_of(call->session->import);
     if (bytes_is(call->argv[2], "CAPA")) {
+        if (call->argc == 6 && bytes_is(call->argv[3], "slotd-keys"))
+            import_reserve(call, job);
         for (int i = 3; i < call->argc; i++)
             if (bytes_is(call->argv[i], "slotd"))
                 atomic_fetch_or(&job->received, SOURCE_IS_SLOTD);
