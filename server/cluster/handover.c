@@ -177,13 +177,26 @@ void handover_delete_keys(struct cluster *cluster, const struct slot_set *slots,
     cluster_end_input(cluster);
 }
 
+/* The primary that has taken over this node's other slots while it was away; NULL: none. */
+static struct cluster_node *handover_find_successor(const struct cluster *cluster)
+{
+    for (size_t i = 0; i < cluster->nodes.count; i++) {
+        struct cluster_node *node = cluster->nodes.items[i];
+        if (node != cluster->myself && node_votes(node) &&
+            handover_is_same_shard(node, cluster->myself))
+            return node;
+    }
+    return NULL;
+}
+
 void handover_end(struct cluster *cluster, const struct node_id *target, int64_t now)
 {
     cluster_begin_input(cluster, now);
-    struct cluster_node *node = nodes_find(&cluster->nodes, target);
+    struct cluster_node *node = handover_find_successor(cluster);
+    if (node == NULL && cluster->config.allow_replica_migration)
+        node = nodes_find(&cluster->nodes, target);
     if (node == NULL || !node_votes(node) || !node_is_primary(cluster->myself) ||
         cluster->myself->slot_count > 0 || cluster->slots.moves > 0 ||
-        !cluster->config.allow_replica_migration ||
         cluster->host.count_all_keys(cluster->host.context) > 0)
         return;
     cluster_log(cluster, LOG_NOTICE,

@@ -34,8 +34,8 @@ enum handover_result handover_resolve(struct cluster *cluster, const struct node
 
 /* Deletes the keys of those slots that this node, a primary, does not own. */
 void handover_delete_keys(struct cluster *cluster, const struct slot_set *slots, int64_t now);
-/* On the source, when it has deleted its keys: without slots it becomes a replica of the target, as
- * cluster-allow-replica-migration says. */
+/* On the source, when it has deleted its keys: without slots it becomes a replica of the node that has
+ * replaced it, or else of the target, as cluster-allow-replica-migration says. */
 void handover_end(struct cluster *cluster, const struct node_id *target, int64_t now);
 
 #endif

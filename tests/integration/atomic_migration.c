@@ -669,6 +669,33 @@ Test(atomic_migration, restarted_source_finds_out_who_has_the_slots)
     cr_expect_null(strchr(cluster_nodes_line(source, source), '['));
 }
 
+/* It loses its last slot to the target, because its replica has the others already. */
+Test(atomic_migration, replaced_source_returns_to_its_shard)
+{
+    struct cluster *cluster = start_cluster(2, 0, "appendonly yes\n");
+    struct node *source = cluster->nodes[0], *target = cluster->nodes[1];
+    struct node *replica = add_replica(cluster, NULL, source);
+    cluster_wait_ok(cluster, LIMIT);
+    fill_slot(source);
+    struct relay relay = relay_begin_job(source, target, SLOT);
+    relay_until(&relay, "FAILOVER-GRANTED");
+    node_pause(source);
+    relay_pass_held(&relay);
+    wait_until(LIMIT, job_is(target, "success") || job_is(target, "failed"));
+    node_kill(source);
+    node_expect(replica, "OK", "CLUSTER FAILOVER TAKEOVER");
+    wait_until(LIMIT, job_is(replica, "success") || job_is(replica, "failed"));
+    node_pause(target);
+    node_pause(replica);
+    node_restart(source);
+    node_expect(source, "OK", "DEBUG DROP-CLUSTER-PACKET-FILTER 7"); /* UPDATE */
+    node_resume(replica);
+    wait_until(LIMIT, strstr(cluster_nodes_line(source, replica), " 0-"));
+    node_resume(target);
+    wait_until(LIMIT, node_has_role(source, "slave") &&
+                          node_info_number(source, "master_port") == node_port(replica));
+}
+
 Test(atomic_migration, writes_go_on_if_the_target_stops_answering, LONG_TEST)
 {
     struct cluster *cluster = start_cluster(2, 0, "");
