@@ -303,22 +303,25 @@ static void move_until(struct cluster *cluster, int from, int to, int state)
         cr_assert_lt(now_ms(), deadline);
 }
 
-/* The number of the only node that accepts writes to the slot, once no job runs and no other primary
- * has its keys; otherwise -1. */
+/* The number of the only node that accepts writes to the slot, once no job runs and the other shard
+ * has none of its keys; otherwise -1. Nodes 0 and 3 can both remain primaries: see "What is missing"
+ * in server/migration/README.md. */
 static int find_settled_owner(struct cluster *cluster)
 {
-    int owner = -1, owners = 0, copies = 0;
+    int owner = -1, owners = 0;
+    bool has_keys[2] = { false };
     for (int i = 0; i < cluster->count; i++) {
         struct node *node = hosts_node(cluster, i);
-        if (strstr(node_text(node, "INFO cluster"), "cluster_slots_"))
+        if (strstr(node_text(node, "INFO cluster"), "cluster_slots_") ||
+            !strstr(node_text(node, "CLUSTER INFO"), "cluster_state:ok"))
             return -1;
         if (!refuses_writes(node)) {
             owner = i;
             owners++;
         }
-        copies += node_has_role(node, "master") && node_integer(node, "DBSIZE") > 0;
+        has_keys[i == 0 || i == REPLICA] |= strcmp(node_text(node, "DBSIZE"), "0") != 0;
     }
-    return owners == 1 && copies == 1 ? owner : -1;
+    return owners == 1 && has_keys[0] != has_keys[1] ? owner : -1;
 }
 
 static int await_owner(struct cluster *cluster)
@@ -328,14 +331,13 @@ static int await_owner(struct cluster *cluster)
     return owner;
 }
 
-/* Gives the empty slot to the source. A job may fail if the machine is busy. */
+/* Gives the slot to the source. A job may fail if the machine is busy. */
 static void prepare_move(struct cluster *cluster, int source)
 {
     for (int owner, tries = 0; (owner = await_owner(cluster)) != source; tries++) {
         cr_assert_lt(tries, 10);
         move_until(cluster, owner, source, SUCCESS);
     }
-    node_expect(hosts_node(cluster, source), "OK", "FLUSHALL");
 }
 
 /* ---- Rounds ---- */
@@ -408,7 +410,8 @@ static void run_round(const struct fault_row *fault, struct cluster *cluster, en
     if (fault->role != NO_MOVE)
         move_until(cluster, source, PARTNER - source, (PAUSED + round) % (SUCCESS + 1));
     fault->inject(cluster);
-    hosts_wait_ok(cluster, LIMIT_MS);
+    if (fault->role == NO_MOVE)
+        hosts_wait_ok(cluster, LIMIT_MS);
     int owner = fault->role != NO_MOVE                            ? await_owner(cluster)
                 : node_has_role(hosts_node(cluster, 0), "master") ? 0
                                                                   : REPLICA;
@@ -436,13 +439,15 @@ static struct pushers_result run_cell(
     const char *config = scratch_printf(
         "appendonly yes\nauto-aof-rewrite-percentage 0\nrepl-diskless-sync-delay 0\n%s",
         settings[setting].config);
-    struct cluster *cluster =
-        hosts_start_cluster(server, server, NODE_TIMEOUT_MS, config, config_0);
-    if (faults[fault].role != NO_MOVE)
-        add_replica_of_partner(cluster, config);
+    struct cluster *cluster = NULL;
+    bool moves = faults[fault].role != NO_MOVE;
     for (int round = 0; round < rounds; round++) {
         if (round > 0)
-            prepare_next_round(cluster);
+            (moves ? kill_all : prepare_next_round)(cluster);
+        if (round == 0 || moves)
+            cluster = hosts_start_cluster(server, server, NODE_TIMEOUT_MS, config, config_0);
+        if (moves)
+            add_replica_of_partner(cluster, config);
         run_round(&faults[fault], cluster, setting, round, &sum);
     }
     kill_all(cluster);
