@@ -291,6 +291,28 @@ static void plan_build_note_memory(struct plan *plan, const struct model *model)
     }
 }
 
+/* Only a scan of all keys would tell whether these slots have documents, so this is no error. */
+static void plan_build_note_json(struct plan *plan, const struct model *model)
+{
+    for (size_t i = 0; i < plan->step_count; i++) {
+        const struct plan_step *step = &plan->steps[i];
+        char note[300];
+        if (step->kind != PLAN_MOVE)
+            continue;
+        const struct plan_node *target = &plan->nodes[step->node];
+        const struct model_node *to = model->nodes[model_find_id(model, &target->id)];
+        int from = model_find_id(model, &plan->nodes[step->peer].id);
+        if (to->figures.json_module || !model_node_lacks_json(to, model->nodes[from]))
+            continue;
+        snprintf(note, sizeof note,
+            "%s has no JSON module: the move will stop at the first JSON document, and its slot "
+            "will stay open until you load a module there or delete the document",
+            target->name);
+        if (strstr(plan->notes, note) == NULL)
+            plan_note(plan, "%s", note);
+    }
+}
+
 static void plan_build_update_figures(struct plan *plan, const struct model *model)
 {
     for (size_t i = 0; i < plan->step_count; i++)
@@ -299,6 +321,7 @@ static void plan_build_update_figures(struct plan *plan, const struct model *mod
     plan->seconds = plan_build_estimate_seconds(plan, model);
     plan_build_note_sample(plan, model);
     plan_build_note_memory(plan, model);
+    plan_build_note_json(plan, model);
 }
 
 void plan_update_figures(struct plan *plan, const struct model *model)

@@ -741,6 +741,21 @@ static void repairs_shards_without_a_replica(void)
 
 TEST_BOTH(console_findings, repairs_shards_without_a_replica)
 
+Test(console_findings, a_plan_warns_of_a_target_without_json)
+{
+    struct cluster *cluster = cluster_start_mixed(0x2, 2, 0, "%s", "");
+    struct node *source = cluster_owner_of_key(cluster, "doc");
+    const char *reshard = scratch_printf("-p %d reshard --slots 10 --to %d --dry-run",
+        node_port(source), node_port(cluster->nodes[1]));
+    if (node_info(source, "json_used") == NULL)
+        cr_skip_test("the server is not slotd");
+    cr_expect_eq(slotctl("%s", reshard), 0, "%s", slotctl_output);
+    cr_expect_not(slotctl_printed("no JSON module"), "%s", slotctl_output);
+    node_expect(source, "OK", "JSON.SET doc $ {}");
+    cr_expect_eq(slotctl("%s", reshard), 0, "%s", slotctl_output);
+    cr_expect(slotctl_printed("no JSON module"), "%s", slotctl_output);
+}
+
 /* redis-server skips the JSON commands, so its offset is that of its primary. */
 Test(console_findings, a_replica_without_json_is_no_copy)
 {
