@@ -189,7 +189,8 @@ void topology_add_move(
 /* Reads a slot that moves: [slot->-id] to that node, [slot-<-id] from it. */
 static bool topology_read_move(struct bytes field, struct topology_node *node, struct error *error)
 {
-    static const char form[] = "a slot on its way: it must be [slot->-id] or [slot-<-id]";
+    static const char form[] =
+        "a migrating or importing slot: it must be [slot->-id] or [slot-<-id]";
     const char *dash = memchr(field.data, '-', field.len);
     struct node_id peer;
     unsigned slot;
@@ -210,7 +211,7 @@ static bool topology_read_slots(struct bytes field, struct topology_node *node, 
 {
     unsigned first, last;
     if (!slot_parse_range(field, &first, &last))
-        return topology_refuse(error, field, "a slot or a range of slots, of 0 to 16383");
+        return topology_refuse(error, field, "a slot or a range of slots between 0 and 16383");
     slot_set_add_range(&node->slots, first, last);
     return true;
 }

@@ -75,8 +75,7 @@ const struct cli_command check_command = {
                      "also find the busiest keys and slots: runs HOTKEYS or MONITOR for a second "
                      "on each busy primary" },
         [CHECK_QUIET] = { "--quiet", NULL, "print nothing when all is well, for cron" },
-        [CHECK_DISMISS] = { "--dismiss", NULL,
-            "stop reporting the losses of keys that were found so far" } },
+        [CHECK_DISMISS] = { "--dismiss", NULL, "stop reporting the key losses found so far" } },
     .examples = { { "slotctl -p 7001 check",
         "Discovers the cluster through the node on port 7001, and checks every node." } },
     .fields = check_fields,

@@ -199,7 +199,7 @@ void import_read_functions(struct import *import)
     redisReply *reply = client_node_ask(import->source, argv, 3, 0, &error);
     if (reply_is_error(reply)) { /* a user who may not read them can still copy keys */
         if (!import->functions_refused)
-            cli_announce(import->cli, "functions of the source are not copied: %.200s", reply->str);
+            cli_announce(import->cli, "the source's functions were not copied: %.200s", reply->str);
         import->functions_refused = true;
         freeReplyObject(reply);
         return;
@@ -503,10 +503,12 @@ static void import_copy_attempts(struct import *import, struct cli_keys *total)
         if (import->failure[0] != '\0' || !import_has_moved(import))
             break;
         if (attempt == ATTEMPTS) {
-            import_keep_failure(import, "slots of the source are moving: some keys may be missing");
+            import_keep_failure(
+                import, "slots are being moved in the source cluster: some keys may be missing");
             break;
         }
-        cli_print(import->cli, "slots of the source have moved: looking for missing keys\n");
+        cli_print(
+            import->cli, "slots have moved in the source cluster: looking for missing keys\n");
     }
 }
 

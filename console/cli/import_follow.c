@@ -385,7 +385,7 @@ void import_follow_run(struct import_follow *follow, struct cli_keys *total)
         tcflush(STDIN_FILENO, TCIFLUSH);
     cli_print(cli,
         "To switch over, stop the clients of the source, and then %s.\n"
-        "Start them with this cluster only after the import has finished.\n",
+        "Point them at this cluster only after the import has finished.\n",
         follow->reads_input && isatty(STDIN_FILENO) ? "press Enter" : "send SIGUSR1 to slotctl");
     follow->refused_before = total->refused.count;
     cli_keys_init(&keys, cli, true);
@@ -401,7 +401,7 @@ void import_follow_run(struct import_follow *follow, struct cli_keys *total)
     cli_set(cli, "changes", json_integer(keys.written));
     cli_print(cli, "%s changes copied\n", format_count(&count, keys.written));
     if (!follow_has_failed(follow) && total->refused.count == 0)
-        cli_print(cli, "finished: the cluster has all writes of the source\n");
+        cli_print(cli, "finished: the cluster has all writes from the source\n");
 }
 
 struct import_follow *import_follow_start(struct import *import)

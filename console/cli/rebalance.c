@@ -124,7 +124,7 @@ static int rebalance_watch_round(struct rebalance *rebalance, struct rebalance_w
     else if (plan.distance <= plan.threshold)
         state = "the load is balanced";
     else if (left == 0)
-        state = "the load is uneven, but the moves of this hour are used up (--max-moves)";
+        state = "the load is uneven, but the hourly move limit has been reached (--max-moves)";
     else
         state = "the load is uneven, but no move would spread it more evenly";
     rebalance_tell(rebalance->cli, watch, state);

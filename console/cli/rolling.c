@@ -318,7 +318,7 @@ static int rolling_prepare_replacement(
             nodes->items[left++] = nodes->items[i];
     nodes->count = left;
     if (left == 0) {
-        cli_print(cli, "Nothing to do: the nodes run %s already.\n", program);
+        cli_print(cli, "Nothing to do: the nodes already run %s.\n", program);
         cli_set(cli, "nodes_done", json_integer(0));
         return CLI_DONE;
     }
@@ -388,8 +388,7 @@ const struct cli_command rolling_command = {
         "node is restarted if the program lacks a command that clients have used.",
     .options = { [ROLLING_AT] = { "--at", "primaries|replicas|A,B",
                      "only these nodes (default all)" },
-        [ROLLING_TO] = { "--to", "slotd|redis|valkey",
-            "the program that replaces the present one" } },
+        [ROLLING_TO] = { "--to", "slotd|redis|valkey", "the server program to switch to" } },
     .examples = { { "slotctl -p 7001 rolling ssh {host} systemctl restart slotd@{port}",
                       "Restarts all nodes without downtime." },
         { "slotctl -p 7001 rolling --to slotd ssh {host} systemctl restart redis-server",

@@ -81,8 +81,8 @@ static int rolling_to_check_modules(struct cli *cli, struct cli_node *node, bool
             vector_sets = true;
         else if (bytes_is(name, "ReJSON") || bytes_is(name, "json"))
             return cli_fail(cli, CLI_PROBLEM,
-                "%s has loaded the module %.*s. slotd has JSON built in, but some commands have "
-                "other effects, so a replica could differ from its primary. Copy the data to a new "
+                "%s has loaded the module %.*s. slotd has JSON built in, but some commands behave "
+                "differently, so a replica could differ from its primary. Copy the data to a new "
                 "cluster instead: slotctl import --follow",
                 node->name, BYTES_SHOWN(name, 60));
         else if (!bytes_is(name, "lua"))

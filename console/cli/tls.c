@@ -35,7 +35,7 @@ static int tls_read_node(
     if (tls_directive(node, "tls-cluster-transition").data == NULL)
         return cli_fail(cli, CLI_PROBLEM,
             "%s can't accept other nodes with and without TLS at the same time "
-            "(tls-cluster-transition): only slotd can change without downtime",
+            "(tls-cluster-transition): only slotd can switch without downtime",
             node->name);
     *state = (struct plan_tls_node){ .id = node->id,
         .port = tls_directive_port(node, "port"),

@@ -280,7 +280,7 @@ bool client_tls_explain(
         if (answered)
             return false;
         error_set(error, "closed the connection after the TLS handshake; %s",
-            has_own ? "check in its log whether it accepts the certificate of --cert"
+            has_own ? "check its log to see whether it accepts the --cert certificate"
                     : "if it requires a client certificate, use --cert FILE --key FILE");
         return true;
     default:

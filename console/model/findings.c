@@ -28,7 +28,7 @@ static void findings_find_silence(
 
 static const struct finding_row findings_of_silence[] = {
     { "no-answer", FINDING_PROBLEM, 0, findings_find_silence,
-        "no node answers them either, if they are on the same network", FINDING_AT_NODE },
+        "they can't reach any node either, if they are on the same network", FINDING_AT_NODE },
     { NULL },
 };
 

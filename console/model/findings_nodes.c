@@ -115,10 +115,10 @@ static void findings_find_refusing(
         } else if (node->contact == MODEL_COMMAND_REFUSED &&
                    bytes_start_with(bytes_of(finding_reason(node)), BYTES("line "))) {
             finding_advise(finding_add(findings, row, model, i, /* the error is topology_parse's */
-                               "%s has an invalid reply to CLUSTER NODES: %.150s", name.text,
+                               "%s sent an invalid reply to CLUSTER NODES: %.150s", name.text,
                                finding_reason(node)),
-                "look at that line of its CLUSTER NODES; Valkey 9 has such lines for nodes of "
-                "Redis 8");
+                "look at that line of its CLUSTER NODES; Valkey 9 prints such lines for Redis 8 "
+                "nodes");
         } else if (node->contact == MODEL_COMMAND_REFUSED) {
             finding_advise(
                 finding_add(findings, row, model, i, "%s rejects slotctl's commands: %.150s",

@@ -75,7 +75,7 @@ static const struct {
         "default" },
     { "NOAUTH", ", which rejects its credentials",
         "run CONFIG SET masterauth PASSWORD on the replica" },
-    { "without any password", ", which has no password, but is sent one",
+    { "without any password", ", which has no password, although the replica sends one",
         "run CONFIG SET masterauth \"\" on the replica" },
     { "NOPERM", ", which denies replication to its user",
         "run ACL SETUSER NAME +psync +replconf +ping on the primary" },

@@ -115,7 +115,7 @@ static bool guard_check_holder(
     return error_set(error,
         "%s has %s, which may be newer than the %s of %s. Save them with redis-cli -h %s -p %u "
         "--rdb FILE, run FLUSHALL on that node, and repeat this command. Then slotctl restore FILE "
-        "--missing adds the missing keys; --replace also the newer values",
+        "--missing adds the missing keys; --replace also restores the newer values",
         name.text, keys.text, others.text, holder_name.text, node->address.ip, node->address.port);
 }
 

@@ -166,8 +166,9 @@ static void hot_keys_give_up(struct hot_keys *search, const char *error)
     struct model_load *load = &search->result.load;
     if (!search->has_keys)
         text_print(load->obstacle, sizeof load->obstacle, "%s",
-            error != NULL ? client_reason(error)
-                          : "it has another session of HOTKEYS, or its results");
+            error != NULL
+                ? client_reason(error)
+                : "another HOTKEYS session is running, or its results have not been reset");
     hot_keys_finish(search);
 }
 

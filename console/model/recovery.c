@@ -404,7 +404,7 @@ struct finding_text recovery_describe_copy(
     size_t len = strlen(text.text);
     if (recovery->copy != RECOVERY_FULL_COPY && !model_node_reads(replica, node))
         text_print(text.text + len, sizeof text.text - len,
-            ", and its %s may be unable to read data of %s", replica->figures.version,
+            ", and its %s may be unable to read data from %s", replica->figures.version,
             node->figures.version);
     return text;
 }

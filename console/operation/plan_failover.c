@@ -100,7 +100,7 @@ static bool plan_failover_make(const struct model *model, int node, enum plan_fa
     }
     if (!model_node_reads(model->nodes[primary], model->nodes[replica]))
         plan_note(plan,
-            "%s is %s, and may be unable to read data of %s: in that case it can't work as a "
+            "%s is %s, and may be unable to read data from %s: in that case it can't work as a "
             "replica until it is upgraded",
             plan->nodes[from].name, model->nodes[primary]->figures.version,
             model->nodes[replica]->figures.version);

@@ -54,10 +54,10 @@ static bool plan_rebalance_read_cpu(const struct model *model, int64_t *loads, s
                 "cluster-slot-stats-enabled yes",
                 name);
         if (load.state == SLOT_LOAD_COUNTED)
-            return error_set(error,
-                "slot %u has moved during the measurement, or %s has reset its counters", s, name);
+            return error_set(
+                error, "slot %u moved during the measurement, or %s reset its counters", s, name);
         return error_set(error,
-            "%s did not report the load of slot %u: either the slot has just changed its owner, or "
+            "%s did not report the load of slot %u: either the slot has just changed owner, or "
             "the node doesn't support CLUSTER SLOT-STATS, which requires slotd, Valkey 8 or Redis "
             "8.2",
             name, s);

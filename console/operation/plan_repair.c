@@ -160,7 +160,7 @@ static bool plan_repair_knows_all_keys(const struct repair *repair)
         return true;
     const struct model_node *node = model->nodes[unknown];
     const char *reason = node->figures.loading ? "it is still loading its data" : node->trouble;
-    snprintf(why, sizeof why, "%s may have keys of these slots, but didn't report how many: %.200s",
+    snprintf(why, sizeof why, "%s may have keys in these slots, but didn't report how many: %.200s",
         finding_node_name(model, unknown).text, reason[0] != '\0' ? reason : "try again");
     return plan_repair_may_lose(repair, why);
 }
@@ -202,7 +202,7 @@ static bool plan_repair_finds_keys(const struct repair *repair)
         "with slotctl -h THAT_NODE fix",
         format_count(&most, expected), format_count(&few, found));
     if (plan_repair_accepts_all(repair))
-        plan_note(repair->plan, "about %s keys of these slots are lost",
+        plan_note(repair->plan, "about %s keys in these slots are lost",
             format_count(&most, expected - found));
     return plan_repair_may_lose(repair, why);
 }
@@ -286,7 +286,7 @@ static void plan_repair_note_loss(const struct repair *repair)
     for (int i = 0; i < (int)model->node_count; i++)
         if (!model->nodes[i]->replica && model_node_is_lost(model->nodes[i]))
             plan_note(repair->plan,
-                "%s may have keys of these slots, and will delete them when it comes back. To keep "
+                "%s may have keys in these slots, and will delete them when it comes back. To keep "
                 "them, copy its files first. slotctl restore FILE --missing reads an RDB file; for "
                 "an append-only file, start a server with it and use slotctl import",
                 finding_node_name(model, i).text);

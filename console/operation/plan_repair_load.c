@@ -103,7 +103,8 @@ bool plan_repair_hot_slot(const struct repair *repair)
             repair->finding->name);
     plan_repair_give_slots(repair, index, &slots, count, plan_repair_ops);
     plan_note(repair->plan,
-        "slot %u stays on %s, which will have less other load. Keys with the same {tag} share a "
+        "slot %u stays on %s, which will carry less load from other slots. Keys with the same "
+        "{tag} share a "
         "slot: more tags would spread them",
         hot, repair->finding->name);
     return true;

@@ -36,7 +36,7 @@ static bool plan_tls_open_port(
             (port == (int)nodes[i].port || port == (int)nodes[i].tls_port ||
                 port == plan->nodes[i].announced.bus_port))
             return error_set(error,
-                "%s would get %s %d, which %s uses already: choose another --port-offset", name,
+                "%s would get %s %d, which %s already uses: choose another --port-offset", name,
                 directive, port, plan->nodes[i].name);
     struct plan_step *step = plan_tls_add_step(plan, PLAN_TLS_OPEN_PORT, index);
     snprintf(step->directive, sizeof step->directive, "%s", directive);
@@ -105,7 +105,7 @@ static void plan_tls_write_summary(const struct plan *plan, struct buffer *out)
 {
     const char *state = plan->tls ? "on" : "off";
     if (plan->step_count == 0)
-        buffer_printf(out, "nothing to do: TLS between the nodes is %s already", state);
+        buffer_printf(out, "nothing to do: TLS between the nodes is already %s", state);
     else
         buffer_printf(out, "switch TLS %s for the cluster bus and replication of %zu node%s", state,
             plan->node_count, plan->node_count == 1 ? "" : "s");

@@ -64,7 +64,7 @@ static void step_roles_on_info(
         if (is_volatile && known[0] != '\0' && !bytes_is(id, known)) {
             if (!move->failing) {
                 text_print(move->failure, sizeof move->failure,
-                    "%s has restarted during the move and has no append-only file, so it may "
+                    "%s restarted during the move and has no append-only file, so it may "
                     "lack keys that its replica has. Run slotctl check before you continue",
                     step_node_name(operation, node));
                 move->failed_at = node;

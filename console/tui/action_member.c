@@ -37,7 +37,7 @@ void action_add(struct tui *tui, const struct address *address, int to)
     request->address = resolved;
     if (to != MODEL_NOBODY)
         request->node = tui->model->nodes[to]->id;
-    plan_dialog_open_with(tui, "Add a node: the plan", action_plan_add, request, &resolved);
+    plan_dialog_open_with(tui, "Add a node: plan", action_plan_add, request, &resolved);
 }
 
 static bool action_plan_remove(
@@ -56,5 +56,5 @@ void action_remove(struct tui *tui, int node)
         return;
     struct request *request = memory_alloc_zeroed(1, sizeof *request);
     request->node = tui->model->nodes[node]->id;
-    plan_dialog_open(tui, "Remove a node: the plan", action_plan_remove, request);
+    plan_dialog_open(tui, "Remove a node: plan", action_plan_remove, request);
 }

@@ -111,9 +111,9 @@ static void action_take_repair(struct tui *tui, void *context, int answer)
         struct request *copy = memory_copy(request, sizeof *request);
         copy->lossy = answer == REPAIR_WITH_LOSS;
         if (finding != NULL && plan_repair_needs_keys(finding))
-            plan_dialog_open_counted_everywhere(tui, "Repair: the plan", action_plan_repair, copy);
+            plan_dialog_open_counted_everywhere(tui, "Repair plan", action_plan_repair, copy);
         else
-            plan_dialog_open(tui, "Repair: the plan", action_plan_repair, copy);
+            plan_dialog_open(tui, "Repair plan", action_plan_repair, copy);
     }
 }
 

@@ -53,7 +53,7 @@ static void action_open_reshard_plan(struct tui *tui, int shard)
     struct request *request = memory_alloc_zeroed(1, sizeof *request);
     request->slots = tui->marked_slots;
     request->target = model->nodes[model->shards[shard].primary]->id;
-    plan_dialog_open(tui, "Reshard: the plan", action_plan_reshard, request);
+    plan_dialog_open(tui, "Reshard plan", action_plan_reshard, request);
 }
 
 /* number: model_shard.number, which stays the same while the dialog is open. */
@@ -109,7 +109,7 @@ static void action_ask_target(struct tui *tui)
 
 void action_rebalance(struct tui *tui, struct plan_rebalance_request *request)
 {
-    static const char title[] = "Rebalance: the plan";
+    static const char title[] = "Rebalance plan";
     if (!tasks_may_start(tui->tasks))
         free(request);
     else if (request->by == PLAN_BY_SLOTS)

@@ -264,8 +264,9 @@ static const char *input_convert_paste(struct buffer *text)
         }
     }
     if (guessed)
-        return dropped ? "line ends pasted as LF, the last dropped" : "line ends pasted as LF";
-    return dropped ? "last line end dropped" : NULL;
+        return dropped ? "line endings pasted as LF; trailing newline dropped"
+                       : "line endings pasted as LF";
+    return dropped ? "trailing newline dropped" : NULL;
 }
 
 /* Pasted text isn't treated as keys, but goes into the open prompt. Returns whether it is

@@ -299,7 +299,8 @@ void bus_send(struct bus *bus, uint64_t number, struct bytes data)
     if (link->out.len + data.len > limit) {
         atomic_fetch_add(&bus->overflows, 1);
         log_write(LOG_WARNING,
-            "Closing a cluster bus connection, because the other node does not read: %zu bytes are "
+            "Closing a cluster bus connection, because the other node is not reading from it: %zu "
+            "bytes are "
             "waiting to be sent (cluster-link-sendbuf-limit)",
             link->out.len);
         bus_break_link(link, ENOBUFS);

@@ -175,8 +175,8 @@ static void bus_thread_publish_view_if_changed(void)
 static void bus_thread_exit_unsaved(const struct error *error)
 {
     log_write(LOG_WARNING, "%s", error->text);
-    log_write(LOG_WARNING, "Exiting, because a node that loses its votes and epochs could cause "
-                           "two primaries for the same slots. Make sure that the "
+    log_write(LOG_WARNING, "Exiting, because losing this node's votes and epochs could leave two "
+                           "primaries serving the same slots. Make sure that the "
                            "cluster-config-file can be written, then start the node again");
     _Exit(EXIT_FAILURE);
 }

@@ -29,7 +29,7 @@ static bool handover_check_myself(const struct cluster *cluster, struct error *e
     if (!cluster_is_ok(cluster))
         return error_set(error, "The cluster is down");
     if (!lease_is_held(cluster)) /* a replica may have replaced this node */
-        return error_set(error, "This node has no contact to a majority of the primaries");
+        return error_set(error, "This node has no contact with a majority of the primaries");
     return true;
 }
 
@@ -70,7 +70,7 @@ bool handover_take(struct cluster *cluster, const struct node_id *source,
     if (!handover_check_myself(cluster, error))
         return false;
     if (!lease_is_held(cluster)) /* its new epoch could undo the election of its replica */
-        return error_set(error, "The target has no contact to a majority of the primaries");
+        return error_set(error, "The target has no contact with a majority of the primaries");
     if (waited_ms > HANDOVER_TAKE_MS)
         return error_set(error, "The source did not grant the slots in time");
     if (node == NULL || !node_is_primary(node) || node_is_failed(node) ||

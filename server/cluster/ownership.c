@@ -385,7 +385,8 @@ void ownership_reminded(struct cluster *cluster, uint64_t epoch, const struct sl
     if (taken == 0)
         return;
     cluster_log(cluster, LOG_NOTICE,
-        "Recovered %u slots that were missing in nodes.conf: other nodes know that this node owns "
+        "Recovered %u slots that were missing from nodes.conf: other nodes know that this node "
+        "owns "
         "them",
         taken);
     cluster_changed_saved(cluster);

@@ -265,7 +265,8 @@ static const struct command client_subcommands[] = {
         "Stops the commands of this connection from updating access times of keys",
         .args = ARGS(CHOICE("enabled", 0, on_off))),
     ROW("pause", client_command_pause, -3, ADMIN | CMD_PARKS, "2.9.50", "O(1)",
-        "Delays the commands of all clients, or only their writes, for some milliseconds",
+        "Delays the commands of all clients, or only their writes, for a given number of "
+        "milliseconds",
         .history = HISTORY({ "6.2.0", "New option `WRITE|ALL`" }),
         .args = ARGS(ARG("timeout", ARG_INTEGER),
             { "mode", ARG_ONEOF, ARG_OPTIONAL, NULL, 0, "6.2.0", pause_modes })),

@@ -230,7 +230,8 @@ const struct debug_subcommand debug_process_subcommands[] = {
         "    Restarts after that time without saving, as after a crash." },
     { "leak", debug_leak, 3, 3, "LEAK <string>", "    Leaks the memory of a copy of the string." },
     { "config-rewrite-force-all", debug_config_rewrite, 2, 2, "CONFIG-REWRITE-FORCE-ALL",
-        "    Writes all directives into the configuration file, also those with default values." },
+        "    Writes all directives into the configuration file, including those with default "
+        "values." },
     { "pause-cron", debug_pause_cron, 3, 3, "PAUSE-CRON <0|1>",
         "    With 1, pauses the periodic tasks, which otherwise run ten times per second." },
     { "replybuffer", debug_replybuffer, 4, 4,

@@ -214,12 +214,13 @@ static void debug_stringmatch_len(struct call *call)
 
 const struct debug_subcommand debug_reply_subcommands[] = {
     { "protocol", debug_protocol, 3, 3, "PROTOCOL <type>",
-        "    Replies an example of a type: string, integer, double, bignum, null, array, set, map, "
+        "    Replies with an example of a type: string, integer, double, bignum, null, array, set, "
+        "map, "
         "attrib, push, verbatim, true, false." },
     { "error", debug_error, 3, 3, "ERROR <string>", "    Replies with this error." },
     { "log", debug_log, 3, 3, "LOG <message>", "    Writes the message to the log." },
     { "stringmatch-test", debug_stringmatch_test, 2, 2, "STRINGMATCH-TEST",
-        "    Matches random patterns with random texts." },
+        "    Matches random patterns against random strings." },
     { "stringmatch-len", debug_stringmatch_len, 4, 4, "STRINGMATCH-LEN <length> <pattern>",
         "    Checks whether a text of that many 'a's matches the pattern." },
     { 0 },

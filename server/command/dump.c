@@ -223,6 +223,6 @@ const struct command dump_commands[] = {
     RESTORE_ROW("restore", 0, "@dangerous", "generic", "2.6.0",
         "Creates a key from a value that DUMP has serialized", false),
     RESTORE_ROW("restore-asking", CMD_ASKING, "@keyspace @dangerous", "server", "3.0.0",
-        "Does the same as RESTORE, also in a slot that is being imported; MIGRATE sends it", true),
+        "Does the same as RESTORE, even in a slot that is being imported; MIGRATE sends it", true),
     { 0 }
 };

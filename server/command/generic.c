@@ -248,7 +248,7 @@ const struct command generic_commands[] = {
         KEYS(ONE_KEY(KEY_RW | KEY_ACCESS | KEY_DELETE), KEYS_AT(2, KEY_OW | KEY_INSERT, 0)),
         .group = "generic", .since = "1.0.0", .complexity = "O(1)",
         .summary = "Renames a key, unless a key with the new name exists",
-        .history = HISTORY({ "3.2.0", "No error any more if both names are the same" }),
+        .history = HISTORY({ "3.2.0", "No longer fails if both names are the same" }),
         .args = ARGS(KEY_ARG, { "newkey", ARG_KEY, 0, NULL, 1, NULL, NULL }) },
     { "touch", generic_touch, -2, CMD_READONLY | CMD_FAST, KEYS(ALL_KEYS(KEY_RO)),
         .group = "generic", .since = "3.2.1", .complexity = "O(N), N keys",

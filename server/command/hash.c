@@ -353,7 +353,7 @@ const struct command hash_commands[] = {
         .args = ARGS(KEY_ARG, FIELD_ARG, ARG("value", ARG_STRING)) },
     { "hstrlen", hash_hstrlen, 3, READ, KEYS(ONE_KEY(KEY_RO)), .group = "hash", .member = 2,
         .since = "3.2.0", .complexity = "O(1)",
-        .summary = "Returns how many bytes the value of a hash field has",
+        .summary = "Returns the length of a hash field's value in bytes",
         .args = ARGS(KEY_ARG, FIELD_ARG) },
     { "hvals", hash_hvals, 2, CMD_READONLY, keys_first_ro, .group = "hash", .since = "2.0.0",
         .complexity = "O(N) with N fields in the hash",

@@ -273,9 +273,9 @@ static const struct command hotkeys_subcommands[] = {
         "Frees the results of a tracking session that has ended",
         .tips = TIPS("request_policy:special")),
     ROW("start", hotkeys_command_start, -2, ADMIN, "8.6.0", "O(1)",
-        "Starts to track the k hottest keys (default 10), in one of every <ratio> commands "
+        "Starts tracking the k hottest keys (default 10), in one of every <ratio> commands "
         "(default "
-        "1), until STOP or for some seconds",
+        "1), until STOP or for a given number of seconds",
         .tips = TIPS("request_policy:special"),
         .args = ARGS({ "metrics", ARG_BLOCK, 0, "METRICS", 0, NULL, metric_args },
             OPTION("k", ARG_INTEGER, "COUNT", NULL),

@@ -292,7 +292,7 @@ const struct command hyperloglog_commands[] = {
             "RW because it may change the internal representation of the key, and propagate to "
             "replicas" }),
         .group = "hyperloglog", .since = "2.8.9", .complexity = "O(1) for one key, O(N) for N keys",
-        .summary = "Estimates the number of different elements in one or more HyperLogLogs",
+        .summary = "Estimates the number of distinct elements in one or more HyperLogLogs",
         .args = ARGS(ARG_MANY("key", ARG_KEY)) },
     { "pfdebug", hyperloglog_pfdebug, 3, CMD_WRITE | CMD_DENYOOM | CMD_ADMIN,
         KEYS(KEYS_AT(2, KEY_RW | KEY_ACCESS, 0)), .group = "hyperloglog", .since = "2.8.9",

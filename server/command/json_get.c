@@ -88,7 +88,7 @@ static void json_reply_formatted(
     else if (json_write_formatted(&text, value, format))
         reply_bulk(reply, buffer_bytes(&text));
     else
-        reply_error(reply, "the formatted text would have more than %d MB", JSON_SIZE_MAX >> 20);
+        reply_error(reply, "the formatted text would exceed %d MB", JSON_SIZE_MAX >> 20);
     buffer_free(&text);
 }
 

@@ -172,8 +172,8 @@ static const struct advice {
         "Slow commands hold the lock of their slot and keep their worker busy. SLOWLOG GET shows "
         "them; KEYS, FLUSHALL and commands on large values are the usual ones." },
     { "fast-command",
-        "Commands that should be fast were slow. Then the machine often did not run the process: "
-        "too little CPU time, swapped memory, or an overloaded host of a virtual machine." },
+        "Commands that should be fast were slow. This often means that the process was not "
+        "scheduled, because of CPU starvation, swapping or an overloaded hypervisor." },
     { "aof", "The disk of the append-only file is slow or busy. `appendfsync everysec` waits for "
              "it less than `always`. Move other programs that write a lot to another disk." },
     { "rdb", "The disk of the RDB file is slow or busy." },
@@ -363,7 +363,7 @@ const struct command latency_commands[] = {
         .arity = -2,
         .group = "server",
         .since = "2.8.13",
-        .summary = "Reports events that took long",
+        .summary = "Reports latency spikes",
         .complexity = "Depends on the subcommand",
         .subcommands = latency_subcommands },
     { 0 },

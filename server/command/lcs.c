@@ -126,7 +126,7 @@ static void lcs_lcs(struct call *call)
 const struct command lcs_commands[] = {
     { "lcs", lcs_lcs, -3, CMD_READONLY, KEYS(KEYS_AT(1, KEY_RO | KEY_ACCESS, 1)), .group = "string",
         .since = "7.0.0", .complexity = "O(N*M) for strings of N and M bytes",
-        .summary = "Finds the longest sequence of bytes that two strings share",
+        .summary = "Finds the longest common subsequence of two strings",
         .args = ARGS(ARG("key1", ARG_KEY), ARG("key2", ARG_KEY),
             OPTION("len", ARG_PURE_TOKEN, "LEN", NULL), OPTION("idx", ARG_PURE_TOKEN, "IDX", NULL),
             OPTION("len", ARG_INTEGER, "MINMATCHLEN", NULL),

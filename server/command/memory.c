@@ -221,7 +221,8 @@ static void memory_command_append_findings(const struct buffer *lines, struct bu
             (rss - resident) / MB);
     if (replicas > 10 * MB)
         buffer_printf(report,
-            " * Replicas: %zu MB wait to be sent to them. A replica or its network connection is "
+            " * Replicas: %zu MB are waiting to be sent to them. A replica or its network "
+            "connection is "
             "slow.\n",
             replicas / MB);
 }
@@ -299,7 +300,7 @@ static const struct command memory_subcommands[] = {
 
 const struct command memory_commands[] = {
     { "memory", NULL, -2, 0, .group = "server", .since = "4.0.0",
-        .complexity = "Depends on the subcommand", .summary = "Reports the use of memory",
+        .complexity = "Depends on the subcommand", .summary = "Reports memory usage",
         .subcommands = memory_subcommands },
     { 0 }
 };

@@ -287,7 +287,7 @@ static bool migration_change_piece(
     migration->piece.count -= sent.count;
     if (!same_node && (deletes || name_count > 0)) {
         snprintf(migration->failure, sizeof(migration->failure),
-            "the role of this node has changed during the migration: the keys may be on both "
+            "this node's role changed during the migration: the keys may be on both "
             "nodes");
         name_count = migration->name_count = 0;
     }

@@ -40,17 +40,17 @@ static const struct command module_subcommands[] = {
     HELP_ROW("server", "5.0.0"),
     ROW("list", module_list, 2, ADMIN, "4.0.0", "O(1)", "Lists the modules: there are none",
         .tips = TIPS("nondeterministic_output_order")),
-    ROW("load", module_load, -3, LOAD, "4.0.0", "O(1)", "Is refused: there are no modules",
+    ROW("load", module_load, -3, LOAD, "4.0.0", "O(1)", "Always fails: modules are not supported",
         .args = load_args),
-    ROW("loadex", module_load, -3, LOAD, "7.0.0", "O(1)", "Is refused: there are no modules",
+    ROW("loadex", module_load, -3, LOAD, "7.0.0", "O(1)", "Always fails: modules are not supported",
         .args = loadex_args),
-    ROW("unload", module_unload, 3, LOAD, "4.0.0", "O(1)", "Is refused: there are no modules",
-        .args = unload_args),
+    ROW("unload", module_unload, 3, LOAD, "4.0.0", "O(1)",
+        "Always fails: modules are not supported", .args = unload_args),
     { 0 },
 };
 
 const struct command module_commands[] = {
-    ROW("module", NULL, -2, 0, "4.0.0", "Depends on the subcommand", "Is there for `MODULE LIST`",
-        .subcommands = module_subcommands),
+    ROW("module", NULL, -2, 0, "4.0.0", "Depends on the subcommand",
+        "Exists only to support `MODULE LIST`", .subcommands = module_subcommands),
     { 0 },
 };

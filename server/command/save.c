@@ -70,7 +70,7 @@ static const struct command_arg bgsave_operations[] = {
 const struct command save_commands[] = {
     { "save", save_command, 1,
         .flags = CMD_ADMIN | CMD_NOSCRIPT | CMD_NO_ASYNC_LOADING | CMD_NO_MULTI | CMD_ALL_SLOTS,
-        .group = "server", .since = "1.0.0", .complexity = "O(N), N keys in all",
+        .group = "server", .since = "1.0.0", .complexity = "O(N), N keys in total",
         .summary = "Saves the data set to the RDB file, and replies when that is done" },
     { "bgsave", save_bgsave, -1, .flags = CMD_ADMIN | CMD_NOSCRIPT | CMD_NO_ASYNC_LOADING,
         .group = "server", .since = "1.0.0", .complexity = "O(1)",
@@ -85,6 +85,6 @@ const struct command save_commands[] = {
     { "bgrewriteaof", save_bgrewriteaof, 1,
         .flags = CMD_ADMIN | CMD_NOSCRIPT | CMD_NO_ASYNC_LOADING, .group = "server",
         .since = "1.0.0", .complexity = "O(1)",
-        .summary = "Makes the append-only file as short as possible, in the background" },
+        .summary = "Rewrites the append-only file in the background to compact it" },
     { 0 },
 };

@@ -452,7 +452,7 @@ const struct command scan_commands[] = {
         .tips = TIPS("request_policy:all_shards", "nondeterministic_output") },
     { "scan", scan_command, -2, CMD_READONLY | CMD_ALL_SLOTS, .group = "generic", .since = "2.8.0",
         .complexity = "O(1) for each call, O(N) for a whole scan, N keys in the database",
-        .summary = "Iterates over the keys of the current database, some with each call",
+        .summary = "Iterates over the keys of the current database, a batch per call",
         .tips = TIPS("nondeterministic_output", "request_policy:special"),
         .history = HISTORY({ "6.0.0", "New option `TYPE`" }),
         .args = ARGS(ARG("cursor", ARG_INTEGER), OPTION("pattern", ARG_PATTERN, "MATCH", NULL),

@@ -183,7 +183,7 @@ const struct command set_commands[] = {
         .tips = TIPS("nondeterministic_output_order"), .args = ARGS(KEY_ARG) },
     { "smismember", set_smismember, -3, READ, keys_first_ro, .group = "set", .member = 2,
         .since = "6.2.0", .complexity = "O(N) for N given members",
-        .summary = "Checks for several members whether a set has them",
+        .summary = "Checks whether each of several members is in a set",
         .args = ARGS(KEY_ARG, ARG_MANY("member", ARG_STRING)) },
     { "smove", set_smove, 4, WRITE,
         KEYS(ONE_KEY(KEY_RW | KEY_ACCESS | KEY_DELETE), KEYS_AT(2, KEY_RW | KEY_INSERT, 0)),

@@ -218,7 +218,7 @@ static bool shutdown_waits_for_script(const struct shutdown *now, bool in_time)
 static void shutdown_exit_now(void)
 {
     struct error error;
-    log_write(LOG_WARNING, "Exiting without waiting for the end of a busy script");
+    log_write(LOG_WARNING, "Exiting without waiting for a busy script to finish");
     if (!aof_switch_off(&error))
         log_write(LOG_WARNING, "%s", error.text);
     pidfile_remove();
@@ -399,7 +399,7 @@ bool shutdown_open(struct event_base *base, struct error *error)
     for (size_t i = 0; i < sizeof(signals) / sizeof(*signals); i++) {
         struct event *event = evsignal_new(base, signals[i], shutdown_on_signal, NULL);
         if (!event || event_add(event, NULL) < 0)
-            return error_set(error, "cannot install the handler of signal %d", signals[i]);
+            return error_set(error, "cannot install the handler for signal %d", signals[i]);
     }
     periodic_add(shutdown_tick, false);
     info_register("server", shutdown_append_info);

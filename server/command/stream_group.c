@@ -343,7 +343,7 @@ static const struct command xgroup_subcommands[] = {
         .since = "5.0.0", .complexity = "O(1)", .summary = "Lists the subcommands" },
     { "setid", stream_xgroup_setid, -5, CMD_WRITE, KEYS(KEYS_AT(2, KEY_RW | KEY_UPDATE, 0)),
         .group = "stream", .since = "5.0.0", .complexity = "O(1)",
-        .summary = "Sets the ID after which a group goes on reading",
+        .summary = "Sets the last delivered ID of a consumer group",
         .history = HISTORY({ "7.0.0", "New option `ENTRIESREAD`" }),
         .args = ARGS(KEY_ARG, GROUPNAME_ARG, CHOICE("id", 0, position_choice),
             OPTION("entries_read", ARG_INTEGER, "ENTRIESREAD", NULL)) },
@@ -362,7 +362,7 @@ const struct command stream_group_commands[] = {
         .since = "5.0.0", .complexity = "O(N) for N returned entries or consumers",
         .summary = "Lists entries that were delivered but not yet acknowledged",
         .tips = TIPS("nondeterministic_output"),
-        .history = HISTORY({ "6.2.0", "New option `IDLE`; either ID may be excluded" }),
+        .history = HISTORY({ "6.2.0", "New option `IDLE`; either ID may be exclusive" }),
         .args = ARGS(KEY_ARG, GROUP_ARG,
             { "filters", ARG_BLOCK, ARG_OPTIONAL, NULL, 0, NULL, filter_block }) },
     { 0 }

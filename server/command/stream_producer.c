@@ -168,7 +168,7 @@ const struct command stream_producer_commands[] = {
     { "xcfgset", stream_xcfgset, -2, CMD_WRITE | CMD_FAST, KEYS(ONE_KEY(KEY_RW | KEY_UPDATE)),
         .group = "stream", .since = "8.6.0",
         .complexity = "O(N) for N idempotent IDs that it removes",
-        .summary = "Sets for how long a stream remembers idempotent IDs, and how many",
+        .summary = "Sets how long a stream remembers idempotent IDs, and how many",
         .args = ARGS(KEY_ARG, OPTION("duration", ARG_INTEGER, "IDMP-DURATION", NULL),
             OPTION("maxsize", ARG_INTEGER, "IDMP-MAXSIZE", NULL)) },
     { "xidmprecord", stream_xidmprecord, 5, CMD_WRITE | CMD_DENYOOM | CMD_FAST,

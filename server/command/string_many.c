@@ -112,7 +112,7 @@ const struct command string_many_commands[] = {
         KEYS({ KEY_BEGIN_INDEX, KEY_OW | KEY_UPDATE, 1, NULL, KEY_FIND_KEYNUM, 0, 2, 0, 0, 1,
             NULL }),
         .group = "string", .since = "8.4.0", .complexity = "O(N) for N given keys",
-        .summary = "Sets several keys at once, and when they expire",
+        .summary = "Sets several keys and their expiry at once",
         .tips = TIPS("request_policy:multi_shard", "response_policy:all_succeeded"),
         .args = ARGS(ARG("numkeys", ARG_INTEGER),
             { "data", ARG_BLOCK, ARG_MULTIPLE, NULL, 0, NULL, pair_args },

@@ -254,7 +254,7 @@ const struct command zset_commands[] = {
         .args = ARGS(KEY_ARG, ARG("member", ARG_STRING)) },
     { "zscore", zset_zscore, 3, CMD_READONLY | CMD_FAST, KEYS(ONE_KEY(KEY_RO | KEY_ACCESS)),
         .group = "sorted-set", .member = 2, .since = "1.2.0", .complexity = "O(1)",
-        .summary = "Returns the score that a member has",
+        .summary = "Returns the score of a member",
         .args = ARGS(KEY_ARG, ARG("member", ARG_STRING)) },
     { 0 }
 };

@@ -81,7 +81,7 @@ static const struct {
     { "replica-ignore-disk-write-errors",
         "a replica always continues to replicate if its disk fails" },
     { "replica-lazy-flush", "large values are always freed in the background" },
-    { "sanitize-dump-payload", "payloads of RESTORE are always checked completely" },
+    { "sanitize-dump-payload", "RESTORE payloads are always fully validated" },
     { "slot-migration-max-failover-repl-bytes", "writes pause when the target has caught up" },
     { "use-exit-on-panic", "after a fatal error, slotd always ends with a signal" },
     { "watchdog-period", "use a debugger or perf to see what a busy server does" },

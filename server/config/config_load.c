@@ -56,8 +56,8 @@ static bool config_fail_at_line(
         snprintf(where, sizeof(where), "Reading the configuration file %.*s, at line %u",
             SHOWN_PATH, path, number);
     else
-        snprintf(where, sizeof(where), "Reading the arguments of the command line, at directive %u",
-            number);
+        snprintf(
+            where, sizeof(where), "Reading the command-line arguments, at directive %u", number);
     return config_fail(error, "%s\n>>> '%.*s%s'\n%.150s", where,
         (int)(line.len < SHOWN_LINE ? line.len : SHOWN_LINE), line.data,
         line.len > SHOWN_LINE ? "..." : "", reason.text);
@@ -331,8 +331,7 @@ static bool config_check_combination(struct error *error)
         return true;
     if (replica)
         return config_fail(error,
-            "replicaof directive not allowed in cluster mode: the cluster decides "
-            "who follows whom (CLUSTER REPLICATE)");
+            "replicaof directive not allowed in cluster mode: use CLUSTER REPLICATE instead");
     int64_t port = config_number(config_port_id(config_is(CONFIG_TLS_CLUSTER)));
     if (config_number(CONFIG_CLUSTER_PORT) == 0 && port > 55535)
         return config_fail(error,

@@ -117,7 +117,7 @@ static void admission_close_http(struct session *session)
     if ((before == 0 || now - before > SAID_EVERY_MS) &&
         atomic_compare_exchange_strong(&said, &before, now))
         log_write(LOG_WARNING,
-            "Possible SECURITY ATTACK: client %s has sent an HTTP request, perhaps through a "
+            "Possible SECURITY ATTACK: client %s sent an HTTP request, perhaps through a "
             "browser. Connection closed",
             session->peer);
 }

@@ -26,7 +26,7 @@ bool import_access_admits(struct call *call)
     atomic_store_explicit(&access->active_ms, call->now, memory_order_relaxed);
     if (call->reply->errors != access->errors) {
         access->errors = call->reply->errors;
-        error_set(&error, "A command of the source failed on the target: %s",
+        error_set(&error, "A command from the source failed on the target: %s",
             reply_error_for_log(call->reply));
     } else if (import_access_is_control(call->entry->command)) {
         return true;

@@ -228,7 +228,7 @@ bool aof_stop(struct aof *aof, int limit_ms, struct error *error)
     aof_files_delete_temporary(&aof->files);
     pthread_mutex_unlock(&aof->files_mutex);
     if (aof->lost_on_stop) {
-        return error_set(error, "the latest writes are missing in the append-only file: %s",
+        return error_set(error, "the latest writes are missing from the append-only file: %s",
             failure != 0 ? strerror(failure) : "writing them took too long");
     }
     return true;

@@ -151,7 +151,7 @@ static enum outcome aof_load_next_command(struct input *in, struct error *error)
         }
         if (status == RESP_OK) {
             if (in->reader.argc == 0 || !aof_load_has_line_ends(&in->reader)) {
-                aof_load_report_damage(in, error, "this is no whole command");
+                aof_load_report_damage(in, error, "incomplete command");
                 return FAILED;
             }
             aof_load_consume(in, taken);
@@ -159,7 +159,7 @@ static enum outcome aof_load_next_command(struct input *in, struct error *error)
         }
         if (status == RESP_ERROR) {
             aof_load_report_damage(in, error,
-                in->reader.error[0] != '\0' ? in->reader.error : "here a command should begin");
+                in->reader.error[0] != '\0' ? in->reader.error : "expected the start of a command");
             return FAILED;
         }
         bool failed = false;

@@ -73,7 +73,7 @@ bool json_search_charge_size(struct json_search *search)
     for (size_t i = 0; i < search->count; i++)
         search->bytes -= (int64_t)json_size(search->matches[i].value);
     return search->bytes >= 0 ||
-           error_set(search->error, "the selected values have more than %d MB: select fewer",
+           error_set(search->error, "the selected values exceed %d MB: select fewer",
                JSON_SIZE_MAX >> 20);
 }
 

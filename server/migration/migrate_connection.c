@@ -211,7 +211,7 @@ struct migrate_connection *migrate_connection_open_new(
         .database = -1 };
     struct error error;
     if (tls && !transport_connect_tls(&connection->transport, timeout_ms, &error)) {
-        tls_failures_report("the connection of MIGRATE to", fd, error.text);
+        tls_failures_report("the MIGRATE connection to", fd, error.text);
         migrate_connection_close(connection);
         *status = MIGRATE_CONNECTION_TIMEOUT;
         return NULL;
@@ -232,7 +232,7 @@ static bool migrate_connection_receive(struct migrate_connection *connection)
     ssize_t got = transport_read(transport, &connection->input, PIECE);
     if (got == -EPROTO)
         tls_failures_report(
-            "the connection of MIGRATE to", transport->fd, transport_strerror(transport, got));
+            "the MIGRATE connection to", transport->fd, transport_strerror(transport, got));
     return got > 0 || got == -EAGAIN;
 }
 

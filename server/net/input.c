@@ -167,7 +167,7 @@ static bool input_refuse_handshake(struct connection *connection, ssize_t got)
     if (got < 3 || first[0] != TLS_FIRST_BYTE || first[1] != 3)
         return false;
     tls_failures_report("the connection of client", connection->transport.fd,
-        "the peer has begun a handshake on the plain port instead of tls-port");
+        "the peer started a TLS handshake on the plain port instead of tls-port");
     transport_write(&connection->transport, BYTES("-ERR this port does not use TLS\r\n"));
     return true;
 }

@@ -354,8 +354,8 @@ void output_close_writer(struct connection *connection, int64_t offset)
     if (connection->closing || (int64_t)connection->session.write_offset <= offset)
         return;
     log_write(LOG_NOTICE,
-        "Closing client %s without a reply: another node may have become the primary before "
-        "the last write of the client",
+        "Closing client %s without a reply: another node may have become the primary before the "
+        "client's last write",
         connection->session.peer);
     connection_close(connection);
 }

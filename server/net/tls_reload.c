@@ -101,6 +101,6 @@ bool tls_reload_open(struct event_base *base, struct error *error)
     stats_on_reset(tls_failures_reset);
     struct event *hangup = evsignal_new(base, SIGHUP, tls_reload_on_signal, NULL);
     if (!hangup || event_add(hangup, NULL) < 0)
-        return error_set(error, "cannot install the handler of SIGHUP");
+        return error_set(error, "cannot install the handler for SIGHUP");
     return tls_context_load(error) || error_prefix(error, "Failed to configure TLS");
 }

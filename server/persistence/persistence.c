@@ -205,7 +205,7 @@ bool persistence_load_rdb(const char *path, struct error *error)
 {
     while (!persistence_begin_reload())
         usleep(1000);
-    rdb_save_cancel("the data is being replaced by that of the primary");
+    rdb_save_cancel("the data is being replaced with the primary's");
     turn_stop_all();
     condition_set(CONDITION_LOADING, true);
     turn_resume_all();

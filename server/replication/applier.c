@@ -92,7 +92,7 @@ static enum applier_result applier_run_command(
     if (!request.entry ||
         !(request.entry->command->flags & (CMD_WRITE | CMD_MAY_REPLICATE | CMD_REPLICATED))) {
         error_set(error,
-            "the primary has sent the command '%.*s', which slotd does not support. Replication "
+            "the primary sent the command '%.*s', which slotd does not support. Replication "
             "stops before this command, because the data would differ from that of the primary",
             shown, argv[0].data);
         return APPLY_UNKNOWN;
@@ -105,7 +105,7 @@ static enum applier_result applier_run_command(
             applier->written = applier->parsed + len;
         return APPLY_OK;
     }
-    error_set(error, "the command '%.*s' of the primary failed on this replica: %s", shown,
+    error_set(error, "the command '%.*s' from the primary failed on this replica: %s", shown,
         argv[0].data, reply_error_for_log(&session->reply));
     /* After a failed SELECT, the following writes would change the wrong database. */
     if (config_is(CONFIG_REPLICA_READ_ONLY) ||

@@ -232,7 +232,7 @@ static bool full_sync_keep_data(uint64_t keys, bool must_save, struct error *err
     if (!persistence_save_copy(name, error))
         return error_prefix(error, "cannot save the data of this replica before replacing it");
     log_write(LOG_WARNING,
-        "The primary has %llu keys, but may lack data of this replica. The %llu keys of this "
+        "The primary has %llu keys, but may lack data that this replica has. The %llu keys of this "
         "replica were saved as %s before the full resynchronization",
         (unsigned long long)keys, (unsigned long long)data_set_count_keys(), name);
     return true;

@@ -475,8 +475,9 @@ static bool primary_link_may_sync(
     if (link->doubted_ms == 0 || strcmp(before, link->processes.lacking) != 0) {
         link->doubted_ms = now;
         log_write(LOG_WARNING,
-            "This replica does not synchronize for %d seconds, to keep its data, and tries to take "
-            "over: %s. If the majority of the primaries cannot vote, run CLUSTER FAILOVER TAKEOVER "
+            "To keep its data, this replica delays synchronization for %d seconds and tries to "
+            "take over: %s. If the majority of the primaries cannot vote, run CLUSTER FAILOVER "
+            "TAKEOVER "
             "on this replica",
             TAKE_OVER_MS / 1000, error->text);
     }

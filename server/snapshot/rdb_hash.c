@@ -10,7 +10,7 @@
 #include <endian.h>
 #include <stdlib.h>
 
-static const char field_twice[] = "a hash has a field twice";
+static const char field_twice[] = "a hash has a duplicate field";
 
 static struct hash rdb_hash_of_entry(const struct entry *entry)
 {

@@ -148,7 +148,7 @@ static bool rdb_insert_entry(
 static void rdb_insert_refuse(
     struct error *error, const struct rdb_insert_item *item, const struct entry *entry)
 {
-    error_set(error, "the key exists twice in the file");
+    error_set(error, "duplicate key in the file");
     rdb_blame_key(rdb_value_shown_name(entry_key(entry)), item->key.type, item->offset, error);
 }
 

@@ -283,7 +283,7 @@ static bool rdb_stream_refuse_released(struct rdb_reader *reader, struct error *
     uint64_t count;
     return rdb_read_length(reader, &count, error) &&
            (count == 0 || error_set(error, "a group has entries that XNACK has released, which is "
-                                           "not supported: acknowledge or claim them before"));
+                                           "not supported: acknowledge or claim them first"));
 }
 
 static bool rdb_stream_read_group(

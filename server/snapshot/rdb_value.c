@@ -51,7 +51,7 @@ static void rdb_value_warn_of_idmp(const struct entry *entry)
         log_write(LOG_WARNING,
             "With 'rdb-format valkey', streams are written without their idempotent IDs (XADD "
             "IDMP) "
-            "and their settings of XCFGSET. All entries are written. The first such stream is "
+            "and their XCFGSET settings. All entries are written. The first such stream is "
             "'%.*s'",
             BYTES_SHOWN(rdb_value_shown_name(entry_key(entry)), 128));
 }

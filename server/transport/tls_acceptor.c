@@ -60,7 +60,7 @@ static void tls_acceptor_refuse_plain(struct accepted_socket *socket)
         return;
     }
     transport_write(&socket->transport, BYTES("-ERR this port uses TLS; connect with --tls\r\n"));
-    tls_acceptor_fail(socket, "the peer has sent plain text to tls-port");
+    tls_acceptor_fail(socket, "the peer sent plain text to tls-port");
 }
 
 static void tls_acceptor_on_event(evutil_socket_t fd, short what, void *arg);

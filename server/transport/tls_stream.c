@@ -65,7 +65,7 @@ static const struct {
     const char *text;
 } tls_stream_causes[] = {
     { SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE,
-        "the peer has sent no certificate, but one is required (tls-auth-clients; the cluster bus "
+        "the peer sent no certificate, but one is required (tls-auth-clients; the cluster bus "
         "always requires one)" },
     { SSL_R_WRONG_VERSION_NUMBER, "the peer does not use TLS on this connection" },
     { SSL_R_UNSUPPORTED_PROTOCOL, "the peer offers no version of TLS that tls-protocols allows" },
@@ -74,7 +74,7 @@ static const struct {
     { SSL_R_NO_SHARED_CIPHER,
         "the peer offers no cipher that tls-ciphers or tls-ciphersuites allows" },
     { SSL_R_TLSV1_ALERT_UNKNOWN_CA,
-        "the peer does not trust the CA that has issued the certificate of this node" },
+        "the peer does not trust the CA that issued this node's certificate" },
     { SSL_R_SSLV3_ALERT_CERTIFICATE_EXPIRED,
         "the peer says that the certificate of this node has expired" },
     { SSL_R_SSLV3_ALERT_CERTIFICATE_REVOKED,
@@ -82,7 +82,7 @@ static const struct {
     { SSL_R_SSLV3_ALERT_UNSUPPORTED_CERTIFICATE,
         "the peer does not accept the certificate of this node for this purpose; check its "
         "extended key usage, or set tls-client-cert-file" },
-    { SSL_R_SSLV3_ALERT_BAD_CERTIFICATE, "the peer has refused the certificate of this node" },
+    { SSL_R_SSLV3_ALERT_BAD_CERTIFICATE, "the peer rejected this node's certificate" },
     { SSL_R_DECRYPTION_FAILED_OR_BAD_RECORD_MAC, "a TLS record was damaged or forged" },
     { SSL_R_UNEXPECTED_EOF_WHILE_READING,
         "the peer has closed the connection; it may not use TLS on this port" },
@@ -99,6 +99,6 @@ void tls_stream_explain_failure(struct tls_stream *tls)
         if (ERR_GET_LIB(code) == ERR_LIB_SSL && ERR_GET_REASON(code) == tls_stream_causes[i].reason)
             text = tls_stream_causes[i].text;
     if (!tls->failure)
-        tls->failure = memory_copy_text(text ? text : "the peer has violated the TLS protocol");
+        tls->failure = memory_copy_text(text ? text : "the peer violated the TLS protocol");
     ERR_clear_error();
 }

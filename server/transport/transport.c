@@ -181,7 +181,8 @@ ssize_t transport_decrypt(struct transport *transport, struct buffer *in, size_t
     tls->received = (struct bytes){ 0 };
     transport_flush(transport); /* alerts */
     if (tls->unsent.len > UNSENT_MAX && !tls->failure)
-        tls->failure = memory_copy_text("the peer causes TLS alerts, and does not read them");
+        tls->failure =
+            memory_copy_text("the peer keeps triggering TLS alerts without reading them");
     ssize_t end = tls->failure ? -EPROTO : tls->ended ? 0 : -EAGAIN;
     pthread_mutex_unlock(&tls->mutex);
     free(records);

@@ -482,7 +482,7 @@ static const char *hll_test_registers(void)
     }
     for (unsigned i = 0; i < HLL_REGISTERS; i++)
         if (hll_dense_get(registers, i) != wanted[i])
-            return "a register reads other than it was written";
+            return "a register does not hold the value written to it";
     return NULL;
 }
 
@@ -511,7 +511,7 @@ static const char *hll_test_counts(struct buffer *sparse, struct buffer *dense)
             !hll_count(buffer_bytes(dense), &counts[1]) || counts[0] != counts[1])
             return "the sparse and the dense form count differently";
         if (!hll_is_near(counts[0], i))
-            return "the count is too far from the truth";
+            return "the estimate is too far from the actual count";
         next *= 10;
     }
     return NULL;

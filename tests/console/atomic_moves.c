@@ -344,7 +344,8 @@ Test(atomic_moves, watch_spreads_the_load_within_its_limit)
         node_expect(cluster->nodes[i], "OK", "CONFIG SET cluster-slot-stats-enabled yes");
     pid_t watch = slotctl_start(output,
         scratch_printf("-p %d rebalance --by load --watch --measure 1 --max-moves 1 --yes", port));
-    cr_assert(wait_for(LIMIT, load_until(cluster, output, "the moves of this hour are used up")),
+    cr_assert(
+        wait_for(LIMIT, load_until(cluster, output, "the hourly move limit has been reached")),
         "%s", file_read(output, NULL));
     kill(watch, SIGTERM);
     waitpid(watch, NULL, 0);

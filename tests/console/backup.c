@@ -141,7 +141,7 @@ Test(console_backup, a_primary_that_has_lost_its_data_is_no_source)
         "%s", slotctl_output);
     node_kill(primary);
     node_restart(primary);
-    wait_until(20000, node_log_has(replica, "does not synchronize"));
+    wait_until(20000, node_log_has(replica, "delays synchronization"));
     wait_until(20000, slotctl("-p %d backup %s --dry-run", port, folder("bad")) != 0 &&
                           slotctl_printed("a backup would lack data"));
     cr_expect_neq(slotctl("-p %d backup %s", port, folder("bad")), 0, "%s", slotctl_output);

@@ -727,8 +727,8 @@ static void repairs_shards_without_a_replica(void)
     cr_expect_eq(slotctl("%s fix replica-not-connected --yes", login), 0, "%s", slotctl_output);
     cr_expect_not(slotctl_printed("secret"), "%s", slotctl_output);
     cut_replicas(primary, "requirepass", "");
-    expect_found(
-        port, "replica-not-connected", "warning", "which has no password, but is sent one");
+    expect_found(port, "replica-not-connected", "warning",
+        "which has no password, although the replica sends one");
     cr_expect_eq(slotctl("-p %d fix replica-not-connected --yes", port), 0, "%s", slotctl_output);
     expect_clean(port);
 

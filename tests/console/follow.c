@@ -60,7 +60,7 @@ static void expect_end(int code, const char *text)
 static void finish_import(void)
 {
     kill(import, SIGUSR1);
-    expect_end(0, "the cluster has all writes of the source");
+    expect_end(0, "the cluster has all writes from the source");
 }
 
 /* Returns how many keys the source has. */

@@ -42,7 +42,7 @@ Test(console_tls, switches_a_running_cluster)
             node_expect(cluster->nodes[i], "OK", "CONFIG SET tls-port %d", port_reserve());
     }
     expect_slotctl(
-        1, "uses already", "-p %d tls on --port-offset %d", port, node_port(last) - port);
+        1, "already uses", "-p %d tls on --port-offset %d", port, node_port(last) - port);
     expect_slotctl(0, scratch_printf("opens tls-port %d", tls_port), "%s --dry-run", on);
     node_expect(first, "[tls-port, 0]", "CONFIG GET tls-port");
 
@@ -68,7 +68,7 @@ Test(console_tls, switches_a_running_cluster)
 Test(console_tls, refuses_other_servers)
 {
     struct node *node = node_start_program("redis-server", "cluster-enabled yes\n");
-    expect_slotctl(1, "only slotd can change without downtime", "-p %d tls on", node_port(node));
+    expect_slotctl(1, "only slotd can switch without downtime", "-p %d tls on", node_port(node));
 }
 
 Test(console_tls, up_creates_certificates)

@@ -72,7 +72,7 @@ static void search(struct terminal *terminal, const char *what, const char *brin
 static void plan_reshard(struct terminal *terminal, const char *choice)
 {
     press(terminal, "r", "Which shard should get");
-    press(terminal, choice, "Reshard: the plan");
+    press(terminal, choice, "Reshard plan");
 }
 
 static void ask_for_failover(struct terminal *terminal)
@@ -246,8 +246,8 @@ Test(tui, reshards_by_keys)
     command(terminal, "mark 0-199");
     terminal_wait(terminal, SHOW_MS, "marked 200 slots  0-199");
     press(terminal, "r", "Which shard should get the 200 marked slots?");
-    press(terminal, "Enter", "Reshard: the plan");
-    press_away(terminal, "Escape", "Reshard: the plan");
+    press(terminal, "Enter", "Reshard plan");
+    press_away(terminal, "Escape", "Reshard plan");
     cr_expect_eq(owner(cluster, 0), before, "leaving the plan must not run it");
 
     plan_reshard(terminal, "Down Enter");
@@ -302,7 +302,7 @@ Test(tui, reshards_by_mouse, LONG_TEST)
     terminal_drag(terminal, MAP_COLUMN, MAP_ROW, MAP_COLUMN + 9, MAP_ROW);
     terminal_wait(terminal, SHOW_MS, "marked 656 slots  0-655");
     click(terminal, "r reshard", "Which shard should get the 656 marked slots?");
-    click(terminal, " 5462 slots ->  6118", "Reshard: the plan");
+    click(terminal, " 5462 slots ->  6118", "Reshard plan");
     terminal_click_text(terminal, "Enter run it");
     terminal_click_text(terminal, "8 Tasks");
     terminal_wait(terminal, OPERATION_MS, "done ");
@@ -319,7 +319,7 @@ Test(tui, reshards_by_mouse, LONG_TEST)
     int column = 0, row = 0;
     cr_assert(terminal_find(terminal, scratch_printf("%s  ", port_text(before)), &column, &row));
     terminal_drag(terminal, MAP_COLUMN + 2, MAP_ROW, column, row);
-    terminal_wait(terminal, SHOW_MS, "Reshard: the plan");
+    terminal_wait(terminal, SHOW_MS, "Reshard plan");
     terminal_click_text(terminal, "Enter run it");
     wait_until(OPERATION_MS, cluster_owner_of_slot(cluster, 0) == before);
     terminal_wait_gone(terminal, OPERATION_MS, "x cancel");

@@ -107,7 +107,7 @@ static void reshard(struct terminal *terminal)
 {
     struct node *before = cluster_owner_of_slot(cluster, 0);
     wait_done(terminal, brings(terminal, "Escape 2 g Space r", "Which shard should get"));
-    press(terminal, "Enter", "Reshard: the plan");
+    press(terminal, "Enter", "Reshard plan");
     run_plan(terminal);
     wait_done(terminal, cluster_owner_of_slot(cluster, 0) != before);
 }
@@ -129,7 +129,7 @@ static void rebalance(struct terminal *terminal)
     fewer = !fewer;
     const char *line = scratch_printf("rebalance --weight %d=%s",
         node_port(cluster_owner_of_slot(cluster, KEPT)), fewer ? "0.8" : "1");
-    command(terminal, line, "Rebalance: the plan");
+    command(terminal, line, "Rebalance plan");
     run_plan(terminal);
     wait_done(terminal, (slotctl("-p %d %s", node_port(cluster->nodes[0]), line),
                             slotctl_printed("the slots are already balanced")));
@@ -144,7 +144,7 @@ static void repair(struct terminal *terminal)
     node_expect(source, "OK", "CLUSTER SETSLOT %u MIGRATING %s", slot, node_id(target));
     terminal_wait(terminal, OPERATION_MS, " WARN ");
     press(terminal, "1 g Enter", "Repair it");
-    press(terminal, "Enter", "Repair: the plan");
+    press(terminal, "Enter", "Repair plan");
     run_plan(terminal);
     wait_done(terminal, cluster_owner_of_slot(cluster, slot) == target);
     terminal_wait(terminal, OPERATION_MS, " OK ");
@@ -164,12 +164,12 @@ static void configure(struct terminal *terminal)
 static void add_and_remove(struct terminal *terminal)
 {
     const char *to = scratch_printf("%d", node_port(cluster_owner_of_slot(cluster, 0)));
-    command(terminal, scratch_printf("add %s --to %s", node_address(spare), to),
-        "Add a node: the plan");
+    command(
+        terminal, scratch_printf("add %s --to %s", node_address(spare), to), "Add a node: plan");
     run_plan(terminal);
     wait_done(terminal, node_info_is(spare, "master_link_status", "up"));
     slotctl_wait_clean(cluster);
-    command(terminal, scratch_printf("remove %d", node_port(spare)), "Remove a node: the plan");
+    command(terminal, scratch_printf("remove %d", node_port(spare)), "Remove a node: plan");
     run_plan(terminal);
     wait_done(terminal, info_number(node_text(spare, "CLUSTER INFO"), "cluster_known_nodes") == 1);
 }

@@ -303,8 +303,9 @@ Test(tui_texts, pasted_bytes_are_kept_or_the_prompt_says_so)
     static const struct {
         const char *sent, *shown, *value;
     } rows[] = { { "a\023\021\003\032\034b-end", "-end", "a\023\021\003\032\034b-end" },
-        { "a\r\nb\rc-end", "-end", "a\r\nb\rc-end" }, { "a\rb", "line ends pasted as LF", "a\nb" },
-        { "a\r\n", "last line end dropped", "a" } };
+        { "a\r\nb\rc-end", "-end", "a\r\nb\rc-end" },
+        { "a\rb", "line endings pasted as LF", "a\nb" },
+        { "a\r\n", "trailing newline dropped", "a" } };
     struct node *node = node_start_owner("");
     node_expect(node, "OK", "SET text 1");
     struct terminal *terminal =

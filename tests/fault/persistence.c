@@ -337,7 +337,7 @@ Test(persistence, values_that_redis_loads_are_repaired)
     node_expect(node, "[1, 1-1, 1-1, [[c, 1]]]", "XPENDING s g");
     node_expect(node, "[0, (nil), (nil), (nil)]", "XPENDING s h");
     node_expect(node, "-ERR The ID specified in XADD is equal or smaller *", "XADD s 1-1 f v");
-    cr_expect(node_log_has(node, "repaired key hash: a hash has a field twice"));
+    cr_expect(node_log_has(node, "repaired key hash: a hash has a duplicate field"));
     /* RESTORE takes only what is right. */
     redisReply *dump = client_command_kept(node_client(redis), "DUMP hash");
     node_expect(node, "-ERR Bad data format", "RESTORE copy 0 %b", dump->str, dump->len);

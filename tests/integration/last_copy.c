@@ -295,7 +295,7 @@ Test(last_copy, replica_keeps_its_data_while_clients_write_to_an_empty_primary)
     int64_t keys = node_integer(replica, "DBSIZE");
     node_kill(primary);
     node_restart(primary);
-    wait_until(20000, node_log_has(replica, "does not synchronize"));
+    wait_until(20000, node_log_has(replica, "delays synchronization"));
     wait_until(20000, strstr(node_text(primary, "CLUSTER INFO"), "cluster_state:ok") != NULL);
     cluster_fill(cluster, "new", KEYS);
     assert_for(2500, node_integer(replica, "DBSIZE") == keys);

@@ -86,7 +86,7 @@ Test(tls, refuses_bad_certificates_and_names_the_cause)
     pki_make("other", .issuer = "other", .is_ca = true);
     pki_make("foreign", .issuer = "other");
     pki_make("stolen");
-    expect_refused("has sent no certificate, but one is required (tls-auth-clients");
+    expect_refused("sent no certificate, but one is required (tls-auth-clients");
     expect_refused("certificate (/CN=expired) expired on 20", .certificate = "expired");
     expect_refused("certificate (/CN=early) is not valid before 20", .certificate = "early");
     expect_refused("(/CN=foreign) was issued by /CN=other, which is not in tls-ca-cert-file",
@@ -276,7 +276,7 @@ Test(tls, tells_clients_that_use_the_wrong_port)
     struct raw *plain = raw_open(port);
     raw_expect(plain, "-ERR this port uses TLS; connect with --tls\r\n", "PING");
     cr_assert(raw_wait_closed(plain, 10000));
-    cr_assert(node_log_has(node, "has sent plain text to tls-port"));
+    cr_assert(node_log_has(node, "sent plain text to tls-port"));
     cr_assert_not(tls_client_open(node_port(node), AS_NODE)->connected);
     cr_assert(node_log_has(node, "on the plain port instead of tls-port"));
 

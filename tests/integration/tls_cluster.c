@@ -167,7 +167,7 @@ static void expect_closed_bus(struct node *node, const char *files)
     cr_assert_not(
         tls_client_open(bus, .version = TLS1_2_VERSION, .session = SSL_get_session(client->ssl))
             ->connected);
-    wait_until(10000, node_log_has(node, "the peer has sent no certificate"));
+    wait_until(10000, node_log_has(node, "the peer sent no certificate"));
 }
 
 Test(tls_cluster, changes_to_tls_and_back_without_downtime)

@@ -68,7 +68,7 @@ Test(rdb_load, refuses_duplicate_keys_unknown_databases_and_modules)
     struct error error = { "" };
     struct buffer rdb = write_rdb(keys, 2, 0);
     cr_expect(!load_rdb(&rdb, &options, &result, &error));
-    cr_expect(strstr(error.text, "the key exists twice in the file") != NULL);
+    cr_expect(strstr(error.text, "duplicate key in the file") != NULL);
     buffer_free(&rdb);
     rdb = write_rdb(keys, 1, 2);
     cr_expect(!load_rdb(&rdb, &options, &result, &error));
@@ -141,7 +141,7 @@ Test(rdb_load, finds_a_key_that_was_read_long_ago)
     struct error error = { "" };
     struct buffer rdb = write_rdb(keys, KEYS, 1);
     cr_expect(!load_rdb(&rdb, &options, &result, &error));
-    cr_expect(strstr(error.text, ": the key exists twice in the file") != NULL, "%s", error.text);
+    cr_expect(strstr(error.text, ": duplicate key in the file") != NULL, "%s", error.text);
     buffer_free(&rdb);
     rdb = write_rdb(keys, KEYS - 9, 0);
     rdb.len -= 1000;
