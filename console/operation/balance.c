@@ -1,6 +1,6 @@
-/* The node with the most above its share gives slots to the node with the most below, again and
- * again. A node gives its highest slots first, so that ranges stay together; slots that are too
- * large are left out. */
+/* The node furthest above its share repeatedly gives slots to the node furthest below its share. A
+ * node gives its highest slots first, so that ranges stay together; slots that are too large are
+ * left out. */
 #include "console/operation/balance.h"
 
 #include "common/memory.h"
@@ -11,8 +11,8 @@ enum { BALANCE_NOBODY = -1 };
 
 /* --- shares --- */
 
-/* Shares what the nodes have that aren't held. Returns whether another node has to be held, because
- * its largest slot is more than its share. */
+/* Divides the load among the nodes that aren't held. Returns whether another node has to be held,
+ * because its largest slot is more than its share. */
 static bool balance_share_rest(struct balance *balance, const double *largest, bool *held)
 {
     double rest = 0, weights = 0;
@@ -107,7 +107,7 @@ static void balance_move(struct balance *balance, unsigned slot, int to)
     balance->owners[slot] = to;
 }
 
-/* The node that lacks most of its share; of several, the first. */
+/* The node furthest below its share; the first one in a tie. */
 static int balance_neediest(const struct balance *balance)
 {
     int best = BALANCE_NOBODY;
@@ -123,7 +123,7 @@ static int balance_neediest(const struct balance *balance)
     return best;
 }
 
-/* A node that shall lose all its slots gives them to one node after the other, each until it has
+/* A node that is to lose all its slots gives them to the other nodes in turn, filling each up to
  * its share. */
 static void balance_empty(struct balance *balance, int from)
 {
@@ -139,7 +139,8 @@ static void balance_empty(struct balance *balance, int from)
 }
 
 /* Gives slots of this load or less, the highest first, until at most `slack` of it is left. Slots
- * without any load go along only between two others. Returns what is left. */
+ * without any load move too, but only if they lie between two slots that move. Returns what is
+ * left. */
 static double balance_give(struct balance *balance, int from, int to, double load, double slack)
 {
     unsigned above =
@@ -159,8 +160,8 @@ static double balance_give(struct balance *balance, int from, int to, double loa
     return load;
 }
 
-/* Gives the smallest slot that is larger than the load, if both nodes together are nearer to their
- * shares then. */
+/* Gives the smallest slot that is larger than the load, if that brings the two nodes closer to
+ * their shares overall. */
 static bool balance_give_larger(struct balance *balance, int from, int to, double load)
 {
     unsigned best = SLOT_COUNT;
@@ -175,7 +176,7 @@ static bool balance_give_larger(struct balance *balance, int from, int to, doubl
     return best < SLOT_COUNT;
 }
 
-/* The node with the most above its share that isn't stuck: that has found no slot to give. */
+/* The node furthest above its share that isn't stuck. A stuck node has found no slot to give. */
 static int balance_richest(const struct balance *balance, const bool *stuck)
 {
     int best = BALANCE_NOBODY;

@@ -9,7 +9,7 @@ struct balance_node {
     double weight;   /* its part of the whole, compared with the others; 0: it loses all slots */
     double has;      /* the sum of its slots' loads */
     double share;    /* what it should have */
-    bool takes_part; /* else it neither gives nor takes */
+    bool takes_part; /* otherwise it neither gives nor takes */
 };
 
 struct balance {
@@ -29,7 +29,7 @@ double balance_distance(const struct balance *balance);
  * slot can move any more without making it worse. Updates `has`. */
 void balance_run(struct balance *balance, double tolerance);
 
-/* The same with as few moves as possible, and at most `most`, whichever ranges that splits. No node
+/* The same with as few moves as possible, and at most `most`, even if that splits ranges. No node
  * may have weight 0. */
 void balance_run_heaviest(struct balance *balance, double tolerance, unsigned most);
 

@@ -1,5 +1,5 @@
-/* One node is changed after the other. Where one refuses, those before it get their old values
- * again. */
+/* Nodes are changed one at a time. If one refuses, the earlier ones are restored to their old
+ * values. */
 #include "console/operation/config_change.h"
 
 #include "common/memory.h"
@@ -116,8 +116,8 @@ static void config_change_on_read(void *context, struct client_answer *answer)
     json_decref(value);
 }
 
-/* To the next node; backwards where the old values are set again. A node that hasn't answered may
- * have the new value, so it gets the old one, too. */
+/* Sends to the next node, in reverse order when restoring the old values. A node that hasn't
+ * answered may have the new value, so it is restored, too. */
 static void config_change_on_answer(void *context, struct client_answer *answer)
 {
     struct config_change *change = context;
@@ -176,7 +176,7 @@ static void config_change_send(struct config_change *change, const char *value)
                              "SET", change->directive, value, NULL);
 }
 
-/* Asks the next node that has something to do. Behind the last one the next phase begins. */
+/* Asks the next node that has something to do. After the last one, the next phase begins. */
 static void config_change_go_on(struct config_change *change)
 {
     while (change->next < change->count) {

@@ -30,8 +30,8 @@ struct config_request {
         *to; /* {"ID of a node": "value"}; a node without one in `to` stays as it is */
     const struct config_node *nodes; /* those that are changed, and perhaps others */
     size_t count;
-    /* For maxclients: a node that takes no more clients has a connection to the model only. It must
-     * outlive the change. NULL: there is none. */
+    /* For maxclients: a node that takes no more clients can be reached only over the model's
+     * connection. It must outlive the change. NULL: there is none. */
     const struct model *model;
     bool rewrite; /* then CONFIG REWRITE, so that the value outlives a restart */
     bool undo;    /* `to` is from config_change_last, which is forgotten when it is done */

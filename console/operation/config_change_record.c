@@ -10,7 +10,7 @@ enum { KEPT_MAX = 100 };
 
 static const char config_change_file[] = "config";
 
-/* Whether a user hasn't damaged this part of the file. Passwords are null. */
+/* Whether this part of the file is well formed; a user may have edited it. Passwords are null. */
 static bool config_change_is_valid(const json_t *kept)
 {
     const char *id;
@@ -69,7 +69,7 @@ json_t *config_change_last(const struct config_node *nodes, size_t count, struct
     return config_change_last_of(nodes, count, NULL, error);
 }
 
-/* The old values of the nodes that are changed. */
+/* The old values of the nodes being changed. */
 static json_t *config_change_old_values(const struct config_change *change)
 {
     json_t *values = json_object(), *old;

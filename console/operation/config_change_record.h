@@ -21,7 +21,7 @@ struct config_change {
      * yet. */
     struct client_node **connections;
     const struct model *model;   /* see struct config_request */
-    struct client_request *sent; /* the present one */
+    struct client_request *sent; /* the current request */
     struct client_request *read; /* the CONFIG GET that precedes it; NULL: none */
     struct client_node *trial;   /* owned; a new connection to the node that was just changed */
     bool continues;              /* an unfinished change, whose record it has taken over */

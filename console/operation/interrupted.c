@@ -32,7 +32,7 @@ bool interrupted_was_killed(const struct operation_entry *entry)
     return !entry->running && strcmp(outcome, "running") == 0;
 }
 
-/* A node that can be asked; the first one where none can. */
+/* A node that can be queried, or the first node if none can. */
 static const struct address *interrupted_entry(const struct model *model)
 {
     size_t i = 0;

@@ -9,8 +9,8 @@
 void interrupted_read(const struct model *model, struct operation_entries *entries);
 /* Whether slotctl was killed in this operation. */
 bool interrupted_was_killed(const struct operation_entry *entry);
-/* If any of them was killed: writes a line about the last one, with the command that goes on. No
- * line end. */
+/* If any of them was killed: writes a line about the last one, with the command that resumes it. No
+ * newline. */
 bool interrupted_write_hint(const struct model *model, struct buffer *out);
 
 #endif

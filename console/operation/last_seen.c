@@ -1,7 +1,8 @@
 /* An object {ID: {"seen": {...}, "losses": [...], "dismissed": TIME}, ...} for the nodes of all
- * clusters, the newest last. Since it goes by IDs, another cluster on the same ports has nothing in
- * common with it. Every node has all losses of its cluster, which thus outlast any single node. The
- * file is read, changed and written under a lock, so no console overwrites what another has found. */
+ * clusters, the newest last. Since it is keyed by ID, another cluster on the same ports has nothing
+ * in common with it. Every node has all losses of its cluster, which thus outlast any single node.
+ * The file is read, changed and written under a lock, so no console overwrites what another has
+ * found. */
 #include "console/operation/last_seen.h"
 
 #include "common/text.h"
@@ -14,15 +15,15 @@
 enum {
     NODES_KEPT = 2 * MODEL_NODES_MAX,
     REFRESH_MS = 60000, /* a node that hasn't changed much is saved again after this time */
-    KEYS_PART = 20,     /* or when one of so many keys has come or gone */
-    SAME_MS = 60000,    /* two consoles may notice a loss so much apart */
+    KEYS_PART = 20,     /* or when one key in this many was added or removed */
+    SAME_MS = 60000,    /* two consoles may notice the same loss this far apart */
 };
 
 static const char last_seen_file[] = "last_seen";
 
 /* --- Nodes --- */
 
-/* All zeroes where the entry makes no sense, or is of a time that has not come yet. */
+/* All zeroes if the entry is invalid or dated in the future. */
 static struct model_last_seen last_seen_parse(json_t *json, int64_t wall)
 {
     const char *run_id, *version, *replid;
@@ -97,7 +98,7 @@ static void last_seen_add_loss(struct last_seen_losses *losses, const struct mod
         losses->events[losses->count++] = *loss;
 }
 
-/* Those of the file and those of the model. */
+/* Collects the losses from the file and from the model. */
 static void last_seen_gather_losses(
     const json_t *all, const struct model *model, struct last_seen_losses *losses)
 {

@@ -1,6 +1,6 @@
 /* A node belongs to a folder if it says so itself (CONFIG GET dir). If it doesn't answer, it
  * belongs to the folder if the process of the pidfile has that as its working directory. So no
- * other process is taken for the node, and none is ever stopped by mistake. */
+ * other process is mistaken for the node, and none is ever stopped by mistake. */
 #include "console/operation/local.h"
 #include "common/address.h"
 #include "common/number.h"
@@ -23,7 +23,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-/* DAEMON_MS: until a daemon has written its pidfile. */
+/* DAEMON_MS: how long a daemon may take to write its pidfile. */
 enum { POLL_MS = 50, DAEMON_MS = 5000, BUS_OFFSET = 10000, LOG_END_MAX = 320 };
 
 extern char **environ;
@@ -144,7 +144,7 @@ static redisReply *local_ask(struct client *client, uint16_t port, const struct 
     return reply;
 }
 
-/* Whether a program uses the port of this machine. */
+/* Whether the port is in use on this machine. */
 static bool local_is_busy(unsigned port)
 {
     struct sockaddr_in to = { .sin_family = AF_INET, .sin_port = htons((uint16_t)port) };
@@ -156,7 +156,7 @@ static bool local_is_busy(unsigned port)
     return busy;
 }
 
-/* Asks the node for its working directory. False where it doesn't answer that. */
+/* Asks the node for its working directory. False if it doesn't give one. */
 static bool local_ask_folder(struct client *client, uint16_t port, char *path, struct error *error)
 {
     static const struct bytes argv[] = { { "CONFIG", 6 }, { "GET", 3 }, { "dir", 3 } };
@@ -340,7 +340,7 @@ static void local_read_log_end(const char *folder, const char *name, char *text)
         len--;
     text[len] = '\0';
     char *whole = size >= LOG_END_MAX ? memchr(text, '\n', len) : NULL;
-    if (whole != NULL) /* the first line is only a part of one */
+    if (whole != NULL) /* the first line is incomplete */
         memmove(text, whole + 1, strlen(whole));
     for (char *end = text; (end = strchr(end, '\n')) != NULL;)
         *end = ' ';
@@ -383,7 +383,7 @@ bool local_start(struct client *client, const char *dir, uint16_t port, const ch
     if (child == 0)
         return false;
     int64_t start = client_now();
-    bool seen = false; /* as the daemon that it has become */
+    bool seen = false; /* its daemon process was seen */
     while (client_now() - start < limit_ms) {
         int status;
         if (child != 0 && waitpid(child, &status, WNOHANG) == child) {
@@ -406,8 +406,8 @@ bool local_start(struct client *client, const char *dir, uint16_t port, const ch
 
 /* --- stopping --- */
 
-/* Whether a process has ended. It may still be a zombie: in many containers the first process never
- * reaps the children of others. */
+/* Whether a process has ended. It may still be a zombie: in many containers PID 1 never reaps
+ * orphans. */
 static bool local_has_ended(pid_t pid)
 {
     int process = pidfd_open(pid, 0);

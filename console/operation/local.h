@@ -10,7 +10,7 @@
 
 enum { LOCAL_PATH_MAX = 1024, LOCAL_NODES_MAX = 100 };
 
-/* Makes the folder, and those above it where they are missing. */
+/* Creates the folder and any missing parents. */
 bool local_make_folder(const char *path, struct error *error);
 
 /* Nodes with TLS share the files of this folder in DIR: NAME.crt and NAME.key for the names ca,
@@ -18,7 +18,7 @@ bool local_make_folder(const char *path, struct error *error);
 #define LOCAL_TLS_FOLDER "tls"
 /* Whether DIR has these files. If so, sets the options with which a client connects to its nodes. */
 bool local_certificates_find(const char *dir, struct tls_options *options);
-/* Creates a CA, and certificates of it for 127.0.0.1 and localhost. */
+/* Creates a CA, and certificates signed by it for 127.0.0.1 and localhost. */
 bool local_certificates_create(const char *dir, struct error *error);
 
 /* Finds out whether the node of DIR/PORT runs. False and an error where something else uses its

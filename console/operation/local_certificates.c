@@ -77,7 +77,7 @@ static bool local_certificates_write(
     char path[TLS_PATH_MAX];
     if (!local_certificates_path(path, dir, own->name, key ? "key" : "crt"))
         return error_set(error, "the path %.100s... is too long", dir);
-    unlink(path); /* of an interrupted run */
+    unlink(path); /* left by an interrupted run */
     int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, key ? 0600 : 0644);
     FILE *file = fd >= 0 ? fdopen(fd, "w") : NULL;
     bool written =

@@ -1,5 +1,5 @@
-/* A list with an object {ID: "IP:PORT", ...} for each cluster, the newest last. Where it can't be
- * kept, forgotten nodes are found only if the user names them. */
+/* A list with an object {ID: "IP:PORT", ...} for each cluster, the newest last. If it can't be
+ * saved, forgotten nodes are found only if the user names them. */
 #include "console/operation/members.h"
 
 #include "common/memory.h"

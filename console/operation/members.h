@@ -1,5 +1,5 @@
 /* Remembers the addresses of a cluster's nodes, to find one that the others have forgotten (CLUSTER
- * FORGET). No node tells of it any more, but it may have the only copy of some keys. */
+ * FORGET). No node lists it any more, but it may have the only copy of some keys. */
 #ifndef CONSOLE_OPERATION_MEMBERS_H
 #define CONSOLE_OPERATION_MEMBERS_H
 

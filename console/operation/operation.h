@@ -72,8 +72,8 @@ struct operation_options {
 struct operation *operation_start(struct client *client, const struct plan *plan,
     const struct operation_options *options,
     void (*on_event)(void *context, const struct operation_event *event), void *context);
-/* A running operation stops at once and leaves the cluster as it is then: cancel it before, and
- * wait for OPERATION_DONE. Not allowed inside on_event but for OPERATION_DONE. NULL is fine. */
+/* A running operation stops at once and leaves the cluster as it is then: cancel it first, and wait
+ * for OPERATION_DONE. Not allowed inside on_event except for OPERATION_DONE. NULL is fine. */
 void operation_free(struct operation *operation);
 
 /* Ends the operation as OPERATION_CANCELLED, as soon as that leaves a clear state: slots that are

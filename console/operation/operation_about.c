@@ -279,7 +279,7 @@ static struct slot_set operation_about_slots(const json_t *object)
     return slots;
 }
 
-/* Whether `changes` of one has a node that the other changes or uses. */
+/* Whether `changes` of `one` lists a node that `other` changes or uses. */
 static bool operation_about_disturbs(const json_t *one, const json_t *other)
 {
     size_t i;
@@ -348,9 +348,9 @@ static int operation_about_find(const struct model *model, const char *id)
                                                             : MODEL_NOBODY;
 }
 
-/* The node, or the replica that has taken over from it. A primary that was replaced during a reshard
- * can still be one when it is back: it hasn't heard of the failover yet, or it keeps the slots that
- * it took last. Its successor has more slots, then. */
+/* The node, or the replica that has taken over from it. A primary that was replaced during a
+ * reshard can still be one when it is back: it hasn't heard of the failover yet, or it keeps the
+ * slots that it took last. In that case its successor has more slots. */
 static int operation_about_find_heir(const struct model *model, const json_t *about, const char *id)
 {
     int node = operation_about_find(model, id);

@@ -7,8 +7,8 @@
  *
  * Commands are lines as in a batch file. They name nodes by ID and slots by number, and they are
  * planned anew when they run, so it does no harm if the cluster has changed, or if they are given
- * twice. "changes" are nodes whose role or membership the operation changes, "uses" those whose it
- * relies on. */
+ * twice. "changes" are nodes whose role or membership the operation changes, "uses" those whose
+ * role or membership it relies on. */
 #ifndef CONSOLE_OPERATION_OPERATION_ABOUT_H
 #define CONSOLE_OPERATION_OPERATION_ABOUT_H
 
@@ -19,16 +19,16 @@
 void operation_about_announce(const struct plan *plan, struct model *model);
 /* The caller owns the result. */
 json_t *operation_about_plan(const struct plan *plan);
-/* What a command does that consists of several plans. `lines`: that continue it; `back`: that take
- * it back; `changes`: IDs of the nodes that it changes; `steps`: what it is to reach. They are
- * taken over. */
+/* Describes a command that consists of several plans. `lines`: the commands that continue it;
+ * `back`: those that undo it; `changes`: IDs of the nodes that it changes; `steps`: what it is to
+ * reach. Takes ownership of them. */
 json_t *operation_about_command(const char *name, const char *summary, json_t *lines, json_t *back,
     json_t *changes, json_t *steps);
 /* Whether it has all members, with the right types. */
 bool operation_about_is_valid(const json_t *about);
-/* Whether the two get into each other's way. If so, `what` says where: "slots 5-9", or "nodes". */
+/* Whether the two conflict. If so, `what` says where: "slots 5-9", or "nodes". */
 bool operation_about_collide(const json_t *one, const json_t *other, char *what, size_t size);
-/* Whether the operation was of the cluster of this model. */
+/* Whether the operation ran on the cluster of this model. */
 bool operation_about_is_of(const json_t *about, const struct model *model);
 /* The commands of "continue" or "back". Where a replica has taken over from a node,
  * they name the replica. The caller owns the result. */

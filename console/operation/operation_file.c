@@ -1,11 +1,11 @@
 /* A file has two lines. The first says what the operation does, and never changes. The second has a
- * fixed length and says how far the operation is: it is written over itself, which is cheap, so
- * only the first is synced to the disk.
+ * fixed length and says how far the operation has progressed. It is overwritten in place, which is
+ * cheap; only the first is synced to the disk.
  *
  * The folder is locked while files are read, made or removed. Locks (flock) end with their process.
  *
  * A file gets its number when it is complete, so a kill leaves none that can't be read. One that
- * was damaged otherwise is set aside when the next operation begins: nobody may take its number,
+ * was damaged otherwise is set aside when the next operation begins: its number must not be reused,
  * and the user is told its name. */
 #include "console/operation/operation_file.h"
 #include "common/memory.h"
@@ -56,8 +56,8 @@ static const char *const operation_file_outcomes[] = {
 
 /* --- the folder --- */
 
-/* Opens the folder and locks it, which others do for a moment only. -1: it can't, or somebody else
- * could have written the commands that `resume` runs. */
+/* Opens the folder and locks it, which other processes do only briefly. -1: it can't, or another
+ * user could have written the commands that `resume` runs. */
 static int operation_file_lock_folder(bool make, struct error *error)
 {
     char path[PATH_MAX];
@@ -85,7 +85,7 @@ static int operation_file_open(int folder, unsigned number, int flags)
     return openat(folder, name, flags | O_CLOEXEC | O_NOFOLLOW, 0600);
 }
 
-/* Renames a file that can't be read, unless somebody has it locked. */
+/* Renames a file that can't be read, unless another process has it locked. */
 static void operation_file_set_aside(int folder, unsigned number, struct error *told)
 {
     char name[16], aside[32];
@@ -449,7 +449,7 @@ void operation_file_close(
     if (outcome != OPERATION_RUNNING) {
         json_t *sentence = json_stringn(text, strnlen(text, TEXT_MAX));
         json_object_set_new(file->state, "outcome", json_string(operation_file_outcomes[outcome]));
-        if (sentence != NULL) /* else a character was cut */
+        if (sentence != NULL) /* otherwise a character was truncated */
             json_object_set_new(file->state, "text", sentence);
         operation_file_write_state(file);
     }

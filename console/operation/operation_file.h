@@ -1,9 +1,9 @@
-/* The file of a running operation: what it does, and how far it is. If slotctl is killed, `slotctl
- * resume` finds there what was under way.
+/* The file of a running operation: what it does, and its progress. If slotctl is killed, `slotctl
+ * resume` reads from it what was under way.
  *
  * The files are in the folder "operations", see state_file.h; their names are numbers. A file is
- * locked while its operation runs, so it is certain whether that still runs, whatever has become of
- * process numbers. It is removed when the operation succeeds. */
+ * locked while its operation runs, so it is certain whether that still runs, even if process IDs
+ * have been reused. It is removed when the operation succeeds. */
 #ifndef CONSOLE_OPERATION_OPERATION_FILE_H
 #define CONSOLE_OPERATION_OPERATION_FILE_H
 
@@ -19,9 +19,10 @@ enum operation_file_result {
     OPERATION_FILE_FAILED, /* there is no file: the operation can run without */
 };
 
-/* Makes the file of an operation that begins. `about`: see operation_about.h; it is taken over. If
- * the operation repeats one that was interrupted, it replaces that, and has its note. Where there is no file, the error says why. `damaged` gets a text if the file of another
- * operation couldn't be read; else it is empty. */
+/* Makes the file of an operation that begins. `about`: see operation_about.h; takes ownership of
+ * it. If the operation repeats one that was interrupted, it replaces that one and inherits its
+ * note. Where there is no file, the error says why. `damaged` gets a text if the file of another
+ * operation couldn't be read; otherwise it is empty. */
 enum operation_file_result operation_file_create(
     json_t *about, struct operation_file **file, struct error *damaged, struct error *error);
 /* The same for an operation that is a part of another, which has the file `whole`: it gets none.
@@ -31,16 +32,16 @@ enum operation_file_result operation_file_join(
 /* Adds a note to a plan that can't run now, because another slotctl of this user works on the same
  * slots or nodes. Returns whether it can run. */
 bool operation_file_note_others(struct plan *plan);
-/* Takes the file of an interrupted operation, to go on with it. */
+/* Takes the file of an interrupted operation, to resume it. */
 enum operation_file_result operation_file_take(
     unsigned number, struct operation_file **file, struct error *error);
 /* The number by which the user names the operation. */
 unsigned operation_file_number(const struct operation_file *file);
-/* Writes how far the operation is, at most once per second. NULL is fine. */
+/* Writes the operation's progress, at most once per second. NULL is fine. */
 void operation_file_progress(
     struct operation_file *file, const struct operation_progress *progress);
-/* Keeps something small that the operation needs if it is continued, at once. Takes the note over,
- * which replaces the last. `file` may be NULL. */
+/* Immediately saves a small note that the operation needs if it is resumed. Takes ownership of the
+ * note, which replaces the previous one. `file` may be NULL. */
 void operation_file_note(struct operation_file *file, json_t *note);
 /* If the operation fails now, nothing is left to be continued: everything is as it was before, or
  * all is done that can be. NULL is fine. */
@@ -50,7 +51,7 @@ void operation_file_undone(struct operation_file *file);
 void operation_file_close(
     struct operation_file *file, enum operation_outcome outcome, const char *text);
 
-/* --- of all --- */
+/* --- of all processes --- */
 
 struct operation_entry {
     unsigned number;
@@ -64,7 +65,7 @@ struct operation_entry {
 struct operation_entries {
     struct operation_entry *items; /* owned; by number */
     size_t count, capacity;
-    unsigned highest; /* number of any file */
+    unsigned highest; /* the highest file number */
     unsigned damaged; /* a file that can't be read; 0: none */
 };
 

@@ -40,7 +40,7 @@ struct plan_node {
     char letter[4];           /* of its shard; empty: none */
     bool primary;
     bool keeps_unclaimed_slots;                 /* see model_node_keeps_unclaimed_slots */
-    struct node_id replicas[PLAN_REPLICAS_MAX]; /* of which one may take over; empty: no more */
+    struct node_id replicas[PLAN_REPLICAS_MAX]; /* may take over; empty: end of list */
     unsigned slots_before, slots_after;
     int64_t load_before, load_after; /* of a rebalance by keys or bytes: how many */
     double weight;                   /* of a rebalance */
@@ -102,13 +102,13 @@ struct plan {
     bool loses_keys;              /* the user has accepted that */
     bool replace;                 /* of a reshard: overwrite keys that the target already has */
     enum plan_measure by;         /* of a rebalance */
-    /* Of a rebalance, in percent: from which distance on it moves slots, and how far the worst
+    /* Of a rebalance, in percent: the deviation above which it moves slots, and how far the worst
      * node is from its share now. */
     double threshold, distance;
     char finding[32]; /* of a repair: the name of the finding's row */
-    bool has_price;   /* of a repair: its notes name it, so nobody should order it unseen */
+    bool has_price;   /* of a repair: has a cost, which the user must see in its notes */
     bool tls;         /* of PLAN_TLS: it is switched on */
-    int port_offset;  /* of PLAN_TLS: a new TLS port is so much higher than the plain one */
+    int port_offset;  /* of PLAN_TLS: a new TLS port is this much higher than the plain one */
     int64_t seconds;  /* estimated duration; -1: not known */
     char notes[1024]; /* what one should know before confirming; lines that end with '\n' */
 };
@@ -126,7 +126,7 @@ bool plan_create(const struct model *model, const struct address *nodes, size_t 
     unsigned replicas, struct plan *plan, struct error *error);
 
 /* Whether an interrupted create has begun with these nodes: they have no keys, some have slots or
- * know each other, and something is missing that a cluster has. plan_create begins anew with
+ * know each other, and they don't form a complete cluster yet. plan_create begins anew with
  * them. */
 bool plan_create_is_partly_made(
     const struct model *model, const struct address *nodes, size_t count, unsigned replicas);
@@ -164,10 +164,10 @@ struct plan_reshard_request {
 bool plan_reshard(const struct model *model, const struct plan_reshard_request *request,
     struct plan *plan, struct error *error);
 
-/* What a rebalance shall do, in one block of memory. */
+/* What a rebalance should do, in one block of memory. */
 struct plan_rebalance_request {
     enum plan_measure by;
-    double threshold;    /* percent: nothing is done while no node is further from its share */
+    double threshold;    /* percent: nothing is done unless a node is further from its share */
     unsigned most_moves; /* by load: how many slots may move */
     size_t weight_count;
     struct plan_weight {
@@ -188,7 +188,7 @@ bool plan_rebalance(const struct model *model, const struct plan_rebalance_reque
     struct plan *plan, struct error *error);
 
 /* Makes a replica the primary of its shard. node is that replica, or the primary, whose best
- * replica is taken then (model_best_replica). */
+ * replica is then chosen (model_best_replica). */
 bool plan_failover(const struct model *model, int node, enum plan_failover_mode mode,
     struct plan *plan, struct error *error);
 
@@ -225,20 +225,20 @@ void plan_update_figures(struct plan *plan, const struct model *model);
 
 /* --- Showing plans --- */
 
-/* Writes one sentence: "move 1000 slots (1840 keys, about 180 kB) from A 7001 to C 7003". No line
- * end. */
+/* Writes one sentence: "move 1000 slots (1840 keys, about 180 kB) from A 7001 to C 7003". No
+ * newline. */
 void plan_write_summary(const struct plan *plan, struct buffer *out);
-/* Writes one step as a line, without line end. */
+/* Writes one step as a line, without a newline. */
 void plan_write_step(const struct plan *plan, size_t step, struct buffer *out);
 /* Writes summary, steps, what changes for each node, and notes, a line each. */
 void plan_write_text(const struct plan *plan, struct buffer *out);
-/* Writes the command that does the same, for a shell behind "slotctl" or for a line of a batch
- * file. No line end. Nodes are named by ID, and slots by their ranges. */
+/* Writes the command that does the same, as the arguments of "slotctl" in a shell or as a line of a
+ * batch file. No newline. Nodes are named by ID, and slots by their ranges. */
 void plan_write_command(const struct plan *plan, struct buffer *out);
 json_t *plan_to_json(const struct plan *plan); /* the caller owns it */
 
-/* What a node has of what the plan spreads (slots, if it isn't a rebalance), and "slots", "keys" or
- * "bytes". */
+/* How much a node has of the plan's measure (slots, if it isn't a rebalance), and the unit:
+ * "slots", "keys" or "bytes". */
 int64_t plan_load_before(const struct plan *plan, const struct plan_node *node);
 int64_t plan_load_after(const struct plan *plan, const struct plan_node *node);
 const char *plan_measure_name(enum plan_measure measure);

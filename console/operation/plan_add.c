@@ -4,7 +4,7 @@
 #include "console/operation/plan_build.h"
 #include "console/operation/plan_text.h"
 
-/* Chooses the member that new nodes meet: a primary where one answers. */
+/* Chooses the member that new nodes meet: a primary if one answers. */
 static int plan_add_choose_entry(
     const struct model *model, const struct address *nodes, size_t count)
 {
@@ -81,8 +81,8 @@ static bool plan_add_check_stranger(
                      node->slot_count);
 }
 
-/* Whether an interrupted run has let the node join already: it and the primary know each other, or one
- * of them does so far, and it has no slots. Then all steps are done again, which does no harm. */
+/* Whether an interrupted run has let the node join already: it and the primary know each other, or
+ * one of them does so far, and it has no slots. All steps are then repeated, which does no harm. */
 static bool plan_add_has_joined(
     const struct model *model, const struct address *address, int primary)
 {
@@ -150,7 +150,7 @@ bool plan_add(const struct model *model, const struct address *nodes, size_t cou
 
 /* --- texts --- */
 
-/* How many nodes are added. They are the first of the plan. */
+/* How many nodes are added. They come first in the plan. */
 static size_t plan_add_count_added(const struct plan *plan)
 {
     size_t count = 0;

@@ -24,7 +24,7 @@ int plan_add_node(struct plan *plan, const struct model *model, int index)
         (struct plan_node){ .id = from->id, .address = from->address, .primary = !from->replica };
     node->keeps_unclaimed_slots = model_node_keeps_unclaimed_slots(from);
     node->announced = from->announced;
-    if (from->announced.ip[0] == '\0') { /* it has met nobody, and knows only its ports */
+    if (from->announced.ip[0] == '\0') { /* it has met no node, and knows only its ports */
         node->announced = from->address;
         if (from->has_view)
             node->announced.bus_port = model_view_own(&from->view)->address.bus_port;
@@ -79,7 +79,7 @@ void plan_note(struct plan *plan, const char *format, ...)
 
 /* --- empty nodes --- */
 
-/* Another node of its cluster: if it can, one that it reaches. */
+/* Another node of its cluster, preferably one that it can reach. */
 static const struct model_view_node *plan_build_peer(const struct model_view *view)
 {
     enum { LOST = NODE_PFAIL | NODE_FAIL | NODE_NO_ADDRESS };
@@ -92,8 +92,8 @@ static const struct model_view_node *plan_build_peer(const struct model_view *vi
     return peer;
 }
 
-/* CLUSTER RESET isn't advised: a replica deletes its keys then, and may have the only copy.
- * `remove` refuses that. */
+/* CLUSTER RESET isn't advised: it makes a replica delete its keys, and the replica may have the
+ * only copy. `remove` refuses that. */
 static bool plan_build_refuse_member(
     const struct model *model, const struct model_node *node, struct error *error)
 {

@@ -29,7 +29,7 @@ struct plan_step *plan_add_move(
  * told the new owners at once instead of learning them by gossip. */
 void plan_finish_moves(struct plan *plan, const struct model *model);
 
-/* Adds a line to the notes. What doesn't fit is cut. */
+/* Adds a line to the notes. What doesn't fit is truncated. */
 void plan_note(struct plan *plan, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
 #endif

@@ -49,9 +49,9 @@ static void plan_create_add_slots(struct plan *plan, const int *primaries, unsig
     }
 }
 
-/* Chooses a replica for the primary among the rest: best on a host that has neither the primary nor
- * a replica of it, else on another host than the primary, else any. Returns the position in rest,
- * which isn't empty. */
+/* Chooses a replica for the primary among the rest: preferably on a host that has neither the
+ * primary nor a replica of it, failing that on a host other than the primary's, and otherwise
+ * anywhere. Returns the position in rest, which isn't empty. */
 static size_t plan_create_choose_replica(
     const struct plan *plan, const int *primary_of, int primary, const int *rest, size_t rest_count)
 {
@@ -70,8 +70,8 @@ static size_t plan_create_choose_replica(
     return best;
 }
 
-/* Choosing one by one may leave the last primary only nodes of its own host. Such a replica changes
- * places with another one where both are then on other hosts than their primaries. */
+/* Choosing one by one may leave the last primary only nodes of its own host. Such a replica is
+ * swapped with another if neither then shares a host with its primary. */
 static void plan_create_exchange_replicas(const struct plan *plan, int *primary_of)
 {
     for (size_t a = 0; a < plan->node_count; a++) {
@@ -158,7 +158,7 @@ static bool plan_create_names(
     return false;
 }
 
-/* Whether the node has no keys, and knows nobody but these nodes. */
+/* Whether the node has no keys, and knows no nodes other than these. */
 static bool plan_create_may_reset(const struct model *model, const struct address *nodes,
     size_t count, const struct model_node *node)
 {

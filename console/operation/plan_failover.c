@@ -34,7 +34,8 @@ struct finding_text plan_failover_advice(const struct model *model, int replica)
     return advice;
 }
 
-/* A primary that is only hidden from here can hand over: the order goes to its replica. */
+/* A primary that is unreachable only from here can still hand over: the command goes to its
+ * replica. */
 static bool plan_failover_check(
     const struct model *model, const struct guard_request *request, struct error *error)
 {

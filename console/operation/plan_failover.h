@@ -9,7 +9,7 @@
  * only where a replica should have been elected already. */
 struct finding_text plan_failover_advice(const struct model *model, int replica);
 /* plan_failover where the user has accepted that a replica that is down may have more keys. least:
- * what the replica that takes over must have all the same. */
+ * what the replica that takes over must have regardless. */
 bool plan_failover_lossy(const struct model *model, int node, enum plan_failover_mode mode,
     enum recovery_copy least, struct plan *plan, struct error *error);
 

@@ -39,7 +39,7 @@ static bool plan_rebalance_read_weight(
                BYTES_SHOWN(name, 80), WEIGHT_MAX, BYTES_SHOWN(number, 40));
 }
 
-/* Whether the last weight is of another shard than those before it. */
+/* Whether the last weight is for a shard that no earlier weight names. */
 static bool plan_rebalance_is_new(
     const struct model *model, const struct plan_rebalance_request *request, struct error *error)
 {

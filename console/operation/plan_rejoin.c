@@ -40,7 +40,8 @@ static const struct model_view *plan_rejoin_find_view(const struct rejoin *rejoi
     return NULL;
 }
 
-/* The primary of the shard of the old ID, which may be that itself; MODEL_NOBODY: not known. */
+/* The primary of the shard of the old ID, which may be the old ID itself; MODEL_NOBODY: not
+ * known. */
 static int plan_rejoin_find_primary(const struct rejoin *rejoin)
 {
     const struct model *model = rejoin->model;
@@ -102,8 +103,8 @@ static int plan_rejoin_begin(const struct rejoin *rejoin)
     return node;
 }
 
-/* Other nodes that were given to slotctl are no members. Replicas of a primary without an address are
- * left out as well: the node never hears of that primary, so it can't agree with them. */
+/* Other nodes that were given to slotctl are not members. Replicas of a primary without an address
+ * are left out as well: the node never hears of that primary, so it can't agree with them. */
 static void plan_rejoin_add_members(const struct rejoin *rejoin)
 {
     const struct model *model = rejoin->model;
@@ -149,8 +150,8 @@ static bool plan_rejoin_as_replica(const struct rejoin *rejoin, int primary)
     return true;
 }
 
-/* The node gets the highest epoch before it meets anybody: if it lost a slot, it would delete its
- * keys. */
+/* The node gets the highest epoch before it meets any other node: if it lost a slot, it would
+ * delete its keys. */
 static void plan_rejoin_as_primary(const struct rejoin *rejoin)
 {
     const struct model *model = rejoin->model;
@@ -173,7 +174,7 @@ static void plan_rejoin_as_primary(const struct rejoin *rejoin)
         format_keys(&keys, model->nodes[rejoin->node]->figures.keys));
 }
 
-/* The node is no member yet, so it must not be among those that have to agree: they would be
+/* The node is not a member yet, so it must not be among those that have to agree: they would be
  * introduced to it. */
 static bool plan_rejoin_fail_over(const struct rejoin *rejoin, const struct recovery *recovery)
 {
@@ -194,15 +195,16 @@ static bool plan_rejoin_fail_over(const struct rejoin *rejoin, const struct reco
         if (!node_id_equal(&plan->nodes[i].id, &model->nodes[rejoin->node]->id))
             plan->nodes[kept++] = plan->nodes[i];
     plan->node_count = kept;
-    plan->notes[0] = '\0'; /* they advise to start the primary again */
+    plan->notes[0] = '\0'; /* they advise restarting the primary */
     plan_note(plan, "%s", recovery_describe_loss(model, rejoin->old, recovery).text);
     plan_rejoin_note_deletion(rejoin, recovery->replica);
     return true;
 }
 
 /* Whether the node has every write that it has acknowledged. With another fsync policy, a power
- * failure takes the last ones, which its replicas still have. That doesn't show: a node that has
- * loaded an append-only file doesn't know its offset, and changed values change no key count. */
+ * failure loses the last ones, which its replicas still have. That can't be detected: a node that
+ * has loaded an append-only file doesn't know its offset, and changed values change no key
+ * count. */
 static bool plan_rejoin_has_all_writes(const struct model_node *node)
 {
     return strcmp(node->settings.values[SETTING_APPENDONLY], "yes") == 0 &&
@@ -278,7 +280,7 @@ static bool plan_rejoin_with_slots(const struct rejoin *rejoin)
     return true;
 }
 
-/* The node has the slots of its old ID again. Not all servers let the replicas follow it then. */
+/* The node has the slots of its old ID again. Not all servers then make the replicas follow it. */
 static bool plan_rejoin_replicas(const struct rejoin *rejoin)
 {
     const struct model *model = rejoin->model;

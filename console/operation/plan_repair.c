@@ -52,7 +52,7 @@ static struct plan_step *plan_repair_add_keys(
     return step;
 }
 
-/* A node imports slots that nobody is migrating: the keys that it has go back to the owner. */
+/* A node imports slots that no node is migrating: the keys that it has go back to the owner. */
 static bool plan_repair_return_keys(const struct repair *repair, int from, int owner)
 {
     if (model_node_is_lost(repair->model->nodes[from]))
@@ -108,8 +108,8 @@ static int plan_repair_smallest_primary(const struct model *model, const unsigne
     return smallest;
 }
 
-/* By slot, the primary that has most of its keys; MODEL_NOBODY: none has any. The caller frees
- * them. */
+/* By slot, the primary that has the most keys in it; MODEL_NOBODY: none has any. The caller frees
+ * the array. */
 static int *plan_repair_find_holders(const struct model *model)
 {
     int *holders = memory_alloc(SLOT_COUNT * sizeof *holders);
@@ -138,7 +138,7 @@ static bool plan_repair_knows_keys(const struct repair *repair, const struct mod
                (repair->uncounted || plan_repair_has_all(repair, &node->counted)));
 }
 
-/* Whether it is known of all primaries. If not, the error names one, if possible one that is
+/* Whether that is known for all primaries. If not, the error names one, if possible one that is
  * lost. */
 static bool plan_repair_knows_all_keys(const struct repair *repair)
 {
@@ -213,7 +213,7 @@ struct shares {
     unsigned *counts;
 };
 
-/* Slots whose keys nobody has go to the primaries with the fewest slots, a range to each. */
+/* Slots with no keys on any node go to the primaries with the fewest slots, a range to each. */
 static bool plan_repair_share_out(
     const struct model *model, const struct slot_set *slots, const struct shares *shares)
 {
@@ -236,8 +236,7 @@ static bool plan_repair_share_out(
     return left == 0;
 }
 
-/* Few slots without keys between others that were lost go with them: a node loses slots in
- * ranges. */
+/* A few empty slots between other lost slots go to the same owner: a node loses slots in ranges. */
 static void plan_repair_follow_neighbours(const struct slot_set *slots, int *holders)
 {
     enum { NEAR = 32 };
@@ -325,7 +324,7 @@ static bool plan_repair_assign(const struct repair *repair)
     return possible || error_set(repair->error, "no reachable primary can take the slots");
 }
 
-/* --- keys that are where no client finds them --- */
+/* --- keys that clients can't reach --- */
 
 static bool plan_repair_move_keys(const struct repair *repair)
 {
@@ -418,7 +417,7 @@ static bool plan_repair_has_second_owner(const struct repair *repair)
 
 /* --- nodes --- */
 
-/* Without a majority of the primaries, nobody could elect the replica. */
+/* Without a majority of the primaries, the replica couldn't be elected. */
 static bool plan_repair_failover(const struct repair *repair)
 {
     const struct model *model = repair->model;

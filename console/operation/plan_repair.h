@@ -9,7 +9,7 @@ struct repair {
     const struct model *model;
     const struct finding *finding;
     const struct slot_set *lossy;
-    bool uncounted; /* the keys will only be counted if the user wants the repair */
+    bool uncounted; /* keys are counted only if the user wants the repair */
     struct plan *plan;
     struct error *error;
 };

@@ -1,6 +1,6 @@
-/* Repairs that move slots because one primary has more to do, or more data, than the others. A part
- * of its slots goes to the others, so much that it has as much as they have on average afterwards:
- * that needs no count of keys. */
+/* Repairs that move slots because one primary has more to do, or more data, than the others. It
+ * gives the others enough slots to bring it down to their resulting average, which needs no key
+ * count. */
 #include "console/model/findings.h"
 #include "console/model/format.h"
 #include "console/model/model.h"
@@ -40,8 +40,8 @@ static double plan_repair_mean(
     return count > 0 ? sum / count : 0;
 }
 
-/* Moves `count` of these slots of a node. Each other primary gets the more, the more it is below
- * the mean. */
+/* Moves `count` of these slots of a node. The further another primary is below the mean, the more
+ * it gets. */
 static void plan_repair_give_slots(const struct repair *repair, int from,
     const struct slot_set *slots, unsigned count, double (*load_of)(const struct model_node *node))
 {
@@ -110,7 +110,7 @@ bool plan_repair_hot_slot(const struct repair *repair)
     return true;
 }
 
-/* --- a full memory, on a host that has no more --- */
+/* --- a full node on a host with no memory to spare --- */
 
 static double plan_repair_memory(const struct model_node *node)
 {

@@ -6,8 +6,7 @@
 #include "console/operation/plan_repair.h"
 #include <string.h>
 
-/* Adds the steps that make a replica of one shard that of another primary. All are indexes in the
- * model. */
+/* Adds the steps that reassign a replica to another primary. All are indexes in the model. */
 static void plan_repair_hand_replica(const struct repair *repair, int replica, int primary)
 {
     struct plan *plan = repair->plan;

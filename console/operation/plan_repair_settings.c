@@ -11,7 +11,7 @@
 
 enum {
     MEMORY_MB = 1 << 20,
-    MEMORY_LEFT_PERCENT = 25, /* of the new maxmemory, that isn't used then */
+    MEMORY_LEFT_PERCENT = 25, /* of the new maxmemory, to be left free */
     HOST_PERCENT = 80,        /* of a host's memory, for all its nodes */
     BUFFERS_PART = 10,        /* a tenth of the memory */
     BUFFERS_LEAST = 16,       /* MB */
@@ -239,7 +239,7 @@ static const char *plan_repair_value(const struct repair *repair, int node)
                : NULL;
 }
 
-/* The value that most nodes have; of two, that of the first node. */
+/* The value that most nodes have; in a tie, that of the first node. */
 static const char *plan_repair_common_value(const struct repair *repair)
 {
     const char *best = NULL;

@@ -210,7 +210,7 @@ static void plan_reshard_add_moves(
 }
 
 /* Open slots on their way to another primary have keys at both ends. Clients find all of them only
- * while the move goes on, so it is finished before the slots move from there. */
+ * while the move is in progress, so it is finished before the slots move from there. */
 static void plan_reshard_add_detours(struct reshard *reshard, struct plan *plan)
 {
     const struct model *model = reshard->model;

@@ -144,7 +144,7 @@ void plan_write_command(const struct plan *plan, struct buffer *out)
     plan_text_kinds[plan->kind]->write_command(plan, out);
 }
 
-/* Not shown are steps that are the same for every node. */
+/* Steps that are the same for every node are not shown. */
 static bool plan_text_is_shown(enum plan_step_kind kind)
 {
     return kind != PLAN_SET_EPOCH && kind != PLAN_MEET && kind != PLAN_AGREE &&

@@ -18,7 +18,7 @@ extern const struct plan_texts plan_create_texts, plan_add_texts, plan_remove_te
 
 /* Writes the node's shard and name: "A 7001". */
 void plan_text_write_node(const struct plan *plan, int node, struct buffer *out);
-/* Writes " (40 keys, about 3 kB)"; nothing where they aren't known. */
+/* Writes " (40 keys, about 3 kB)"; nothing if they aren't known. */
 void plan_text_write_keys(int64_t keys, int64_t bytes, struct buffer *out);
 /* Writes a number in the plan's measure: "40 keys", "3 kB". */
 void plan_text_write_load(const struct plan *plan, int64_t load, struct buffer *out);

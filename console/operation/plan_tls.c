@@ -1,7 +1,7 @@
 /* Switches TLS between the nodes on or off in three rounds: all nodes accept both kinds of
- * connections; one after the other connects with the new kind; all refuse the old kind. Steps that
+ * connections; one node at a time reconnects with the new kind; all refuse the old kind. Steps that
  * are done already are left out, so the same command continues an interrupted run, and the opposite
- * one takes it back. */
+ * one undoes it. */
 #include "console/model/model.h"
 #include "console/operation/plan_build.h"
 #include "console/operation/plan_text.h"

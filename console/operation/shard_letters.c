@@ -123,7 +123,7 @@ static json_t *shard_letters_take(const struct model *model, json_t *all)
     return taken;
 }
 
-/* Where the list can't be kept, the letters are those by slots. */
+/* If the list can't be saved, letters are assigned in slot order. */
 void shard_letters_remember(const struct model *model)
 {
     struct error error;

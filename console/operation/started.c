@@ -5,7 +5,7 @@
 #include "console/model/model.h"
 #include "console/operation/state_file.h"
 
-enum { KEPT_MS = 600000 /* by then, nobody asks any more */ };
+enum { KEPT_MS = 600000 /* by then, the entry is no longer needed */ };
 
 static const char started_file[] = "started";
 
@@ -14,7 +14,7 @@ static int64_t started_age(const json_t *entry)
     return client_wall_clock() - json_integer_value(json_object_get(entry, "at"));
 }
 
-/* Where the list can't be kept, there is a note too many. */
+/* If the list can't be saved, the user sees one unnecessary note. */
 void started_remember(const struct node_id *node)
 {
     struct error error;

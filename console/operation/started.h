@@ -8,7 +8,7 @@
 struct model;
 
 void started_remember(const struct node_id *node);
-/* Lets the model know of them, see changes_have_restarted. */
+/* Tells the model about them, see changes_have_restarted. */
 void started_recall(struct model *model);
 
 #endif

@@ -30,7 +30,7 @@ bool state_file_make_folder(char *folder, struct error *error)
 {
     for (char *slash = strchr(folder + 1, '/'); slash != NULL; slash = strchr(slash + 1, '/')) {
         *slash = '\0';
-        mkdir(folder, 0700); /* where it fails, the last one does, too */
+        mkdir(folder, 0700); /* if this fails, so does the last mkdir */
         *slash = '/';
     }
     if (mkdir(folder, 0700) == 0 || errno == EEXIST)

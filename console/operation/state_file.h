@@ -7,8 +7,8 @@
 #include <jansson.h>
 #include <stddef.h>
 
-/* Reads the file NAME.json. A new empty array where there is none. NULL: it can't be read. The
- * caller owns the value. */
+/* Reads the file NAME.json. A new empty array if there is none. NULL: it can't be read. The caller
+ * owns the value. */
 json_t *state_file_read(const char *name, struct error *error);
 /* Replaces the file atomically: after a crash it has either the old or the new content. */
 bool state_file_write(const char *name, const json_t *value, struct error *error);

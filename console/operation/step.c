@@ -136,7 +136,7 @@ void step_progress(struct operation *operation)
     }
 }
 
-/* --- going on and ending --- */
+/* --- continuing and ending --- */
 
 void step_later(struct operation *operation, int64_t ms, void (*next)(struct operation *operation))
 {
@@ -150,8 +150,8 @@ static void step_report_end(struct operation *operation)
     step_report(operation, OPERATION_DONE, operation->report.text);
 }
 
-/* Whether the node is better to begin with than those that were found so far: it isn't in the plan,
- * which may be why that fails, and is on another host than they are. */
+/* Whether the node is a better entry point than those found so far: it isn't in the plan, which may
+ * be why that fails, and is on another host than they are. */
 static int step_rate_entry(const struct operation *operation, const struct model_node *node,
     const struct address *found, size_t count)
 {
@@ -168,7 +168,7 @@ static int step_rate_entry(const struct operation *operation, const struct model
     return 1 + 2 * !planned + !same_host;
 }
 
-/* Finds one more node to begin with. */
+/* Finds one more node to use as an entry point. */
 static bool step_find_entry(const struct operation *operation, struct address *found, size_t count)
 {
     const struct model *model = operation->options.model;

@@ -17,7 +17,7 @@ struct step_parts;
 
 enum { STEP_SAMPLES = 16, STEP_TRIES = 4, STEP_RETRY_MS = 500 };
 /* Connections to one node. A node answers the requests of one connection in order, so requests that
- * shall not wait for each other use different ones. The last is for step_move_others.c. */
+ * must not wait for each other use different ones. The last is for step_move_others.c. */
 enum { STEP_CONNECTIONS = 9, STEP_NAMED_CONNECTION = STEP_CONNECTIONS - 1 };
 
 /* What was done at one time, for the rates. */
@@ -48,7 +48,7 @@ struct operation {
 
     int64_t started;
     int64_t paused_at; /* 0: not paused */
-    int64_t paused_ms; /* in all, without the present pause */
+    int64_t paused_ms; /* in total, without the current pause */
     double rate_at;    /* when the rate limit allows more than rate_keys keys */
     int64_t rate_keys;
     int64_t progress_at; /* last event about progress */
@@ -77,21 +77,21 @@ struct operation {
     struct step_move *move;     /* owned; of a part, see step_move.h */
     struct step_config *config; /* owned; see step_config.c */
     unsigned next_slot;         /* of roll-back */
-    unsigned waiting;       /* answers that are missing; of a failover: how often it was ordered; of
-                               a sync: how often none was under way */
+    unsigned waiting;       /* answers pending; failover: times it was ordered; sync: idle polls */
     bool agreed;            /* all answers so far were as expected */
     char disagreement[256]; /* the last one that wasn't */
     int disagreeing;        /* the node that gave it */
     uint64_t signature;     /* of the nodes' views, see step_wait.c; 0: none yet */
     int64_t introduced_at;  /* when nodes last met others that they didn't know */
     bool introducing;       /* they do in this round */
-    bool told;              /* the user knows for whom it waits */
-    /* Of the wait after a failover: a node still takes the old primary for one; the old primary
-     * doesn't answer; rounds in a row in which the new primary says that it is a replica. */
+    bool told;              /* the user was told which node it waits for */
+    /* For the wait after a failover: a node still sees the old primary as a primary; the old
+     * primary doesn't answer; rounds in a row in which the new primary says that it is a
+     * replica. */
     bool old_still_primary, old_silent;
     unsigned reverted;
 
-    int64_t tls_failures; /* of the node that switches TLS, at the first look; -1: none yet */
+    int64_t tls_failures; /* of the node that switches TLS, at the first poll; -1: none yet */
 
     struct slot_set missing; /* before a failover: slots that the replica doesn't know yet */
 
@@ -117,11 +117,11 @@ void step_held_up(struct operation *operation, int64_t since);
 /* Reports progress, at most about 20 times per second. */
 void step_progress(struct operation *operation);
 
-/* --- going on and ending --- */
+/* --- continuing and ending --- */
 
 /* Calls next from the loop after ms. A later call replaces an earlier one. */
 void step_later(struct operation *operation, int64_t ms, void (*next)(struct operation *operation));
-/* Begins the step operation->step, or ends the operation where there is none. */
+/* Begins the step operation->step, or ends the operation if there is none. */
 void step_begin(struct operation *operation);
 /* Calls step_run, unless the step would now lose keys: then it ends the operation. */
 void step_guard(struct operation *operation);
@@ -130,11 +130,11 @@ void step_run(struct operation *operation);
 /* The running step is done: the next one begins. */
 void step_done(struct operation *operation);
 /* The start of a command line for the cluster. It names this node and two others, because this one
- * may have failed, or may do so before anybody gives the command. */
+ * may have failed, or may do so before the command is run. */
 struct client_command step_command_line(const struct operation *operation, int node);
 /* Sets the command that continues the operation, see step_command_line. */
 void step_write_resume(struct operation *operation, int node);
-/* Ends the operation. The caller sets the report's state and resume before. */
+/* Ends the operation. The caller sets the report's state and resume first. */
 void step_end(struct operation *operation, enum operation_outcome outcome, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 /* Ends a cancelled operation between two steps. */
@@ -142,12 +142,12 @@ void step_end_cancelled(struct operation *operation);
 
 /* --- asking nodes, see step_request.c --- */
 
-/* Gets the reply, or NULL and an error. Where the reply is an error of the node, both are set. */
+/* Gets the reply, or NULL and an error. If the reply is an error of the node, both are set. */
 typedef void step_on_reply(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context);
 
-/* Sends a command to a node of the plan. Where the connection fails it is sent again, `tries` times
- * in all, so running the command twice must do no harm. limit_ms 0: the client's default. The
+/* Sends a command to a node of the plan. If the connection fails it is sent again, `tries` times in
+ * all, so running the command twice must do no harm. limit_ms 0: the client's default. The
  * arguments are copied. */
 void step_ask(struct operation *operation, int node, unsigned tries, int64_t limit_ms,
     step_on_reply *on_reply, void *context, const struct bytes *argv, size_t argc);

@@ -1,10 +1,9 @@
 /* Makes a node the owner of slots that have none. Other nodes may still name an owner that has lost
- * the slot: to them, the claim with the highest config epoch counts, so the node gets a new one
- * first.
+ * the slot: they accept the claim with the highest config epoch, so the node gets a new one first.
  *
  * A node refuses to add a slot that another has in its view. So it first removes the slot from that
- * view, which fails where there is nothing to remove. Each command takes many slots, because it
- * waits for the disk. Where not all of them are in the same state, they are claimed one by one. */
+ * view, which fails if there is nothing to remove. Each command takes many slots, because it waits
+ * for the disk. If not all of them are in the same state, they are claimed one by one. */
 #include "console/client/client.h"
 #include "console/client/reply.h"
 #include "console/model/model.h"
@@ -75,7 +74,7 @@ static void step_claim_on_bumped(
         step_claim_fail(operation, node, error);
 }
 
-/* Claims the next slots of the step, as many at once. */
+/* Claims the next slots of the step, up to `most` at once. */
 static void step_claim_slots(struct operation *operation, unsigned most)
 {
     const struct slot_set *slots = step_current(operation)->slots;
@@ -89,7 +88,7 @@ static void step_claim_slots(struct operation *operation, unsigned most)
     step_claim_send(operation, "DELSLOTS", end, step_claim_on_removed);
 }
 
-/* --- looking again --- */
+/* --- checking again --- */
 
 static bool step_claim_has_any(const struct model_view_node *node, const struct slot_set *slots)
 {
@@ -149,8 +148,8 @@ static void step_claim_on_view(
             "%s now owns some of these slots: run slotctl fix again", operation->disagreement);
 }
 
-/* The other nodes may need some time until they take a node back. The console has asked it itself a
- * moment ago. */
+/* The other nodes may take a while to see that a node is back. The console has just queried it
+ * directly. */
 static void step_claim_look_for_returned(struct operation *operation)
 {
     const struct model *model = operation->options.model;

@@ -1,5 +1,5 @@
 /* Steps that are one command to one node, and change neither its slots nor its keys. A node that
- * saves its data is watched until it has. */
+ * saves its data is polled until the save ends. */
 #include "console/client/client.h"
 #include "console/client/reply.h"
 #include "console/operation/step.h"

@@ -43,7 +43,7 @@ static void step_config_on_changed(void *context, const char *error)
 {
     struct operation *operation = context;
     char text[400];
-    snprintf(text, sizeof text, "%s", error != NULL ? error : ""); /* it goes with the change */
+    snprintf(text, sizeof text, "%s", error != NULL ? error : ""); /* it is freed with the change */
     if (config_change_is_undone(operation->config->change))
         operation_file_undone(operation->file);
     step_config_end(operation, error != NULL ? text : NULL);

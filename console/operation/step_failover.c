@@ -14,13 +14,13 @@
 #include <string.h>
 
 enum {
-    ROLE_MS = 20,          /* between two looks at the role */
+    ROLE_MS = 20,          /* between two polls of the role */
     REFUSED_MS = 100,      /* from a refusal to the next order */
-    LINK_MS = 2000,        /* a lost bus link is there again before */
+    LINK_MS = 2000,        /* a lost bus link is back within this time */
     ORDER_AGAIN_MS = 5500, /* a node gives up a manual failover after 5 s */
     LIMIT_MS = 12000,
-    SLOTS_MS = 50,       /* between two looks at the slots */
-    NEW_EPOCH_MS = 1500, /* the replica should have heard of them before */
+    SLOTS_MS = 50,       /* between two polls of the slots */
+    NEW_EPOCH_MS = 1500, /* the replica should have heard of them by then */
     SLOTS_LIMIT_MS = 15000,
 };
 
@@ -52,7 +52,7 @@ static void step_failover_on_role(
     if (told && bytes_is(role, "master")) {
         step_log(operation, "%s is primary after %s", step_node_name(operation, node),
             format_duration(&age, waited));
-        if (operation->plan.mode == PLAN_FAILOVER_PLAIN) /* else there was no primary to wait for */
+        if (operation->plan.mode == PLAN_FAILOVER_PLAIN) /* otherwise no primary was awaited */
             step_held_up(operation, operation->step_started);
         step_done(operation);
     } else if (waited >= ORDER_AGAIN_MS && operation->waiting == 1) {
@@ -75,7 +75,7 @@ static void step_failover_ask_role(struct operation *operation)
         step_failover_on_role, NULL, &role, 1);
 }
 
-/* A replica that has just lost its bus link to the primary says that this is down. */
+/* A replica that has just lost its bus link to the primary says that the primary is down. */
 static void step_failover_on_ordered(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context)
 {
@@ -265,6 +265,6 @@ void step_failover(struct operation *operation)
     operation->waiting = 0;
     if (operation->plan.mode == PLAN_FAILOVER_PLAIN)
         step_failover_ask_slots(operation);
-    else /* the primary is lost, and nobody else could tell the replica */
+    else /* the primary is lost, and no other node could tell the replica */
         step_failover_begin(operation);
 }

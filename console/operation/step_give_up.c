@@ -1,6 +1,6 @@
-/* Lets a node know that another one owns slots that it has claimed, before it hears that from the
- * cluster bus: then it would delete their keys. SETSLOT NODE alone is refused where a node has keys
- * of its slot, so DELSLOTS comes first.
+/* Tells a node that another one owns slots that it has claimed. If it heard that on the cluster bus
+ * first, it would delete their keys. SETSLOT NODE alone is refused if a node has keys of its slot,
+ * so DELSLOTS comes first.
  *
  * Until the second command, the node has a slot without an owner, and may refuse all commands. That
  * is why each slot gets both at once. */
@@ -40,7 +40,7 @@ static void step_give_up_on_told(
     step_give_up_next(operation);
 }
 
-/* An error of the node says that the slot has no owner there: somebody was interrupted here. */
+/* An error reply means that the slot has no owner there: an earlier run was interrupted here. */
 static void step_give_up_on_removed(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context)
 {

@@ -15,7 +15,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { PAUSE_MS = 15000 }; /* it goes on, but the source is told again what moves */
+enum { PAUSE_MS = 15000 }; /* the pause continues, but the source is told again what moves */
 enum {
     RATE_CREDIT_MS = 1000, /* the most idle time that a move may make up for */
     RATE_LOOK_MS = 100,    /* how often a throttled move checks for a cancellation */
@@ -279,9 +279,9 @@ void step_move(struct operation *operation)
             evtimer_new(client_base(operation->client), step_move_on_timer, &move->slots[i]);
     step_ask_on(operation, move->source, STEP_NAMED_CONNECTION, STEP_TRIES, 0,
         step_move_on_selected, NULL, select, 2);
-    /* If Redis 7.0 gets a slot back while the bus messages about its departure are still on their
-     * way, it believes them, and deletes the keys. And two nodes that have received slots at the
-     * same time may have the same epoch, so that one is about to take a new one. TCP may hold bus
+    /* If Redis 7.0 gets a slot back while the bus messages about its departure are still in flight,
+     * it believes them, and deletes the keys. And two nodes that have received slots at the same
+     * time may have the same epoch, so that one is about to take a new one. TCP may hold bus
      * messages back for up to 200 ms. */
     if (step_move_follows_arrival(operation, step))
         step_later(operation, GOSSIP_MS, step_move_look_for_others);

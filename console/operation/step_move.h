@@ -8,15 +8,15 @@
 
 enum {
     MOVE_SLOTS = 8,    /* that move at the same time */
-    MOVE_MIGRATES = 1, /* MIGRATEs at the same time: redis-server runs nothing else meanwhile */
+    MOVE_MIGRATES = 1, /* concurrent MIGRATEs: redis-server blocks during each */
     MOVE_SLOT_DIGITS = 8,
     MOVE_KEYS_MAX = 10000, /* of one MIGRATE, or one list */
 };
 
-/* One place for a slot that is moving. When the slot has ended, another takes the place. */
+/* State of one moving slot. When the slot is done, the entry is reused for another. */
 struct moving_slot {
     struct operation *operation;
-    bool busy; /* false: the place is free */
+    bool busy; /* false: the entry is free */
     unsigned number;
     char text[MOVE_SLOT_DIGITS]; /* the number for commands */
     bool opened;                 /* the target says importing */
@@ -35,7 +35,7 @@ struct moving_slot {
     struct buffer value;    /* owned: of the key that is compared, as the source has it */
     char failure[400];      /* why the last MIGRATE failed for good */
     bool closed;            /* the slot failed, but isn't open */
-    size_t argc, keys;      /* of it: arguments, and keys among them */
+    size_t argc, keys;      /* of that MIGRATE: arguments, and keys among them */
     bool last_keys;         /* it has all keys that were left */
     bool migrating;         /* it runs */
     unsigned queue_number;  /* the lowest runs next; 0: it doesn't wait */
@@ -52,33 +52,33 @@ struct moving_slot {
     void (*on_clear)(struct moving_slot *slot);  /* the same for step_crossing_pass */
 };
 
-/* What step_move_crossing.c knows of others who move slots. Times are client_now(). */
+/* What step_move_crossing.c knows of other programs that move slots. Times are client_now(). */
 struct move_crossing {
     bool entered;        /* the step has begun to move slots */
     bool resting;        /* it has closed its slot, and tries again later */
-    bool begun;          /* its first slot was open, and there was nobody */
-    unsigned unanswered; /* of the present look; 0: there is none */
+    bool begun;          /* its first slot was open, and no other move was seen */
+    unsigned unanswered; /* of the current check; 0: there is none */
     bool open[2];        /* by end: a slot of others is open there, see enum crossing_end */
-    char found[300];     /* by the present look; empty: nobody */
-    bool sure;           /* it is known that somebody is at work there */
-    uint64_t seen, last; /* which slots of others are open, in this look and in the last one */
-    uint64_t stale;      /* the same for slots that nobody moves */
+    char found[300];     /* by the current check; empty: nothing */
+    bool sure;           /* another move is known to be running there */
+    uint64_t seen, last; /* slots opened by others, in this check and in the previous one */
+    uint64_t stale;      /* the same for slots whose move was abandoned */
     int64_t changed_at;  /* when `last` changed */
     bool told;
-    int64_t clear_at; /* when a look that found nobody began; 0: never */
+    int64_t clear_at; /* start of a check that found nothing; 0: never */
     int64_t since;    /* of the wait; 0: there is none */
     int64_t asked_at;
     struct event *timer;
 };
 
-/* What the target's replicas have of what has arrived there, see step_move_replicas.c. Arrivals are
- * batches of keys, and slots. */
+/* How much of what has arrived at the target is also on its replicas, see step_move_replicas.c.
+ * Arrivals are batches of keys, and slots. */
 struct move_replicas {
-    unsigned arrived, safe; /* safe: that are at a replica, too */
-    unsigned asked;         /* arrived, when the present question began; 0: there is none */
+    unsigned arrived, safe; /* safe: those that a replica has, too */
+    unsigned asked;         /* `arrived` when the current query began; 0: there is none */
     bool asking;            /* the target hasn't answered yet */
     int64_t offset;         /* that a replica must have reached; -1: not known yet */
-    int64_t since;          /* client_now() when the question began */
+    int64_t since;          /* client_now() when the query began */
     int look_ms;            /* until it is repeated */
     bool told, gave_up;     /* the user knows of the wait; it took too long */
     struct event *timer;
@@ -108,7 +108,7 @@ struct move_count {
     unsigned next;         /* slot */
     unsigned waiting;      /* for answers */
     int64_t missing;       /* keys */
-    bool are_lost;         /* nothing explains that they are missing */
+    bool are_lost;         /* their absence is unexplained */
     struct slot_set fewer; /* slots that lack keys */
     int64_t vanished;      /* keys that can have expired or gone one by one, at both nodes */
     int64_t emptied;       /* slots in which a command can have deleted any number of keys */
@@ -126,16 +126,16 @@ struct move_atomic {
     unsigned size;                    /* slots of the next batch */
     struct slot_set batch;            /* those of its slots that aren't known to have moved */
     int64_t begun_at;                 /* client_now() */
-    bool succeeded;                   /* its job says that all of them have */
-    bool gave_up;                     /* its job was cancelled because it failed again and again */
-    char reason[320];                 /* why they may not have */
+    bool succeeded;                   /* its job reports that all of them have moved */
+    bool gave_up;                     /* its job was cancelled because it failed repeatedly */
+    char reason[320];                 /* why they may not have moved */
     enum atomic_failure failure;
 };
 
 /* Nodes are indexes in the plan. */
 struct step_move {
     int source, target;
-    bool databases;       /* the source may have others than 0 */
+    bool databases;       /* the source may have databases other than 0 */
     bool selects;         /* there were others, so the connections remember one */
     struct slot_set left; /* not begun yet */
     struct moving_slot slots[MOVE_SLOTS];
@@ -143,8 +143,8 @@ struct step_move {
     unsigned queue_end;       /* the last queue_number that was given */
     bool *silent;             /* by node: didn't answer, and is told of no more slots */
     bool target_silent;       /* a MIGRATE has failed, and the target hasn't answered since */
-    unsigned looks;           /* for others who move the same slots */
-    unsigned conflicts;       /* keys of which the target had other values */
+    unsigned looks;           /* checks for other moves of the same slots */
+    unsigned conflicts;       /* keys whose values differed at the target */
     int64_t named_at;         /* client_now() when the source was last told what moves; 0: never */
     struct move_replicas replicas;
     struct move_crossing crossing;
@@ -165,7 +165,7 @@ struct step_move {
 
 /* --- step_move.c --- */
 
-/* True where no more slots are begun, because the operation was cancelled or a slot failed. */
+/* True if no more slots are begun, because the operation was cancelled or a slot failed. */
 bool step_move_is_ending(const struct operation *operation);
 /* Returns whether the operation is paused, by the user or by the rate limit. If so, `next` is called
  * when the pause ends. */
@@ -188,26 +188,27 @@ void step_move_begin(struct operation *operation);
 
 /* --- step_move_atomic.c --- */
 
-/* With which commands the slots of the present step can move atomically, as far as the model knows. */
+/* Which commands can move the slots of the current step atomically, as far as the model knows. */
 enum migration_commands step_atomic_choose(const struct operation *operation);
 /* Moves some of the slots that are left. Then it calls step_move_begin. */
 void step_atomic_begin_batch(struct operation *operation);
 
 /* --- step_move_others.c --- */
 
-/* Begins the step, unless somebody else is moving its slots just now: then the operation fails. */
+/* Begins the step, unless another program is moving its slots right now: then the operation
+ * fails. */
 void step_move_look_for_others(struct operation *operation);
 /* Lets others see that the slots are still moving. To be called at least every minute. */
 void step_move_repeat_name(struct operation *operation);
-/* Takes the name away, until that is called again. */
+/* Clears the connection name until step_move_repeat_name is called again. */
 void step_move_hide_name(struct operation *operation);
 
 /* --- step_move_crossing.c --- */
 
-/* Waits until nobody moves slots to the source or from the target. Then it begins the step, or goes
- * on with it. */
+/* Waits until no other program moves slots to the source or from the target. Then it begins or
+ * continues the step. */
 void step_crossing_begin(struct operation *operation);
-/* Calls `next` where that is still so; else it waits, or closes the slot and begins anew. */
+/* Calls `next` if that still holds; otherwise waits, or closes the slot and starts over. */
 void step_crossing_pass(struct moving_slot *slot, void (*next)(struct moving_slot *slot));
 void step_crossing_free(struct move_crossing *crossing);
 
@@ -237,7 +238,7 @@ void step_roles_check_reply(struct operation *operation, redisReply *reply, cons
 /* --- step_move_conflict.c --- */
 
 /* Looks at the keys of slot->argv, a MIGRATE that failed because the target has some of them. Then
- * the slot goes on, or fails. */
+ * the slot continues, or fails. */
 void step_move_conflict(struct moving_slot *slot);
 /* At the end of the step: says how many keys had other values, if not all of them were named. */
 void step_move_log_conflicts(struct operation *operation);
@@ -247,19 +248,19 @@ void step_move_log_conflicts(struct operation *operation);
 /* To be called before the first key moves. */
 void step_count_begin(struct operation *operation);
 void step_count_sent(struct moving_slot *slot, size_t keys);
-/* For an atomic migration: the source has so many keys of the slot, in all databases. 0 takes that
- * back. */
+/* For an atomic migration: the source has this many keys of the slot, in all databases. 0 clears
+ * the count. */
 void step_count_set(struct move_count *count, unsigned slot, int64_t keys);
 /* Compares both, when all slots have moved. False: it isn't done yet, and calls step_move_begin
- * later. If keys are lost, the step is failing then. */
+ * later. If keys are lost, the step fails. */
 bool step_count_is_done(struct operation *operation);
 void step_count_free(struct move_count *count);
 
 /* --- step_move_databases.c --- */
 
-/* Lets the next command on that connection see the database whose keys are moving. */
+/* Selects the database whose keys are moving, for the next command on that connection. */
 void step_move_slot_select(struct moving_slot *slot, int node);
-/* The source has no more keys of the slot in this database: goes on with the next one, or closes
+/* The source has no more keys of the slot in this database: continues with the next one, or closes
  * the slot. */
 void step_move_next_database(struct moving_slot *slot);
 
@@ -270,18 +271,18 @@ void step_move_slot_send(struct operation *operation);
 /* Sends one command on the slot's own connection, and doesn't repeat it. */
 void step_move_slot_ask(struct moving_slot *slot, int node, step_on_reply *on_reply,
     const struct bytes *argv, size_t argc);
-/* Whether the reply is one to CLUSTER GETKEYSINSLOT. */
+/* Whether the reply is a reply to CLUSTER GETKEYSINSLOT. */
 bool step_move_is_key_list(const redisReply *reply);
 /* Ends the slot because its MIGRATE has failed for good. A source that isn't the owner is closed
  * first: no client may find it in the state of an import. */
 void step_move_slot_give_up(struct moving_slot *slot, const char *error);
 /* Sends the slot's last MIGRATE again, with REPLACE. */
 void step_move_slot_replace(struct moving_slot *slot);
-/* Goes on with the keys that the source still has. */
+/* Continues with the keys that the source still has. */
 void step_move_slot_continue(struct moving_slot *slot);
 /* The source has no more keys: the target becomes the owner. */
 void step_move_slot_close(struct moving_slot *slot);
-/* The part of that which follows the look for other moves. */
+/* The part of step_move_slot_close that follows the check for other moves. */
 void step_move_slot_take(struct moving_slot *slot);
 
 /* Begins to move the slot whose number and text are set; all else but the timer is zero. */

@@ -7,7 +7,7 @@
  *
  * When a job is over, the target says which slots it owns. That also covers a job that an earlier
  * run has left behind, and a source that has failed. If the nodes can't begin a job at all, the step
- * goes on with MIGRATE. */
+ * continues with MIGRATE. */
 #include "common/memory.h"
 #include "common/number.h"
 #include "common/text.h"
@@ -222,7 +222,7 @@ static void step_atomic_end_batch(
 
 /* --- following a job --- */
 
-/* Finds the leader's newest job with some of these slots. *running: all its jobs that run. */
+/* Finds the leader's newest job with some of these slots. *running: all its running jobs. */
 static bool step_atomic_find_job(const struct operation *operation, const redisReply *reply,
     const struct slot_set *slots, bool must_run, struct migration_job *found, unsigned *running)
 {
@@ -381,7 +381,7 @@ static void step_atomic_on_listed(
 }
 
 /* A job runs at full speed. So under a rate limit, the jobs that run at the same time get about
- * the keys of half a second. */
+ * half a second's worth of keys. */
 static bool step_atomic_has_room(const struct operation *operation, unsigned slot, int64_t *keys)
 {
     int64_t rate = client_options(operation->client)->move_rate;

@@ -1,13 +1,13 @@
 /* MIGRATE has failed because the target has some of the keys already. The values are compared, one
  * key after the other.
  *
- * Where they are equal, an interrupted MIGRATE has left the key at both ends: it had arrived, and
- * wasn't deleted yet. Then the copy goes that clients don't use. This is the target's, and the
- * MIGRATE is sent again with REPLACE; but where only keys move that had been left behind, the
- * target owns the slot, and the source's copy is deleted.
+ * If they are equal, an interrupted MIGRATE has left the key at both ends: it had arrived, and
+ * wasn't deleted yet. The copy that clients don't use is dropped. Usually that is the target's, and
+ * the MIGRATE is sent again with REPLACE; but if only left-behind keys are moving, the target owns
+ * the slot, and the source's copy is deleted.
  *
- * Where they differ, nobody but the user can say which value is right. If the user has allowed to
- * overwrite the target's, these keys are named, and the MIGRATE is sent again with REPLACE. If not,
+ * If they differ, only the user can say which value is right. If the user has allowed overwriting
+ * the target's values, these keys are named, and the MIGRATE is sent again with REPLACE. If not,
  * all keys of the slot are compared, so that the user knows what would be overwritten, and the move
  * ends. */
 #include "common/memory.h"
@@ -30,7 +30,7 @@ static struct bytes step_conflict_key(const struct moving_slot *slot)
     return slot->argv[slot->argc - slot->keys + slot->compared];
 }
 
-/* Writes at most some `most` bytes. Keys may have any bytes. */
+/* Writes at most about `most` bytes. Keys may contain any bytes. */
 static void step_conflict_write_name(struct bytes key, size_t most, struct buffer *out)
 {
     size_t end = out->len + most, b = 0;
@@ -150,7 +150,7 @@ static void step_conflict_on_listed(
     step_conflict_compare_next(slot);
 }
 
-/* Goes on with all keys that the source has of the slot. */
+/* Continues with all keys that the source has of the slot. */
 static void step_conflict_list_keys(struct moving_slot *slot)
 {
     char most[16];

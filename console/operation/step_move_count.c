@@ -1,13 +1,12 @@
 /* Counts the keys that a move has sent, and those that its target has at the end. If there are
  * fewer, they may have expired, or clients have deleted them: then source or target say that keys
  * have expired or were evicted, or that commands have run which delete keys. Otherwise the keys are
- * lost, and the operation doesn't succeed. That happens if the target lost a slot for a moment, as
- * two moves that cross can cause it in Redis (step_move_crossing.c).
+ * lost, and the operation doesn't succeed. That happens if the target lost a slot for a moment,
+ * which two crossing moves can cause in Redis (step_move_crossing.c).
  *
  * Most commands delete at most one key, DEL and UNLINK keys of one slot, and only FLUSHALL and the
- * like more. So a few commands don't explain that many keys or slots are missing. Nodes count
- * commands for all slots together: on a node where clients delete many keys, a loss can hide behind
- * them. */
+ * like more. So a few commands can't account for many missing keys or slots. Nodes count commands
+ * for all slots together: on a node where clients delete many keys, a loss can hide behind them. */
 #include "common/memory.h"
 #include "common/text.h"
 #include "console/client/reply.h"

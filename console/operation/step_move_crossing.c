@@ -1,18 +1,18 @@
 /* Keeps a node from giving slots away while it receives others. In Redis and Valkey that loses
  * keys: the node takes a new epoch for each slot that it receives, and with it claims all its
- * slots, also one that has just gone, until it is told so. The new owner of that one believes it,
- * and deletes the keys. No order of the commands prevents it.
+ * slots, including one that has just left, until it is told so. That slot's new owner accepts the
+ * claim, and deletes the keys. No order of the commands prevents it.
  *
- * So a step waits while somebody moves slots to its source, or from its target. Another slotctl is
- * seen by the names of its connections (step_move_others.c). Each gives its names before it looks,
- * so of two at least one sees the other. Who does takes its names back, and tries again after a
- * random time. Other programs are seen by the slots that they have open. They look for nobody. So
- * there is another look when the first slot is open: then other tools refuse to begin, or are seen.
- * From then on there is one before a slot gets its new owner, if the last is older than FRESH_MS. A
- * tool that moves one slot after the other has none open in between; then its last command shows
- * it.
+ * So a step waits while another program moves slots to its source, or from its target. Another
+ * slotctl is seen by the names of its connections (step_move_others.c). Each sets its names before
+ * it checks, so at least one of any two sees the other. That one clears its names and retries after
+ * a random delay. Other programs are seen by the slots that they have open. They make no such
+ * check. So the check is repeated when the first slot is open: then other tools refuse to begin, or
+ * are seen. From then on it is repeated before a slot gets its new owner, if the last one is older
+ * than FRESH_MS. A tool that moves one slot after the other has none open in between; then its last
+ * command shows it.
  *
- * An open slot that nobody moves, because its move was interrupted, is no reason to wait. */
+ * An open slot whose move was interrupted is no reason to wait. */
 #include "console/client/client.h"
 #include "console/client/reply.h"
 #include "console/model/format.h"
@@ -24,13 +24,13 @@
 #include <stdio.h>
 
 enum {
-    FRESH_MS = 250,      /* for so long the result of a look counts */
+    FRESH_MS = 250,      /* how long the result of a check is valid */
     LOOK_AGAIN_MS = 500, /* while slots are open */
-    REST_MS = 200,       /* at least; and at most so much more: */
+    REST_MS = 200,       /* at least; and at most this much more: */
     REST_MORE_MS = 1000,
-    TELL_MS = 1500,           /* when the user hears of the wait */
-    LIMIT_MS = 60000,         /* of a question: the node may run a MIGRATE first */
-    WAIT_MAX_MS = 3600 * 1000 /* for somebody who is at work */
+    TELL_MS = 1500,           /* when the user is told of the wait */
+    LIMIT_MS = 60000,         /* of a query: the node may run a MIGRATE first */
+    WAIT_MAX_MS = 3600 * 1000 /* for another move that is running */
 };
 
 enum crossing_end { CROSSING_SOURCE, CROSSING_TARGET };
@@ -43,7 +43,7 @@ void step_crossing_free(struct move_crossing *crossing)
         event_free(crossing->timer);
 }
 
-/* --- the result of a look --- */
+/* --- the result of a check --- */
 
 static void step_crossing_on_timer(evutil_socket_t fd, short what, void *context)
 {
@@ -76,7 +76,7 @@ static void step_crossing_rest(struct operation *operation)
     step_crossing_later(operation, REST_MS + random % REST_MORE_MS);
 }
 
-/* Lets the slots go on that wait. */
+/* Resumes the waiting slots. */
 static void step_crossing_go_on(struct operation *operation)
 {
     struct step_move *move = operation->move;
@@ -216,7 +216,7 @@ static void step_crossing_answered(struct operation *operation)
         step_crossing_is_clear(operation);
 }
 
-/* --- a look --- */
+/* --- a check --- */
 
 static enum crossing_end step_crossing_end_of(const struct operation *operation, int node)
 {
@@ -233,8 +233,8 @@ static void step_crossing_write_found(
         source ? "to" : "from", step_node_name(operation, node), sign, BYTES_SHOWN(who, 100));
 }
 
-/* Whether a program that isn't slotctl is at work. Between two commands it may move many keys. The
- * node that gets them hears from the one that sends them, then. */
+/* Whether a program that isn't slotctl is at work. Between two commands it may move many keys.
+ * Meanwhile the receiving node gets commands from the sending one. */
 static bool step_crossing_is_tool(const struct other *other, enum crossing_end end, bool open)
 {
     enum { SOON_S = 1, OPEN_S = 5 };
@@ -252,7 +252,7 @@ static void step_crossing_on_clients(
     struct other other;
     struct slot_set slots;
     if (error != NULL || !reply_text(reply, &list)) {
-        /* A user who may not see the list. */
+        /* The user isn't permitted to see the list. */
         if (crossing->open[end])
             step_crossing_write_found(operation, node, "a slot is", BYTES("open"));
         list = (struct bytes){ 0 };
@@ -274,7 +274,7 @@ static void step_crossing_on_clients(
     step_crossing_answered(operation);
 }
 
-/* Whether the plan moves the slot. Nobody else does, then. */
+/* Whether the plan moves the slot. If so, no other program does. */
 static bool step_crossing_is_planned(const struct plan *plan, unsigned slot)
 {
     for (size_t i = 0; i < plan->step_count; i++)

@@ -1,15 +1,16 @@
-/* Before slots move away from a node, others who move slots from there are looked for. Files in
- * this machine's state folder don't tell of consoles elsewhere, but the node does: CLIENT LIST.
+/* Before slots move away from a node, this file checks for other programs that are moving slots
+ * from it. Files in this machine's state folder don't reveal consoles elsewhere, but the node does:
+ * CLIENT LIST.
  *
  * A slotctl that moves slots names one connection to their source after them. Of two that want the
- * same slots, the one whose connection is younger gives up. When a console dies, its connection
- * ends, too; if its whole machine is lost, the connection stays for a while, but is silent.
+ * same slots, the one whose connection is newer gives up. When a console dies, its connection ends,
+ * too; if its whole machine is lost, the connection stays for a while, but is silent.
  *
- * Other programs have no such names. If slots are open, they may just be moving them: then the last
- * command of a connection says so, again and again.
+ * Other programs have no such names. If slots are open, they may be moving them right now: then the
+ * last command of a connection shows that in every check.
  *
- * step_move_crossing.c looks for those who move other slots in a way that would lose keys. For them
- * a connection to the target has a name, too. */
+ * step_move_crossing.c checks for programs that move other slots in a way that would lose keys. For
+ * that purpose a connection to the target has a name, too. */
 #include "console/operation/step_move_others.h"
 #include "common/bytes.h"
 #include "common/number.h"
@@ -23,11 +24,11 @@
 #include <unistd.h>
 
 enum {
-    /* The connections of a console that was killed need a moment to end. Between the first look and
-     * the last, our own connections of an earlier step become silent for two seconds. */
+    /* The connections of a console that was killed need a moment to end. Between the first check
+     * and the last, our own connections of an earlier step become silent for two seconds. */
     LOOKS = 4,
     LOOK_AGAIN_MS = 900,
-    SILENT_S = 60,     /* such a connection is dead: living ones repeat their name */
+    SILENT_S = 60,     /* such a connection is dead: live ones repeat their name */
     REPEAT_MS = 15000, /* the name */
     LIMIT_MS = 60000,  /* the node may run a MIGRATE first */
     NAME_MAX_BYTES = 1000,
@@ -129,7 +130,7 @@ bool step_others_next(struct bytes *text, struct other *other)
     return true;
 }
 
-/* What stands after the last colon of the name. Empty: it isn't the name of a move. */
+/* The text after the last colon of the name. Empty: it isn't the name of a move. */
 static struct bytes step_others_role(const struct other *other)
 {
     const char *colon =
@@ -185,7 +186,7 @@ bool step_others_moves(const struct other *other, int64_t seconds)
                bytes_is(other->command, "cluster|getkeysinslot"));
 }
 
-/* Finds somebody who moves the step's slots and was there first. */
+/* Finds another program that is moving the step's slots and was there first. */
 static bool step_others_find(
     const struct operation *operation, struct bytes list, struct other *found)
 {
@@ -218,7 +219,7 @@ static void step_others_on_list(
     struct step_move *move = operation->move;
     struct bytes list;
     struct other other;
-    /* A user who may not see the list may all the same move slots. */
+    /* A user who isn't permitted to see the list may still move slots. */
     if (error != NULL || !reply_text(reply, &list) || !step_others_find(operation, list, &other)) {
         step_crossing_begin(operation);
     } else if (operation->cancelling || ++move->looks == LOOKS) {

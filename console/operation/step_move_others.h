@@ -4,8 +4,8 @@
 
 #include "console/operation/plan.h"
 
-/* Adds a note to the plan if another slotctl is just moving slots of this step. clients: CLIENT
- * LIST of the node from which they move. */
+/* Adds a note to the plan if another slotctl is currently moving slots of this step. clients:
+ * CLIENT LIST of the node from which they move. */
 void step_move_others_note(struct plan *plan, const struct plan_step *step, struct bytes clients);
 
 /* One line of CLIENT LIST. */

@@ -1,14 +1,15 @@
 /* Lets the target's replicas keep up. MIGRATE of Redis and Valkey deletes keys at the source as
  * soon as the target has them. If the target fails before its replicas have them, one takes over,
- * and the keys are lost. Nor would it own a slot of which it hasn't heard yet.
+ * and the keys are lost. Nor would that replica own a slot that it hasn't heard of yet.
  *
  * So whatever arrives at the target is counted, keys and slots alike. When more than AHEAD arrivals
  * aren't at any replica, the move waits. It begins when a replica has what the target had before,
  * and ends when one has everything.
  *
- * The target tells the offset of its last write, and a replica that has reached it has all before.
- * The replicas are asked themselves, because they tell their primary only once per second. WAIT isn't
- * used: it would hold up the other commands on the connection to the target. */
+ * The target reports the offset of its last write, and a replica that has reached it has all
+ * earlier writes. The replicas are queried directly, because they report to their primary only once
+ * per second. WAIT isn't used: it would hold up the other commands on the connection to the
+ * target. */
 #include "common/text.h"
 #include "console/client/client.h"
 #include "console/client/node.h"
@@ -20,11 +21,11 @@
 
 enum {
     AHEAD = 8,
-    ENOUGH = AHEAD / 2, /* so many are worth a question */
-    LOOK_MS = 1,        /* to the next question; twice as long each time */
+    ENOUGH = AHEAD / 2, /* this many are worth a query */
+    LOOK_MS = 1,        /* until the next query; doubles each time */
     LOOK_MAX_MS = 100,
-    TELL_MS = 1000,  /* when the user hears of the wait */
-    ENDING_MS = 5000 /* how long a move waits that is cancelled or has failed */
+    TELL_MS = 1000,  /* when the user is told of the wait */
+    ENDING_MS = 5000 /* how long a cancelled or failed move waits */
 };
 
 static void step_replicas_ask(struct operation *operation);
@@ -35,7 +36,7 @@ static bool step_replicas_have(const struct step_move *move, unsigned all_but)
     return replicas->arrived - replicas->safe <= all_but;
 }
 
-/* Begins a question if more than `all_but` arrivals may not be at any replica. */
+/* Starts a query if more than `all_but` arrivals may not be at any replica. */
 static void step_replicas_ask_if(struct operation *operation, unsigned all_but)
 {
     if (operation->move->replicas.asked == 0 && !step_replicas_have(operation->move, all_but))
@@ -154,9 +155,9 @@ static void step_replicas_ask_one(
         step_replicas_on_offset, replica, "INFO", "replication", NULL);
 }
 
-/* "slave0:ip=127.0.0.1,port=7004,state=online,offset=90,lag=0". Only where slotctl can't connect to
- * the replica, this offset counts: a replica that hangs may have all keys, but hears of no slots.
- * Returns whether it does. */
+/* "slave0:ip=127.0.0.1,port=7004,state=online,offset=90,lag=0". This offset is used only if slotctl
+ * can't connect to the replica: a replica that hangs may have all keys, but hears of no slots.
+ * Returns whether it is used. */
 static bool step_replicas_read_one(struct operation *operation, unsigned number, struct bytes value)
 {
     struct address address = { 0 };
@@ -172,7 +173,7 @@ static bool step_replicas_read_one(struct operation *operation, unsigned number,
            offset >= operation->move->replicas.offset;
 }
 
-/* A target that doesn't answer, or is none any more, is a matter of the commands that follow. */
+/* A target that doesn't answer, or is no longer a primary, is left to the commands that follow. */
 static void step_replicas_on_target(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context)
 {

@@ -18,7 +18,7 @@
 #include "console/operation/step_move.h"
 
 enum {
-    /* How long the replies count. If one took longer, the other may be outdated: both nodes are
+    /* How long the replies are valid. If one took longer, the other may be outdated: both nodes are
      * asked again. */
     FRESH_MS = 250,
     SOURCE_MS = 60000, /* the source may run a MIGRATE first */

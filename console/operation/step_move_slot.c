@@ -21,7 +21,7 @@
 #include <stdlib.h>
 
 enum {
-    MIGRATE_MS = 2000, /* how long the source waits for the target; after a failure twice as long */
+    MIGRATE_MS = 2000, /* how long the source waits for the target; doubled after a failure */
     MIGRATE_MAX_MS = 10000,
     MIGRATE_LIMIT_MS = 30000, /* how long the console waits for the source */
     MIGRATE_TRIES = 6,        /* in a row */
@@ -88,7 +88,7 @@ static void step_slot_on_source_told(
 }
 
 /* A source that isn't the owner, because keys were left behind there, runs MIGRATE only for a slot
- * that it imports. It is told the owner before: while a slot was importing, Redis ignores that a
+ * that it imports. It is told the owner first: while a slot was importing, Redis ignores that a
  * replica has taken over from its owner, and then knows no owner at all. */
 static void step_slot_on_migrating(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context)
@@ -127,7 +127,7 @@ void step_move_slot_begin(struct moving_slot *slot)
         step_slot_node_id(slot->operation, move->source));
 }
 
-/* --- putting back --- */
+/* --- rolling back --- */
 
 /* The source is first: when it has closed the slot, it does no harm if the target still says
  * importing. */
@@ -239,7 +239,7 @@ static void step_slot_on_target_asked(
 }
 
 /* A redis-server runs nothing else during a MIGRATE. If it waited for a target that hangs, again
- * and again, the others would take it for failed, too. */
+ * and again, the other nodes would consider it failed, too. */
 static void step_slot_ask_target(struct moving_slot *slot)
 {
     struct bytes ping = BYTES("PING");
@@ -500,7 +500,7 @@ static void step_slot_on_source_stable(
         step_move_slot_failed(slot, node, "SETSLOT STABLE", error);
 }
 
-/* Other errors than "still hold keys" don't matter: the source may have become a replica. */
+/* Errors other than "still hold keys" don't matter: the source may have become a replica. */
 static void step_slot_on_released(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context)
 {
@@ -546,7 +546,7 @@ static void step_slot_tell_primaries(struct moving_slot *slot)
     step_slot_primary_told(slot);
 }
 
-/* A target that didn't answer may restart, so it is looked at before the next attempt. */
+/* A target that didn't answer may restart, so it is checked before the next attempt. */
 static void step_slot_take_later(struct moving_slot *slot, const char *error)
 {
     struct timeval wait = { STEP_RETRY_MS / 1000, STEP_RETRY_MS % 1000 * 1000 };

@@ -3,7 +3,7 @@
  *
  * Consecutive moves form a group if no node both gives and receives slots in them, so no node does
  * both at a time (step_move_crossing.c). Within a group, moves begin as soon as both their nodes are
- * free. So no node has more to do than with one move after the other.
+ * free. So no node has more to do than if the moves ran one at a time.
  *
  * When a part fails, the others are cancelled. The operation ends when they all have. */
 #include "common/memory.h"
@@ -174,7 +174,7 @@ static void step_parts_begin_part(struct operation *operation, size_t index)
     step_move(part);
 }
 
-/* Begins all moves that can begin, or goes on when there are no more. */
+/* Begins all moves that can begin, or continues when there are no more. */
 static void step_parts_continue(struct operation *operation)
 {
     struct step_parts *parts = operation->parts;
@@ -252,6 +252,6 @@ void step_parts(struct operation *operation)
     parts->end = operation->step + 1;
     while (parts->end < plan->step_count && step_parts_can_join(plan, operation->step, parts->end))
         parts->end++;
-    step_close(operation); /* connections of earlier steps look like those of somebody else */
+    step_close(operation); /* connections of earlier steps look like another console's */
     step_parts_continue(operation);
 }

@@ -1,4 +1,4 @@
-/* Steps that let a replica follow its primary. */
+/* Steps that make a replica follow its primary. */
 #include "console/client/reply.h"
 #include "console/operation/step.h"
 
@@ -42,8 +42,8 @@ void step_login(struct operation *operation)
 
 /* --- the data --- */
 
-/* Counts the looks at which no data comes. A sync that the primary refuses is under way for a moment,
- * again and again. */
+/* Counts the polls in which no data arrives. A sync that the primary refuses keeps appearing to be
+ * in progress for a moment. */
 static unsigned step_replica_count_idle(unsigned idle, bool syncs)
 {
     if (!syncs)
@@ -73,7 +73,7 @@ static void step_replica_on_link(
         step_later(operation, SYNC_LOOK_MS, step_sync);
 }
 
-/* For as long as data comes: that depends on its size. */
+/* Waits for as long as data arrives, which depends on its size. */
 void step_sync(struct operation *operation)
 {
     step_ask_words(operation, step_current(operation)->node, step_replica_on_link, NULL, "INFO",

@@ -1,6 +1,6 @@
-/* Commands to the nodes of a running operation, sent again where a connection fails.
+/* Commands to the nodes of a running operation, sent again if a connection fails.
  *
- * A primary of Valkey changes the state of a slot only with its replicas, and says NOREPLICAS where
+ * A primary of Valkey changes the state of a slot only with its replicas, and says NOREPLICAS if
  * none of them keeps up. A node that has just started says LOADING. Such a command is sent again
  * for as long as an operation waits for a cluster that is down. */
 #include "common/memory.h"
@@ -19,7 +19,7 @@ struct step_request {
     struct operation *operation;
     int node;
     unsigned connection;
-    unsigned tries; /* that are left, with the present one */
+    unsigned tries; /* remaining, including the current one */
     int64_t limit_ms;
     bool patient;          /* it had several tries */
     int64_t waiting_since; /* client_now() of the first NOREPLICAS or LOADING; 0: none */
@@ -38,7 +38,7 @@ static struct client_node *step_request_connection(
     struct client_node **connection = &operation->connections[index];
     if (*connection == NULL) {
         *connection = client_node_new(operation->client, &operation->plan.nodes[node].address);
-        if (number != STEP_NAMED_CONNECTION) /* else step_move_others.c names it */
+        if (number != STEP_NAMED_CONNECTION) /* otherwise step_move_others.c names it */
             client_node_name(*connection);
     }
     return *connection;

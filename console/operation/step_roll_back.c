@@ -68,7 +68,7 @@ static void step_roll_back_on_counted(
             "SETSLOT", "STABLE");
 }
 
-/* All other primaries must have no keys of the slot, but for the one to which it moves next. */
+/* All other primaries must have no keys of the slot, except the one to which it moves next. */
 static bool step_roll_back_must_be_empty(const struct operation *operation, int node)
 {
     const struct plan_step *last = &operation->plan.steps[operation->plan.step_count - 1];

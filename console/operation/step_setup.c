@@ -9,9 +9,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Reports the state that is left, and the command that continues from it. A create begins anew
- * then, with nodes that have no keys. Nobody is told to reset nodes: clients may have written
- * since. */
+/* Reports the state that is left, and the command that continues from it. A create then starts
+ * over, with nodes that have no keys. The user is never told to reset nodes: clients may have
+ * written since. */
 static void step_setup_fail(struct operation *operation, int node, const char *error)
 {
     const struct plan *plan = &operation->plan;
@@ -27,7 +27,7 @@ static void step_setup_fail(struct operation *operation, int node, const char *e
     buffer_free(&step);
 }
 
-/* CLUSTER BUMPEPOCH answers BUMPED or STILL, where the epoch is the highest already. */
+/* CLUSTER BUMPEPOCH answers BUMPED, or STILL if the epoch is already the highest. */
 static void step_setup_on_bumped(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context)
 {

@@ -24,7 +24,7 @@ static uint64_t step_wait_hash(uint64_t hash, const void *data, size_t len)
     return hash;
 }
 
-/* The slots about which all nodes must agree: of a repair only its own, because other slots may be
+/* The slots about which all nodes must agree: for a repair only its own, because other slots may be
  * damaged as well. */
 static struct slot_set step_wait_slots(const struct operation *operation)
 {
@@ -185,7 +185,7 @@ static void step_wait_finish_round(struct operation *operation)
     }
 }
 
-/* The answer of a node that doesn't say what it was asked. */
+/* Handles a reply that lacks the requested information. */
 static void step_wait_miss_answer(
     struct operation *operation, int node, const redisReply *reply, const char *error)
 {

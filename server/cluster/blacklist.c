@@ -1,5 +1,5 @@
-/* CLUSTER FORGET has to be sent to every node, one after the other. Until the last one has got it,
- * the gossip of the others would bring the node back: so it is kept out for a minute. */
+/* CLUSTER FORGET has to be sent to every node, one after the other. Until the last one has received
+ * it, the gossip of the others would bring the node back: so it is kept out for a minute. */
 #include "server/cluster/blacklist.h"
 
 #include "common/memory.h"

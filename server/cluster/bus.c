@@ -22,7 +22,7 @@
 enum {
     BUCKETS = 1024,
     LISTENERS_MAX = 32,
-    READ_FIRST = 16 * 1024,        /* the allocator keeps buffers of this size at hand */
+    READ_FIRST = 16 * 1024,        /* the allocator keeps buffers of this size cached */
     READ_SIZE = 64 * 1024,         /* when more is to come */
     INBOUND_MAX = 8192,            /* links; anybody who reaches the port can open them */
     HANDSHAKES_MAX = 256,          /* of incoming links at a time */
@@ -38,7 +38,7 @@ struct link {
     int failure; /* errno of a connect that failed at once; 0: none */
     bool connecting, inbound;
     bool tls;      /* it uses TLS, or will when it has connected */
-    bool answered; /* it is outgoing, and a message has come */
+    bool answered; /* it is outgoing, and a message has arrived */
     bool dirty;    /* in the list bus->dirty */
     bool closing;  /* to be freed when everything is sent */
     struct event *readable, *writable;
@@ -122,7 +122,7 @@ static void bus_report_tls_failure(const struct link *link, const char *cause)
         link->transport.fd, cause);
 }
 
-/* Has the event loop find the link broken. */
+/* Makes the event loop report the link as broken. */
 static void bus_break_link(struct link *link, int failure)
 {
     link->failure = failure;
@@ -223,7 +223,7 @@ static bool bus_write(struct link *link)
     return true;
 }
 
-/* False: the handshake goes on later, or the link is gone. The state machine closes a link that
+/* False: the handshake continues later, or the link is gone. The state machine closes a link that
  * takes too long to connect. */
 static bool bus_continue_handshake(struct link *link)
 {
@@ -240,7 +240,7 @@ static bool bus_continue_handshake(struct link *link)
     return progress == TRANSPORT_READY;
 }
 
-/* The socket has connected or failed to, or the TLS handshake can go on. */
+/* The socket has connected or failed to, or the TLS handshake can continue. */
 static void bus_continue_connecting(struct link *link)
 {
     struct bus *bus = link->bus;
@@ -322,8 +322,7 @@ void bus_close(struct bus *bus, uint64_t number)
     struct link *link = bus_find_link(bus, number);
     if (!link)
         return;
-    /* If the socket is full the other node does not read, and might never do so: no waiting
-     * then. */
+    /* If the socket is full, the other node isn't reading and might never do so: don't wait. */
     if (link->out.len == 0 || link->connecting || event_pending(link->writable, EV_WRITE, NULL)) {
         bus_free_link(link);
         return;
@@ -472,7 +471,7 @@ static void bus_on_accept(evutil_socket_t listening, short what, void *arg)
     tls_acceptor_add(bus->acceptor, fd, bus_allows(bus, false, true));
 }
 
-/* ---- Life ---- */
+/* ---- Life cycle ---- */
 
 struct bus *bus_create(struct event_base *base, const struct bus_handler *handler)
 {

@@ -1,5 +1,5 @@
-/* The sockets of the cluster bus: listens, connects, receives whole messages and sends bytes. What
- * the messages mean is cluster.h's. Everything here is called in the bus thread. */
+/* The sockets of the cluster bus: listens, connects, receives whole messages and sends bytes.
+ * cluster.h interprets the messages. Everything here is called in the bus thread. */
 #ifndef SERVER_CLUSTER_BUS_H
 #define SERVER_CLUSTER_BUS_H
 
@@ -37,13 +37,13 @@ void bus_set_tls(struct bus *bus, bool tls, bool accepts_both);
 void bus_connect(struct bus *bus, uint64_t link, const struct address *address);
 /* Copies the bytes; bus_flush() sends them. Unknown IDs are ignored, here and by bus_close(). */
 void bus_send(struct bus *bus, uint64_t link, struct bytes data);
-/* Sends the bytes that wait first, unless the socket is full. The handler does not hear of it. */
+/* Sends pending bytes first, unless the socket is full. The handler is not called. */
 void bus_close(struct bus *bus, uint64_t link);
 /* Gives the bytes of bus_send() to the sockets. */
 void bus_flush(struct bus *bus);
 
-/* Returns the bytes that wait in a link; *allocated: the memory of their buffer, *full: whether the
- * socket takes no more at the moment. */
+/* Returns the number of unsent bytes of a link; *allocated: the memory of their buffer, *full:
+ * whether the socket takes no more at the moment. */
 size_t bus_unsent(struct bus *bus, uint64_t link, size_t *allocated, bool *full);
 
 size_t bus_memory(const struct bus *bus); /* bytes of all links */

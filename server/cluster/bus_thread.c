@@ -47,12 +47,12 @@ static struct {
     int64_t unix_start, boot_start;
     struct event *tick;
     int tick_interval;   /* ms */
-    int64_t chores_time; /* when a tick did last what is due once per second */
+    int64_t chores_time; /* when a tick last ran the once-per-second work */
     pthread_t thread;
-    bool reported_ok;          /* the state of the cluster that the hooks were told last */
+    bool reported_ok;          /* the cluster state last reported to the hooks */
     bool slots_outdated;       /* a slot's field could not be set: the next view tries again */
     struct slot_set undeleted; /* slots that were busy when their keys were to be deleted */
-    bool follows;              /* the hooks were told last to follow a primary, not to lead */
+    bool follows;              /* the hooks were last told to follow a primary, not to lead */
     bool must_follow;          /* but could not do it yet: the primary at this address */
     struct address primary;
     enum primary_data primary_data;
@@ -60,13 +60,13 @@ static struct {
     int64_t pause_until; /* writes are to be paused, but could not be yet; 0: no */
     bool is_silent;      /* clients are not served: see bus_thread_watch_workers */
     bool running, stopping;
-    bool ending_round;               /* inputs that happen now belong to the round that ends */
+    bool ending_round;               /* inputs that arrive now belong to the round that is ending */
     struct task *tasks, **last_task; /* have run in this round and are not answered yet */
     struct task *later;              /* run at the next tick */
     atomic_size_t link_memory;       /* bytes; read by any thread */
 } bus_thread;
 
-/* Unix time that never goes back, and does not stand still while the machine is suspended. */
+/* Unix time that never goes backwards, and keeps advancing while the machine is suspended. */
 static int64_t bus_thread_now(void)
 {
     return bus_thread.unix_start + (clock_boot_ms() - bus_thread.boot_start);
@@ -217,7 +217,7 @@ static void bus_thread_delete_keys(const struct cluster_effect *effect)
     bus_thread.hooks->delete_keys(effect->slots, &bus_thread.undeleted);
 }
 
-/* Tries again where a long script was in the way. Leaves the keys of a slot that this node serves
+/* Retries deletions that a long script blocked. Leaves the keys of a slot that this node serves
  * again. On a replica the stream of its primary decides. */
 static void bus_thread_delete_rest(void)
 {
@@ -328,7 +328,7 @@ static void bus_thread_carry_out_effects(void)
 
 /* ---- Rounds ---- */
 
-/* Only a tick makes the interval longer: else the next one could be put off again and again. */
+/* Only a tick makes the interval longer: otherwise the next one could be postponed indefinitely. */
 static void bus_thread_set_tick(bool may_be_longer)
 {
     if (!may_be_longer && bus_thread.tick_interval == CLUSTER_TICK)
@@ -431,7 +431,7 @@ static void bus_thread_run_task(void *arg)
     bus_thread_end_input();
 }
 
-/* What had to wait for a long script. */
+/* Retries the work that had to wait for a long script. */
 static void bus_thread_try_again(void)
 {
     if (bus_thread.must_follow)
@@ -452,9 +452,9 @@ static void bus_thread_try_again(void)
     }
 }
 
-/* A worker that has been in one turn for the node timeout serves nobody. The others could not know,
- * as the bus has a thread of its own. So this node neither answers nor sends anything until the
- * turn has ended, and a replica takes over. (Scripts give way every millisecond.) */
+/* A worker that has been in one turn for the node timeout serves no clients. Other nodes can't
+ * detect that, as the bus has a thread of its own. So this node neither answers nor sends anything
+ * until the turn has ended, and a replica takes over. (Scripts yield every millisecond.) */
 static void bus_thread_watch_workers(void)
 {
     int64_t longest = turn_longest(clock_monotonic_ms());

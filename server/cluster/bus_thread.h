@@ -8,13 +8,13 @@
 #include "server/cluster/cluster_view.h"
 #include "server/store/store.h"
 
-/* What the cluster's decisions do to the parts of the server that stand above server/cluster. All
- * are called in the bus thread. */
+/* What the cluster's decisions do to the parts of the server layered above server/cluster. All are
+ * called in the bus thread. */
 struct cluster_hooks {
     struct cluster_replication (*replication)(void); /* the state of this node's replication */
-    /* These three return false while scripts are under way that have written. They are called again
-     * at the next tick then. */
-    /* Become a replica of the node there. */
+    /* These three return false while a script that has written is still running. They are then
+     * called again at the next tick. */
+    /* Become a replica of the node at this address. */
     bool (*follow)(const struct address *address, enum primary_data data);
     bool (*lead)(void);              /* become a primary with the data that is here */
     bool (*pause)(int64_t until_ms); /* stop writes of clients: none is under way now */
@@ -25,8 +25,8 @@ struct cluster_hooks {
     void (*lease)(int64_t end_ms, bool is_down);
     /* Slots that a long script holds are added to `busy`, and keep their keys for now. */
     void (*delete_keys)(const struct slot_set *slots, struct slot_set *busy);
-    /* A long script keeps slots from being served as the newest view wants it, or no longer. Called
-     * at each try. */
+    /* Whether a long script keeps slots from being served as the newest view requires. Called at
+     * each attempt. */
     void (*slots_outdated)(bool outdated);
     /* Another node has sent a published message: for this node's subscribers. */
     void (*publish)(bool sharded, struct bytes channel, struct bytes message);
@@ -42,9 +42,8 @@ bool bus_thread_open(struct store *store, const struct cluster_hooks *hooks, str
 bool bus_thread_start(struct error *error);
 void bus_thread_stop(void);
 
-/* Has fn called in the bus thread with the state machine. When its effects are carried out and
- * the new view is published, `done` is called (or nothing, if NULL), in the bus thread too. Any
- * thread. */
+/* Runs fn in the bus thread with the state machine. When its effects are carried out and the new
+ * view is published, `done` is called (or nothing, if NULL), in the bus thread too. Any thread. */
 void bus_thread_post(void (*fn)(struct cluster *cluster, int64_t now, void *arg),
     void (*done)(void *arg), void *arg);
 /* The same at the next tick, for what can't be done yet. In the bus thread. */

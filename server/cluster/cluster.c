@@ -1,5 +1,5 @@
-/* The inputs of the state machine, except the CLUSTER commands, and the way out for its effects.
- * The work is done in the files of the parts. */
+/* The inputs of the state machine, except the CLUSTER commands, and the output of its effects. The
+ * work is done in the other files of this folder. */
 #include "server/cluster/cluster.h"
 
 #include "common/memory.h"

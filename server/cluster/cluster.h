@@ -64,8 +64,8 @@ struct cluster_replication {
     bool link_up;    /* a replica: connected to its primary and in sync */
     int64_t age; /* a replica: ms since the last byte from its primary if link_up, else since the
                         connection was lost; negative: it was never connected */
-    /* for how long its disk has kept a primary from taking writes, though a replica could take
-     * them; 0: it takes them */
+    /* How long disk trouble has kept a primary from accepting writes that a replica could accept;
+     * 0: it accepts them. */
     int64_t unwritten_ms;
     bool behind; /* a replica: it has received more of the stream than it has processed */
     /* A replica: it has once completed a synchronization with this shard, and has the data up to
@@ -84,10 +84,10 @@ enum primary_data {
     PRIMARY_DATA_ELECTED,
 };
 
-/* A long script has the slot and may write to it. */
+/* A long script holds the slot and may write to it. */
 #define CLUSTER_KEYS_UNKNOWN SIZE_MAX
 
-/* What the state machine asks its surroundings, always in the thread that calls it. */
+/* What the state machine asks its host, always in the thread that calls it. */
 struct cluster_host {
     void *context;
     void (*random)(void *context, void *out, size_t len); /* cannot fail */
@@ -114,7 +114,7 @@ enum { CLUSTER_FAILOVER_TIMEOUT = 5000 /* ms; of a manual failover */ };
 enum { CLUSTER_TICK = 100 /* ms */ };
 void cluster_tick(struct cluster *cluster, int64_t now);
 /* After how many ms the next tick must come: CLUSTER_TICK, or up to 1000 while all is well. Any
- * input may make it less. */
+ * input may shorten it. */
 int cluster_tick_interval(const struct cluster *cluster);
 
 /* ---- Links ----
@@ -125,7 +125,7 @@ int cluster_tick_interval(const struct cluster *cluster);
 uint64_t cluster_link_accepted(
     struct cluster *cluster, const char *peer_ip, const char *local_ip, int64_t now);
 void cluster_link_connected(struct cluster *cluster, uint64_t link, int64_t now);
-/* An outbound link could not be opened because nobody listens there (ECONNREFUSED). Only for that
+/* An outbound link could not be opened because nothing listens there (ECONNREFUSED). Only for that
  * error: a node that refuses connections counts as crashed (crash_detection.c). */
 void cluster_link_refused(struct cluster *cluster, uint64_t link, int64_t now);
 /* The other node, or the kernel when its process ended, has closed the link: there is an end of
@@ -150,7 +150,7 @@ void cluster_publish(
 
 enum cluster_effect_kind {
     CLUSTER_EFFECT_CONNECT, /* open `link` to `address` (ip and bus_port) */
-    CLUSTER_EFFECT_CLOSE,   /* close `link`; send the bytes that wait first, if possible */
+    CLUSTER_EFFECT_CLOSE,   /* close `link`; send pending bytes first, if possible */
     CLUSTER_EFFECT_SEND,    /* send `bytes` on `link` */
     CLUSTER_EFFECT_SAVE,    /* write nodes.conf (saved_state.h); `sync`: with fsync. If that fails
                                    the process must end, as it may forget a vote that it gave */
@@ -168,7 +168,7 @@ enum cluster_effect_kind {
     CLUSTER_EFFECT_LOG,         /* log `text` at `level` */
 };
 
-/* Only the fields that are named at the kind are set. Pointers are valid until the next call of any
+/* Only the fields listed for the kind are set. Pointers are valid until the next call of any
  * function on the cluster. */
 struct cluster_effect {
     enum cluster_effect_kind kind;

@@ -66,7 +66,7 @@ enum cluster_setslot {
 /* False on a replica. To be asked before the slot argument is parsed, as Redis replies with this
  * error first. */
 bool cluster_may_set_slot(const struct cluster *cluster, struct error *error);
-/* An empty error: try again later. A long script has the slot and may write to it, or this node
+/* An empty error: try again later. A long script holds the slot and may write to it, or this node
  * is waiting for its lease. */
 bool cluster_set_slot(struct cluster *cluster, unsigned slot, enum cluster_setslot action,
     struct bytes id, int64_t now, struct error *error);

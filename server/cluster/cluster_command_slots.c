@@ -220,7 +220,7 @@ bool cluster_replicas_confirm(
         } else if (link_is_up(node) && !node_has(node, NODE_FAIL | NODE_PFAIL)) {
             confirmation->needed += is_first;
             if (is_first && node->link->timed_ping_sent == cluster->now)
-                confirmation->since = cluster->now + 1; /* that PING went before the message */
+                confirmation->since = cluster->now + 1; /* that PING preceded the message */
             outgoing_ping(cluster, node->link, MESSAGE_PING);
         }
     }

@@ -67,7 +67,7 @@ static bool cluster_settings_keep_bus_port(enum config_id id, struct error *erro
     return true;
 }
 
-/* The size of a field tells its type: all longer ones are texts. */
+/* The size of a field tells its type: all longer ones are strings. */
 static void cluster_settings_read_one(const struct cluster_setting *setting, char *field)
 {
     char *text;

@@ -11,8 +11,8 @@ void cluster_settings_read(struct cluster_config *config);
  * enabled. */
 uint16_t cluster_settings_bus_port(void);
 
-/* Has `changed` called when CONFIG SET changes one of these directives (see config_on_change).
- * Before any thread runs. */
+/* Registers `changed` to be called when CONFIG SET changes one of these directives (see
+ * config_on_change). Before any thread runs. */
 void cluster_settings_watch(config_apply_fn *changed);
 
 #endif

@@ -43,7 +43,7 @@ struct cluster {
     int64_t sample_time;       /* when one of a few random nodes was pinged last: see gossip.c */
     int64_t tick_time;         /* of the last tick */
     int64_t ip_doubtful_until; /* see membership_doubt_my_ip() */
-    uint64_t ip_link;          /* the link that has taught this node its IP; 0: none */
+    uint64_t ip_link;          /* the link from which this node learned its IP; 0: none */
     bool check_health;         /* health_check() is due at the end of the input */
     bool pong_to_all;          /* a PONG to all nodes is due when the effects are taken */
     uint64_t random_state;     /* of cluster_random_below() */
@@ -64,7 +64,7 @@ void cluster_changed_saved(struct cluster *cluster); /* something that nodes.con
 /* The same, and it must survive a power cut: nodes_conf.c says what must. */
 void cluster_changed_synced(struct cluster *cluster);
 
-/* A random number below `bound` (> 0), for delays and samples. It can be guessed. */
+/* A random number below `bound` (> 0), for delays and samples. It is predictable. */
 uint64_t cluster_random_below(struct cluster *cluster, uint64_t bound);
 struct node_id cluster_random_id(struct cluster *cluster); /* cannot be guessed */
 

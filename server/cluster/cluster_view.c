@@ -68,7 +68,7 @@ static void cluster_view_copy_page(
     copy->changes[page] = slots->page_changes[page];
 }
 
-/* before: the last copy, or NULL. Its pages are taken over where they are the same. */
+/* before: the last copy, or NULL. Its pages are reused if they are unchanged. */
 static struct cluster_view_slots *cluster_view_copy_slots(
     const struct cluster *cluster, const struct cluster_view_slots *before)
 {
@@ -98,7 +98,7 @@ static void cluster_view_share_slots(
     view->page_changes = view->slots->pages.changes;
 }
 
-/* By node; the connection to it before the one from it. */
+/* Orders by node, with the outbound link before the inbound one. */
 static int cluster_view_compare_links(const void *a, const void *b)
 {
     const struct cluster_view_link *left = a, *right = b;

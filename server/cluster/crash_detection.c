@@ -10,18 +10,17 @@
  *
  * The other primaries are told at once instead of with the next ping.
  *
- * Why a process that still runs is not taken for dead: then there could be two that take writes.
- * Whatever refuses connections in its place (a firewall that rejects, a host that has got its
- * address) answers to packets that it does not let through, and can only answer with a reset. An
- * end of file needs the right sequence number, so it comes from the kernel that has the socket. A
- * process that runs closes single links, too; but then it connects again, and its messages are
- * heard. A process that is killed while it has not read everything also resets its connections;
- * that is rare, and then it has the full node timeout, as has a host that is cut off, switched off
- * or frozen.
+ * A running process must not be mistaken for dead, or two primaries could accept writes. Whatever
+ * refuses connections in its place (a firewall that rejects, a host that has got its address)
+ * answers packets that it does not let through, and can only answer with a reset. An end of file
+ * needs the right sequence number, so it comes from the kernel that has the socket. A running
+ * process closes individual links, too; but then it connects again, and its messages are heard. A
+ * process that is killed with unread data also resets its connections; that is rare, and then the
+ * full node timeout applies, as it does to a host that is cut off, switched off or frozen.
  *
- * What remains is a proxy between the nodes that closes connections by itself, at most nodes at the
- * same time. Then the old primary stops as soon as it hears that it counts as failed, at the latest
- * when its lease ends (lease.c).
+ * What remains is a proxy between the nodes that closes connections by itself, to a majority of the
+ * nodes at once. Then the old primary stops as soon as it hears that it counts as failed, at the
+ * latest when its lease ends (lease.c).
  *
  * It is not used where it would do harm:
  *

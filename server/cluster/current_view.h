@@ -8,8 +8,8 @@
 const struct cluster_view *current_view_hold(void);
 void current_view_release(const struct cluster_view *view); /* NULL is fine */
 
-/* Makes this the newest view; it is freed when a newer one is there and nobody holds it any more.
- * In the bus thread, or before that runs. */
+/* Makes this the newest view; it is freed once a newer one exists and no thread holds it. In the
+ * bus thread, or before that runs. */
 void current_view_publish(struct cluster_view *view);
 
 #endif

@@ -23,11 +23,11 @@ struct queued_effect {
 };
 
 struct effects {
-    struct queued_effect *items; /* those from `head` to `count` wait */
+    struct queued_effect *items; /* those from `head` to `count` are pending */
     size_t head, count, capacity;
     struct queued_effect given; /* the one that the caller has: freed at the next call */
-    bool save, sync;            /* a SAVE waits; with fsync */
-    bool urgent; /* an effect waits that is not just a message, a link or a log line */
+    bool save, sync;            /* a SAVE is pending; with fsync */
+    bool urgent; /* a pending effect is more than a message, a link or a log line */
     bool slots_changed;
     struct slot_set changed, given_slots;
 };

@@ -24,15 +24,15 @@
  * their offset since the failure and none is ahead of it (with equal offsets the lower ID is ahead,
  * so that only one can be the best).
  *
- * A primary that came back without its data (replication/lost_data.c) has not failed for the
- * others. So the requests have the flag of a manual failover. How long the replica was without its
- * primary does not matter then: any data is better than none.
+ * A primary that came back without its data (replication/lost_data.c) has not failed in the other
+ * nodes' view. So the requests have the flag of a manual failover. How long the replica was without
+ * its primary does not matter then: any data is better than none.
  *
  * A replica first applies all writes of its primary that it has received.
  *
  * A node that has not heard of the FAIL yet refuses its vote. Without a second chance that could
  * cost the whole election, and the next one may start only after four node timeouts. So nodes that
- * have not voted are asked again in the same epoch; nobody votes twice in one epoch. If another
+ * have not voted are asked again in the same epoch; no node votes twice in one epoch. If another
  * node takes the epoch of the election without being elected (see epoch.c), the election begins
  * again with a new one. */
 #include "server/cluster/election.h"
@@ -113,7 +113,7 @@ static bool election_log_reason(struct cluster *cluster, const char *why)
     return false;
 }
 
-/* After a crash nobody is left that could rely on the promise. */
+/* After a crash, the primary that relied on the promise is gone. */
 static bool election_is_promised_away(const struct cluster *cluster)
 {
     const struct cluster_node *primary = cluster->myself->primary;
@@ -200,7 +200,7 @@ static bool election_may_start_early(
 }
 
 /* Whether this node may have received writes of its primary that it has not applied yet. After a
- * crash the primary's kernel ends the connection behind the last one; if it does not, the primary
+ * crash the primary's kernel ends the connection after the last one; if it does not, the primary
  * may not have crashed at all. So this waits for a node timeout only. */
 static bool election_awaits_stream(
     const struct cluster *cluster, const struct cluster_replication *replication)
@@ -239,8 +239,9 @@ static void election_begin(struct cluster *cluster)
     election_request_votes(cluster);
 }
 
-/* The old primary hears of it last. When it knows, it says that it is a replica; whoever hears that
- * first knows no owner of its slots, and redis-server then refuses all commands for seconds. */
+/* The old primary hears of it last. When it knows, it says that it is a replica; a node that hears
+ * that first knows no owner of its slots, and redis-server then refuses all commands for
+ * seconds. */
 void election_take_over(struct cluster *cluster)
 {
     struct cluster_node *old = cluster->myself->primary;
@@ -339,7 +340,7 @@ void election_promise(struct cluster *cluster)
         return;
     if (in_vain) {
         cluster_log(cluster, LOG_NOTICE, "Election cancelled: the primary is reachable again.");
-        election_reset(cluster); /* votes that are on their way don't count any more */
+        election_reset(cluster); /* votes that are in flight don't count any more */
     }
     primary->promised = cluster->now;
 }

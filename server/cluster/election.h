@@ -1,4 +1,4 @@
-/* A replica has itself elected when its primary has failed. Private to server/cluster. */
+/* A replica stands for election when its primary has failed. Private to server/cluster. */
 #ifndef SERVER_CLUSTER_ELECTION_H
 #define SERVER_CLUSTER_ELECTION_H
 
@@ -13,7 +13,7 @@ struct election {
     int64_t fast_start_time; /* the earlier start after a crash; 0: not chosen yet */
     int64_t last_request;    /* when votes were last asked for */
     bool requested;          /* votes have been asked for */
-    bool forced;             /* the last time in spite of a primary that is up */
+    bool forced;             /* the last request was made although the primary is up */
     unsigned votes, rank;
     uint64_t epoch;
     const char *logged_reason; /* why there is no election, as it was last logged; or NULL */
@@ -21,9 +21,9 @@ struct election {
 
 /* Starts an election, continues it or wins it, whichever is due. */
 void election_check(struct cluster *cluster);
-/* For how long an election lasts, at most; ms. */
+/* The maximum duration of an election, in ms. */
 int64_t election_get_timeout(const struct cluster *cluster);
-/* An AUTH_ACK has come. */
+/* An AUTH_ACK has arrived. */
 void election_vote_received(struct cluster *cluster, struct cluster_node *voter, uint64_t epoch);
 /* The primary of this replica asks it not to stand for election for a node timeout. It promises
  * that, unless it may win an election soon. */

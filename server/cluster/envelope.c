@@ -49,7 +49,7 @@ static bool envelope_is_one(struct bytes bytes)
     return bytes.len > HEADER && envelope_get16(bytes.data + AT_TYPE) == TYPE;
 }
 
-/* -1: it is no digit. */
+/* -1: not a digit. */
 static int envelope_digit_value(char c)
 {
     return c >= '0' && c <= '9' ? c - '0' : c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;

@@ -7,10 +7,10 @@
  *   The end of an import, BUMPEPOCH,      The node takes it without asking, as in Redis.
  *   CLUSTER FAILOVER TAKEOVER.
  *
- * In a partition, a node could so take the epoch that an election on the other side is granted, and
- * a slot would have two owners with the same epoch. To prevent that, elections here use even epochs
- * and nodes that do not ask use odd ones. (Redis always uses the next epoch. With Redis nodes in
- * the cluster this can happen as it can among Redis nodes.)
+ * In a partition, a node could thus take the epoch that an election on the other side is granted,
+ * and a slot would have two owners with the same epoch. To prevent that, elections here use even
+ * epochs and nodes that do not ask use odd ones. (Redis always uses the next epoch. With Redis
+ * nodes in the cluster this can happen as it can among Redis nodes.)
  *
  * Two nodes that did not ask may still have the same epoch. When they hear of each other, the one
  * with the smaller ID takes a new one. If one of them is gone by then, other nodes tell the

@@ -7,11 +7,10 @@
 
 struct cluster;
 
-/* Takes the current epoch out of a header, if it is newer. */
+/* Adopts the current epoch from a header, if it is newer. */
 void epoch_received(struct cluster *cluster, const struct message *message);
-/* Takes the sender's config epoch. Its slots must be taken out of the same message: if the slots
- * that it had before seemed to be claimed with the new epoch, their present owners would lose
- * them. */
+/* Takes the sender's config epoch. Its slots must be read from the same message: if the slots that
+ * it had before seemed to be claimed with the new epoch, their present owners would lose them. */
 void epoch_claim_received(
     struct cluster *cluster, struct cluster_node *sender, const struct message *message);
 uint64_t epoch_highest_claim(const struct cluster *cluster); /* the highest known config epoch */
@@ -19,7 +18,8 @@ uint64_t epoch_for_election(const struct cluster *cluster);  /* the next one for
 
 /* This node gets a new config epoch without asking the others. */
 void epoch_take_new(struct cluster *cluster);
-/* The same, unless its config epoch is the highest already: then nothing changes, and false. */
+/* The same, unless its config epoch is the highest already: then it changes nothing and returns
+ * false. */
 bool epoch_bump(struct cluster *cluster);
 
 /* Two primaries have one config epoch: the one with the smaller ID takes a new one. */

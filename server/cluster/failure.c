@@ -8,7 +8,7 @@
  *           if it is such a primary, and what others have reported within two node timeouts. The
  *           node that first sees the majority tells all others with a FAIL message.
  *
- * When it counts as well again:
+ * When it counts as healthy again:
  *
  *   PFAIL   When it answers a PING.
  *   FAIL    The same, if it is a replica or a primary without slots. If it is a primary with slots,

@@ -8,7 +8,7 @@
 
 struct cluster;
 
-/* If this process stood still before the present tick, the silence of all nodes counts from now
+/* If this process was stalled before the current tick, the silence of all nodes counts from now
  * on. */
 void failure_excuse_silence(struct cluster *cluster);
 /* Suspects the nodes that have not answered for the node timeout. */
@@ -24,7 +24,7 @@ void failure_pong_received(
 /* Gossip of `reporter` says whether it finds the node failing. */
 void failure_report_received(struct cluster *cluster, struct cluster_node *reporter,
     struct cluster_node *node, bool failing);
-/* A FAIL message has come: the majority has decided. */
+/* A FAIL message has arrived: the majority has decided. */
 void failure_fail_received(
     struct cluster *cluster, const struct cluster_node *sender, const struct message *message);
 /* Reports from before this time do not count. */

@@ -5,7 +5,7 @@
  * the message, if it is a primary (lease.c).
  *
  * Brief entries: if two slotd nodes know the same nodes at the same addresses, an entry about one
- * that is well tells only when it has last answered. So it is sent as that time and the node's index
+ * that is healthy says only when it last answered. So it is sent as that time and the node's index
  * in the table. Each message has a digest of the sender's table. Entries are brief only if the
  * receiver's last digest on that link is the same, and a receiver whose table has changed since
  * ignores them, as if the random choice had been smaller. Failure reports and the entry about the
@@ -29,7 +29,7 @@ enum {
     SAMPLE = 5,          /* random nodes, of which one is pinged */
     SAMPLE_PERIOD = 950, /* ms; a little less than a second, as ticks may come a little early */
     GOSSIP_MIN = 3,      /* entries of a message, if there are enough nodes */
-    GOSSIP_SHARE = 10,   /* a message has entries about one node of so many */
+    GOSSIP_SHARE = 10,   /* a message has entries about one node in this many */
     TRIES = 3,           /* random choices for each entry wanted */
     PONG_SKEW = 500,     /* ms that the clock of another node may be ahead */
 };
@@ -64,7 +64,7 @@ struct message_gossip *gossip_choose_entries(
     if (wanted > others)
         wanted = others;
     cluster->gossip_serial++;
-    /* A primary needs to know whether this node takes it for failed. */
+    /* A primary needs to know whether this node considers it failed. */
     if (to != NULL && node_is_primary(to) && gossip_is_allowed(cluster, to)) {
         to->gossip_serial = cluster->gossip_serial;
         entries[chosen] = gossip_make_entry(to);
@@ -124,8 +124,8 @@ void gossip_shorten(struct cluster *cluster, const struct cluster_link *link,
     message->briefs = buffer_bytes(briefs);
 }
 
-/* If nobody suspects the node, a PONG that another node got is as good as one of our own, and saves
- * a PING. */
+/* If no node suspects the node, a PONG that another node got is as good as one of our own, and
+ * saves a PING. */
 static void gossip_use_pong_time(
     struct cluster *cluster, struct cluster_node *node, const struct message_gossip *gossip)
 {
@@ -145,7 +145,8 @@ static bool gossip_may_have_moved(const struct cluster_node *node)
            (!node->refusals.was_up && !link_is_up(node));
 }
 
-/* A node that does not answer here, while another node finds it well, may have a new address. */
+/* A node that does not answer here, while another node considers it healthy, may have a new
+ * address. */
 static void gossip_use_address(
     struct cluster *cluster, struct cluster_node *node, const struct message_gossip *gossip)
 {
@@ -173,8 +174,8 @@ static void gossip_about_known(struct cluster *cluster, struct cluster_node *sen
     gossip_use_address(cluster, node, gossip);
 }
 
-/* A member knows a node that is new here: it is added under its own ID, without a handshake. Flags
- * that say that it fails are not copied: this node finds that out itself, or gets reports. */
+/* A member knows a node that is new here: it is added under its own ID, without a handshake.
+ * Failure flags are not copied: this node finds that out itself, or gets reports. */
 static void gossip_about_unknown(struct cluster *cluster, const struct message_gossip *gossip)
 {
     enum { TAKEN = NODE_PRIMARY | NODE_REPLICA | NODE_NO_FAILOVER };

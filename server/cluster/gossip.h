@@ -12,8 +12,8 @@ struct cluster;
  * frees the array. */
 struct message_gossip *gossip_choose_entries(
     struct cluster *cluster, struct cluster_node *to, uint16_t *count);
-/* Adds the digest to a message for a LINK_PEER_COMPACT link. If the other side has the same, it also
- * takes the message's `entries` that need not be sent in full out of that array, and appends them to
+/* Adds the digest to a message for a LINK_PEER_COMPACT link. If the other side has the same digest,
+ * it also moves the message's `entries` that need not be sent in full out of that array, into
  * `briefs`, which the caller frees when the message is encoded. */
 void gossip_shorten(struct cluster *cluster, const struct cluster_link *link,
     struct message *message, struct message_gossip *entries, struct buffer *briefs);

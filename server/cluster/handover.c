@@ -3,14 +3,15 @@
  *
  *   - It hears the target's claim. If its own epoch is newer, because it has imported other slots
  *     meanwhile, the target takes a still newer one (ownership.c).
- *   - The target answers a PING that was sent after its time to take the slots was over, and does
- *     not claim them.
+ *   - The target answers a PING that was sent after its deadline for taking the slots, and does not
+ *     claim them.
  *   - The target has failed. If any node has heard its claim, the source is told within a node
  *     timeout. If none has, the target was cut off from the moment it took the slots.
  *
- * In the last two cases the source takes a new epoch, which outdates a claim that may still come.
+ * In the last two cases the source takes a new epoch, which supersedes a claim that may still come.
  * It skips many epochs, so that the target can tell this claim from that of a source which is still
- * waiting. Against the latter the target defends the slots, however late it comes. */
+ * waiting. The target defends the slots against a waiting source's claim, however late that
+ * arrives. */
 #include "server/cluster/handover.h"
 
 #include "server/cluster/cluster_state.h"

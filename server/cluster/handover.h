@@ -22,9 +22,9 @@ bool handover_take(struct cluster *cluster, const struct node_id *source,
 
 enum handover_result {
     HANDOVER_UNKNOWN, /* ask again later */
-    HANDOVER_KEPT,    /* the target has not taken the slots and can't any more: writes may go on */
+    HANDOVER_KEPT,    /* the target has not taken the slots and can't any more: writes may resume */
     HANDOVER_TAKEN,   /* the target's shard owns them all */
-    HANDOVER_LOST,    /* this node owns none, and some belong to a third one */
+    HANDOVER_LOST,    /* this node owns none, and some belong to a third node */
 };
 
 /* On the source, or on the node that has replaced it. granted: a value of `now` that is not earlier

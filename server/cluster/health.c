@@ -68,8 +68,8 @@ int health_ping_early(const struct cluster *cluster)
     return health_quiet_interval(cluster) - CLUSTER_TICK;
 }
 
-/* Whether nothing is to be done about the node soon. Half of the node timeout before it counts as
- * failed it is looked at more often, so that this is noticed in time. */
+/* Whether the node needs no attention soon. From half a node timeout before it would count as
+ * failed, it is checked more often, so that the failure is noticed in time. */
 static bool health_is_node_quiet(const struct cluster *cluster, const struct cluster_node *node)
 {
     int64_t half = cluster->config.node_timeout / 2;

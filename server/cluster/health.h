@@ -11,8 +11,8 @@ struct cluster;
 struct health {
     bool ok;
     bool starting;           /* has not been ok since the start */
-    int64_t start_delay_end; /* a primary that has just started is not ok before */
-    int64_t minority_time;   /* when too few primaries were reachable the last time; 0: never */
+    int64_t start_delay_end; /* a primary that has just started is not ok until then */
+    int64_t minority_time;   /* when too few primaries were last reachable; 0: never */
     unsigned size;           /* primaries with slots: those that vote */
 };
 
@@ -26,7 +26,7 @@ void health_check(struct cluster *cluster);
 /* Whether all is well, so that ticks may be rare. */
 bool health_is_quiet(const struct cluster *cluster);
 int health_quiet_interval(const struct cluster *cluster); /* ms between ticks then */
-/* PINGs are sent so many ms before they are due: the next tick may be too late. */
+/* PINGs are sent this many ms before they are due: the next tick may be too late. */
 int health_ping_early(const struct cluster *cluster);
 
 #endif

@@ -2,7 +2,7 @@
  * an old primary may not know yet that it has been replaced. So a primary takes writes only while
  * it has a lease from a majority of the primaries (those with slots, itself included):
  *
- *   A node that answers a PING does not take the sender for failed before it has been silent for
+ *   A node that answers a PING does not consider the sender failed before it has been silent for
  *   the node timeout (failure.c), and votes for no replica of it before that. So each answer is
  *   good for a node timeout, from the time at which the PING was sent. The lease ends when fewer
  *   than a majority of such answers are left.
@@ -11,41 +11,41 @@
  * node's answer has run out when it votes (vote.c). This needs no common clock, only that clocks
  * run at the same rate, and that all nodes have the same cluster-node-timeout. It covers a
  * partition, a process that was stopped and a machine that was suspended alike: when they wake up,
- * the lease is over. Nobody needs to notice the sleep.
+ * the lease is over. The pause does not have to be detected.
  *
  * Two ways to an election do not wait for the node timeout: a crash (crash_detection.c), after
- * which nobody is left that could write, and CLUSTER FAILOVER FORCE. In case the crash was none, a
- * primary gives its lease up as soon as it hears that it counts as failed: by a FAIL message, by
- * gossip, or when a replica of it asks for votes. Then only answers to new PINGs count, and only of
- * nodes that do not object: in its answer, a node says what it thinks of the one that asks
- * (lease_opinion). It objects if that one has failed, or if it has voted for a replica of it and
- * does not know the outcome. (A redis-server has opinions about a few random nodes in each message;
- * so it may have to be asked more than once.) A primary without a replica that could replace it
- * need not care.
+ * which no process is left that could write, and CLUSTER FAILOVER FORCE. In case the crash was
+ * a false alarm, a primary gives its lease up as soon as it hears that it counts as failed: by a
+ * FAIL message, by gossip, or when a replica of it asks for votes. Then only answers to new PINGs
+ * count, and only from nodes that do not object: in its answer, a node says what it thinks of the
+ * sender (lease_opinion). It objects if the sender has failed, or if it has voted for a replica of
+ * it and does not know the outcome. (A redis-server has opinions about a few random nodes in each
+ * message; so it may have to be asked more than once.) A primary without a replica that could
+ * replace it need not care.
  *
- * A redis-server goes on calling a primary failed for up to two node timeouts after it is back. So
- * if a majority answers, but some of them object, the primary asks its replicas instead: each
- * promises not to stand for election for a node timeout. Then nobody can be elected, and the
- * objections don't matter. A replica that takes the primary for failed does not promise that, nor
- * one that has asked for votes; but after a second without enough of them, it gives up
+ * A redis-server keeps reporting a primary as failed for up to two node timeouts after it is back.
+ * So if a majority answers, but some of them object, the primary asks its replicas instead: each
+ * promises not to stand for election for a node timeout. Then no replica can be elected, and the
+ * objections don't matter. A replica that considers the primary failed makes no such promise, nor
+ * does one that has asked for votes; but after a second without enough of them, it gives up
  * (election_promise). A redis-server promises nothing.
  *
  * To get the lease back, the answers of a majority are not enough if there are redis-server nodes.
  * Such a node answers before it looks at the slots in the PING, and then tells the sender that it
  * has been replaced only if it has a connection of its own to it. So the replicas are asked, too:
  * only one of them can have replaced this node, and it says so in its answer. One that does not
- * answer within REPLICA_PATIENCE is not waited for: until then the others have connected and told
+ * answer within REPLICA_PATIENCE is not waited for: by then the others have connected and reported
  * what they know.
  *
  * While there is no lease, writes wait, as most often the answers come within milliseconds. After
  * PATIENCE the cluster counts as down, and clients get errors.
  *
- * There may be two primaries for as long as they do not hear each other in three cases, as in
- * Redis. TAKEOVER asks nobody. FORCE gets votes while the lease of the old primary lasts; if it
- * can't be told, that is for up to a node timeout. And a primary that has voted for a replica waits
- * for the outcome for two node timeouts only. If a partition keeps the winner from it for longer,
- * but not the old primary, then that one may find a majority, too. To wait forever would cost more:
- * if the winner had died, nobody could serve its slots. */
+ * In three cases, as in Redis, there may be two primaries for as long as they can't hear each
+ * other. TAKEOVER asks no other node. FORCE gets votes while the lease of the old primary lasts; if
+ * it can't be told, that is for up to a node timeout. And a primary that has voted for a replica
+ * waits for the outcome for two node timeouts only. If a partition keeps the winner from it for
+ * longer, but not the old primary, then the old primary may find a majority, too. To wait forever
+ * would cost more: if the winner had died, no node could serve its slots. */
 #include "server/cluster/lease.h"
 
 #include "common/memory.h"
@@ -127,7 +127,7 @@ void lease_doubt(struct cluster *cluster)
     lease_ask(cluster);
 }
 
-/* Only an answer takes an objection back. Any other message may be from before the objection: after
+/* Only an answer withdraws an objection. Any other message may be from before the objection: after
  * a partition, links deliver what was sent at its beginning. A replica has no say, but it may be
  * the first to tell what a majority has decided. */
 void lease_flags_received(
@@ -272,7 +272,7 @@ static size_t lease_count_missing(const struct cluster *cluster, int64_t since)
     return fresh < voters / 2 ? voters / 2 - fresh : 0;
 }
 
-/* Asks no more nodes than it takes, and others each time. */
+/* Asks only as many nodes as needed, and different ones each time. */
 static void lease_renew(struct cluster *cluster)
 {
     int64_t good =

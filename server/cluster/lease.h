@@ -11,10 +11,10 @@ struct cluster;
 
 /* Unix times in ms. */
 struct lease {
-    int64_t end;            /* INT64_MAX: no other node votes, so there is nobody to ask */
+    int64_t end;            /* INT64_MAX: no other node votes, so none has to be asked */
     int64_t doubted;        /* answers to PINGs that were sent before this time do not count */
-    int64_t lost;           /* since when there is no lease; 0: it is held */
-    int64_t majority;       /* since when a majority answers; 0: it does not */
+    int64_t lost;           /* when the lease was lost; 0: it is held */
+    int64_t majority;       /* when a majority began to answer; 0: none does */
     uint64_t contest_epoch; /* of the last election against this node that it has heard of */
     bool is_opposed;        /* a majority answers, but not without objections */
     bool is_outdated;       /* something has changed that the end depends on */
@@ -46,7 +46,7 @@ unsigned lease_opinion(const struct cluster *cluster, const struct cluster_node 
 bool lease_is_held(const struct cluster *cluster); /* always true without slots */
 /* Whether there has been no lease for so long that clients should get an error. */
 bool lease_is_long_lost(const struct cluster *cluster);
-/* Asks those whose answer will be needed soon. */
+/* Pings the nodes whose answer will be needed soon. */
 void lease_tick(struct cluster *cluster);
 /* At the end of an input: finds the end of the lease anew if something has changed. */
 void lease_check(struct cluster *cluster);

@@ -10,7 +10,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { GOOD_AFTER = 1000 /* ms: a link that has lasted for so long was in use */ };
+enum { GOOD_AFTER = 1000 /* ms: a link that has lasted this long was in use */ };
 
 static size_t links_position_of(const struct link_table *table, uint64_t id)
 {
@@ -171,7 +171,8 @@ void links_broken(struct cluster *cluster, uint64_t id)
 }
 
 /* A new connection may work where this one is stuck: the node has been silent for half of the node
- * timeout, or it has sent messages on its own link, but no answer on this one for two. */
+ * timeout, or it has sent messages on its own link, but no answer on this one for two node
+ * timeouts. */
 static bool links_is_stuck(const struct cluster *cluster, const struct cluster_node *node)
 {
     int64_t timeout = cluster->config.node_timeout, now = cluster->now;

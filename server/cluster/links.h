@@ -58,7 +58,7 @@ void links_close_outbound(struct cluster *cluster, struct cluster_node *node); /
  * nothing happens on an outbound link. */
 void links_set_sender(
     struct cluster *cluster, struct cluster_link *link, struct cluster_node *sender);
-/* A PING, PONG or MEET has come on this link: sets its `peer` and `digest`. */
+/* A PING, PONG or MEET has arrived on this link: sets its `peer` and `digest`. */
 void links_set_peer(struct cluster_link *link, const struct message *message);
 /* Replaces links that are stuck, and connects to the nodes that have no link. */
 void links_tick(struct cluster *cluster);

@@ -4,8 +4,8 @@
  *   2. The primary stops the writes of its clients. Its next PINGs are marked as paused and carry
  *      its last replication offset.
  *   3. The replica processes the stream up to that offset.
- *   4. It has itself elected (election.c). A flag in its requests lets the others vote although the
- *      primary is well.
+ *   4. It stands for election (election.c). A flag in its requests lets the others vote although
+ *   the primary is healthy.
  *
  * A replica that has never completed a synchronization has nothing to take over with: it refuses.
  * While one is under way, equal offsets mean nothing, so step 3 needs the link to the primary.

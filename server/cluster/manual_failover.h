@@ -24,10 +24,10 @@ void manual_failover_begin(struct cluster *cluster, bool force);
 void manual_failover_link_up(struct cluster *cluster, struct cluster_node *node);
 /* On the primary: a replica has sent MFSTART. */
 void manual_failover_requested(struct cluster *cluster, struct cluster_node *replica);
-/* On the primary: writes of clients have stopped, or go on. Returns false if no manual failover
+/* On the primary: writes of clients have stopped, or resumed. Returns false if no manual failover
  * waits for that. */
 bool manual_failover_set_paused(struct cluster *cluster, bool paused);
-/* On the replica: takes the primary's last offset out of a message that is marked as paused. */
+/* On the replica: reads the primary's last offset from a message that is marked as paused. */
 void manual_failover_offset_received(
     struct cluster *cluster, const struct cluster_node *sender, const struct message *message);
 /* Gives up after the deadline; on the replica, lets the election start when all data is there. */
@@ -38,7 +38,7 @@ void manual_failover_end(struct cluster *cluster);
 /* On a primary: asks the reachable replica with the highest offset to begin a manual failover.
  * False: there is none that may take over. */
 bool manual_failover_invite(struct cluster *cluster);
-/* That request has come from this node. */
+/* `node` has sent such an invitation. */
 void manual_failover_invited(struct cluster *cluster, const struct cluster_node *primary);
 
 #endif

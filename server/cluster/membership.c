@@ -1,7 +1,7 @@
-/* A node that is met has a random ID here until its first PONG has the true one; until then nothing
- * else in its messages counts. A node that does not answer in time is removed. That time is at
- * least Redis's default node timeout (15 s): with a short one, a node that is slow while it starts
- * could never join. */
+/* A node that is met has a random ID here until its first PONG brings the real one; until then
+ * nothing else in its messages counts. A node that does not answer in time is removed. That time is
+ * at least Redis's default node timeout (15 s): with a short one, a node that is slow while it
+ * starts could never join. */
 #include "server/cluster/membership.h"
 
 #include "server/cluster/cluster_state.h"
@@ -10,7 +10,7 @@
 
 enum {
     HANDSHAKE_TIMEOUT_MIN = 15000, /* ms */
-    DOUBT = 10,                    /* node timeouts; until then all nodes use the present address */
+    DOUBT = 10,                    /* node timeouts; by then all nodes use the present address */
 };
 
 static bool membership_is_in_handshake(const struct cluster *cluster, const struct address *address)
@@ -75,8 +75,9 @@ void membership_update_address(struct cluster *cluster, struct cluster_node *nod
 }
 
 /* A MEET is sent to the address that the operator has chosen. A PING counts if the IP is not known,
- * or may be old: from nodes.conf, as the host may have another one since; or announced until now.
- * For a while the other nodes may still use the old one, so the newest link decides. */
+ * or may be old: from nodes.conf, as the host may have changed address since, or from an
+ * announcement that no longer applies. For a while the other nodes may still use the old one, so
+ * the newest link decides. */
 static bool membership_may_teach_my_ip(const struct cluster *cluster,
     const struct cluster_link *link, const struct cluster_node *sender,
     const struct message *message)

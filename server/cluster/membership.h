@@ -7,13 +7,13 @@
 
 struct cluster;
 
-/* Adds a node under a random ID until it tells its own. flags: NODE_MEET, or 0. NULL if a handshake
- * with that address is under way, or there are too many nodes. */
+/* Adds a node under a random ID until it reports its own. flags: NODE_MEET, or 0. NULL if a
+ * handshake with that address is under way, or there are too many nodes. */
 struct cluster_node *membership_start_handshake(
     struct cluster *cluster, const struct address *address, uint16_t other_port, unsigned flags);
 /* Forgets and frees the node with its links, slots and reports. */
 void membership_remove(struct cluster *cluster, struct cluster_node *node);
-/* Takes a new address of the sender out of its message: a PING or MEET, or the answer to a MEET. */
+/* Reads the sender's new address from its message: a PING or MEET, or the answer to a MEET. */
 void membership_update_address(struct cluster *cluster, struct cluster_node *node,
     const struct cluster_link *link, const struct message *message);
 /* A PING or MEET has reached this node: perhaps learns its own IP from the address that was used,

@@ -59,7 +59,8 @@ struct message_gossip {
     uint16_t flags; /* of enum node_flag */
 };
 
-/* A gossip entry about a node that both sides know, and that the sender finds well (gossip.c). */
+/* A gossip entry about a node that both sides know, and that the sender considers healthy
+ * (gossip.c). */
 struct message_brief {
     uint16_t index;         /* in the table of nodes; the receiver must check it */
     uint32_t pong_received; /* Unix seconds */
@@ -113,7 +114,7 @@ struct message {
 
 enum message_frame {
     MESSAGE_FRAME_SHORT, /* more bytes are needed to tell */
-    MESSAGE_FRAME_BAD,   /* no message of the bus: close the link */
+    MESSAGE_FRAME_BAD,   /* not a bus message: close the link */
     MESSAGE_FRAME_OK,    /* *len is the length of the message that starts here */
 };
 

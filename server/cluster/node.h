@@ -22,7 +22,7 @@ struct refusals {
     unsigned count;
     int64_t first; /* time of the first refusal */
     bool was_up;   /* the node has answered since this process started */
-    bool closed;   /* it has closed a link, and said nothing since */
+    bool closed;   /* it has closed a link, and sent nothing since */
     bool crashed;  /* the node counts as crashed, until a link to it is up again */
 };
 
@@ -51,7 +51,7 @@ struct cluster_node {
     int64_t offset_time;
     int64_t created;       /* when it was added to the table */
     int64_t ping_sent;     /* time of the PING that waits for its PONG; 0: none */
-    int64_t pong_received; /* time of the last PONG, or of another sign that it lives */
+    int64_t pong_received; /* time of the last PONG, or of another sign of life */
     int64_t data_received; /* time of the last message of any type */
     int64_t fail_time;     /* when it was flagged FAIL */
     int64_t voted_time;    /* when this node last voted for one of its replicas */
@@ -62,11 +62,11 @@ struct cluster_node {
     int64_t confirmed; /* the same for a replica, with or without that promise */
     /* When its PING was last answered without an objection; 0: see lease.c. */
     int64_t lease_granted;
-    int64_t promised; /* when this node, its replica, promised last not to stand for election */
-    bool objects;     /* it has said last that this node (the one that runs here) fails */
+    int64_t promised; /* when this node, its replica, last promised not to stand for election */
+    bool objects;     /* it last reported the local node as failing */
     bool was_down;    /* since it was flagged FAIL it has said that it takes no writes */
     uint64_t orphaned_offset; /* this node's replication offset at orphaned_time */
-    int64_t orphaned_time;    /* since when it has no good replica; 0: it has one */
+    int64_t orphaned_time;    /* when it lost its last good replica; 0: it has one */
     uint64_t vote_epoch;      /* the last election of this node in which it has voted */
     uint64_t
         granted_epoch; /* its last election that got this node's vote; 0: none since the start */
@@ -119,7 +119,7 @@ struct node_label {
 };
 struct node_label node_label(const struct cluster_node *node);
 
-/* Another node has told a new config epoch of this node. */
+/* Another node has reported a new config epoch for this node. */
 static inline void node_set_config_epoch(struct cluster_node *node, uint64_t epoch, int64_t now)
 {
     node->config_epoch = epoch;

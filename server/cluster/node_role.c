@@ -17,7 +17,7 @@ static void node_role_set_replica(struct cluster *cluster, struct cluster_node *
         myself->flags |= NODE_REPLICA;
     }
     if (myself->primary != primary)
-        ownership_end_all_moves(cluster); /* the new primary will tell of its own */
+        ownership_end_all_moves(cluster); /* the new primary will report its own */
     node_set_primary(myself, primary);
     if (!node_id_equal(&myself->shard_id, &primary->shard_id))
         cluster->role.data = PRIMARY_DATA_OTHER;
@@ -180,8 +180,8 @@ void node_role_check(struct cluster *cluster)
     struct address address = primary->address;
     if (cluster->config.tls_replication != cluster->config.tls)
         address.port = primary->other_port;
-    /* No port of the right kind is known yet. A connection that exists stays until it is; else the
-     * attempt with the other port tells the operator what is wrong. */
+    /* No port of the right kind is known yet. A connection that exists is kept until one is;
+     * otherwise the attempt with the other port tells the operator what is wrong. */
     if (address.port == 0 && role->reported && node_id_equal(&role->primary, &primary->id) &&
         strcmp(role->address.ip, address.ip) == 0)
         return;

@@ -22,9 +22,9 @@ struct node_role {
 void node_role_become_primary(struct cluster *cluster);
 void node_role_become_replica(struct cluster *cluster, struct cluster_node *primary);
 /* Becomes a replica of the node that has taken this node's slots over. Other nodes should hear of
- * that from the new primary first: a redis-server that first hears of the new replica takes its
- * slots for unassigned and reports the cluster as down. So this node announces its new role a
- * little later. */
+ * that from the new primary first: a redis-server that first hears of the new replica considers its
+ * slots unassigned and reports the cluster as down. So this node announces its new role a little
+ * later. */
 void node_role_follow_claimer(struct cluster *cluster, struct cluster_node *claimer);
 void node_role_tick(struct cluster *cluster);
 /* Tells replication with an effect if the role, the primary or its address has changed. */

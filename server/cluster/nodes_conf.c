@@ -3,38 +3,39 @@
  * locked before it gets the name; and a process that opens the file checks, once it has the lock,
  * that the name still belongs to the file that it has locked.
  *
- * Each change is written before anybody hears of it. So a process that is killed has forgotten
- * nothing when it starts again. A power cut is different: it also loses what the kernel has not yet
- * written to the disk. An fsync prevents that, but costs milliseconds. It is only necessary for
- * what no other node could tell this one again, and would do harm if it were forgotten:
+ * Each change is written before any other node hears of it. So a process that is killed has
+ * forgotten nothing when it starts again. A power cut is different: it also loses what the kernel
+ * has not yet written to the disk. An fsync prevents that, but costs milliseconds. It is only
+ * necessary for what no other node could tell this one again, and would do harm if it were
+ * forgotten:
  *
  *   - a vote: this node could vote for a second replica in the same epoch, and both could be
  *     elected;
  *   - an epoch that this node has taken: it could take the same one again for other slots, while
  *     others still know it for the old ones;
  *   - its own ID;
- *   - a node that it has met with a handshake: a node that knows nobody ignores all messages.
+ *   - a node that it has met with a handshake: a node that knows no others ignores all messages.
  *
  * These are synced at once. All else (the addresses, epochs and slots of the others; which slots
  * are being moved, or have just come) is synced within a second by nodes_conf_sync(), however many
  * changes there were. After a power cut in that second, the other nodes tell this one what it has
- * missed with their first messages, and it takes no writes before it has heard of them (health.c).
- * That goes for slots that it had just got, too: see ownership_remind_sender(). If all of them are
- * redis-server, or have lost power as well, a slot of a reshard may be left without an owner, as
- * with redis-server; `slotctl fix` gives it to the node that has its keys.
+ * missed with their first messages, and it takes no writes until it has heard from them (health.c).
+ * That applies to slots that it had just received, too: see ownership_remind_sender(). If all of
+ * them are redis-server, or have lost power as well, a slot of a reshard may be left without an
+ * owner, as with redis-server; `slotctl fix` gives it to the node that has its keys.
  *
  * To replace the file, a new one is written and renamed. ext4 then starts to write the data to the
  * disk, and waits for that when the old file is closed. This can take milliseconds, so another
- * thread closes it. What remains still takes longer than to write a text over the old one, and a
+ * thread closes it. What remains still takes longer than overwriting the old text in place, and a
  * reshard saves several times for each slot. So a text that fits is written over the old one; with
  * a sync, too, that takes a third of the time. A process can't be killed in the middle of that, as
  * the kernel copies the text into one page. A power cut could leave a part of it on the disk; so
  * the text has to fit into one block, which a disk writes as a whole or not at all, and has to have
- * the same length. Spaces at the end of the last line see to that.
+ * the same length. Spaces at the end of the last line ensure that.
  *
  * A new file needs room on the disk, and a node that can't save its votes has to exit. So that a
- * full disk does not end it, room for the next text is kept in a file without a name, and given
- * back when a save fails. */
+ * full disk does not cause that, space for the next text is reserved in an unnamed file, and
+ * released when a save fails. */
 #include "server/cluster/nodes_conf.h"
 
 #include "common/memory.h"
@@ -56,7 +57,7 @@ enum {
     SIZE_MAX_READ = 64 * 1024 * 1024,
     OPEN_TRIES = 10,
     SPARE = 64 * 1024, /* bytes by which the next text may be longer, on a full disk */
-    CLOSING_MAX = 16,  /* old files that wait for being closed */
+    CLOSING_MAX = 16,  /* old files waiting to be closed */
 };
 
 struct nodes_conf {

@@ -129,7 +129,7 @@ void outgoing_ping(struct cluster *cluster, struct cluster_link *link, enum mess
     struct cluster_node *node = link->node, *myself = cluster->myself;
     struct slot_set slots;
     if (withdrawal_is_silent(cluster))
-        return; /* nobody owes an answer */
+        return; /* no answer is expected */
     struct message message = outgoing_make_header(cluster, type, &slots);
     struct message_gossip *gossip = gossip_choose_entries(cluster, node, &message.gossip_count);
     message.gossip = gossip;

@@ -19,8 +19,8 @@ void outgoing_pong_to_siblings(struct cluster *cluster); /* the other replicas o
 /* PINGs to all primaries with slots at once: they carry a new suspicion. */
 void outgoing_ping_primaries(struct cluster *cluster);
 void outgoing_fail(struct cluster *cluster, const struct cluster_node *node); /* to all nodes */
-/* Tells the node at the other end of the link (NULL or not connected: nobody) which slots `about`
- * owns, and with which config epoch. */
+/* Tells the node at the other end of the link (NULL or not connected: does nothing) which slots
+ * `about` owns, and with which config epoch. */
 void outgoing_update(
     struct cluster *cluster, const struct cluster_link *link, const struct cluster_node *about);
 /* AUTH_REQUEST, AUTH_ACK, MFSTART: messages without a body. flags: of enum message_flag. */

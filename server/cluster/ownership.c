@@ -3,7 +3,7 @@
  * details:
  *
  *   - A slot that this node imports may get another owner: a replica that has replaced it. Then the
- *     import goes on from there.
+ *     import continues from there.
  *   - A slot that its owner no longer claims ("unclaimed") keeps that owner here, so that clients
  *     are redirected and do not get an error. But any claim wins it, whatever the epoch; this node
  *     does not tell others about it; and a replica that replaces the owner does not get it. The
@@ -13,10 +13,10 @@
  *     the new owner, until it hears of that. The new owner knows better: it has just imported the
  *     slot from that node. It keeps the slot, and takes a newer epoch itself, so that all others
  *     agree. After the node timeout this ends: then the other may have been elected in its place.
- *   - If this node loses a slot to a replica of its own, that has the keys, and they are deleted
- *     here. Another node doesn't have them: it was made the owner by an operator or a tool, perhaps
- *     while this node was away. Then they are kept, and the slot is importing, so that they can be
- *     moved to the owner.
+ *   - If this node loses a slot to a replica of its own, that replica has the keys, and they are
+ *     deleted here. Any other node doesn't have them: it was made the owner by an operator or a
+ *     tool, perhaps while this node was away. Then they are kept, and the slot is importing, so
+ *     that they can be moved to the owner.
  *   - If this node loses its last slot, it becomes a replica of the new owner, unless that would
  *     delete such keys. */
 #include "server/cluster/ownership.h"
@@ -137,7 +137,7 @@ void ownership_remove_node(struct cluster *cluster, struct cluster_node *node)
 /* What this node's shard has lost by the claims of one message. */
 struct losses {
     unsigned lost;             /* slots of the shard's primary that went to the claimer */
-    struct slot_set with_keys; /* slots of this node that still have keys, as the claimer has */
+    struct slot_set with_keys; /* slots of this node with keys that the claimer also has */
     bool any_with_keys;
     unsigned kept; /* slots whose keys only this node has */
 };

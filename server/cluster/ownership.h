@@ -11,7 +11,7 @@ struct cluster;
 enum { SLOT_PAGE = 256, SLOT_PAGES = SLOT_COUNT / SLOT_PAGE };
 
 struct ownership {
-    struct cluster_node *owner[SLOT_COUNT];          /* NULL: nobody */
+    struct cluster_node *owner[SLOT_COUNT];          /* NULL: no owner */
     struct cluster_node *migrating_to[SLOT_COUNT];   /* NULL: not migrating */
     struct cluster_node *importing_from[SLOT_COUNT]; /* NULL: not importing */
     uint64_t changes;                                /* counts the changes of these three */
@@ -42,10 +42,10 @@ void ownership_remove_node(struct cluster *cluster, struct cluster_node *node);
 void ownership_apply_claims(struct cluster *cluster, struct cluster_node *claimer, uint64_t epoch,
     const struct slot_set *claimed);
 /* This node has imported the slot from `source`, and owns it now. Until the source knows that, it
- * goes on claiming the slot, perhaps with a newer epoch. Such a claim takes nothing from this node:
+ * keeps claiming the slot, perhaps with a newer epoch. Such a claim takes nothing from this node:
  * see ownership.c. */
 void ownership_taken(struct cluster *cluster, struct cluster_node *source, unsigned slot);
-/* A header of the source says which slots it claims: none where it is a replica now. */
+/* A header of the source says which slots it claims: none if it is a replica now. */
 void ownership_read_release(struct cluster *cluster, struct cluster_node *source, uint64_t epoch,
     const struct slot_set *claimed);
 /* A replica of the source has replaced it, and may claim the same slots. */
@@ -56,16 +56,17 @@ void ownership_correct_sender(struct cluster *cluster, struct cluster_node *send
     const struct cluster_link *link, uint64_t epoch, const struct slot_set *claimed);
 
 /* The end of an import may be lost in a power cut (nodes_conf.c). The others still know who has the
- * slot: the first sends an UPDATE about the sender to the sender itself, on this link, if it no
- * longer claims all of the known slots, although its epoch is the same. The second receives that.
- * redis-server ignores it. */
+ * slot: the first function sends an UPDATE about the sender to the sender itself, on this link, if
+ * it no longer claims all of the known slots, although its epoch is the same. The second receives
+ * that. redis-server ignores it. */
 void ownership_remind_sender(struct cluster *cluster, const struct cluster_node *sender,
     const struct cluster_link *link, const struct slot_set *known, const struct slot_set *claimed);
 void ownership_reminded(struct cluster *cluster, uint64_t epoch, const struct slot_set *slots);
 
-/* A primary may fail when it has just got a slot, and only some nodes have heard of that. So a node
- * that votes for a replica of it first sends the replica an UPDATE if that doesn't know all of the
- * primary's slots. The second function receives that, and takes no slot away from the primary. */
+/* A primary may fail when it has just received a slot, and only some nodes have heard of that. So a
+ * node that votes for a replica of it first sends the replica an UPDATE if the replica doesn't know
+ * all of the primary's slots. The second function receives that, and takes no slot away from the
+ * primary. */
 void ownership_tell_candidate(struct cluster *cluster, const struct cluster_node *primary,
     const struct cluster_link *link, const struct slot_set *claimed);
 void ownership_add_claims(struct cluster *cluster, struct cluster_node *primary, uint64_t epoch,

@@ -1,6 +1,6 @@
 /* A message counts only if its sender is a known member of the cluster. There are two exceptions.
  * Every PING is answered with a PONG, because that is how a handshake learns the ID of this node.
- * And a MEET of an unknown node starts a handshake with it. */
+ * And a MEET from an unknown node starts a handshake with it. */
 #include "server/cluster/receive.h"
 
 #include "server/cluster/cluster_state.h"
@@ -133,7 +133,7 @@ static void receive_update_slots(struct cluster *cluster, const struct incoming 
 /* Whether the message is from the time before its sender won an election: it says that the sender
  * is a replica, and has the epoch of the election as the current one but not as the sender's own. A
  * primary that becomes a replica without having heard of a newer epoch sends the same, but hardly
- * in the same moment. So after the node timeout the message is believed. */
+ * ever at the same moment. So after the node timeout the message is believed. */
 static bool receive_is_from_candidate(const struct cluster *cluster, const struct incoming *in)
 {
     const struct cluster_node *sender = in->sender;
@@ -214,7 +214,7 @@ static void receive_state(struct cluster *cluster, struct incoming *in)
 }
 
 /* The PONG comes last: if the sender has lost its slots, it must get the UPDATE first, or it would
- * take the PONG for a permission to go on (lease.c). */
+ * treat the PONG as permission to continue (lease.c). */
 static void receive_ping(struct cluster *cluster, struct incoming *in)
 {
     const struct message *message = in->message;
@@ -260,8 +260,8 @@ static void receive_auth_ack(struct cluster *cluster, struct incoming *in)
     election_vote_received(cluster, in->sender, in->message->current_epoch);
 }
 
-/* The sender's role is that in the message: a late request of a replica that has taken over since
- * is no invitation. */
+/* The sender's role is the one in the message: a late request of a replica that has taken over
+ * since is not an invitation. */
 static void receive_mfstart(struct cluster *cluster, struct incoming *in)
 {
     if (node_id_is_set(&in->message->primary))
@@ -288,7 +288,7 @@ static void receive_update(struct cluster *cluster, struct incoming *in)
     }
     epoch_resolve_tie(cluster, node, message);
     /* The epoch of a replica that has replaced this node may be known from a message that was not
-     * about slots. A node that is known as a primary tells its slots itself: the sender may be
+     * about slots. A node that is known as a primary announces its slots itself: the sender may be
      * wrong. */
     if (node->config_epoch > message->node_epoch ||
         (node->config_epoch == message->node_epoch && node->primary != cluster->myself))

@@ -1,8 +1,9 @@
 /* An orphan is a primary with slots that has lost its last good replica. It gets one from the
  * primary that has the most, as long as that one keeps cluster-migration-barrier replicas. All
  * replicas choose the same one without talking to each other: among the replicas of the primaries
- * with the most, the one with the smallest ID. It goes when the orphan has been one for DELAY, and only
- * if another replica of its own primary has all that it has: both may be needed at any moment. */
+ * with the most, the one with the smallest ID. It migrates once the primary has been an orphan for
+ * DELAY, and only if another replica of its own primary has all that it has: both may be needed at
+ * any moment. */
 #include "server/cluster/replica_migration.h"
 
 #include "server/cluster/cluster_state.h"
@@ -20,8 +21,8 @@ static bool replica_migration_is_orphan(const struct cluster_node *node, unsigne
            good_replicas == 0;
 }
 
-/* Updates since when each primary is an orphan. Returns the first orphan or NULL; *most: the
- * highest number of good replicas that a primary has. */
+/* Updates the time at which each primary became an orphan. Returns the first orphan or NULL; *most:
+ * the highest number of good replicas that a primary has. */
 static struct cluster_node *replica_migration_find_orphan(struct cluster *cluster, unsigned *most)
 {
     struct cluster_node *orphan = NULL;

@@ -1,5 +1,5 @@
-/* After a restart this node knows the nodes, slots and epochs of before. Times (which node answered
- * when) begin anew. */
+/* After a restart this node knows the same nodes, slots and epochs as before. Times (which node
+ * answered when) are reset. */
 #include "server/cluster/saved_state.h"
 
 #include "common/memory.h"
@@ -33,7 +33,7 @@ static bool saved_state_restore_node(
     node->pong_received = saved->pong_received != 0 ? cluster->now : 0;
     node->fail_time = (flags & NODE_FAIL) != 0 ? cluster->now : 0;
     if ((flags & (NODE_FAIL | NODE_PFAIL)) == 0)
-        node->lease_granted = cluster->now; /* maybe it was just before the restart */
+        node->lease_granted = cluster->now; /* it may have been granted just before the restart */
     if (cluster->current_epoch < node->config_epoch)
         cluster->current_epoch = node->config_epoch;
     return true;

@@ -1,4 +1,5 @@
-/* The part of the state that nodes.conf keeps, and its text. The file itself is nodes_conf.h's. */
+/* The part of the state that nodes.conf keeps, and its text. nodes_conf.h handles the file
+ * itself. */
 #ifndef SERVER_CLUSTER_SAVED_STATE_H
 #define SERVER_CLUSTER_SAVED_STATE_H
 

@@ -1,8 +1,8 @@
 /* A slot that is being moved has keys on two nodes. Only these two know that: the source, which
  * redirects clients with ASK if it does not have a key (any more), and the target, which serves
  * them after ASKING. If a replica replaced one of them without knowing, all keys on the other side
- * would be out of reach. So a primary tells its replicas as soon as a slot begins or ends to
- * migrate or to be imported: before the client that has sent CLUSTER SETSLOT gets its +OK, and so
+ * would be out of reach. So a primary tells its replicas as soon as a slot starts or stops
+ * migrating or importing: before the client that has sent CLUSTER SETSLOT gets its +OK, and so
  * before any key moves.
  *
  * The bus protocol has no message for this. But it has one for modules, and nodes ignore those of
@@ -15,7 +15,7 @@
  *     *,        (first) all slots that are not listed are neither
  *
  * The source of a move sends one more item, to its target, if a client has ended the move there
- * first. The target then ends its import, and nobody is redirected back and forth:
+ * first. The target then ends its import, and no client is redirected back and forth:
  *
  *     7=,       slot 7 has no keys left here, and belongs to the receiver */
 #include "server/cluster/slot_moves.h"

@@ -1,6 +1,6 @@
 /* The replicas of this node know which slots it is migrating and importing, so that the one that
- * replaces it goes on with that. And the other side of such a move learns of its new peer. Private
- * to server/cluster. */
+ * replaces it continues these moves. And the other side of such a move learns of its new peer.
+ * Private to server/cluster. */
 #ifndef SERVER_CLUSTER_SLOT_MOVES_H
 #define SERVER_CLUSTER_SLOT_MOVES_H
 
@@ -11,11 +11,11 @@ struct cluster;
 
 /* What replicas have not been told yet. */
 struct slot_moves {
-    struct slot_set untold; /* slots that began or ended to migrate or to be imported */
+    struct slot_set untold; /* slots that started or stopped migrating or importing */
     bool any_untold;
 };
 
-/* The slot has begun or ended to migrate or to be imported. */
+/* The slot has started or stopped migrating or importing. */
 void slot_moves_changed(struct cluster *cluster, unsigned slot);
 /* Tells all replicas of this node what has changed. Does nothing on a replica. */
 void slot_moves_tell_changes(struct cluster *cluster);
@@ -27,8 +27,8 @@ void slot_moves_tell_target(struct cluster *cluster, struct cluster_node *target
  * the owner of a slot that this node imports. */
 void slot_moves_received(
     struct cluster *cluster, const struct cluster_node *sender, const struct message *message);
-/* `successor` has replaced `node`. The slots that this node was migrating to `node`, or importing
- * from it, it now migrates to the successor, or imports from it. */
+/* `successor` has replaced `node`. This node's migrations to `node` and imports from it continue
+ * with the successor. */
 void slot_moves_follow(
     struct cluster *cluster, const struct cluster_node *node, struct cluster_node *successor);
 

@@ -43,7 +43,7 @@ bool slot_serving_is_outdated(unsigned slot, enum slot_serving serving)
     return outdated;
 }
 
-/* By this node, as the slot's owner or as the owner's replica. */
+/* Whether this node serves the slot, as its owner or as the owner's replica. */
 static bool slot_serving_is_served(enum slot_serving serving)
 {
     return store_slot_is_mine(serving) || store_slot_is_replicated(serving);
@@ -74,7 +74,8 @@ bool slot_serving_is_same(const struct cluster_view *one, const struct cluster_v
            (me->flags & NODE_PRIMARY) == (myself->flags & NODE_PRIMARY);
 }
 
-/* Sets the field in all databases at once. False: the slot is locked for long in one of them. */
+/* Sets the field in all databases at once. False: the slot is held by a long-running lock in one of
+ * them. */
 static bool slot_serving_set_field(unsigned number, enum slot_serving serving)
 {
     if (store_lock_number_unless_long(store, number))
@@ -85,7 +86,7 @@ static bool slot_serving_set_field(unsigned number, enum slot_serving serving)
     return true;
 }
 
-/* Sets the fields of one page of slots. False: one was locked for long. */
+/* Sets the fields of one page of slots. False: one was held by a long-running lock. */
 static bool slot_serving_set_page(const struct cluster_view *view, unsigned page, bool gained,
     bool follows_another, struct slot_set *left)
 {

@@ -8,12 +8,11 @@
  *     unless its primary has written nothing either;
  *   - its primary has failed in this node's view too. Not needed for a manual failover;
  *   - this node has not let the primary take writes within the node timeout (lease.c), or has seen
- *     it crash. That others have taken it for failed is not enough. Not needed for a manual
- *     failover;
+ *     it crash. That others consider it failed is not enough. Not needed for a manual failover;
  *   - this node has not voted for another replica of that primary within two node timeouts, so that
- *     the winner has time to become known. Not needed for a manual failover, as people do one there
- *     and another one back within seconds; nor if the primary has a newer config epoch than that
- *     election, as then its outcome is known;
+ *     the winner has time to become known. Not needed for a manual failover, as operators fail over
+ *     and back within seconds; nor if the primary has a newer config epoch than that election, as
+ *     then its outcome is known;
  *   - none of its slots has a newer owner than the replica knows. If one has, it gets an UPDATE.
  *
  * The rules are those of Redis, except the third and the fourth. An epoch that was taken without an
@@ -27,8 +26,8 @@
 
 #include <inttypes.h>
 
-/* An election by hand does not wait for the end of another one, but two that begin at the same moment
- * must not both be won. */
+/* A manual failover does not wait for another election to end, but two that begin at the same
+ * moment must not both be won. */
 enum { BY_HAND_MS = 1000 };
 
 bool vote_is_pending(const struct cluster *cluster, const struct cluster_node *primary)
@@ -103,7 +102,7 @@ void vote_requested(
     candidate->granted_epoch = cluster->last_vote_epoch = cluster->current_epoch;
     cluster_changed_synced(cluster);
     if (primary != cluster->myself && link_is_up(primary))
-        outgoing_ping(cluster, primary->link, MESSAGE_PONG); /* in case it lives: see lease.c */
+        outgoing_ping(cluster, primary->link, MESSAGE_PONG); /* in case it is alive: see lease.c */
     ownership_tell_candidate(
         cluster, primary, candidate->link, message->slots); /* before the vote */
     outgoing_header_only(cluster, candidate, MESSAGE_AUTH_ACK, 0);

@@ -9,8 +9,8 @@ struct cluster;
 
 /* Unix times in ms. */
 struct withdrawal {
-    int64_t since;      /* this node is silent since then; 0: it is not */
-    int64_t not_before; /* after an attempt without success */
+    int64_t since;      /* when this node went silent; 0: it is not silent */
+    int64_t not_before; /* after an unsuccessful attempt */
 };
 
 /* Begins or ends the silence. */

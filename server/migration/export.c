@@ -1,6 +1,6 @@
-/* The thread of an export sends the slots one after the other, and between two of them the writes to
- * those that it has sent. Then it freezes the slots, sends the last writes, and grants the slots.
- * From then on only the cluster's state machine can end the job (cluster/handover.c). */
+/* The thread of an export sends the slots one after the other, interleaved with the writes to slots
+ * already sent. Then it freezes the slots, sends the last writes, and grants the slots. From then
+ * on only the cluster's state machine can end the job (cluster/handover.c). */
 #include "server/migration/export.h"
 
 #include "common/memory.h"
@@ -21,8 +21,8 @@
 
 enum {
     PIECE = 128,           /* entries that are looked at while a slot is locked */
-    POLL_MS = 1,           /* between two looks at the queue of writes */
-    CAUGHT_UP = 64 * 1024, /* bytes of writes in that time with which the slots are frozen */
+    POLL_MS = 1,           /* between two polls of the write queue */
+    CAUGHT_UP = 64 * 1024, /* slots are frozen once one poll finds this few bytes */
     CATCH_UP_MS = 1000,    /* after this time they are frozen anyway */
     ANNOUNCED_KEYS_MIN = 32,
     RESOLVE_EVERY_MAX_MS = 50,
@@ -227,7 +227,7 @@ static bool export_freeze(struct slot_job *job, struct slot **slots, size_t coun
     return freezes;
 }
 
-/* Whoever may replace this node has to know of the grant before it is given. */
+/* Any replica that may replace this node has to know of the grant before it is given. */
 static bool export_prepare_grant(struct exporter *exporter)
 {
     struct slot_job *job = exporter->job;
@@ -354,7 +354,7 @@ static bool export_any_import_runs(void)
     return found;
 }
 
-/* Lets writes go on in those slots of the job that no script holds. */
+/* Resumes writes to those slots of the job that no script holds. */
 static void export_thaw(const struct slot_job *job)
 {
     size_t count;
@@ -390,7 +390,7 @@ static bool export_give_up_slots(struct slot_job *job)
     return slot_job_delete_keys(job, &job->spec.slots) && slot_job_change(job, job_record_succeed);
 }
 
-/* Deletes the keys if the target has the slots, and lets writes go on. If this node has become a
+/* Deletes the keys if the target has the slots, and resumes writes. If this node has become a
  * replica, its new primary does that. */
 static void export_settle(struct slot_job *job, enum handover_result result)
 {

@@ -8,7 +8,7 @@ enum {
     ACK_EVERY_MS = 1000,
     SEND_AT = 64 * 1024,     /* bytes of output */
     OUTPUT_KEPT = 1 << 20,   /* bytes of memory for it */
-    MESSAGE_MAX = 64 * 1024, /* bytes of a message of the target */
+    MESSAGE_MAX = 64 * 1024, /* bytes of a message from the target */
 };
 
 static int export_link_timeout_ms(const struct export_link *link)
@@ -116,7 +116,7 @@ static bool export_link_drain(struct export_output *output)
 
 /* ---- Opening and closing ---- */
 
-/* To a target that has asked for the slots, TARGET says that this is no new job. */
+/* To a target that has asked for the slots, TARGET says that this is not a new job. */
 static bool export_link_establish(struct export_link *link)
 {
     const struct slot_job_spec *spec = &link->job->spec;

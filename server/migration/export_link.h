@@ -27,7 +27,7 @@ void export_link_close(struct export_link *link);
 
 /* Appends CLUSTER SYNCSLOTS with this word to the output. */
 void export_link_say(struct export_link *link, const char *word);
-/* Sends the output, and reads the target's messages, for which it waits for at most wait_ms. */
+/* Sends the output, and reads the target's messages, waiting at most wait_ms for them. */
 bool export_link_exchange(struct export_link *link, int wait_ms);
 
 #endif

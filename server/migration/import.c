@@ -73,7 +73,7 @@ static void import_deliver(void *arg)
     slot_job_release(job);
 }
 
-/* CLUSTER SYNCSLOTS CAPA slotd-keys slot count: so many keys follow, in the selected database. */
+/* CLUSTER SYNCSLOTS CAPA slotd-keys slot count: this many keys follow, in the selected database. */
 static void import_reserve(struct call *call, const struct slot_job *job)
 {
     unsigned number;
@@ -279,8 +279,8 @@ static bool import_find_foreign(const struct slot_job *job, struct slot_set *for
 }
 
 /* If all keys had arrived, the former primary may have taken the slots, and the source may have
- * deleted its keys, before this node has heard of it. So the keys stay until the news must have
- * come, and for good if no other shard owns their slots. */
+ * deleted its keys, before this node has heard of it. So the keys stay until that news is certain
+ * to have arrived, and for good if no other shard owns their slots. */
 void import_resume(struct slot_job *job)
 {
     struct slot_set foreign;
@@ -411,7 +411,7 @@ void import_establish(struct call *call)
         reply_error(call->reply, "%s", error.text);
         return;
     }
-    call->retry = pause_is_on(); /* the journal must stand still */
+    call->retry = pause_is_on(); /* the journal must not advance */
     size_t count;
     struct slot **slots = slot_job_list_slots(&spec->slots, &count);
     if (!call->retry && call_lock_slots(call, slots, &count)) {

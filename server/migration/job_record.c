@@ -150,7 +150,7 @@ static bool job_record_lock(struct call *call, struct slot **slots, size_t count
 {
     enum { POLL_US = 1000 };
     while (!call && store_lock_many_unless_long(slots, &count) != NULL) {
-        busy_script_end_readers(); /* while the node is loading, nobody could kill them */
+        busy_script_end_readers(); /* while the node is loading, no client could kill them */
         usleep(POLL_US);
     }
     return !call || call->executor->run.holds_all_slots || call_lock_slots(call, slots, &count);
@@ -235,7 +235,7 @@ static bool job_record_begin(struct call *call, const struct slot_job_spec *spec
     return locked;
 }
 
-/* PAUSED names no job. To take an import for complete that is not only delays its deletion. */
+/* PAUSED names no job. Wrongly marking an import as complete only delays its deletion. */
 static void job_record_complete_all(void)
 {
     slot_job_lock();
@@ -305,7 +305,7 @@ static void job_record_read_line(struct bytes line)
 }
 
 /* slot-import is how common/rdb_read.c passes on Valkey's record, which doesn't say how far the
- * import is. */
+ * import has progressed. */
 static void job_record_read_field(struct bytes name, struct bytes value)
 {
     struct slot_job_spec spec = { 0 };

@@ -28,8 +28,8 @@ struct job_words {
 /* Parses keywords with their values. False: the error has the text of the reply. */
 bool job_record_parse(
     const struct bytes *argv, int argc, struct job_words *words, struct error *error);
-/* Parses pairs of first and last slots from argv[*at] on, up to the first word that is no integer,
- * and moves *at there. */
+/* Parses pairs of first and last slots from argv[*at] on, up to the first word that is not an
+ * integer, and moves *at there. */
 bool job_record_parse_ranges(
     const struct bytes *argv, int argc, int *at, struct slot_set *slots, struct error *error);
 

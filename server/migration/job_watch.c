@@ -32,7 +32,7 @@ bool job_watch_check_slots(const struct cluster_view *view, const struct slot_se
     return true;
 }
 
-/* Why the job can't go on; NULL: it can. */
+/* Why the job can't continue; NULL: it can. */
 static const char *job_watch_find_fault(const struct cluster_view *view, const struct slot_job *job)
 {
     const struct slot_job_spec *spec = &job->spec;

@@ -219,7 +219,7 @@ struct migrate_connection *migrate_connection_open_new(
     return connection;
 }
 
-/* Receives once what is there. False: the other node has closed the connection, or sends too
+/* Reads the available bytes, once. False: the other node has closed the connection, or sends too
  * much. */
 static bool migrate_connection_receive(struct migrate_connection *connection)
 {
@@ -251,7 +251,7 @@ enum migrate_connection_status migrate_connection_write(
         if (!migrate_connection_wait_for(
                 connection->transport.fd, POLLOUT | POLLIN, timeout_ms, &status))
             return status;
-        /* A node whose replies nobody reads may stop reading, too. */
+        /* A node whose replies are not read may stop reading, too. */
         if (!migrate_connection_receive(connection))
             return MIGRATE_CONNECTION_BROKEN;
     }

@@ -14,7 +14,7 @@ struct migrate_connection {
     char *host, *port;               /* owned */
     struct transport transport;      /* with TLS if tls-cluster was set when it was opened */
     int64_t database;                /* selected at the other node; -1: unknown */
-    bool has_replica;                /* the other node, as it said last */
+    bool has_replica;                /* the other node, as it last reported */
     bool replica_lags;               /* none had the last keys in time */
     int64_t idle_since;              /* monotonic ms */
     struct buffer input;             /* received */
@@ -44,8 +44,8 @@ int migrate_connection_count(void); /* kept connections; any thread */
  * block. */
 enum migrate_connection_status migrate_connection_write(
     struct migrate_connection *connection, struct bytes data, int timeout_ms);
-/* Reads the next line, without its end and with a terminating zero. line has MIGRATE_LINE_MAX
- * bytes. */
+/* Reads the next line, without its line ending and with a terminating zero. line has
+ * MIGRATE_LINE_MAX bytes. */
 enum migrate_connection_status migrate_connection_read_line(
     struct migrate_connection *connection, char *line, int timeout_ms);
 /* Waits for bytes, and appends them to `input`, for a caller that parses it from `read` on. */

@@ -42,11 +42,11 @@ struct slot_job_spec {
 };
 
 struct slot_job {
-    struct slot_job_spec spec; /* constant while the job has a thread; else under slot_job_lock */
+    struct slot_job_spec spec; /* constant while it has a thread; otherwise under slot_job_lock */
     int64_t created_ms;        /* Unix time; constant */
     atomic_int references;
     _Atomic int64_t acked_ms;  /* Unix time of the other end's last ACK */
-    atomic_size_t queued;      /* an export: bytes of writes that it found waiting last */
+    atomic_size_t queued;      /* an export: bytes of queued writes at the last poll */
     atomic_bool stopped;       /* see slot_job_stop; written under slot_job_lock */
     _Atomic int64_t frozen_ms; /* an export that has ended: for how long writes had to wait */
     sem_t wake;                /* see slot_job_sleep */
@@ -58,7 +58,7 @@ struct slot_job {
     struct error reason; /* why it was stopped, or has failed */
     bool cancelled;      /* it was stopped by an operator */
     bool has_thread;
-    bool resumed;         /* it was not this node that ran it from its beginning */
+    bool resumed;         /* this node did not run it from the start */
     bool open;            /* it is recorded in the data set; written with its slots locked, too */
     bool complete;        /* an open import: all its keys have arrived */
     int fd;               /* the socket of its thread, which slot_job_stop shuts down; -1: none */
@@ -66,7 +66,7 @@ struct slot_job {
 
     /* Of its thread. */
     struct slot_waiter waiter;
-    int64_t busy_since_ms; /* since when a script holds one of its slots; 0: none does */
+    int64_t busy_since_ms; /* when a script began to hold one of its slots; 0: none does */
 
     /* Of an import. Set under slot_job_lock when the source's session joins the job, and constant
      * afterwards, unless their comments say otherwise. */
@@ -86,8 +86,8 @@ bool slot_job_is_ending(void); /* that has been called */
 
 /* ---- The list. Any thread. ---- */
 
-/* Held for moments only. It may be taken within a turn, and with slots locked; no turn is begun and
- * no slot is locked under it. */
+/* Held only briefly. It may be taken within a turn, and with slots locked; no turn is begun and no
+ * slot is locked under it. */
 void slot_job_lock(void);
 void slot_job_unlock(void);
 
@@ -101,9 +101,9 @@ void slot_job_forget_old(void);
 /* A job that runs or is open, and has one of these slots; or NULL. */
 struct slot_job *slot_job_find_overlap(const struct slot_set *slots);
 struct slot_job *slot_job_find_name(const struct node_id *name); /* the newest; NULL: none */
-/* Whether so many more jobs may run. False: the error has the text of the reply. */
+/* Whether this many more jobs may run. False: the error has the text of the reply. */
 bool slot_job_check_room(size_t count, struct error *error);
-/* Runs the function in a new thread. False: there can be none, and the job has failed. */
+/* Runs the function in a new thread. False: no thread could be created, and the job has failed. */
 bool slot_job_start(struct slot_job *job, void (*run)(struct slot_job *job));
 /* Asks the job's thread to give up. Only the first reason counts. */
 void slot_job_stop_locked(struct slot_job *job, const char *reason);
@@ -134,25 +134,26 @@ struct slot **slot_job_list_slots(const struct slot_set *slots, size_t *count);
 void slot_job_set_state(struct slot_job *job, enum slot_job_state state);
 /* Sets the final state: success, or else the reason for which it was stopped. */
 void slot_job_finish(struct slot_job *job, bool success);
-/* Stops the job, with a reason as printf makes it. Returns false. */
+/* Stops the job, with a printf-style reason. Returns false. */
 bool slot_job_fail(struct slot_job *job, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 /* Whether the thread may still change the data set: this node is a primary that is neither loading
  * data nor shutting down. */
 bool slot_job_may_act(void);
-/* Sleeps for so many ms, or until job->wake is posted. */
+/* Sleeps for this many ms, or until job->wake is posted. */
 void slot_job_sleep(struct slot_job *job, int ms);
 /* Calls the function in the bus thread, and waits until its effects have been carried out. */
 void slot_job_ask_bus(void (*fn)(struct cluster *cluster, int64_t now, void *arg), void *arg);
 
-/* Tries to lock slots that slot_job_list_slots has listed. False: a long script holds one; try again
- * soon. If that goes on, no new script begins until the job has got the slots or has ended. */
+/* Tries to lock slots that slot_job_list_slots has listed. False: a long script holds one; try
+ * again soon. If that persists, no new script begins until the job has locked the slots or has
+ * ended. */
 bool slot_job_try_lock(struct slot_job *job, struct slot **slots, size_t count);
 /* Tries to call `change` within a turn, with all slots of the job locked, at a moment in which the
  * journal may be written. Returns its result; false also if it could not be called now. */
 typedef bool slot_job_change_fn(struct slot_job *job, struct slot **slots, size_t count);
 bool slot_job_try_change(struct slot_job *job, slot_job_change_fn *change);
-/* The same until it has succeeded. False: the thread may not act any more. */
+/* The same, but retries until it succeeds. False: the thread may not act any more. */
 bool slot_job_change(struct slot_job *job, slot_job_change_fn *change);
 
 /* Asks the replicas for acknowledgements, and returns the offset of the journal to wait for. */
@@ -163,8 +164,8 @@ bool slot_job_is_safe(int64_t offset, bool synced);
 /* Deletes the keys of those of the slots that this node does not own, and journals that. False: the
  * thread may not act any more. */
 bool slot_job_delete_keys(struct slot_job *job, const struct slot_set *slots);
-/* Marks slots as importing that have keys here and another owner, so that `slotctl fix` finds them,
- * if the job has left such keys. */
+/* Marks as importing the slots that have keys here but another owner, so that `slotctl fix` finds
+ * them, if the job has left such keys. */
 void slot_job_report_leftovers(struct slot_job *job);
 
 #endif
