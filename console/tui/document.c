@@ -181,6 +181,16 @@ static void document_compare_arrays(struct document_difference *difference,
             i < had ? old->items[i].value : BYTES(""), i < has ? new->items[i].value : BYTES(""));
 }
 
+/* valkey-json reads the name of a new member as a JSON Pointer (RFC 6901), so adding "a/b" would
+ * overwrite "a". An escape sequence may stand for the same characters. */
+static bool document_can_add(struct bytes name)
+{
+    for (size_t i = 0; i < name.len; i++)
+        if (name.data[i] == '/' || name.data[i] == '~' || name.data[i] == '\\')
+            return false;
+    return true;
+}
+
 /* The change has the path of the values. */
 static void document_compare_values(
     struct document_change *change, struct bytes old, struct bytes new, int depth)
@@ -206,7 +216,7 @@ static void document_compare_values(
         change->value = child.new;
         if (child.index < before.count)
             snprintf(change->index, sizeof change->index, "%zu", child.index);
-    } else if (child.count == 1) {
+    } else if (child.count == 1 && (child.old.len > 0 || document_can_add(child.name))) {
         document_append_step(&change->path, child.name, child.index);
         document_compare_values(change, child.old, child.new, depth + 1);
     }
