@@ -12,11 +12,11 @@
  *
  *   PFAIL   When it answers a PING.
  *   FAIL    The same, if it is a replica or a primary without slots. If it is a primary with slots,
- *           a replica may be about to replace it. So it is well again
+ *           a replica may be about to replace it. So it is healthy again
  *             - for a node that votes: at once, unless it has voted for a replica and does not know
  *               the outcome. It will not vote for one now;
  *             - for all nodes: when it takes writes again, after it has said that it takes none. A
- *               majority must have let it (lease.c);
+ *               majority must have allowed that (lease.c);
  *             - at the latest after two node timeouts, as in Redis.
  *
  * A node that is reported as failed is sent a PING at once, as it may be back already. */

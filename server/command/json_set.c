@@ -55,7 +55,8 @@ static bool json_add_member(struct json_edit *edit, struct json *object, struct 
     const struct json_assignment *assignment = edit->arg;
     size_t size = json_size(assignment->name) + json_size(assignment->value) + 2;
     struct json value = JSON_NONE;
-    if (!json_edit_allows(edit, size, assignment->depth + 1))
+    if (!json_edit_allows(edit, size, assignment->depth + 1) ||
+        !json_edit_charge_container(edit, *object))
         return false;
     json_assign_value(assignment, &value, json_edit_take(edit, assignment->value));
     json_put(object, json_edit_take(edit, assignment->name), value);

@@ -25,15 +25,19 @@ static int json_edit_compare_places(const void *first, const void *second, void 
 static bool json_edit_visit(struct json_edit *edit, struct json *value, unsigned depth,
     bool is_member, struct json_match **matches, size_t count);
 
+bool json_edit_charge_container(struct json_edit *edit, struct json container)
+{
+    return !edit->search->is_draft || !json_is_shared(container) ||
+           json_search_charge(edit->search, json_count(container));
+}
+
 /* The matches are all inside the container, which has `depth` others around it. */
 static bool json_edit_visit_children(struct json_edit *edit, struct json *container, unsigned depth,
     struct json_match **matches, size_t count)
 {
     const uint32_t *positions = edit->search->positions + depth;
     size_t first_removed = SIZE_MAX, last_removed = 0;
-    /* JSON.MSET may copy a large container for each of its keys. */
-    bool ok = !edit->search->is_draft || !json_is_shared(*container) ||
-              json_search_charge(edit->search, json_count(*container));
+    bool ok = json_edit_charge_container(edit, *container);
     for (size_t i = 0, end; ok && i < count; i = end) {
         uint32_t position = positions[matches[i]->trail];
         for (end = i + 1; end < count && positions[matches[end]->trail] == position;)
