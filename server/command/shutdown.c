@@ -22,6 +22,7 @@
 #include "server/config/config.h"
 #include "server/dispatch/async_reply.h"
 #include "server/dispatch/busy_scripts.h"
+#include "server/net/output.h"
 #include "server/net/worker.h"
 #include "server/persistence/aof_switch.h"
 #include "server/persistence/persistence.h"
@@ -214,11 +215,12 @@ static bool shutdown_waits_for_script(const struct shutdown *now, bool in_time)
 }
 
 /* Exits in the middle of scripts. Their writes are lost with them: none of these is in the journal,
- * and no client has received a reply. */
+ * and no client receives a reply, even if its script ends while the AOF is being closed. */
 static void shutdown_exit_now(void)
 {
     struct error error;
     log_write(LOG_WARNING, "Exiting without waiting for a busy script to finish");
+    output_halt();
     if (!aof_switch_off(&error))
         log_write(LOG_WARNING, "%s", error.text);
     pidfile_remove();

@@ -203,7 +203,8 @@ static void output_reset_reply(struct connection *connection)
         reply_free(reply);
     reply->bytes.len = 0;
     connection->sent = connection->blobs_sent = connection->blob_sent = 0;
-    connection->unsent_replies = 0;
+    if (!(connection->session.flags & SESSION_PARKED)) /* otherwise a reply is still to come */
+        connection->unsent_replies = 0;
     connection->soft_limit_since = 0;
 }
 
@@ -369,11 +370,18 @@ static void output_limit_pushes(struct connection *connection)
         pushed->limit = (size_t)output_hard_limit(connection);
 }
 
+static atomic_bool halted;
+
+void output_halt(void)
+{
+    atomic_store(&halted, true);
+}
+
 /* Sends the reply of a connection, or begins to. False: it must wait. */
 static bool output_send(
     struct worker *worker, struct batch *batch, struct connection *connection, int64_t safe)
 {
-    if (connection->closing)
+    if (connection->closing || atomic_load(&halted))
         return true;
     if (connection->session.flags & SESSION_REPLYING) {
         output_limit_pushes(connection);

@@ -24,6 +24,9 @@ void output_enforce_limit(struct connection *connection);
 /* Frees the memory for replies if the client has sent nothing for some time. now: Unix time in
  * ms. */
 void output_shrink_idle(struct connection *connection, int64_t now);
+/* For an exit while workers are still running: no request that ends from now on gets a reply. Any
+ * thread. */
+void output_halt(void);
 
 /* For DEBUG REPLYBUFFER; any thread. */
 enum { OUTPUT_IDLE_MS = 5000, OUTPUT_NEVER_IDLE = -1 };

@@ -62,6 +62,26 @@ Test(full_disk, client_in_flight_gets_its_error_at_once)
     cr_expect(at_once);
 }
 
+/* One error in place of two replies would make the client take each later reply for the wrong
+ * request. */
+Test(full_disk, an_error_for_several_replies_closes_the_connection)
+{
+    if (!server_is_slotd())
+        cr_skip_test("redis-server acknowledges writes that it would forget");
+    const char *disk = small_disk_mount(2048);
+    struct node *node = node_start("dir %s\nappendonly yes\n", disk);
+    struct client *client = client_open(node_port(node));
+    small_disk_fill(disk);
+    client_queue(client, "PING");
+    client_queue(client, "BLPOP q 0.1");
+    client_queue(client, "SET k %s", scratch_printf("%9000s", "x"));
+    client_expect_next(client, "PONG");
+    client_expect_next(client, "-MISCONF *");
+    cr_expect_null(client_try(client, "ECHO next"));
+    client_close(client);
+    make_room(disk);
+}
+
 /* The file has none of the data before its first rewrite has succeeded. */
 Test(full_disk, writes_are_refused_while_a_new_aof_has_no_room)
 {
