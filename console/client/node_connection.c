@@ -472,7 +472,7 @@ static void node_on_event(struct bufferevent *stream, short what, void *context)
         node_on_connected(node);
     else if (what & BEV_EVENT_ERROR)
         node_on_end(node, evutil_socket_error_to_string(error));
-    else if ((what & BEV_EVENT_EOF) && TAILQ_EMPTY(&node->queue))
+    else if ((what & BEV_EVENT_EOF) && TAILQ_EMPTY(&node->queue) && !node->once)
         node_close(node);
     else if (what & BEV_EVENT_EOF)
         node_on_end(node, "closed the connection");

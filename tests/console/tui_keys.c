@@ -73,6 +73,22 @@ Test(tui_keys, long_texts_are_changed_in_an_editor)
     quit(terminal);
 }
 
+/* A new connection would have no WATCH. */
+Test(tui_keys, nothing_is_changed_after_the_connection_was_closed)
+{
+    struct cluster *cluster = cluster_start(2, 0, "%s", "");
+    struct node *node = cluster_owner_of_key(cluster, "text");
+    node_expect(node, "OK", "SET text %02000d", 0);
+    struct terminal *terminal = open_keys(cluster, make_editor(), "", "1 found");
+    press(terminal, "e", "the editor has 2000 bytes");
+    enter(terminal, "one", "instead of 2,000");
+    node_text(node, "CLIENT KILL TYPE normal");
+    node_expect(node, "OK", "SET text theirs");
+    press(terminal, "Down Enter", "e reopens your text");
+    node_expect(node, "theirs", "GET text");
+    terminal_end(terminal);
+}
+
 Test(tui_keys, a_declined_text_is_reopened_only_for_the_same_value)
 {
     struct cluster *cluster = cluster_start(2, 0, "cluster-databases 4\n");
