@@ -4,11 +4,34 @@
 #include "console/client/client.h"
 #include "console/client/secret_words.h"
 #include "console/operation/state_file.h"
+#include <limits.h>
 #include <string.h>
 
 enum { KEPT_MAX = 100 };
 
 static const char config_change_file[] = "config";
+
+/* Reads the records in order to change them, which keeps other consoles out until
+ * config_change_close. NULL: they can't be read. */
+static json_t *config_change_open(int *lock, struct error *error)
+{
+    enum { TRIES = 10 }; /* a record is worth a longer wait than the other files */
+    *lock = -1;
+    for (int i = 0; i < TRIES && *lock < 0; i++)
+        *lock = state_file_lock();
+    if (*lock >= 0)
+        return state_file_read(config_change_file, error);
+    char folder[PATH_MAX];
+    if (state_file_path("", folder, sizeof folder, error) && state_file_make_folder(folder, error))
+        error_set(error, "cannot lock %.200s: another slotctl may be stuck", folder);
+    return NULL;
+}
+
+static void config_change_close(json_t *all, int lock)
+{
+    json_decref(all);
+    state_file_unlock(lock);
+}
 
 /* Whether this part of the file is well formed; a user may have edited it. Passwords are null. */
 static bool config_change_is_valid(const json_t *kept)
@@ -123,9 +146,12 @@ static json_t *config_change_take_unfinished(const struct config_change *change,
 
 bool config_change_keep(struct config_change *change, struct error *error)
 {
-    json_t *all = state_file_read(config_change_file, error);
-    if (all == NULL)
+    int lock;
+    json_t *all = config_change_open(&lock, error);
+    if (all == NULL) {
+        state_file_unlock(lock);
         return false;
+    }
     json_t *kept = config_change_take_unfinished(change, all);
     change->continues = kept != NULL;
     change->undone = change->continues ? json_incref(json_object_get(kept, "values"))
@@ -140,7 +166,7 @@ bool config_change_keep(struct config_change *change, struct error *error)
     while (json_array_size(all) > KEPT_MAX)
         json_array_remove(all, 0);
     bool written = state_file_write(config_change_file, all, error);
-    json_decref(all);
+    config_change_close(all, lock);
     return written;
 }
 
@@ -173,7 +199,8 @@ bool config_change_forget(const struct config_change *change, struct error *erro
 {
     size_t index;
     const char *id;
-    json_t *all = state_file_read(config_change_file, error), *value;
+    int lock;
+    json_t *all = config_change_open(&lock, error), *value;
     json_t *kept = config_change_find(change, all, &index);
     bool done = all != NULL;
     if (kept != NULL) {
@@ -186,7 +213,7 @@ bool config_change_forget(const struct config_change *change, struct error *erro
             json_array_remove(all, index);
         done = state_file_write(config_change_file, all, error);
     }
-    json_decref(all);
+    config_change_close(all, lock);
     return done;
 }
 
@@ -194,27 +221,30 @@ void config_change_mark_finished(const struct config_change *change)
 {
     struct error error;
     size_t index;
-    json_t *all = state_file_read(config_change_file, &error);
+    int lock;
+    json_t *all = config_change_open(&lock, &error);
     if (json_object_del(config_change_find(change, all, &index), "unfinished") == 0)
         state_file_write(config_change_file, all, &error);
-    json_decref(all);
+    config_change_close(all, lock);
 }
 
 void config_change_correct_old_value(struct config_change *change, const char *id, json_t *value)
 {
     struct error error;
     size_t index;
-    json_t *all = state_file_read(config_change_file, &error);
+    int lock;
+    json_t *all = config_change_open(&lock, &error);
     json_t *values = json_object_get(config_change_find(change, all, &index), "values");
     if (json_object_set(values, id, value) == 0 &&
         state_file_write(config_change_file, all, &error))
         json_object_set(change->undone, id, value);
-    json_decref(all);
+    config_change_close(all, lock);
 }
 
 bool config_change_mark_rewritten(const struct config_node *node, struct error *error)
 {
-    json_t *all = state_file_read(config_change_file, error), *kept;
+    int lock;
+    json_t *all = config_change_open(&lock, error), *kept;
     bool changed = false;
     size_t i;
     json_array_foreach(all, i, kept)
@@ -226,6 +256,6 @@ bool config_change_mark_rewritten(const struct config_node *node, struct error *
         }
     }
     bool done = all != NULL && (!changed || state_file_write(config_change_file, all, error));
-    json_decref(all);
+    config_change_close(all, lock);
     return done;
 }

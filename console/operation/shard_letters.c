@@ -127,9 +127,12 @@ static json_t *shard_letters_take(const struct model *model, json_t *all)
 void shard_letters_remember(const struct model *model)
 {
     struct error error;
-    json_t *all = state_file_read(shard_letters_file, &error);
-    if (all == NULL)
+    int lock = state_file_lock();
+    json_t *all = lock >= 0 ? state_file_read(shard_letters_file, &error) : NULL;
+    if (all == NULL) {
+        state_file_unlock(lock);
         return;
+    }
     json_t *before = shard_letters_take(model, all), *now = shard_letters_of(model);
     if (!json_equal(before, now)) {
         json_array_extend(all, now);
@@ -137,6 +140,7 @@ void shard_letters_remember(const struct model *model)
             json_array_remove(all, 0);
         state_file_write(shard_letters_file, all, &error);
     }
+    state_file_unlock(lock);
     json_decref(before);
     json_decref(now);
     json_decref(all);

@@ -18,14 +18,18 @@ static int64_t started_age(const json_t *entry)
 void started_remember(const struct node_id *node)
 {
     struct error error;
-    json_t *all = state_file_read(started_file, &error);
-    if (all == NULL)
+    int lock = state_file_lock();
+    json_t *all = lock >= 0 ? state_file_read(started_file, &error) : NULL;
+    if (all == NULL) {
+        state_file_unlock(lock);
         return;
+    }
     while (json_array_size(all) > 0 && started_age(json_array_get(all, 0)) > KEPT_MS)
         json_array_remove(all, 0);
     json_array_append_new(
         all, json_pack("{s:s,s:I}", "node", node->text, "at", (json_int_t)client_wall_clock()));
     state_file_write(started_file, all, &error);
+    state_file_unlock(lock);
     json_decref(all);
 }
 

@@ -12,8 +12,8 @@
 json_t *state_file_read(const char *name, struct error *error);
 /* Replaces the file atomically: after a crash it has either the old or the new content. */
 bool state_file_write(const char *name, const json_t *value, struct error *error);
-/* Keeps other consoles from changing a file between a read and a write. Blocks for at most a second.
- * Returns a descriptor for state_file_unlock, or -1: then the caller must not write. */
+/* Keeps other consoles from changing a file between a read and a write. Blocks for at most a
+ * second. Returns a descriptor for state_file_unlock, or -1: then the caller must not write. */
 int state_file_lock(void);
 void state_file_unlock(int lock); /* -1 is fine */
 

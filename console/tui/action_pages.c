@@ -125,6 +125,11 @@ static void action_end(struct tui *tui)
 {
     const char *command = program_running(tui->programs);
     bool operates = tasks_running(tui->tasks) != NULL;
+    if (tui->changes_config) {
+        tui_show_message(
+            tui, MODEL_BAD, "a change of a directive is running: quit when it has ended");
+        return;
+    }
     if (!operates && command == NULL) {
         tui_quit(tui);
         return;

@@ -117,9 +117,14 @@ void tui_end(struct tui *tui, int exit_code)
     client_interrupt(tui->client);
 }
 
+bool tui_is_busy(const struct tui *tui)
+{
+    return tasks_running(tui->tasks) != NULL || tui->changes_config;
+}
+
 void tui_quit(struct tui *tui)
 {
-    if (tasks_running(tui->tasks) != NULL)
+    if (tui_is_busy(tui))
         tui->quits = true;
     else
         tui_end(tui, 0);

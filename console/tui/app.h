@@ -104,7 +104,8 @@ struct tui {
     int press_y, press_x;             /* and at which screen position */
     int64_t pressed_at;               /* client_now() of that; 0: no double click can follow */
     bool button_down;
-    bool quits; /* quit as soon as no operation is running */
+    bool quits;          /* quit as soon as no operation is running */
+    bool changes_config; /* the Config view is changing a directive, which can't be cancelled */
     bool ended;
     int exit_code;
 };
@@ -135,6 +136,8 @@ void tui_hand_over_terminal(struct tui *tui);
 void tui_take_back_terminal(struct tui *tui);
 /* Ends the dashboard as soon as no operation is running. */
 void tui_quit(struct tui *tui);
+/* Whether quitting now would leave a change half done. */
+bool tui_is_busy(const struct tui *tui);
 /* Ends the dashboard now. */
 void tui_end(struct tui *tui, int exit_code);
 /* The shard under the cursor of the focused layer, as an index in the model; -1 if there is

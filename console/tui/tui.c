@@ -119,7 +119,7 @@ static void tui_tick_fired(evutil_socket_t fd, short what, void *context)
     tui_keep_events(tui);
     tui_remember(tui);
     tui_find_forgotten(tui);
-    if (tui->quits && tasks_running(tui->tasks) == NULL)
+    if (tui->quits && !tui_is_busy(tui))
         tui_end(tui, tui->exit_code);
     if (client_now() - tui->drawn_at >= TICK_MS * 9 / 10)
         tui_redraw(tui);
@@ -129,7 +129,7 @@ static void tui_tick_fired(evutil_socket_t fd, short what, void *context)
  * dashboard exits at once, except for SIGHUP, because a closed terminal is reported twice. */
 static void tui_end_in_order(struct tui *tui, int exit_code)
 {
-    if (tasks_running(tui->tasks) == NULL || (tui->quits && exit_code != 128 + SIGHUP)) {
+    if (!tui_is_busy(tui) || (tui->quits && exit_code != 128 + SIGHUP)) {
         tui_end(tui, exit_code);
     } else if (!tui->quits) {
         tasks_cancel(tui->tasks);

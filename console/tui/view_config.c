@@ -25,6 +25,7 @@ struct view_config {
     struct directives directives;
     struct list list;
     struct config_change *change; /* in progress; NULL: none */
+    bool undoes;                  /* that change is an undo */
 };
 
 static void *view_config_open(struct tui *tui)
@@ -113,9 +114,11 @@ static void view_config_changed(void *context, const char *error)
     if (error != NULL)
         tui_show_message(view->tui, MODEL_BAD, "%s", error);
     else
-        tui_show_message(view->tui, MODEL_GOOD, "changed; u undoes it");
+        tui_show_message(
+            view->tui, MODEL_GOOD, "%s", view->undoes ? "undone" : "changed; u undoes it");
     config_change_free(view->change);
     view->change = NULL;
+    view->tui->changes_config = false;
     node_query_repeat(view->answers);
     model_poll_ask_settings(view->tui->live);
 }
@@ -147,6 +150,8 @@ static void view_config_start(struct view_config *view, struct config_request *r
     request->nodes = nodes;
     view->change =
         config_change_start(view->tui->client, request, view_config_changed, view, &error);
+    view->tui->changes_config = view->change != NULL;
+    view->undoes = request->undo;
     if (view->change == NULL)
         tui_show_message(view->tui, MODEL_BAD, "%s", error.text);
     free(nodes);

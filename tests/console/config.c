@@ -1,6 +1,7 @@
 /* `slotctl config`: changes of directives, and how they are taken back. */
 #include "tests/support/dashboard.h"
 #include "tests/support/scratch.h"
+#include "tests/support/shell.h"
 #include "tests/support/slotctl.h"
 #include "tests/support/small_disk.h"
 #include "tests/support/wait.h"
@@ -188,7 +189,7 @@ Test(console_config, no_change_locks_slotctl_out)
     press(terminal, "Down Enter", "changed; u undoes it");
     node_expect(node, "OK", "CONFIG SET maxclients 1");
     press(terminal, "u", "Restore the old value: 90");
-    press(terminal, "Down Enter", "changed; u undoes it");
+    press(terminal, "Down Enter", "undone");
     node_expect(node, "[maxclients, 90]", shown);
     terminal_end(terminal);
 }
@@ -281,6 +282,37 @@ Test(console_config, undo_goes_back_step_by_step_on_one_node)
     cr_assert_eq(slotctl("%s undo", config), 0, "%s", slotctl_output);
     node_expect(cluster->nodes[0], "[timeout, 900]", "CONFIG GET timeout");
     node_expect(cluster->nodes[1], "[timeout, 0]", "CONFIG GET timeout");
+}
+
+Test(console_config, simultaneous_changes_can_all_be_undone)
+{
+    static const char *const names[] = { "timeout", "tcp-keepalive", "slowlog-max-len",
+        "acllog-max-len", "repl-timeout", "lfu-log-factor" };
+    enum { COUNT = sizeof names / sizeof *names };
+    struct node *node = node_start_owner("");
+    const char *config = scratch_printf("-p %d --yes config", node_port(node)), *line = "";
+    for (int i = 0; i < COUNT; i++)
+        line = scratch_printf("%s %s %s set %s 90 &", line, console_path(), config, names[i]);
+    shell_run(60000, NULL, "%s wait", line);
+    for (int i = 0; i < COUNT; i++)
+        cr_expect_eq(slotctl("%s undo %s", config, names[i]), 0, "%s", slotctl_output);
+}
+
+/* A change that is cut short would leave some nodes changed. */
+Test(console_config, the_dashboard_stays_until_a_change_has_ended)
+{
+    struct cluster *cluster = cluster_start(2, 0, "");
+    const char *config = scratch_printf("-p %d --yes config", cluster_first_port(cluster));
+    cr_assert_eq(slotctl("%s set timeout 900", config), 0, "%s", slotctl_output);
+    struct terminal *terminal =
+        terminal_start(100, 24, "", "%s -p %d", console_path(), cluster_first_port(cluster));
+    terminal_wait(terminal, SHOW_MS, "16384");
+    press(terminal, "7", "acl-pubsub-default");
+    press(terminal, "u", "timeout was changed");
+    node_pause(cluster->nodes[1]);
+    press(terminal, "Down Enter q", "quit when it has ended");
+    node_resume(cluster->nodes[1]);
+    terminal_end(terminal);
 }
 
 Test(console_config, the_dashboard_undoes_only_the_confirmed_change)
