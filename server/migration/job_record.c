@@ -181,6 +181,7 @@ static bool job_record_end(struct call *call, struct slot_job *job, const struct
         }
         slot_job_unlock();
         job_record_unlock(call, slots, count);
+        executor_retry_all(); /* scripts wait for frozen slots on a replica, too */
     }
     free(slots);
     slot_job_release(job);

@@ -258,6 +258,30 @@ Test(atomic_migration, writes_after_the_snapshot_begin_in_database_0)
     node_expect(target, "[(nil), 2]", "MGET {b}old {b}new");
 }
 
+/* The second replica is stopped, so the source waits after it has journaled the grant. */
+Test(atomic_migration, a_script_on_a_replica_runs_after_a_cancelled_handover)
+{
+    struct cluster *cluster = start_cluster(1, 2, "");
+    struct node *source = cluster->nodes[0], *replica = cluster->nodes[1];
+    struct node *target = add_node(cluster, NULL);
+    struct client *reader = client_open(node_port(replica));
+    client_expect(reader, "OK", "READONLY");
+    node_expect(source, "OK", "SET {b} 1");
+    wait_until(LIMIT, node_in_sync(replica, source) && node_in_sync(cluster->nodes[2], source));
+    node_pause(cluster->nodes[2]);
+    begin_job(source, target, SLOT, SLOT);
+    wait_until(LIMIT, strstr(node_text(replica, "INFO commandstats"), "syncslots") != NULL);
+    client_queue(reader, "EVAL %s 1 {b}", "return redis.call('get', KEYS[1])");
+    client_flush(reader);
+    node_expect(replica, "PONG", "PING");
+    node_text(source, "CLUSTER CANCELSLOTMIGRATIONS");
+    node_resume(cluster->nodes[2]);
+    redisReply *reply = client_next_reply(reader);
+    cr_expect_not_null(reply, "the script got no reply");
+    freeReplyObject(reply);
+    client_close(reader);
+}
+
 /* Both nodes give and take slots at the same time. */
 Test(atomic_migration, clients_and_replicas_follow)
 {
