@@ -290,8 +290,8 @@ static json_t *config_about(const struct config_request *request)
         json_array_append_new(lines, json_stringn(line.data, line.len));
         json_array_append_new(backs, json_stringn(back.data, back.len));
     }
-    snprintf(summary, sizeof summary, "set %.60s on %zu nodes", request->directive,
-        json_array_size(ids));
+    snprintf(summary, sizeof summary, "set %.60s on %zu node%s", request->directive,
+        json_array_size(ids), json_array_size(ids) == 1 ? "" : "s");
     buffer_free(&at);
     buffer_free(&line);
     buffer_free(&back);

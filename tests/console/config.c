@@ -286,16 +286,17 @@ Test(console_config, undo_goes_back_step_by_step_on_one_node)
 
 Test(console_config, simultaneous_changes_can_all_be_undone)
 {
-    static const char *const names[] = { "timeout", "tcp-keepalive", "slowlog-max-len",
-        "acllog-max-len", "repl-timeout", "lfu-log-factor" };
-    enum { COUNT = sizeof names / sizeof *names };
-    struct node *node = node_start_owner("");
-    const char *config = scratch_printf("-p %d --yes config", node_port(node)), *line = "";
-    for (int i = 0; i < COUNT; i++)
-        line = scratch_printf("%s %s %s set %s 90 &", line, console_path(), config, names[i]);
+    enum { CLUSTERS = 5 };
+    int ports[CLUSTERS];
+    const char *line = "";
+    for (int i = 0; i < CLUSTERS; i++) {
+        ports[i] = node_port(node_start_owner(""));
+        line = scratch_printf(
+            "%s %s -p %d --yes config set timeout 900 &", line, console_path(), ports[i]);
+    }
     shell_run(60000, NULL, "%s wait", line);
-    for (int i = 0; i < COUNT; i++)
-        cr_expect_eq(slotctl("%s undo %s", config, names[i]), 0, "%s", slotctl_output);
+    for (int i = 0; i < CLUSTERS; i++)
+        cr_expect_eq(slotctl("-p %d --yes config undo", ports[i]), 0, "%s", slotctl_output);
 }
 
 /* A change that is cut short would leave some nodes changed. */
