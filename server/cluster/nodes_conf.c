@@ -175,12 +175,16 @@ static bool nodes_conf_has_vars(struct bytes text)
            memmem(found, (size_t)(text.data + text.len - found), vote, sizeof(vote) - 1) != NULL;
 }
 
+static const char nodes_conf_advice[] =
+    "restore it from a backup in which this node has the same role and shard, or empty it and add "
+    "the node again with slotctl replace";
+
 static bool nodes_conf_parse(const struct nodes_conf *conf, struct bytes text,
     struct topology *topology, struct error *error)
 {
     if (!topology_parse(text, topology, error))
-        return error_prefix(error,
-            "the cluster configuration file %s is damaged; restore it from a backup", conf->path);
+        return error_prefix(error, "the cluster configuration file %s is damaged; %s", conf->path,
+            nodes_conf_advice);
     size_t myself = 0;
     while (myself < topology->count && (topology->nodes[myself].flags & NODE_MYSELF) == 0)
         myself++;
@@ -193,8 +197,8 @@ static bool nodes_conf_parse(const struct nodes_conf *conf, struct bytes text,
         return true;
     bool no_myself = myself == topology->count;
     topology_free(topology);
-    return error_set(error,
-        "the cluster configuration file %s is damaged; restore it from a backup: %s", conf->path,
+    return error_set(error, "the cluster configuration file %s is damaged; %s: %s", conf->path,
+        nodes_conf_advice,
         no_myself ? "no node has the flag \"myself\""
                   : "the last line, \"vars currentEpoch ... lastVoteEpoch ...\", is missing");
 }

@@ -1,8 +1,8 @@
 /* The snapshot begins with its length, or with a mark of 40 bytes that also ends it. It is written
  * to a file first: the old data is deleted only when the whole snapshot is here, and its beginning
  * has been read without an error. A version that this server does not know is detected from the
- * first bytes. And a snapshot with hardly any keys replaces a full data set only after that data
- * set has been saved: the primary may have lost its data, and this may be the last copy. */
+ * first bytes. And if the primary may lack data that is here (lost_data.h), a copy is saved first:
+ * this may be the last one. */
 #include "server/replication/full_sync.h"
 
 #include "common/number.h"
@@ -11,7 +11,6 @@
 #include "server/persistence/aof_switch.h"
 #include "server/persistence/data_set.h"
 #include "server/persistence/persistence.h"
-#include "server/replication/lost_data.h"
 #include "server/replication/origin.h"
 #include "server/replication/primary_link_status.h"
 #include "server/replication/replicas.h"
@@ -224,11 +223,9 @@ static bool full_sync_load(struct journal *journal, const struct stream_position
     return true;
 }
 
-static bool full_sync_keep_data(uint64_t keys, bool must_save, struct error *error)
+static bool full_sync_keep_data(uint64_t keys, struct error *error)
 {
     char name[PERSISTENCE_NAME_MAX];
-    if (!must_save && !lost_data_needs_copy(keys))
-        return true;
     if (!persistence_save_copy(name, error))
         return error_prefix(error, "cannot save the data of this replica before replacing it");
     log_write(LOG_WARNING,
@@ -245,7 +242,7 @@ enum full_sync_result full_sync_run(struct primary_socket *socket, struct journa
     uint64_t keys = 0;
     enum full_sync_result result = full_sync_receive_file(socket, timeout_ms, &keys, error);
     full_sync_set_loading(&socket->transport);
-    if (result == FULL_SYNC_DONE && !full_sync_keep_data(keys, must_save, error))
+    if (result == FULL_SYNC_DONE && must_save && !full_sync_keep_data(keys, error))
         result = FULL_SYNC_BROKEN;
     if (result == FULL_SYNC_DONE) {
         struct origin origin;

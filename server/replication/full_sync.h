@@ -19,7 +19,7 @@ enum full_sync_result {
 
 /* Receives the snapshot that follows +FULLRESYNC, replaces the data by it, and sets the journal to
  * `position`. *database: the one that is selected in the stream at that position, or -1. must_save:
- * a copy of the old data is saved first, however many keys the primary has. Returns when all is
+ * a copy of the old data is saved first. Returns when all is
  * done; timeout_ms is an inactivity timeout. */
 enum full_sync_result full_sync_run(struct primary_socket *socket, struct journal *journal,
     const struct stream_position *position, uint64_t generation, bool must_save, int timeout_ms,

@@ -23,8 +23,10 @@
  * if it has no keys at all.
  *
  * After FLUSHALL the replica has no keys either, and a primary that has only been flushed has not
- * restarted. Without permission for INFO nothing is known; full_sync.c then still saves a copy
- * before data is replaced by a clearly smaller data set. */
+ * restarted.
+ *
+ * Apart from all this, keys are replaced without a copy only if the primary is shown to have every
+ * write that is here: see lost_data_is_contained. Without permission for INFO nothing is shown. */
 #include "server/replication/lost_data.h"
 
 #include "common/number.h"
@@ -40,9 +42,9 @@ enum {
     YOUNG_S = 1,                 /* uptime in whole seconds that counts as "just now" */
     EMPTY_YOUNG_S = 30,          /* the same if it has loaded nothing */
     REPLACED_S = 10,             /* uptime by which a replica should have taken over */
-    RECENT_MS = 30 * 1000, /* from the last contact with a primary to its restart */
-    EMPTY_AOF = 256,       /* bytes of an append-only file without commands, at most */
-    CONTROL_BYTES = 1024,  /* stream bytes that may be control commands rather than writes */
+    RECENT_MS = 30 * 1000,       /* from the last contact with a primary to its restart */
+    EMPTY_AOF = 256,             /* bytes of an append-only file without commands, at most */
+    CONTROL_BYTES = 1024,        /* stream bytes that may be control commands rather than writes */
 };
 
 /* Whether `keys` is less than this percentage of the local keys. */
@@ -51,11 +53,6 @@ static bool lost_data_is_less(uint64_t keys, unsigned percent)
     uint64_t here = data_set_count_keys();
     return data_set_synced_offset() >= 0 && here > 0 &&
            keys <= here / 100 * percent + here % 100 * percent / 100;
-}
-
-bool lost_data_needs_copy(uint64_t keys)
-{
-    return lost_data_is_less(keys, CLEARLY_LESS);
 }
 
 /* The value after "\nname:" up to the end of the line or a comma; empty if it is not there. */
@@ -101,7 +98,8 @@ struct lost_data_answer {
     int64_t uptime; /* seconds */
     uint64_t keys;
     enum loaded loaded;
-    bool is_untouched; /* no client has written since its start */
+    bool is_untouched;  /* no client has written since its start */
+    bool has_restarted; /* since this node last had all data */
 };
 
 /* slotd reports this directly. For a redis-server with an append-only file, only a file that is
@@ -169,16 +167,57 @@ static int64_t lost_data_find_start(struct bytes info, const struct lost_data_an
     return clock_unix_ms() - ago;
 }
 
+static bool lost_data_has_restarted(struct bytes info, const struct lost_data_question *question,
+    const struct lost_data_processes *processes, const struct lost_data_answer *answer)
+{
+    return processes->followed[0] ? strcmp(processes->asked, processes->followed) != 0
+                                  : lost_data_find_start(info, answer) >= question->current_ms;
+}
+
+/* The offset up to which the primary has the stream with this replication ID; -1: it has none of it. */
+static int64_t lost_data_find_end(struct bytes info, const char *id)
+{
+    if (id[0] && bytes_is(lost_data_find(info, "\nmaster_replid:"), id))
+        return lost_data_find_number(info, "\nmaster_repl_offset:");
+    if (id[0] && bytes_is(lost_data_find(info, "\nmaster_replid2:"), id))
+        return lost_data_find_number(info, "\nsecond_repl_offset:") - 1;
+    return -1;
+}
+
+static bool lost_data_ends_by(const struct lost_data_question *question, int64_t end)
+{
+    return end >= 0 && lost_data_compare(question, end) == LACK_NO;
+}
+
+/* Whether the primary has every write that is here, because it has the same stream up to the last
+ * one. An append-only file has no replication ID. If either node has started from one, the stream
+ * counts as the same within a shard, as long as the primary has about as many keys. */
+static bool lost_data_is_contained(struct bytes info, const struct lost_data_question *question,
+    const struct lost_data_answer *answer)
+{
+    const struct journal_history *history = question->history;
+    int64_t earlier = lost_data_find_end(info, history->second_id);
+    if (lost_data_ends_by(question, lost_data_find_end(info, question->have->id)) ||
+        (lost_data_ends_by(question, earlier) &&
+            lost_data_ends_by(question, history->second_offset - 1)))
+        return true;
+    if (data_set_synced_offset() < 0 || lost_data_is_less(answer->keys, CLEARLY_LESS))
+        return false;
+    bool has_id = question->have->id[0];
+    if (question->is_source) /* lost_data_judge_aof has compared the offsets */
+        return answer->has_restarted ? answer->loaded == LOADED_AOF : !has_id;
+    return question->is_elected && !has_id && data_set_aof_offset() >= 0 &&
+           lost_data_ends_by(question, lost_data_find_number(info, "\nsecond_repl_offset:") - 1);
+}
+
 /* Whether the primary's process has started without data that this node has. */
 static enum lack lost_data_find_lack(struct bytes info, const struct lost_data_question *question,
-    const struct lost_data_processes *processes, const struct lost_data_answer *answer)
+    const struct lost_data_answer *answer)
 {
     int64_t started = lost_data_find_start(info, answer);
     const char *id = question->have->id;
     bool is_same = id[0] && bytes_is(lost_data_find(info, "\nmaster_replid:"), id);
-    bool has_restarted = processes->followed[0] ? strcmp(processes->asked, processes->followed) != 0
-                                                : started >= question->current_ms;
-    if (!has_restarted || is_same || answer->loaded == LOADED_ALL)
+    if (!answer->has_restarted || is_same || answer->loaded == LOADED_ALL)
         return LACK_NO;
     if (question->is_elected && answer->keys == 0 && answer->is_untouched)
         return LACK_YES;
@@ -215,12 +254,14 @@ static enum lost_data lost_data_judge(struct bytes info, const struct lost_data_
                         lost_data_find_number(info, "\nrdb_saves:") == 0,
     };
     snprintf(processes->asked, sizeof processes->asked, "%.*s", (int)process.len, process.data);
+    answer.has_restarted = lost_data_has_restarted(info, question, processes, &answer);
     bool was_shown = process.len > 0 && strcmp(processes->asked, processes->lacking) == 0;
-    bool has_data = data_set_count_keys() > 0 && data_set_synced_offset() >= 0;
-    enum lack lack = was_shown ? LACK_YES : lost_data_find_lack(info, question, processes, &answer);
-    if (!has_data || process.len == 0 || lack == LACK_NO) {
+    bool has_keys = data_set_count_keys() > 0;
+    enum lack lack = was_shown ? LACK_YES : lost_data_find_lack(info, question, &answer);
+    if (!has_keys || data_set_synced_offset() < 0 || process.len == 0 || lack == LACK_NO) {
         processes->lacking[0] = '\0';
-        return LOST_DATA_NONE;
+        return has_keys && !lost_data_is_contained(info, question, &answer) ? LOST_DATA_LATE
+                                                                            : LOST_DATA_NONE;
     }
     if (lack == LACK_PERHAPS)
         return LOST_DATA_LATE;
@@ -242,7 +283,7 @@ bool lost_data_check(struct primary_socket *socket, const struct lost_data_quest
     struct buffer *input = &socket->input;
     char line[PRIMARY_LINE_MAX];
     int64_t len;
-    *lost = LOST_DATA_NONE;
+    *lost = data_set_count_keys() > 0 ? LOST_DATA_LATE : LOST_DATA_NONE;
     resp_write_command(&request, (struct bytes[]){ BYTES("INFO") }, 1);
     bool ok = primary_socket_send(socket, buffer_bytes(&request), timeout_ms, error) &&
               primary_socket_read_line(socket, line, timeout_ms, error);

@@ -18,6 +18,7 @@ struct lost_data_question {
     int64_t current_ms; /* when this node is last known to have had all data, in Unix ms */
     bool was_loading;   /* the primary was still loading its data a moment ago */
     bool is_elected;    /* the primary was elected, so it need not have all of this data */
+    bool is_source;     /* the data here is from the node at this address, or from its files */
 };
 
 /* Processes of the primary, by their run_id. */
@@ -33,7 +34,7 @@ enum lost_data {
     LOST_DATA_NONE,
     LOST_DATA_SOME,   /* this node should take its place */
     LOST_DATA_SERVES, /* the same, but clients have written to the primary for some time */
-    LOST_DATA_LATE,   /* the primary may have data that this node lacks, too: only save a copy */
+    LOST_DATA_LATE,   /* it may lack data, but stays the primary: only save a copy */
 };
 
 /* Asks the primary, before PSYNC. If it lacks data, `error` says so. Unless the result is
@@ -43,8 +44,5 @@ enum lost_data {
 bool lost_data_check(struct primary_socket *socket, const struct lost_data_question *question,
     int timeout_ms, struct lost_data_processes *processes, enum lost_data *lost,
     struct error *error);
-/* Whether a data set with that many keys must not replace the local one until a copy has been
- * saved. Any thread. */
-bool lost_data_needs_copy(uint64_t keys);
 
 #endif

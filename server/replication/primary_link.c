@@ -67,6 +67,8 @@ static struct journal *journal;
 static int first_database;
 static int wake = -1; /* an eventfd: there is a new target, or the thread has to end */
 
+static bool started_as_replica; /* set before the data is loaded, and so before there is a target */
+
 /* Guarded by mutex. */
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
 static bool started, stopping;
@@ -90,7 +92,7 @@ struct primary_link {
     int64_t stopped_ms;    /* Unix: until when the primary is known to have taken no more writes */
     int64_t unseen_offset; /* see struct lost_data_question */
     struct lost_data_processes processes; /* of this target */
-    bool must_save;                       /* the primary lacks data that is here */
+    bool must_save;                       /* the primary may lack data that is here */
     bool has_followed;                    /* there has been a stream from this target */
     int failed_loads;                     /* consecutive snapshots that could not be loaded */
     char logged[sizeof(((struct error *)0)->text)]; /* the last failure in the log */
@@ -446,6 +448,25 @@ static void primary_link_note_unseen(struct primary_link *link)
     link->unseen_offset = offset == data_set_aof_offset() ? data_set_aof_last_write() : offset;
 }
 
+/* Whether the data here is from this target: there has been a stream, or this node was started as
+ * its replica. */
+static bool primary_link_is_source(const struct primary_link *link)
+{
+    return link->has_followed || (started_as_replica && link->target.generation == 1 &&
+                                     link->target.data == PRIMARY_DATA_SAME);
+}
+
+static void primary_link_log_doubt(const struct error *why)
+{
+    bool stands = !config_is(CONFIG_CLUSTER_REPLICA_NO_FAILOVER);
+    log_write(LOG_WARNING,
+        "To keep its data, this replica delays synchronization for %d seconds%s: %s. %s, run "
+        "CLUSTER FAILOVER TAKEOVER on this replica",
+        TAKE_OVER_MS / 1000, stands ? " and tries to take over" : "", why->text,
+        stands ? "If the majority of the primaries cannot vote"
+               : "cluster-replica-no-failover keeps it from taking over. To promote it");
+}
+
 /* In a cluster a replica replaces a primary that has lost its data (election.c), or an operator
  * does it. So it keeps its data for as long as that may take, and does not synchronize. */
 static bool primary_link_may_sync(
@@ -460,7 +481,8 @@ static bool primary_link_may_sync(
         .unseen_offset = link->unseen_offset,
         .current_ms = primary_link_current_ms(link),
         .was_loading = link->loading_ms && now - link->loading_ms < JUST_NOW_MS,
-        .is_elected = link->target.data == PRIMARY_DATA_ELECTED && !link->has_followed };
+        .is_elected = link->target.data == PRIMARY_DATA_ELECTED && !link->has_followed,
+        .is_source = primary_link_is_source(link) };
     enum lost_data lost;
     char before[sizeof(link->processes.lacking)];
     memcpy(before, link->processes.lacking, sizeof(before));
@@ -474,12 +496,7 @@ static bool primary_link_may_sync(
     }
     if (link->doubted_ms == 0 || strcmp(before, link->processes.lacking) != 0) {
         link->doubted_ms = now;
-        log_write(LOG_WARNING,
-            "To keep its data, this replica delays synchronization for %d seconds and tries to "
-            "take over: %s. If the majority of the primaries cannot vote, run CLUSTER FAILOVER "
-            "TAKEOVER "
-            "on this replica",
-            TAKE_OVER_MS / 1000, error->text);
+        primary_link_log_doubt(error);
     }
     bool waits = !primary_link_has_waited(link, now);
     primary_link_set_lost_data(link->target.generation, waits && lost == LOST_DATA_SOME);
@@ -510,6 +527,8 @@ static enum end primary_link_sync(struct primary_link *link, struct error *error
             return END_RETRY;
         break;
     case HANDSHAKE_FULL:
+        if (strcmp(have.id, answer.id) == 0 && have.offset <= answer.offset)
+            link->must_save = false; /* this is known even without permission for INFO */
         end = primary_link_full_sync(link, &answer, error);
         break;
     case HANDSHAKE_REFUSED:
@@ -631,6 +650,11 @@ void primary_link_open(struct store *the_store, struct journal *the_journal, int
     journal = the_journal;
     wake = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
     full_sync_open();
+}
+
+void primary_link_set_started_as_replica(void)
+{
+    started_as_replica = true;
 }
 
 static void primary_link_wake(void)

@@ -426,6 +426,54 @@ Test(last_copy, restarted_replica_saves_a_write_that_its_primary_has_lost)
     }
 }
 
+/* Key counts show nothing: only the replication history does. */
+Test(last_copy, keys_are_saved_unless_the_new_primary_has_their_history)
+{
+    static const char config[] = "repl-diskless-sync-delay 0\nrepl-backlog-size 16kb\n";
+    struct node *primary = node_start(config), *node = node_start(config);
+    node_expect(primary, "OK", "SET key theirs");
+    node_expect(node, "OK", "SET key own");
+    node_expect(node, "OK", "REPLICAOF 127.0.0.1 %d", node_port(primary));
+    wait_until(20000, node_in_sync(node, primary));
+    cr_expect_eq(count_copies(node), 1, "%s", node_log(node));
+
+    node_expect(node, "OK", "SAVE");
+    node_kill(node);
+    node_expect(primary, "*", "SETRANGE key 0 %s", scratch_printf("%0*d", 4 << 20, 0));
+    node_expect(primary, "OK", "FLUSHALL");
+    node_add_config(node, scratch_printf("replicaof 127.0.0.1 %d\n", node_port(primary)));
+    node_restart(node);
+    wait_until(20000, node_in_sync(node, primary));
+    cr_expect_eq(node_info_number(primary, "sync_full"), 2);
+    cr_expect_eq(count_copies(node), 1, "%s", node_log(node));
+}
+
+/* The first failover loses nothing. Before the second, a write that changes no key count doesn't
+ * reach the replica. */
+Test(last_copy, replaced_primary_saves_writes_that_its_successor_lacks, LONG_TEST)
+{
+    struct cluster *cluster =
+        cluster_start(3, 1, "%sappendonly yes\nrepl-diskless-sync-delay 0\n", long_timeout);
+    for (size_t lost = 0; lost < 2; lost++) {
+        struct node *primary = cluster->nodes[lost],
+                    *replica = cluster_replica_of(cluster, primary);
+        const char *key = cluster_find_key(cluster, primary);
+        node_expect(primary, "OK", "SET %s old", key);
+        wait_until(20000, node_in_sync(replica, primary));
+        if (lost) {
+            node_expect(replica, "OK", "CONFIG SET masteruser nobody masterauth wrong");
+            node_expect(primary, "*", "CLIENT KILL TYPE replica");
+            node_expect(primary, "OK", "SET %s %s", key, scratch_printf("%0*d", 100, 0));
+        }
+        node_kill(primary);
+        node_expect(replica, "OK", "CLUSTER FAILOVER TAKEOVER");
+        wait_until(20000, node_has_role(replica, "master"));
+        node_restart(primary);
+        wait_until(20000, node_has_role(primary, "slave") && node_in_sync(primary, replica));
+        cr_expect_eq(count_copies(primary), lost, "%s", node_log(primary));
+    }
+}
+
 /* The file has all keys, and no position in the stream. The primary returns to it again and again. */
 Test(last_copy, replica_saves_values_that_are_newer_than_an_unknown_rdb_file)
 {
