@@ -166,6 +166,7 @@ void node_fail(struct client_node *node, const char *format, ...)
     va_end(args);
     node_write_address(node, where);
     snprintf(node->error, sizeof node->error, "%.100s: %.380s", where, why);
+    node->port_closed = strcmp(why, strerror(ECONNREFUSED)) == 0;
     node_end_connection(node, CLIENT_LOST, node->state != READY);
 }
 
@@ -467,7 +468,7 @@ static void node_on_event(struct bufferevent *stream, short what, void *context)
     struct client_node *node = context;
     int error = EVUTIL_SOCKET_ERROR();
     node_enter(node);
-    node->port_closed = (what & BEV_EVENT_ERROR) && error == ECONNREFUSED;
+    node->port_closed = false; /* until node_fail says otherwise */
     if (what & BEV_EVENT_CONNECTED)
         node_on_connected(node);
     else if (what & BEV_EVENT_ERROR)
@@ -495,7 +496,7 @@ void node_connect(struct client_node *node)
     socklen_t len;
     const char *error = NULL;
     node->state = CONNECTING;
-    node->connected = node->port_closed = false;
+    node->connected = false;
     if (node->unsent_result != CLIENT_REFUSED)
         node->error[0] = '\0'; /* why the last connection was refused; this one may not be */
     node->unsent_result = CLIENT_REFUSED;

@@ -42,6 +42,7 @@ static void node_set_timeout_error(struct client_node *node, const char *what, i
     node_write_address(node, where);
     snprintf(node->error, sizeof node->error, "%.100s: no answer%s%s within %g s", where,
         what[0] != '\0' ? " to " : "", what, (double)limit_ms / 1000);
+    node->port_closed = false;
 }
 
 /* Fails the unsent requests that have timed out. The others keep waiting for a connection. During
