@@ -7,6 +7,7 @@
 #include "console/model/format.h"
 #include "console/model/model.h"
 #include "console/model/permission.h"
+#include "console/model/recovery.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -30,26 +31,25 @@ static void findings_advise_removal(
 {
     const struct model_node *entry = finding_entry(model);
     int primary = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
-    if (entry == NULL || (primary != MODEL_NOBODY && model_node_is_lost(model->nodes[primary])))
+    if (entry == NULL)
         return;
     struct client_command command = finding_command(model, entry);
+    if (primary != MODEL_NOBODY && model_node_is_lost(model->nodes[primary])) {
+        finding_advise(finding,
+            "if it is running without its nodes.conf, keep its keys, which may be the last copy, "
+            "and add it again: %s replace %s HOST:PORT",
+            command.text, finding->name);
+        return;
+    }
     finding_advise(finding,
         "if it was restarted without its nodes.conf, add it again: %s replace %s HOST:PORT; if it "
         "is gone for good: %s remove %s",
         command.text, finding->name, command.text, finding->name);
 }
 
-/* A primary that has been replaced becomes a replica when it is back, and its data is deleted. If
- * the new one took over without all keys, the old one has the only copy. */
-static const char *findings_advise_return(const struct model_node *node)
+static void findings_advise_way_back(struct finding *finding, const struct model *model, int index)
 {
-    return node->replica ? "start it again"
-                         : "start it again; if keys have been missing since it failed, copy its "
-                           "files first, because the new primary's data will replace its own";
-}
-
-static void findings_advise_way_back(struct finding *finding, const struct model_node *node)
-{
+    const struct model_node *node = model->nodes[index];
     if (finding_has_just_returned(node))
         finding_advise(finding, "wait: the other nodes will soon mark it as reachable");
     else if (node->contact == MODEL_NOT_ASKED)
@@ -60,7 +60,7 @@ static void findings_advise_way_back(struct finding *finding, const struct model
     else if (node->contact == MODEL_NO_ANSWER)
         finding_advise(finding, "check its process: %s", finding_stuck_reasons);
     else
-        finding_advise(finding, "%s", findings_advise_return(node));
+        finding_advise(finding, "%s", recovery_advise_return(model, index).text);
 }
 
 /* Nodes that own slots are covered by the finding about unserved slots. */
@@ -79,7 +79,7 @@ static void findings_find_down(
         if (node->address.port == 0)
             findings_advise_removal(finding, model, node);
         else
-            findings_advise_way_back(finding, node);
+            findings_advise_way_back(finding, model, i);
     }
 }
 

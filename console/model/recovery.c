@@ -62,8 +62,7 @@ static int64_t recovery_lost_for(const struct model *model, const struct model_n
     return newest != INT64_MAX && newest > noticed ? newest : noticed;
 }
 
-/* What a node that doesn't answer had when this console, or an earlier one, last saw it. */
-static struct model_last_seen recovery_last_known(const struct model_node *node)
+struct model_last_seen recovery_last_known(const struct model_node *node)
 {
     if (node->figures_at == 0)
         return node->last_seen;
@@ -490,13 +489,66 @@ struct finding_text recovery_advise_lone_node(const struct model *model)
     return text;
 }
 
+struct finding_text recovery_advise_return(const struct model *model, int index)
+{
+    const struct model_node *node = model->nodes[index];
+    int primary = node->shard >= 0 ? model->shards[node->shard].primary : MODEL_NOBODY;
+    struct finding_text text = {
+        "start it again; if keys have been missing since it failed, copy "
+        "its files first, because its primary's data will replace its own"
+    };
+    if (primary == MODEL_NOBODY || primary == index)
+        return text;
+    const struct model_node *other = model->nodes[primary];
+    bool is_lost = model_node_is_lost(other);
+    if (node->replica &&
+        (!recovery_may_have_data(model, node) || (!is_lost && recovery_has_followed(node, other))))
+        return (struct finding_text){ "start it again" };
+    const char *why = NULL;
+    if (is_lost)
+        why = "is down, too, and may come back with older data";
+    else if (finding_has_figures(other) && recovery_lacks_most(node, other->figures.keys))
+        why = "lacks most of the keys that it had";
+    else if (finding_has_figures(other) && other->figures.uptime >= 0 &&
+             other->figures.uptime * 1000 <= recovery_lost_for(model, node) + SLACK_MS)
+        why = "may have been restarted with older data since it failed";
+    if (why != NULL)
+        text_print(text.text, sizeof text.text,
+            "start it again only after you have copied its files: they will be overwritten with "
+            "the data of %s, which %s",
+            finding_node_name(model, primary).text, why);
+    return text;
+}
+
+/* "7004 or 7005": the replicas that don't answer and may have data on their disks, except one.
+ * Which has the newest can't be known: files may be older than the offsets that were last seen. */
+static struct finding_text recovery_name_lost_replicas(
+    const struct model *model, int primary, int except, const char *separator)
+{
+    struct finding_text text = { "" };
+    int replicas[MODEL_REPLICAS_MAX], shard = model->nodes[primary]->shard;
+    unsigned count = shard >= 0 ? model_shard_replicas(model, shard, replicas) : 0;
+    size_t len = 0;
+    for (unsigned r = 0; r < count; r++) {
+        const struct model_node *node = model->nodes[replicas[r]];
+        if (replicas[r] != except && model_node_is_lost(node) &&
+            recovery_may_have_data(model, node))
+            len += text_print(text.text + len, sizeof text.text - len, "%s%s",
+                len > 0 ? separator : "", finding_node_name(model, replicas[r]).text);
+    }
+    return text;
+}
+
 /* No replica that answers has the data. If the primary saves nothing, it comes back empty, and its
  * replicas would copy that. */
 static void recovery_advise_start(const struct model *model, int primary,
     const struct recovery *recovery, char *text, size_t size)
 {
     struct finding_text name = finding_node_name(model, primary),
-                        replica = finding_node_name(model, recovery->lost_replica),
+                        replicas =
+                            recovery_name_lost_replicas(model, primary, MODEL_NOBODY, " or "),
+                        others = recovery_name_lost_replicas(
+                            model, primary, recovery->lost_replica, " and "),
                         start = recovery_describe_start(model, primary), copy = { "" };
     if (recovery->replica != MODEL_NOBODY)
         text_print(copy.text, sizeof copy.text, " (%s)",
@@ -511,17 +563,21 @@ static void recovery_advise_start(const struct model *model, int primary,
     else if (recovery->disk == RECOVERY_DISK_EMPTY)
         text_print(text, size,
             "%s and let it take over before you start %s, which saves nothing to disk and would "
-            "come back empty",
-            recovery_describe_start(model, recovery->lost_replica).text, name.text);
-    else if (recovery->disk == RECOVERY_DISK_UNKNOWN)
+            "come back empty%s%s%s",
+            recovery_describe_start(model, recovery->lost_replica).text, name.text,
+            others.text[0] != '\0' ? ". Before you start " : "", others.text,
+            others.text[0] != '\0' ? ", copy the files there, which may have newer data" : "");
+    else if (recovery->disk != RECOVERY_DISK_FULL)
         text_print(text, size,
-            "find out whether %s or its replica %s has the newer data on disk; slotctl can't tell. "
-            "Start that node first: if %s comes back empty, its replicas lose their data too",
-            name.text, replica.text, name.text);
+            "find out whether %s or its replica %s has the newest data on disk; slotctl can't "
+            "tell. "
+            "Start that node first, and if it is a replica, let it take over: otherwise the data "
+            "of %s replaces its own",
+            name.text, replicas.text, name.text);
     else
         text_print(text, size,
             "%s; if that is impossible, start its replica %s, which may lack the last writes",
-            start.text, replica.text);
+            start.text, replicas.text);
 }
 
 /* Why the replica should take over before the primary is started again. */
@@ -554,7 +610,8 @@ static void recovery_advise_takeover(const struct model *model, int primary,
                         file = { "" }, rival = { "" }, unreachable = { "" };
     if (!recovery->has_ended)
         text_print(unreachable.text, sizeof unreachable.text,
-            "make sure that %s isn't running: it can't be reached from here. Then ", name.text);
+            "make sure that %s isn't running, which slotctl can't verify from here. Then ",
+            name.text);
     if (recovery->disk == RECOVERY_DISK_UNKNOWN)
         text_print(aof.text, sizeof aof.text,
             "if %s was writing an append-only file when it stopped, start it again with "

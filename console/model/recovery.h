@@ -46,6 +46,11 @@ struct recovery recovery_find(const struct model *model, int primary, int replic
  * stay with the lost primary, although their keys are on its successor. Returns that successor, or
  * MODEL_NOBODY if the primary's slots aren't such a remainder. Uses the counted strays. */
 int recovery_find_successor(const struct model *model, int primary);
+/* What a node that doesn't answer had when this console, or an earlier one, last saw it. */
+struct model_last_seen recovery_last_known(const struct model_node *node);
+/* How to bring back a node without slots that is down. Its data will be replaced by that of its
+ * shard's primary, so its files come first unless that primary is likely to have it all. */
+struct finding_text recovery_advise_return(const struct model *model, int index);
 /* Whether these are fewer than half of the keys without an expiry that the lost primary had when it
  * was last seen. */
 bool recovery_lacks_most(const struct model_node *primary, int64_t keys);

@@ -545,7 +545,9 @@ Test(console_findings, a_lost_replica_comes_before_taking_writes_without_it)
     fake_cluster_create(model, "0-5460", "10923-16383");
     int primary = fake_cluster_find(model, 7001);
     setting_keep(&model->nodes[primary]->settings, BYTES("min-replicas-to-write"), BYTES("2"));
-    model_build_info(model, primary, BYTES("min_slaves_good_slaves:1\r\n"), 1000);
+    model_build_info(
+        model, primary, BYTES("min_slaves_good_slaves:1\r\nmaster_replid:a\r\n"), 1000);
+    strcpy(model->nodes[fake_cluster_find(model, 7004)]->figures.replid, "a");
     fake_cluster_update(model);
     const struct finding *few = fake_cluster_finding(model, "too-few-replicas");
     cr_assert_not_null(few);
@@ -619,7 +621,8 @@ Test(console_findings, name_a_node_without_an_address)
     findings_update(model, model->merged_at, model->merged_wall);
     finding = fake_cluster_finding(model, "node-down");
     cr_assert_not_null(finding);
-    cr_expect_str_eq(finding->advice, "", "it may have the only copy");
+    cr_expect_null(strstr(finding->advice, " remove "), "it may have the only copy");
+    cr_expect_not_null(strstr(finding->advice, " replace "), "%s", finding->advice);
 }
 
 Test(console_findings, an_invalid_node_list_is_not_a_missing_permission)
@@ -664,8 +667,8 @@ Test(console_findings, advise_to_start_the_node_that_has_data)
     fake_cluster_silence(model, 7001);
     const struct finding *finding = fake_cluster_finding(model, "slots-not-served");
     cr_assert_not_null(finding);
-    cr_expect_not_null(
-        strstr(finding->advice, "whether 7001 or its replica 7005 has the newer data on disk"),
+    cr_expect_not_null(strstr(finding->advice,
+                           "whether 7001 or its replica 7005 or 7004 has the newest data on disk"),
         "%s", finding->advice);
     static const int ports[] = { 7001, 7004, 7005 };
     for (int i = 0; i < 3; i++) {
@@ -679,14 +682,15 @@ Test(console_findings, advise_to_start_the_node_that_has_data)
     cr_expect_eq(strncmp(finding->advice,
                      "start 7005 again and let it take over before you start 7001,", 60),
         0, "%s", finding->advice);
+    cr_expect_not_null(
+        strstr(finding->advice, "Before you start 7004, copy the files"), "%s", finding->advice);
     setting_keep(
         &model->nodes[fake_cluster_find(model, 7001)]->settings, BYTES("appendonly"), BYTES("yes"));
     fake_cluster_update(model);
     finding = fake_cluster_finding(model, "slots-not-served");
     /* CONFIG SET may have enabled it after the start. */
-    cr_expect_not_null(
-        strstr(finding->advice,
-            "start 7001 again with appendonly yes; if that is impossible, start its replica 7005"),
+    cr_expect_not_null(strstr(finding->advice, "start 7001 again with appendonly yes; if that is "
+                                               "impossible, start its replica 7005 or 7004"),
         "%s", finding->advice);
 }
 
