@@ -1,4 +1,4 @@
-/* An object {ID: {"seen": {...}, "losses": [...], "dismissed": TIME}, ...} for the nodes of all
+/* An object {ID: {"cluster": NAME, "seen": {...}, "losses": [...], "dismissed": TIME}, ...} for the nodes of all
  * clusters, the newest last. Since it is keyed by ID, another cluster on the same ports has nothing
  * in common with it. Every node has all losses of its cluster, which thus outlast any single node.
  * The file is read, changed and written under a lock, so no console overwrites what another has
@@ -155,6 +155,58 @@ static void last_seen_report(struct model_log *log, const struct last_seen_losse
     log->loss_count = losses->count;
 }
 
+/* --- Clusters --- */
+
+/* The name that the entries of all present and former members share: the ID of one of them. NULL:
+ * no entry has one. It belongs to `all`. */
+static json_t *last_seen_find_cluster(const json_t *all, const struct model *model)
+{
+    json_t *name = NULL;
+    for (size_t i = 0; i < model->node_count && name == NULL; i++)
+        if (model->nodes[i]->member)
+            name = json_object_get(json_object_get(all, model->nodes[i]->id.text), "cluster");
+    return name;
+}
+
+/* Returns whether an entry has changed. */
+static bool last_seen_keep_cluster(json_t *all, const struct model *model)
+{
+    json_t *name = json_incref(last_seen_find_cluster(all, model));
+    bool changed = false;
+    for (size_t i = 0; i < model->node_count; i++) {
+        json_t *entry = json_object_get(all, model->nodes[i]->id.text);
+        if (entry == NULL || !model->nodes[i]->member)
+            continue;
+        name = name != NULL ? name : json_string(model->nodes[i]->id.text);
+        changed |= !json_equal(name, json_object_get(entry, "cluster"));
+        json_object_set(entry, "cluster", name);
+    }
+    json_decref(name);
+    return changed;
+}
+
+int64_t last_seen_count_forgotten(const struct model *model, const struct slot_set *slots)
+{
+    struct error error;
+    json_t *all = state_file_read(last_seen_file, &error), *entry;
+    json_t *cluster = last_seen_find_cluster(all, model);
+    const char *key;
+    int64_t keys = 0;
+    json_object_foreach(all, key, entry)
+    {
+        struct node_id id;
+        if (!json_equal(cluster, json_object_get(entry, "cluster")) ||
+            !node_id_parse(bytes_of(key), &id) || model_find_id(model, &id) != MODEL_NOBODY)
+            continue;
+        struct model_last_seen seen =
+            last_seen_parse(json_object_get(entry, "seen"), client_wall_clock());
+        if (seen.slots > 0 && seen.first_slot < SLOT_COUNT && slot_set_has(slots, seen.first_slot))
+            keys += seen.keys - seen.expires;
+    }
+    json_decref(all);
+    return keys;
+}
+
 /* --- The whole --- */
 
 /* The node's entry, which becomes the newest. */
@@ -196,6 +248,7 @@ void last_seen_update(struct model *model, bool reports)
     for (size_t i = 0; i < model->node_count; i++)
         if (node_id_is_set(&model->nodes[i]->id))
             changed |= last_seen_keep_losses(last_seen_entry(all, model->nodes[i]), &losses);
+    changed |= last_seen_keep_cluster(all, model);
     while (json_object_size(all) > NODES_KEPT)
         json_object_del(all, json_object_iter_key(json_object_iter(all)));
     if (changed && lock >= 0)

@@ -4,8 +4,10 @@
 #define CONSOLE_OPERATION_LAST_SEEN_H
 
 #include <stdbool.h>
+#include <stdint.h>
 
 struct model;
+struct slot_set;
 
 enum { LAST_SEEN_UPDATE_MS = 10000 }; /* between two updates by a console that keeps running */
 
@@ -14,5 +16,8 @@ enum { LAST_SEEN_UPDATE_MS = 10000 }; /* between two updates by a console that k
  * become findings at the next merge. Writes the file only if it is out of date; where it can't be
  * written, nothing is remembered. */
 void last_seen_update(struct model *model, bool reports);
+/* How many keys without an expiry the former members of the cluster had when they were last seen
+ * with some of these slots. Reads the file. */
+int64_t last_seen_count_forgotten(const struct model *model, const struct slot_set *slots);
 
 #endif

@@ -7,6 +7,7 @@
 #include "console/model/model.h"
 #include "console/model/open_slots.h"
 #include "console/model/recovery.h"
+#include "console/operation/last_seen.h"
 #include "console/operation/plan_build.h"
 #include "console/operation/plan_failover.h"
 #include "console/operation/plan_text.h"
@@ -165,8 +166,35 @@ static bool plan_repair_knows_all_keys(const struct repair *repair)
     return plan_repair_may_lose(repair, why);
 }
 
+/* Whether the keys of all replicas are accounted for: their primary has slots, or has been counted
+ * and has as many keys. Any other replica may have the keys of these slots. */
+static bool plan_repair_knows_replicas(const struct repair *repair)
+{
+    const struct model *model = repair->model;
+    for (int i = 0; i < (int)model->node_count; i++) {
+        const struct model_node *node = model->nodes[i];
+        int index = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
+        const struct model_node *primary = index != MODEL_NOBODY ? model->nodes[index] : NULL;
+        int64_t count = recovery_last_known(node).keys;
+        if (!node->replica || count <= 0 ||
+            (primary != NULL && !primary->replica &&
+                (primary->slot_count > 0 || node->figures.link_up ||
+                    primary->figures.keys >= count)))
+            continue;
+        struct format keys;
+        char why[480];
+        snprintf(why, sizeof why,
+            "replica %s has %s, which may be those of these slots, and follows no primary that has "
+            "them. Run CLUSTER FAILOVER TAKEOVER on it, or on another such replica if that has "
+            "newer data. Then slotctl fix assigns the slots to the node that has their keys",
+            finding_node_name(model, i).text, format_keys(&keys, count));
+        return plan_repair_may_lose(repair, why);
+    }
+    return true;
+}
+
 /* Whether the known nodes hold a plausible number of keys in these slots, compared with the other
- * slots. If not, the keys may be on a running node that was removed with CLUSTER FORGET. No other
+ * slots and with what their last owner was seen with. If not, the keys may be on a running node that was removed with CLUSTER FORGET. No other
  * node lists it, and it would delete the keys once the slots had another owner. */
 static bool plan_repair_finds_keys(const struct repair *repair)
 {
@@ -192,14 +220,16 @@ static bool plan_repair_finds_keys(const struct repair *repair)
         }
     }
     int64_t expected = served > 0 ? others * slot_set_count(slots) / served : 0;
-    if (expected < FEW || found >= expected / SHARE)
+    int64_t seen = last_seen_count_forgotten(model, slots);
+    expected = seen > 0 ? seen : expected < FEW ? 0 : expected;
+    if (found * SHARE >= expected)
         return true;
     struct format most, few;
     char why[480];
     snprintf(why, sizeof why,
         "these slots should have about %s keys, but all known nodes together have %s. If the keys "
-        "are on a forgotten node, assigning the slots would delete them. Rejoin that node first "
-        "with slotctl -h THAT_NODE fix",
+        "are on a forgotten node, assigning the slots would delete them. Start that node if it "
+        "is down, and rejoin it first with slotctl -h THAT_NODE fix",
         format_count(&most, expected), format_count(&few, found));
     if (plan_repair_accepts_all(repair))
         plan_note(repair->plan, "about %s keys in these slots are lost",
@@ -310,7 +340,8 @@ static bool plan_repair_assign(const struct repair *repair)
         plan_repair_add_claim(repair, successor, repair->finding->slots);
         return true;
     }
-    if (!plan_repair_knows_all_keys(repair) || !plan_repair_finds_keys(repair))
+    if (!plan_repair_knows_all_keys(repair) || !plan_repair_knows_replicas(repair) ||
+        !plan_repair_finds_keys(repair))
         return false;
     struct shares shares = { memory_alloc_zeroed(model->node_count, sizeof *shares.sets),
         memory_alloc_zeroed(model->node_count, sizeof *shares.counts) };

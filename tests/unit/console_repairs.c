@@ -2,13 +2,16 @@
  * real clusters. */
 #include "console/model/findings.h"
 
+#include "console/client/client.h"
 #include "console/model/build.h"
 #include "console/model/spare.h"
+#include "console/operation/last_seen.h"
 #include "console/operation/plan.h"
 #include "tests/support/expect_plan.h"
 #include "tests/support/fake_cluster.h"
 #include "tests/support/scratch.h"
 #include <criterion/criterion.h>
+#include <stdlib.h>
 
 static struct model *model;
 
@@ -94,6 +97,48 @@ Test(console_repairs, a_forgotten_node_is_not_taken_back_by_other_repairs)
     plan_free(&plan);
     for (int port = 7001; port <= 7004; port++)
         model->nodes[fake_cluster_find(model, port)]->view.line_count++;
+}
+
+/* Nobody owns slot 100, and no primary has keys in it. refusal: NULL if it is assigned. */
+static void expect_assignment(const char *refusal)
+{
+    struct plan plan = { 0 };
+    struct error error = { "" };
+    for (int port = 7001; port <= 7003; port++)
+        slot_set_add(&model->nodes[fake_cluster_find(model, port)]->counted, 100);
+    const struct finding *unowned = fake_cluster_finding(model, "slots-without-owner");
+    cr_expect_eq(plan_repair(model, unowned, NULL, &plan, &error), !refusal, "%s", error.text);
+    cr_expect(!refusal || strstr(error.text, refusal) != NULL, "%s", error.text);
+    plan_free(&plan);
+}
+
+Test(console_repairs, slots_are_not_assigned_while_a_replica_without_a_primary_has_keys)
+{
+    fake_cluster_create(model, "0-99 101-5460", "10923-16383");
+    struct model_node *replica = model->nodes[fake_cluster_find(model, 7005)];
+    replica->figures.keys = 300;
+    expect_assignment(NULL);
+    replica->primary = model->nodes[fake_cluster_find(model, 7004)]->id;
+    expect_assignment("replica 7005 has 300 keys");
+}
+
+Test(console_repairs, slots_are_not_assigned_if_a_forgotten_node_was_seen_with_their_keys)
+{
+    setenv("XDG_STATE_HOME", scratch_folder(), 1);
+    fake_cluster_create(model, "0-99 101-5460", "10923-16383");
+    int index = fake_cluster_add_empty(model, 5, "127.0.0.1", 7006);
+    model_build_info(model, index, BYTES("run_id:a\r\ndb0:keys=3,expires=0\r\n"), 1000);
+    model_build_index(model);
+    struct model_node *node = model->nodes[index];
+    node->member = true;
+    node->slot_count = 1;
+    slot_set_add(&node->slots, 100);
+    model->merged_wall = client_wall_clock();
+    last_seen_update(model, false);
+    teardown();
+    setup();
+    fake_cluster_create(model, "0-99 101-5460", "10923-16383");
+    expect_assignment("should have about 3 keys");
 }
 
 /* The only host has no memory for a higher limit. */
