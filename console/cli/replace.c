@@ -295,12 +295,13 @@ const struct cli_command replace_command = {
         "an append-only file with appendfsync always and at least as many keys as its replica, if "
         "its RDB file is newer "
         "than the data of its replicas, or if no replica has a copy. Otherwise it becomes a "
-        "replica in its shard, and its keys are replaced. If the shard has fewer keys than the "
-        "node, or only an outdated replica, that is refused unless the replication IDs and "
-        "offsets show that the shard has all writes of the node.",
+        "replica in its shard, and its keys are replaced. That is refused unless the "
+        "replication offsets show that the shard has all writes of the node. With --accept-loss "
+        "it is enough that the shard has as many keys, and not only on an outdated replica. If the "
+        "node was a replica and its primary is gone, --accept-loss lets it serve the slots.",
     .options = { [REPLACE_ACCEPT_LOSS] = { "--accept-loss", NULL,
-                     "let a node that rejoins serve its slots although a replica that doesn't "
-                     "answer, or files that it hasn't loaded, may have newer keys" } },
+                     "let a node rejoin although newer keys may be lost: its own, those of a node "
+                     "that doesn't answer, or those in files that it hasn't loaded" } },
     .examples = { { "slotctl -p 7001 replace 7003 10.0.0.9:7001",
         "Replaces the node on port 7003 with one on another host." } },
     .words_min = 2,

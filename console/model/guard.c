@@ -72,20 +72,38 @@ bool guard_is_ahead(const struct model_node *node, const struct model_node *repl
            2 * node->figures.keys >= node->figures.loaded_keys;
 }
 
-/* Whether the holder has all writes of the node's file, and the node has accepted none since. */
+/* Whether the holder has all writes of the node's file, and the node has accepted none since. Or it
+ * has copied the node: replicas of Redis and Valkey follow whichever node has the address. */
 static bool guard_is_contained(const struct model_node *node, const struct model_node *holder)
 {
+    enum { PING_BYTES = 14 }; /* no write is this short */
+    const struct model_figures *own = &node->figures, *its = &holder->figures;
     int64_t offset = guard_offset_in_history(node, holder);
-    return offset >= 0 && offset >= node->figures.second_offset - 1 &&
-           node->figures.offset < node->figures.second_offset;
+    int64_t copied = strcmp(own->replid, its->replid) == 0    ? its->offset
+                     : strcmp(own->replid, its->replid2) == 0 ? its->second_offset - 1
+                                                              : -1;
+    return (offset >= 0 && offset >= own->second_offset - 1 && own->offset < own->second_offset) ||
+           (own->replid[0] != '\0' && copied >= 0 && own->offset <= copied + PING_BYTES);
 }
 
-/* The node doesn't replicate the holder. Unless they have a history in common, only their key counts
- * can be compared. A holder that is an outdated replica, or was one when it took over, may lack any
- * number of the node's writes. */
-static bool guard_check_holder(
-    const struct model *model, int index, int holder, struct error *error)
+/* The same for slotd with an append-only file, which has an offset but no replication ID. The
+ * holder is a replica of the node's old ID, or was one when it took over. */
+static bool guard_is_aof_contained(const struct model_node *node, const struct model_node *holder)
 {
+    const struct model_figures *own = &node->figures, *its = &holder->figures;
+    return model_node_is_slotd(node) && setting_saving(&node->settings) == MODEL_SAVES_AOF &&
+           own->second_offset <= 0 && own->offset > 0 &&
+           own->offset <= (holder->replica ? its->offset : its->second_offset - 1);
+}
+
+/* The node doesn't replicate the holder. Key counts can show that the holder lacks writes, but not
+ * that it has them all: that takes offsets, or the user's consent. A replica needs neither, because
+ * it is only told to follow a holder that has been found to be newer. A holder that is an outdated
+ * replica, or was one when it took over, may lack any number of the node's writes. */
+static bool guard_check_holder(
+    const struct model *model, const struct guard_request *request, struct error *error)
+{
+    int index = request->node, holder = request->peer;
     const struct model_node *node = model->nodes[index], *other = model->nodes[holder];
     const struct model_figures *own = &node->figures, *its = &other->figures;
     struct finding_text name = finding_node_name(model, index),
@@ -101,8 +119,10 @@ static bool guard_check_holder(
     bool behind = (!node->replica && guard_is_ahead(node, other)) ||
                   (primary != MODEL_NOBODY &&
                       recovery_find(model, primary, holder).copy != RECOVERY_FULL_COPY);
-    if (own->keys == 0 ||
-        (!behind && own->keys <= its->keys && own->keys - own->expires <= its->keys - its->expires))
+    bool may_have_all =
+        !behind && own->keys <= its->keys && own->keys - own->expires <= its->keys - its->expires;
+    if (own->keys == 0 || (may_have_all && (node->replica || request->accepts_loss ||
+                                               guard_is_aof_contained(node, other))))
         return true;
     format_keys(&keys, own->keys);
     format_count(&others, its->keys);
@@ -115,15 +135,17 @@ static bool guard_check_holder(
     return error_set(error,
         "%s has %s, which may be newer than the %s of %s. Save them with redis-cli -h %s -p %u "
         "--rdb FILE, run FLUSHALL on that node, and repeat this command. Then slotctl restore FILE "
-        "--missing adds the missing keys; --replace also restores the newer values",
-        name.text, keys.text, others.text, holder_name.text, node->address.ip, node->address.port);
+        "--missing adds the missing keys; --replace also restores the newer values%s",
+        name.text, keys.text, others.text, holder_name.text, node->address.ip, node->address.port,
+        may_have_all ? ". To delete them without a copy, add --accept-loss" : "");
 }
 
 /* The keys of a replica stay with its primary. Those of a node outside the cluster, and those of a
  * replica whose primary is gone and has no slots left, must exist on the peer. */
 static bool guard_check_overwrite(
-    const struct model *model, int index, int peer, struct error *error)
+    const struct model *model, const struct guard_request *request, struct error *error)
 {
+    int index = request->node, peer = request->peer;
     const struct model_node *node = model->nodes[index];
     int primary = guard_primary_of(model, index);
     if (node->contact != MODEL_ANSWERED)
@@ -138,7 +160,7 @@ static bool guard_check_overwrite(
     if (primary != MODEL_NOBODY &&
         (model->nodes[primary]->slot_count > 0 || !model_node_is_lost(model->nodes[primary])))
         return guard_check_replica(model, index, error);
-    return guard_check_holder(model, index, peer, error);
+    return guard_check_holder(model, request, error);
 }
 
 /* --- failovers --- */
@@ -228,7 +250,7 @@ bool guard_permits(
     if (request->action == GUARD_DISCARD)
         return guard_check_discard(model, node, error);
     if (request->action == GUARD_OVERWRITE)
-        return guard_check_overwrite(model, node, peer, error);
+        return guard_check_overwrite(model, request, error);
     if (model_node_is_lost(model->nodes[node]))
         return error_set(error, "%s %s", finding_node_name(model, node).text,
             finding_node_state(model->nodes[node]).text);

@@ -14,7 +14,7 @@ struct rejoin {
     int old, node;                 /* the old ID, and the node as it is now */
     const struct model_view *view; /* of a member */
     struct slot_set taken;         /* by the node */
-    bool accepts_loss;             /* of what only old files or a lost replica have */
+    bool accepts_loss;             /* of writes that the remaining data may lack */
     struct plan *plan;
     struct error *error;
 };
@@ -92,7 +92,8 @@ static bool plan_rejoin_is_newest(const struct rejoin *rejoin)
 /* Whether the keys of the node may be replaced by those of `holder`. */
 static bool plan_rejoin_may_overwrite(const struct rejoin *rejoin, int node, int holder)
 {
-    struct guard_request request = { GUARD_OVERWRITE, node, holder };
+    struct guard_request request = { GUARD_OVERWRITE, node, holder,
+        .accepts_loss = rejoin->accepts_loss };
     return guard_permits(rejoin->model, &request, rejoin->error);
 }
 
@@ -139,7 +140,9 @@ static bool plan_rejoin_as_replica(const struct rejoin *rejoin, int primary)
     plan_rejoin_add_members(rejoin);
     plan->nodes[node].primary = false;
     if (own->view.line_count == 1 && !slot_set_is_empty(&rejoin->taken)) {
-        plan_add_step(plan, PLAN_EMPTY, node, peer)->keys = own->figures.keys;
+        struct plan_step *step = plan_add_step(plan, PLAN_EMPTY, node, peer);
+        step->keys = own->figures.keys;
+        step->accepts_loss = rejoin->accepts_loss;
         plan_rejoin_note_deletion(rejoin, primary);
     }
     plan_add_step(plan, PLAN_MEET, node, peer);
@@ -280,6 +283,35 @@ static bool plan_rejoin_with_slots(const struct rejoin *rejoin)
     return true;
 }
 
+/* The old ID is a replica, and its primary is lost, so the node may have the last copy. It takes the
+ * slots of that primary, unless another replica can. */
+static bool plan_rejoin_for_primary(const struct rejoin *rejoin, int primary)
+{
+    const struct model *model = rejoin->model;
+    struct recovery recovery = recovery_find(model, primary, MODEL_NOBODY);
+    struct finding_text name = finding_node_name(model, rejoin->node),
+                        lost = finding_node_name(model, primary);
+    int64_t count = model->nodes[rejoin->node]->figures.keys;
+    struct format keys;
+    if (count <= 0 || (recovery.replica != MODEL_NOBODY && recovery.copy != RECOVERY_NO_COPY))
+        return error_set(rejoin->error,
+            "the primary %s doesn't answer: recover it first, as slotctl check advises", lost.text);
+    if (!rejoin->accepts_loss)
+        return error_set(rejoin->error,
+            "the primary %s doesn't answer, and may have newer keys: start it, and repeat this "
+            "command. If it is gone, make sure that it isn't running, and add --accept-loss: %s "
+            "then serves its slots with the %s that it has loaded",
+            lost.text, name.text, format_keys(&keys, count));
+    struct rejoin instead = *rejoin;
+    instead.old = primary;
+    plan_rejoin_as_primary(&instead);
+    plan_note(rejoin->plan,
+        "writes that only %s or its other replicas have are lost: copy their files before you "
+        "start them again",
+        lost.text);
+    return true;
+}
+
 /* The node has the slots of its old ID again. Not all servers then make the replicas follow it. */
 static bool plan_rejoin_replicas(const struct rejoin *rejoin)
 {
@@ -350,6 +382,8 @@ bool plan_rejoin(const struct model *model, int old, const struct address *addre
             finding_node_name(model, old).text);
     if (!plan_rejoin_check_slots(&rejoin, primary))
         return false;
-    return primary == old ? plan_rejoin_with_slots(&rejoin)
-                          : plan_rejoin_as_replica(&rejoin, primary);
+    if (primary == old)
+        return plan_rejoin_with_slots(&rejoin);
+    return model_node_is_lost(model->nodes[primary]) ? plan_rejoin_for_primary(&rejoin, primary)
+                                                     : plan_rejoin_as_replica(&rejoin, primary);
 }

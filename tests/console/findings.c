@@ -420,8 +420,8 @@ static void an_old_replica_replaces_no_newer_keys(void)
 
     /* Now the plan is to keep the keys, but the replica takes over before that is confirmed. */
     node_expect(primary, "OK", "CONFIG SET appendonly yes appendfsync always");
-    struct terminal *terminal = terminal_start(
-        200, 24, "", "%s -p %d replace %s %s", console_path(), port, id, node_address(primary));
+    struct terminal *terminal = terminal_start(200, 24, "", "%s -p %d replace %s %s --accept-loss",
+        console_path(), port, id, node_address(primary));
     terminal_wait(terminal, FINDING_LIMIT_MS, "Replace it?");
     cr_assert(terminal_shows(terminal, "joins as a primary"), "%s", terminal_screen(terminal));
     cr_assert_eq(slotctl("-p %d --yes failover %d --force", port, node_port(replica)), 0, "%s",

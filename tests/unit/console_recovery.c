@@ -304,12 +304,18 @@ Test(console_recovery, a_replica_keeps_its_keys_unless_its_primary_has_them)
 }
 
 /* 7006 has come back without its nodes.conf. */
-Test(console_recovery, a_returning_node_is_emptied_only_if_the_shard_has_as_many_keys)
+Test(console_recovery, a_returning_node_is_emptied_only_if_the_shard_has_its_writes)
 {
     struct guard_request request = { GUARD_OVERWRITE, 7006, 7001 };
     fake_cluster_add_empty(model, 5, "127.0.0.1", 7006);
     fake_cluster_update(model);
-    say(7006, "db0:keys=5461,expires=0\r\n");
+    set_saving(7006, "", "yes");
+    say(7006, "slotd_version:0.1.0\r\nmaster_repl_offset:500\r\ndb0:keys=5461,expires=0\r\n");
+    say(7001, "second_repl_offset:501\r\nmaster_repl_offset:900\r\ndb0:keys=5461,expires=0\r\n");
+    expect_guard(request, NULL);
+    say(7001, "second_repl_offset:101\r\nmaster_repl_offset:900\r\ndb0:keys=5461,expires=0\r\n");
+    expect_guard(request, "add --accept-loss");
+    request.accepts_loss = true;
     expect_guard(request, NULL);
     say(7006, "db0:keys=5462,expires=0\r\n");
     expect_guard(request, "7006 has 5,462 keys, which may be newer than the 5,461 of 7001");
@@ -497,6 +503,55 @@ Test(console_recovery, a_takeover_past_a_replica_with_more_keys_needs_consent)
         cr_expect(plan.steps[0].accepts_loss);
         plan_free(&plan);
     }
+}
+
+static void expect_advice(const char *kind, const char *part)
+{
+    fake_cluster_update(model);
+    const char *advice = fake_cluster_finding(model, kind)->advice;
+    cr_expect_not_null(strstr(advice, part), "%s", advice);
+}
+
+Test(console_recovery, the_files_of_a_replica_are_copied_if_its_primary_may_lack_its_keys)
+{
+    static const char *const info = "master_replid:%s\r\nuptime_in_seconds:%d\r\n"
+                                    "db0:keys=%d,expires=0\r\n";
+    set_replica(ALL, "master_replid:old");
+    fake_cluster_silence(model, 7005);
+    say(7001, scratch_printf(info, "old", 900, 0));
+    fake_cluster_update(model);
+    cr_expect_str_eq(fake_cluster_finding(model, "node-down")->advice, "start it again");
+    say(7001, scratch_printf(info, "new", 900, 0));
+    expect_advice("node-down", "the data of 7001, which lacks most of the keys");
+    say(7001, scratch_printf(info, "new", 1, ALL));
+    expect_advice("node-down", "the data of 7001, which may have been restarted");
+    fake_cluster_silence(model, 7001);
+    expect_advice("node-down", "the data of 7001, which is down, too");
+}
+
+/* 7005 has come back as 7009, without its nodes.conf. */
+Test(console_recovery, a_returning_replica_can_take_the_slots_of_a_primary_that_is_gone)
+{
+    struct address address = { .ip = "127.0.0.1", .port = 7009 };
+    struct plan plan;
+    struct error error;
+    fake_cluster_add_empty(model, 8, address.ip, address.port);
+    fake_cluster_silence(model, 7005);
+    fake_cluster_silence(model, 7001);
+    int old = fake_cluster_find(model, 7005), node = fake_cluster_find(model, 7009);
+    cr_assert(model_build_view(model, node,
+        bytes_of(scratch_printf(
+            "%s 127.0.0.1:7009@17009 myself,master - 0 0 0 connected 7\n", fake_cluster_id(8))),
+        model->merged_at, model->merged_wall));
+    say(7009, "db0:keys=300,expires=0\r\n");
+    cr_assert_not(plan_rejoin(model, old, &address, true, &plan, &error), "7004 has a copy");
+    cr_expect_not_null(strstr(error.text, "recover it first"), "%s", error.text);
+    say(7004, "role:slave\r\nmaster_link_status:down\r\n");
+    cr_assert_not(plan_rejoin(model, old, &address, false, &plan, &error));
+    cr_expect_not_null(strstr(error.text, "--accept-loss"), "%s", error.text);
+    cr_assert(plan_rejoin(model, old, &address, true, &plan, &error), "%s", error.text);
+    cr_expect_eq(plan.nodes[0].slots_after, ALL);
+    plan_free(&plan);
 }
 
 /* --- lost keys --- */
