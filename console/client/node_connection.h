@@ -35,7 +35,7 @@ struct client_node {
     struct request_list queue;    /* in order: first those that were sent */
     struct request_list overflow; /* will be refused from the loop */
     size_t queued, unsent_bytes;
-    bool held; /* unsent requests are held back, because one is `alone` */
+    bool held;         /* unsent requests are held back, because one is `alone` */
     bool once, ended;  /* see client_node_connect_once; a connection has ended */
     unsigned database; /* see client_node_select */
     unsigned busy;     /* nested calls that may call back, see node_enter */

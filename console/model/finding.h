@@ -22,18 +22,18 @@ enum finding_severity { FINDING_NOTE, FINDING_WARNING, FINDING_PROBLEM };
 /* A repair that `slotctl fix` and the dashboard can plan, see operation/plan_repair.c. */
 enum finding_repair {
     REPAIR_NONE,
-    REPAIR_FINISH_MOVE,  /* of the finding's slots */
-    REPAIR_ASSIGN_SLOTS, /* the finding's slots, to the nodes that have their keys */
-    REPAIR_MOVE_KEYS,    /* of the finding's slots, from its node to their owners */
-    REPAIR_SECOND_OWNER, /* the finding's node gives its slots and their keys to another */
-    REPAIR_FAILOVER,     /* the finding's node is the replica to promote without its primary */
-    REPAIR_EPOCH,        /* the finding's node gets a new config epoch, the highest */
-    REPAIR_MEET,         /* the finding's node meets all others */
-    REPAIR_UNPAUSE,      /* the finding's node unpauses its clients */
-    REPAIR_KILL,         /* it kills its running script or function */
-    REPAIR_SAVE,         /* it saves its data */
-    REPAIR_MAXMEMORY,    /* it gets a higher maxmemory */
-    REPAIR_MAXCLIENTS,   /* it gets a higher maxclients */
+    REPAIR_FINISH_MOVE,    /* of the finding's slots */
+    REPAIR_ASSIGN_SLOTS,   /* the finding's slots, to the nodes that have their keys */
+    REPAIR_MOVE_KEYS,      /* of the finding's slots, from its node to their owners */
+    REPAIR_SECOND_OWNER,   /* the finding's node gives its slots and their keys to another */
+    REPAIR_FAILOVER,       /* the finding's node is the replica to promote without its primary */
+    REPAIR_EPOCH,          /* the finding's node gets a new config epoch, the highest */
+    REPAIR_MEET,           /* the finding's node meets all others */
+    REPAIR_UNPAUSE,        /* the finding's node unpauses its clients */
+    REPAIR_KILL,           /* it kills its running script or function */
+    REPAIR_SAVE,           /* it saves its data */
+    REPAIR_MAXMEMORY,      /* it gets a higher maxmemory */
+    REPAIR_MAXCLIENTS,     /* it gets a higher maxclients */
     REPAIR_CLIENT_BUFFERS, /* it gets a limit for the buffers of all clients */
     REPAIR_MIN_REPLICAS,   /* it accepts writes with the replicas that it has */
     REPAIR_SETTING,        /* all nodes get the same value of the finding's directive */

@@ -302,9 +302,9 @@ static void findings_find_unknown_hot_keys(
         struct finding *finding = finding_add(findings, row, model, i,
             "can't look for hot keys on %s: %s", finding_node_name(model, i).text, load->obstacle);
         finding->once = true;
-        finding_advise(
-            finding, "slotctl must be allowed to run HOTKEYS START. If nobody needs the node's "
-                     "current session or its results, run HOTKEYS STOP and HOTKEYS RESET there");
+        finding_advise(finding,
+            "slotctl must be allowed to run HOTKEYS START. If nobody needs the node's "
+            "current session or its results, run HOTKEYS STOP and HOTKEYS RESET there");
     }
 }
 

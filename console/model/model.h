@@ -100,7 +100,7 @@ struct model {
     bool cluster_changed;
     char changing[1000];      /* the name of this console's connections, see changes.h */
     int64_t changes_known_at; /* client_now() when other consoles' names were last checked */
-    uint64_t rounds; /* complete rounds: all known nodes have answered or timed out */
+    uint64_t rounds;          /* complete rounds: all known nodes have answered or timed out */
 
     /* Private to the model: */
     int *by_id;                                /* indexes of nodes, sorted by ID */

@@ -19,7 +19,7 @@ enum {
     INTERVAL_MS = 1000,
     LIMIT_MS = 2000,
     MERGE_DELAY_MS = 15, /* from an answer to the merge, plus half a millisecond per node */
-    NODES_A_MS = 2, /* paces a poll of all nodes: 200 answers at once would be 10 MB */
+    NODES_A_MS = 2,      /* paces a poll of all nodes: 200 answers at once would be 10 MB */
 };
 
 struct model_poll {

@@ -26,8 +26,8 @@
 
 enum {
     INTERVAL_NODE_MS = 5, /* per node: at most 200 nodes are polled per second */
-    OUTDATED_MS = 250, /* minimum between two polls of a node for which others report a change */
-    REFUSAL_MS = 250,  /* see probe_try_announced */
+    OUTDATED_MS = 250,    /* minimum between two polls of a node for which others report a change */
+    REFUSAL_MS = 250,     /* see probe_try_announced */
     LETTERS_CLIENTS_MAX = 1000, /* see probe_ask_letters */
 };
 

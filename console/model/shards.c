@@ -13,7 +13,7 @@
 #include <string.h>
 
 struct known_shard {
-    unsigned number; /* never reused once this shard has had slots */
+    unsigned number;                /* never reused once this shard has had slots */
     struct model_saved_shard saved; /* see model_shards_restore */
     struct node_id primary;         /* at the last merge; empty: none yet */
     struct node_id *members;        /* owned; all nodes at the last merge, the primary first */

@@ -36,7 +36,7 @@ struct list_column {
     bool right;    /* the text is aligned to the right */
     bool down;     /* sorts in descending order */
     bool optional; /* it is left out while no item has a text for it */
-    int drop; /* if not all fit, the highest number is dropped first; 0: never dropped */
+    int drop;      /* if not all fit, the highest number is dropped first; 0: never dropped */
     /* Writes the text. The style is preset to normal text. */
     void (*write)(const void *items, int item, struct list_cell *cell);
     /* Appends the whole text, to be copied; NULL: a cell has room for it. */

@@ -29,8 +29,7 @@ struct node_answer {
     char name[NODE_TEXT_NAME_MAX];
     struct node_question questions[NODE_QUERY_COMMANDS]; /* one for each command */
     int64_t asked_at;                                    /* client_now(); 0: not yet */
-    char
-        error[160]; /* why the last query failed or was refused; empty: it answered all commands */
+    char error[160]; /* why the last query failed or was refused; empty: it answered all commands */
     struct client_node *connection; /* owned */
 };
 

@@ -35,13 +35,13 @@ struct plan_dialog {
     struct error error;
     struct address new_node; /* polled before the plan is made */
     bool added_seed;         /* the node is in the model only for this dialog */
-    uint64_t round;       /* model->rounds when the node has answered or timed out */
-    bool asking;          /* the node hasn't done either yet */
-    bool counting;        /* keys are being counted; then the plan is made again */
-    int recounts;         /* how often that has failed */
-    struct scroll scroll; /* its cursor is the first row that is shown */
-    int shown;            /* rows for which there is room */
-    int rows;             /* the dialog's greatest height so far: it doesn't shrink while open */
+    uint64_t round;          /* model->rounds when the node has answered or timed out */
+    bool asking;             /* the node hasn't done either yet */
+    bool counting;           /* keys are being counted; then the plan is made again */
+    int recounts;            /* how often that has failed */
+    struct scroll scroll;    /* its cursor is the first row that is shown */
+    int shown;               /* rows for which there is room */
+    int rows;                /* the dialog's greatest height so far: it doesn't shrink while open */
 };
 
 static bool plan_dialog_make(struct tui *tui, struct plan_dialog *dialog)

@@ -27,7 +27,7 @@ struct effects {
     size_t head, count, capacity;
     struct queued_effect given; /* the one that the caller has: freed at the next call */
     bool save, sync;            /* a SAVE is pending; with fsync */
-    bool urgent; /* a pending effect is more than a message, a link or a log line */
+    bool urgent;                /* a pending effect is more than a message, a link or a log line */
     bool slots_changed;
     struct slot_set changed, given_slots;
 };

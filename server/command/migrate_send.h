@@ -34,7 +34,7 @@ enum { MIGRATE_FAILURE_MAX = MIGRATE_LINE_MAX + 64 };
 enum migrate_result {
     MIGRATE_SENT,
     MIGRATE_REFUSED, /* the other node did not accept some of the keys */
-    MIGRATE_BROKEN, /* it was unreachable, didn't reply to every request, or rejects this client */
+    MIGRATE_BROKEN,  /* it was unreachable, didn't reply to every request, or rejects this client */
 };
 
 /* Sends the items and sets `asked` and `accepted` of each. Keys that have expired meanwhile are not

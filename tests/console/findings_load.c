@@ -364,8 +364,8 @@ static void expect_hot_key_of_a_single_node(void)
         /* Somebody else's results stay. */
         node_expect(node, "OK", "HOTKEYS START METRICS 1 NET SAMPLE 2");
         node_expect(node, "OK", "HOTKEYS STOP");
-        cr_expect(
-            wait_for(FINDING_LIMIT_MS, finds_with_monitor("hot-keys-unknown", "another HOTKEYS session")),
+        cr_expect(wait_for(FINDING_LIMIT_MS,
+                      finds_with_monitor("hot-keys-unknown", "another HOTKEYS session")),
             "%s", slotctl_output);
         node_expect(node, "[[tracking-active, 0, sample-ratio, 2, *", "HOTKEYS GET");
         cr_expect_not(has_run_monitor(node));
