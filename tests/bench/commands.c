@@ -211,7 +211,7 @@ static bool bench_names_key(const char *request, char sign, const char *name)
     return false;
 }
 
-/* Replaces all keys by those that `count` such requests need. */
+/* Replaces all keys with those that `count` such requests need. */
 static void bench_prepare(struct server *server, const char *request, int size, int count)
 {
     struct commands commands = { 0 };

@@ -1,6 +1,6 @@
 /* Measures the dashboard: from a key to its paint, from a failover to the screen, and what it costs
  * while nobody presses a key, with clusters of 6 and of 200 nodes. The nodes are one process that
- * answers as all of them, so they take no part in the figures. Used by `make bench-console`;
+ * answers as all of them, so they don't affect the figures. Used by `make bench-console`;
  * $CONSOLE is the program, default build/slotctl. */
 #include "common/buffer.h"
 #include "common/memory.h"
@@ -92,7 +92,7 @@ struct stand_in {
     int64_t commands[NODES_MAX], counted_at[NODES_MAX];
     /* Set by the process that measures; the stand-in shares its memory. */
     volatile int failovers; /* of the first shard */
-    volatile bool restless; /* every answer says much that is new, which fills the history */
+    volatile bool restless; /* every answer has much new data, which fills the history */
 };
 
 struct stand_in_client {
@@ -107,7 +107,7 @@ static int stand_in_replica(const struct stand_in *all, int shard)
     return shard == 0 && all->failovers % 2 != 0 ? 0 : all->nodes / 2 + shard;
 }
 
-/* The first slot of a shard; of the one behind the last: the number of slots. */
+/* The first slot of a shard; for the shard past the last, the number of slots. */
 static int stand_in_first_slot(const struct stand_in *all, int shard)
 {
     return shard * 16384 / (all->nodes / 2);
@@ -254,7 +254,7 @@ static void stand_in_accept(struct evconnlistener *listener, evutil_socket_t fd,
     bufferevent_enable(stream, EV_READ | EV_WRITE);
 }
 
-/* Listens on so many ports in a row. False: one of them is taken. */
+/* Listens on this many consecutive ports. False: one of them is taken. */
 static bool stand_in_listen(struct event_base *base, struct stand_in *all)
 {
     struct evconnlistener *listeners[NODES_MAX];
@@ -334,7 +334,7 @@ static void program_end(struct program *program)
     waitpid(program->pid, NULL, 0);
 }
 
-/* Reads what the program writes, for so long or until it has written `wanted` (NULL: nothing ends
+/* Reads what the program writes, for this long or until it has written `wanted` (NULL: nothing ends
  * it). Returns whether it has. *bytes grows by the number of bytes. */
 static bool program_read(struct program *program, int ms, const char *wanted, int64_t *bytes)
 {
@@ -416,7 +416,7 @@ static void bench_run_echo(void *context)
     }
 }
 
-/* The keys go to both programs in turn, so that both meet the same load of the machine. */
+/* The keys go to both programs in turn, so that both run under the same machine load. */
 static void bench_keys(struct program *dashboard, int nodes)
 {
     struct program echo = program_start(bench_run_echo, NULL);
@@ -491,7 +491,7 @@ static void bench_failovers(struct program *dashboard, struct stand_in *all)
         (double)took[FAILOVERS - 1] / 1000, 1000);
 }
 
-/* Lets nodes say so much that the history becomes as large as it ever gets. */
+/* Makes the nodes report enough new data for the history to reach its maximum size. */
 static void bench_history(struct program *dashboard, struct stand_in *all)
 {
     enum { STEP_MS = 10000 };

@@ -3,8 +3,8 @@
  * one thread for requests. The clients have certificates, and all keys are P-256. The servers are
  * measured in turn, and the results are medians.
  *
- * The cost depends much on the version of OpenSSL. So slotd is compared with redis-server with the
- * libraries of this system, and then with Redis 8 and Valkey with those of their packages. */
+ * The cost depends heavily on the version of OpenSSL. So slotd is compared with redis-server with
+ * the libraries of this system, and then with Redis 8 and Valkey with those of their packages. */
 #include "tests/support/file.h"
 #include "tests/support/node.h"
 #include "tests/support/pki.h"

@@ -82,7 +82,7 @@ static void set_port(const char *name, const struct node *node)
     setenv(name, scratch_printf("%d", node_port(node)), 1);
 }
 
-/* hosts: as on how many machines the commands run. Those of one machine see each other's files. */
+/* hosts: the number of simulated machines. Commands on one machine see each other's files. */
 static void run_at_once(struct cluster *cluster, const struct at_once *test, int hosts)
 {
     char line[4000];

@@ -57,7 +57,7 @@ Test(atomic_moves, reshard_and_rebalance)
         cr_expect(has_job(nodes[i], "success") && !has_used_migrate(nodes[i]));
 }
 
-/* Keys that have expired before the move are no loss. One that has vanished unexplained is. */
+/* Keys that expired before the move don't count as lost. A key that vanishes for no reason does. */
 Test(atomic_moves, keys_are_counted)
 {
     struct cluster *cluster =
@@ -144,7 +144,7 @@ Test(atomic_moves, running_migration_is_shown_cancelled_and_taken_over)
     cr_expect(has_job(source, "cancelled"), "%s", file_read(output, NULL));
     wait_until(LIMIT, has_job(target, "failed"));
 
-    /* Somebody else has begun to move some of the slots. */
+    /* Another client has begun to move some of the slots. */
     node_expect(source, "OK", "CLUSTER MIGRATESLOTS SLOTSRANGE 500 1500 NODE %s", node_id(target));
     cr_expect_eq(
         slotctl("%s reshard --to %s --range 0-999 --yes", options, node_address(cluster->nodes[2])),
@@ -185,7 +185,7 @@ static void move_between_peers(const char *peer, bool at_target, const char *beg
     cr_expect(has_used_migrate(source));
     cr_expect_eq(cluster_count_wrong(cluster, "k", KEYS), 0);
 
-    /* Somebody else moves a slot, which takes 100 seconds. */
+    /* Another client moves a slot, which takes 100 seconds. */
     node_expect(source, "OK", "CONFIG SET rdb-key-save-delay 100000");
     cr_assert_neq(
         node_text(at_target ? target : source, scratch_printf(begin, node_id(target)))[0], '-');

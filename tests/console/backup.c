@@ -207,8 +207,8 @@ TEST_BOTH(console_backup, existing_keys_are_not_overwritten)
 
 /* --- interruptions --- */
 
-/* A primary that doesn't answer holds the restore up half-way. Then slotctl is killed, and the
- * primary, too. */
+/* A primary that doesn't answer holds the restore up half-way. Then slotctl is killed, and so is
+ * the primary. */
 static void killed_restore_continues(void)
 {
     enum { KEYS = 20000 };
@@ -274,8 +274,8 @@ static int count_many(struct node *node, int step, const char *value)
     return count;
 }
 
-/* The node has "old" everywhere, and the command replaces that by "saved". It is killed half-way, and
- * clients go on with what it has written. Returns what `slotctl resume` prints as JSON. */
+/* The node has "old" everywhere, and the command replaces that by "saved". It is killed half-way,
+ * and clients keep using what it has written. Returns what `slotctl resume` prints as JSON. */
 static json_t *resume_after_newer_writes(struct node *node, const char *command)
 {
     int port = node_port(node), status, newer = 0;
@@ -310,7 +310,7 @@ static void resumed_restore_leaves_newer_writes(void)
 
 TEST_BOTH(console_backup, resumed_restore_leaves_newer_writes)
 
-/* Nobody knows which keys it has written, so all that are there stay. */
+/* It isn't known which keys it has written, so all existing keys are kept. */
 static void resumed_import_leaves_newer_writes(void)
 {
     struct node *node = node_start_owner(""), *source = node_start("");
@@ -400,7 +400,7 @@ Test(console_backup, damaged_files_are_found_before_anything_is_written)
 }
 
 /* A file with a key that has expired, one of another database, and one that only a newer server
- * knows. Nothing is written while the other database is left out without a word of the user. */
+ * knows. Nothing is written if the other database would be left out without the user's consent. */
 Test(console_backup, keys_that_cannot_be_restored_are_counted)
 {
     static const char data[] =

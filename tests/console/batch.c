@@ -198,8 +198,8 @@ Test(console_batch, other_servers_are_no_nodes)
     }
 }
 
-/* A node in protected mode answers so before it reads anything. Without other hosts, no real node
- * can be made to do it. */
+/* A node in protected mode answers this way before it reads anything. Without other hosts, no real
+ * node can be made to do it. */
 Test(console_batch, protected_mode_is_named)
 {
     int port = port_reserve();
@@ -219,7 +219,7 @@ Test(console_batch, protected_mode_is_named)
 
 /* --- exec --- */
 
-/* What a node says can't command the terminal, here to change its title. */
+/* A node's reply can't control the terminal, here to change its title. */
 static void expect_no_raw_text(int port)
 {
     static const char *const commands[] = { "exec", "call" };
@@ -242,7 +242,7 @@ static void expect_no_raw_text(int port)
     cr_expect_eq(code, 0, "%s", slotctl_output);
     cr_expect(slotctl_printed("1) (error) ERR ?]0;x?\r\n2) ?]0;y?\r\n"), "%s", slotctl_output);
 
-    /* JSON has the whole text, but no control character: U+009B begins a terminal's command. */
+    /* JSON has the whole text, but no control character: U+009B begins an escape sequence. */
     cr_expect_eq(slotctl("-p %d --json exec ECHO '\302\23331m|\302\237\302\240|\177|"
                          "\342\200\247\342\200\250\342\200\251\342\200\252'",
                      port),
@@ -466,7 +466,7 @@ Test(console_batch, keep_going_stops_at_an_invalid_line)
         slotctl_output);
 }
 
-/* Commands that may change more than the keys that they name run only if somebody confirms them: in
+/* Commands that may change more than the keys that they name run only if the user confirms them: in
  * exec and call, with --json, and in batch files. */
 static void expect_confirmation(int port, const char *command, bool asks)
 {
@@ -669,7 +669,7 @@ Test(console_batch, up_and_down)
     cr_expect_eq(slotctl("down --dir %s --yes", moved), 0, "%s", slotctl_output);
 }
 
-/* The cluster has no keys, so that it could be taken for one that was never finished. */
+/* The cluster has no keys, so it could be taken for one that was never finished. */
 Test(console_batch, up_brings_a_failed_primary_back)
 {
     int port = port_reserve_row(6);

@@ -262,7 +262,7 @@ Test(console_change, existing_keys_are_overwritten_only_with_replace)
     struct node *target = source == cluster->nodes[2] ? cluster->nodes[1] : cluster->nodes[2];
     node_expect(source, "OK", "SET {x}:key source");
     node_expect(target, "OK", "CLUSTER SETSLOT %u IMPORTING %s", slot, node_id(source));
-    for (int i = 0; i < MORE; i++) { /* more than one MIGRATE takes */
+    for (int i = 0; i < MORE; i++) { /* more than fit in one MIGRATE */
         node_expect(source, "OK", "SET {x}:%d source", i);
         node_expect(target, "OK", "ASKING");
         node_expect(target, "OK", "SET {x}:%d target", i);
@@ -411,7 +411,7 @@ Test(console_change, slot_whose_target_is_gone_goes_elsewhere)
     json_decref(now);
 }
 
-/* The command that slotctl has named for going on, without "slotctl". */
+/* The command that slotctl has suggested for resuming, without "slotctl". */
 static const char *continuation(void)
 {
     static const char before[] = "to continue: slotctl ";
@@ -493,7 +493,7 @@ Test(console_change, reshard_whose_target_dies, LONG_TEST)
     cr_expect_eq(cluster_count_wrong(cluster, "key:", 8000), 0);
 }
 
-/* A redis-server can do nothing else while it waits for the target. The others must not take it for
+/* A redis-server can do nothing else while it waits for the target. The others must not mark it as
  * failed, too. */
 static void reshard_whose_target_hangs(void)
 {
@@ -570,7 +570,7 @@ static void failover_and_wait(void)
     cr_expect_str_eq(node_role(primary), "slave");
     cr_expect(slotctl_printed("is primary after"), "%s", slotctl_output);
 
-    /* The old primary can't take over from one to which it has never connected. */
+    /* The old primary can't take over from a node to which it has never connected. */
     cr_expect_eq(slotctl("-p %d wait synced", port), 0, "%s", slotctl_output);
     node_kill(replica); /* the new primary */
     cr_expect_eq(slotctl("-p %d wait ok --timeout 40", port), 0, "%s", slotctl_output);

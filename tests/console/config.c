@@ -1,4 +1,4 @@
-/* `slotctl config`: changes of directives, and how they are taken back. */
+/* `slotctl config`: changes of directives, and how they are undone. */
 #include "tests/support/dashboard.h"
 #include "tests/support/scratch.h"
 #include "tests/support/shell.h"
@@ -40,7 +40,7 @@ static void nodes_keep_their_own_addresses(void)
     node_expect(b, "[cluster-announce-port, 0]", shown);
     cr_expect_eq(slotctl(set, port, "cluster-announce-port", 0, ""), 0, "%s", slotctl_output);
 
-    /* As for a node behind a proxy, at which nobody listens here. */
+    /* As for a node behind a proxy; here nothing listens at the proxy's address. */
     cr_assert_eq(slotctl(set, port, "cluster-announce-port", new, at_b), 0, "%s", slotctl_output);
     wait_until(20000, is_announced(cluster, new));
     cr_expect_eq(slotctl("-p %d --yes config undo", port), 0, "%s", slotctl_output);
@@ -68,8 +68,8 @@ static void nodes_keep_their_own_addresses(void)
 
 TEST_BOTH(console_config, nodes_keep_their_own_addresses)
 
-/* No password is kept, so a change of one can't be taken back, and no older change is in its
- * place. */
+/* No password is stored, so a password change can't be undone, and no older change is undone
+ * instead. */
 static void changes_of_passwords_are_not_skipped(void)
 {
     struct cluster *cluster = cluster_start(3, 0, "");
@@ -98,13 +98,13 @@ static void changes_of_passwords_are_not_skipped(void)
     cr_expect_eq(slotctl("-p %d --yes config undo maxmemory", port), 0, "%s", slotctl_output);
     node_expect(a, "[maxmemory, 0]", shown);
 
-    /* Such values can't be kept either. No node is left out without a word. */
+    /* Such values can't be kept either. No node is skipped silently. */
     cr_expect_eq(slotctl("-p %d --yes config set masteruser a\xff", port), 2, "%s", slotctl_output);
     node_expect(a, "OK", "CONFIG SET masteruser a\xff");
     cr_expect_eq(slotctl("-p %d --yes config set masteruser ann", port), 2, "%s", slotctl_output);
     node_expect(a, "OK", "CONFIG SET masteruser %s", "");
 
-    /* From then on, the nodes let only those in who know it. */
+    /* From then on, the nodes accept only clients that know it. */
     cr_expect_eq(slotctl("-p %d --yes config set requirepass word --rewrite", port), 0, "%s",
         slotctl_output);
     cr_expect_eq(slotctl("-p %d -a word config diff", port), 0, "%s", slotctl_output);
@@ -157,7 +157,7 @@ Test(console_config, resume_undoes_no_other_change)
     cr_expect(slotctl_printed("has already been undone"), "%s", slotctl_output);
     node_expect(node, "[masteruser, ann]", shown);
 
-    /* Finishing a change doesn't make it two. */
+    /* Finishing a change doesn't record it twice. */
     cr_assert_eq(slotctl("%s config set masteruser joe --rewrite", yes), 1, "%s", slotctl_output);
     node_expect(node, "OK", "ACL SETUSER default +config|rewrite");
     cr_expect_eq(slotctl("%s resume 2", yes), 0, "%s", slotctl_output);

@@ -18,7 +18,7 @@ TestSuite(console_connect, .init = nodes_begin, .fini = nodes_end, .timeout = 18
 
 static const char *certificates; /* their folder */
 
-/* Makes NAME.pem, with its key, for these names; it expires after so many days. */
+/* Makes NAME.pem, with its key, for these names; it expires after this many days. */
 static void certificate_make(const char *name, const char *names, int days)
 {
     const char *output;
@@ -58,7 +58,7 @@ static void use_certificate(struct node *node, const char *name)
         certificates, name, certificates, name);
 }
 
-/* Whether slotctl can't connect, with this part in its sentence. */
+/* Whether slotctl fails to connect, with this text in its error message. */
 #define expect_refusal(part, ...)                                                                  \
     do {                                                                                           \
         cr_expect_eq(slotctl(__VA_ARGS__), 3, "%s", slotctl_output);                               \
@@ -220,8 +220,8 @@ Test(console_connect, the_first_node_that_answers_counts)
     node_resume(nodes[0]);
 }
 
-/* Where slotctl may not open enough files for all nodes, it says that instead of calling them
- * silent. It raises its soft limit by itself. */
+/* Where slotctl may not open enough files for all nodes, it says that instead of reporting them as
+ * unresponsive. It raises its soft limit by itself. */
 Test(console_connect, nodes_above_the_limit_of_files_are_not_asked)
 {
     enum { FILES = 9 };
@@ -243,7 +243,7 @@ Test(console_connect, nodes_above_the_limit_of_files_are_not_asked)
     cr_expect(slotctl_printed("16384/16384 slots"), "%s", slotctl_output);
 }
 
-/* The nodes announce ports at which nobody listens, as they do in containers. Their bus works. */
+/* The nodes announce ports at which nothing listens, as they do in containers. Their bus works. */
 static void announced_addresses_are_mapped(void)
 {
     struct cluster *cluster = cluster_start(3, 0, "repl-diskless-sync-delay 0\n");
@@ -390,7 +390,7 @@ Test(console_connect, named_clusters)
     cr_expect(slotctl_printed("@command\n"), "%s", slotctl_output);
 }
 
-/* The beginning of a password is another password, and the end of a comment is no setting. */
+/* A truncated password is a different password, and the rest of a long comment is not a setting. */
 Test(console_connect, passwords_and_settings_are_never_cut)
 {
     const char *most = scratch_printf("%0511d", 0),
@@ -421,7 +421,7 @@ Test(console_connect, passwords_and_settings_are_never_cut)
     cr_expect_eq(slotctl("-p %d exec PING", port), 2, "%s", slotctl_output);
 }
 
-/* What ps shows to everybody. */
+/* What ps shows to all users. */
 static const char *shown_arguments(pid_t pid)
 {
     const char *line;

@@ -108,7 +108,7 @@ static const char *const places[] = { "{primary}", "{replica}", "{empty}", "{oth
     "{folder}", "{free}", "{rdb}", "{third}" };
 enum { PLACES = sizeof places / sizeof *places };
 
-/* The row's arguments with the places filled in. */
+/* The row's arguments with the placeholders filled in. */
 static const char *fill_in(const struct row *row, const char *const values[PLACES])
 {
     const char *text = row->arguments;
@@ -216,7 +216,7 @@ static void check_dry_run(const struct row *row, void *context)
     json_decref(document);
 }
 
-/* A cluster, and all else that the rows name. */
+/* A cluster, and everything else that the rows name. */
 static struct run start_run(void)
 {
     static const char config[] = "cluster-enabled yes\n";

@@ -1,5 +1,5 @@
 /* Nodes fail, and slotctl is killed, in the middle of each of its operations. Whatever happens, the
- * operation ends, and `slotctl resume` and `fix` bring the cluster home: all slots are served, and
+ * operation ends, and `slotctl resume` and `fix` restore the cluster: all slots are served, and
  * each key is there once, with its value.
  *
  * FAULT_ROUNDS=N does N random operations with random faults, from RANDOM_SEED. */
@@ -55,7 +55,7 @@ static void start_cluster(void)
         slotctl_output);
 }
 
-/* The n-th primary with slots, or another node that isn't it. */
+/* The n-th primary; n wraps around. */
 static struct node *primary(int n)
 {
     struct node *found[32];
@@ -231,7 +231,7 @@ static void heal(enum fault fault, const struct roles *roles)
         node_expect(roles->target, "OK", "CONFIG SET maxmemory 0");
 }
 
-/* --- coming home --- */
+/* --- recovery --- */
 
 /* Whether the node knows others. */
 static bool is_member(struct node *node)
@@ -299,7 +299,7 @@ static void make_replicas(void)
     }
 }
 
-/* Replicas have as many keys as their primaries: else the next failover loses some. */
+/* Replicas have as many keys as their primaries; otherwise the next failover loses some. */
 static bool replicas_are_complete(void)
 {
     for (int i = 0; i < cluster->count; i++) {
@@ -313,7 +313,7 @@ static bool replicas_are_complete(void)
     return true;
 }
 
-/* Names a key that its owner hasn't, and how many keys each node has in its slot. */
+/* Names a key that its owner lacks, and how many keys each node has in its slot. */
 static const char *describe_loss(void)
 {
     for (int i = 0; i < KEYS; i++) {
@@ -364,7 +364,7 @@ static void bring_home(const char *what, const char *said)
             (slotctl("-p %d check", other_port(NULL, NULL)), slotctl_output));
 }
 
-/* Runs an operation with a fault after some time, and brings the cluster home. */
+/* Runs an operation with a fault after some time, and restores the cluster. */
 static void run_case(int operation, enum fault fault, int n, int after_ms, int lasts_ms)
 {
     struct roles roles = { .n = n, .source = primary(n), .target = primary(n + 1) };
@@ -376,7 +376,7 @@ static void run_case(int operation, enum fault fault, int n, int after_ms, int l
     pid_t pid = slotctl_start(
         output, scratch_printf("-p %d --yes %s", other_port(roles.source, roles.target), line));
     wait_for(20000, file_size(output) > 0 || slotctl_has_ended(pid));
-    usleep((useconds_t)after_ms * 1000); /* when the fault comes: it waits for nothing */
+    usleep((useconds_t)after_ms * 1000); /* times the fault; not a wait for a condition */
     fail(fault, &roles, pid);
     wait_at_most(
         lasts_ms, slotctl_has_ended(pid)); /* some operations wait until the node is back */

@@ -521,7 +521,7 @@ static void finds_silent_nodes(void)
 
 TEST_BOTH(console_findings, finds_silent_nodes)
 
-/* slotd serves its other slots beside a script. */
+/* slotd serves its other slots while a script runs. */
 Test(console_findings, finds_a_script_that_blocks_slots)
 {
     struct cluster *cluster = cluster_start(3, 0, "busy-reply-threshold 100\n");
@@ -588,7 +588,7 @@ static void finds_refused_writes(void)
     node_expect(node, "[min-replicas-to-write, 1]", "CONFIG GET min-replicas-to-write");
     expect_clean(port);
 
-    /* A folder stands where the file has to be. */
+    /* There is a folder in place of the file. */
     const char *path = node_path(node, "dump.rdb");
     remove(path);
     cr_assert_eq(mkdir(path, 0700), 0);
@@ -606,7 +606,7 @@ static void finds_refused_writes(void)
 
 TEST_BOTH(console_findings, finds_refused_writes)
 
-/* Sets maxmemory a little above what the node uses now, and looks whether check finds that. */
+/* Sets maxmemory a little above what the node uses now, and tests whether check reports that. */
 static bool fills_its_memory(struct node *node, int port)
 {
     int64_t used = node_info_number(node, "used_memory");
@@ -631,7 +631,7 @@ static void finds_what_differs_and_what_will_be_full(void)
     expect_over(port, "settings-differ");
     node_expect(node, "[cluster-node-timeout, 2000]", "CONFIG GET cluster-node-timeout");
 
-    /* Beside a large value, the buffers of clients that come and go don't matter. */
+    /* Compared with a large value, the buffers of clients that come and go don't matter. */
     node_expect(node, "OK", "SET %s %s", cluster_find_key(cluster, node),
         scratch_printf("%0*d", 10 << 20, 0));
     cr_expect(wait_for(FINDING_LIMIT_MS, fills_its_memory(node, port)), "%s", slotctl_output);

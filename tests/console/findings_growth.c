@@ -35,7 +35,7 @@ static bool is_said(const char *before, bool past)
     return true;
 }
 
-/* Lets the first two nodes lose their replicas, which then need all data, and gives them more
+/* Makes the first two nodes lose their replicas, which then need a full sync, and gives them more
  * clients. */
 static void disturb(void)
 {
@@ -47,7 +47,7 @@ static void disturb(void)
         client_queue(node_client(node), "CLIENT KILL TYPE replica");
         client_expect_success(node_client(node), 2);
     }
-    usleep(STEP_US); /* the pace of the damage: it waits for nothing */
+    usleep(STEP_US); /* paces the damage; not a wait for a condition */
 }
 
 Test(console_findings_growth, finds_what_grows_and_repeats)
@@ -65,8 +65,8 @@ Test(console_findings_growth, finds_what_grows_and_repeats)
     waitpid(watch, NULL, 0);
 }
 
-/* Lets the first two nodes answer late. With one round per call, the pauses of wait_for would add up
- * to a period of one second, and every PING could arrive while the nodes run. */
+/* Makes the first two nodes answer late. With one round per call, the pauses of wait_for would add
+ * up to a period of one second, and every PING could arrive while the nodes run. */
 static void stutter(void)
 {
     enum { STOPPED_US = 700000, RUNS_US = 50000, ROUNDS = 5 };

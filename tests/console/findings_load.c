@@ -61,7 +61,7 @@ Test(console_findings_load, finds_open_slots_but_no_move_that_goes_on)
             node_expect(primaries[n], "OK", "MIGRATE 127.0.0.1 %d {%s}:%d 0 5000",
                 node_port(primaries[!n]), tags[n], moved);
         moved++;
-        usleep(100000); /* the pace of the moves: it waits for nothing */
+        usleep(100000); /* paces the moves; not a wait for a condition */
     }
     cr_expect_null(strstr(file_read(output, NULL), "open"), "%s", file_read(output, NULL));
     for (int n = 0; n < 2; n++)
@@ -100,7 +100,7 @@ Test(console_findings_load, finds_nodes_that_only_slotctl_misses)
     cr_expect_not(slotctl_printed("problem\""), "%s", slotctl_output);
 }
 
-/* Pauses both primaries, when an earlier pause has ended, and looks what check finds. */
+/* Pauses both primaries, when an earlier pause has ended, and sees what check finds. */
 static bool pause_and_look(unsigned *seen)
 {
     expect_both("CLIENT PAUSE %lld ALL", (long long)(9000 * test_slowness()));
@@ -117,7 +117,7 @@ Test(console_findings_load, finds_nodes_that_let_clients_wait)
     unsigned found = 0;
     cr_expect(wait_for(FINDING_LIMIT_MS, pause_and_look(&found)), "%s", slotctl_output);
     expect_clean(port);
-    node_expect(primaries[0], "OK", "CLIENT PAUSE 600000 WRITE"); /* redis-server doesn't tell it */
+    node_expect(primaries[0], "OK", "CLIENT PAUSE 600000 WRITE"); /* not reported by redis-server */
     expect_found(port, "writes-paused", "problem", "is blocking writes");
     cr_expect_eq(slotctl("-p %d fix writes-paused --yes", port), 0, "%s", slotctl_output);
     expect_clean(port);
@@ -178,7 +178,7 @@ Test(console_findings_load, finds_nodes_that_others_do_not_know)
     }
 }
 
-/* With two of three primaries gone, nobody can say that others have failed. */
+/* With two of three primaries gone, no node can be marked as failed. */
 Test(console_findings_load, finds_nodes_that_are_suspected)
 {
     start_cluster(1, "cluster-replica-no-failover yes\n");
@@ -361,7 +361,7 @@ static void expect_hot_key_of_a_single_node(void)
     if (has_hotkeys(node)) {
         cr_expect(slotctl_printed("of the traffic is with 127.0.0.1 (user default, "), "%s",
             slotctl_output);
-        /* Somebody else's results stay. */
+        /* Another client's results are kept. */
         node_expect(node, "OK", "HOTKEYS START METRICS 1 NET SAMPLE 2");
         node_expect(node, "OK", "HOTKEYS STOP");
         cr_expect(wait_for(FINDING_LIMIT_MS,

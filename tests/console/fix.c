@@ -93,7 +93,7 @@ static void keys_left_behind_go_to_the_owner(void)
     node_expect(owner, "old", "GET {a}:both");
     expect_clean(port);
 
-    /* While clients write new keys, the number of all keys doesn't tell of one more. */
+    /* While clients write new keys, the number of all keys doesn't reveal one extra key. */
     leave_key(other, owner, "{a}:late", "value");
     struct writer *writer = writer_start(
         cluster, &(struct writer_options){ .threads = 2, .keys = 200000, .pause_us = 1 });
@@ -315,7 +315,7 @@ static void importing_node_hears_of_a_takeover(void)
             "%s", slotctl_output);
         cr_expect_not(slotctl_printed("cluster bus port"), "%s", slotctl_output);
     }
-    slotctl("-p %d fix --yes", port); /* a node is down, and stays so */
+    slotctl("-p %d fix --yes", port); /* a node is down, and stays down */
     cr_expect_eq(slotctl("-p %d wait ok --timeout 20", port), 0, "%s", slotctl_output);
     node_expect(importer, "cluster_state:ok*", "CLUSTER INFO");
 }

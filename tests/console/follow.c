@@ -185,7 +185,7 @@ Test(console_follow, keys_stay_when_the_source_loses_them)
     node_expect(cluster_owner_of_key(target, "a"), "1", "GET a");
 }
 
-/* slotctl has the names of the keys and is held up by the cluster. When it goes on, the keys are
+/* slotctl has the names of the keys and is held up by the cluster. When it continues, the keys are
  * gone, and FLUSHALL is far back in the stream. */
 Test(console_follow, changed_keys_stay_when_a_flush_overtakes_their_copy)
 {

@@ -158,7 +158,7 @@ static void create_goes_on_when_a_node_restarts(void)
 
 TEST_BOTH(console_interrupted, create_goes_on_when_a_node_restarts)
 
-/* A node may have keys by now, so nobody is told to reset it. */
+/* A node may have keys by now, so the user isn't told to reset it. */
 static void failed_create_continues(void)
 {
     struct cluster *cluster = cluster_start_nodes(3, 0, "");
@@ -300,7 +300,7 @@ static void lose_keys_in_a_reshard(const char *config, int database)
         node_text(source, "CLUSTER BUMPEPOCH");
         wait_until(10000, node_integer(target, "CLUSTER COUNTKEYSINSLOT %u", slot) == 0);
     }
-    node_expect(target, "0", "DEL {a}"); /* one command explains no loss in two slots */
+    node_expect(target, "0", "DEL {a}"); /* one command doesn't explain losses in two slots */
     for (int i = 0; i < 100; i++)        /* nor do scripts that delete nothing */
         node_expect(target, "1", "EVAL %s 0", "return 1");
     kill(pid, SIGCONT);
@@ -326,7 +326,7 @@ Test(console_interrupted, keys_that_a_reshard_has_lost_in_another_database_count
     lose_keys_in_a_reshard("cluster-databases 4\n", 3);
 }
 
-/* Runs slotctl as if on another machine, where no file tells of the first one. */
+/* Runs slotctl as if on another machine, where no file records the first run. */
 static int elsewhere(const char *line)
 {
     return shell_run(SLOTCTL_LIMIT_MS, &slotctl_output, "XDG_STATE_HOME=%s/elsewhere %s %s",

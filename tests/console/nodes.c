@@ -177,7 +177,7 @@ static void wait_knows_whether_replicas_are_in_sync(void)
 
 TEST_BOTH(console_nodes, wait_knows_whether_replicas_are_in_sync)
 
-/* Waits for the event that this finding has begun, or that it is over. */
+/* Waits for the event that this finding has begun, or that it is resolved. */
 static void expect_event(const char *output, const char *kind, const char *text, bool over)
 {
     const char *pattern = scratch_printf("*\"finding\":\"%s\",\"severity\":\"%s\",\"text\":\"%s%s*",
@@ -243,7 +243,7 @@ TEST_BOTH(console_nodes, watch_prints_events_as_lines)
 static void replaced_primary_loses_no_write(void)
 {
     struct cluster *cluster = start_cluster();
-    struct node *old = cluster->nodes[2]; /* the writer asks the first where it knows no better */
+    struct node *old = cluster->nodes[2]; /* the writer's fallback is the first node */
     struct node *new_node = node_start(
         "cluster-enabled yes\nmaxmemory-policy allkeys-lru\ncluster-node-timeout 5000\n");
     int port = cluster_first_port(cluster);
@@ -262,7 +262,7 @@ static void replaced_primary_loses_no_write(void)
         0, "%s", slotctl_output);
     cr_expect_str_eq(node_role(new_node), "master");
     cr_expect_eq(node_integer(old, "DBSIZE"), 0);
-    node_stop(old); /* else clients may ask it, and hear that it has no slots */
+    node_stop(old); /* otherwise clients may ask it, and hear that it has no slots */
     writer_wait_round(writer, 20000);
     writer_stop(writer);
     cr_expect_eq(writer_count_lost(writer, INT64_MAX), 0);
@@ -373,7 +373,7 @@ static void rolling_warns_no_other_console(void)
 
 TEST_BOTH(console_nodes, rolling_warns_no_other_console)
 
-/* Only a console that doesn't know of it wonders why the node has started later than others. */
+/* Only a console that doesn't know of it reports that the node started later than others. */
 static void rolling_restarts_are_no_findings(void)
 {
     struct cluster *cluster = cluster_start(3, 1, "enable-debug-command yes\n");
@@ -527,7 +527,7 @@ static void import_copies_all_keys(void)
 
 TEST_BOTH(console_nodes, import_copies_all_keys)
 
-/* Ten keys expire in every millisecond, so some are read in their last one. */
+/* Ten keys expire per millisecond, so some are read in their last one. */
 Test(console_nodes, import_makes_no_key_permanent)
 {
     struct node *old = node_start_program("redis-server", ""), *node = node_start_owner("");

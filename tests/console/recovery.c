@@ -26,7 +26,7 @@ struct shard {
     struct node *primary, *replica;
     enum saving saving;
     enum copy copy;
-    int64_t keys; /* that a node of the shard has at least, in memory or on its disk */
+    int64_t keys; /* the shard has at least this many, in a node's memory or on its disk */
     bool is_down;
 };
 
@@ -134,7 +134,7 @@ static void start_again(struct shard *shard, const char *advice)
     shard->is_down = false;
 }
 
-/* Lets the replica take over, and allows the loss that has been named for these slots alone. */
+/* Makes the replica take over, and accepts the reported loss for these slots alone. */
 static void fix(const char *advice, const json_t *finding)
 {
     const char *command = strstr(advice, "slotctl -h");

@@ -1,4 +1,5 @@
-/* All that an interrupted move of slots can leave behind, also one of redis-cli or of `redis-cli
+/* Everything that an interrupted move of slots can leave behind, including a move by redis-cli or
+ * `redis-cli
  * --cluster fix`, is done to one cluster at once. `slotctl fix` repairs it and loses no key, also
  * when roles have changed in between, or when fix itself is killed or a node dies in the middle. */
 #include "common/slot.h"
@@ -18,7 +19,7 @@ enum { KEYS = 9 /* of each slot */, PRIMARIES = 3 };
 
 static struct cluster *cluster;
 
-/* --- damages --- */
+/* --- kinds of damage --- */
 
 /* A slot with its owner and the two other primaries. */
 struct place {
@@ -121,7 +122,7 @@ enum { DAMAGES = sizeof damages / sizeof *damages };
 
 /* --- making and checking them --- */
 
-/* A tag for each damage: "{0}" and so on. */
+/* A tag for each kind of damage: "{0}" and so on. */
 static struct place place_of(int damage)
 {
     struct place place = { .tag = scratch_printf("{%d}", damage) };
@@ -201,7 +202,7 @@ static bool has_begun(const char *output)
 }
 
 /* Starts fix, and interrupts it when it has begun to change something: with a signal, or (0)
- * because a node dies. Returns whether it has repaired all the same. */
+ * because a node dies. Returns whether it completed the repair anyway. */
 static bool interrupt_fix(const char *options, int signal)
 {
     const char *output = scratch_printf("%s/fix.out", scratch_folder());

@@ -1,4 +1,5 @@
-/* What a node has just got from an operation is there, too, when its replica has taken over. */
+/* What a node has just received from an operation is still there after its replica has taken
+ * over. */
 #include "common/slot.h"
 #include "tests/support/expect_finding.h"
 #include "tests/support/file.h"
@@ -28,7 +29,7 @@ static char *random_text(size_t len)
     return text;
 }
 
-/* The replica of the target has stopped when the reshard begins, and goes on when the target is
+/* The replica of the target has stopped when the reshard begins, and resumes when the target is
  * dead. The values are larger than what the kernel keeps for the replica. */
 static void moved_keys_outlive_the_target(void)
 {
@@ -67,7 +68,7 @@ static void moved_keys_outlive_the_target(void)
 
 TEST_BOTH(console_takeover, moved_keys_outlive_the_target)
 
-/* Lets the replica believe that `source` still has the slot, with a newer epoch than that of its
+/* Makes the replica believe that `source` still has the slot, with a newer epoch than that of its
  * real owner. This happens where a node misses a message of the owner. It refuses the next ones,
  * until it hears from the source. */
 static void forget_owner(struct node *replica, struct node *source, const char *epoch)

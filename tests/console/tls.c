@@ -38,7 +38,7 @@ Test(console_tls, switches_a_running_cluster)
     expect_slotctl(1, "has no tls-cert-file", "%s", on);
     for (int i = 0; i < cluster->count; i++) {
         use_certificate(cluster->nodes[i], i == 3 ? "foreign" : "node");
-        if (i > 0) /* other ports than reserved ones may be in use */
+        if (i > 0) /* unreserved ports may be in use */
             node_expect(cluster->nodes[i], "OK", "CONFIG SET tls-port %d", port_reserve());
     }
     expect_slotctl(

@@ -186,7 +186,7 @@ Test(tui, keys_mean_the_same_in_all_lists)
     press(terminal, "3 y", scratch_printf("clipboard: %s", node_id(cluster->nodes[0])));
     press(terminal, "1 r", "mark slots first");
 
-    /* What other terminals send for End, and for Ctrl-Right, which is no key of the dashboard. */
+    /* What other terminals send for End, and for Ctrl-Right, which the dashboard doesn't use. */
     terminal_press(terminal, "1");
     terminal_type(terminal, "\033[4~");
     press(terminal, "Enter", node_id(cluster->nodes[5]));
@@ -444,7 +444,7 @@ Test(tui, adds_and_removes_nodes)
     press_away(terminal, "Enter", "Add a node");
     terminal_wait(terminal, OPERATION_MS, "7 nodes  16384 slots");
     wait_until(SHOW_MS, strstr(node_text(added, "ROLE"), "slave") != NULL);
-    terminal_wait(terminal, OPERATION_MS, "done in "); /* else this replaces the next message */
+    terminal_wait(terminal, OPERATION_MS, "done in "); /* or this replaces the next message */
     const char *events = file_read(output, NULL);      /* of another console */
     cr_expect(
         strstr(events, "is new") != NULL && strstr(events, "not connected") == NULL, "%s", events);
@@ -528,7 +528,7 @@ Test(tui, repairs_the_worst_problem_with_three_keys)
     quit(terminal);
 }
 
-/* What slotctl can't repair it explains, and opens the page or view that helps. */
+/* slotctl explains what it can't repair, and opens the page or view that helps. */
 Test(tui, shows_more_of_what_it_cannot_repair)
 {
     struct cluster *cluster = start_cluster();
@@ -645,7 +645,7 @@ Test(tui, goes_on_while_a_node_hangs)
     terminal_wait(terminal, SHOW_MS, scratch_printf("%s ", port_text(replica)));
     cr_assert(wait_for(
         OPERATION_MS, terminal_shows(terminal, "silent ") || terminal_shows(terminal, "failed ")));
-    int slow = 0; /* once, the machine may be it */
+    int slow = 0; /* one may be due to machine load */
     for (int i = 0; i < 3; i++) {
         int64_t deadline = wait_deadline(1500);
         press(terminal, "2", "slots per dot");

@@ -23,11 +23,11 @@ enum { ITEMS_MAX = 6, SECONDS = 5000 };
 /* What is known of an element. Its name is "" in a string and in a list. */
 struct item {
     struct bytes name, text;
-    const char *expires; /* as HPEXPIRETIME says it */
+    const char *expires; /* as HPEXPIRETIME reports it */
 };
 
 struct value {
-    const char *type, *expires; /* of the key, as PEXPIRETIME says it */
+    const char *type, *expires; /* of the key, as PEXPIRETIME reports it */
     struct bytes key;
     struct item items[ITEMS_MAX + 1]; /* one may be added */
     int count;
@@ -370,7 +370,8 @@ Test(tui_edits, need_the_permission_for_transactions)
     terminal_end(terminal);
 }
 
-/* A member is only renamed: not to one that is there, and not to itself, which would delete it. */
+/* A member is only renamed, and neither to an existing member nor to itself, which would delete
+ * it. */
 Test(tui_edits, members_are_never_merged)
 {
     struct cluster *cluster = cluster_start(3, 0, "%s", "");

@@ -21,8 +21,8 @@ static struct terminal *open_keys(
     return terminal;
 }
 
-/* An editor that says how much it has got, and appends a line from its terminal. Other files beside
- * the text must go, too. */
+/* An editor that says how much text it received, and appends a line from its terminal. Other files
+ * beside the text must go, too. */
 static const char *make_editor(void)
 {
     const char *editor = scratch_printf("%s/editor", scratch_folder());
@@ -55,7 +55,7 @@ Test(tui_keys, long_texts_are_changed_in_an_editor)
     press(terminal, "Down Enter", "changed text");
     node_expect(node, "0one", "GETRANGE text 1999 -1"); /* without the last newline */
 
-    /* A client comes in between: the text of the user isn't lost. */
+    /* Another client writes in the meantime: the user's text isn't lost. */
     press(terminal, "e", "the editor has 2003 bytes");
     node_expect(node, "2004", "APPEND text !");
     enter(terminal, "two", "instead of 2,003");

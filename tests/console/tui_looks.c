@@ -14,7 +14,8 @@ enum { DEMO_MS = 60000 };
 
 TestSuite(tui_looks, .init = nodes_begin, .fini = nodes_end, .timeout = 120);
 
-/* The ground of the word OK in the first line, as the number of a colour; -1: it isn't there. */
+/* The background of the word OK in the first line, as the number of a colour; -1: it isn't
+ * there. */
 static int ground_of_verdict(struct terminal *terminal)
 {
     const char *screen = terminal_painted(terminal), *word = strstr(screen, " OK ");
@@ -70,7 +71,8 @@ Test(tui_looks, themes_have_colours_of_their_own)
     quit(terminal);
 }
 
-/* The scripts find the folder of the demo by their own place, so the test has copies. */
+/* The scripts find the folder of the demo relative to their own location, so the test has
+ * copies. */
 Test(tui_looks, demo_starts_and_stops)
 {
     const char *output, *tools = program_path("tests/tool/demo");

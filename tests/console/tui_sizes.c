@@ -90,7 +90,7 @@ static void run_plan(struct terminal *terminal)
     terminal_press(terminal, "Enter");
 }
 
-/* Waits for what an operation brings about. A failure prints the screen. */
+/* Waits for the effect of an operation. A failure prints the screen. */
 #define wait_done(terminal, condition)                                                             \
     cr_assert(wait_for(OPERATION_MS, condition), "this is not done: %s\n%s", #condition,           \
         terminal_screen(terminal))
@@ -187,12 +187,13 @@ static void run_command(
         terminal_wait(terminal, SHOW_MS, plan);
         terminal_press(terminal, "Down Enter");
     }
-    terminal_wait(terminal, OPERATION_MS, "\n Esc back"); /* x would cancel it before */
+    terminal_wait(terminal, OPERATION_MS, "\n Esc back"); /* until then, x would cancel it */
     terminal_wait(terminal, SHOW_MS, result);
 }
 
-/* The node with whose address the dashboard was started: if that kept it, it would never be OK
- * again. Not one of the first shard, which would be another one in the next dashboard. */
+/* Replaces the node with whose address the dashboard was started: a dashboard that kept this
+ * address would never be OK again. It isn't in the first shard, because another shard would then be
+ * the first in the next dashboard. */
 static void replace(struct terminal *terminal)
 {
     struct node **last = &cluster->nodes[cluster->count - 1], *old = *last;

@@ -19,7 +19,7 @@ static struct terminal *open_dashboard(const struct cluster *cluster)
     return terminal;
 }
 
-/* So many times the letter. The caller frees it. */
+/* The letter, repeated this many times. The caller frees it. */
 static char *repeat(char letter, size_t len)
 {
     char *text = memory_alloc(len + 1);
@@ -93,7 +93,7 @@ Test(tui_texts, commands_have_the_options_of_the_dashboard)
     terminal_end(terminal);
 }
 
-/* The slots, the weights and the search that are typed behind : may be long, too. */
+/* The slots, the weights and the search that are typed at the : prompt may be long, too. */
 Test(tui_texts, a_long_list_of_slots_is_marked)
 {
     struct cluster *cluster = cluster_start(3, 0, "%s", "");
@@ -166,7 +166,7 @@ Test(tui_texts, names_with_bytes_that_are_no_text_change)
     quit(terminal);
 }
 
-/* What is too long for a line does nothing, also if Enter follows at once. Pasted text isn't taken
+/* What is too long for a line does nothing, even if Enter follows at once. Pasted text isn't taken
  * for keys. */
 Test(tui_texts, a_text_that_cannot_be_taken_is_refused)
 {

@@ -179,7 +179,7 @@ static void elements_are_added(void)
 
 TEST_BOTH(tui_views, elements_are_added)
 
-/* Loads one slot more than the others, until the screen shows that. */
+/* Puts more load on one slot than on the others, until the screen shows that. */
 static bool shows_load(struct terminal *terminal, struct node *owner, const char *text)
 {
     for (int i = 0; i < 50; i++)
@@ -258,7 +258,7 @@ Test(tui_views, slow_log_is_of_all_nodes)
     quit(terminal);
 }
 
-/* Lets the client work, until the other one is below it on the screen. */
+/* Keeps the client busy until the other client is below it on the screen. */
 static bool shows_busy_first(
     struct terminal *terminal, struct client *busy, const char *name, const char *other_name)
 {
@@ -541,7 +541,7 @@ Test(tui_views, the_past_can_be_shown)
     cr_expect_eq(slotctl("replay %s --since yesterday", file), 2, "%s", slotctl_output);
     terminal = terminal_start(100, 24, "", "%s replay %s", console_path(), file);
     terminal_wait(terminal, SHOW_MS, "playing");
-    /* From the start, again if it has gone on too far meanwhile. */
+    /* From the start, again if it has played too far meanwhile. */
     wait_until(SHOW_MS, (terminal_press(terminal, "{"), terminal_shows(terminal, was)));
     press(terminal, "}", is);
     press(terminal, "4", "recording contains only the state of the nodes");

@@ -1,6 +1,5 @@
-/* What else is written while the disk is full: nothing that was there gets lost, and the node goes
- * on when there is room again. The append-only file itself is tested in acknowledged.c and
- * persistence.c. */
+/* Other writes to a full disk: no existing data is lost, and the node continues when there is room
+ * again. The append-only file itself is tested in acknowledged.c and persistence.c. */
 #include "tests/support/file.h"
 #include "tests/support/node.h"
 #include "tests/support/scratch.h"
@@ -149,7 +148,7 @@ Test(full_disk, failed_save_stops_no_later_writes)
     const char *disk = small_disk_mount(2048);
     struct node *node = node_start("dir %s\nsave 3600 1\n", disk);
     small_disk_fill(disk);
-    node_expect(node, "-ERR *", "SAVE"); /* whoever asks for it is told, and nobody else */
+    node_expect(node, "-ERR *", "SAVE"); /* only the client that asks for it is told */
     node_expect(node, "OK", "SET k 1");
     node_expect(node, "Background saving started", "BGSAVE");
     wait_until(10000, strcmp(node_text(node, "SET k 1"), "OK") != 0);
@@ -177,7 +176,7 @@ Test(full_disk, replica_is_synced_when_there_is_room)
     node_expect(replica, "new", "GET k");
 }
 
-/* The primary goes on writing. What the replica's file lacks must not fill its memory, and is in
+/* The primary keeps writing. What the replica's file lacks must not fill its memory, and is in
  * the file when there is room. */
 Test(full_disk, replica_keeps_little_in_memory)
 {

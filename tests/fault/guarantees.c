@@ -187,7 +187,7 @@ static void pause_primary(struct cluster *cluster)
     node_resume(hosts_node(cluster, 0));
 }
 
-/* It is back before anybody has noticed that it was away, but on a new disk. */
+/* It is back before any node has noticed its absence, but on a new disk. */
 static void empty_primary(struct cluster *cluster)
 {
     struct node *primary = hosts_node(cluster, 0);
@@ -215,7 +215,8 @@ static void kill_primary_of_new_replica(struct cluster *cluster)
     node_launch(hosts_node(cluster, 0));
 }
 
-/* Nobody can elect the replica. An operator lets it take over before the primaries start again. */
+/* No node can elect the replica. An operator makes it take over before the primaries start
+ * again. */
 static void lose_most_primaries(struct cluster *cluster)
 {
     node_kill(hosts_node(cluster, 1));

@@ -66,7 +66,7 @@ Test(hostile, protocol_errors_close_the_connection)
     node_expect(node, "PONG", "PING");
 }
 
-/* Random bytes, some behind a valid beginning, go to the client's port and to the bus port. */
+/* Random bytes, some after a valid prefix, go to the client's port and to the bus port. */
 Test(hostile, random_bytes_do_no_harm)
 {
     struct node *node = node_start_owner("");
@@ -224,7 +224,7 @@ Test(hostile, stranger_fills_only_a_small_query_buffer)
     buffer_free(&logins);
 }
 
-/* A client that reads its errors may go on for as long as it likes. */
+/* A client that reads its errors may continue indefinitely. */
 Test(hostile, stranger_that_reads_its_replies_is_served)
 {
     struct node *node = node_start("requirepass secret\n");
@@ -246,7 +246,7 @@ Test(hostile, stranger_may_announce_only_small_requests)
         expect_error_and_close(node, rows[i].sent, strlen(rows[i].sent), rows[i].error);
 }
 
-/* A reply that would pass the hard limit is not made to its end, and the client is closed, although
+/* A reply that would exceed the hard limit is not completed, and the client is closed, although
  * it reads. */
 Test(hostile, reply_above_the_hard_limit_is_not_made)
 {
@@ -292,7 +292,7 @@ Test(hostile, transaction_above_the_hard_limit_is_not_made)
     cr_expect_lt(node_rss(node) - before, 32L * MB, "%ld MB more", (node_rss(node) - before) / MB);
 }
 
-/* What a command changes does not depend on how much of its reply is made. */
+/* What a command changes does not depend on how much of its reply is generated. */
 Test(hostile, command_above_the_hard_limit_has_all_its_effects)
 {
     static const char *const commands[] = {
@@ -338,8 +338,8 @@ Test(hostile, soft_output_limit_closes_after_its_time)
     buffer_free(&gets);
 }
 
-/* The client gets an error, connected clients are not affected, and a place that becomes free is
- * given away again. */
+/* The client gets an error, connected clients are not affected, and a new client is accepted once
+ * another has left. */
 Test(hostile, clients_above_maxclients_are_refused)
 {
     struct node *node = node_start("maxclients 20\n");
@@ -377,7 +377,7 @@ Test(hostile, clients_above_maxclients_are_refused)
         raw_close(raws[--open]);
 }
 
-/* The node goes on serving its clients, and accepts new ones when there are descriptors again. */
+/* The node keeps serving its clients, and accepts new ones when there are descriptors again. */
 Test(hostile, node_survives_running_out_of_descriptors)
 {
     struct node *node = node_prepare("appendonly yes\n");
@@ -483,7 +483,8 @@ Test(hostile, bus_messages_of_unknown_nodes_change_nothing)
 }
 
 /* Large values are sent by reference, and some of them have been sent when the client logs out.
- * Inline requests are executed one by one, so the last one is parsed as that of a stranger. */
+ * Inline requests are executed one by one, so the last one is parsed as that of an unauthenticated
+ * client. */
 Test(hostile, a_client_may_log_out_with_unread_replies)
 {
     enum { ROUNDS = 200, SMALL = 20 };
@@ -499,6 +500,6 @@ Test(hostile, a_client_may_log_out_with_unread_replies)
     for (int i = 0; i < 500; i++)
         cr_assert_gt(raw_read_reply(raw, 20000).len, 0);
     raw_send_text(raw, "RESET\r\nCLUSTER LINKS\r\n");
-    wait_until(20000, node_info_is(node, "connected_clients", "1")); /* too much for a stranger */
+    wait_until(20000, node_info_is(node, "connected_clients", "1")); /* too much without AUTH */
     raw_close(raw);
 }

@@ -30,8 +30,8 @@ static const char *find_tag(struct cluster *cluster, struct node *owner)
     return tag;
 }
 
-/* Requests lie in the sockets of all workers when the process wakes up, and some are being run. Bit
- * i of `redis` makes node i a redis-server; node 0 is paused, and node 3 its replica. */
+/* Requests are waiting in the sockets of all workers when the process wakes up, and some are being
+ * run. Bit i of `redis` makes node i a redis-server; node 0 is paused, and node 3 its replica. */
 static void expect_no_write_after_pause(unsigned redis)
 {
     enum { CLIENTS = 16, WRITES = 3000 };

@@ -28,7 +28,7 @@ static void check_keys(struct node *node, int count)
         node_expect(node, scratch_printf("value-%d", i), "GET k%d", i);
 }
 
-/* The path of the AOF increment that is written at present. */
+/* The path of the AOF increment that is currently being written. */
 static char *aof_file(struct node *node)
 {
     char *path = file_find(node_path(node, "appendonlydir"), ".incr.aof");
@@ -263,7 +263,7 @@ static void add_string(struct buffer *file, struct bytes text)
 }
 
 /* Stream s: entry 1-1, but the last ID is 1-0. In group g a consumer has the entry; in group h it
- * is pending, but nobody has it. */
+ * is pending, but no consumer has it. */
 static void add_stream(struct buffer *file)
 {
 #define ENTRY_ID "\0\0\0\0\0\0\0\1\0\0\0\0\0\0\0\1"
@@ -338,7 +338,7 @@ Test(persistence, values_that_redis_loads_are_repaired)
     node_expect(node, "[0, (nil), (nil), (nil)]", "XPENDING s h");
     node_expect(node, "-ERR The ID specified in XADD is equal or smaller *", "XADD s 1-1 f v");
     cr_expect(node_log_has(node, "repaired key hash: a hash has a duplicate field"));
-    /* RESTORE takes only what is right. */
+    /* RESTORE accepts only valid values. */
     redisReply *dump = client_command_kept(node_client(redis), "DUMP hash");
     node_expect(node, "-ERR Bad data format", "RESTORE copy 0 %b", dump->str, dump->len);
 }
@@ -531,7 +531,7 @@ Test(persistence, full_disk_refuses_writes_and_loses_none)
     /* The write that met the full disk gets an error as well as the next ones. */
     cr_assert_not_null(reply, "the connection broke:\n%s", node_log(node));
     cr_expect_eq(strncmp(reply, "-MISCONF ", 9), 0, "%s", reply);
-    /* As in Redis, so that whoever watches the node hears of it. */
+    /* As in Redis, so that monitoring notices it. */
     wait_until(10000, strncmp(node_text(node, "PING"), "-MISCONF ", 9) == 0);
     node_expect(node, "-MISCONF *", "SET again 1");
     node_expect(node, value, "GET k0");

@@ -2,7 +2,7 @@
  * looks like a crash, but the primary still runs. At any time, only one node may accept writes for
  * a slot.
  *
- * To cut the hosts off, each gets the address of the other as one of its own: nobody listens
+ * To cut the hosts off, each gets the address of the other as one of its own: nothing listens
  * there, so the kernel resets all connections. */
 #include "common/slot.h"
 #include "tests/support/hosts.h"
@@ -18,7 +18,7 @@ TestSuite(rejection, .init = nodes_begin, .fini = nodes_end, .timeout = 120);
 
 enum { TIMEOUT_MS = 2000 };
 
-/* Writes to one node without a break, and notes when it took the first write and the last one. */
+/* Writes to one node continuously, and notes when it took the first write and the last one. */
 struct prober {
     struct client *client;
     pthread_t thread;
@@ -37,7 +37,7 @@ static void *prober_run(void *arg)
                 prober->first = prober->last;
         }
         freeReplyObject(reply);
-        usleep(500); /* the pace of its writes: it waits for nothing */
+        usleep(500); /* paces its writes; not a wait for a condition */
     }
     return NULL;
 }

@@ -1,5 +1,5 @@
 /* Scripts that try to end the process, to read what isn't theirs or to change what other users'
- * scripts see. They are made after the public reports about scripts in Redis and Valkey; the
+ * scripts see. They are modelled on the public reports about scripts in Redis and Valkey; the
  * comments have their numbers. */
 #include "tests/support/choice.h"
 #include "tests/support/cluster.h"
@@ -209,7 +209,7 @@ Test(scripts, texts_cannot_add_replies)
     raw_close(raw);
 }
 
-/* Two tables that contain each other make a reply without end, also if nobody gets it. */
+/* Two tables that contain each other make an endless reply, even if no client receives it. */
 Test(scripts, replies_have_an_end)
 {
     static const struct attempt rows[] = {

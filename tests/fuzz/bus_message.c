@@ -117,7 +117,7 @@ static struct cluster *create(bool as_replica, uint64_t *random)
     return cluster;
 }
 
-/* Sends the message on a connection from the sender and on one to it, twice: at the second time the
+/* Sends the message on a connection from the sender and on one to it, twice: the second time, the
  * node may know the sender. */
 static void receive(bool as_replica, const uint8_t *data, size_t size)
 {

@@ -84,7 +84,7 @@ static size_t below(size_t limit)
     return limit > 0 ? (size_t)random() % limit : 0;
 }
 
-/* Replaces `removed` bytes at this place by others. */
+/* Replaces `removed` bytes at this position with others. */
 static void splice(struct input *input, size_t at, size_t removed, const uint8_t *data, size_t size)
 {
     struct input changed = { allocate(NULL, input->size - removed + size + 1),
@@ -121,7 +121,7 @@ static struct input make_input(void)
             break;
         }
     }
-    input.data = allocate(input.data, input.size + (input.size == 0)); /* no byte too much */
+    input.data = allocate(input.data, input.size + (input.size == 0)); /* no spare bytes */
     return input;
 }
 

@@ -34,7 +34,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         .strict_bounds = (data[0] & 128) != 0 };
     struct buffer whole = read_all(start, text, SIZE_MAX);
     struct buffer cut = read_all(start, text, 1 + data[0] % 64);
-    /* When a line without an end is refused as too long depends on the size of the pieces. */
+    /* The point at which an unterminated line is refused as too long depends on the size of the
+     * pieces. */
     fuzz_require(size >= RESP_INLINE_MAX || bytes_equal(buffer_bytes(&whole), buffer_bytes(&cut)));
     buffer_free(&whole);
     buffer_free(&cut);

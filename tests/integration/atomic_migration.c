@@ -637,7 +637,7 @@ static void relay_until(struct relay *relay, const char *word)
     }
 }
 
-/* Sends a write to the slot, and checks that it waits while others are served. */
+/* Sends a write to the slot, and checks that it waits while other requests are served. */
 static struct client *expect_frozen(struct node *node)
 {
     struct client *client = client_open(node_port(node));

@@ -97,7 +97,7 @@ static void *consume(void *context)
     while (atomic_load(&run->taken) < TOTAL && now_ms() < deadline) {
         redisReply *reply = client_command(client, run->take);
         if (reply == NULL || reply->type == REDIS_REPLY_ERROR) {
-            /* CLIENT UNBLOCK ... ERROR may have ended the command. */
+            /* CLIENT UNBLOCK ... ERROR may have aborted the command. */
             if (reply == NULL || strncmp(reply->str, "UNBLOCKED", 9) != 0)
                 atomic_fetch_add(&run->wrong, 1);
         } else if (number_of_reply(reply) >= 0) {
@@ -190,7 +190,7 @@ Test(blocking, elements_of_many_slots_arrive_once_and_in_order)
     check_queue("", many_slots, 4, "BLMPOP 0.05 4 d a c b LEFT");
 }
 
-/* With keyspace events the replies of blocked commands take another way through the server. */
+/* With keyspace events the replies of blocked commands take another path through the server. */
 Test(blocking, elements_arrive_once_and_in_order_with_keyspace_events)
 {
     check_queue("cluster-enabled yes\nnotify-keyspace-events EA\n", one_slot, 1, "BLPOP {t}a 0.05");
@@ -294,7 +294,7 @@ Test(blocking, clients_are_served_in_the_order_of_their_arrival)
 }
 
 /* One client of each pair blocks, and has sent more requests in the same packet. The other pushes
- * the element. Messages to all workers let the element often arrive in the middle of a turn. */
+ * the element. Messages to all workers often make the element arrive in the middle of a turn. */
 struct pair {
     int port, number;
     int rounds; /* without a missing or a wrong reply */
@@ -392,7 +392,7 @@ Test(blocking, a_client_that_has_sent_much_more_takes_no_element_when_it_has_gon
     node_expect(node, "2", "RPUSH k v");
 }
 
-/* The worker hears of the end of one connection and of a push on another one at the same time. */
+/* The worker sees the end of one connection and a push on another one at the same time. */
 Test(blocking, an_element_that_arrives_with_a_disconnection_stays)
 {
     struct node *node = node_start("io-threads 1\n");

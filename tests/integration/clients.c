@@ -443,21 +443,21 @@ Test(clients, idle_clients_have_no_memory_for_replies)
     client_close(client);
 }
 
-/* Asks once per second: more questions keep all workers awake. */
+/* Asks once per second: more frequent requests keep all workers awake. */
 static int64_t number_of_quiet_node(struct client *client, const char *field)
 {
-    usleep(1000000); /* the pace of the questions: it waits for nothing */
+    usleep(1000000); /* paces the requests; not a wait for a condition */
     return info_number(client_text(client, "INFO"), field);
 }
 
-/* Also where a worker has no client left, and nothing else to do. */
+/* Even if a worker has no client left, and nothing else to do. */
 Test(clients, memory_of_closed_clients_is_no_longer_shown)
 {
     enum { WORKERS = 4, CLIENTS = 12, REPLIES = 10, LARGE = 32 << 20, SMALL = 1 << 20 };
     struct node *node = node_start("io-threads %d\n", WORKERS);
     struct client *clients[CLIENTS];
     node_expect(node, "OK", "SET k %s", scratch_printf("%0*d", 1 << 20, 0));
-    /* The client that asks has another worker each time. */
+    /* The client that asks gets a different worker each time. */
     for (int round = 0; round < WORKERS; round++) {
         struct client *asker = client_open(node_port(node));
         for (int n = 0; n < CLIENTS; n++) {

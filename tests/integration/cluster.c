@@ -29,7 +29,7 @@ Test(cluster, nodes_learn_of_each_other_by_gossip)
                            !cluster_sees(cluster->nodes[i], cluster->nodes[j], "handshake") &&
                            strstr(cluster_nodes_line(cluster->nodes[i], cluster->nodes[j]),
                                node_id(cluster->nodes[j])));
-    wait_until(10000, /* handshakes that were not needed may still go on */
+    wait_until(10000, /* handshakes that were not needed may still be in progress */
         info_number(node_text(cluster->nodes[3], "CLUSTER INFO"), "cluster_known_nodes") == 8);
 }
 
@@ -254,7 +254,7 @@ static void end_endless_script(struct node *node, struct client *client)
     client_close(client);
 }
 
-/* The cluster bus must go on, or other nodes would take the node for dead. */
+/* The cluster bus must keep running, or other nodes would take the node for dead. */
 Test(cluster, slot_of_a_long_script_is_given_away_when_it_ends)
 {
     struct cluster *cluster = cluster_start(2, 0, "busy-reply-threshold 60000\n");
@@ -603,7 +603,7 @@ static void restart_in_network(struct cluster *cluster, int network)
                               scratch_printf("127.0.%d.%d", network, i + 1)));
 }
 
-/* The second time nobody listens at the addresses that the nodes know. */
+/* The second time nothing listens at the addresses that the nodes know. */
 Test(cluster, nodes_with_new_ip_addresses_come_together_after_meet)
 {
     struct cluster *cluster = cluster_start(3, 1, "cluster-node-timeout 15000\n");

@@ -244,7 +244,7 @@ Test(config, unix_socket_works)
     cr_expect_not(file_exists(node_path(node, "node.sock")));
 }
 
-/* Connections stay. An address that can't be had changes nothing. */
+/* Connections stay. An address that can't be bound changes nothing. */
 Test(config, bind_and_port_can_be_changed)
 {
     struct node *node = node_start("enable-protected-configs yes\n");
@@ -342,8 +342,8 @@ Test(config, requirepass_refuses_unauthenticated_clients)
     raw_close(raw);
 }
 
-/* The files that Debian installs with Redis 7.0 and 8.0 and Valkey 9.1 work as they are, but for
- * the port and the places of files. */
+/* The files that Debian installs with Redis 7.0 and 8.0 and Valkey 9.1 work as they are, except for
+ * the port and the locations of files. */
 Test(config, files_of_debian_start_a_node)
 {
     static const char *const files[] = { "/etc/redis/redis.conf",

@@ -167,7 +167,7 @@ Test(contention, many_large_replies_leave_time_for_others)
     client_close(greedy);
 }
 
-/* Commands of some ms, one after the other, until the node ends. */
+/* Commands of a few ms, one after the other, until the node ends. */
 static void *intersect_sets(void *node)
 {
     struct client *client = client_open(node_port(node));

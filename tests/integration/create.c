@@ -104,7 +104,7 @@ Test(create, nodes_of_the_tutorial_form_a_cluster)
     cr_expect(file_exists(node_path(cluster.nodes[0], "appendonlydir")));
 }
 
-/* The ID is in nodes.conf. A restart keeps it, and so does another port. */
+/* The ID is in nodes.conf. A restart keeps it, even on another port. */
 Test(create, node_keeps_its_id)
 {
     struct node *node = node_prepare("cluster-enabled yes\n");

@@ -135,7 +135,7 @@ Test(databases, swapdb_loses_no_write)
     wait_until(20000, node_in_sync(replica, node));
     node_expect(node, "OK", "FLUSHALL");
     wait_until(20000, sum_counters(replica) == 0);
-    const char *stats = ""; /* has a command a moment after it has taken effect */
+    const char *stats = ""; /* counts a command shortly after it takes effect */
     wait_until(20000, strstr(stats = node_text(replica, "INFO commandstats"),
                           "cmdstat_flushall:calls=1,") != NULL);
     cr_expect_not(strstr(stats, "cmdstat_flushdb"), "%s", stats);

@@ -80,7 +80,7 @@ static void *run_counter(void *arg)
     return NULL;
 }
 
-/* It goes on from where it was: the stream of its primary waits meanwhile. */
+/* It continues where it left off: the stream of its primary waits meanwhile. */
 Test(debug, replicas_can_reload_their_data)
 {
     struct node *primary = node_start("");

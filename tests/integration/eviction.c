@@ -165,7 +165,7 @@ Test(eviction, noeviction_refuses_writes)
     cr_expect_gt(node_info_number(node, "total_eviction_exceeded_time"), 0);
 }
 
-/* With one client the limit holds but for the memory of a reply, which is always the same. */
+/* With one client the limit holds except for the memory of a reply, which is always the same. */
 Test(eviction, limit_is_kept_exactly)
 {
     enum { SMALL_ROOM = 100 * 1024, REPLY = 4096, ROUNDS = 20, WRITES = 2000 };

@@ -426,7 +426,7 @@ Test(failover, better_replica_wins_and_the_other_follows_it)
     struct writer *writer = writer_start(cluster, &options);
     writer_wait(writer, 1000, 20000);
     node_pause(second);
-    /* Otherwise its kernel would go on receiving. The other one connects again at once. */
+    /* Otherwise its kernel would keep receiving. The other one connects again at once. */
     node_expect(primary, "2", "CLIENT KILL TYPE replica");
     wait_until(20000, node_info_number(primary, "connected_slaves") == 1 &&
                           node_info_is(first, "master_link_status", "up"));

@@ -166,7 +166,7 @@ Test(json, limits_events_and_payloads)
     node_expect(node, deep, "JSON.GET d [0]");
 }
 
-/* An array of so many zeros. */
+/* An array of this many zeros. */
 static const char *zeros(int count)
 {
     char *text = scratch_printf("[%0*d]", 2 * count - 1, 0);

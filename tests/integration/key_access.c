@@ -86,7 +86,7 @@ static void add_value(struct request *request, const char *name, const char *typ
     } else if (strcmp(name, "timeout") == 0 || strcmp(name, "milliseconds") == 0) {
         add(request, strcmp(type, "double") == 0 ? "0.001" : "1");
     } else if (strcmp(name, "port") == 0) {
-        add(request, "1"); /* MIGRATE: nobody listens there */
+        add(request, "1"); /* MIGRATE: nothing listens there */
     } else if (strcmp(name, "host") == 0) {
         add(request, "127.0.0.1");
     } else if (strcmp(name, "script") == 0) {
@@ -172,7 +172,7 @@ static void add_arguments(struct request *request, const redisReply *arguments)
 
 /* ---- Sending them ---- */
 
-/* Returns whether the reply is no error. */
+/* Returns whether the reply is not an error. */
 static bool send_request(struct node *node, struct request *request)
 {
     redisReply *reply =
@@ -228,7 +228,7 @@ struct command {
 static struct command commands[500];
 static int command_count;
 
-/* Commands after which the test could not go on. */
+/* Commands after which the test could not continue. */
 static bool is_left_out(const char *name)
 {
     static const char *const names[] = { "auth", "client|kill", "client|pause", "client|reply",

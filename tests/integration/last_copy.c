@@ -16,7 +16,7 @@ TestSuite(last_copy, .init = nodes_begin, .fini = nodes_end, .timeout = 100);
 
 enum { KEYS = 300 };
 
-/* Nobody notices that a node was away for a moment. (The delay is for redis-server.) */
+/* A node's brief absence goes unnoticed. (The delay is for redis-server.) */
 static const char *const long_timeout = "cluster-node-timeout 15000\nrepl-diskless-sync-delay 0\n";
 
 /* ---- A replica that was never in sync ---- */
@@ -129,7 +129,7 @@ Test(last_copy, replica_that_was_restarted_without_its_data_does_not_take_over)
 
 /* ---- A primary that comes back without its data ---- */
 
-/* Restarts the primary, which saves nothing, before anybody can notice that it was away. Its
+/* Restarts the primary, which saves nothing, before any node can notice its absence. Its
  * replica takes over with all data. */
 static void restart_without_data(
     struct cluster *cluster, struct node *primary, struct node *replica)
@@ -474,7 +474,7 @@ Test(last_copy, replaced_primary_saves_writes_that_its_successor_lacks, LONG_TES
     }
 }
 
-/* The file has all keys, and no position in the stream. The primary returns to it again and again. */
+/* The file has all keys, but no position in the stream. The primary reloads it repeatedly. */
 Test(last_copy, replica_saves_values_that_are_newer_than_an_unknown_rdb_file)
 {
     struct node *primary = node_start("repl-diskless-sync-delay 0\n");
@@ -573,7 +573,7 @@ Test(last_copy, successor_without_its_data_is_replaced)
     cr_expect_eq(cluster_count_wrong(cluster, "k", KEYS), 0);
 }
 
-/* There is nothing to keep, whoever is the primary then. */
+/* There is nothing to keep, whichever node is the primary then. */
 Test(last_copy, flushed_primary_stays_empty_after_a_restart)
 {
     struct cluster *cluster = cluster_start(3, 1, "%s", long_timeout);
@@ -607,7 +607,7 @@ Test(last_copy, replica_that_returns_late_saves_its_data)
         wait_for(20000, node_log_has(replica, "dump.rdb.replaced-")), "%s", node_log(replica));
 }
 
-/* Without a cluster nobody can take over. */
+/* Without a cluster no replica can take over. */
 Test(last_copy, replica_saves_its_data_before_an_empty_primary_replaces_it)
 {
     struct node *primary = node_start(""), *replica = node_start_replica(primary, "");

@@ -101,7 +101,7 @@ static bool check_reply(struct load *load, struct bytes request, struct bytes re
     return true;
 }
 
-/* Returns the request at *at, and moves *at behind it. */
+/* Returns the request at *at, and moves *at past it. */
 static struct bytes next_request(const struct buffer *requests, size_t *at)
 {
     struct bytes rest = { requests->data + *at, requests->len - *at };
@@ -175,7 +175,8 @@ static void start_loads(struct node *node, void *(*run)(void *), bool with_newes
     }
 }
 
-/* Waits until each client has got so many more replies, or has ended because of a failure. */
+/* Waits until each client has received this many more replies, or has ended because of a
+ * failure. */
 static void wait_for_each(long count)
 {
     long goals[LOADS];

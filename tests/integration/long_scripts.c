@@ -1,5 +1,5 @@
-/* What long scripts must not do to others: to clients that wait or leave, and to whatever needs a
- * moment without commands. */
+/* What long scripts must not do to the rest of the server: to clients that wait or leave, and to
+ * whatever needs a moment without commands. */
 #include "tests/support/cluster.h"
 #include "tests/support/scratch.h"
 #include "tests/support/wait.h"
@@ -11,7 +11,7 @@ TestSuite(long_scripts, .init = nodes_begin, .fini = nodes_end, .timeout = 120);
 
 enum { CLIENTS = 12, LIMIT_MS = 60000 };
 
-/* Lua code that takes so many ms. */
+/* Lua code that takes this many ms. */
 #define TAKE(ms)                                                                                   \
     "local function ms() local t = redis.call('time') return t[1] * 1000 + t[2] / 1000 end "       \
     "local e = ms() + " #ms " repeat until ms() > e "
@@ -94,7 +94,7 @@ Test(long_scripts, elements_are_not_given_to_clients_that_have_gone)
     }
 }
 
-/* The same while scripts push, and others take the memory that is freed. */
+/* The same while scripts push, and the freed memory is reused. */
 Test(long_scripts, waiting_clients_may_leave_while_scripts_push)
 {
     struct node *node = node_start("io-threads 2\n");
@@ -589,8 +589,8 @@ Test(long_scripts, clients_are_served_while_a_call_loads_its_library)
     client_close(client);
 }
 
-/* The full sync replaces the key that the script reads. While the replica is loading, nobody could
- * kill the script. */
+/* The full sync replaces the key that the script reads. While the replica is loading, no client
+ * could kill the script. */
 Test(long_scripts, a_script_holds_up_no_full_sync)
 {
     struct node *primary = node_start("repl-backlog-size 16kb\n");
@@ -605,7 +605,7 @@ Test(long_scripts, a_script_holds_up_no_full_sync)
     client_close(reader);
 }
 
-/* A client's script keeps the stream of the primary from being applied, which nobody else has. */
+/* A client's script blocks the primary's replication stream, of which there is no other copy. */
 static void check_takeover(bool by_command)
 {
     enum { KEYS = 500 };

@@ -530,7 +530,7 @@ static struct migration begin_to_move_to_a_primary(struct node *node)
     return migration;
 }
 
-/* Else a replica that takes over from the target would lack them. */
+/* Otherwise a replica that takes over from the target would lack them. */
 Test(migrate, keeps_keys_until_a_replica_of_the_target_has_them)
 {
     struct node *node = node_start_owner("");
@@ -592,7 +592,7 @@ Test(migrate, options_hold_for_all_of_many_keys)
     expect_reply_and_sizes(source, target, "AUTH secret", "+NOKEY\r\n", 0, MANY);
 }
 
-/* The node keeps the names where the request was read, and the commands behind it stay with the
+/* The node keeps the names where the request was read, and the commands after it stay with the
  * client. */
 Test(migrate, commands_behind_one_with_many_keys_run_after_it)
 {

@@ -148,7 +148,7 @@ Test(operation, systemd_is_told_about_start_and_end)
     run_supervised(scratch_printf("@operation-test-%d", (int)getpid()), "auto");
 }
 
-/* The state is the third field of /proc/PID/stat, behind the name in brackets. */
+/* The state is the third field of /proc/PID/stat, after the name in parentheses. */
 static char process_state(struct node *node)
 {
     size_t len;
@@ -352,7 +352,7 @@ Test(operation, clients_are_sent_to_the_preferred_endpoint)
 
 /* ---- active-expire-effort ---- */
 
-/* How many ms after their expiry 400 keys are deleted that nobody reads. They are among many keys
+/* How many ms after their expiry 400 unread keys are deleted. They are among many keys
  * without an expiry, so that finding them takes the time. */
 static int64_t time_to_expire(struct node *node, int effort)
 {
@@ -644,5 +644,5 @@ Test(operation, a_node_with_nothing_to_do_sleeps)
     struct node *node = node_start("io-threads 2\n");
     node_expect(node, "OK", "SET k v PX 500");
     wait_until(20000, is_quiet(node));
-    node_expect(node, "0", "DBSIZE"); /* it went on until the key had expired */
+    node_expect(node, "0", "DBSIZE"); /* it was active until the key had expired */
 }

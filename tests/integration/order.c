@@ -1,6 +1,6 @@
 /* With several workers, the connections of one program may have different threads. Whatever it has
  * been told on one of them must hold on all: a message that was published before a reply comes
- * before the replies to later requests, and who was killed gets nothing any more. Other clients
+ * before the replies to later requests, and a killed client receives nothing more. Other clients
  * keep the workers busy meanwhile. */
 #include "tests/support/choice.h"
 #include "tests/support/node.h"
@@ -148,7 +148,7 @@ struct mixer {
     int replies, broken; /* broken: a push is among the elements of the reply */
 };
 
-/* Goes on behind the value at *at, which is complete. Returns whether a push is within it. */
+/* Skips past the value at *at, which is complete. Returns whether a push is within it. */
 static bool has_push_inside(const char **at)
 {
     char kind = **at;

@@ -112,7 +112,7 @@ static struct node *start_primary(const char *config)
     return node_start("repl-diskless-sync-delay 0\nrepl-ping-replica-period 1000\n%s", config);
 }
 
-/* Discards what has come; returns whether that was anything. */
+/* Discards what has arrived; returns whether there was anything. */
 static bool drain(struct raw *raw)
 {
     char bytes[4096];
@@ -122,8 +122,8 @@ static bool drain(struct raw *raw)
     return any;
 }
 
-/* Whoever has the reply to a write finds the write at a replica that keeps up, too. The clients
- * belong to different workers, the replica to one of them. */
+/* A client that has the reply to a write finds the write at a replica that keeps up, too. The
+ * clients belong to different workers, the replica to one of them. */
 Test(psync, writes_are_sent_to_replicas_before_their_replies)
 {
     enum { CLIENTS = 4 };
@@ -354,7 +354,7 @@ Test(psync, replica_that_never_reads_is_closed)
     raw_close(raw);
 }
 
-/* The target never connects: the primary goes on after the timeout or FAILOVER ABORT, and accepts
+/* The target never connects: the primary resumes after the timeout or FAILOVER ABORT, and accepts
  * writes again. */
 Test(psync, failover_without_a_target_is_called_off)
 {

@@ -190,7 +190,7 @@ Test(psync_replica, stream_may_come_byte_by_byte)
 }
 
 /* The snapshot has no length but a mark at its end, and commands follow at once. REPLCONF GETACK is
- * answered without delay: ten times within five seconds, while other acknowledgements come once a
+ * answered without delay: ten times within five seconds, while other acknowledgements come once per
  * second. */
 Test(psync_replica, snapshot_may_end_with_a_mark)
 {
@@ -374,7 +374,7 @@ Test(psync_replica, replica_applies_the_stream_of_redis_8_6)
     fake_primary_close(fake);
 }
 
-/* 17 MB of a value, and nonsense behind it. */
+/* 17 MB of a value, and garbage after it. */
 static void fake_primary_send_late_damage(struct fake_primary *fake)
 {
     enum { VALUE = 17 << 20 };
@@ -387,7 +387,7 @@ static void fake_primary_send_late_damage(struct fake_primary *fake)
     free(snapshot);
 }
 
-/* A protocol error, a command that fails, and a snapshot that is damaged far behind its beginning:
+/* A protocol error, a command that fails, and a snapshot that is damaged far from its beginning:
  * the replica deletes its data and asks for a full sync. */
 Test(psync_replica, damaged_data_causes_a_full_sync)
 {
@@ -428,7 +428,7 @@ struct unreadable_snapshot {
 };
 
 /* A newer version, other software, data of a module, damage: the replica finds out before it
- * deletes anything, goes on serving what it has, and tries again later. */
+ * deletes anything, keeps serving what it has, and tries again later. */
 Test(psync_replica, unreadable_snapshot_keeps_the_old_data)
 {
     static const struct unreadable_snapshot rows[] = {
@@ -455,7 +455,7 @@ Test(psync_replica, unreadable_snapshot_keeps_the_old_data)
         node_expect(replica, "1", "GET k");
         cr_expect(link_has_status(replica, "down"));
     }
-    fake_primary_full_sync(fake); /* the replica has come again */
+    fake_primary_full_sync(fake); /* the replica has reconnected */
     wait_until(5000, strcmp(node_text(replica, "GET k"), "(nil)") == 0);
     fake_primary_close(fake);
 }

@@ -587,7 +587,7 @@ Test(pubsub, the_largest_client_is_evicted)
     raw_close(large);
 }
 
-/* Clients that do nothing count, too, when there is a limit at last. */
+/* Idle clients count, too, when a limit is set later. */
 Test(pubsub, idle_clients_are_evicted_when_the_limit_is_set)
 {
     enum { CLIENTS = 6, COMMANDS = 300 };

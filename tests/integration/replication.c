@@ -243,8 +243,8 @@ Test(replication, replicaof_in_a_transaction_is_in_the_rewritten_file)
     }
 }
 
-/* After SIGTERM the RDB file has the replication ID and the offset, from which the primary goes on.
- * What expires in the meantime is deleted on the replica, too. */
+/* After SIGTERM the RDB file has the replication ID and the offset, from which the primary
+ * continues. What expires in the meantime is deleted on the replica, too. */
 Test(replication, restarted_primary_needs_no_full_sync)
 {
     struct node *primary = node_start("save 3600 1\nenable-debug-command yes\n");
@@ -304,7 +304,7 @@ Test(replication, killed_primary_sends_a_full_sync)
     cr_expect(node_same_data(primary, replica));
 }
 
-/* The stream goes on in the database that was selected when the file was made. */
+/* The stream continues in the database that was selected when the file was made. */
 Test(replication, restarted_primary_follows_its_replica_in_the_right_database)
 {
     struct node *primary = node_start("save 3600 1\n");

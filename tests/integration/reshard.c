@@ -178,8 +178,8 @@ Test(reshard, impossible_slot_changes_are_refused)
     node_expect(move.from, "-ERR Invalid or out of range slot", "CLUSTER SETSLOT 16384 STABLE");
 }
 
-/* The replies come in the order of the commands, and each command finds done what the ones before
- * it have changed. */
+/* The replies come in the order of the commands, and each command sees the changes of those before
+ * it. */
 Test(reshard, pipelined_slot_changes_are_answered_in_order)
 {
     struct move move = start_moving_slot_0();
@@ -294,8 +294,8 @@ static void expect_all_moved_keys(struct cluster *cluster)
     router_close(router);
 }
 
-/* A primary dies that moves a slot. Its replica goes on with that: all keys can be read, the move
- * can be finished, and `slotctl check` says how. */
+/* A primary dies while it moves a slot. Its replica continues the move: all keys can be read, the
+ * move can be finished, and `slotctl check` says how. */
 static void replace_during_move(
     struct cluster *cluster, struct node *killed, struct node *successor)
 {

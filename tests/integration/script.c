@@ -135,7 +135,7 @@ static void publish_until_it_ends(struct node *node)
     wait_until(20000, node_integer(node, "PUBLISH news x") > 0 && node_log_has(node, "it ends"));
 }
 
-/* The next reply that is no push. */
+/* The next reply that is not a push. */
 static struct bytes next_reply(struct raw *raw)
 {
     struct bytes reply;
@@ -273,7 +273,7 @@ Test(script, a_script_that_reads_can_be_killed_in_a_transaction_that_has_written
 }
 
 /* Only SHUTDOWN NOSAVE ends the script. After the restart nothing that it wrote is there, but
- * everything that others wrote. */
+ * everything that other clients wrote is. */
 Test(script, script_that_has_written_ends_only_with_the_process)
 {
     struct node *node =
@@ -521,7 +521,7 @@ Test(script, parallel_scripts_are_atomic)
     cr_expect_eq(functions, 2 * ROUNDS * MANY);
 }
 
-/* Clients make names of records with them. */
+/* Clients use them to name records. */
 Test(script, no_two_clients_get_the_same_random_numbers)
 {
     struct node *node = node_start("io-threads 4\n");
@@ -656,7 +656,7 @@ Test(script, scripts_can_be_killed_while_they_are_compiled)
         make_slow_source("#!lua name=slow\n"));
 }
 
-/* Lua's hash of a string of 66 bytes reads each third one. These strings differ in the others, so
+/* Lua's hash of a string of 66 bytes reads every third byte. These strings differ in the others, so
  * each of them is compared with all before it. */
 Test(script, arguments_with_the_same_hash_can_be_killed)
 {

@@ -62,7 +62,7 @@ Test(script_interference, set_repl_does_not_hide_that_a_key_has_expired)
 
 #define UNTIL_GO "repeat until redis.call('dbsize') > 1 "
 
-/* A script goes on when another client has added a key. The user has fewer permissions by then. */
+/* A script resumes when another client has added a key. The user has fewer permissions by then. */
 Test(script_interference, scripts_and_transactions_keep_their_permissions)
 {
     struct node *node = node_start("%s", config);
@@ -387,7 +387,7 @@ static void let_scripts_go_on(struct node *node)
     client_expect(client_open(node_port(node)), "[subscribe, *", "SUBSCRIBE go");
 }
 
-/* The replica takes over without the script's write, so nobody may learn of it. */
+/* The replica takes over without the script's write, so no client may see it. */
 Test(script_interference, a_replaced_primary_hides_what_its_script_has_written)
 {
     struct cluster *cluster = cluster_start(3, 1, "%s", config);

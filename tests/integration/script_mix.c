@@ -150,7 +150,7 @@ static void fill_in(struct player *player, char sign)
     }
 }
 
-/* Makes the words of the next request; returns what is behind it, or NULL. */
+/* Makes the words of the next request; returns what is after it, or NULL. */
 static const char *make_request(struct player *player, const char *text)
 {
     size_t starts[WORDS], len = strcspn(text, "\n");
@@ -451,7 +451,7 @@ static void mix_change_roles(struct mix *mix, int step)
             node_try(mix->nodes[i], mix->is_cluster ? "CLUSTER FAILOVER" : "FAILOVER TIMEOUT 1000");
 }
 
-/* Disturbs the players until the time is over, and ends their waits then. */
+/* Disturbs the players until the time is up, and then ends their waits. */
 static void mix_disturb(struct mix *mix)
 {
     enum { ROLE_MS = 300 };
@@ -465,7 +465,7 @@ static void mix_disturb(struct mix *mix)
                 node_try(player->node, "CLIENT KILL ID %lld", (long long)id);
             else if (id && (is_over || round % 5 == 0))
                 node_try(player->node, "CLIENT UNBLOCK %lld", (long long)id);
-            usleep(2000); /* the pace of the faults: it waits for nothing */
+            usleep(2000); /* paces the faults; not a wait for a condition */
         }
         if (mix->nodes[1] && !is_over && now_ms() > role_ms) {
             mix_change_roles(mix, step++);

@@ -1,4 +1,4 @@
-/* Who gets a slot, an element or a function when a script or its transaction ends. */
+/* Which client gets a slot, an element or a function when a script or its transaction ends. */
 #include "tests/support/choice.h"
 #include "tests/support/node.h"
 #include "tests/support/raw.h"
@@ -153,7 +153,7 @@ Test(script_order, a_blocked_client_that_waits_for_a_script_holds_up_no_other_sl
     end_script(node, "script1");
 }
 
-/* The pipeline leaves the slot free at no moment at which the worker looks for expired keys. */
+/* The pipeline never leaves the slot free when the worker looks for expired keys. */
 Test(script_order, keys_expire_between_the_scripts_of_their_slot)
 {
     enum { SCRIPTS = 300 };

@@ -1,5 +1,5 @@
-/* Ends of a server that is in the middle of something: it must end soon, without a report of a
- * sanitizer, and with all data on disk. */
+/* Shutdowns of a server that is in the middle of something: it must exit soon, without a sanitizer
+ * report, and with all data on disk. */
 #include "tests/support/bad_host.h"
 #include "tests/support/cluster.h"
 #include "tests/support/node.h"
@@ -116,7 +116,7 @@ Test(shutdown, without_saving_lets_replicas_catch_up_beside_a_script)
     client_close(asking);
 }
 
-/* The save that was running is cancelled, which is no failure. */
+/* The save that was running is cancelled, which is not a failure. */
 Test(shutdown, when_aborted_lets_clients_write_again)
 {
     struct node *node = node_start("save 3600 1\nenable-debug-command yes\n");
@@ -193,7 +193,7 @@ Test(shutdown, for_a_restart_also_restarts_a_server_that_is_loading)
     node_expect(node, "1000", "DBSIZE");
 }
 
-/* They are jobs of background threads, which go on until the process has ended. */
+/* They are jobs of background threads, which run until the process has ended. */
 Test(shutdown, can_come_in_the_middle_of_long_commands)
 {
     enum { CLIENTS = 4 };
@@ -214,7 +214,7 @@ Test(shutdown, can_come_in_the_middle_of_long_commands)
     }
 }
 
-/* Else the key would be on both nodes after the restart. */
+/* Otherwise the key would be on both nodes after the restart. */
 Test(shutdown, waits_for_the_answer_to_a_migrate)
 {
     struct node *node = node_start("appendonly yes\n"), *target = node_start("");
@@ -338,6 +338,6 @@ Test(shutdown, with_failover_and_safe_exits_only_when_a_replica_has_taken_over)
     /* A manual failover may time out on a busy machine. */
     wait_until(30000, node_try(primary, "SHUTDOWN SAFE FAILOVER") == NULL);
     cr_expect_eq(node_wait_exit(primary, 20000), 0);
-    wait_until(10000, node_has_role(replica, "master")); /* nobody else could have voted */
+    wait_until(10000, node_has_role(replica, "master")); /* no other node could have voted */
     node_expect(replica, "v", "GET k");
 }

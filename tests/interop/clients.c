@@ -89,7 +89,7 @@ static int64_t count_errors(struct cluster *cluster, const char *code)
     return sum;
 }
 
-/* Moves slots between both kinds of nodes, then lets replicas of the other kind take over. */
+/* Moves slots between both kinds of nodes, then makes replicas of the other kind take over. */
 static void disturb(struct cluster *cluster, const char *name, FILE *output)
 {
     wait_for_rounds(cluster, name, output);
@@ -251,7 +251,7 @@ static void *run_rounds(void *arg)
                 "EVAL", "return redis.call('INCR', KEYS[1])", "1", "hiredis:script" });
         run_transaction(rounds);
         run_message(rounds);
-        usleep(PAUSE_US); /* the pace of its commands: it waits for nothing */
+        usleep(PAUSE_US); /* paces its commands; not a wait for a condition */
     }
     return NULL;
 }

@@ -12,7 +12,7 @@
 
 TestSuite(commands, .init = nodes_begin, .fini = nodes_end, .timeout = 120);
 
-/* Differences on purpose: the command, the part that differs, and the reason. */
+/* Intentional differences: the command, the part that differs, and the reason. */
 static const struct {
     const char *name, *part, *reason;
 } known_differences[] = {

@@ -1,6 +1,6 @@
 /* Sends the scripts in tests/interop/scripts to redis-server and to the server under test, in RESP2
  * and in RESP3. All replies must be equal. tests/support/script.h describes how a script can allow
- * differences in one line; tests/interop/differences.txt lists the differences on purpose. */
+ * differences in one line; tests/interop/differences.txt lists the intentional differences. */
 #include "tests/support/node.h"
 #include "tests/support/scratch.h"
 #include "tests/support/script.h"

@@ -125,7 +125,7 @@ Test(mixed, slotd_takes_over_from_redis)
     check_failovers(REDIS_PRIMARIES);
 }
 
-/* redis-cli asks each primary for a snapshot, as a replica of old would. */
+/* redis-cli asks each primary for a snapshot, as an old replica would. */
 static void check_backup(struct cluster *cluster)
 {
     const char *output;
@@ -194,8 +194,8 @@ Test(mixed, both_notice_failed_nodes)
     }
 }
 
-/* The primaries of redis-server go on calling the shard's primary failed for two node timeouts.
- * They would vote for its replica, but that one promises not to ask them. */
+/* The primaries of redis-server still consider the shard's primary failed for two node timeouts.
+ * They would vote for its replica, but the replica promises not to ask them. */
 Test(mixed, slotd_shard_that_was_dead_is_back_before_redis_forgives)
 {
     enum { TIMEOUT = 3000, REDIS_OTHER_SHARDS = 066 };

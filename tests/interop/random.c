@@ -26,7 +26,7 @@ enum {
 enum side { REDIS, TESTED, VALKEY, SIDES };
 
 struct sides {
-    int count; /* without Valkey, one less than SIDES */
+    int count; /* without Valkey, one fewer than SIDES */
     struct node *node[SIDES];
     struct raw *raw[SIDES];
     int64_t apart_ms; /* the longest time in which all have run the same commands */

@@ -1,5 +1,5 @@
 /* Commands that redis-server 7.0 does not have. Their replies are compared with those of a newer
- * server, which are recorded in tests/interop/recorded: in each file, an indented line behind a
+ * server, which are recorded in tests/interop/recorded: in each file, an indented line after a
  * command is its reply. The first line names the server. RECORD=1 writes the replies of the server
  * under test to the files:
  *

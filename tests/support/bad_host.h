@@ -10,8 +10,8 @@ struct bad_host {
     int64_t clock_ahead_s, fsync_ms, resident_pages, bus_is_cut, lookup_s;
 };
 
-/* Servers that start from now on have this host, until bad_host_end. The host may change while they
- * run; the time between bad_host_begin and bad_host_end is only that in which they start. */
+/* Servers started between bad_host_begin and bad_host_end run on this host. The host may change
+ * while they run, even after bad_host_end. */
 void bad_host_begin(struct bad_host host);
 void bad_host_change(struct bad_host host);
 void bad_host_end(void);

@@ -13,9 +13,9 @@
 #define LONG_TEST .data = (void *)1
 #define SHORTENED_TEST .data = (void *)2
 
-/* Whether this run of the program has the test. */
+/* Whether the test is included in this run. */
 bool choice_has(const struct criterion_test *test);
-/* Whether the present test is to be short. */
+/* Whether the current test is to be shortened. */
 bool choice_is_shortened(void);
 
 #endif

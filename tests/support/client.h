@@ -50,7 +50,7 @@ const char *client_try(struct client *client, const char *format, ...);
 int64_t client_integer(struct client *client, const char *format, ...);
 
 /* Sends a command and compares the text of its reply; the test fails where it differs. A `*` at the
- * end of `expected` matches any rest. */
+ * end of `expected` matches any remainder. */
 #define client_expect(client, expected, ...)                                                       \
     client_check_text(__FILE__, __LINE__, (expected), client_text((client), __VA_ARGS__))
 /* The same with the next reply of a pipeline. */

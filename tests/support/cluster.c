@@ -11,7 +11,7 @@
 
 enum { BATCH = 500, CREATE_LIMIT_MS = 60000, OK_LIMIT_MS = 30000 };
 
-/* The nodes save nothing. That is no warning where keys may be evicted. */
+/* The nodes save nothing. That causes no warning if keys may be evicted. */
 static const char cluster_config[] =
     "cluster-enabled yes\ncluster-node-timeout 2000\nmaxmemory-policy allkeys-lru\n";
 

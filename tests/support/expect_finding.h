@@ -1,4 +1,4 @@
-/* For tests that damage a cluster and look what `slotctl check` finds. */
+/* For tests that damage a cluster and check what `slotctl check` finds. */
 #ifndef TESTS_SUPPORT_EXPECT_FINDING_H
 #define TESTS_SUPPORT_EXPECT_FINDING_H
 
@@ -12,8 +12,8 @@ enum { FINDING_LIMIT_MS = 60000 };
                   slotctl_finds(scratch_printf("-p %d", port), kind, severity, part)),             \
         "%s: %s: %s", kind, part, slotctl_output)
 
-/* The same for a finding about each of two nodes: one of slotd, one of redis-server. What comes and
- * goes need not be found at both at once. */
+/* The same for a finding about each of two nodes: one of slotd, one of redis-server. An
+ * intermittent finding need not appear for both at once. */
 #define expect_found_at(port, kind, severity, nodes, part)                                         \
     do {                                                                                           \
         unsigned seen = 0;                                                                         \

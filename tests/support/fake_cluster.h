@@ -15,16 +15,16 @@ const char *fake_cluster_id(int node);
 int fake_cluster_add(struct model *model, const char *ip, int port);
 /* Adds a node that is in no cluster, and returns its index in the model. */
 int fake_cluster_add_empty(struct model *model, int node, const char *ip, int port);
-/* Updates the model after nodes were added or have changed, and lets so much time pass that all
+/* Updates the model after nodes were added or have changed, and advances the time until all
  * findings count. */
 void fake_cluster_update(struct model *model);
 /* The first finding of this kind; NULL: there is none. */
 const struct finding *fake_cluster_finding(const struct model *model, const char *kind);
-/* Lets a node not answer: its port refuses connections. */
+/* Makes a node unreachable: its port refuses connections. */
 void fake_cluster_silence(struct model *model, int port);
 /* What the other nodes report about a node. They share what they say about it. */
 void fake_cluster_report_failed(struct model *model, int port, bool failed);
-/* The node has told how many keys of the slot it has; others own that. */
+/* The node has reported how many keys it has in a slot that it doesn't own. */
 void fake_cluster_say_keys(struct model *model, int port, unsigned slot, int32_t keys);
 /* Adds five nodes: 7001, 7002 and 7003 are primaries, 7004 and 7005 replicas of 7001. 7002 has the
  * slots 5461-10922. The slots of 7001 and 7003 are given as in CLUSTER NODES; moves in brackets are

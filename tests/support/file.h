@@ -5,7 +5,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-/* The whole file, with a zero byte behind it; NULL where there is no file. The text lives until the
+/* The whole file, with a zero byte after it; NULL where there is no file. The text lives until the
  * test's process ends. len may be NULL. */
 char *file_read(const char *path, size_t *len);
 void file_write(const char *path, const void *data, size_t len);

@@ -1,5 +1,5 @@
 /* What all fuzz targets need. The fuzzer calls LLVMFuzzerTestOneInput with input after input, and
- * counts it as a fault when the process crashes. */
+ * counts it as a failure when the process crashes. */
 #ifndef TESTS_SUPPORT_FUZZ_H
 #define TESTS_SUPPORT_FUZZ_H
 
@@ -10,7 +10,7 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-/* Ends the process if the condition, which must hold for every input, does not. */
+/* Ends the process if the condition is false. It must hold for every input. */
 static inline void fuzz_require(bool condition)
 {
     if (!condition)

@@ -1,5 +1,5 @@
 /* To separate the hosts, each gets a wrong hardware address for the other one. Then its packets
- * arrive and are ignored, and no error tells anybody. */
+ * arrive and are ignored, without any error. */
 #include "tests/support/hosts.h"
 
 #include "common/slot.h"

@@ -17,8 +17,8 @@ void hosts_run(int host, const char *command); /* runs a shell command there, an
 /* From now on all packets between the hosts disappear, as if a cable had been pulled out. */
 void hosts_cut(void);
 void hosts_join(void);
-/* Host 0 has been cut off and has lost its power, and is back now: it knows no connection of
- * before. The test has killed its servers. */
+/* Host 0 has been cut off and has lost its power, and is back now: it has forgotten all earlier
+ * connections. The test has killed its servers. */
 void hosts_reboot_first(void);
 
 /* A cluster of four nodes: node 0 is on host 0 and the others are on host 1. Nodes 0 to 2 are

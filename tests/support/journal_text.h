@@ -12,7 +12,7 @@
 int64_t journal_text_append(struct journal *journal, const char *text);
 /* Reads everything that the reader has not read yet, and appends it to the buffer. */
 void journal_text_read(struct journal_reader *reader, struct buffer *out);
-/* The same; the test fails where it is another text. */
+/* The same; the test fails if the text differs. */
 void journal_text_expect(struct journal_reader *reader, const char *text);
 
 #endif

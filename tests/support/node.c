@@ -250,7 +250,7 @@ bool node_runs(struct node *node)
     return !node_reap(node);
 }
 
-/* Looks for the line in the part of the log that the present process has written. */
+/* Looks for the line in the part of the log that the current process has written. */
 static bool node_log_says_ready(const struct node *node)
 {
     const char *line = node_log(node), *own = scratch_printf("%d:", (int)node->pid);
@@ -319,8 +319,8 @@ int node_wait_exit(struct node *node, int limit_ms)
     return node->status;
 }
 
-/* Whether all threads of the process are stopped. On a busy machine they run on for a while after
- * SIGSTOP. */
+/* Whether all threads of the process are stopped. On a busy machine they keep running for a while
+ * after SIGSTOP. */
 static bool node_is_stopped(pid_t pid)
 {
     DIR *threads = opendir(scratch_printf("/proc/%d/task", (int)pid));

@@ -26,14 +26,14 @@ void nodes_end(void);
 /* A port that is free, as is its bus port (+10000). No test that runs at the same time gets the
  * same one until this test ends. */
 int port_reserve(void);
-int port_reserve_row(int count); /* so many, one after the other; returns the first */
+int port_reserve_row(int count); /* this many consecutive ports; returns the first */
 
 /* ---- Starting ---- */
 
 /* Makes the folder and the redis.conf, and does not start the process. The file has "port N", "bind
  * 127.0.0.1", `save ""` and then the lines of config, each of which ends with \n. */
 struct node *node_prepare(const char *config, ...) __attribute__((format(printf, 1, 2)));
-/* The same for another program than the server under test, for example "redis-server". NULL: the
+/* The same for a program other than the server under test, for example "redis-server". NULL: the
  * server under test. */
 struct node *node_prepare_program(const char *program, const char *config, ...)
     __attribute__((format(printf, 2, 3)));

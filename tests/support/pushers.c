@@ -11,7 +11,7 @@ enum {
     CLIENTS_MAX = 16,
     PIPELINE_MAX = 64,
     REPLY_LIMIT_MS = 10000,
-    STOP_LIMIT_MS = 100, /* how long a reply is waited for before `stop` is looked at */
+    STOP_LIMIT_MS = 100, /* how long to wait for a reply before checking `stop` */
     WAIT_MS = 1000,
 };
 

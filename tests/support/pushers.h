@@ -1,5 +1,5 @@
-/* Clients that write without a break, to find out which acknowledged writes a fault undoes or makes
- * twice. Each has a list of its own, and appends the numbers 1, 2, 3 and so on, each once. */
+/* Clients that write continuously, to find out which acknowledged writes a fault loses or
+ * duplicates. Each has a list of its own, and appends the numbers 1, 2, 3 and so on, each once. */
 #ifndef TESTS_SUPPORT_PUSHERS_H
 #define TESTS_SUPPORT_PUSHERS_H
 
@@ -13,13 +13,13 @@ struct pushers_options {
     int pipeline; /* every second client sends that many commands at a time; the others send one */
     int replicas; /* a write counts as acknowledged when WAIT says so for these; 0: without WAIT */
     int pause_us; /* of a client after each reply */
-    /* Where the clients go on after an error or when the connection breaks, and back after the next
-     * one: the node that may take over. other_ip NULL: there is none. */
+    /* The node that may take over. Clients switch to it after an error or a broken connection, and
+     * switch back after the next one. other_ip NULL: there is none. */
     const char *ip, *other_ip; /* ip NULL: 127.0.0.1 */
     int other_port;
 };
 
-/* Starts a thread for each client. They go on after errors, and connect again when a connection
+/* Starts a thread for each client. They continue after errors, and connect again when a connection
  * breaks. */
 struct pushers *pushers_start(struct node *node, const struct pushers_options *options);
 long pushers_acknowledged(const struct pushers *pushers); /* writes */

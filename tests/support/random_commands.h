@@ -26,7 +26,7 @@ struct command_pattern {
     enum normalize_kind comparison; /* how the replies of two servers are to be compared */
     bool newest;                    /* see with_newest */
     bool of_valkey;                 /* see with_valkey */
-    bool not_in_multi;              /* EXEC's reply could not be compared if it held this one's */
+    bool not_in_multi;              /* its reply can't be compared inside that of EXEC */
 };
 
 /* Appends one command in RESP. A few commands have a word too many or too few. Returns the pattern

@@ -7,7 +7,7 @@
 
 struct router;
 
-/* Some ports of the cluster; redirects tell the others. */
+/* Some ports of the cluster; redirects reveal the others. */
 struct router *router_open(const int *ports, int count);
 void router_close(struct router *router);
 void router_set_timeout(struct router *router, int ms); /* for each reply; 1000 by default */

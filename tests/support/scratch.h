@@ -16,6 +16,6 @@ const char *scratch_folder(void);
 /* These return scratch text, and may be called by any thread. */
 char *scratch_printf(const char *format, ...) __attribute__((format(printf, 1, 2)));
 char *scratch_vprintf(const char *format, va_list args);
-char *scratch_copy(const void *data, size_t len); /* with a zero byte behind it */
+char *scratch_copy(const void *data, size_t len); /* with a zero byte after it */
 
 #endif

@@ -267,8 +267,8 @@ static bool script_replies_equal(
     return false;
 }
 
-/* Reads a reply from the current client. The script can't go on without it: a reply that came later
- * would be taken for that of another line. */
+/* Reads a reply from the current client. The script can't continue without it: a reply that came
+ * later would be taken for that of another line. */
 static struct bytes script_read_reply(struct run *run, int side)
 {
     struct bytes reply = raw_read_reply(script_connection(run, side), REPLY_LIMIT_MS);

@@ -72,7 +72,7 @@ static pid_t shell_start(const char *line, int output)
     _exit(127);
 }
 
-/* Reads the output to its end. Returns false where the deadline passes before. */
+/* Reads the output to its end. Returns false where the deadline passes first. */
 static bool shell_read_output(int fd, int64_t deadline, struct buffer *text)
 {
     for (;;) {

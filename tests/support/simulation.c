@@ -78,7 +78,7 @@ struct sim_node {
     unsigned primary;
     int64_t sync_since, heard; /* 0: not, never */
     bool has_data;             /* a replica: it has been in sync with its shard */
-    bool lost_data;            /* it was started again without its data, and has got none since */
+    bool lost_data;            /* it was restarted without its data, and has received none since */
     bool primary_lost_data;    /* a replica: its primary has less than it has */
     int64_t writes_paused_until;
     int64_t disk_failed; /* when; 0: it works */

@@ -9,7 +9,7 @@
  * Of replication only the offset is simulated: it grows at primaries, and replicas copy it. They
  * don't copy a primary that has lost its data, but report that (replication/lost_data.h).
  *
- * A node with the rules of redis-server goes on calling a primary failed for two node timeouts
+ * A node with the rules of redis-server still considers a primary failed for two node timeouts
  * after it is back, votes for a replica of it although it has let it take writes, and promises
  * nothing. It sends and understands no compact messages.
  *
@@ -55,7 +55,7 @@ struct sim *sim_create_formed(unsigned nodes, unsigned primaries, uint64_t seed)
 /* ---- Time ---- */
 
 int64_t sim_now(const struct sim *sim);
-/* Lets the time pass. The test fails as soon as sim_has_conflict. */
+/* Advances the time. The test fails as soon as sim_has_conflict is true. */
 void sim_run(struct sim *sim, int64_t ms);
 /* Runs in steps of 10 ms until the condition holds; false where it still does not after `limit`. */
 bool sim_run_until(

@@ -65,7 +65,7 @@ void slotctl_wait_clean(const struct cluster *cluster)
 /* Asks the replica all the time while status runs. */
 static bool slotctl_tells_load(const struct cluster *cluster, struct node *replica)
 {
-    enum { LEAST_OPS = 20 }; /* a second */
+    enum { LEAST_OPS = 20 }; /* per second */
     const char *output = scratch_printf("%s/load.out", scratch_folder());
     size_t i;
     json_t *node;

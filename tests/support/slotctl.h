@@ -44,7 +44,7 @@ bool slotctl_printed(const char *part);
 /* Runs slotctl with these arguments, and returns the exit code. */
 int slotctl(const char *format, ...) __attribute__((format(printf, 1, 2)));
 /* The same with --json. Returns the document, which the caller frees with json_decref. The test
- * fails where the exit code isn't `expected`, or where standard output has anything else than the
+ * fails where the exit code isn't `expected`, or where standard output has anything other than the
  * document. */
 json_t *slotctl_json(int expected, const char *format, ...) __attribute__((format(printf, 2, 3)));
 /* The document of `slotctl status`, whatever the verdict is. The caller frees it. */
@@ -57,8 +57,8 @@ bool slotctl_has_ended(pid_t pid);
 /* Waits until `slotctl check` finds no problem and no warning. All replicas are in sync then. */
 void slotctl_wait_clean(const struct cluster *cluster);
 
-/* Lets clients write to all primaries and ask one replica. The test fails unless `slotctl status`
- * tells that load, and none of the other replicas. */
+/* Makes clients write to all primaries and query one replica. The test fails unless `slotctl
+ * status` reports that load, and none on the other replicas. */
 void slotctl_expect_load(struct cluster *cluster);
 
 /* Whether `slotctl OPTIONS check` has a finding of this kind, with this severity and this part in

@@ -6,7 +6,7 @@
  * from now on, and disappears with them. Skips the test where that is not allowed. */
 const char *small_disk_mount(int kilobytes);
 void small_disk_resize(const char *disk, int kilobytes);
-/* Leaves no room: fills a file named "filler". */
+/* Fills the disk with a file named "filler". */
 void small_disk_fill(const char *disk);
 
 #endif

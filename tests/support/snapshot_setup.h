@@ -42,7 +42,7 @@ struct memory_target {
     struct snapshot_target target; /* for snapshotter_request */
     struct buffer bytes;
     /* What the test may set after memory_target_init: */
-    size_t fail_after; /* write fails after so many bytes; 0: never */
+    size_t fail_after; /* write fails after this many bytes; 0: never */
     bool fail_prepare, fail_begin;
     void (*on_write)(void); /* called in each write */
     /* The outcome; memory_target_wait waits for it. */

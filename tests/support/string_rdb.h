@@ -12,10 +12,10 @@ struct rdb_sink string_rdb_sink(struct buffer *out);
  * flush_at bytes (0: the default). The caller frees the buffer. */
 struct buffer string_rdb_write(struct bytes value, bool compress, bool checksum, size_t flush_at);
 
-/* What was read of a file, as far as the reader came. */
+/* What was read of a file, as far as the reader got. */
 struct string_rdb_summary {
     size_t keys, aux_fields, databases;
-    uint64_t offset;  /* behind the last record */
+    uint64_t offset;  /* after the last record */
     bool as_expected; /* all values were the expected one */
 };
 

@@ -20,7 +20,7 @@ const char *terminal_screen(struct terminal *terminal);
 /* The same with the escape sequences of colours and other attributes. */
 const char *terminal_painted(struct terminal *terminal);
 bool terminal_shows(struct terminal *terminal, const char *text);
-/* Whether any of the text has a colour; being bold or reversed is none. */
+/* Whether any of the text has a colour; bold and reverse video don't count. */
 bool terminal_has_colours(struct terminal *terminal);
 /* Finds the column and the row, from 0, where the text begins; false where it isn't on the screen.
  * Counts one column for each character. */
@@ -29,7 +29,7 @@ bool terminal_find(struct terminal *terminal, const char *text, int *column, int
 /* Presses keys, by tmux's names with spaces between them: "m Right Enter". */
 void terminal_press(struct terminal *terminal, const char *keys);
 void terminal_type(struct terminal *terminal, const char *text);
-/* Pastes text, with marks before and behind it if the program wants them, as a terminal does. */
+/* Pastes text, as a bracketed paste if the program has asked for that, as a terminal does. */
 void terminal_paste(struct terminal *terminal, const void *text, size_t len);
 /* Click on the text's first character, when it is on the screen. */
 void terminal_click_text(struct terminal *terminal, const char *text);

@@ -10,7 +10,7 @@ struct test_aof {
     struct journal *journal;
     struct aof *aof;
     int count; /* commands appended */
-    /* If not 0, every so many commands there is one in the file only, and the journal has another
+    /* If not 0, one command in this many is in the file only, and the journal has another
      * in its place, as with redis.set_repl. */
     int substitute_every;
 };
@@ -32,16 +32,16 @@ struct test_aof_content test_aof_load(struct test_aof *test);
 struct test_aof test_aof_start(const char *folder, enum config_fsync policy);
 void test_aof_stop(struct test_aof *test); /* frees it, too */
 
-/* Appends commands until there are `count`. Returns the offset behind the last one. */
+/* Appends commands until there are `count`. Returns the offset after the last one. */
 int64_t test_aof_append(struct test_aof *test, int count);
-/* A rewrite of the present content. So many more commands come before it ends. */
+/* A rewrite of the current content. This many more commands arrive before it ends. */
 void test_aof_rewrite(struct test_aof *test, int more);
 /* Writes a base with `count` commands, as a snapshot would do. */
 void test_aof_write_base(const char *path, int count);
 /* Whether everything before the offset has been fsynced. */
 bool test_aof_is_synced(const struct test_aof *test, int64_t offset);
 
-/* Loads the AOF of a folder that no other one uses now. */
+/* Loads the AOF of a folder that no other AOF is using. */
 struct test_aof_content test_aof_load_folder(const char *folder);
 /* The same. It must have this many commands, in order. */
 void test_aof_expect(const char *folder, int count);

@@ -35,7 +35,7 @@ double test_slowness(void)
     return factor > 1 ? factor : 1;
 }
 
-/* How many processes want to run for each core: now, or on average in the last minute. */
+/* How many processes are runnable per core: now, or on average in the last minute. */
 static double machine_load(void)
 {
     double last_minute = 0;

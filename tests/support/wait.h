@@ -14,7 +14,7 @@ int64_t now_ms(void); /* the monotonic clock */
 int64_t now_us(void);
 double test_slowness(void); /* TEST_SLOWNESS; at least 1 */
 /* The limit for this build, and for the number of processes that share a core at the moment. Limits
- * below a second don't depend on these: they are for what must not happen in this time. */
+ * below a second don't depend on these: they are for what must not happen within that time. */
 int64_t wait_limit(int limit_ms);
 /* How many seconds a test may take whose declaration says .timeout = seconds, or nothing (0). */
 double test_time_limit(double seconds);
@@ -29,7 +29,7 @@ bool wait_pause(int64_t deadline);
 /* The same, but for at least 1/16 of the time since `since` (as in now_ms), up to 250 ms. */
 bool wait_backoff(int64_t deadline, int64_t since);
 
-/* Evaluates the condition again and again until it holds. Is false where it still does not at
+/* Evaluates the condition again and again until it holds. Yields false if it still does not hold at
  * the deadline. */
 #define wait_before(deadline, condition)                                                           \
     ({                                                                                             \

@@ -17,7 +17,7 @@ struct writer_options {
     int pause_us; /* of a thread between two writes; 0: 1000 */
     /* Every fourth write is made by this script, which sets KEYS[1] to ARGV[1]; NULL: none. */
     const char *script;
-    int reply_ms; /* without a reply for so long, a connection is broken; 0: 1000 */
+    int reply_ms; /* no reply for this long breaks a connection; 0: 1000 */
 };
 
 /* Starts the threads. options may be NULL. */
@@ -26,7 +26,7 @@ struct writer *writer_start(struct cluster *cluster, const struct writer_options
 struct writer *writer_start_node(struct node *node, const struct writer_options *options);
 /* Waits until `count` more writes have been acknowledged. */
 void writer_wait(struct writer *writer, long count, int limit_ms);
-/* Waits until each thread has written each of its keys once more. Then it knows the present owners
+/* Waits until each thread has written each of its keys once more. Then it knows the current owners
  * of all slots. */
 void writer_wait_round(struct writer *writer, int limit_ms);
 /* Ends the threads. The functions below may be called only after it. */
@@ -34,7 +34,7 @@ void writer_stop(struct writer *writer);
 
 struct writer_report {
     long acknowledged;
-    long errors;             /* error replies, without MOVED and ASK */
+    long errors;             /* error replies, other than MOVED and ASK */
     long broken;             /* connections that broke or were refused */
     long redirects;          /* how many MOVED and ASK were followed */
     const char *first_error; /* or NULL */

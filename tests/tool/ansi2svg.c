@@ -1,6 +1,6 @@
 /* Converts screens of a terminal to an SVG picture. Reads the output of `tmux capture-pane -p -e
  * -N` (text with SGR sequences) from standard input. A form feed and a number of milliseconds
- * before each screen make it an animation, in which the screen is shown for so long.
+ * before each screen make it an animation, in which the screen is shown for that long.
  *
  * Block and line characters become rectangles that touch each other, because fonts leave gaps
  * between them. All other characters become text, at the place of their cells. Of an animation,
@@ -291,7 +291,7 @@ static bool draw_hatch(const struct cell *cell, double x, double y)
     return true;
 }
 
-/* Draws a cell and the equal cells after it. Returns how many they are; 0 where the character is
+/* Draws a cell and the equal cells after it. Returns their number; 0 where the character is
  * text. */
 static int draw_shape(int row, int col, int columns)
 {
@@ -325,7 +325,7 @@ static bool is_shape(const struct cell *cell)
     return c >= 0x2580 && c <= 0x259f;
 }
 
-/* Browsers make one space of several, but not of those that can't be broken. */
+/* Browsers collapse runs of spaces, but not of non-breaking spaces. */
 static void write_character(wchar_t character)
 {
     if (character == L'&')
@@ -345,11 +345,11 @@ static bool is_plain(const struct cell *cell)
 }
 
 /* Writes cells with the same colours and attributes, and the blanks between them, as one text
- * element. Returns the column behind them. */
+ * element. Returns the column after them. */
 static int draw_run(int row, int col, int columns)
 {
     const struct cell *first = &cells[row][col];
-    int end = col + 1; /* behind the last character that isn't blank */
+    int end = col + 1; /* after the last character that isn't blank */
     for (int at = end; is_plain(first) && at < columns && is_plain(&cells[row][at]); at++) {
         if (!is_text(&cells[row][at]) && !first->look.underline)
             continue;

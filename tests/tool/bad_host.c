@@ -1,9 +1,9 @@
-/* Is loaded into a server with LD_PRELOAD, and makes its host a bad one: the clock is wrong, or the
- * disk is slow, or it swaps, or it reaches no cluster bus or no name server. The file that
- * $BAD_HOST names has these numbers of 8 bytes, and may change at any time: seconds that are added
- * to the clock; milliseconds that each fsync takes longer; how many pages of the server are in
- * memory, 0: as many as there are; 1 if no connection to a bus works; and seconds until a name is
- * not found. */
+/* A library that is loaded into a server with LD_PRELOAD, and makes its host a bad one: the clock
+ * is wrong, or the disk is slow, or it swaps, or it reaches no cluster bus or no name server. The
+ * file that $BAD_HOST names has these numbers of 8 bytes, and may change at any time: seconds that
+ * are added to the clock; milliseconds that each fsync takes longer; how many pages of the server
+ * are in memory, 0: as many as there are; 1 if no connection to a bus works; and seconds until a
+ * name is not found. */
 #include <arpa/inet.h>
 #include <dlfcn.h>
 #include <errno.h>
@@ -109,7 +109,7 @@ int connect(int fd, const struct sockaddr *to, socklen_t len)
     return (int)syscall(SYS_connect, fd, to, len);
 }
 
-/* Numeric addresses are no names. */
+/* Numeric addresses are not names. */
 int getaddrinfo(const char *restrict host, const char *restrict service,
     const struct addrinfo *restrict hints, struct addrinfo **restrict found)
 {

@@ -1,6 +1,6 @@
 /* A library for LD_PRELOAD. It notes how long each file of a server was when the server last synced
- * it. A test that plays the loss of a host kills the server and cuts its files to these lengths:
- * what was written later might have been only in the memory of the host.
+ * it. A test that simulates the loss of a host kills the server and cuts its files to these
+ * lengths: what was written later might have been only in the memory of the host.
  *
  * The length of /a/b is in the file %a%b in the folder $SYNCED_LENGTHS, as a decimal number. */
 #include <fcntl.h>

@@ -91,7 +91,7 @@ ssize_t pwrite(int fd, const void *data, size_t len, off_t at)
     return pwritev(fd, &view, 1, at);
 }
 
-/* Each batch is written in another second, and so gets a timestamp. */
+/* Each batch is written in a different second, and so gets a timestamp. */
 time_t time(time_t *out)
 {
     static _Atomic time_t seconds = 1700000000;
@@ -180,7 +180,7 @@ static void kill_at_every_step(void (*run)(const char *), void (*prepare)(const 
     bool killed = true;
     int at = 0;
     while (killed) {
-        at += test_slowness() > 1 ? 5 : 1; /* with slow builds, only each fifth step */
+        at += test_slowness() > 1 ? 5 : 1; /* with slow builds, only every fifth step */
         const char *folder = scratch_printf("%s/%d", scratch_folder(), at);
         folder_make(folder);
         if (prepare != NULL)

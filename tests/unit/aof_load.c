@@ -108,7 +108,7 @@ Test(aof_load, only_the_last_file_is_cut)
     cr_expect_not(loaded.ok);
     cr_expect_not_null(
         strstr(loaded.error.text, INCR_1 " at offset 23: it ends in"), "%s", loaded.error.text);
-    /* If the files behind it are empty, it counts as the last. */
+    /* If the files after it are empty, it counts as the last. */
     test_aof_write_files(folder, INCR_2, "", NULL);
     test_aof_expect(folder, 1);
     test_aof_expect_file(folder, INCR_1, NUMBER_0);

@@ -91,7 +91,7 @@ ssize_t pwrite(int fd, const void *data, size_t len, off_t at)
     return pwritev(fd, &view, 1, at);
 }
 
-/* With `seconds` set, each batch is written in another second, and so gets a timestamp. */
+/* With `seconds` set, each batch is written in a different second, and so gets a timestamp. */
 time_t time(time_t *out)
 {
     struct timespec now;
@@ -281,7 +281,8 @@ Test(aof_writer, differences_are_right_after_a_full_disk_without_fsyncs)
     fill_disk_with_differences(CONFIG_FSYNC_NO);
 }
 
-/* The journal does not keep so many bytes until the next fsync, so they can't be written again. */
+/* The journal does not keep this many bytes until the next fsync, so they can't be written
+ * again. */
 Test(aof_writer, needs_a_rewrite_if_too_much_is_lost)
 {
     struct test_aof test = test_aof_start(scratch_folder(), CONFIG_FSYNC_EVERYSEC);
@@ -327,7 +328,7 @@ static void *append_as_worker(void *test)
     return NULL;
 }
 
-/* A worker writes, and the disk makes it wait. Another one has to go on with its clients: it
+/* A worker writes, and the disk makes it wait. Another worker must keep serving its clients: it
  * returns from the end of its turn, and only its replies wait. */
 Test(aof_writer, a_slow_write_stops_one_worker_only)
 {

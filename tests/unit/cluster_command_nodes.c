@@ -22,7 +22,8 @@ Test(cluster_command_nodes, replicate_must_be_published_at_once)
     sim_free(sim);
 }
 
-/* Before the old primary can say that it is a replica, the others must know who has its slots. */
+/* Before the old primary can say that it is a replica, the others must know which node has its
+ * slots. */
 Test(cluster_command_nodes, a_new_primary_tells_the_old_one_last)
 {
     for (unsigned shard = 0; shard < 3; shard++) {

@@ -120,7 +120,7 @@ Test(cluster_command_slots, a_primary_that_was_replaced_while_away_becomes_a_rep
     cr_assert_gt(updates, 0);
 }
 
-/* Only that node is wrong, and it learns better from the owner. */
+/* Only that node is wrong, and the owner corrects it. */
 Test(cluster_command_slots, a_wrong_setslot_at_another_node_takes_no_slot_from_its_owner)
 {
     for (uint64_t seed = 20; seed < 24; seed++) {

@@ -6,7 +6,7 @@
  *
  * In a quarter of the clusters some nodes have the rules of redis-server as voters (simulation.h).
  *
- * SIM_SEED=N runs one schedule of faults, SIM_COUNT=N runs so many, and SIM_LOG=1 prints the logs
+ * SIM_SEED=N runs one schedule of faults, SIM_COUNT=N runs N of them, and SIM_LOG=1 prints the logs
  * of the nodes.
  *
  * A primary with a new epoch has either won an election or taken the epoch without a vote

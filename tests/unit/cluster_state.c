@@ -302,7 +302,7 @@ Test(cluster_state, a_primary_reported_as_failed_accepts_no_write_before_the_oth
     sim_free(sim);
 }
 
-/* Node 0 counts as failed, nobody has replaced it, and now it starts again. */
+/* Node 0 counts as failed, has not been replaced, and now it starts again. */
 static void expect_back_within_a_second(struct sim *sim, const char *why)
 {
     unsigned failed = 0;
@@ -747,7 +747,7 @@ Test(cluster_state, replicas_with_old_data_or_no_failover_are_not_elected)
 }
 
 /* Each second a node pings one other; four times in a node timeout a primary asks the other ones
- * for its lease; and who has been silent for half of the node timeout is pinged, too. */
+ * for its lease; and a node that has been silent for half of the node timeout is pinged, too. */
 Test(cluster_state, nodes_of_a_quiet_cluster_send_few_messages)
 {
     enum { NODES = 12, PRIMARIES = 6, TIMEOUTS = 20 };

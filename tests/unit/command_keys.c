@@ -115,7 +115,7 @@ Test(command_keys, in_a_range)
     spec.last = 2;
     cr_assert_str_eq(keys_of_spec(spec, "X a b c d"), "1 2 3");
     cr_assert_str_eq(keys_of_spec(spec, "X a b"), "-", "the last key is missing");
-    /* XREAD's: the first half of what is behind STREAMS. */
+    /* XREAD's: the first half of what follows STREAMS. */
     struct key_spec half = { KEY_BEGIN_KEYWORD, 0, 1, "STREAMS", KEY_FIND_RANGE, -1, 1, 2, 0, 0,
         NULL };
     cr_assert_str_eq(keys_of_spec(half, "XREAD COUNT 2 STREAMS a b 0 0"), "4 5");

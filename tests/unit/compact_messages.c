@@ -1,4 +1,4 @@
-/* Envelopes and brief gossip: who gets them, and that nothing in them is lost or misread. */
+/* Envelopes and brief gossip: which nodes get them, and that nothing in them is lost or misread. */
 #include "server/cluster/envelope.h"
 #include "server/cluster/outgoing.h"
 #include "tests/support/simulation.h"
@@ -124,7 +124,7 @@ Test(compact_messages, have_only_full_entries_for_a_node_that_knows_another_addr
     sim_free(sim);
 }
 
-/* Whether a brief entry about node 2 tells node 1 that it is well. */
+/* Whether a brief entry about node 2 tells node 1 that node 2 is healthy. */
 static bool believes_brief(struct sim *sim, const struct message *ping)
 {
     struct cluster_node *node = sim_node_seen_by(sim, 1, 2);

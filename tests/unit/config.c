@@ -612,7 +612,8 @@ Test(config, the_table_is_sorted_and_has_no_duplicates)
             cr_assert(row->id != other->id, "%s and %s", row->name, other->name);
 }
 
-/* Numbers and texts are in two arrays; a number among the texts would be written behind its array. */
+/* Numbers and texts are in two arrays; a number among the texts would be written past the end of
+ * its array. */
 Test(config, numbers_and_texts_have_ids_of_their_kind)
 {
     for (const struct directive *row = config_directives; row->name; row++) {
@@ -631,7 +632,7 @@ Test(config, passwords_are_secret)
     cr_assert_not(config_is_secret(BYTES("nosuch")));
 }
 
-/* ---- conf/slotd.conf: each directive behind a #, below its explanation ---- */
+/* ---- conf/slotd.conf: each directive commented out with #, below its explanation ---- */
 
 /* How many lines a directive has there: one, or one for each class of clients. */
 static unsigned lines_in_annotated_file(const struct directive *row)
@@ -660,7 +661,7 @@ Test(config, the_annotated_file_has_each_directive_once_with_its_default)
     const char *all = file_read("conf/slotd.conf", NULL);
     cr_assert(all, "run from the root of the sources");
     unsigned lines[DIRECTIVES_MAX] = { 0 };
-    bool needs_restart = false; /* so says the paragraph */
+    bool needs_restart = false; /* as the paragraph says */
     struct bytes rest = bytes_of(all), line;
     while (config_file_next_line(&rest, &line)) {
         const char *text = scratch_copy(line.data, line.len);
@@ -674,7 +675,7 @@ Test(config, the_annotated_file_has_each_directive_once_with_its_default)
         lines[row - config_directives]++;
         cr_expect_eq(needs_restart, (row->flags & DIRECTIVE_IMMUTABLE) != 0,
             "[restart] is %s above %s", needs_restart ? "wrong" : "missing", row->name);
-        if (row->initial) /* else the machine decides */
+        if (row->initial) /* otherwise it depends on the machine */
             expect_line_has_default(row, text + 1);
     }
     for (const struct directive *row = config_directives; row->name; row++)

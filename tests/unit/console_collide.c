@@ -1,4 +1,4 @@
-/* Which operations of several slotctl get into each other's way. */
+/* Which operations of several slotctl processes conflict with each other. */
 #include "console/operation/operation_about.h"
 
 #include <criterion/criterion.h>

@@ -66,7 +66,7 @@ Test(console_figures, an_idle_replica_has_no_operations)
     struct model_node *node = model->nodes[REPLICA];
     for (int second = 0; second < 3; second++) {
         node->client_commands =
-            100 + 4 * second + (second == 2); /* that one is its primary's PING */
+            100 + 4 * second + (second == 2); /* that command is its primary's PING */
         model_build_info(
             model, REPLICA, BYTES("used_memory:1\r\nrole:slave\r\n"), NOW + 1000 * second);
         cr_expect_float_eq(node->ops, 0, 0.001, "%f", node->ops);
@@ -134,7 +134,7 @@ Test(console_figures, info_that_is_cut_says_the_same)
     cr_assert_lt(cut.len, sizeof whole_info - 100);
     struct model_node *whole = model->nodes[PRIMARY], *same = model->nodes[OTHER],
                       *replica = model->nodes[REPLICA];
-    whole->client_commands = same->client_commands = 36; /* a replica tells them elsewhere */
+    whole->client_commands = same->client_commands = 36; /* a replica reports them elsewhere */
     model_build_info(model, PRIMARY, bytes_of(whole_info), NOW);
     int64_t lag = replica->told_lag;
     replica->told_lag = -1;

@@ -198,7 +198,7 @@ Test(console_findings, a_replica_that_is_refused_gets_no_full_sync)
     cr_expect_eq(model->nodes[replica]->health, MODEL_LOADING);
 }
 
-/* It tells its primary only once per second how far it is, and a busy host delays it. */
+/* It tells its primary only once per second its offset, and a busy host delays it. */
 Test(console_findings, a_replica_is_not_behind_by_the_writes_of_some_seconds)
 {
     enum { SECOND = 4 << 20 };
@@ -297,7 +297,7 @@ Test(console_findings, say_whether_a_node_without_a_cluster_serves_reads)
     cr_expect_str_eq(finding->text, "7002 is read-only: its cluster_state is fail");
 }
 
-/* A forced failover loses writes, so the election that comes by itself has its time first. */
+/* A forced failover loses writes, so the automatic election gets its chance first. */
 Test(console_findings, advise_a_forced_failover_only_when_no_election_came)
 {
     fake_cluster_create(model, "0-5460", "10923-16383");
@@ -331,7 +331,7 @@ Test(console_findings, a_restart_by_another_console_is_no_finding)
     changes_take(model, BYTES(other), client_now());
     fake_cluster_update(model);
     cr_expect_null(fake_cluster_finding(model, "node-restarted"));
-    node->figures_at += LATER_MS; /* it was started again, and nobody says so */
+    node->figures_at += LATER_MS; /* it was restarted, and no node reports that */
     changes_take(model, BYTES(""), client_now() + 2 * LATER_MS);
     findings_update(model, client_now() + LATER_MS, client_wall_clock());
     cr_expect_not_null(fake_cluster_finding(model, "node-restarted"));
@@ -387,7 +387,7 @@ Test(console_findings, keys_are_not_elsewhere_after_their_node_has_got_and_lost_
     cr_expect(strstr(elsewhere->text, "7002 has 1 key in slot 100") != NULL, "%s", elsewhere->text);
 }
 
-/* Other nodes go on getting pongs from it. */
+/* Other nodes keep getting pongs from it. */
 Test(console_findings, a_node_that_only_we_cannot_reach_is_not_down)
 {
     fake_cluster_create(model, "0-5460", "10923-16383");
@@ -602,7 +602,8 @@ Test(console_findings, name_of_the_first_node_is_no_second_host)
     cr_expect_not_null(fake_cluster_finding(model, "one-host"));
 }
 
-/* Another node, with another ID, has been started at its address. That makes no second host. */
+/* Another node, with another ID, has been started at its address. That doesn't count as a second
+ * host. */
 Test(console_findings, name_a_node_without_an_address)
 {
     fake_cluster_create(model, "0-5460", "10923-16383");
@@ -694,7 +695,7 @@ Test(console_findings, advise_to_start_the_node_that_has_data)
         "%s", finding->advice);
 }
 
-/* Who ends it, and starts it again, loses what it hasn't saved. */
+/* Stopping and restarting it loses what it hasn't saved. */
 Test(console_findings, a_process_that_hangs_may_have_the_only_copy)
 {
     fake_cluster_create(model, "0-5460", "10923-16383");
@@ -723,8 +724,8 @@ Test(console_findings, say_nothing_about_slots_that_nobody_has_told)
     cr_expect_null(fake_cluster_finding(model, "slots-without-owner"));
 }
 
-/* Most primaries may be well, and only be cut off from here: a replica that took over without their
- * votes would make two owners. */
+/* Most primaries may be healthy, and only be cut off from here: a replica that took over without
+ * their votes would make two owners. */
 Test(console_findings, offer_no_takeover_from_a_node_that_may_run)
 {
     fake_cluster_create(model, "0-5460", "10923-16383");
@@ -760,7 +761,7 @@ Test(console_findings, a_large_value_on_its_way_is_no_finding)
 }
 
 /* Memory that a node uses, and that isn't in the host's memory. Room for a value that a client is
- * sending is no such memory. */
+ * sending doesn't count. */
 Test(console_findings, name_nodes_that_are_swapped_out)
 {
     const char *info =

@@ -1,4 +1,5 @@
-/* How findings are logged: once when they begin, when they get worse, and when they are over. */
+/* How findings are logged: once when they begin, when they get worse, and when they are
+ * resolved. */
 #include "console/model/findings.h"
 
 #include "console/model/build.h"
@@ -50,7 +51,7 @@ Test(console_findings_log, are_logged_when_they_begin_get_worse_and_end)
     cr_expect_eq(count_events("maxmemory differed", true), 1);
     cr_expect_eq(count_events("appendonly differed", true), 0);
 
-    /* It causes others: only those who want it hear of them. */
+    /* This finding causes others, which are logged only on request. */
     model->nodes[fake_cluster_find(model, 7004)]->figures.link_up = false;
     fake_cluster_silence(model, 7001);
     cr_expect_eq(count_events("slots 0-5460 are not served", false), 1);
@@ -59,7 +60,7 @@ Test(console_findings_log, are_logged_when_they_begin_get_worse_and_end)
     fake_cluster_update(model);
     cr_expect_eq(count_events("replica 7004 is not connected", false), 1);
 
-    /* While no node answers, nobody knows what is over. */
+    /* While no node answers, it isn't known which findings are resolved. */
     for (int port = 7002; port <= 7005; port++)
         fake_cluster_silence(model, port);
     cr_expect_eq(count_events("no node answers", false), 1);
@@ -105,7 +106,7 @@ Test(console_findings_log, end_in_the_past_tense)
     cr_expect_eq(count_events("slots 0-5460 were not served: 7001 couldn't be reached", true), 1);
 }
 
-/* That it was started isn't over when it has run for long. */
+/* A restart is never reported as resolved, however long the node has run since. */
 Test(console_findings_log, a_restart_has_no_end)
 {
     fake_cluster_create(model, "0-5460", "10923-16383");
@@ -144,7 +145,7 @@ Test(console_findings_log, go_on_after_a_new_start)
     cr_expect_eq(finding->since - now, -AGE_MS);
     cr_expect_eq(finding->logged_at, wall - AGE_MS);
 
-    /* Something has got better since: perhaps this had, too. */
+    /* Something has improved since then, so this finding may have been resolved, too. */
     start_again_with_event(wall - AGE_MS, text);
     model_log_add(&model->log, wall - AGE_MS + 1, MODEL_EVENT_STATE, MODEL_GOOD, "OK again");
     fake_cluster_update(model);

@@ -627,7 +627,7 @@ Test(console_model, nodes_may_have_different_opinions_of_a_node)
     cr_assert_eq(model_opinion(model, index_of(2), index_of(2), &age), MODEL_THINKS_SELF);
     cr_assert_eq(age, -1);
     cr_assert_eq(model->nodes[index_of(1)]->health, MODEL_SUSPECTED);
-    expect_well(); /* one late answer is no trouble */
+    expect_well(); /* one late answer is not a problem */
     now += 12000;
     for (int i = 0; i < NODES; i++)
         reply(i, i == 0 ? with_suspicion : healthy);
@@ -812,7 +812,7 @@ Test(console_model, nodes_are_found_by_address_port_and_id)
     cr_assert_str_eq(model_node_name(model, index_of(3), name, sizeof name), "127.0.0.1:7004");
 }
 
-/* One entry of the ACL LOG: somebody on the replica's host gave a wrong password. */
+/* One entry of the ACL LOG: a client on the replica's host gave a wrong password. */
 static const char wrong_login[] =
     "*1\r\n*10\r\n+reason\r\n+auth\r\n+object\r\n+AUTH\r\n+username\r\n+default\r\n"
     "+age-seconds\r\n+0.5\r\n+client-info\r\n+id=7 addr=127.0.0.1:50000 name=\r\n";
@@ -882,7 +882,7 @@ Test(console_model, durations_are_short_texts)
         cr_assert_str_eq(format_duration(&out, cases[i].ms), cases[i].text);
 }
 
-/* Times alone are no change: they are new in every reply. */
+/* Times alone don't count as a change: they are new in every reply. */
 Test(console_model, a_reply_changes_the_cluster_only_if_it_says_something_new)
 {
     struct node_line failing[NODES];

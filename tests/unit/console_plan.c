@@ -323,8 +323,8 @@ Test(console_plan, failover_of_a_primary_chooses_the_replica_with_the_most_data)
     cr_assert_eq(plan.nodes[plan.steps[0].node].slots_after, 5461);
 }
 
-/* A forced failover loses writes. So it is advised only after the election that comes by itself has
- * had its time, and the user can still order it before. */
+/* A forced failover loses writes. So it is advised only after the automatic election has had its
+ * chance, but the user can still request it earlier. */
 Test(console_plan, failover_leaves_a_dead_primary_to_the_election)
 {
     enum { LATE_MS = 1000000 };
@@ -332,7 +332,7 @@ Test(console_plan, failover_leaves_a_dead_primary_to_the_election)
     expect_plan_refused(plan_failover(model, node_at(7002), PLAN_FAILOVER_PLAIN, &plan, &error),
         &error, "no reachable replica");
     setting_keep(&model->nodes[node_at(7002)]->settings, BYTES("cluster-node-timeout"),
-        BYTES("10000")); /* the dead one can't tell its own */
+        BYTES("10000")); /* the dead node can't report its own */
     fake_cluster_silence(model, 7001);
     expect_plan_refused(plan_failover(model, node_at(7004), PLAN_FAILOVER_PLAIN, &plan, &error),
         &error, "if 7001 stays down, the other primaries will elect a replica within 10 s");

@@ -213,8 +213,8 @@ Test(console_rebalance, without_keys_the_slots_are_spread)
     expect_plan_text_with(&plan, "there are no keys yet");
 }
 
-/* Keys that change nothing must not move to and fro: what a plan leaves, the next one leaves,
- * too. */
+/* Keys that change nothing must not move to and fro: a second plan moves nothing that the first
+ * left in place. */
 Test(console_rebalance, second_plan_is_empty)
 {
     srand(7);

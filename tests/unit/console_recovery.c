@@ -95,7 +95,8 @@ static void lose(
     findings_update(model, model->merged_at, model->merged_wall);
 }
 
-/* Returns how many keys an operator has who does what the advice says. The append-only file was enabled with CONFIG SET. */
+/* Returns how many keys remain if an operator follows the advice. The append-only file was enabled
+ * with CONFIG SET. */
 static int follow(const char *advice, const struct disk *disk, const struct copy *copy)
 {
     bool has_aof = strcmp(disk->appendonly, "yes") == 0;
@@ -606,7 +607,7 @@ Test(console_recovery, a_shard_that_is_refilled_at_once_has_lost_its_keys)
     cr_expect_not_null(strstr(finding->text, "has lost 5,461 of 5,461"), "%s", finding->text);
 }
 
-/* The replica takes over before anybody has asked the primary again. */
+/* The replica takes over before the primary has been asked again. */
 Test(console_recovery, keys_deleted_just_before_a_failover_are_not_lost)
 {
     say(7001, "run_id:a\r\nmaster_repl_offset:5000\r\ndb0:keys=5461,expires=0\r\n");

@@ -75,7 +75,7 @@ Test(console_repairs, a_replica_is_moved_only_to_a_primary_whose_data_it_reads)
     cr_expect(spare_find_swap(model, shard, &own, &swapped));
 }
 
-/* Somebody may just be removing it. */
+/* Another user may be removing it right now. */
 Test(console_repairs, a_forgotten_node_is_not_taken_back_by_other_repairs)
 {
     struct plan plan;
@@ -99,7 +99,7 @@ Test(console_repairs, a_forgotten_node_is_not_taken_back_by_other_repairs)
         model->nodes[fake_cluster_find(model, port)]->view.line_count++;
 }
 
-/* Nobody owns slot 100, and no primary has keys in it. refusal: NULL if it is assigned. */
+/* No node owns slot 100, and no primary has keys in it. refusal: NULL if it is assigned. */
 static void expect_assignment(const char *refusal)
 {
     struct plan plan = { 0 };

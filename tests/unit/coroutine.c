@@ -1,4 +1,4 @@
-/* Coroutines: functions that stop in their middle and go on later, each on a stack of its own. */
+/* Coroutines: functions that suspend partway and resume later, each on a stack of its own. */
 #include "server/sys/coroutine.h"
 
 #include <criterion/criterion.h>

@@ -62,7 +62,7 @@ static void move_continue(struct sim *sim, struct move *move)
         move->result =
             handover_resolve(cluster, &move->target_id, &move->slots, move->granted[node], now);
         sim_apply_effects(sim, node);
-        if (move->result == HANDOVER_LOST) /* to its replica, which goes on */
+        if (move->result == HANDOVER_LOST) /* to its replica, which continues */
             move->result = HANDOVER_UNKNOWN;
     }
 }

@@ -166,7 +166,7 @@ Test(hash, random_samples_choose_all_fields_equally_often)
     check_samples(3000, 1, 300000);
 }
 
-/* Fields get and lose expiries at random while time goes on. What has expired is hidden at once, and
+/* Fields get and lose expiries at random while time passes. What has expired is hidden at once, and
  * removed by hash_take_expired; other holders of the value keep everything. */
 Test(hash, fields_expire_in_time)
 {

@@ -79,7 +79,7 @@ Test(journal_backlog, replication_ids_change_with_the_role)
 
 Test(journal_backlog, keeps_little_of_a_large_command)
 {
-    enum { LARGE = (100 << 20) + 5, BACKLOG = 1 << 20 }; /* no multiple of a block */
+    enum { LARGE = (100 << 20) + 5, BACKLOG = 1 << 20 }; /* not a multiple of a block */
     struct journal *journal = journal_create(BACKLOG);
     journal_backlog_start(journal);
     struct journal_reader *reader = journal_reader_open(journal, JOURNAL_NOW, NULL, NULL);
@@ -102,8 +102,8 @@ Test(journal_backlog, keeps_little_of_a_large_command)
     journal_destroy(journal);
 }
 
-/* Else a replica would get writes of the new history while it still names the old ID, from which it
- * could not continue then. The append-only file has them all. */
+/* Otherwise a replica would get writes of the new history while it still names the old ID, from
+ * which it could not continue then. The append-only file has them all. */
 Test(journal_backlog, a_replica_gets_nothing_of_a_history_that_it_does_not_know)
 {
     struct journal *journal = journal_create(0);

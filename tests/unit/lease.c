@@ -1,6 +1,6 @@
 /* What a replica answers when its primary asks it not to stand for election, and whether it keeps
- * to that. How primaries use it is shown by cluster_simulation.c and tests/interop/mixed.c. And
- * whom a primary asks before it takes writes again. */
+ * that promise. How primaries use it is shown by cluster_simulation.c and tests/interop/mixed.c.
+ * And whom a primary asks before it takes writes again. */
 #include "tests/support/lone_node.h"
 #include <criterion/criterion.h>
 
@@ -107,13 +107,13 @@ Test(lease, a_replica_promises_nothing_when_it_takes_its_primary_for_failed)
     give_fail(&replica);
     cr_assert_not(promises(&replica));
     cr_assert(asks_for_votes_within(&replica, TIMEOUT));
-    /* Although it is well again, votes may be on their way. */
+    /* Although it is healthy again, votes may be on their way. */
     nodes_find_text(&replica.cluster->nodes, BYTES(PRIMARY))->flags &= ~(unsigned)NODE_FAIL;
     cr_assert_not(promises(&replica));
     cluster_free(replica.cluster);
 }
 
-/* Else its primary would be without a lease for as long as an election lasts. */
+/* Otherwise its primary would be without a lease for as long as an election lasts. */
 Test(lease, a_replica_gives_up_an_election_in_vain)
 {
     struct replica replica = create();
@@ -218,7 +218,7 @@ static struct primary create_primary(void)
     return primary;
 }
 
-/* The voter may be a redis-server that has elected the replica, and has not told so yet. */
+/* The voter may be a redis-server that has elected the replica, and has not said so yet. */
 Test(lease, a_primary_that_wakes_up_asks_its_replica_too)
 {
     struct primary primary = create_primary();

@@ -185,7 +185,7 @@ Test(list, chunks_limited_by_size_keep_all_elements)
 Test(list, chunks_limited_by_count_keep_all_elements)
 {
     change_randomly(
-        1, 0, LISTPACK_BYTES_MAX, 20000); /* a chunk an element: a tree of some levels */
+        1, 0, LISTPACK_BYTES_MAX, 20000); /* one element per chunk: a tree of several levels */
     change_randomly(3, 0, LISTPACK_BYTES_MAX, 20000);
     change_randomly(128, 0, LISTPACK_BYTES_MAX, 10000);
     change_randomly(0, 0, LISTPACK_BYTES_MAX, 3000);

@@ -12,7 +12,7 @@
 
 static mode_t mode_at_listen;
 
-/* Stands before the C library's function in this program, and notes the mode of the Unix socket. */
+/* Overrides the C library's function in this program, and records the mode of the Unix socket. */
 int listen(int fd, int backlog)
 {
     struct sockaddr_un address;

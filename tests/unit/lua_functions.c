@@ -1,4 +1,4 @@
-/* The functions of Lua's libraries that scripts get in another make: each must do what Lua's own
+/* The Lua library functions that are reimplemented for scripts: each must do what Lua's own
  * does. Random calls go to both, and their results and errors are compared as text. */
 #include "server/script/vm.h"
 #include "tests/support/choice.h"
@@ -191,7 +191,7 @@ Test(lua_functions, tables, SHORTENED_TEST)
     compare("return table.concat({}, ',', 2^31 - 1, 2^31 - 2)");
 }
 
-/* Short results are made in another way than long ones, and very long ones in several pieces. */
+/* Short results are made differently from long ones, and very long ones in several pieces. */
 Test(lua_functions, texts_of_any_length)
 {
     static const int counts[] = { 0, 1, 2, 3, 85, 86, 128, 129, 255, 256, 257, 1000, 90000,

@@ -178,7 +178,7 @@ Test(nodes_conf, a_save_that_fails_leaves_the_old_file)
     struct nodes_conf *conf = open_conf(path);
     struct error error = { "" };
     cr_assert(nodes_conf_save(conf, BYTES(LINE_A VARS), true, &error));
-    /* Where the temporary file would be made there is a folder. */
+    /* There is a folder in place of the temporary file. */
     cr_assert_eq(mkdir(path_in_folder("old.conf.tmp"), 0755), 0);
     cr_assert_not(nodes_conf_save(conf, BYTES(LINE_A LINE_B VARS), true, &error));
     cr_assert_not_null(strstr(error.text, "old.conf.tmp"), "%s", error.text);

@@ -1,5 +1,5 @@
 /* The payload of DUMP and RESTORE: a value with its type before it, and the RDB version and a
- * checksum behind it. */
+ * checksum after it. */
 #include "server/snapshot/rdb_payload.h"
 
 #include "common/crc64.h"

@@ -106,7 +106,7 @@ static void expect_error(const char *text, const char *expected, const char *cod
     reply_cut(&reply, 0);
 }
 
-/* Many messages begin with the name of a command in capitals, which is no code. */
+/* Many messages begin with the name of a command in capitals, which is not an error code. */
 Test(reply, errors_get_a_code_if_they_have_none)
 {
     expect_error("syntax error", "-ERR syntax error\r\n", "ERR");
@@ -209,7 +209,7 @@ Test(reply, sent_bytes_and_blobs_are_forgotten)
     struct buffer expected = { 0 };
     reply_simple(&reply, "one");
     reply_bulk_blob(&reply, a);
-    size_t out = reply.bytes.len; /* with the line end behind the blob */
+    size_t out = reply.bytes.len; /* with the line end after the blob */
     reply_simple(&reply, "two");
     reply_bulk_blob(&reply, b);
     reply_forget(&reply, out, 1);

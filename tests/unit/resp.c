@@ -120,7 +120,7 @@ Test(resp, the_caller_sets_the_limit_of_an_argument)
     expect_requests(any, BYTES("*1\r\n$9223372036854775807\r\nabc"), "...");
 }
 
-/* `start` and then digits up to `len` bytes behind it. */
+/* `start` and then digits up to `len` bytes after it. */
 static void expect_line(const char *start, char fill, size_t len, const char *expected)
 {
     struct buffer text = { 0 };

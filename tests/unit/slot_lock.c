@@ -92,7 +92,8 @@ static bool is_asleep(struct waiter *waiter)
     return thread != 0 && stat != NULL && strstr(stat, ") S ") != NULL;
 }
 
-/* The release wakes one of them. Before it can take the lock, somebody else has it, for long. */
+/* The release wakes one of them. Before it can take the lock, another thread takes it and holds it
+ * for a long time. */
 Test(slot_lock, all_threads_hear_that_it_is_held_for_long)
 {
     for (int round = 0; round < 100; round++) {

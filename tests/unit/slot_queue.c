@@ -1,4 +1,4 @@
-/* The order in which slots are given out that scripts hold for long. */
+/* The order in which waiters get slots that scripts hold for a long time. */
 #include "server/store/slot_queue.h"
 
 #include "server/dispatch/busy_scripts.h"
@@ -49,7 +49,7 @@ Test(slot_queue, first_is_woken_first)
     cr_assert(!slot_queue_any());
 }
 
-/* Nobody misses a release that comes just before it joins. */
+/* A waiter doesn't miss a release that comes just before it joins. */
 Test(slot_queue, who_waits_for_a_free_lock_is_woken_at_once)
 {
     struct slot_waiter waiter = WAITER;
@@ -192,7 +192,7 @@ Test(slot_queue, stopping_all_turns_waits_for_suspended_commands)
     pthread_create(&thread, NULL, stop_turns, NULL);
     wait_until(5000, slot_queue_any());
     cr_assert(!turn_try_stop_all(&waiter));
-    turn_begin(runner); /* other turns go on */
+    turn_begin(runner); /* other turns continue */
     turn_end_command();
     cr_assert(!atomic_load(&stopped));
     slot_lock_release(&a.lock);

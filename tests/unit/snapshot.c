@@ -1,4 +1,4 @@
-/* Snapshots: the data of one moment, while commands go on. */
+/* Snapshots: the data of one moment, while commands continue. */
 #include "server/snapshot/snapshot.h"
 
 #include "server/store/lazy.h"

@@ -135,7 +135,7 @@ Test(turn, nobody_insists_during_a_single_long_turn)
     pthread_t thread;
     pthread_create(&thread, NULL, run_one_turn, NULL);
     wait_until(5000, atomic_load(&is_in_turn));
-    for (int i = 0; i < 30; i++) /* if it became more patient each time, it would take weeks */
+    for (int i = 0; i < 30; i++) /* if its timeout grew each time, it would take weeks */
         cr_assert(!turn_try_stop_running());
     atomic_store(&runners_must_end, true);
     pthread_join(thread, NULL);
@@ -153,7 +153,8 @@ static void *wait_for_slot(void *slot)
     return NULL;
 }
 
-/* As when a replica applies a write to a slot that a script holds, which needs turns to go on. */
+/* As when a replica applies a write to a slot that a script holds, which needs turns to make
+ * progress. */
 Test(turn, nobody_insists_while_a_turn_waits_for_a_script)
 {
     struct slot_lock slot = { 0 };
@@ -162,7 +163,7 @@ Test(turn, nobody_insists_while_a_turn_waits_for_a_script)
     slot_lock_hold_long(&slot);
     pthread_create(&thread, NULL, wait_for_slot, &slot);
     wait_until(5000, slot_queue_any());
-    for (int i = 0; i < 30; i++) /* if it became more patient each time, it would take weeks */
+    for (int i = 0; i < 30; i++) /* if its timeout grew each time, it would take weeks */
         cr_assert(!turn_try_stop_running());
     slot_lock_release(&slot);
     turn_stop_all();

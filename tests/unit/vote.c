@@ -279,7 +279,7 @@ static void receive_pong_from(struct voter *voter, const char *id, const char *p
     drain(voter);
 }
 
-/* Two nodes have two connections, so messages may change their order: what the node sent as a
+/* Two nodes have two connections, so messages may be reordered: what the node sent as a
  * replica may arrive after its first message as a primary. */
 Test(vote, late_messages_do_not_make_a_winner_a_replica_again)
 {

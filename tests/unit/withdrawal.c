@@ -1,5 +1,5 @@
 /* Simulated clusters in which a primary's disk fails: a replica takes over where one can, and the
- * primary goes on where none can. */
+ * primary continues where none can. */
 #include "tests/support/simulation.h"
 #include <criterion/criterion.h>
 
@@ -45,7 +45,7 @@ static bool somebody_suspects(struct sim *sim, void *context)
     return false;
 }
 
-/* Who has sent a PING in vain must not wait for the answer forever. */
+/* A node whose PING went unanswered must not wait forever. */
 Test(withdrawal, nobody_suspects_a_primary_whose_disk_works_again)
 {
     struct sim *sim = sim_create_formed(6, 3, 5);
@@ -58,7 +58,7 @@ Test(withdrawal, nobody_suspects_a_primary_whose_disk_works_again)
     sim_free(sim);
 }
 
-/* Nobody can be elected: the node answers, so that its data can be read. */
+/* No replica can be elected: the node answers, so that its data can be read. */
 Test(withdrawal, primary_without_replica_stays)
 {
     struct sim *sim = sim_create_formed(6, 3, 3);
@@ -69,7 +69,7 @@ Test(withdrawal, primary_without_replica_stays)
         sim_run(sim, SIM_TIMEOUT / 4);
         cr_assert(cluster_is_ok(sim_cluster(sim, 0)) && cluster_is_ok(sim_cluster(sim, 1)));
     }
-    sim_start(sim, 3); /* now somebody can */
+    sim_start(sim, 3); /* now one can */
     expect_replaced(sim);
     sim_free(sim);
 }
