@@ -109,8 +109,8 @@ static size_t buffer_print_plain(struct buffer *buffer, const char *spec, va_lis
     return longs + 1;
 }
 
-/* vsnprintf() is several times slower, and would be most of the cost of INFO and CLIENT LIST. It gets
- * the format from the first conversion on that is not a plain one. */
+/* vsnprintf() is several times slower, and would be most of the cost of INFO and CLIENT LIST. It
+ * gets the format from the first conversion on that is not a plain one. */
 void buffer_vprintf(struct buffer *buffer, const char *format, va_list args)
 {
     int error = errno; /* for %m */

@@ -124,8 +124,8 @@ static double number_divide(uint64_t dividend, uint64_t divisor)
     return ldexp((double)quotient, -shift);
 }
 
-/* Reads a plain decimal of up to 19 digits, such as -12.5, in a fifth of the time of strtod and with
- * the same result. */
+/* Reads a plain decimal of up to 19 digits, such as -12.5, in a fifth of the time of strtod and
+ * with the same result. */
 static bool number_parse_decimal(struct bytes text, double *value)
 {
     bool negative = text.len > 0 && text.data[0] == '-', has_point = false;
@@ -187,8 +187,8 @@ bool number_parse_long_double(struct bytes text, long double *value)
 }
 
 /* Writes what "%.17g" writes for a value between 0.0001 and 2^52 that is not whole. The value is an
- * integer divided by 2^shift; times a power of ten, that integer still fits into 128 bits, so the 17
- * digits are exact. A tie is rounded to the even digit. */
+ * integer divided by 2^shift; times a power of ten, that integer still fits into 128 bits, so the
+ * 17 digits are exact. A tie is rounded to the even digit. */
 static size_t number_format_fraction(char *out, double value)
 {
     int exponent;

@@ -73,9 +73,9 @@ static bool changes_has_flag(const redisReply *flags, const char *flag)
 /* Whether the command may change more than the keys that it names, according to one node's reply to
  * COMMAND INFO for the subcommand and the command; if the reply doesn't say, it may. Since Redis 7
  * each subcommand has flags of its own ("config|set"). Scripts can do anything, whatever keys they
- * are given; they are the commands with movable keys that don't have the write flag, and either lack
- * the read flag or, like EVAL_RO, can't be called from a script.
- * Sets *keyed if the command has keys and no subcommands. */
+ * are given; they are the commands with movable keys that don't have the write flag, and either
+ * lack the read flag or, like EVAL_RO, can't be called from a script. Sets *keyed if the command
+ * has keys and no subcommands. */
 static bool changes_read(const redisReply *reply, const char *subcommand, bool *keyed)
 {
     if (reply->elements != 2)

@@ -1,7 +1,7 @@
-/* A node's redirect names the address of the next one to ask. Only members of the cluster are asked:
- * they get the password, and any script can answer with a redirect. Their host names may resolve
- * only inside the cluster (cluster-preferred-endpoint-type hostname); then their IP addresses are
- * used, as in the model. */
+/* A node's redirect names the address of the next one to ask. Only members of the cluster are
+ * asked: they get the password, and any script can answer with a redirect. Their host names may
+ * resolve only inside the cluster (cluster-preferred-endpoint-type hostname); then their IP
+ * addresses are used, as in the model. */
 #include "console/cli/cli_route.h"
 
 #include "common/topology.h"

@@ -137,8 +137,8 @@ static bool fix_leave(struct fix *fix, const struct finding *finding, const char
     return true;
 }
 
-/* Writes the arguments that accept the loss of the finding's slots. A long list is replaced by "all"
- * if that can't apply to another finding. */
+/* Writes the arguments that accept the loss of the finding's slots. A long list is replaced by
+ * "all" if that can't apply to another finding. */
 static void fix_write_lossy(
     const struct fix *fix, const struct finding *finding, struct buffer *out)
 {

@@ -57,7 +57,8 @@ static int rebalance_once(struct rebalance *rebalance)
 /* --- --watch --- */
 
 struct rebalance_watch {
-    /* When each of the allowed moves was last used, as a ring that begins with the oldest; 0: never. */
+    /* When each of the allowed moves was last used, as a ring that begins with the oldest; 0:
+     * never. */
     int64_t *moved_at;
     unsigned limit, oldest;
     bool was_uneven;    /* in the last measurement */

@@ -4,9 +4,9 @@
 
 #include "console/client/client.h"
 
-/* Several words: this subcommand only, and not with RESET. Some commands that servers flag as read-only
- * are left out: PFCOUNT stores its result in the key, and the script of EVAL_RO, EVALSHA_RO or
- * FCALL_RO can run CLUSTER FLUSHSLOTS. */
+/* Several words: this subcommand only, and not with RESET. Some commands that servers flag as
+ * read-only are left out: PFCOUNT stores its result in the key, and the script of EVAL_RO,
+ * EVALSHA_RO or FCALL_RO can run CLUSTER FLUSHSLOTS. */
 static const char *const read_only_commands[] = { "ACL CAT", "ACL GETUSER", "ACL LIST", "ACL LOG",
     "ACL USERS", "ACL WHOAMI", "ASKING", "AUTH", "BITCOUNT", "BITFIELD_RO", "BITPOS",
     "CLIENT GETNAME", "CLIENT ID", "CLIENT INFO", "CLIENT LIST", "CLIENT SETNAME",

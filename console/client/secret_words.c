@@ -10,8 +10,8 @@ bool secret_words_is_directive(const char *directive)
            (len >= 4 && strcmp(directive + len - 4, "auth") == 0); /* also Valkey's primaryauth */
 }
 
-/* Whether a password follows. The names of options that begin with --password don't count: a file or
- * a command follows them. */
+/* Whether a password follows. The names of options that begin with --password don't count: a file
+ * or a command follows them. */
 static bool secret_words_is_name(struct bytes word)
 {
     char name[64];

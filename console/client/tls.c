@@ -1,6 +1,6 @@
 /* OpenSSL finishes the handshake with any certificate (SSL_VERIFY_NONE), but it does check it and
- * keeps the result. client_tls_check then decides, before the first request is sent: so one function
- * knows all about the certificate, and can say exactly what is wrong with it. */
+ * keeps the result. client_tls_check then decides, before the first request is sent: so one
+ * function knows all about the certificate, and can say exactly what is wrong with it. */
 #include "console/client/tls.h"
 
 #include "common/memory.h"

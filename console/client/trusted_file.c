@@ -49,7 +49,8 @@ static bool trusted_file_check_one(const char *path, struct error *error)
     return error_set(error, "other users can change %.200s; run: chmod go-w %.200s", path, path);
 }
 
-/* Checks the directory of the path. If the path is a symbolic link, it does the same for its target. */
+/* Checks the directory of the path. If the path is a symbolic link, it does the same for its
+ * target. */
 static bool trusted_file_check_folders(const char *path, int links_left, struct error *error)
 {
     const char *slash = strrchr(path, '/');

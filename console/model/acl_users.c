@@ -1,5 +1,5 @@
-/* Every word of a line is followed by a space, so " WORD " finds a rule. Neither names nor rules can
- * contain spaces; a selector in parentheses counts as several words. */
+/* Every word of a line is followed by a space, so " WORD " finds a rule. Neither names nor rules
+ * can contain spaces; a selector in parentheses counts as several words. */
 #include "console/model/acl_users.h"
 
 #include "common/text.h"

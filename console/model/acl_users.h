@@ -11,8 +11,8 @@ struct redisReply;
  * that reason instead. Writes nothing for NULL and for other errors. */
 void acl_users_write(const struct redisReply *reply, struct buffer *out);
 
-/* Called for each difference, with the two halves of a sentence: "ann has changed" and "added +set".
- * The second half may be empty. */
+/* Called for each difference, with the two halves of a sentence: "ann has changed" and "added
+ * +set". The second half may be empty. */
 typedef void acl_users_take(void *context, const char *what, const char *details);
 /* Compares two such texts. There is no difference if either is empty. */
 void acl_users_compare(

@@ -294,8 +294,8 @@ static void build_read_run_id(struct bytes info, struct model_node *node)
     memcpy(node->run_id, run_id, sizeof run_id);
 }
 
-/* `ports` are those of the `count` replicas that the primary lists under unknown addresses, among the
- * `alive` ones from which it has just had an acknowledgement. */
+/* `ports` are those of the `count` replicas that the primary lists under unknown addresses, among
+ * the `alive` ones from which it has just had an acknowledgement. */
 static void build_mark_listed_elsewhere(struct model *model, const struct model_node *primary,
     const uint16_t *ports, unsigned count, unsigned alive)
 {

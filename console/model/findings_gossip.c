@@ -25,8 +25,8 @@ static const struct finding *findings_slot_problem(const struct findings *findin
     return NULL;
 }
 
-/* Like model_opinion. But Redis 8 shows a link as connected during each attempt to connect, so a link
- * counts only if it has carried a pong within the node timeout. */
+/* Like model_opinion. But Redis 8 shows a link as connected during each attempt to connect, so a
+ * link counts only if it has carried a pong within the node timeout. */
 static enum model_opinion findings_link_opinion(const struct model *model, int from, int about)
 {
     const struct model_node *viewer = model->nodes[from];

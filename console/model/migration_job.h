@@ -1,5 +1,5 @@
-/* The atomic slot migrations that a node lists: with CLUSTER GETSLOTMIGRATIONS (slotd, Valkey 9), or
- * with CLUSTER MIGRATION STATUS (Redis 8.4). Both list the newest first. */
+/* The atomic slot migrations that a node lists: with CLUSTER GETSLOTMIGRATIONS (slotd, Valkey 9),
+ * or with CLUSTER MIGRATION STATUS (Redis 8.4). Both list the newest first. */
 #ifndef CONSOLE_MODEL_MIGRATION_JOB_H
 #define CONSOLE_MODEL_MIGRATION_JOB_H
 

@@ -265,7 +265,8 @@ bool model_node_is_slotd(const struct model_node *node);
  * if one is Redis and the other Valkey, or if it lacks JSON. */
 bool model_node_reads(const struct model_node *node, const struct model_node *other);
 /* Whether the other node has stored JSON documents, and the node is a server without JSON, or one
- * whose module may have rejected some of their commands. As a replica, it skips their commands, so it appears to be in sync. */
+ * whose module may have rejected some of their commands. As a replica, it skips their commands, so
+ * it appears to be in sync. */
 bool model_node_lacks_json(const struct model_node *node, const struct model_node *other);
 /* Whether it is Redis 7.0.12 to 7.2.1. Once the owner of a slot has not claimed it in a message,
  * these versions accept any node's claim to it, even after they have taken over the slot. */

@@ -35,8 +35,8 @@ static enum recovery_disk recovery_disk_of(const struct model_node *node)
                                                                      : RECOVERY_DISK_OLD;
 }
 
-/* Whether a replica that doesn't answer may have data on its disk. Redis and Valkey keep the RDB file
- * of the last full synchronization. */
+/* Whether a replica that doesn't answer may have data on its disk. Redis and Valkey keep the RDB
+ * file of the last full synchronization. */
 static bool recovery_may_have_data(const struct model *model, const struct model_node *replica)
 {
     return !model_has_other_data(model, replica) &&

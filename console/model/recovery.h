@@ -54,7 +54,8 @@ struct finding_text recovery_advise_return(const struct model *model, int index)
 /* Whether these are fewer than half of the keys without an expiry that the lost primary had when it
  * was last seen. */
 bool recovery_lacks_most(const struct model_node *primary, int64_t keys);
-/* Whether replica `a` has more of the primary's data than replica `b`. Two full copies are equal. */
+/* Whether replica `a` has more of the primary's data than replica `b`. Two full copies are
+ * equal. */
 bool recovery_has_more(const struct model *model, int primary, int a, int b);
 /* Whether any replica of the primary answers, has data, and may start an election by itself. */
 bool recovery_has_candidate(const struct model *model, int primary);
@@ -79,15 +80,15 @@ void recovery_advise(const struct model *model, int primary, const struct recove
 bool recovery_is_last_copy(const struct model *model, int replica);
 /* Whether the node is known to have loaded no keys since its start, from a file or a primary. */
 bool recovery_started_empty(const struct model_node *node);
-/* Whether the primary has been restarted without any data since the replica lost its connection. All
- * keys that it has are then newer than those of the replica. */
+/* Whether the primary has been restarted without any data since the replica lost its connection.
+ * All keys that it has are then newer than those of the replica. */
 bool recovery_came_back_empty(const struct model_node *primary, const struct model_node *replica);
 /* A replica of this primary that is the last copy; MODEL_NOBODY: it has none. */
 int recovery_find_last_copy(const struct model *model, int primary);
 /* What such a replica has, and what its primary has, in a sentence. */
 struct finding_text recovery_describe_last_copy(const struct model *model, int replica);
-/* What to do if the only known node may have come back without its nodes.conf: it has no config epoch,
- * and some of the slots, with enough keys for each of them. Empty otherwise. */
+/* What to do if the only known node may have come back without its nodes.conf: it has no config
+ * epoch, and some of the slots, with enough keys for each of them. Empty otherwise. */
 struct finding_text recovery_advise_lone_node(const struct model *model);
 /* Whether this node saves neither an RDB file nor an append-only file. False if that isn't
  * known. */

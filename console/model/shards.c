@@ -407,8 +407,9 @@ static void shards_drop_empty(struct model_known_shards *known)
     known->count = kept;
 }
 
-/* A shard's nodes may have been replaced since it was saved. It then continues with the new node that
- * owns its middle slot, provided that a shard that was saved with it has a node of this cluster. */
+/* A shard's nodes may have been replaced since it was saved. It then continues with the new node
+ * that owns its middle slot, provided that a shard that was saved with it has a node of this
+ * cluster. */
 static void shards_follow_slot(
     const struct model *model, struct model_known_shards *known, struct known_shard *shard)
 {

@@ -212,8 +212,8 @@ static bool config_change_is_uniform(const json_t *values)
     return true;
 }
 
-/* Where the node can be reached after the change: its port, and *host. Of the other ports that a node
- * has, none may be the port of another node on its host, either. */
+/* Where the node can be reached after the change: its port, and *host. Of the other ports that a
+ * node has, none may be the port of another node on its host, either. */
 static uint64_t config_change_new_port(
     const struct config_request *request, const struct config_node *node, const char **host)
 {

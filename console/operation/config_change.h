@@ -37,8 +37,8 @@ struct config_request {
     bool undo;    /* `to` is from config_change_last, which is forgotten when it is done */
 };
 
-/* Refuses one value for several nodes that have different ones on purpose, and one that gives a node
- * the address of another: neither could be reached any more. */
+/* Refuses one value for several nodes that have different ones on purpose, and one that gives a
+ * node the address of another: neither could be reached any more. */
 bool config_change_check(const struct config_request *request, struct error *error);
 /* Starts; NULL: the change is refused, or the old values can't be kept. Nothing is changed then.
  * `done` is called once, from the loop; error: why the nodes have their old values, or one of them

@@ -17,8 +17,8 @@ struct config_change {
     enum config_phase phase;
     size_t next; /* the node that is asked, or will be */
     struct client *client;
-    /* One for each node, which stays open: a new one might need the new port or password. NULL: none
-     * yet. */
+    /* One for each node, which stays open: a new one might need the new port or password. NULL:
+     * none yet. */
     struct client_node **connections;
     const struct model *model;   /* see struct config_request */
     struct client_request *sent; /* the current request */

@@ -1,8 +1,8 @@
-/* An object {ID: {"cluster": NAME, "seen": {...}, "losses": [...], "dismissed": TIME}, ...} for the nodes of all
- * clusters, the newest last. Since it is keyed by ID, another cluster on the same ports has nothing
- * in common with it. Every node has all losses of its cluster, which thus outlast any single node.
- * The file is read, changed and written under a lock, so no console overwrites what another has
- * found. */
+/* An object {ID: {"cluster": NAME, "seen": {...}, "losses": [...], "dismissed": TIME}, ...} for the
+ * nodes of all clusters, the newest last. Since it is keyed by ID, another cluster on the same
+ * ports has nothing in common with it. Every node has all losses of its cluster, which thus outlast
+ * any single node. The file is read, changed and written under a lock, so no console overwrites
+ * what another has found. */
 #include "console/operation/last_seen.h"
 
 #include "common/text.h"

@@ -16,7 +16,8 @@ bool local_make_folder(const char *path, struct error *error);
 /* Nodes with TLS share the files of this folder in DIR: NAME.crt and NAME.key for the names ca,
  * node and client. */
 #define LOCAL_TLS_FOLDER "tls"
-/* Whether DIR has these files. If so, sets the options with which a client connects to its nodes. */
+/* Whether DIR has these files. If so, sets the options with which a client connects to its
+ * nodes. */
 bool local_certificates_find(const char *dir, struct tls_options *options);
 /* Creates a CA, and certificates signed by it for 127.0.0.1 and localhost. */
 bool local_certificates_create(const char *dir, struct error *error);

@@ -18,8 +18,8 @@ bool members_find_forgotten(struct model *model);
 /* The same for code that runs inside the loop. The model must outlive the search. */
 struct members_search *members_search_start(struct model *model);
 bool members_search_is_done(const struct members_search *search);
-/* Adds the seeds that were found so far, and frees the search. Returns whether there are any. NULL is
- * fine. */
+/* Adds the seeds that were found so far, and frees the search. Returns whether there are any. NULL
+ * is fine. */
 bool members_search_end(struct members_search *search);
 
 #endif

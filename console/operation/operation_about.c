@@ -131,8 +131,8 @@ static json_t *operation_about_return_replica(const struct plan *plan)
     return operation_about_buffer(&line);
 }
 
-/* A rebalance is refused while slots are open. One by load would measure again and choose other slots,
- * so its moves are repeated instead. */
+/* A rebalance is refused while slots are open. One by load would measure again and choose other
+ * slots, so its moves are repeated instead. */
 static json_t *operation_about_continue(const struct plan *plan)
 {
     json_t *lines = json_array();

@@ -137,11 +137,11 @@ bool plan_add(const struct model *model, const struct address *nodes, size_t cou
     struct plan *plan, struct error *error);
 
 /* Adds the node at this address again. It is a seed of the model, and was `old` until it lost
- * its nodes.conf. It becomes a replica in its shard, or serves its slots again if it has their newest
- * keys. That may take two plans, one after the other: a failover
- * comes before the first of these, and the replicas of `old` follow after the second. The plan has no
- * steps where nothing is left to do but plan_remove of `old`. accepts_loss: the node may
- * serve its slots although a replica that doesn't answer may have newer keys. */
+ * its nodes.conf. It becomes a replica in its shard, or serves its slots again if it has their
+ * newest keys. That may take two plans, one after the other: a failover comes before the first of
+ * these, and the replicas of `old` follow after the second. The plan has no steps where nothing is
+ * left to do but plan_remove of `old`. accepts_loss: the node may serve its slots although a
+ * replica that doesn't answer may have newer keys. */
 bool plan_rejoin(const struct model *model, int old, const struct address *address,
     bool accepts_loss, struct plan *plan, struct error *error);
 
@@ -175,8 +175,8 @@ struct plan_rebalance_request {
         double weight;
     } weights[]; /* of all other primaries: 1 */
 };
-/* Reads the texts "slots", "keys", "bytes" or "load"; "A=0,B=2.5"; and "5". NULL: the default. Returns a
- * request to be freed with free(), or NULL with an error that names the option. */
+/* Reads the texts "slots", "keys", "bytes" or "load"; "A=0,B=2.5"; and "5". NULL: the default.
+ * Returns a request to be freed with free(), or NULL with an error that names the option. */
 struct plan_rebalance_request *plan_rebalance_read(const struct model *model, const char *by,
     const char *weights, const char *threshold, struct error *error);
 

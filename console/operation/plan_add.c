@@ -42,8 +42,9 @@ static bool plan_add_know_each_other(const struct model *model, int a, int b)
            model_opinion(model, b, a, &age) != MODEL_THINKS_NOTHING;
 }
 
-/* Whether the node is in a cluster, and nodes of another one are in the model, too. The model has all
- * nodes that a new one knows. One that has just met the primary need not know the others yet. */
+/* Whether the node is in a cluster, and nodes of another one are in the model, too. The model has
+ * all nodes that a new one knows. One that has just met the primary need not know the others
+ * yet. */
 static bool plan_add_is_foreign(
     const struct model *model, const struct address *address, int primary)
 {

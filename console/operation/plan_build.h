@@ -9,8 +9,8 @@
 
 /* Adds a node of the model, unless the plan has it. Returns its index in the plan. */
 int plan_add_node(struct plan *plan, const struct model *model, int index);
-/* Adds all members of the cluster that answer, or only the primaries. Not those that all others have
- * forgotten: to agree with them, the cluster would have to take them back. */
+/* Adds all members of the cluster that answer, or only the primaries. Not those that all others
+ * have forgotten: to agree with them, the cluster would have to take them back. */
 void plan_add_members(struct plan *plan, const struct model *model, bool primaries);
 /* Adds a new node, as a primary: a seed of the model that answers, has no keys, no slots and no
  * other nodes, and isn't in the plan yet. Otherwise returns PLAN_NO_NODE and an error. */

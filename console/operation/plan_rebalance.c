@@ -1,5 +1,5 @@
-/* Plans which slots move so that each primary has its share of the slots, keys, bytes or load. balance.c
- * chooses them. */
+/* Plans which slots move so that each primary has its share of the slots, keys, bytes or load.
+ * balance.c chooses them. */
 #include "common/memory.h"
 #include "console/model/format.h"
 #include "console/model/model.h"

@@ -1,6 +1,6 @@
 /* Plans for a node that has come back without its nodes.conf. It has a new ID and knows no other
- * node. If it has loaded keys, it has taken their slots, which shows whose keys they are. The others
- * still know its old ID, but without an address.
+ * node. If it has loaded keys, it has taken their slots, which shows whose keys they are. The
+ * others still know its old ID, but without an address.
  *
  * What the cluster has is read from the view of a member: in the model, the slots that the node has
  * taken may count as its own. */
@@ -214,8 +214,8 @@ static bool plan_rejoin_has_all_writes(const struct model_node *node)
            strcmp(node->settings.values[SETTING_APPENDFSYNC], "always") == 0;
 }
 
-/* Neither a replica nor the node has all keys. The node may have been started in an empty directory:
- * once the old ID is replaced, a start from the right one deletes the keys there. */
+/* Neither a replica nor the node has all keys. The node may have been started in an empty
+ * directory: once the old ID is replaced, a start from the right one deletes the keys there. */
 static bool plan_rejoin_may_have_other_files(
     const struct rejoin *rejoin, const struct recovery *recovery)
 {
@@ -283,8 +283,8 @@ static bool plan_rejoin_with_slots(const struct rejoin *rejoin)
     return true;
 }
 
-/* The old ID is a replica, and its primary is lost, so the node may have the last copy. It takes the
- * slots of that primary, unless another replica can. */
+/* The old ID is a replica, and its primary is lost, so the node may have the last copy. It takes
+ * the slots of that primary, unless another replica can. */
 static bool plan_rejoin_for_primary(const struct rejoin *rejoin, int primary)
 {
     const struct model *model = rejoin->model;

@@ -194,8 +194,9 @@ static bool plan_repair_knows_replicas(const struct repair *repair)
 }
 
 /* Whether the known nodes hold a plausible number of keys in these slots, compared with the other
- * slots and with what their last owner was seen with. If not, the keys may be on a running node that was removed with CLUSTER FORGET. No other
- * node lists it, and it would delete the keys once the slots had another owner. */
+ * slots and with what their last owner was seen with. If not, the keys may be on a running node
+ * that was removed with CLUSTER FORGET. No other node lists it, and it would delete the keys once
+ * the slots had another owner. */
 static bool plan_repair_finds_keys(const struct repair *repair)
 {
     enum { FEW = 20, SHARE = 4 };

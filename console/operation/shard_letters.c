@@ -96,8 +96,8 @@ static bool shard_letters_is_of(const struct model *model, const json_t *entry)
     return false;
 }
 
-/* The entries of this cluster, in a new list: those with one of its nodes, and those that were saved
- * with them. They are removed from `all`. */
+/* The entries of this cluster, in a new list: those with one of its nodes, and those that were
+ * saved with them. They are removed from `all`. */
 static json_t *shard_letters_take(const struct model *model, json_t *all)
 {
     json_t *taken = json_array(), *clusters = json_object(), *entry;

@@ -1,5 +1,5 @@
-/* Remembers the letters of shards, so that all consoles of this user give a shard the same one, also
- * after many slots have moved, or whole shards have left. */
+/* Remembers the letters of shards, so that all consoles of this user give a shard the same one,
+ * also after many slots have moved, or whole shards have left. */
 #ifndef CONSOLE_OPERATION_SHARD_LETTERS_H
 #define CONSOLE_OPERATION_SHARD_LETTERS_H
 

@@ -167,8 +167,8 @@ struct step_move {
 
 /* True if no more slots are begun, because the operation was cancelled or a slot failed. */
 bool step_move_is_ending(const struct operation *operation);
-/* Returns whether the operation is paused, by the user or by the rate limit. If so, `next` is called
- * when the pause ends. */
+/* Returns whether the operation is paused, by the user or by the rate limit. If so, `next` is
+ * called when the pause ends. */
 bool step_move_wait_if_paused(struct moving_slot *slot, void (*next)(struct moving_slot *slot));
 
 /* A slot ends in one of three ways; then the next one begins. */

@@ -1,13 +1,14 @@
 /* Moves slots atomically: with CLUSTER MIGRATESLOTS at the source, or between Redis nodes with
  * CLUSTER MIGRATION at the target. No slot is ever open: a job moves all its slots or none. The
- * slots move in batches, one job at a time, so that there is progress to show, and a place to pause.
+ * slots move in batches, one job at a time, so that there is progress to show, and a place to
+ * pause.
  *
  * Valkey and Redis lose data with these commands where MIGRATE doesn't (see "With other servers" in
  * server/migration/README.md), so they get them only on request.
  *
  * When a job is over, the target says which slots it owns. That also covers a job that an earlier
- * run has left behind, and a source that has failed. If the nodes can't begin a job at all, the step
- * continues with MIGRATE. */
+ * run has left behind, and a source that has failed. If the nodes can't begin a job at all, the
+ * step continues with MIGRATE. */
 #include "common/memory.h"
 #include "common/number.h"
 #include "common/text.h"

@@ -194,7 +194,8 @@ static void step_count_on_keys(
     step_count_ask(operation);
 }
 
-/* Asks for the next slots. Only SLOT-STATS counts all databases; servers that have several know it. */
+/* Asks for the next slots. Only SLOT-STATS counts all databases; servers that have several know
+ * it. */
 static void step_count_ask(struct operation *operation)
 {
     struct step_move *move = operation->move;

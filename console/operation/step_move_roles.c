@@ -1,7 +1,7 @@
 /* Stops a move when a replica has taken over from its source or its target, or is about to.
  *
- * A primary that hung and was replaced still accepts commands for a moment after it wakes up. If the
- * move went on, the target would take a slot with the old source's outdated keys, and the new
+ * A primary that hung and was replaced still accepts commands for a moment after it wakes up. If
+ * the move went on, the target would take a slot with the old source's outdated keys, and the new
  * primary would delete the writes that it has acknowledged since. An old target would get keys that
  * it deletes when it becomes a replica, or take a new epoch and remain a primary.
  *

@@ -1,9 +1,9 @@
-/* Runs the moves of a plan, several at a time. Each move is a part: an operation of its own, with its
- * own connections and timer, that runs one step and adds its figures to those of the whole.
+/* Runs the moves of a plan, several at a time. Each move is a part: an operation of its own, with
+ * its own connections and timer, that runs one step and adds its figures to those of the whole.
  *
  * Consecutive moves form a group if no node both gives and receives slots in them, so no node does
- * both at a time (step_move_crossing.c). Within a group, moves begin as soon as both their nodes are
- * free. So no node has more to do than if the moves ran one at a time.
+ * both at a time (step_move_crossing.c). Within a group, moves begin as soon as both their nodes
+ * are free. So no node has more to do than if the moves ran one at a time.
  *
  * When a part fails, the others are cancelled. The operation ends when they all have. */
 #include "common/memory.h"
@@ -123,9 +123,9 @@ static bool step_parts_is_plain(const struct plan *plan, size_t index)
            !step->left_behind;
 }
 
-/* Whether the move can join those from `first` on, and run before, with or after any of them. Not if
- * a node would both give and receive slots: it may need the room first, or become a replica with its
- * last slot. */
+/* Whether the move can join those from `first` on, and run before, with or after any of them. Not
+ * if a node would both give and receive slots: it may need the room first, or become a replica with
+ * its last slot. */
 static bool step_parts_can_join(const struct plan *plan, size_t first, size_t index)
 {
     const struct plan_step *step = &plan->steps[index];

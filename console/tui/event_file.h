@@ -13,8 +13,8 @@ void event_file_free(struct event_file *file); /* writes what is new; NULL is fi
 
 enum event_file_news { EVENT_FILE_AS_BEFORE, EVENT_FILE_FAILS, EVENT_FILE_WORKS_AGAIN };
 
-/* Must be called about once per second. As soon as nodes have answered, adds the events in the file to
- * the model's log; from then on, writes new events. When that starts to fail, the error says
+/* Must be called about once per second. As soon as nodes have answered, adds the events in the file
+ * to the model's log; from then on, writes new events. When that starts to fail, the error says
  * why; each later call tries again, including the events that were not saved. */
 enum event_file_news event_file_update(struct event_file *file, struct error *error);
 /* Lets another dashboard write the events while this one is suspended. */

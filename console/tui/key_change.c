@@ -301,8 +301,8 @@ static bool key_change_is_text(struct bytes text)
 }
 
 /* Lets the user edit a name or a value: in the last line, with quotes if there are bytes that can't
- * be typed; or in an editor, which doesn't keep NUL bytes. Returns why that isn't possible; NULL: it
- * is. */
+ * be typed; or in an editor, which doesn't keep NUL bytes. Returns why that isn't possible; NULL:
+ * it is. */
 static const char *key_change_edit(struct key_change *change, struct bytes text)
 {
     struct buffer shown = { 0 };

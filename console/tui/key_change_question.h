@@ -4,7 +4,8 @@
 
 struct tui;
 
-/* Opens it for tui->key_change, which must have its new text. The change runs if the user confirms. */
+/* Opens it for tui->key_change, which must have its new text. The change runs if the user
+ * confirms. */
 void key_change_ask(struct tui *tui);
 
 #endif

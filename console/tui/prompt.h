@@ -31,15 +31,15 @@ struct prompt_kind {
 struct prompt *prompt_new(void);
 void prompt_free(struct prompt *prompt);
 bool prompt_is_open(const struct prompt *prompt);
-/* text: what the line contains at first, at most PROMPT_MAX bytes. context: for the functions of the
- * kind; freed with free() when the prompt is closed; may be NULL. */
+/* text: what the line contains at first, at most PROMPT_MAX bytes. context: for the functions of
+ * the kind; freed with free() when the prompt is closed; may be NULL. */
 void prompt_open(
     struct prompt *prompt, const struct prompt_kind *kind, const char *text, void *context);
 void prompt_close(struct prompt *prompt);
 /* Gets all keys while the prompt is open. A character comes byte by byte. */
 void prompt_key(struct prompt *prompt, struct tui *tui, int key);
-/* Inserts text that was pasted, with '\n' between its lines. A prompt that takes several lines shows the note, a constant string or NULL,
- * beside the text. */
+/* Inserts text that was pasted, with '\n' between its lines. A prompt that takes several lines
+ * shows the note, a constant string or NULL, beside the text. */
 void prompt_paste(struct prompt *prompt, struct tui *tui, struct bytes text, const char *note);
 /* Draws the prompt and moves the terminal's cursor into it. */
 void prompt_draw(struct prompt *prompt, struct tui *tui, struct area line);

@@ -136,8 +136,8 @@ static bool terminal_is_described(const char *type)
     return true;
 }
 
-/* New terminals have types that not every host knows (xterm-kitty, alacritty, foot), but all of them
- * understand what xterm does. Programs that the dashboard starts need that, too. */
+/* New terminals have types that not every host knows (xterm-kitty, alacritty, foot), but all of
+ * them understand what xterm does. Programs that the dashboard starts need that, too. */
 static void terminal_choose_type(void)
 {
     static const char usual[] = "xterm-256color";

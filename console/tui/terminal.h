@@ -18,8 +18,8 @@ void terminal_close(void);
 void terminal_leave(void);
 void terminal_return(void);
 
-/* Restores the terminal, stops all processes of the shell's job, and sets the terminal up again when
- * they continue. */
+/* Restores the terminal, stops all processes of the shell's job, and sets the terminal up again
+ * when they continue. */
 void terminal_suspend(void);
 
 /* Tells ncurses the new size of the window. The caller draws everything again. */

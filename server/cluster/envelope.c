@@ -4,8 +4,8 @@
  * earlier message, so the receiver gets exactly the bytes that the sender has encoded, whatever was
  * lost, overtaken or sent on another link.
  *
- * A run begins with a byte that has its kind in the upper two bits, and its length in the others. If
- * that is 0, the length follows in two bytes.
+ * A run begins with a byte that has its kind in the upper two bits, and its length in the others.
+ * If that is 0, the length follows in two bytes.
  *
  * LZF makes messages almost as short, but its hash table is never in the cache of an idle node. */
 #include "server/cluster/envelope.h"

@@ -17,8 +17,8 @@
  * remaining one of it with an UPDATE, as its claim is not newer than what they know; and it takes a
  * new epoch.
  *
- * A primary without a lease does not resolve a collision yet. It may have been replaced, or have lost
- * slots, and a new epoch would bring its old claims back. */
+ * A primary without a lease does not resolve a collision yet. It may have been replaced, or have
+ * lost slots, and a new epoch would bring its old claims back. */
 #include "server/cluster/epoch.h"
 
 #include "server/cluster/cluster_state.h"

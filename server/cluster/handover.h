@@ -11,7 +11,8 @@
 enum { HANDOVER_TAKE_MS = 2000 };
 
 /* On the source, whose writes to the slots have stopped: whether it may grant them now. If so, the
- * writes must wait until handover_resolve() has a result, or the target says that it has refused. */
+ * writes must wait until handover_resolve() has a result, or the target says that it has
+ * refused. */
 bool handover_grant(struct cluster *cluster, const struct node_id *target,
     const struct slot_set *slots, int64_t now, struct error *error);
 
@@ -34,8 +35,8 @@ enum handover_result handover_resolve(struct cluster *cluster, const struct node
 
 /* Deletes the keys of those slots that this node, a primary, does not own. */
 void handover_delete_keys(struct cluster *cluster, const struct slot_set *slots, int64_t now);
-/* On the source, when it has deleted its keys: without slots it becomes a replica of the node that has
- * replaced it, or else of the target, as cluster-allow-replica-migration says. */
+/* On the source, when it has deleted its keys: without slots it becomes a replica of the node that
+ * has replaced it, or else of the target, as cluster-allow-replica-migration says. */
 void handover_end(struct cluster *cluster, const struct node_id *target, int64_t now);
 
 #endif

@@ -205,7 +205,8 @@ static void receive_state(struct cluster *cluster, struct incoming *in)
     epoch_claim_received(cluster, sender, message);
     node_role_received(cluster, sender, message);
     receive_update_slots(cluster, in);
-    /* After the claims: a new epoch of this node would outrank those for slots that it is giving. */
+    /* After the claims: a new epoch of this node would outrank those for slots that it is
+     * giving. */
     ownership_read_release(cluster, sender, message->config_epoch, message->slots);
     epoch_resolve_collision(cluster, sender, message);
     lease_ping_answered(

@@ -60,7 +60,8 @@ static const struct cluster_node *replica_migration_choose_replica(
     return NULL;
 }
 
-/* Whether this replica is in sync, and another one has what this one had when the orphan appeared. */
+/* Whether this replica is in sync, and another one has what this one had when the orphan
+ * appeared. */
 static bool replica_migration_can_be_spared(
     const struct cluster *cluster, const struct cluster_node *orphan)
 {

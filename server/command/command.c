@@ -244,8 +244,8 @@ static size_t command_command_count_listed(void)
     return count;
 }
 
-/* Many client libraries ask for this whenever they connect. The table never changes, so the reply is
- * built once for each protocol. */
+/* Many client libraries ask for this whenever they connect. The table never changes, so the reply
+ * is built once for each protocol. */
 static void command_command_all(struct call *call)
 {
     static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;

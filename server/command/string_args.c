@@ -44,7 +44,8 @@ static int string_find_expiry_option(struct bytes word)
     return -1;
 }
 
-/* Reads the condition at argv[at], if these options can have one. Returns how many arguments it has;
+/* Reads the condition at argv[at], if these options can have one. Returns how many arguments it
+ * has;
  * -1: the error is in the reply. */
 static int string_parse_condition(
     struct call *call, int at, enum string_args_of of, struct string_args *args)

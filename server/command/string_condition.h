@@ -1,6 +1,6 @@
-/* Conditions of SET, MSETEX and DELEX: whether the key exists (NX, XX), and whether its value is the
- * given one (IFEQ, IFNE) or has the given digest (IFDEQ, IFDNE). A digest is what DIGEST replies:
- * XXH3 of the value, 64 bits, in 16 hexadecimal digits. */
+/* Conditions of SET, MSETEX and DELEX: whether the key exists (NX, XX), and whether its value is
+ * the given one (IFEQ, IFNE) or has the given digest (IFDEQ, IFDNE). A digest is what DIGEST
+ * replies: XXH3 of the value, 64 bits, in 16 hexadecimal digits. */
 #ifndef SERVER_COMMAND_STRING_CONDITION_H
 #define SERVER_COMMAND_STRING_CONDITION_H
 

@@ -323,8 +323,8 @@ bool config_load(const char *path, int argc, char **argv, struct error *error);
 /* The absolute path of the configuration file; "" if there is none. */
 const char *config_path(void);
 
-/* The directive of the port for TLS connections or for plain ones: tls-port or port. If that port is
- * 0 and the other one is not, it returns the other directive. */
+/* The directive of the port for TLS connections or for plain ones: tls-port or port. If that port
+ * is 0 and the other one is not, it returns the other directive. */
 enum config_id config_port_id(bool tls);
 
 int64_t config_number(enum config_id id);
@@ -365,8 +365,8 @@ enum config_outcome config_change(const struct config_pair *pairs, size_t count,
     bool may_set_protected, size_t *culprit, struct error *error);
 
 /* Calls visit for each name of each directive (slave-priority and replica-priority are two) that
- * `wants` accepts, in alphabetical order; wants NULL: for all. value is what CONFIG GET shows; it is
- * valid during the call only. A hidden directive is shown only if it is requested by its exact
+ * `wants` accepts, in alphabetical order; wants NULL: for all. value is what CONFIG GET shows; it
+ * is valid during the call only. A hidden directive is shown only if it is requested by its exact
  * name. */
 typedef bool config_wants_fn(void *arg, const char *name, bool hidden);
 typedef void config_visit_fn(void *arg, const char *name, struct bytes value);

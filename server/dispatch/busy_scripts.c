@@ -85,8 +85,8 @@ static const char *busy_script_kill_one(struct running_script *script, bool func
     return NULL;
 }
 
-/* The oldest script, or NULL. Killing a script leaves its transaction half done, so one of those must
- * have run for a second. The mutex is held. */
+/* The oldest script, or NULL. Killing a script leaves its transaction half done, so one of those
+ * must have run for a second. The mutex is held. */
 static const struct running_script *busy_script_find_oldest(void)
 {
     const struct running_script *oldest = busy_list;

@@ -3,8 +3,8 @@
  * it finds many, up to a share of its time. As a result, large numbers of expired keys are removed
  * quickly, and a store whose keys expire much later costs little.
  *
- * A slot that scripts keep busy may never be free at these moments. So the cycle joins its queue, and
- * gets its turn between two scripts. */
+ * A slot that scripts keep busy may never be free at these moments. So the cycle joins its queue,
+ * and gets its turn between two scripts. */
 #include "server/dispatch/expire_cycle.h"
 
 #include "server/config/config.h"

@@ -102,9 +102,9 @@ static void key_clear(struct key *key)
     key->entry = NULL;
 }
 
-/* Hides an expired key. A primary also removes it, unless clients are paused. A replica waits for the
- * DEL of its primary, whose own commands still see the key. But a client's write always removes it,
- * because it may recreate the key: on a writable replica, or in a script during a shutdown. */
+/* Hides an expired key. A primary also removes it, unless clients are paused. A replica waits for
+ * the DEL of its primary, whose own commands still see the key. But a client's write always removes
+ * it, because it may recreate the key: on a writable replica, or in a script during a shutdown. */
 static void key_check_expiry(struct call *call, struct key *key)
 {
     if (!key->entry || !entry_is_expired(key->entry, call->now))

@@ -1,8 +1,8 @@
 /* MULTI, EXEC, DISCARD, WATCH, UNWATCH. A transaction queues copies of its requests. EXEC locks all
  * slots of its commands and watched keys (in a cluster, one per database; with commands that go
- * over the whole key space, all), checks once whether it may run here, runs the commands one after the
- * other, and journals their effects as one unit. Replies that come from other threads are waited
- * for after the locks are released: see exec_reply.h. */
+ * over the whole key space, all), checks once whether it may run here, runs the commands one after
+ * the other, and journals their effects as one unit. Replies that come from other threads are
+ * waited for after the locks are released: see exec_reply.h. */
 #include "server/dispatch/transaction.h"
 
 #include "common/memory.h"
@@ -490,9 +490,9 @@ static void transaction_lock_and_exec(
         slot_locks_release_extra(executor);
 }
 
-/* A function may have been replaced by one that writes since its FCALL was queued. Then EXEC has been
- * admitted with the wrong flags, and is tried again at once. No library can change while the caller
- * has the lock for undeclared slots. */
+/* A function may have been replaced by one that writes since its FCALL was queued. Then EXEC has
+ * been admitted with the wrong flags, and is tried again at once. No library can change while the
+ * caller has the lock for undeclared slots. */
 static bool transaction_must_be_admitted_again(struct call *call)
 {
     struct transaction *transaction = call->session->transaction;
@@ -521,7 +521,8 @@ static void transaction_exec(struct call *call)
     struct exec_slots all = { 0 };
     transaction_find_slots(call, &all);
     bool crossing = false;
-    /* A primary sends the writes of a script as a transaction, and a script may use several slots. */
+    /* A primary sends the writes of a script as a transaction, and a script may use several
+     * slots. */
     bool needs_one_slot = dispatch_is_cluster() && call_from_client(call);
     for (size_t i = 1; needs_one_slot && i < all.key_count; i++)
         crossing = crossing || (all.slots[i] != all.slots[0] &&

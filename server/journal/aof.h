@@ -58,8 +58,8 @@ struct aof_loader {
      * which the stream of a primary contains. It may be SELECT. False and error ends the
      * loading. */
     bool (*apply)(void *context, const struct bytes *argv, size_t argc, struct error *error);
-    /* Whether there is a command of that name. A transaction without EXEC at the end of the file was
-     * interrupted only if all that follows MULTI could belong to it. May be NULL. */
+    /* Whether there is a command of that name. A transaction without EXEC at the end of the file
+     * was interrupted only if all that follows MULTI could belong to it. May be NULL. */
     bool (*knows)(struct bytes name);
     /* Reports the progress in bytes periodically. May be NULL. */
     void (*progress)(void *context, int64_t done, int64_t total);

@@ -1,9 +1,9 @@
 /* The matches are sorted by their places, so one walk from the root reaches all of them. On the way
- * down, shared containers are copied; on the way up, their sizes are corrected. A container is changed
- * only after everything in it, so the positions of the remaining matches stay valid.
+ * down, shared containers are copied; on the way up, their sizes are corrected. A container is
+ * changed only after everything in it, so the positions of the remaining matches stay valid.
  *
- * An edit with several matches holds the old root. The containers on its way are then copied as for a
- * snapshot, and after an error the old root is restored. A draft needs no such copies, which
+ * An edit with several matches holds the old root. The containers on its way are then copied as for
+ * a snapshot, and after an error the old root is restored. A draft needs no such copies, which
  * would take time that is not counted, again for each of its edits. */
 #include "server/json/edit.h"
 
@@ -76,7 +76,8 @@ static bool json_edit_visit(struct json_edit *edit, struct json *value, unsigned
     edit->room -= (int64_t)json_size(*value) - before;
     for (size_t i = 1; i < here; i++)
         matches[i]->result = json_hold(matches[0]->result);
-    /* The reply repeats the result, which may be large. With several matches, a failure is undone. */
+    /* The reply repeats the result, which may be large. With several matches, a failure is
+     * undone. */
     return json_search_charge(edit->search, (here - 1) * json_size(matches[0]->result) / 16);
 }
 

@@ -61,7 +61,8 @@ struct json_path {
 
 /* Whether a path with this text has the legacy syntax. */
 bool json_path_is_legacy(struct bytes text);
-/* The text must stay valid until json_path_free. False: the path is invalid, and needs no freeing. */
+/* The text must stay valid until json_path_free. False: the path is invalid, and needs no
+ * freeing. */
 bool json_path_parse(struct json_path *path, struct bytes text, struct error *error);
 void json_path_free(struct json_path *path);
 

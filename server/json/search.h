@@ -42,8 +42,8 @@ struct json_search {
 void json_search_init(struct json_search *search, int64_t steps, struct error *error);
 void json_search_free(struct json_search *search);
 
-/* Replaces the matches by those of this path, in the order of the document; after `..`, parents come
- * before their children. False: the steps are used up, or a regular expression is invalid. */
+/* Replaces the matches by those of this path, in the order of the document; after `..`, parents
+ * come before their children. False: the steps are used up, or a regular expression is invalid. */
 bool json_search_run(struct json_search *search, const struct json_path *path, struct json root,
     enum json_find find);
 /* Counts work that is done for the search. False: the steps are used up. */

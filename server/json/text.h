@@ -8,8 +8,8 @@
 #include "server/type/json.h"
 
 /* Parses one value, with optional space around it. *depth, unless it is NULL, gets the number of
- * nested containers. Returns JSON_NONE, with error set, if the text is invalid or exceeds a limit of
- * type/json.h. Of members with the same name, the last value is kept. */
+ * nested containers. Returns JSON_NONE, with error set, if the text is invalid or exceeds a limit
+ * of type/json.h. Of members with the same name, the last value is kept. */
 struct json json_parse(struct bytes text, unsigned *depth, struct error *error);
 /* For paths: parses the number, true, false, null, or string in single or double quotes that begins
  * at text.data[*at], and moves *at past it. Errors are as above. */

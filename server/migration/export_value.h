@@ -1,4 +1,5 @@
-/* Turns a key into commands that create it at the target, which slotd and Valkey both understand. */
+/* Turns a key into commands that create it at the target, which slotd and Valkey both
+ * understand. */
 #ifndef SERVER_MIGRATION_EXPORT_VALUE_H
 #define SERVER_MIGRATION_EXPORT_VALUE_H
 

@@ -2,8 +2,8 @@
  * and RDB files. So a node that restarts, or a replica that takes over, knows which keys belong to
  * an import that has not ended, and which slots may have been granted to another node.
  *
- * In the stream, an import has Valkey's commands. Those of an export are words of CAPA, which Valkey
- * ignores:
+ * In the stream, an import has Valkey's commands. Those of an export are words of CAPA, which
+ * Valkey ignores:
  *
  *   CLUSTER SYNCSLOTS ESTABLISH SOURCE id NAME name SLOTSRANGE first last ...
  *   CLUSTER SYNCSLOTS PAUSED                            all keys have arrived

@@ -1,6 +1,6 @@
-/* The connections on which MIGRATE and slot migrations send keys to other nodes. They block, with a time limit for each step. After use a
- * connection is kept for some seconds, for the next MIGRATE to the same address. Only one thread at
- * a time may use a connection. */
+/* The connections on which MIGRATE and slot migrations send keys to other nodes. They block, with a
+ * time limit for each step. After use a connection is kept for some seconds, for the next MIGRATE
+ * to the same address. Only one thread at a time may use a connection. */
 #ifndef SERVER_MIGRATION_MIGRATE_CONNECTION_H
 #define SERVER_MIGRATION_MIGRATE_CONNECTION_H
 

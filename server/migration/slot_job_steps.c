@@ -1,6 +1,6 @@
 /* What the threads of exports and imports both do with the store, the journal and the bus. They
- * never wait for the lock of a slot that a script holds, since they have to notice when their job is
- * stopped. */
+ * never wait for the lock of a slot that a script holds, since they have to notice when their job
+ * is stopped. */
 #include "server/migration/slot_job.h"
 
 #include "server/cluster/bus_thread.h"

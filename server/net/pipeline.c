@@ -362,9 +362,9 @@ static void pipeline_limit_input(struct connection *connection)
     connection_set_reading(connection, !enough);
 }
 
-/* A request that has waited for a slot passes its position in the queues on to the requests after it,
- * until the turn ends or one of them is suspended. Otherwise, once a queue had formed, each script of
- * a pipeline would go to its end, and the queue would never drain. */
+/* A request that has waited for a slot passes its position in the queues on to the requests after
+ * it, until the turn ends or one of them is suspended. Otherwise, once a queue had formed, each
+ * script of a pipeline would go to its end, and the queue would never drain. */
 static void pipeline_drop_ticket(struct connection *connection)
 {
     struct session *session = &connection->session;

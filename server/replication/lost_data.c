@@ -11,13 +11,13 @@
  *   another shard
  *
  * If the primary has started just now, or no client has written to it since, this replica takes its
- * place. (A primary that has loaded nothing may have taken writes for some time, as long as they are
- * clearly less than what would be lost.) Otherwise both have data that the other one lacks: the
+ * place. (A primary that has loaded nothing may have taken writes for some time, as long as they
+ * are clearly less than what would be lost.) Otherwise both have data that the other one lacks: the
  * primary stays, and the replica saves a copy of its data.
  *
- * The replica also only saves a copy if it can't be sure. An append-only file has no replication ID, so
- * offsets prove something only if the primary can't have begun another stream unnoticed: the replica
- * was connected, or found it stopped, until shortly before the start.
+ * The replica also only saves a copy if it can't be sure. An append-only file has no replication
+ * ID, so offsets prove something only if the primary can't have begun another stream unnoticed: the
+ * replica was connected, or found it stopped, until shortly before the start.
  *
  * An elected primary need not have all the data of the node that it replaces. It is only replaced
  * if it has no keys at all.
@@ -174,7 +174,8 @@ static bool lost_data_has_restarted(struct bytes info, const struct lost_data_qu
                                   : lost_data_find_start(info, answer) >= question->current_ms;
 }
 
-/* The offset up to which the primary has the stream with this replication ID; -1: it has none of it. */
+/* The offset up to which the primary has the stream with this replication ID; -1: it has none of
+ * it. */
 static int64_t lost_data_find_end(struct bytes info, const char *id)
 {
     if (id[0] && bytes_is(lost_data_find(info, "\nmaster_replid:"), id))
@@ -230,8 +231,8 @@ static enum lack lost_data_find_lack(struct bytes info, const struct lost_data_q
     return lack == LACK_YES && question->is_elected ? LACK_PERHAPS : lack;
 }
 
-/* Whether this node loses less by taking the primary's place than by copying its data. After its own
- * restart, it knows only from clocks that the primary has restarted, too. */
+/* Whether this node loses less by taking the primary's place than by copying its data. After its
+ * own restart, it knows only from clocks that the primary has restarted, too. */
 static bool lost_data_can_replace(const struct lost_data_question *question,
     const struct lost_data_processes *processes, const struct lost_data_answer *answer)
 {

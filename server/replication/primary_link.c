@@ -411,8 +411,8 @@ static void primary_link_check_election(struct cluster *cluster, int64_t now, vo
     cluster_tick(cluster, now);
 }
 
-/* Whether the replica has waited long enough to take the primary's place. While there is no majority,
- * it could not have been elected. */
+/* Whether the replica has waited long enough to take the primary's place. While there is no
+ * majority, it could not have been elected. */
 static bool primary_link_has_waited(struct primary_link *link, int64_t now)
 {
     if (condition_all() & CONDITION_CLUSTER_DOWN)
@@ -430,7 +430,8 @@ static int64_t primary_link_current_ms(const struct primary_link *link)
     return link->stopped_ms > current ? link->stopped_ms : current;
 }
 
-/* The primary refuses connections, or is loading. The data here stays current as long as that lasts. */
+/* The primary refuses connections, or is loading. The data here stays current as long as that
+ * lasts. */
 static void primary_link_note_stopped(struct primary_link *link)
 {
     int64_t now = clock_unix_ms();

@@ -16,7 +16,8 @@ enum { SCRIPT_CACHE_EVICTABLE = 500 }; /* scripts that only EVAL has added, at m
  * without the code ERR. A script that has been pushed stays valid if it is evicted. */
 bool script_cache_push(struct vm *vm, const char sha[SHA1_HEX + 1], struct bytes body,
     unsigned *flags, struct error *error);
-/* For SCRIPT LOAD: compiles the text, and caches it so that it is never evicted. False: as above. */
+/* For SCRIPT LOAD: compiles the text, and caches it so that it is never evicted. False: as
+ * above. */
 bool script_cache_load(
     struct vm *vm, const char sha[SHA1_HEX + 1], struct bytes body, struct error *error);
 

@@ -112,8 +112,9 @@ enum slot_answer { SLOT_TAKEN, SLOT_BUSY, SLOT_MIGRATES, SLOT_FROZEN, SLOT_OUTDA
 
 /* A script that may write does not take a slot with keys that MIGRATE is sending, even to read
  * others: see migrating_keys_block. Nor do the scripts before it in a transaction, whose slots stay
- * locked until the transaction ends. A frozen slot that has moved is not waited for: it stays frozen
- * until scripts have released all slots of its job, and commands for its keys are refused anyway. */
+ * locked until the transaction ends. A frozen slot that has moved is not waited for: it stays
+ * frozen until scripts have released all slots of its job, and commands for its keys are refused
+ * anyway. */
 static bool script_slots_await_migrate(const struct script *script, struct slot *slot)
 {
     return slot->migrating_keys > 0 && call_from_client(script->call) &&

@@ -52,8 +52,8 @@ static bool rdb_hash_read_int64(struct rdb_reader *reader, int64_t *value, struc
     return true;
 }
 
-/* Redis writes a field's expiry in front of it, as the time since the earliest one plus 1; 0: it has
- * none. (Valkey writes 8 bytes after the value, -1 for none.) */
+/* Redis writes a field's expiry in front of it, as the time since the earliest one plus 1; 0: it
+ * has none. (Valkey writes 8 bytes after the value, -1 for none.) */
 static bool rdb_hash_read_offset(
     struct rdb_reader *reader, int64_t earliest, int64_t *expiry, struct error *error)
 {

@@ -1,6 +1,6 @@
 /* Sets in RDB. Intsets are written as they are, other sets member by member: Redis 7.0 cannot read
- * the listpacks that Redis 7.2 and Valkey write. A set within the configured limits becomes an intset
- * or a listpack, and a duplicate member is an error. An intset in the wrong order can be
+ * the listpacks that Redis 7.2 and Valkey write. A set within the configured limits becomes an
+ * intset or a listpack, and a duplicate member is an error. An intset in the wrong order can be
  * repaired. */
 #include "server/snapshot/rdb_value.h"
 

@@ -1,5 +1,6 @@
-/* Writes RDB: version 10, or with `rdb-format valkey` that of Valkey 9. A writer encodes values and passes the bytes to a sink: a file, the queue
- * of a replica's socket, or several at once. Without a sink the bytes stay in `pending` (DUMP).
+/* Writes RDB: version 10, or with `rdb-format valkey` that of Valkey 9. A writer encodes values and
+ * passes the bytes to a sink: a file, the queue of a replica's socket, or several at once. Without
+ * a sink the bytes stay in `pending` (DUMP).
  *
  *   struct rdb_writer writer;
  *   rdb_writer_init(&writer, &(struct rdb_writer_options){ .sink = sink, .compress = true });

@@ -124,7 +124,8 @@ static inline bool entry_is_expired(const struct entry *entry, int64_t now_ms)
     return entry->flags & ENTRY_EXPIRES && entry_expiry(entry) < now_ms;
 }
 
-/* Of a hash: no field expires before this time. EXPIRY_NEVER (type/expiry_index.h) for all others. */
+/* Of a hash: no field expires before this time. EXPIRY_NEVER (type/expiry_index.h) for all
+ * others. */
 int64_t entry_next_member_expiry(const struct entry *entry);
 /* Whether it is a hash with fields that expire. */
 bool entry_has_timed_members(const struct entry *entry);

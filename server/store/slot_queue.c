@@ -63,8 +63,8 @@ static void slot_queue_wake_next(const struct slot_lock *lock)
     }
 }
 
-/* `place` is the last one in the lock's chain whose ticket is not above the waiter's. The waiter's own
- * list is not searched, because it can have a place for each slot. */
+/* `place` is the last one in the lock's chain whose ticket is not above the waiter's. The waiter's
+ * own list is not searched, because it can have a place for each slot. */
 static struct slot_place *slot_queue_find_place(
     const struct slot_waiter *waiter, const struct slot_lock *lock, struct slot_place *place)
 {
@@ -109,8 +109,8 @@ static void slot_queue_remove_place(const struct slot_place *place)
     atomic_fetch_sub(&slot_queue_places, 1);
 }
 
-/* From now on the waiter is woken through the queue of this lock, in which it has a place. If it has
- * been woken through another one, it passes that turn on. */
+/* From now on the waiter is woken through the queue of this lock, in which it has a place. If it
+ * has been woken through another one, it passes that turn on. */
 static void slot_queue_await(struct slot_waiter *waiter, struct slot_lock *lock, bool is_script)
 {
     const struct slot_lock *before = waiter->awaited;

@@ -53,10 +53,10 @@ void turn_await_script(void);
  * nor nested. Keep it short. */
 void turn_stop_all(void);
 void turn_resume_all(void);
-/* The same for threads that must not wait for scripts. It tries once, and holds the caller up for no
- * longer than turns take. False: a suspended command is under way, or a turn took longer than the
- * current patience. Then the waiter, whose `wake` is NULL, keeps new scripts from beginning: try
- * again soon, or call slot_queue_leave to give up. */
+/* The same for threads that must not wait for scripts. It tries once, and holds the caller up for
+ * no longer than turns take. False: a suspended command is under way, or a turn took longer than
+ * the current patience. Then the waiter, whose `wake` is NULL, keeps new scripts from beginning:
+ * try again soon, or call slot_queue_leave to give up. */
 bool turn_try_stop_all(struct slot_waiter *waiter);
 
 /* Like turn_stop_all, but suspended commands stay as they are: for operations that only need to

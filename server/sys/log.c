@@ -1,8 +1,8 @@
 /* A line is composed on the stack and written with one write(2), so lines of several threads never
  * mix and no lock is needed. The logfile always has the same descriptor: dup3 puts another file
  * under its number, which other threads do not notice. So a logfile that was renamed or deleted
- * (logrotate) can be opened again at any time: at most once per second, log_write checks whether the
- * path still leads to the open file. */
+ * (logrotate) can be opened again at any time: at most once per second, log_write checks whether
+ * the path still leads to the open file. */
 #include "server/sys/log.h"
 
 #include "common/memory.h"

@@ -1,5 +1,5 @@
-/* Functions that run ten times per second in the workers' threads, and once per second while the node
- * has nothing to do (worker.c). Modules register them before the workers start. */
+/* Functions that run ten times per second in the workers' threads, and once per second while the
+ * node has nothing to do (worker.c). Modules register them before the workers start. */
 #ifndef SERVER_SYS_PERIODIC_H
 #define SERVER_SYS_PERIODIC_H
 

@@ -1,5 +1,5 @@
-/* Works on 64 bits at a time. Counting uses AVX2 and the popcnt instruction if the processor has them. The
- * loops that combine strings are simple enough for the compiler to vectorize. */
+/* Works on 64 bits at a time. Counting uses AVX2 and the popcnt instruction if the processor has
+ * them. The loops that combine strings are simple enough for the compiler to vectorize. */
 #include "server/type/bitmap.h"
 
 #include <string.h>

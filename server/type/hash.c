@@ -1,7 +1,7 @@
 /* An item of the dictionary has the value's length, the field, the expiry if there is one, and the
- * value. The top bit of the length says whether there is an expiry. (The top bit of a length of 2 GB
- * or more is in the expiry's sign, so such a field always has one.) A value of the same length is
- * overwritten in place if the item is not shared. */
+ * value. The top bit of the length says whether there is an expiry. (The top bit of a length of 2
+ * GB or more is in the expiry's sign, so such a field always has one.) A value of the same length
+ * is overwritten in place if the item is not shared. */
 #include "server/type/hash.h"
 
 #include "common/memory.h"

@@ -76,7 +76,8 @@ struct hash_pair {
     char scratch[2][NUMBER_TEXT_MAX];
 };
 
-/* Iterates over all pairs that are not hidden, in order if it is a listpack. The hash must not change meanwhile.
+/* Iterates over all pairs that are not hidden, in order if it is a listpack. The hash must not
+ * change meanwhile.
  *
  *   struct hash_iterator iterator = hash_iterate(&hash);
  *   while (hash_next(&iterator, &pair)) ... */

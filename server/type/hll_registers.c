@@ -1,6 +1,6 @@
-/* Eight registers are converted at a time in a 64-bit word, or 32 with AVX2 if the processor has it.
- * The AVX2 code touches 4 bytes before and after its 24, so it leaves the last registers to the other
- * code. */
+/* Eight registers are converted at a time in a 64-bit word, or 32 with AVX2 if the processor has
+ * it. The AVX2 code touches 4 bytes before and after its 24, so it leaves the last registers to the
+ * other code. */
 #include "server/type/hll_registers.h"
 
 #include <endian.h>
@@ -46,8 +46,8 @@ __attribute__((target("avx2"))) static void hll_registers_pack_wide(
 
 #endif
 
-/* The 48 bits of eight registers are spread over a word by moving its upper half, then the upper half
- * of each half, and so on. */
+/* The 48 bits of eight registers are spread over a word by moving its upper half, then the upper
+ * half of each half, and so on. */
 void hll_registers_merge(uint8_t registers[HLL_REGISTERS], const unsigned char *dense)
 {
     uint8_t own[HLL_REGISTERS];

@@ -1,5 +1,5 @@
-/* Converts between the dense registers of a HyperLogLog, which have 6 bits each, and an array with a
- * byte for each. `dense` points behind the header of a dense HyperLogLog. Private to
+/* Converts between the dense registers of a HyperLogLog, which have 6 bits each, and an array with
+ * a byte for each. `dense` points behind the header of a dense HyperLogLog. Private to
  * hyperloglog.c. */
 #ifndef SERVER_TYPE_HLL_REGISTERS_H
 #define SERVER_TYPE_HLL_REGISTERS_H

@@ -264,8 +264,8 @@ struct hll_place {
 
 static const struct hll_place FIRST_RUN = { HLL_HEADER, HLL_HEADER, 0 };
 
-/* Searches from the run *from on, and sets that to a run which the change does not move, so that the
- * search for a higher register can begin there. */
+/* Searches from the run *from on, and sets that to a run which the change does not move, so that
+ * the search for a higher register can begin there. */
 static enum hll_outcome hll_sparse_raise(
     struct buffer *hll, struct hll_place *from, unsigned index, unsigned value, size_t sparse_max)
 {

@@ -11,7 +11,8 @@ _Static_assert(sizeof(void *) == sizeof(struct json), "an entry stores the word 
 
 /* ---- Texts ---- */
 
-/* tag: JSON_TAG_STRING or JSON_TAG_NUMBER. A text that fits into the word is always stored there. */
+/* tag: JSON_TAG_STRING or JSON_TAG_NUMBER. A text that fits into the word is always stored
+ * there. */
 static struct json json_make_text(enum json_tag tag, struct bytes text)
 {
     if (text.len <= JSON_SHORT_MAX) {

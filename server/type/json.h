@@ -5,7 +5,8 @@
  * belongs to the caller, and so does one that is passed to it, unless its comment says otherwise.
  *
  * Strings and names are stored as they are written between quotes: `"`, `\` and control characters
- * are escaped, each in one way, and nothing else is. Numbers other than integers keep their text. */
+ * are escaped, each in one way, and nothing else is. Numbers other than integers keep their
+ * text. */
 #ifndef SERVER_TYPE_JSON_H
 #define SERVER_TYPE_JSON_H
 

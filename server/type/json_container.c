@@ -1,6 +1,6 @@
-/* Arrays and objects that are not packed. Both are vectors in one allocation. An object with room for more than
- * LINEAR_MAX members has a hash index after them: cells with a member's position plus 1, or 0, with
- * linear probing, at most two thirds full. */
+/* Arrays and objects that are not packed. Both are vectors in one allocation. An object with room
+ * for more than LINEAR_MAX members has a hash index after them: cells with a member's position plus
+ * 1, or 0, with linear probing, at most two thirds full. */
 #include "server/type/json.h"
 
 #include "common/memory.h"

@@ -36,8 +36,8 @@ enum list_end { LIST_HEAD, LIST_TAIL };
 struct list *list_create(int64_t fill, int64_t compress);
 void list_release(struct list *list);
 
-/* Whether clients are told that the list is a listpack. It is one while it has a single chunk. As in
- * Valkey, a list that was larger counts as one only after it has shrunk to half a chunk. */
+/* Whether clients are told that the list is a listpack. It is one while it has a single chunk. As
+ * in Valkey, a list that was larger counts as one only after it has shrunk to half a chunk. */
 bool list_is_listpack(const struct list *list);
 
 /* Elements of at least this size get a chunk of their own, unless the whole list fits into one

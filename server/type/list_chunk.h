@@ -73,7 +73,8 @@ struct list_chunk *list_chunk_replace(
     struct list_chunk *chunk, size_t index, const struct listpack_element *element);
 /* At least one element must stay. */
 struct list_chunk *list_chunk_remove(struct list_chunk *chunk, size_t index, size_t count);
-/* The same for the first `count` elements from `index` on that equal the value, which must exist. */
+/* The same for the first `count` elements from `index` on that equal the value, which must
+ * exist. */
 struct list_chunk *list_chunk_remove_equal(
     struct list_chunk *chunk, size_t index, size_t count, struct bytes value);
 /* Moves the elements from `index` on to a new chunk. Both parts must have elements. */

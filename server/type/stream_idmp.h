@@ -48,8 +48,8 @@ void stream_idmp_clear(struct stream_idmp *idmp);
 bool stream_idmp_find(const struct stream_idmp *idmp, struct bytes producer, struct bytes iid,
     int64_t now, struct stream_id *id);
 /* Adds a record, in place of one with the same idempotent ID, or of the producer's oldest one if it
- * has too many. Also frees expired records of a few producers, so that those of producers that never
- * come back do not pile up. */
+ * has too many. Also frees expired records of a few producers, so that those of producers that
+ * never come back do not pile up. */
 void stream_idmp_add(struct stream_idmp *idmp, struct bytes producer, struct bytes iid,
     struct stream_id id, int64_t now);
 /* Counts the records that have not expired, and the producers that have any. */

@@ -153,8 +153,8 @@ static void stand_in_write_nodes(const struct stand_in *all, int self, struct bu
     }
 }
 
-/* Each node has between 80 and 120 commands per second. Some keys come and go: how many there are depends
- * on the offset alone, as in a real shard, so that no replica seems to lack some. */
+/* Each node has between 80 and 120 commands per second. Some keys come and go: how many there are
+ * depends on the offset alone, as in a real shard, so that no replica seems to lack some. */
 static void stand_in_write_info(struct stand_in *all, int self, struct buffer *out)
 {
     int64_t now = bench_now_us(), passed = now - all->counted_at[self];

@@ -1,7 +1,8 @@
 /* Measures how fast 1000 slots move to another primary while a client writes to them: with CLUSTER
- * MIGRATESLOTS between slotd nodes and between Valkey nodes, and with redis-cli between redis-server
- * nodes. The servers take turns, and each figure is the median of BENCH_ROUNDS rounds (3). Used by
- * `make bench-slots`. BENCH_KEYS=N runs only that number of keys, with a set of BENCH_MEMBERS. */
+ * MIGRATESLOTS between slotd nodes and between Valkey nodes, and with redis-cli between
+ * redis-server nodes. The servers take turns, and each figure is the median of BENCH_ROUNDS rounds
+ * (3). Used by `make bench-slots`. BENCH_KEYS=N runs only that number of keys, with a set of
+ * BENCH_MEMBERS. */
 #include "common/slot.h"
 #include "tests/support/cluster.h"
 #include "tests/support/raw.h"
@@ -63,8 +64,8 @@ static void fill(struct node *node, long keys, long members)
 
 /* ---- The client ---- */
 
-/* Writes to one slot after the other, with a pause of 0.1 ms. Every tenth write adds a member to the
- * large set, if there is one. Its thread owns all but the atomic fields until it has ended. */
+/* Writes to one slot after the other, with a pause of 0.1 ms. Every tenth write adds a member to
+ * the large set, if there is one. Its thread owns all but the atomic fields until it has ended. */
 struct timer {
     pthread_t thread;
     struct raw *nodes[2]; /* source and target */

@@ -413,7 +413,8 @@ Test(console_batch, lines_run_no_password_command)
     cr_expect_neq(access(mark, F_OK), 0);
 }
 
-/* The rest of a line with a zero byte would be missing, so the command could be about another key. */
+/* The rest of a line with a zero byte would be missing, so the command could be about another
+ * key. */
 Test(console_batch, lines_with_zero_bytes_do_not_run)
 {
     static const char *const lines[] = { "exec DEL abc\\0def", "exec DEL \"abc\\\\x00def\"" };

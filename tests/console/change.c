@@ -454,7 +454,8 @@ static void reshard_whose_nodes_both_die(void)
     struct node *successor = cluster_replica_of(cluster, target);
     int other = node_port(cluster->nodes[1]);
     pid_t pid = begin_reshard(cluster, other);
-    /* If only the source's replica had heard of a slot's new owner, neither replica would claim it. */
+    /* If only the source's replica had heard of a slot's new owner, neither replica would claim
+     * it. */
     kill(pid, SIGSTOP);
     wait_until(30000, cluster_agrees_on_owners(cluster));
     node_kill(target);

@@ -331,7 +331,8 @@ Test(console_findings, an_aof_that_may_lack_writes_replaces_no_replica)
     node_expect(primary, "OK", "SET %s new", key);
     wait_until(FINDING_LIMIT_MS, node_in_sync(replica, primary));
     node_expect(primary, "*", "WAITAOF 1 0 0");
-    /* Otherwise the replica may copy the node by itself, before it learns that it is another one. */
+    /* Otherwise the replica may copy the node by itself, before it learns that it is another
+     * one. */
     node_expect(replica, "OK", "CONFIG SET masteruser nobody masterauth wrong");
     node_kill(primary);
     cr_assert_eq(

@@ -181,7 +181,8 @@ static bool follow_all(void)
     return done;
 }
 
-/* Whether one of the two nodes follows the other, as far as it can. Offsets don't tell: after a full synchronization, those of Redis 8.0 may differ. */
+/* Whether one of the two nodes follows the other, as far as it can. Offsets don't tell: after a
+ * full synchronization, those of Redis 8.0 may differ. */
 static bool has_settled(const struct shard *shard)
 {
     if (shard->copy == COPY_UNREADABLE)

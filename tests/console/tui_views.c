@@ -299,7 +299,8 @@ Test(tui_views, busy_clients_of_valkey_come_first, LONG_TEST)
     expect_busy_clients_first();
 }
 
-/* Redis 7.0 doesn't count the commands of a client. The second name shows that there were two polls. */
+/* Redis 7.0 doesn't count the commands of a client. The second name shows that there were two
+ * polls. */
 Test(tui_views, clients_of_redis_have_no_rates, LONG_TEST)
 {
     setenv("SERVER", "redis-server", 1);

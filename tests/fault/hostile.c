@@ -270,7 +270,8 @@ Test(hostile, reply_above_the_hard_limit_is_not_made)
         cr_expect(raw_wait_closed(raw, 10000), "%s: the connection is open", commands[i]);
         raw_close(raw);
     }
-    /* The first reply alone would take over 1 GB. With the address sanitizer, freed memory stays. */
+    /* The first reply alone would take over 1 GB. With the address sanitizer, freed memory
+     * stays. */
     cr_expect_lt(node_rss(node) - before, 64L * MB, "%ld MB more", (node_rss(node) - before) / MB);
 }
 

@@ -1,6 +1,6 @@
-/* JSON documents and paths. An input is a document, a line break and a path. The document must be the
- * same after it was written and parsed again; edits at the path must keep the sizes and indexes of
- * containers right, and must not change a copy that shares them. */
+/* JSON documents and paths. An input is a document, a line break and a path. The document must be
+ * the same after it was written and parsed again; edits at the path must keep the sizes and indexes
+ * of containers right, and must not change a copy that shares them. */
 #include "server/json/edit.h"
 #include "server/json/text.h"
 #include "tests/support/fuzz.h"

@@ -79,7 +79,8 @@ static void check(const struct entry *entry)
     entry_free(again);
 }
 
-/* The first byte chooses the limits, and whether the value may be repaired; the second is the type. */
+/* The first byte chooses the limits, and whether the value may be repaired; the second is the
+ * type. */
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     static bool ready;

@@ -1,5 +1,5 @@
-/* Numbered databases in a cluster: a slot has one owner for all of them, and the checks that protect
- * data see all of them. The replies of a single node are in interop/recorded. */
+/* Numbered databases in a cluster: a slot has one owner for all of them, and the checks that
+ * protect data see all of them. The replies of a single node are in interop/recorded. */
 #include "tests/support/cluster.h"
 #include "tests/support/scratch.h"
 #include "tests/support/wait.h"

@@ -400,7 +400,8 @@ Test(long_scripts, transactions_with_scripts_are_done_as_a_whole)
     check_finish("MULTI", "local n = 1", "EXEC");
 }
 
-/* Begins a transaction of a script, which reads for a second before it writes, and another write. */
+/* Begins a transaction of a script, which reads for a second before it writes, and another
+ * write. */
 static struct client *begin_transaction(struct node *node)
 {
     struct client *client = open_client(node);

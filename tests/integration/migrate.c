@@ -437,8 +437,8 @@ Test(migrate, goes_on_while_a_script_waits_for_it)
     close(listener);
 }
 
-/* Each script needs the slot of a key of each piece. So it must run between two pieces: the next one
- * does not begin before it. */
+/* Each script needs the slot of a key of each piece. So it must run between two pieces: the next
+ * one does not begin before it. */
 static void check_runs_between_pieces(const char *script)
 {
     enum { PIECE = 250 };

@@ -137,8 +137,8 @@ Test(restart, rolling_restart_loses_no_write)
     writer_free(writer);
 }
 
-/* It was killed before it had heard that the former primary was its replica now. That has taken over
- * again since, and must not be taken for a node of another shard. */
+/* It was killed before it had heard that the former primary was its replica now. That has taken
+ * over again since, and must not be taken for a node of another shard. */
 Test(restart, old_primary_knows_its_successor_by_the_shard)
 {
     struct cluster *cluster = start_filled_cluster("appendonly yes\n");

@@ -5,8 +5,8 @@
  * client that has heard of a takeover publishes the next one at another node, and with every server
  * a message needs some time from node to node. In the end, when all is quiet, pipelined replies,
  * messages and blocking pops must have the order of the requests. node-redis gives up commands that
- * it is about to send to a node whose role has changed, with any server; such a command may have run
- * or not.
+ * it is about to send to a node whose role has changed, with any server; such a command may have
+ * run or not.
  *
  * The programs for ioredis, node-redis and redis-py are in clients/. They end when the file "stop"
  * is there, and then print "NAME: N rounds". hiredis knows no clusters, so its rounds are here,

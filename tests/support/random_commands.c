@@ -715,7 +715,8 @@ static bool random_pattern_is_allowed(
         return false;
     if (!commands->in_multi)
         return true;
-    /* These abort the transaction in only one of Valkey and redis-server, whose data would differ from then on. */
+    /* These abort the transaction in only one of Valkey and redis-server, whose data would differ
+     * from then on. */
     bool aborts = pattern->of_valkey || strcmp(pattern->words, "MULTI") == 0 ||
                   strcmp(pattern->words, "WATCH k") == 0;
     return !pattern->not_in_multi && !(aborts && commands->with_valkey);

@@ -137,7 +137,8 @@ static void script_expand_variables(
     }
 }
 
-/* Writes the reply with values that differ from those of the side `other` replaced by the variables' names. */
+/* Writes the reply with values that differ from those of the side `other` replaced by the
+ * variables' names. */
 static void script_replace_values(
     const struct run *run, int side, int other, struct bytes reply, struct buffer *out)
 {

@@ -46,8 +46,8 @@ void script_run(const char *path, int protocol);
 
 /* Reads the table of known differences, which script_run then accepts. Each line of the file is
  * "COMMAND PATTERN | reason", where * in the pattern matches anything. A line that begins
- * with "valkey: " is accepted only in runs without Valkey. The pattern "reply TEXT" matches the reply of
- * redis-server instead of the command. */
+ * with "valkey: " is accepted only in runs without Valkey. The pattern "reply TEXT" matches the
+ * reply of redis-server instead of the command. */
 void script_load_differences(const char *path);
 
 #endif

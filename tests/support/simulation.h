@@ -90,8 +90,8 @@ unsigned sim_index(struct sim *sim, const struct node_id *id);
 uint64_t sim_offset(struct sim *sim, unsigned node); /* the replication offset */
 bool sim_has_keys(struct sim *sim, unsigned node, unsigned slot);
 void sim_set_keys(struct sim *sim, unsigned node, unsigned slot, bool keys);
-/* Slots that an atomic migration has granted. The test keeps this set. The source takes no writes to
- * such a slot while it is in doubt, so two claims with one epoch are no conflict. */
+/* Slots that an atomic migration has granted. The test keeps this set. The source takes no writes
+ * to such a slot while it is in doubt, so two claims with one epoch are no conflict. */
 struct slot_set *sim_granted(struct sim *sim);
 bool sim_writes_are_paused(struct sim *sim, unsigned node);
 

@@ -5,9 +5,9 @@
 #include <time.h>
 #include <unistd.h>
 
-/* A condition usually asks a server or starts a program, which costs CPU time. So a pause is several
- * times as long as the evaluation of the condition before it, and grows with the time that has been
- * waited so far. */
+/* A condition usually asks a server or starts a program, which costs CPU time. So a pause is
+ * several times as long as the evaluation of the condition before it, and grows with the time that
+ * has been waited so far. */
 enum { SHORTEST_PAUSE_MS = 10, LONGEST_PAUSE_MS = 100, PAUSE_FACTOR = 4 };
 enum { LONGEST_BACKOFF_MS = 250, BACKOFF_DIVISOR = 16 };
 static _Thread_local int64_t evaluation_start;

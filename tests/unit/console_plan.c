@@ -239,7 +239,8 @@ Test(console_plan, add_makes_a_node_a_primary_or_a_replica)
         "7002 is already in this cluster, as a primary with 5462 slots");
 }
 
-/* `add` was interrupted when the new node had got CLUSTER MEET, and the others didn't know of it. */
+/* `add` was interrupted when the new node had got CLUSTER MEET, and the others didn't know of
+ * it. */
 Test(console_plan, add_goes_on_with_a_node_that_has_only_met_the_primary)
 {
     fake_cluster_create(model, "0-5460", "10923-16383");

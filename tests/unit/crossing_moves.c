@@ -168,7 +168,8 @@ static void move_one_slot(struct sim *sim, struct mover mover)
 }
 
 /* One message releases the first slot and claims the second. If the source of the second raised its
- * epoch before it accepted that claim, it would take the slot back, and Redis would delete the keys. */
+ * epoch before it accepted that claim, it would take the slot back, and Redis would delete the
+ * keys. */
 Test(crossing_moves, a_slot_may_move_right_after_one_in_the_other_direction)
 {
     struct sim *sim = sim_create_formed(PRIMARIES, PRIMARIES, 1);
