@@ -35,9 +35,10 @@ static int replay_compare(
     struct replay_comparison comparison = { cli, until, 0 };
     bool complete = comparison_of_recording(cli->client, recording, cli_model_unasked(cli), &since,
         &until, replay_print_difference, &comparison);
+    cli_print(cli, "%s\n", comparison_caveat);
     cli_print(cli, "%s between %s and %s\n",
         !complete               ? "not everything could be compared"
-        : comparison.count == 0 ? "nothing has changed"
+        : comparison.count == 0 ? "no change was recorded"
                                 : "these are the changes",
         format_day_clock(&from, since, end), format_day_clock(&to, until, end));
     return CLI_DONE;

@@ -352,7 +352,17 @@ static bool comparison_lacks_figures(const struct model_node *node)
     return node->contact == MODEL_ANSWERED && node->figures_at == 0;
 }
 
+static bool comparison_lacks_answer(const struct model_node *node)
+{
+    return node->contact != MODEL_ANSWERED;
+}
+
 static bool comparison_lacks_settings(const struct model_node *node)
+{
+    return node->contact == MODEL_ANSWERED && node->other_settings.len == 0;
+}
+
+static bool comparison_lacks_permission(const struct model_node *node)
 {
     return bytes_is(buffer_bytes(&node->other_settings), SETTING_OTHERS_DENIED);
 }
@@ -386,19 +396,35 @@ bool comparison_run(
 {
     struct comparison comparison = { before, after, take, context };
     comparison_of_nodes(&comparison);
+    bool complete = comparison_check_known(&comparison, "nodes", comparison_lacks_answer,
+        "the recording has no answer at the start or the end of the period, so changes of keys, "
+        "settings and users may be missing, or may be older");
     comparison_of_roles(&comparison);
     comparison_of_slots(&comparison);
     comparison_of_keys(&comparison);
-    bool complete = comparison_check_known(
+    complete &= comparison_check_known(
         &comparison, "keys", comparison_lacks_figures, "there was no reply to INFO");
     comparison_of_settings(&comparison);
     comparison_of_other_settings(&comparison);
     complete &= comparison_check_known(
-        &comparison, "settings", comparison_lacks_settings, "this user may not run CONFIG GET");
+        &comparison, "settings", comparison_lacks_settings, "there was no reply to CONFIG GET");
+    complete &= comparison_check_known(
+        &comparison, "settings", comparison_lacks_permission, "this user may not run CONFIG GET");
     complete &= comparison_of_users(&comparison);
     comparison_of_findings(&comparison);
     return complete;
 }
+
+/* In a gap of the recording, a replay keeps showing the last answers. */
+static void comparison_expire_answers(struct model *model, int64_t wall)
+{
+    for (size_t i = 0; i < model->node_count; i++)
+        if (wall > model->nodes[i]->fresh_until)
+            model->nodes[i]->contact = MODEL_NOT_ASKED;
+}
+
+const char comparison_caveat[] =
+    "Settings and users are read every 30 seconds, so their latest changes may be missing.";
 
 bool comparison_of_recording(struct client *client, struct recording *recording,
     const struct model *letters, int64_t *since, int64_t *until, comparison_take *take,
@@ -408,6 +434,8 @@ bool comparison_of_recording(struct client *client, struct recording *recording,
     *since = replay_go_to(before, *since);
     struct replay *after = replay_new(client, recording, replay_model(before));
     *until = replay_go_to(after, *until);
+    comparison_expire_answers(replay_model(before), *since);
+    comparison_expire_answers(replay_model(after), *until);
     bool complete = comparison_run(replay_model(before), replay_model(after), take, context);
     replay_free(after);
     replay_free(before);
@@ -453,8 +481,18 @@ bool comparison_read_span(
         comparison_read_time(to, end + DAY_MS, until, error);
     if (*until < begin)
         return error_set(error, "the recording begins after %.40s", to);
-    if (from != NULL && !comparison_read_time(from, *until < end ? *until : end, since, error))
+    end = *until < end ? *until : end;
+    if (from == NULL)
+        return true;
+    if (!comparison_read_time(from, end, since, error))
         return false;
-    return *since <= *until ||
-           error_set(error, "%.40s is after the end of the compared period", from);
+    int64_t next; /* without a date: the same time on the next day, which is after the end */
+    comparison_read_time(from, end + DAY_MS, &next, error);
+    if (*since > end)
+        return error_set(error, "%.40s is after the end of the compared period", from);
+    if (next > end && next - end < begin - *since)
+        return error_set(error,
+            "%.40s is after the end of the compared period; for an earlier day, add the date",
+            from);
+    return true;
 }

@@ -18,15 +18,19 @@ typedef void comparison_take(void *context, const char *subject, const char *tex
 bool comparison_run(
     const struct model *before, const struct model *after, comparison_take *take, void *context);
 /* The same for two points in a recording, in milliseconds since 1970. Times outside the recording
- * are clamped to its start or end. Shards get the letters that they have in `letters`. */
+ * are clamped to its start or end; at a time in a gap, nodes count as not answering. Shards get the
+ * letters that they have in `letters`. */
 bool comparison_of_recording(struct client *client, struct recording *recording,
     const struct model *letters, int64_t *since, int64_t *until, comparison_take *take,
     void *context);
+/* A sentence to show with the result: what even a complete comparison can miss. */
+extern const char comparison_caveat[];
 /* Parses a local time: "02:00" or "02:00:30", meaning the last such time before `latest`, or with a
  * date, as in "2026-12-23 02:00". */
 bool comparison_read_time(const char *text, int64_t latest, int64_t *wall, struct error *error);
 /* Parses two such times, either of which may be NULL. On entry, *since and *until are the start and
- * end of the recording. Times without a date are placed on the days that fit the recording. */
+ * end of the recording. Times without a date are placed on the days that fit the recording, or
+ * are nearest to it. A start after the end is an error. */
 bool comparison_read_span(
     const char *from, const char *to, int64_t *since, int64_t *until, struct error *error);
 

@@ -116,8 +116,9 @@ void past_compare(struct past *past, const char *time)
     struct error error;
     struct format from, to;
     char title[100];
-    int64_t since, until = past->replay != NULL ? past->at : recording_end(past->recording);
-    if (until == 0 || !comparison_read_time(time, until, &since, &error)) {
+    int64_t since = recording_begin(past->recording);
+    int64_t until = past->replay != NULL ? past->at : recording_end(past->recording);
+    if (until == 0 || !comparison_read_span(time, NULL, &since, &until, &error)) {
         tui_show_message(
             past->tui, MODEL_BAD, "%s", until == 0 ? "nothing has been recorded yet" : error.text);
         return;
@@ -126,9 +127,10 @@ void past_compare(struct past *past, const char *time)
     bool complete = comparison_of_recording(past->tui->client, past->recording, past->tui->model,
         &since, &until, past_add_difference, page);
     snprintf(title, sizeof title, "%s between %s and %s.",
-        complete ? "These are all the differences" : "Not everything could be compared",
+        complete ? "These are the recorded differences" : "Not everything could be compared",
         format_day_clock(&from, since, until), format_clock(&to, until));
     page_add(page, ROLE_DIM, NULL, "%s", title);
+    page_add(page, ROLE_DIM, NULL, "%s", comparison_caveat);
     page_show(past->tui, page);
 }
 

@@ -2,9 +2,11 @@
 #include "console/model/comparison.h"
 
 #include "common/buffer.h"
+#include "console/client/client.h"
 #include "console/client/reply.h"
 #include "console/model/acl_users.h"
 #include "console/model/build.h"
+#include "console/model/recording.h"
 #include "tests/support/fake_cluster.h"
 #include <criterion/criterion.h>
 #include <stdlib.h>
@@ -41,10 +43,18 @@ static void expect_said(const char *expected)
     cr_expect_str_eq(said.data, expected);
 }
 
+/* All nodes have replied to CONFIG GET. */
+static void create(struct model *model, const char *first, const char *third)
+{
+    fake_cluster_create(model, first, third);
+    for (size_t i = 0; i < model->node_count; i++)
+        buffer_append_text(&model->nodes[i]->other_settings, "databases 1\n");
+}
+
 Test(console_comparison, equal_models_have_no_difference)
 {
-    fake_cluster_create(before, "0-5460", "10923-16383");
-    fake_cluster_create(after, "0-5460", "10923-16383");
+    create(before, "0-5460", "10923-16383");
+    create(after, "0-5460", "10923-16383");
     expect_said("");
 }
 
@@ -55,8 +65,8 @@ static struct model_node *node_at(struct model *model, int port)
 
 Test(console_comparison, names_each_difference_once)
 {
-    fake_cluster_create(before, "0-5460", "10923-16383");
-    fake_cluster_create(after, "0-99", "100-5460 10923-16383");
+    create(before, "0-5460", "10923-16383");
+    create(after, "0-99", "100-5460 10923-16383");
     for (int port = 7001; port <= 7003; port++) {
         setting_keep(&node_at(before, port)->settings, BYTES("maxmemory"), BYTES("100"));
         setting_keep(&node_at(after, port)->settings, BYTES("maxmemory"), BYTES("200"));
@@ -65,7 +75,10 @@ Test(console_comparison, names_each_difference_once)
     setting_keep(&node_at(after, 7002)->settings, BYTES("masterauth"), BYTES("new"));
     node_at(after, 7001)->figures.keys = node_at(after, 7004)->figures.keys = 6000;
     fake_cluster_silence(after, 7005);
-    expect_said("nodes: 7005 is now silent (was up)\nslots: slots 100-5460 moved from 7001 to "
+    expect_said("nodes: 7005 is now silent (was up)\nnodes: not compared on 7005: the "
+                "recording has no answer at the start or the end of the period, so changes of "
+                "keys, settings and "
+                "users may be missing, or may be older\nslots: slots 100-5460 moved from 7001 to "
                 "7003\nkeys: all shards: 6,000 keys (was 5,461)\nkeys: shard A: 6,000 keys (was "
                 "5,461)\nsettings: maxmemory of 7001 is now \"200\" (was \"100\"); it also changed "
                 "on 2 more\nsettings: masterauth of 7002 has changed\nfindings: new warning: "
@@ -74,8 +87,8 @@ Test(console_comparison, names_each_difference_once)
 
 Test(console_comparison, names_each_new_value_and_what_is_not_compared)
 {
-    fake_cluster_create(before, "0-5460", "10923-16383");
-    fake_cluster_create(after, "0-5460", "10923-16383");
+    create(before, "0-5460", "10923-16383");
+    create(after, "0-5460", "10923-16383");
     for (int port = 7001; port <= 7003; port++) {
         struct model_node *old = node_at(before, port), *new = node_at(after, port);
         setting_keep(&old->settings, BYTES("maxmemory"), BYTES("1"));
@@ -83,14 +96,17 @@ Test(console_comparison, names_each_new_value_and_what_is_not_compared)
         buffer_append_text(&old->other_settings, "hz 1\n");
         buffer_append_text(&new->other_settings, port == 7002 ? "hz 3\n" : "hz 2\n");
     }
+    node_at(before, 7004)->other_settings.len = node_at(after, 7005)->other_settings.len = 0;
+    node_at(before, 7003)->other_settings.len = 0;
     buffer_append_text(&node_at(before, 7004)->other_settings, SETTING_OTHERS_DENIED);
     buffer_append_text(&node_at(after, 7005)->other_settings, SETTING_OTHERS_DENIED);
     node_at(after, 7005)->figures_at = 0;
     expect_said("keys: not compared on 7005: there was no reply to INFO\n"
                 "settings: maxmemory of 7001 is now \"2\" (was \"1\"); it also changed on 1 more\n"
                 "settings: maxmemory of 7002 is now \"3\" (was \"1\")\n"
-                "settings: hz of 7001 is now 2 (was 1); it also changed on 1 more\n"
+                "settings: hz of 7001 is now 2 (was 1)\n"
                 "settings: hz of 7002 is now 3 (was 1)\n"
+                "settings: not compared on 7003: there was no reply to CONFIG GET\n"
                 "settings: not compared on 7004 and 1 more: this user may not run CONFIG GET\n");
 }
 
@@ -112,8 +128,8 @@ Test(console_comparison, names_changed_users_without_their_passwords)
 {
     char denial[] = "NOPERM no permissions";
     redisReply denied = { .type = REDIS_REPLY_ERROR, .str = denial, .len = strlen(denial) };
-    fake_cluster_create(before, "0-5460", "10923-16383");
-    fake_cluster_create(after, "0-5460", "10923-16383");
+    create(before, "0-5460", "10923-16383");
+    create(after, "0-5460", "10923-16383");
     for (int port = 7001; port <= 7003; port++)
         give_users(before, port, "user ann on #30c952fa ~* -@all +get", "user bob off -@all",
             "user default on nopass +@all");
@@ -127,6 +143,40 @@ Test(console_comparison, names_changed_users_without_their_passwords)
                 "(a password) +get\nusers: cy is new on 7001 and 1 more: with on ~? +@all\n"
                 "users: bob was deleted on 7001 and 1 more\n"
                 "users: not compared on 7003: this user may not run ACL LIST\n");
+}
+
+static void record_poll(struct recording *recording, int64_t wall)
+{
+    static const char address[] = "127.0.0.1:7001";
+    recording_add(recording, RECORDING_CLUSTER_NODES, address, wall,
+        BYTES("1111111111111111111111111111111111111111 127.0.0.1:7001@17001 myself,master - 0 0 "
+              "1 connected 0-16383\n"));
+    recording_add(recording, RECORDING_INFO, address, wall, BYTES("role:master\r\n"));
+    recording_add(recording, RECORDING_OTHER_SETTINGS, address, wall, BYTES("hz 10\n"));
+    recording_add(recording, RECORDING_MERGE, "", wall, BYTES("5000"));
+    recording_add(recording, RECORDING_ROUND, "", wall, BYTES(""));
+}
+
+/* Nothing is recorded between seconds 2 and 20. */
+Test(console_comparison, notices_a_gap_in_the_recording)
+{
+    static const struct {
+        int since, until;
+        bool complete;
+    } rows[] = { { 0, 2, true }, { 0, 20, true }, { 1, 15, false }, { 15, 20, false } };
+    const int64_t begin = 1700000000000;
+    struct error error;
+    struct client *client = client_new(&(struct client_options){ 0 }, &error);
+    struct recording *recording = recording_new(0);
+    for (int64_t second = 0; second <= 20; second += second == 2 ? 18 : 1)
+        record_poll(recording, begin + second * 1000);
+    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+        int64_t since = begin + rows[i].since * 1000, until = begin + rows[i].until * 1000;
+        cr_expect_eq(comparison_of_recording(client, recording, NULL, &since, &until, take, NULL),
+            rows[i].complete, "row %zu", i);
+    }
+    recording_free(recording);
+    client_free(client);
 }
 
 Test(console_comparison, reads_times)
@@ -158,4 +208,15 @@ Test(console_comparison, reads_spans)
     since = noon - 2 * HALF_MS;
     until = noon;
     cr_expect_not(comparison_read_span("2023-11-15 11:40", "11:20", &since, &until, &error));
+    static const struct {
+        const char *from;
+        bool valid;
+    } rows[] = { { "12:00:03", false }, { "2023-11-15 12:10", false }, { "02:00", true },
+        { "23:50", true }, { "2023-11-14 12:01", true } };
+    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+        since = noon - 2 * HALF_MS;
+        until = noon;
+        cr_expect_eq(comparison_read_span(rows[i].from, "12:30", &since, &until, &error),
+            rows[i].valid, "%s", rows[i].from);
+    }
 }
