@@ -22,6 +22,17 @@ static void cli_findings_count_keys(struct cli *cli)
     cli_count_keys_elsewhere(cli);
 }
 
+/* A replica has no rate of commands until it has been polled for MODEL_RATE_MS. That is only worth
+ * waiting for if it has been busy between the first polls. */
+static bool cli_findings_awaits_rate(const struct model *model, const struct model_node *node)
+{
+    int64_t more = node->figures.commands_total - node->rated.commands_total - node->own_requests;
+    if (node->replica && 2 * node->ops >= LOAD_SAMPLE_BUSY)
+        return node->rated_at >= model->merged_at; /* the findings don't reflect it yet */
+    return node->ops < 0 && node->contact == MODEL_ANSWERED && more > 0 &&
+           more * 1000 >= LOAD_SAMPLE_BUSY / 2 * (node->figures_at - node->rated_at);
+}
+
 /* Whether all findings have lasted long enough, the other nodes have had time to notice the nodes
  * that don't answer us, and all busy nodes were examined before the last merge. Anything that takes
  * longer than SETTLE_MS isn't waited for. */
@@ -34,6 +45,7 @@ static bool cli_findings_have_settled(void *context)
             return false;
     for (size_t i = 0; i < model->node_count; i++)
         if ((model->nodes[i]->unnoticed && model->nodes[i]->health != MODEL_HIDDEN) ||
+            cli_findings_awaits_rate(model, model->nodes[i]) ||
             load_sample_is_due(model->nodes[i]) || model->nodes[i]->load.at >= model->merged_at)
             return false;
     return true;

@@ -238,6 +238,27 @@ static double findings_ops(const struct model_node *node)
     return node->ops;
 }
 
+/* The shard's commands per second, if they are far more than the mean of the other shards, which is
+ * stored in *others; otherwise 0. Replicas don't count the writes of their primary. */
+static double findings_uneven_shard_ops(
+    const struct model *model, const struct model_node *primary, double *others)
+{
+    double own = 0, sum = 0;
+    unsigned count = 0;
+    for (int i = 0; i < (int)model->shard_count; i++) {
+        if (i == primary->shard) {
+            own = model->shards[i].ops;
+        } else if (model->shards[i].slot_count > 0) {
+            sum += model->shards[i].ops;
+            count++;
+        }
+    }
+    *others = count > 0 ? sum / count : 0;
+    return count > 0 && own >= LOAD_SAMPLE_BUSY && own >= BUSIER * *others ? own : 0;
+}
+
+/* Reads from replicas can make a shard busy while its primary is idle, and can hide a busy primary
+ * in the totals of the shards, so both are compared. */
 static void findings_find_busiest(
     const struct finding_row *row, const struct model *model, struct findings *findings)
 {
@@ -247,18 +268,29 @@ static void findings_find_busiest(
         primaries += model->nodes[i]->slot_count > 0;
     for (int i = 0; i < (int)model->node_count; i++) {
         const struct model_node *node = model->nodes[i];
-        if (node->slot_count == 0 || node->ops < LOAD_SAMPLE_BUSY)
+        if (node->slot_count == 0)
             continue;
-        double others = findings_mean_of_others(model, node, findings_ops);
-        if (others < 0 || node->ops < BUSIER * others)
+        double others = findings_mean_of_others(model, node, findings_ops), other_shards;
+        double shard = findings_uneven_shard_ops(model, node, &other_shards);
+        bool is_busier =
+            others >= 0 && node->ops >= LOAD_SAMPLE_BUSY && node->ops >= BUSIER * others;
+        bool by_replicas = shard > 0 && (!is_busier || shard > 2 * node->ops);
+        if (!is_busier && !by_replicas)
             continue;
         struct finding *finding = finding_add(findings, row, model, i,
-            "%s is far busier than the other primaries: %s op/s, compared with an average of %s "
-            "op/s",
-            finding_node_name(model, i).text, format_short(&ops, node->ops),
-            format_short(&mean, others));
+            "%s%s is far busier than the other %s: %s op/s%s, compared with an average of %s op/s",
+            by_replicas ? "the shard of " : "", finding_node_name(model, i).text,
+            by_replicas ? "shards" : "primaries",
+            format_short(&ops, by_replicas ? shard : node->ops),
+            by_replicas ? " including its replicas" : "",
+            format_short(&mean, by_replicas ? other_shards : others));
         if (node->slot_count > SLOT_COUNT / primaries * MANY_SLOTS_PERCENT / 100)
             finding_set_repair(finding, model, REPAIR_LOAD, MODEL_NOBODY);
+        else if (by_replicas)
+            finding_advise(finding,
+                "spread the reads across the shard's nodes, or add a replica; for the load of each "
+                "node: %s status",
+                finding_command(model, node).text);
         else
             finding_advise(finding,
                 "a few keys or slots cause this; to find them: %s check --hot-keys",

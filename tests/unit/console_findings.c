@@ -861,6 +861,22 @@ Test(console_findings, name_slow_pings_at_once)
     cr_expect_null(fake_cluster_finding(model, "slow-ping"));
 }
 
+Test(console_findings, count_the_reads_of_replicas_as_load)
+{
+    fake_cluster_create(model, "0-5460", "10923-16383");
+    model->nodes[fake_cluster_find(model, 7004)]->ops = 9500;
+    fake_cluster_update(model);
+    const struct finding *uneven = fake_cluster_finding(model, "uneven-load");
+    cr_assert_not_null(uneven);
+    cr_expect_eq(uneven->severity, FINDING_NOTE);
+    cr_expect_not_null(strstr(uneven->text, "the shard of 7001 is far busier"), "%s", uneven->text);
+    cr_expect_not_null(strstr(uneven->advice, "spread the reads"), "%s", uneven->advice);
+    model->nodes[fake_cluster_find(model, 7002)]->ops = 9000;
+    model->nodes[fake_cluster_find(model, 7003)]->ops = 9000;
+    fake_cluster_update(model);
+    cr_expect_null(fake_cluster_finding(model, "uneven-load"));
+}
+
 Test(console_findings, name_primaries_with_far_more_data)
 {
     static const int ports[] = { 7001, 7002, 7003 };
