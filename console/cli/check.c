@@ -3,6 +3,7 @@
 #include "console/cli/resume.h"
 #include "console/client/client.h"
 #include "console/model/lost_keys.h"
+#include "console/model/poll.h"
 #include "console/model/verdict.h"
 
 enum { CHECK_HOT_KEYS, CHECK_QUIET, CHECK_DISMISS };
@@ -22,17 +23,33 @@ static void check_print_finding(const struct cli *cli, const struct finding *fin
         cli_print(cli, "    repair: %s\n", finding->advice);
 }
 
+/* --quiet hides neither what --hot-keys has found nor the fact that MONITOR has run. */
+static bool check_has_load_to_report(const struct model *model)
+{
+    for (size_t i = 0; i < model->findings.count; i++)
+        if (model->findings.items[i]->row->needs_monitor)
+            return true;
+    for (size_t i = 0; i < model->node_count; i++)
+        if (model->nodes[i]->load.at != 0 && !model->nodes[i]->load.is_of_traffic)
+            return true;
+    return false;
+}
+
 static int check_run(struct cli *cli, const struct cli_arguments *arguments)
 {
     if (arguments->values[CHECK_DISMISS] != NULL)
         lost_keys_dismiss(cli_model_unasked(cli), client_wall_clock());
     bool quiet = arguments->values[CHECK_QUIET] != NULL;
-    struct model *model = cli_find_all(cli, arguments->values[CHECK_HOT_KEYS] != NULL, quiet);
+    bool hot_keys = arguments->values[CHECK_HOT_KEYS] != NULL;
+    struct model *model = cli_find_all(cli, hot_keys, quiet);
     if (model == NULL)
         return CLI_NO_CONNECTION;
-    int code = cli_findings_exit(cli, quiet);
-    if (quiet && code == CLI_DONE)
+    bool silent = quiet && !(hot_keys && check_has_load_to_report(model));
+    int code = cli_findings_exit(cli, silent);
+    if (silent && code == CLI_DONE)
         return code;
+    if (quiet && hot_keys) /* cli_find_all has left it out */
+        cli_announce(cli, "%s", model_poll_monitor_notice);
     const struct findings *findings = &model->findings;
     const char *verdict = model_level_text(model->verdict.level);
     for (size_t i = 0; i < findings->count; i++)
@@ -74,7 +91,9 @@ const struct cli_command check_command = {
     .options = { [CHECK_HOT_KEYS] = { "--hot-keys", NULL,
                      "also find the busiest keys and slots: runs HOTKEYS or MONITOR for a second "
                      "on each busy primary" },
-        [CHECK_QUIET] = { "--quiet", NULL, "print nothing when all is well, for cron" },
+        [CHECK_QUIET] = { "--quiet", NULL,
+            "print nothing when all is well, for cron; hot keys and a run of MONITOR are still "
+            "reported" },
         [CHECK_DISMISS] = { "--dismiss", NULL, "stop reporting the key losses found so far" } },
     .examples = { { "slotctl -p 7001 check",
         "Discovers the cluster through the node on port 7001, and checks every node." } },

@@ -244,7 +244,7 @@ static bool has_run_monitor(struct node *node)
 /* As slotctl_finds, for what only HOTKEYS or MONITOR shows. */
 static bool finds_with_monitor(const char *kind, const char *part)
 {
-    slotctl("-p %d --json check --hot-keys", port);
+    slotctl("-p %d --json check --hot-keys --quiet", port);
     return slotctl_printed("running HOTKEYS or MONITOR for a second on each") &&
            slotctl_found(kind, "note", NULL, part);
 }
