@@ -301,7 +301,8 @@ const struct cli_command batch_command = {
     .summary = "run slotctl commands from a file, one per line",
     .description =
         "Each line is a command, written as it would follow \"slotctl\". Empty lines and lines "
-        "that begin with # are skipped; \"-\" reads standard input, which the commands then "
+        "that begin with # are skipped. Only whole lines are comments: a # after a command is an "
+        "argument. \"-\" reads standard input, which the commands then "
         "can't read, so changes need --yes. All commands share one "
         "connection, so -h, -p, -a, --user and -u must come before batch. The run stops at the "
         "first command that fails, unless --keep-going is given; the exit code is that of the "
