@@ -36,13 +36,31 @@ static bool secret_words_follows_directive(const struct bytes *words, size_t at)
     return false;
 }
 
+/* Whether one of the ACL rules in the word, which may be a selector, is a password or its hash. */
+static bool secret_words_has_rule(struct bytes word)
+{
+    for (size_t i = 0; i + 1 < word.len; i++)
+        if (memchr("><#!", word.data[i], 4) != NULL &&
+            (i == 0 || word.data[i - 1] == '(' || word.data[i - 1] == ' '))
+            return true;
+    return false;
+}
+
+static bool secret_words_follows_setuser(const struct bytes *words, size_t at)
+{
+    for (size_t i = 0; i < at; i++)
+        if (bytes_is(words[i], "SETUSER"))
+            return true;
+    return false;
+}
+
 bool secret_words_has(const struct bytes *words, size_t at)
 {
     struct bytes word = words[at];
     bool is_uri = word.len > 0 && memmem(word.data, word.len, "://", 3) != NULL &&
                   memchr(word.data, '@', word.len) != NULL;
-    bool is_rule =
-        word.len > 1 && memchr("><#!", word.data[0], 4) != NULL; /* ACL SETUSER ann >word */
+    bool is_rule = (word.len > 1 && memchr("><#!", word.data[0], 4) != NULL) || /* >word */
+                   (secret_words_follows_setuser(words, at) && secret_words_has_rule(word));
     bool has_user = at > 1 && (bytes_is(words[at - 2], "AUTH") || bytes_is(words[at - 2], "AUTH2"));
     return is_uri || is_rule || has_user || secret_words_follows_directive(words, at) ||
            (at > 0 && secret_words_is_name(words[at - 1]));
@@ -111,14 +129,16 @@ static size_t secret_words_find_bare(const char *text, struct bytes word)
     return start + len == word.len || len >= SHOWN_LEAST ? len : 0;
 }
 
-/* A plain password is only hidden in quotes, because it may be a word of the sentence as well. */
+/* A plain password is only hidden in quotes, because it may be a word of the sentence as well.
+ * An ACL rule is hidden anywhere: servers join the words of a selector before they quote it. */
 static void secret_words_hide_word(char *message, struct bytes word, bool is_login)
 {
+    bool anywhere = is_login || secret_words_has_rule(word);
     for (char *at = message; *at != '\0'; at++) {
         size_t len = at > message && strchr("\"'`", at[-1]) != NULL
                          ? secret_words_find_quoted(at, at[-1], word)
                          : 0;
-        if (len == 0 && is_login)
+        if (len == 0 && anywhere)
             len = secret_words_find_bare(at, word);
         if (len > 0) {
             *at = '*';

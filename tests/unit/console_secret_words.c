@@ -49,6 +49,11 @@ Test(console_secret_words, messages_lose_only_what_may_be_a_password)
         { "add a:1@10001", "\"a:1@10001\" is wrong", "\"a:1@10001\" is wrong" },
         { "-a 'a\"b' 'a\"b'", "unknown command \"a\"b\"; see \"help\"",
             "unknown command \"*\"; see \"help\"" },
+        { "exec acl setuser u (>word)", "modifier '(>word)': Syntax", "modifier '*': Syntax" },
+        { "exec ACL SETUSER u 'on >word'", "modifier 'on >word': no", "modifier '*': no" },
+        { "exec ACL SETUSER u (~a >word +get)", "in '(~a >word +get)'", "in '(~a * +get)'" },
+        { "exec ACL SETUSER u (>word +get)", "in '(>word +get)'", "in '* +get)'" },
+        { "exec ACL SETUSER u (+nothing)", "in '(+nothing)'", "in '(+nothing)'" },
         { "--at redis://:a,b@c", "no \"redis://:a\" or \"b@c\"", "no \"*\" or \"*\"" },
     };
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
