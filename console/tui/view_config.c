@@ -252,7 +252,73 @@ static json_t *view_config_last_change(struct view_config *view, struct error *e
     return last;
 }
 
-/* context: the change that the user has confirmed, as JSON text. */
+/* The values that undoing the change would replace, in the form of view_config_values. */
+static json_t *view_config_replaced(const struct view_config *view, const json_t *change)
+{
+    json_t *all = view_config_values(view, json_string_value(json_object_get(change, "name")));
+    json_t *replaced = json_object(), *value;
+    const char *id;
+    json_object_foreach(all, id, value)
+    {
+        if (json_object_get(json_object_get(change, "values"), id) != NULL)
+            json_object_set(replaced, id, value);
+    }
+    json_decref(all);
+    return replaced;
+}
+
+static size_t view_config_count_value(json_t *values, const char *value)
+{
+    const char *id;
+    json_t *other;
+    size_t count = 0;
+    json_object_foreach(values, id, other)
+    {
+        count += strcmp(value, json_string_value(other)) == 0;
+    }
+    return count;
+}
+
+/* A node may have answered only after the dialog was opened, so nodes aren't compared one by one. */
+static bool view_config_were_shown(json_t *values, json_t *shown)
+{
+    const char *id;
+    json_t *value;
+    json_object_foreach(values, id, value)
+    {
+        if (view_config_count_value(shown, json_string_value(value)) == 0)
+            return false;
+    }
+    return true;
+}
+
+/* Adds each of the values once; if they differ, with the first node that has it. */
+static void view_config_add_replaced(
+    const struct view_config *view, struct choice_dialog *dialog, json_t *values)
+{
+    struct buffer text = { 0 };
+    json_t *listed = json_object();
+    for (size_t i = 0; i < node_query_count(view->answers); i++) {
+        const struct node_answer *node = node_query_at(view->answers, i);
+        const char *value = json_string_value(json_object_get(values, node->id.text));
+        if (value == NULL || json_object_get(listed, value) != NULL)
+            continue;
+        json_object_set_new(listed, value, json_true());
+        size_t count = view_config_count_value(values, value);
+        buffer_printf(
+            &text, "%s%.200s", text.len > 0 ? "; " : "", value[0] != '\0' ? value : "\"\"");
+        if (count < json_object_size(values))
+            buffer_printf(&text, " on %s", node->name);
+        if (count < json_object_size(values) && count > 1)
+            buffer_printf(&text, " and %zu more", count - 1);
+    }
+    buffer_terminate(&text);
+    choice_dialog_add_text(dialog, "It is now %s.", text.len > 0 ? text.data : "unknown");
+    buffer_free(&text);
+    json_decref(listed);
+}
+
+/* context: what the user has confirmed, as JSON text: [the change, the values that were shown]. */
 static void view_config_undo(struct tui *tui, void *context, int answer)
 {
     struct view_config *view = tui->views[VIEW_CONFIG].state;
@@ -263,11 +329,16 @@ static void view_config_undo(struct tui *tui, void *context, int answer)
         return;
     }
     json_t *confirmed = json_loads(context, 0, NULL);
-    bool same = json_equal(last, confirmed);
+    json_t *replaced = view_config_replaced(view, last);
+    const char *obstacle = !json_equal(last, json_array_get(confirmed, 0))
+                               ? "this is no longer the last change; u shows which is"
+                           : !view_config_were_shown(replaced, json_array_get(confirmed, 1))
+                               ? "the value has changed in the meantime; u shows it"
+                               : NULL;
+    json_decref(replaced);
     json_decref(confirmed);
-    if (!same) {
-        tui_show_message(tui, MODEL_BAD,
-            "nothing was undone: this is no longer the last change; u shows which is");
+    if (obstacle != NULL) {
+        tui_show_message(tui, MODEL_BAD, "nothing was undone: %s", obstacle);
         json_decref(last);
         return;
     }
@@ -298,11 +369,12 @@ static bool view_config_has_moved(const struct model *model, const json_t *chang
 
 static void view_config_ask_to_undo(struct tui *tui, void *state)
 {
+    struct view_config *view = state;
     struct error error;
     struct format moment;
     if (!view_config_may_change(tui))
         return;
-    json_t *last = view_config_last_change(state, &error), *value;
+    json_t *last = view_config_last_change(view, &error), *value;
     const char *id, *first = NULL;
     bool same = true;
     if (last == NULL) {
@@ -324,6 +396,9 @@ static void view_config_ask_to_undo(struct tui *tui, void *state)
     choice_dialog_add_text(dialog, "%s was changed %s.", name,
         format_moment(
             &moment, json_integer_value(json_object_get(last, "at")), client_wall_clock()));
+    json_t *shown = json_pack("[o,o]", last, view_config_replaced(view, last));
+    view_config_add_replaced(view, dialog, json_array_get(shown, 1));
+    node_query_repeat(view->answers); /* the values shown may be seconds old */
     if (json_is_true(json_object_get(last, "rewritten")))
         choice_dialog_add_text(dialog, "The configuration files are rewritten, too.");
     choice_dialog_add_row(dialog, CHOICE_NOTHING, -1, "Don't change anything");
@@ -332,8 +407,8 @@ static void view_config_ask_to_undo(struct tui *tui, void *state)
         !same              ? ""
         : first[0] != '\0' ? first
                            : "\"\"");
-    choice_dialog_open(tui, dialog, view_config_undo, json_dumps(last, 0));
-    json_decref(last);
+    choice_dialog_open(tui, dialog, view_config_undo, json_dumps(shown, 0));
+    json_decref(shown);
 }
 
 static const struct binding view_config_bindings[] = {

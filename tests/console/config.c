@@ -189,6 +189,7 @@ Test(console_config, no_change_locks_slotctl_out)
     press(terminal, "Down Enter", "changed; u undoes it");
     node_expect(node, "OK", "CONFIG SET maxclients 1");
     press(terminal, "u", "Restore the old value: 90");
+    wait_until(SHOW_MS, shows_in_undo_dialog(terminal, "It is now 1."));
     press(terminal, "Down Enter", "undone");
     node_expect(node, "[maxclients, 90]", shown);
     terminal_end(terminal);

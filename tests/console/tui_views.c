@@ -349,6 +349,7 @@ Test(tui_views, directives_change_and_change_back)
     for (int i = 0; i < 3; i++)
         node_expect(cluster->nodes[i], "[maxmemory, 314572800]", "CONFIG GET maxmemory");
     press(terminal, "u", "Restore the old values");
+    wait_until(SHOW_MS, shows_in_undo_dialog(terminal, "It is now 314572800."));
     terminal_press(terminal, "Down Enter");
     for (int i = 0; i < 3; i++)
         wait_until(SHOW_MS, strcmp(node_text(cluster->nodes[i], "CONFIG GET maxmemory"),

@@ -33,3 +33,11 @@ void quit(struct terminal *terminal)
     cr_expect(terminal_is_restored(terminal));
     terminal_end(terminal);
 }
+
+bool shows_in_undo_dialog(struct terminal *terminal, const char *text)
+{
+    terminal_press(terminal, "Escape");
+    terminal_wait_gone(terminal, SHOW_MS, "Undo a change");
+    press(terminal, "u", "Restore the old value");
+    return terminal_shows(terminal, text);
+}

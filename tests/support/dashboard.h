@@ -17,5 +17,7 @@ void enter(struct terminal *terminal, const char *text, const char *brings);
 void click(struct terminal *terminal, const char *text, const char *brings);
 /* Presses q, sees that the terminal is as it was before, and frees it. */
 void quit(struct terminal *terminal);
+/* Reopens the Config view's undo dialog, which then has the values reported in the meantime. */
+bool shows_in_undo_dialog(struct terminal *terminal, const char *text);
 
 #endif
