@@ -230,16 +230,26 @@ void acl_users_write(struct buffer *out)
 
 /* ---- Loading all users at once ---- */
 
+static struct acl_loaded_user *acl_loaded_find(const struct acl_loaded *loaded, struct bytes name)
+{
+    size_t at;
+    struct dict_item *item = dict_find(&loaded->names, dict_hash(name), name);
+    if (!item)
+        return NULL;
+    memcpy(&at, dict_extra(&loaded->names, item), sizeof(at));
+    return &loaded->items[at];
+}
+
 bool acl_loaded_has(const struct acl_loaded *loaded, struct bytes name)
 {
-    for (size_t i = 0; i < loaded->count; i++)
-        if (bytes_equal(bytes_of(loaded->items[i].name), name))
-            return true;
-    return false;
+    return acl_loaded_find(loaded, name) != NULL;
 }
 
 struct acl_user *acl_loaded_add(struct acl_loaded *loaded, struct bytes name)
 {
+    struct dict_item *item = dict_item_create(0, name, sizeof(loaded->count));
+    memcpy(dict_extra(&loaded->names, item), &loaded->count, sizeof(loaded->count));
+    dict_insert(&loaded->names, dict_hash(name), item, 0);
     loaded->items = memory_resize(loaded->items, (loaded->count + 1) * sizeof(*loaded->items));
     struct acl_loaded_user *added = &loaded->items[loaded->count++];
     added->name = memory_alloc(name.len + 1);
@@ -256,6 +266,7 @@ void acl_loaded_free(struct acl_loaded *loaded)
         acl_user_free(loaded->items[i].user);
     }
     free(loaded->items);
+    dict_free(&loaded->names);
     *loaded = (struct acl_loaded){ 0 };
 }
 
@@ -263,18 +274,16 @@ void acl_loaded_free(struct acl_loaded *loaded)
  * the loaded user is freed. The mutex is held. */
 static bool acl_users_keep(const struct acl_account *account, struct acl_loaded *loaded)
 {
-    size_t i = 0;
-    while (i < loaded->count && strcmp(loaded->items[i].name, account->name) != 0)
-        i++;
-    if (i == loaded->count)
+    struct acl_loaded_user *item = acl_loaded_find(loaded, bytes_of(account->name));
+    if (!item)
         return false;
     struct buffer before = { 0 }, after = { 0 };
     acl_user_describe(atomic_load(&account->user), &before);
-    acl_user_describe(loaded->items[i].user, &after);
+    acl_user_describe(item->user, &after);
     bool same = bytes_equal(buffer_bytes(&before), buffer_bytes(&after));
     if (same) {
-        acl_user_free(loaded->items[i].user);
-        loaded->items[i].user = NULL;
+        acl_user_free(item->user);
+        item->user = NULL;
     }
     buffer_free(&before);
     buffer_free(&after);

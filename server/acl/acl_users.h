@@ -6,6 +6,7 @@
 
 #include "server/acl/acl_check.h"
 #include "server/request/session.h"
+#include "server/type/dict.h"
 
 struct acl_account {
     /* Written with the mutex of the table held; read within a turn, or with the mutex held. */
@@ -88,7 +89,9 @@ struct acl_loaded {
         struct acl_user *user; /* owned */
     } * items;                 /* owned */
     size_t count;
+    struct dict names; /* the extra bytes of each are its index in `items`, a size_t */
 };
+/* Returns the new user, which has no rules. The name must not be there yet. */
 struct acl_user *acl_loaded_add(struct acl_loaded *loaded, struct bytes name);
 bool acl_loaded_has(const struct acl_loaded *loaded, struct bytes name);
 void acl_loaded_free(struct acl_loaded *loaded);

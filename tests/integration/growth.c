@@ -3,6 +3,7 @@
 #include "tests/support/node.h"
 #include "tests/support/scratch.h"
 #include <criterion/criterion.h>
+#include <stdio.h>
 #include <time.h>
 
 TestSuite(growth, .init = nodes_begin, .fini = nodes_end, .timeout = 120);
@@ -30,23 +31,43 @@ static void run_script(struct node *node, const char *script, int size)
     node_expect(node, "1", "EVAL %s 0 %d", whole, size);
 }
 
-static double measure_per_element(struct node *node, const struct work *work, int size)
+static double cpu_ns(struct node *node)
 {
     clockid_t cpu;
-    struct timespec before, after;
+    struct timespec used;
     cr_assert_eq(clock_getcpuclockid(node_pid(node), &cpu), 0);
+    clock_gettime(cpu, &used);
+    return (double)used.tv_sec * 1e9 + (double)used.tv_nsec;
+}
+
+static double measure_scripts(struct node *node, const void *arg, int size)
+{
+    const struct work *work = arg;
     node_expect(node, "OK", "FLUSHALL SYNC");
     if (work->limit)
         node_expect(node, "OK", "CONFIG SET %s 0", work->limit);
     run_script(node, work->prepare, size);
     if (work->limit)
         node_expect(node, "OK", "CONFIG SET %s %d", work->limit, size - 1);
-    clock_gettime(cpu, &before);
+    double before = cpu_ns(node);
     run_script(node, work->measured, size);
-    clock_gettime(cpu, &after);
-    return ((double)(after.tv_sec - before.tv_sec) * 1e9 +
-               (double)(after.tv_nsec - before.tv_nsec)) /
-           size;
+    return cpu_ns(node) - before;
+}
+
+/* measure returns the CPU time in ns for that many elements. */
+static void expect_linear_time(
+    struct node *node, double (*measure)(struct node *, const void *arg, int size), const void *arg)
+{
+    double small = 0, large = 0;
+    measure(node, arg, SMALL); /* warms up, and compiles scripts */
+    for (int round = 0; round < ROUNDS; round++) {
+        small = measure(node, arg, SMALL) / SMALL;
+        large = measure(node, arg, LARGE) / LARGE;
+        if (large < FACTOR_MAX * small)
+            return;
+    }
+    cr_assert_fail(
+        "%.0f ns for each of %d elements, but %.0f ns for each of %d", small, SMALL, large, LARGE);
 }
 
 static void expect_linear(struct work work)
@@ -54,16 +75,7 @@ static void expect_linear(struct work work)
     struct node *node = node_start("io-threads 1\nhll-sparse-max-bytes 10000\n");
     if (node_info_is(node, "mem_allocator", "sanitizer"))
         cr_skip_test("with a sanitizer, a listpack is copied whenever it grows");
-    double small = 0, large = 0;
-    measure_per_element(node, &work, SMALL); /* compiles the scripts */
-    for (int round = 0; round < ROUNDS; round++) {
-        small = measure_per_element(node, &work, SMALL);
-        large = measure_per_element(node, &work, LARGE);
-        if (large < FACTOR_MAX * small)
-            return;
-    }
-    cr_assert_fail(
-        "%.0f ns for each of %d elements, but %.0f ns for each of %d", small, SMALL, large, LARGE);
+    expect_linear_time(node, measure_scripts, &work);
 }
 
 Test(growth, hset_of_more_fields_than_a_listpack_takes)
@@ -95,4 +107,33 @@ Test(growth, pfmerge_of_a_sparse_hyperloglog)
 {
     expect_linear((struct work){ NULL, "redis.call('PFADD', 'from', unpack(t, 1, n))",
         "for i = 1, 4 do redis.call('PFMERGE', i, 'from') end" });
+}
+
+static void write_users(const char *path, int count)
+{
+    FILE *file = fopen(path, "w");
+    cr_assert_not_null(file);
+    for (int i = 0; i < count; i++)
+        fprintf(file, "user u%d\n", i);
+    cr_assert_eq(fclose(file), 0);
+}
+
+/* The users are new at the first load, and are kept at the second. */
+static double measure_acl_load(struct node *node, const void *path, int size)
+{
+    write_users(path, 0);
+    node_expect(node, "OK", "ACL LOAD");
+    write_users(path, 4 * size); /* a comparison of names is cheap beside the rest */
+    double before = cpu_ns(node);
+    node_expect(node, "OK", "ACL LOAD");
+    node_expect(node, "OK", "ACL LOAD");
+    return cpu_ns(node) - before;
+}
+
+Test(growth, acl_load_of_many_users)
+{
+    const char *path = scratch_printf("%s/users.acl", scratch_folder());
+    write_users(path, 0);
+    struct node *node = node_start(scratch_printf("io-threads 1\naclfile %s\n", path));
+    expect_linear_time(node, measure_acl_load, path);
 }
