@@ -369,8 +369,10 @@ bool stream_group_lag(const struct stream *stream, const struct stream_group *gr
 void stream_group_deliver(
     const struct stream *stream, struct stream_group *group, struct stream_id id)
 {
+    /* Counting on would miss the entries that were trimmed or deleted before they were read. */
     if (group->entries_read != STREAM_ENTRIES_READ_UNKNOWN &&
-        !stream_has_tombstone_from(stream, id))
+        stream_id_compare(group->last_id, stream->first_id) >= 0 &&
+        !stream_has_tombstone_from(stream, group->last_id))
         group->entries_read++;
     else if (stream->entries_added > 0)
         group->entries_read = stream_group_estimate_read(stream, id);
