@@ -176,13 +176,14 @@ struct acl_user *acl_users_copy(struct bytes name)
     return copy;
 }
 
-bool acl_users_set(struct bytes name, const struct bytes *words, size_t count,
+bool acl_users_set(struct bytes name, const struct bytes *words, size_t count, bool *is_new,
     struct buffer *culprit, bool *unmatched, struct error *error)
 {
     pthread_mutex_lock(&mutex);
     struct acl_account *account = acl_users_find(name);
     struct acl_user *user =
         account ? acl_user_copy(atomic_load(&account->user)) : acl_user_create();
+    *is_new = account == NULL;
     bool done = acl_user_apply_all(user, words, count, culprit, unmatched, error);
     if (!done)
         acl_user_free(user);

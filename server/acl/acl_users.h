@@ -67,8 +67,8 @@ bool acl_users_has(struct bytes name);
 /* Returns a copy that the caller frees; NULL: there is no such user. */
 struct acl_user *acl_users_copy(struct bytes name);
 /* For ACL SETUSER: changes a user or creates one. Applies all rules or none. See acl_user_apply_all
- * for the parameters. */
-bool acl_users_set(struct bytes name, const struct bytes *words, size_t count,
+ * for the parameters. *is_new: there was no such user. */
+bool acl_users_set(struct bytes name, const struct bytes *words, size_t count, bool *is_new,
     struct buffer *culprit, bool *unmatched, struct error *error);
 /* False: there is no such user, or it is the default user. */
 bool acl_users_delete(struct bytes name);

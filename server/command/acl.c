@@ -227,10 +227,12 @@ static void acl_command_setuser(struct call *call)
     }
     struct error error;
     struct buffer culprit;
-    bool unmatched;
-    bool done = acl_users_set(
-        call->argv[2], call->argv + 3, (size_t)call->argc - 3, &culprit, &unmatched, &error);
-    if (done)
+    bool is_new, unmatched;
+    bool done = acl_users_set(call->argv[2], call->argv + 3, (size_t)call->argc - 3, &is_new,
+        &culprit, &unmatched, &error);
+    if (done && is_new)
+        reply_ok(call->reply); /* no client can have lost a permission */
+    else if (done)
         acl_command_finish_change(call, -1);
     else if (unmatched)
         reply_error(call->reply, "%s", error.text);
