@@ -150,7 +150,7 @@ Test(topology, is_refused_with_the_line_and_the_reason)
         { BYTES(AFTER_ADDRESS("master - 0 1.5 1 connected")), { "pong-received", "time" } },
         { BYTES(AFTER_ADDRESS("master - 0 0 -1 connected")), { "config-epoch: \"-1\"", "" } },
         { BYTES(AFTER_ADDRESS("master - 0 0 1 maybe")), { "link state", "or disconnected" } },
-        { BYTES(GOOD " 16384"), { "\"16384\"", "0 to 16383" } },
+        { BYTES(GOOD " 16384"), { "\"16384\"", "between 0 and 16383" } },
         { BYTES(GOOD " 5-3"), { "\"5-3\"", "range" } },
         { BYTES(GOOD " 0-1-2"), { "\"0-1-2\"", "range" } },
         { BYTES(GOOD " x\0y"), { "line 1", "slot" } },
