@@ -1,7 +1,7 @@
-/* Sends the same random commands to the server under test, to redis-server and, in RESP3, to Valkey
- * if that is available. Each reply must equal that of one of these references, and at the end all
- * data must. Commands that redis-server 7.0 doesn't have are compared with Valkey only. The test
- * prints its seed: RANDOM_SEED=N runs the same commands again, and RANDOM_COUNT=N sets how many. */
+/* Sends the same random commands to the server under test, to redis-server and to Valkey. Each
+ * reply must equal that of one of these references, and at the end all data must. Commands that
+ * redis-server 7.0 doesn't have are compared with Valkey only. The test prints its seed:
+ * RANDOM_SEED=N runs the same commands again, and RANDOM_COUNT=N sets how many. */
 #include "tests/support/choice.h"
 #include "tests/support/node.h"
 #include "tests/support/normalize.h"
@@ -145,8 +145,9 @@ static uint64_t number_from_environment(const char *name, uint64_t otherwise)
 
 static void compare_servers(int protocol)
 {
-    const char *programs[SIDES] = { [REDIS] = "redis-server",
-        [VALKEY] = protocol == 3 && server_is_slotd() ? node_peer_or_null("valkey") : NULL };
+    const char *programs[SIDES] = {
+        [REDIS] = "redis-server", [VALKEY] = server_is_slotd() ? node_find_peer("valkey") : NULL
+    };
     struct sides sides = { .count = programs[VALKEY] != NULL ? SIDES : SIDES - 1 };
     struct random_commands commands = { .state = number_from_environment(
                                             "RANDOM_SEED", (uint64_t)now_us() * 2 + 1) };
