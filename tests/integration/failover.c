@@ -267,7 +267,10 @@ static void manual_failover(const char *option, bool lossless)
                 first_slot(cluster, 0), last_slot(cluster, 0)));
     struct writer_report report = writer_report(writer);
     cr_expect_eq(report.errors, 0, "%ld errors, the first: %s", report.errors, report.first_error);
-    cr_expect_eq(report.broken, 0, "%ld broken connections", report.broken);
+    /* A write that the new primary may lack is not acknowledged. */
+    bool withheld = !lossless && (node_log_has(primary, "without a reply") ||
+                                     node_log_has(replica, "without a reply"));
+    cr_expect(report.broken == 0 || withheld, "%ld broken connections", report.broken);
     if (lossless)
         cr_expect_eq(writer_count_lost(writer, INT64_MAX), 0);
     wait_until(10000, node_in_sync(replica, primary));
