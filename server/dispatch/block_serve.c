@@ -116,10 +116,13 @@ static void block_try_again(struct executor *executor, struct block_waiter *wait
     call.hash = store_hash(call.store, first);
     push_serve_reply(executor, &session->reply);
     int64_t begin = latency_event_begin();
-    if (migrating_keys_any() && migrating_keys_block(&call))
+    if (migrating_keys_any() && migrating_keys_block(&call)) {
         call.still_waits = true;
-    else
+        if (waiter->slot_count > 1) /* the end of a MIGRATE signals only the slots of its keys */
+            waiter->polls = true;
+    } else {
         dispatch_try_again(&call);
+    }
     latency_event_end("command-unblocking", begin);
     if (call.still_waits) {
         push_serve_reply(executor, NULL);

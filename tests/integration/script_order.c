@@ -361,6 +361,22 @@ Test(script_order, unpause_cancels_a_pause_that_waits_for_a_script)
     node_expect(node, "2", "EVAL %s 1 k", "return redis.call('incr', 'k')");
 }
 
+Test(script_order, a_waiter_is_served_after_its_destination_has_migrated)
+{
+    struct node *node = node_start("%s", config), *target = node_start("");
+    struct client *waiter = open_client(node), *mover = open_client(node);
+    node_expect(node, "1", "RPUSH k old");
+    send(waiter, "BLMOVE q k LEFT LEFT 0");
+    node_wait_blocked(node, 1);
+    node_pause(target);
+    send(mover, "MIGRATE 127.0.0.1 %d k 0 60000", node_port(target));
+    await_requests(node);
+    node_expect(node, "1", "RPUSH q job");
+    node_resume(target);
+    client_expect_next(mover, "OK");
+    client_expect_next(waiter, "job");
+}
+
 Test(script_order, a_script_replaces_an_expired_key_during_a_shutdown)
 {
     struct node *node = node_start("%senable-debug-command yes\nshutdown-timeout 600\n", config);
