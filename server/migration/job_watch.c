@@ -6,6 +6,7 @@
 #include "server/dispatch/dispatch.h"
 #include "server/migration/export.h"
 #include "server/migration/import.h"
+#include "server/migration/job_record.h"
 #include "server/request/info.h"
 #include "server/sys/clock.h"
 #include "server/sys/periodic.h"
@@ -50,6 +51,15 @@ static const char *job_watch_find_fault(const struct cluster_view *view, const s
     return NULL;
 }
 
+/* After CLUSTER RESET, no other node can settle the job. Its keys, if any, stay. */
+static void job_watch_abandon(struct slot_job *job)
+{
+    slot_job_stop(job, "This node has left the cluster");
+    slot_job_change(job, job_record_fail);
+    executor_retry_all();
+    slot_job_finish(job, false);
+}
+
 static void job_watch_resume(const struct cluster_view *view, struct slot_job *job)
 {
     if (job->spec.is_export)
@@ -57,13 +67,17 @@ static void job_watch_resume(const struct cluster_view *view, struct slot_job *j
     job->resumed = true;
     job->cancelled = false;
     job->state = job->spec.is_export ? JOB_FAILOVER_GRANTED : JOB_CLEANING_UP;
-    slot_job_start(job, job->spec.is_export ? export_resume : import_resume);
+    if (view->node_count == 1)
+        slot_job_start(job, job_watch_abandon);
+    else
+        slot_job_start(job, job->spec.is_export ? export_resume : import_resume);
 }
 
 static void job_watch_tick(struct executor *executor, unsigned worker, unsigned workers)
 {
     const struct cluster_view *view = current_view_hold();
-    bool leads = view->ok && view->nodes[view->myself].flags & NODE_PRIMARY && slot_job_may_act();
+    bool leads = (view->ok || view->node_count == 1) &&
+                 view->nodes[view->myself].flags & NODE_PRIMARY && slot_job_may_act();
     slot_job_lock();
     for (struct slot_job *job = slot_job_newest(); job; job = job->next) {
         const char *fault = NULL;

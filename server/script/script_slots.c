@@ -262,9 +262,11 @@ static bool script_slots_poll(struct script *script, struct slot *slot, struct s
         if (answer == SLOT_TAKEN)
             return true;
         int64_t now = clock_monotonic_us();
-        if (suspends && (answer == SLOT_MIGRATES || answer == SLOT_FROZEN ||
+        /* Migrations have limits of their own, but a handover can't end without a majority. */
+        bool will_thaw = answer == SLOT_FROZEN && !(condition_all() & CONDITION_CLUSTER_DOWN);
+        if (suspends && (answer == SLOT_MIGRATES || will_thaw ||
                             (answer == SLOT_OUTDATED && before == SLOT_BUSY)))
-            end = now + limit; /* MIGRATE has a limit of its own; a new obstacle gets a new one */
+            end = now + limit; /* a new obstacle gets a new limit */
         before = answer;
         if (now >= end) {
             if (!suspends || answer != SLOT_BUSY || script_slots_break_deadlock(wait))

@@ -259,7 +259,7 @@ Test(atomic_migration, writes_after_the_snapshot_begin_in_database_0)
 }
 
 /* The second replica is stopped, so the source waits after it has journaled the grant. */
-Test(atomic_migration, a_script_on_a_replica_runs_after_a_cancelled_handover)
+static void check_script_on_replica(bool resets)
 {
     struct cluster *cluster = start_cluster(1, 2, "");
     struct node *source = cluster->nodes[0], *replica = cluster->nodes[1];
@@ -274,12 +274,24 @@ Test(atomic_migration, a_script_on_a_replica_runs_after_a_cancelled_handover)
     client_queue(reader, "EVAL %s 1 {b}", "return redis.call('get', KEYS[1])");
     client_flush(reader);
     node_expect(replica, "PONG", "PING");
-    node_text(source, "CLUSTER CANCELSLOTMIGRATIONS");
+    node_text(resets ? replica : source, resets ? "CLUSTER RESET" : "CLUSTER CANCELSLOTMIGRATIONS");
+    if (resets)
+        node_expect(replica, "[]", "EVAL %s 0", "return redis.call('keys', '*')");
     node_resume(cluster->nodes[2]);
     redisReply *reply = client_next_reply(reader);
     cr_expect_not_null(reply, "the script got no reply");
     freeReplyObject(reply);
     client_close(reader);
+}
+
+Test(atomic_migration, a_script_on_a_replica_runs_after_a_cancelled_handover)
+{
+    check_script_on_replica(false);
+}
+
+Test(atomic_migration, a_reset_ends_the_handover_on_a_replica)
+{
+    check_script_on_replica(true);
 }
 
 /* Both nodes give and take slots at the same time. */
