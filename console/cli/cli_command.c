@@ -200,6 +200,27 @@ struct model *cli_model(struct cli *cli)
     return cli->model;
 }
 
+static bool cli_has_no_dangerous_claim(void *context)
+{
+    const struct model *model = context;
+    bool claimed_twice = false, accepted = false;
+    for (unsigned slot = 0; model->disputed > 0 && slot < SLOT_COUNT; slot++)
+        claimed_twice |= model->slots[slot].second_owner != MODEL_NOBODY;
+    for (size_t i = 0; i < model->node_count; i++)
+        accepted |= model_node_keeps_unclaimed_slots(model->nodes[i]);
+    return !claimed_twice || !accepted;
+}
+
+struct model *cli_model_for_moves(struct cli *cli)
+{
+    enum { CLAIM_MS = 5000 };
+    struct model *model = cli_model(cli);
+    if (model == NULL || cli_has_no_dangerous_claim(model))
+        return model;
+    client_run_until(cli->client, cli_has_no_dangerous_claim, model, CLAIM_MS);
+    return cli_model(cli);
+}
+
 struct client_node *cli_connection(struct cli *cli, const struct address *address)
 {
     return cli_connection_database(cli, address, 0);

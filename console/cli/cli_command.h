@@ -117,6 +117,10 @@ int64_t cli_whole_ms(const struct cli *cli);
 /* Returns the model of the cluster that -h and -p select, after polling every node. Returns NULL
  * and stores the error if no node answers. */
 struct model *cli_model(struct cli *cli);
+/* The same, for a command that moves slots. A primary that returns after a failover claims its old
+ * slots for a moment, and a target that accepts that claim (model_node_keeps_unclaimed_slots)
+ * deletes the keys it has just received. So this waits a few seconds for such claims to end. */
+struct model *cli_model_for_moves(struct cli *cli);
 /* The same model, without polling. */
 struct model *cli_model_unasked(struct cli *cli);
 /* A connection to one node. It stays open for later lines of a batch file; cli owns it. */

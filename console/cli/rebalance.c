@@ -195,7 +195,7 @@ static int rebalance_run(struct cli *cli, const struct cli_arguments *arguments)
     struct error error;
     if (values[REBALANCE_WATCH] != NULL)
         cli->poll_ms = WATCH_POLL_MS;
-    const struct model *model = cli_model(cli);
+    const struct model *model = cli_model_for_moves(cli);
     if (model == NULL)
         return CLI_NO_CONNECTION;
     rebalance.request = plan_rebalance_read(

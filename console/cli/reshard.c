@@ -58,7 +58,7 @@ static int reshard_check(struct cli *cli, const struct cli_arguments *arguments)
 
 static int reshard_run(struct cli *cli, const struct cli_arguments *arguments)
 {
-    struct model *model = cli_model(cli);
+    struct model *model = cli_model_for_moves(cli);
     if (model == NULL)
         return CLI_NO_CONNECTION;
     struct slot_set ranges = { { 0 } };
