@@ -181,12 +181,12 @@ static void document_compare_arrays(struct document_difference *difference,
             i < had ? old->items[i].value : BYTES(""), i < has ? new->items[i].value : BYTES(""));
 }
 
-/* valkey-json reads the name of a new member as a JSON Pointer (RFC 6901), so adding "a/b" would
- * overwrite "a". An escape sequence may stand for the same characters. */
-static bool document_can_add(struct bytes name)
+/* Whether valkey-json finds the right member by this name. It mishandles some escape sequences, and
+ * reads the name of a new member as a JSON Pointer (RFC 6901): adding "a/b" would overwrite "a". */
+static bool document_is_safe_step(struct bytes name, bool is_new)
 {
     for (size_t i = 0; i < name.len; i++)
-        if (name.data[i] == '/' || name.data[i] == '~' || name.data[i] == '\\')
+        if (name.data[i] == '\\' || (is_new && (name.data[i] == '/' || name.data[i] == '~')))
             return false;
     return true;
 }
@@ -216,7 +216,7 @@ static void document_compare_values(
         change->value = child.new;
         if (child.index < before.count)
             snprintf(change->index, sizeof change->index, "%zu", child.index);
-    } else if (child.count == 1 && (child.old.len > 0 || document_can_add(child.name))) {
+    } else if (child.count == 1 && document_is_safe_step(child.name, child.old.len == 0)) {
         document_append_step(&change->path, child.name, child.index);
         document_compare_values(change, child.old, child.new, depth + 1);
     }
