@@ -279,7 +279,8 @@ static size_t view_config_count_value(json_t *values, const char *value)
     return count;
 }
 
-/* A node may have answered only after the dialog was opened, so nodes aren't compared one by one. */
+/* A node may have answered only after the dialog was opened, so nodes aren't compared one by
+ * one. */
 static bool view_config_were_shown(json_t *values, json_t *shown)
 {
     const char *id;

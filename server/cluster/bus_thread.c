@@ -32,6 +32,7 @@
 enum {
     CHORES_MS = 950, /* a little less than a second, as ticks may come a little early */
     BACKLOG = 511,
+    CLOCK_STEP_MS = 1000, /* a wall clock that differs more from the bus clock has been set */
 };
 
 /* Used by the bus thread, and before it runs by the main thread. */
@@ -141,6 +142,9 @@ static void bus_thread_publish_view(void)
     bool has_role = !cluster_is_primary(bus_thread.cluster) || bus_thread_lead();
     struct cluster_view *view =
         cluster_view_create(bus_thread.cluster, bus_thread.view, bus_thread_now());
+    int64_t step = clock_unix_ms() - bus_thread_now();
+    if (llabs(step) > CLOCK_STEP_MS)
+        cluster_view_shift_times(view, step);
     bool changed = !bus_thread.view || bus_thread.slots_outdated ||
                    !slot_serving_is_same(bus_thread.view, view);
     bool were_outdated = bus_thread.slots_outdated;

@@ -148,6 +148,17 @@ struct cluster_view *cluster_view_create(
     return view;
 }
 
+void cluster_view_shift_times(struct cluster_view *view, int64_t ms)
+{
+    for (size_t i = 0; i < view->node_count; i++) {
+        struct cluster_view_node *node = &view->nodes[i];
+        node->ping_sent += node->ping_sent != 0 ? ms : 0;
+        node->pong_received += node->pong_received != 0 ? ms : 0;
+    }
+    for (size_t i = 0; i < view->link_count; i++)
+        view->links[i].created += ms;
+}
+
 void cluster_view_free(struct cluster_view *view)
 {
     if (view == NULL)

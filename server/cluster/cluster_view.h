@@ -59,6 +59,9 @@ struct cluster_view {
 struct cluster_view *cluster_view_create(
     const struct cluster *cluster, const struct cluster_view *before, int64_t now);
 void cluster_view_free(struct cluster_view *view);
+/* Adds `ms` to the times that clients are shown, for a wall clock that has been set since the
+ * start. */
+void cluster_view_shift_times(struct cluster_view *view, int64_t ms);
 
 /* Index of the node with that ID, or CLUSTER_NO_NODE. */
 uint16_t cluster_view_find(const struct cluster_view *view, struct bytes id);
