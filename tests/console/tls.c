@@ -56,7 +56,7 @@ Test(console_tls, switches_a_running_cluster)
     expect_all(cluster, "tls-cluster-transition", "no");
     cr_assert(node_info_is(last, "master_link_transport", "tls"));
     cr_assert(strstr(file_read(node_path(last, "redis.conf"), NULL), "tls-replication yes"));
-    expect_slotctl(0, "is on already", "%s", on);
+    expect_slotctl(0, "is already on", "%s", on);
     expect_slotctl(0, "done in", "-p %d %s --yes tls off", tls_port, pki_options());
     expect_all(cluster, "tls-cluster", "no");
     expect_all(cluster, "tls-cluster-transition", "no");
