@@ -113,8 +113,8 @@ static void cli_keys_refuse(struct cli_keys_request *request, struct bytes why)
         return;
     address_format(where, &request->owner);
     error_set(&error,
-        "%.60s rejects the value of %.70s (%s), which may be from a newer server: %.*s", where,
-        keys->refused.names, rdb_type_name((uint8_t)request->payload.data[0]),
+        "%.60s rejects the value of %.70s (%s), which may need a newer server or a module: %.*s",
+        where, keys->refused.names, rdb_type_name((uint8_t)request->payload.data[0]),
         BYTES_SHOWN(why, 120));
     snprintf(keys->refusal, sizeof keys->refusal, "%.299s", error.text);
 }

@@ -18,6 +18,7 @@
 #include <ncurses.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 enum {
     ROWS_MAX = 10000,
@@ -188,6 +189,9 @@ static void key_document_read(struct tui *tui, void *state)
 {
     struct key_document *document = state;
     struct bytes argv[] = { BYTES("JSON.GET"), key_document_key(document) };
+    int owner = tui->model->slots[slot_of_key(argv[1])].owner;
+    if (owner != MODEL_NOBODY) /* the slot may have moved */
+        client_node_set_address(document->node, &tui->model->nodes[owner]->address);
     client_node_send(document->node, argv, 2, 0, key_document_on_text, document);
 }
 
@@ -274,9 +278,14 @@ static void key_document_change(
         return;
     }
     key_document_append_path(document, item, &path);
-    key_change_start_element(tui, kind, key_document_key(document),
-        key_type_find(BYTES(DOCUMENT_TYPE)), buffer_bytes(&path), document->rows[item].child.value,
-        key_document_changed, document);
+    if (memmem(path.data, path.len, "\\u0000", 6) != NULL) /* valkey-json ends the name there */
+        tui_show_message(tui, MODEL_BAD,
+            "a member with \\u0000 in its path can't be changed here: servers may pick another "
+            "one");
+    else
+        key_change_start_element(tui, kind, key_document_key(document),
+            key_type_find(BYTES(DOCUMENT_TYPE)), buffer_bytes(&path),
+            document->rows[item].child.value, key_document_changed, document);
     buffer_free(&path);
 }
 
