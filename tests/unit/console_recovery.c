@@ -147,7 +147,7 @@ Test(console_recovery, the_advice_has_versions_and_the_age_of_the_rdb_file)
     lose(servers[2], &disks[2], &copies[3], 1, true);
     const char *advice = fake_cluster_finding(model, "slots-not-served")->advice;
     cr_expect_not_null(strstr(advice, "7005 has 0 of 5,461 keys, and its redis 6.2.0 may be unable "
-                                      "to read data of valkey 9.1.0"),
+                                      "to read data from valkey 9.1.0"),
         "%s", advice);
 
     lose(servers[1], &disks[1], &copies[0], 1, true);
