@@ -177,6 +177,12 @@ static bool shutdown_leave_slots(const struct shutdown *now)
     return true;
 }
 
+static void shutdown_end_scripts(void)
+{
+    busy_script_end_readers();
+    busy_script_end_frozen_waits();
+}
+
 /* False: a script that has written is still running, or the shutdown has been aborted in the
  * meantime. */
 static bool shutdown_pause(struct shutdown *now)
@@ -185,7 +191,7 @@ static bool shutdown_pause(struct shutdown *now)
                       ? pause_try_begin_beside_scripts(PAUSE_SHUTDOWN, true, INT64_MAX)
                       : pause_try_begin(PAUSE_SHUTDOWN, true, INT64_MAX);
     if (!paused && (now->flags & SHUTDOWN_NOW || clock_unix_ms() >= now->patient_until))
-        busy_script_end_readers();
+        shutdown_end_scripts();
     pthread_mutex_lock(&shutdown_mutex);
     bool open = shutdown_is_open(now->number);
     if (!open) {
@@ -210,7 +216,7 @@ static bool shutdown_waits_for_script(const struct shutdown *now, bool in_time)
     if (now->flags & SHUTDOWN_NOSAVE)
         return false;
     if (busy_script_any() && !in_time)
-        busy_script_end_readers();
+        shutdown_end_scripts();
     return busy_script_any();
 }
 

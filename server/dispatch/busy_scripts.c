@@ -137,6 +137,14 @@ void busy_script_end_readers(void)
     pthread_mutex_unlock(&mutex);
 }
 
+void busy_script_end_frozen_waits(void)
+{
+    pthread_mutex_lock(&mutex);
+    for (struct running_script *script = busy_list; script; script = script->next)
+        atomic_store(&script->must_not_await_thaw, true);
+    pthread_mutex_unlock(&mutex);
+}
+
 bool busy_script_tell(bool functions,
     void (*tell)(void *arg, const char *name, const struct bytes *argv, int argc, int64_t ms),
     void *arg)

@@ -7,6 +7,7 @@
 #include "server/migration/export.h"
 #include "server/migration/import.h"
 #include "server/migration/job_record.h"
+#include "server/persistence/data_set.h"
 #include "server/request/info.h"
 #include "server/sys/clock.h"
 #include "server/sys/periodic.h"
@@ -51,7 +52,14 @@ static const char *job_watch_find_fault(const struct cluster_view *view, const s
     return NULL;
 }
 
-/* After CLUSTER RESET, no other node can settle the job. Its keys, if any, stay. */
+/* Whether CLUSTER RESET has left the export behind, so that no other node can settle it. A node
+ * that was only started without its nodes.conf is alone, too, but still has keys to decide
+ * about. */
+static bool job_watch_is_orphan(const struct cluster_view *view, const struct slot_job *job)
+{
+    return job->spec.is_export && view->node_count == 1 && data_set_count_keys() == 0;
+}
+
 static void job_watch_abandon(struct slot_job *job)
 {
     slot_job_stop(job, "This node has left the cluster");
@@ -67,7 +75,7 @@ static void job_watch_resume(const struct cluster_view *view, struct slot_job *j
     job->resumed = true;
     job->cancelled = false;
     job->state = job->spec.is_export ? JOB_FAILOVER_GRANTED : JOB_CLEANING_UP;
-    if (view->node_count == 1)
+    if (job_watch_is_orphan(view, job))
         slot_job_start(job, job_watch_abandon);
     else
         slot_job_start(job, job->spec.is_export ? export_resume : import_resume);
@@ -76,8 +84,7 @@ static void job_watch_resume(const struct cluster_view *view, struct slot_job *j
 static void job_watch_tick(struct executor *executor, unsigned worker, unsigned workers)
 {
     const struct cluster_view *view = current_view_hold();
-    bool leads = (view->ok || view->node_count == 1) &&
-                 view->nodes[view->myself].flags & NODE_PRIMARY && slot_job_may_act();
+    bool leads = view->nodes[view->myself].flags & NODE_PRIMARY && slot_job_may_act();
     slot_job_lock();
     for (struct slot_job *job = slot_job_newest(); job; job = job->next) {
         const char *fault = NULL;
@@ -85,7 +92,7 @@ static void job_watch_tick(struct executor *executor, unsigned worker, unsigned 
             fault = job_watch_find_fault(view, job);
         if (fault)
             slot_job_stop_locked(job, fault);
-        if (job->open && !job->has_thread && leads)
+        if (job->open && !job->has_thread && leads && (view->ok || job_watch_is_orphan(view, job)))
             job_watch_resume(view, job);
     }
     slot_job_unlock();

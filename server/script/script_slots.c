@@ -14,7 +14,7 @@
  * A script that has once used other slots is run in this way from its start. So only two scripts
  * that do it for the first time, after they have changed something, can wait for each other. After
  * a second, one of them gets an error. Any other wait lasts until the slot is free:
- * an error would leave the script half done.
+ * an error would leave the script half done. Only a shutdown ends the wait for a frozen slot.
  *
  * These slots are unlocked together with the others, when the changes are in the journal. */
 #include "server/script/script.h"
@@ -262,11 +262,10 @@ static bool script_slots_poll(struct script *script, struct slot *slot, struct s
         if (answer == SLOT_TAKEN)
             return true;
         int64_t now = clock_monotonic_us();
-        /* Migrations have limits of their own, but a handover can't end without a majority. */
-        bool will_thaw = answer == SLOT_FROZEN && !(condition_all() & CONDITION_CLUSTER_DOWN);
-        if (suspends && (answer == SLOT_MIGRATES || will_thaw ||
+        bool awaits_thaw = answer == SLOT_FROZEN && !atomic_load(&script->run.script.must_not_await_thaw);
+        if (suspends && (answer == SLOT_MIGRATES || awaits_thaw ||
                             (answer == SLOT_OUTDATED && before == SLOT_BUSY)))
-            end = now + limit; /* a new obstacle gets a new limit */
+            end = now + limit; /* MIGRATE has a limit of its own; a new obstacle gets a new one */
         before = answer;
         if (now >= end) {
             if (!suspends || answer != SLOT_BUSY || script_slots_break_deadlock(wait))
