@@ -3,9 +3,7 @@
  *   PFAIL   This node suspects it: it has not answered a PING, nor sent anything else, for the node
  *           timeout; or its host refuses connections (crash_detection.c). The suspicion is gossiped
  *           and has no other effect. If this process stood still itself (SIGSTOP, a busy machine or
- *           disk), it could hear nobody, so that time does not count. A node whose address
- *           another node has taken can't be sent a PING. It may be alive at a new address, so it
- *           has the full node timeout, too.
+ *           disk), it could hear nobody, so that time does not count.
  *   FAIL    A majority of the primaries with slots suspects it. That counts this node's own PFAIL,
  *           if it is such a primary, and what others have reported within two node timeouts. The
  *           node that first sees the majority tells all others with a FAIL message.
@@ -98,7 +96,7 @@ void failure_tick(struct cluster *cluster)
 {
     for (size_t i = 0; i < cluster->nodes.count; i++) {
         struct cluster_node *node = cluster->nodes.items[i];
-        if (node == cluster->myself || node_has(node, NODE_HANDSHAKE))
+        if (node == cluster->myself || node_has(node, NODE_HANDSHAKE | NODE_NO_ADDRESS))
             continue;
         if (failure_get_silence(cluster, node) > cluster->config.node_timeout)
             failure_suspect(cluster, node);

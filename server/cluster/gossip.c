@@ -49,7 +49,7 @@ static struct message_gossip gossip_make_entry(const struct cluster_node *node)
 static bool gossip_is_allowed(const struct cluster *cluster, const struct cluster_node *node)
 {
     return node != cluster->myself && node->gossip_serial != cluster->gossip_serial &&
-           !node_has(node, NODE_HANDSHAKE);
+           !node_has(node, NODE_HANDSHAKE | NODE_NO_ADDRESS);
 }
 
 struct message_gossip *gossip_choose_entries(
@@ -288,7 +288,7 @@ void gossip_tick(struct cluster *cluster)
     }
     for (size_t i = 0; i < cluster->nodes.count; i++) {
         struct cluster_node *node = cluster->nodes.items[i];
-        if (node == cluster->myself || node_has(node, NODE_HANDSHAKE) ||
+        if (node == cluster->myself || node_has(node, NODE_HANDSHAKE | NODE_NO_ADDRESS) ||
             !gossip_is_ping_due(cluster, node))
             continue;
         if (link_is_up(node))

@@ -73,7 +73,7 @@ int health_ping_early(const struct cluster *cluster)
 static bool health_is_node_quiet(const struct cluster *cluster, const struct cluster_node *node)
 {
     int64_t half = cluster->config.node_timeout / 2;
-    if (node == cluster->myself)
+    if (node == cluster->myself || node_has(node, NODE_NO_ADDRESS))
         return true;
     return link_is_up(node) && !node_has(node, NODE_HANDSHAKE | NODE_PFAIL | NODE_FAIL) &&
            (node->ping_sent == 0 || cluster->now - node->ping_sent < half ||

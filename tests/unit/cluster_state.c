@@ -101,19 +101,6 @@ static void expect_full_timeout(void (*silence)(struct sim *sim, unsigned node),
     sim_free(sim);
 }
 
-/* Another node, with a new ID, answers at the address of the primary. */
-static void replace_by_stranger(struct sim *sim, unsigned node)
-{
-    cr_assert(cluster_reset(sim_cluster(sim, node), true, sim_now(sim), NULL));
-    sim_apply_effects(sim, node);
-}
-
-Test(cluster_state, a_primary_whose_address_is_taken_is_replaced_after_the_node_timeout)
-{
-    for (uint64_t seed = (uint64_t)test_amount(5, 2); seed > 0; seed--)
-        expect_full_timeout(replace_by_stranger, seed);
-}
-
 Test(cluster_state, a_silent_primary_is_replaced_after_the_node_timeout)
 {
     for (uint64_t seed = (uint64_t)test_amount(5, 2); seed > 0; seed--) {
