@@ -506,6 +506,33 @@ static bool primary_link_may_sync(
     return !waits;
 }
 
+/* In a cluster, another node may have taken the primary's address. False: it has, or the connection
+ * is lost. A refusal of CLUSTER MYID counts as the right ID. */
+static bool primary_link_check_identity(
+    struct primary_link *link, int timeout_ms, struct error *error)
+{
+    static const char request[] = "*2\r\n$7\r\nCLUSTER\r\n$4\r\nMYID\r\n";
+    struct node_id expected = { 0 };
+    char line[PRIMARY_LINE_MAX];
+    const struct cluster_view *view = current_view_hold();
+    if (view && view->nodes[view->myself].primary != CLUSTER_NO_NODE)
+        expected = view->nodes[view->nodes[view->myself].primary].id;
+    current_view_release(view);
+    if (!node_id_is_set(&expected) || data_set_count_keys() == 0)
+        return true;
+    if (!primary_socket_send(&link->socket, bytes_of(request), timeout_ms, error) ||
+        !primary_socket_read_line(&link->socket, line, timeout_ms, error))
+        return false;
+    if (line[0] != '$' && !strstr(line, "cluster support disabled"))
+        return true;
+    if (line[0] == '$' && !primary_socket_read_line(&link->socket, line, timeout_ms, error))
+        return false;
+    return strcmp(line, expected.text) == 0 ||
+           error_set(error,
+               "the server at this address is not node %s, so this replica keeps its data",
+               expected.text);
+}
+
 static enum end primary_link_sync(struct primary_link *link, struct error *error)
 {
     int timeout_ms = (int)config_number(CONFIG_REPL_TIMEOUT) * 1000;
@@ -519,7 +546,8 @@ static enum end primary_link_sync(struct primary_link *link, struct error *error
         }
         return END_RETRY;
     }
-    if (!primary_link_may_sync(link, &have, error))
+    if (!primary_link_may_sync(link, &have, error) ||
+        !primary_link_check_identity(link, timeout_ms, error))
         return END_RETRY;
     switch (
         handshake_synchronize(&link->socket, &link->target, &have, &answer, timeout_ms, error)) {

@@ -69,6 +69,20 @@ Test(last_copy, replica_that_was_never_in_sync_only_takes_over_by_takeover)
     wait_until(20000, node_has_role(empty, "master"));
 }
 
+/* The node with the new ID has as many keys and the same offset, but that proves nothing. */
+Test(last_copy, replica_does_not_synchronize_with_another_node_at_the_address)
+{
+    struct cluster *cluster = cluster_start(2, 1, "%sappendonly yes\n", long_timeout);
+    struct node *primary = cluster->nodes[0], *replica = cluster_replica_of(cluster, primary);
+    cluster_fill(cluster, "k", KEYS);
+    wait_until(20000, node_in_sync(replica, primary));
+    node_kill(primary);
+    cr_assert_eq(unlink(node_path(primary, "nodes.conf")), 0);
+    node_launch(primary);
+    wait_until(20000,
+        node_log_has(replica, "this replica keeps its data") || node_has_role(replica, "master"));
+}
+
 /* Its primary has moved to another shard, and takes it along. The offset that it has is far ahead
  * of that shard's, but belongs to other data. */
 Test(last_copy, replica_that_follows_its_primary_to_another_shard_does_not_take_over)
