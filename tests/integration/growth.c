@@ -1,5 +1,6 @@
 /* Commands whose cost once grew with the square of their elements. Each runs at two sizes, and the
  * CPU time of the server per element must be about the same. */
+#include "tests/support/choice.h"
 #include "tests/support/node.h"
 #include "tests/support/scratch.h"
 #include <criterion/criterion.h>
@@ -130,7 +131,8 @@ static double measure_acl_load(struct node *node, const void *path, int size)
     return cpu_ns(node) - before;
 }
 
-Test(growth, acl_load_of_many_users)
+/* A long test, so that it isn't run with the sanitizers, whose realloc copies at every call. */
+Test(growth, acl_load_of_many_users, LONG_TEST)
 {
     const char *path = scratch_printf("%s/users.acl", scratch_folder());
     write_users(path, 0);

@@ -364,6 +364,7 @@ Test(script_interference, a_transaction_subscribes_no_client_that_has_gone)
     node_expect(node, "OK", "SCRIPT KILL");
     wait_until(20000, node_log_has(node, "script 1 runs"));
     node_expect(node, "0", "PUBLISH channel message");
+    node_expect(node, "OK", "SCRIPT KILL"); /* or the shutdown waits for it */
 }
 
 Test(script_interference, replicas_apply_a_script_that_writes_to_two_slots)
