@@ -42,24 +42,26 @@ static bool slot_queue_holds_back(const struct slot_place *place)
 }
 
 /* Wakes the first waiter that can use the lock now. Waiters blocked on something else are skipped,
- * and so are the scripts behind them. */
+ * and so are the scripts behind them. A script that only waits for the end of a running batch is
+ * not overtaken. */
 static void slot_queue_wake_next(const struct slot_lock *lock)
 {
-    bool is_held_back = false;
+    bool is_held_back = false, is_held_for_long = false;
     if (slot_lock_is_long(lock))
         return; /* its release will do it */
     for (struct slot_place *place = slot_queue_chain(lock)->first; place; place = place->next) {
         struct slot_waiter *waiter = place->waiter;
         if (place->lock != lock)
             continue;
-        if (waiter->wake && waiter->awaited == lock && !(waiter->is_script && is_held_back)) {
-            if (!waiter->woken) {
+        if (waiter->wake && waiter->awaited == lock && !(waiter->is_script && is_held_for_long)) {
+            if (!waiter->woken && !(waiter->is_script && is_held_back)) {
                 waiter->woken = true;
                 waiter->wake(waiter);
             }
             return;
         }
         is_held_back |= slot_queue_holds_back(place);
+        is_held_for_long |= slot_queue_holds_back(place) && (!place->is_kept || waiter->awaited);
     }
 }
 
@@ -119,6 +121,10 @@ static void slot_queue_await(struct slot_waiter *waiter, struct slot_lock *lock,
     waiter->woken = false;
     if (before && (before != lock || is_script))
         slot_queue_wake_next(before);
+    for (struct slot_place *place = waiter->places; lock && !before && place;
+         place = place->next_of_waiter)
+        if (place->is_kept && place->lock != lock) /* its batch is no longer running */
+            slot_queue_wake_next(place->lock);
 }
 
 void slot_queue_join(struct slot_waiter *waiter, struct slot_lock *lock)
