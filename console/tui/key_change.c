@@ -348,6 +348,9 @@ static void key_change_on_read(void *context, struct client_answer *answer)
             key_change_ask(tui);
         } else if (change->kind == KEY_EDIT) {
             buffer_append(&change->before, value.data, value.len);
+            change->outdated = key_change_goes_on(change) &&
+                               (change->last->outdated ||
+                                   !bytes_equal(value, buffer_bytes(&change->last->before)));
             struct buffer indented = { 0 };
             if (key_change_is_json(change) && document_is_container(value))
                 document_indent(value, &indented);

@@ -75,8 +75,7 @@ static void key_change_describe_text(const struct key_change *change, struct cho
             what, kind, format_count(&new, (int64_t)change->text.len),
             format_count(&old, (int64_t)change->before.len));
     }
-    if (change->written && key_change_goes_on(change) &&
-        !bytes_equal(buffer_bytes(&change->before), buffer_bytes(&change->last->before)))
+    if (change->written && change->outdated)
         choice_dialog_add_text(
             dialog, "A client has changed it since you started editing. That change will be lost.");
 }

@@ -23,6 +23,7 @@ struct key_change {
     struct buffer before;     /* the value that is edited */
     struct buffer expiry;     /* of the element, milliseconds since 1970; empty: it has none */
     bool written;             /* `text` was written in the editor, and isn't saved yet */
+    bool outdated;            /* a client has changed the value since `text` was first opened */
     bool quoted;              /* the text is typed in quotes, because the original was binary */
     struct key_change *last;  /* owned; an earlier change that is kept for its text; may be NULL */
     char refused[200];        /* why a command failed before EXEC; "": none did */

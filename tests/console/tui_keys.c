@@ -63,6 +63,9 @@ Test(tui_keys, long_texts_are_changed_in_an_editor)
     node_expect(node, "0one!", "GETRANGE text 1999 -1");
     press(terminal, "e", "the editor has 2006 bytes");
     enter(terminal, "", "A client has changed it since you started editing");
+    press_away(terminal, "Enter", "Change a key"); /* the warning returns with the text */
+    press(terminal, "e", "the editor has 2006 bytes");
+    enter(terminal, "", "A client has changed it since you started editing");
     press(terminal, "Down Enter", "changed text");
     node_expect(node, "onetwo", "GETRANGE text 2000 -1");
 
