@@ -250,8 +250,8 @@ const struct cli_option cli_global_options[] = {
     { "--read-only", NULL, "never send a command that can change anything",
         .take = cli_options_read_only, .setting = "read-only" },
     { "--move-method", "METHOD",
-        "how slots move: atomic (the default) between slotd nodes, keys (with MIGRATE), or native "
-        "(also atomically with Valkey 9 and Redis 8.4, which can lose data)",
+        "how slots move: atomic (the default; between slotd nodes only), keys (with MIGRATE), or "
+        "native (like atomic, but also on Valkey 9 and Redis 8.4, where it can lose data)",
         .take = cli_options_move_method, .setting = "move-method", .connects = true },
     { "--rate", "KEYS", "move slots at no more than this many keys per second (default: no limit)",
         .take = cli_options_rate, .setting = "rate", .connects = true },
