@@ -18,7 +18,7 @@ void hash_end_change(struct call *call, struct key *key, const struct hash *hash
     collection_end_change(call, key, TYPE_HASH, hash->encoding, hash->value);
     store_recount_hash(call->store, key->slot, key->entry);
     if (hash_timed_count(hash) > 0)
-        store_expect_members(call->store, key->slot, hash_next_expiry(hash));
+        store_expect_expiry(call->store, key->slot, hash_next_expiry(hash));
 }
 
 void hash_expect_fields(struct hash *hash, size_t count)

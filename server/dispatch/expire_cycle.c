@@ -79,7 +79,7 @@ static void expire_cycle_look_at_fields(struct finding *finding, struct entry *e
     if (next < finding->now && !finding->only_here && finding->hash_count < SCAN * 2)
         finding->hashes[finding->hash_count++] = entry;
     else
-        store_expect_members(finding->store, finding->slot, next);
+        store_expect_expiry(finding->store, finding->slot, next);
 }
 
 static void expire_cycle_look_at(void *arg, table_cell *cell)
@@ -172,7 +172,7 @@ static bool expire_cycle_remove_fields(
     size_t count = hash_take_expired(&hash, executor->now, items, FIELDS);
     store_recount_hash(executor->store, slot, entry);
     if (hash_timed_count(&hash) > 0)
-        store_expect_members(executor->store, slot, hash_next_expiry(&hash));
+        store_expect_expiry(executor->store, slot, hash_next_expiry(&hash));
     if (count == 0)
         return false;
     for (size_t i = 0; i < count; i++)
@@ -221,7 +221,7 @@ static bool expire_cycle_scan_slot(
     }
     if (round->position == 0)
         store_forget_expiries(store, slot);
-    bool more = false, any = slot->expires > 0 || slot->members_expire;
+    bool more = false, any = store_slot_has_expiries(store, slot);
     if (any && dispatch_is_cluster() && !store_slot_is_mine(slot->serving)) {
         store_expect_expiry(store, slot, 0);
     } else if (any) {
@@ -235,7 +235,7 @@ static bool expire_cycle_scan_slot(
             if (expire_cycle_remove_fields(executor, round->database, slot, finding->hashes[i]))
                 next = round->position;
         slot_locks_finish(executor, &slot, 1);
-        more = next < TABLE_SCAN_END && (slot->expires > 0 || slot->members_expire);
+        more = next < TABLE_SCAN_END && store_slot_has_expiries(store, slot);
         round->position = next;
     }
     slot_lock_release(&slot->lock);

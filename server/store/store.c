@@ -37,8 +37,6 @@ struct store {
     /* A bit for each slot, which is set while the slot has keys. Written under the slot's lock. */
     _Atomic uint64_t *filled;   /* databases * FILLED_WORDS */
     _Atomic uint64_t *expiring; /* the same for keys with an expiry, also hidden ones */
-    /* For each database: whether a hash may have fields that expire. See store_has_expiries. */
-    atomic_bool *members_expire;
     /* For each database, see store_snapshot_origin. Guarded by the locks of its slots: a writer
      * holds all of them. Reset while all turns are stopped. */
     unsigned *origins;
@@ -168,7 +166,6 @@ struct store *store_create(unsigned databases)
     store->filled = memory_alloc_zeroed((size_t)databases * FILLED_WORDS, sizeof(*store->filled));
     store->expiring =
         memory_alloc_zeroed((size_t)databases * FILLED_WORDS, sizeof(*store->expiring));
-    store->members_expire = memory_alloc_zeroed(databases, sizeof(*store->members_expire));
     store->origins = memory_alloc(databases * sizeof(*store->origins));
     store_reset_origins(store);
     if (getrandom(&store->seed, sizeof(store->seed), 0) != sizeof(store->seed))
@@ -190,7 +187,6 @@ void store_destroy(struct store *store)
     free(store->tallies);
     free(store->filled);
     free(store->expiring);
-    free(store->members_expire);
     free(store->origins);
     free(store);
 }
@@ -460,32 +456,15 @@ void store_expect_expiry(struct store *store, const struct slot *slot, int64_t e
         ;
 }
 
-void store_expect_members(struct store *store, struct slot *slot, int64_t expiry)
+bool store_has_expiries(const struct store *store, unsigned database)
 {
-    atomic_bool *in_database = &store->members_expire[store_slot_database(store, slot)];
-    slot->members_expire = true;
-    store_expect_expiry(store, slot, expiry);
-    if (!atomic_load(in_database))
-        atomic_store(in_database, true);
+    return store_expires_count(store, database) > 0 || store_timed_hash_count(store, database) > 0;
 }
 
-/* Only the slots' expiry times can show that no expiring fields are left, so they are checked if no
- * key has an expiry. The flag is cleared first, because other threads set it after they update
- * their slot's time. */
-bool store_has_expiries(struct store *store, unsigned database)
+bool store_slot_has_expiries(const struct store *store, const struct slot *slot)
 {
-    if (store_expires_count(store, database) > 0)
-        return true;
-    if (!atomic_load(&store->members_expire[database]))
-        return false;
-    atomic_store(&store->members_expire[database], false);
-    for (unsigned number = 0; number < SLOT_COUNT; number++) {
-        if (store_next_expiry(store, store_slot(store, database, number)) < INT64_MAX) {
-            atomic_store(&store->members_expire[database], true);
-            return true;
-        }
-    }
-    return false;
+    store_check_lock(slot);
+    return slot->expires > 0 || store->timed_hashes[slot - store->slots] > 0;
 }
 
 static inline void store_uncount_hash(struct store *store, struct slot *slot, struct entry *entry)
@@ -513,7 +492,7 @@ static inline void store_expect_entry(struct store *store, struct slot *slot, st
     int64_t of_members =
         entry->encoding == ENCODING_HASHTABLE ? entry_next_member_expiry(entry) : EXPIRY_NEVER;
     if (__builtin_expect(of_members != EXPIRY_NEVER, 0)) {
-        store_expect_members(store, slot, of_members);
+        store_expect_expiry(store, slot, of_members);
         store_recount_hash(store, slot, entry);
     }
 }
@@ -587,7 +566,6 @@ struct table store_take_table(struct store *store, struct slot *slot)
         store_set_filled(store, slot, false);
     memset(&slot->table, 0, sizeof(slot->table));
     store_change_expires(store, slot, -(int64_t)slot->expires);
-    slot->members_expire = false;
     if (table.used > 0 && store->timed_hashes[slot - store->slots] > 0)
         store_count_timed(store, slot, -(int64_t)store->timed_hashes[slot - store->slots]);
     const struct store_snapshot *snapshot = atomic_load(&store->snapshot);
@@ -637,7 +615,6 @@ void store_swap_databases(struct store *store, unsigned one, unsigned other)
         struct slot *right = store_slot(store, other, number);
         SWAP(left->table, right->table);
         SWAP(left->expires, right->expires);
-        SWAP(left->members_expire, right->members_expire);
         SWAP(store->timed_hashes[left - store->slots], store->timed_hashes[right - store->slots]);
         if (snapshot)
             SWAP(left->walked, right->walked);
@@ -653,8 +630,6 @@ void store_swap_databases(struct store *store, unsigned one, unsigned other)
         store_swap_counts(&left->expires, &right->expires);
         store_swap_counts(&left->timed_hashes, &right->timed_hashes);
     }
-    atomic_store(&store->members_expire[one], true);
-    atomic_store(&store->members_expire[other], true);
     SWAP(store->origins[one], store->origins[other]);
     atomic_fetch_add(&store->swaps, 1);
 }

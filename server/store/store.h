@@ -32,7 +32,6 @@ struct slot {
     bool frozen : 1;            /* all its keys count as migrating: see dispatch/migrating_keys.h */
     bool hidden : 1;            /* see store_set_hidden */
     uint8_t exported : 2;       /* enum slot_exported: see slot_export.h */
-    bool members_expire;        /* a hash here has, or once had, fields that expire */
     struct table table;
     uint32_t expires;            /* entries with an expiry */
     uint32_t migrating_keys;     /* that MIGRATE is sending: see dispatch/migrating_keys.h */
@@ -129,12 +128,13 @@ int64_t store_next_expiry(const struct store *store, const struct slot *slot);
  * too. store_expect_expiry needs no lock. */
 void store_forget_expiries(struct store *store, const struct slot *slot);
 void store_expect_expiry(struct store *store, const struct slot *slot, int64_t expiry);
-/* The same for the fields of a hash. store_insert and store_replace call it themselves. */
-void store_expect_members(struct store *store, struct slot *slot, int64_t expiry);
 /* To be called after a hash has been changed in place: see store_timed_hash_count. */
 void store_recount_hash(struct store *store, struct slot *slot, struct entry *entry);
-/* Whether the database may have keys or fields that expire. Needs no lock. */
-bool store_has_expiries(struct store *store, unsigned database);
+/* Whether the database has keys or fields that expire. Needs no lock; may be slightly out of
+ * date. */
+bool store_has_expiries(const struct store *store, unsigned database);
+/* The same for one slot, under its lock. */
+bool store_slot_has_expiries(const struct store *store, const struct slot *slot);
 /* Takes the whole table out of the slot, which is empty afterwards. The caller frees the table
  * (lazy_free_table). */
 struct table store_take_table(struct store *store, struct slot *slot);

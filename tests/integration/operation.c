@@ -408,6 +408,22 @@ Test(operation, many_keys_and_fields_of_one_slot_expire_together)
     wait_until(20000, node_integer(node, "DBSIZE") == 0);
 }
 
+/* One tick is too short for this slot, and nothing else in the database has an expiry. */
+Test(operation, expiry_of_fields_continues_in_the_middle_of_a_slot)
+{
+    struct node *node = node_start("io-threads 1\nenable-debug-command yes\n");
+    node_expect(node, "OK", "SET 6ZJ v PX 1"); /* in the last slot, so that all slots are visited */
+    wait_until(20000, node_integer(node, "DBSIZE") == 0);
+    node_expect(node, "OK", "DEBUG SET-ACTIVE-EXPIRE 0");
+    node_expect(node, "(nil)", "EVAL %s 0 %d",
+        "for i = 1, tonumber(ARGV[1]) do "
+        "redis.call('HSETEX', '{b}' .. i, 'PX', 1, 'FIELDS', 1, 'f', 'v') end",
+        test_amount(40000, 5000));
+    node_expect(node, "(nil)", "BLPOP nothing 0.01"); /* the last field has expired */
+    node_expect(node, "OK", "DEBUG SET-ACTIVE-EXPIRE 1");
+    wait_until(20000, node_integer(node, "DBSIZE") == 0);
+}
+
 /* ---- aof-timestamp-enabled ---- */
 
 Test(operation, aof_has_timestamps)
