@@ -137,6 +137,13 @@ static void bus_thread_report_state(void)
     bus_thread.reported_ok = ok;
 }
 
+static bool bus_thread_is_deposed(void)
+{
+    const struct cluster_view *last = bus_thread.view;
+    return last && last->nodes[last->myself].flags & NODE_PRIMARY &&
+           !cluster_is_primary(bus_thread.cluster);
+}
+
 static void bus_thread_publish_view(void)
 {
     bool has_role = !cluster_is_primary(bus_thread.cluster) || bus_thread_lead();
@@ -157,14 +164,16 @@ static void bus_thread_publish_view(void)
     if (changed && was_down)
         bus_thread_set_slots(view, false);
     bus_thread_report_state();
-    /* Has to come before the view: no script may begin in a slot whose field is outdated. */
-    if (bus_thread.slots_outdated && !were_outdated)
+    /* Has to come before the view: no script may begin in a slot whose field is outdated, and no
+     * client may get what a script of a replaced primary has written. */
+    bool are_outdated = bus_thread.slots_outdated || bus_thread_is_deposed();
+    if (are_outdated && !were_outdated)
         bus_thread.hooks->slots_outdated(true);
     current_view_publish(view);
     bus_thread.view = view;
     if (changed && !was_down)
         bus_thread_set_slots(view, false);
-    if (were_outdated || bus_thread.slots_outdated)
+    if (were_outdated || are_outdated || bus_thread.slots_outdated)
         bus_thread.hooks->slots_outdated(bus_thread.slots_outdated);
 }
 
