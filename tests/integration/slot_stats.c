@@ -51,7 +51,10 @@ Test(slot_stats, time_and_network_bytes_are_counted)
     node_expect(node, "[(nil)]", "EXEC");
     cr_expect_eq(slot_number(node, C, "network-bytes-out"), 5);
     node_expect(node, "[[15495, *", "CLUSTER SLOT-STATS ORDERBY network-bytes-in LIMIT 3 DESC");
-    node_expect(node, "[[15495, *", "CLUSTER SLOT-STATS ORDERBY cpu-usec");
+    char busiest[16]; /* a preemption can make the one GET take longer than the hundred */
+    long of_a = slot_number(node, A, "cpu-usec"), of_c = slot_number(node, C, "cpu-usec");
+    snprintf(busiest, sizeof(busiest), "[[%d, *", of_a > of_c ? A : C);
+    node_expect(node, busiest, "CLUSTER SLOT-STATS ORDERBY cpu-usec");
     node_expect(node, "[[15495, *", "CLUSTER SLOT-STATS ORDERBY memory-bytes");
     node_expect(node, "OK", "CONFIG RESETSTAT");
     cr_expect_eq(slot_number(node, A, "network-bytes-in"), 0);
