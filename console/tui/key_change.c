@@ -37,6 +37,7 @@ void key_change_free(struct key_change *change)
     buffer_free(&change->before);
     buffer_free(&change->expiry);
     buffer_free(&change->compact);
+    buffer_free(&change->outer);
     buffer_free(&change->json.path);
     free(change->key);
     free(change->element);
@@ -441,6 +442,21 @@ void key_change_start(struct tui *tui, enum key_change_kind kind, struct bytes k
     key_change_send(change, kind == KEY_EDIT ? &read : &key_change_exists, key_change_on_read);
 }
 
+static void key_change_read_element(
+    struct key_change *change, const struct key_type *type, struct bytes element, struct bytes text)
+{
+    change->type = type;
+    change->element = memory_copy_as_text(element.data, element.len);
+    change->element_len = element.len;
+    change->shown = memory_copy_as_text(text.data, text.len);
+    change->shown_len = text.len;
+    key_change_write_name(element, change->element_name, sizeof change->element_name);
+    if (change->kind == KEY_EDIT)
+        key_change_send(change, &type->expiry, key_change_on_expiry);
+    key_change_send(
+        change, change->kind == KEY_ADD ? &key_change_exists : &type->present, key_change_on_read);
+}
+
 void key_change_start_element(struct tui *tui, enum key_change_kind kind, struct bytes key,
     const struct key_type *type, struct bytes element, struct bytes text, key_change_done *done,
     void *context)
@@ -448,16 +464,34 @@ void key_change_start_element(struct tui *tui, enum key_change_kind kind, struct
     struct key_change *change = key_change_new(tui, kind, key, done, context);
     if (change == NULL)
         return;
-    change->type = type;
-    change->element = memory_copy_as_text(element.data, element.len);
-    change->element_len = element.len;
-    change->shown = memory_copy_as_text(text.data, text.len);
-    change->shown_len = text.len;
-    key_change_write_name(element, change->element_name, sizeof change->element_name);
     if (type->text != NULL)
         key_change_watch(change);
-    if (kind == KEY_EDIT)
-        key_change_send(change, &type->expiry, key_change_on_expiry);
-    key_change_send(
-        change, kind == KEY_ADD ? &key_change_exists : &type->present, key_change_on_read);
+    key_change_read_element(change, type, element, text);
+}
+
+static void key_change_on_outer(void *context, struct client_answer *answer)
+{
+    struct key_change *change = context;
+    struct bytes text;
+    key_change_on_queued(change, answer);
+    if (change->refused[0] == '\0' &&
+        !(reply_text(answer->reply, &text) && bytes_equal(text, buffer_bytes(&change->outer))))
+        text_print(change->refused, sizeof change->refused,
+            "a client has changed or moved this array element; r reads the document again");
+}
+
+void key_change_start_json(struct tui *tui, enum key_change_kind kind, struct bytes key,
+    struct key_change_value value, struct key_change_value outer, key_change_done *done,
+    void *context)
+{
+    struct key_change *change = key_change_new(tui, kind, key, done, context);
+    if (change == NULL)
+        return;
+    key_change_watch(change);
+    if (outer.path.len > 0) {
+        struct bytes argv[] = { BYTES("JSON.GET"), key, outer.path };
+        buffer_append(&change->outer, outer.text.data, outer.text.len);
+        client_node_send(change->node, argv, 3, 0, key_change_on_outer, change);
+    }
+    key_change_read_element(change, key_type_find(BYTES(DOCUMENT_TYPE)), value.path, value.text);
 }

@@ -27,6 +27,16 @@ void key_change_start(struct tui *tui, enum key_change_kind kind, struct bytes k
 void key_change_start_element(struct tui *tui, enum key_change_kind kind, struct bytes key,
     const struct key_type *type, struct bytes element, struct bytes text, key_change_done *done,
     void *context);
+/* A value in a JSON document: its path in the legacy syntax, and its compact text as shown. */
+struct key_change_value {
+    struct bytes path, text;
+};
+/* The same for a value in a JSON document. outer: the outermost array element that contains it; its
+ * path is empty if there is none. Nothing is done if that has changed either, since the index may
+ * then lead to another element. */
+void key_change_start_json(struct tui *tui, enum key_change_kind kind, struct bytes key,
+    struct key_change_value value, struct key_change_value outer, key_change_done *done,
+    void *context);
 /* Abandons the change that is waiting for confirmation, without calling `done`. Text from the
  * editor is kept for the next attempt. */
 void key_change_end(struct tui *tui);

@@ -30,6 +30,7 @@ struct key_change {
     /* Of a JSON value: `text` without spaces, and the command, which refers to that. */
     struct buffer compact;
     struct document_change json;
+    struct buffer outer; /* the text that the user has seen of the array element around it */
     key_change_done *done;
     void *context;
 };

@@ -266,26 +266,48 @@ static void key_document_changed(
     key_document_read(document->tui, document);
 }
 
+/* The outermost array element that contains this row; -1: there is none. */
+static int key_document_find_outer(const struct key_document *document, int item)
+{
+    int outer = -1;
+    for (int at = document->rows[item].parent; at > 0; at = document->rows[at].parent)
+        if (document->rows[at].child.name.len == 0)
+            outer = at;
+    return outer;
+}
+
+/* The result refers to `path`, which must be empty. It is empty for the item -1. */
+static struct key_change_value key_document_value(
+    const struct key_document *document, int item, struct buffer *path)
+{
+    if (item < 0)
+        return (struct key_change_value){ 0 };
+    key_document_append_path(document, item, path);
+    return (struct key_change_value){ buffer_bytes(path), document->rows[item].child.value };
+}
+
 static void key_document_change(
     struct tui *tui, struct key_document *document, enum key_change_kind kind)
 {
     int item = list_current(&document->list);
-    struct buffer path = { 0 };
+    struct buffer path = { 0 }, outer_path = { 0 };
     if (item < 0)
         return;
     if (kind == KEY_DELETE && item == 0) {
         key_change_start(tui, kind, key_document_key(document), key_document_changed, document);
         return;
     }
-    key_document_append_path(document, item, &path);
+    struct key_change_value value = key_document_value(document, item, &path);
+    struct key_change_value outer =
+        key_document_value(document, key_document_find_outer(document, item), &outer_path);
     if (memmem(path.data, path.len, "\\u0000", 6) != NULL) /* valkey-json ends the name there */
         tui_show_message(tui, MODEL_BAD,
             "a member with \\u0000 in its path can't be changed here: servers may pick another "
             "one");
     else
-        key_change_start_element(tui, kind, key_document_key(document),
-            key_type_find(BYTES(DOCUMENT_TYPE)), buffer_bytes(&path),
-            document->rows[item].child.value, key_document_changed, document);
+        key_change_start_json(
+            tui, kind, key_document_key(document), value, outer, key_document_changed, document);
+    buffer_free(&outer_path);
     buffer_free(&path);
 }
 

@@ -145,6 +145,37 @@ Test(tui_keys, json_documents_are_trees_and_only_changes_are_written)
     quit(terminal);
 }
 
+Test(tui_keys, an_element_that_has_shifted_in_a_json_array_is_not_changed)
+{
+    struct cluster *cluster = cluster_start(2, 0, "%s", "");
+    struct node *node = cluster_owner_of_key(cluster, "doc");
+    const char *rest = "{\"l\":[{\"on\":[1],\"id\":\"second\"}]}";
+    node_expect(node, "OK", "JSON.SET doc $ %s", rest);
+    node_expect(node, "2", "JSON.ARRINSERT doc l 0 %s", "{\"on\":[1],\"id\":\"first\"}");
+    struct terminal *terminal = open_keys(cluster, "", "", "1 found");
+    press(terminal, "Enter", "second");
+    node_expect(node, "1", "JSON.DEL doc l[0]");
+    press(terminal, "Down Down Down Down d", "a client has changed or moved this array element");
+    press_away(terminal, "r", "first");
+    node_expect(node, "2", "JSON.ARRINSERT doc l 0 %s", "{\"on\":[1],\"id\":\"third\"}");
+    press(terminal, "e", "a client has changed or moved this array element");
+
+    /* The array shifts while the question is shown. */
+    press(terminal, "r", "third");
+    press(terminal, "d", "will be deleted");
+    node_expect(node, "1", "JSON.DEL doc l[0]");
+    press(terminal, "Down Enter", "a client has changed the key in the meantime");
+    node_expect(node, rest, "JSON.GET doc");
+
+    /* Changes outside the element don't matter. */
+    press_away(terminal, "r", "third");
+    node_expect(node, "2", "JSON.ARRAPPEND doc l 5");
+    press(terminal, "d", "will be deleted");
+    press(terminal, "Down Enter", "deleted value");
+    node_expect(node, "{\"l\":[{\"on\":[],\"id\":\"second\"},5]}", "JSON.GET doc");
+    quit(terminal);
+}
+
 /* Short ones are typed in quotes; for others, the last line says what works instead. */
 Test(tui_keys, bytes_that_are_no_text_change)
 {
