@@ -153,11 +153,30 @@ static struct bytes document_find_member(
     return found != NULL ? found->value : BYTES("");
 }
 
-static void document_compare_objects(struct document_difference *difference,
+/* Whether the members that both objects have are in the same order in their texts. */
+static bool document_keeps_order(
+    const struct document_children *sorted_old, const struct document_children *new)
+{
+    const char *previous = NULL;
+    for (size_t i = 0; i < new->count; i++) {
+        struct bytes old = document_find_member(sorted_old, &new->items[i]);
+        if (old.len == 0)
+            continue;
+        if (previous != NULL && old.data < previous)
+            return false;
+        previous = old.data;
+    }
+    return true;
+}
+
+/* False: members were reordered, and `difference` is not set. */
+static bool document_compare_objects(struct document_difference *difference,
     struct document_children *old, struct document_children *new)
 {
     if (old->count > 0)
         qsort(old->items, old->count, sizeof *old->items, document_order_names);
+    if (!document_keeps_order(old, new))
+        return false;
     if (new->count > 0)
         qsort(new->items, new->count, sizeof *new->items, document_order_names);
     for (size_t i = 0; i < old->count; i++)
@@ -167,6 +186,7 @@ static void document_compare_objects(struct document_difference *difference,
     for (size_t i = 0; i < new->count; i++)
         document_compare_children(difference, new->items[i].name, 0,
             document_find_member(old, &new->items[i]), new->items[i].value);
+    return true;
 }
 
 /* Equal elements at the end are kept. The others are compared by position. */
@@ -203,20 +223,21 @@ static void document_compare_values(
     struct document_children before = document_list_children(old);
     struct document_children after = document_list_children(new);
     struct document_difference child = { 0 };
+    bool in_order = true;
     if (old.data[0] == '{')
-        document_compare_objects(&child, &before, &after);
+        in_order = document_compare_objects(&child, &before, &after);
     else
         document_compare_arrays(&child, &before, &after);
     free(before.items);
     free(after.items);
-    if (child.count == 0) {
-        change->command = NULL;
-    } else if (child.count == 1 && old.data[0] == '[' && child.old.len == 0) {
+    if (!in_order || child.count != 1)
+        return;
+    if (old.data[0] == '[' && child.old.len == 0) {
         change->command = child.index == before.count ? "JSON.ARRAPPEND" : "JSON.ARRINSERT";
         change->value = child.new;
         if (child.index < before.count)
             snprintf(change->index, sizeof change->index, "%zu", child.index);
-    } else if (child.count == 1 && document_is_safe_step(child.name, child.old.len == 0)) {
+    } else if (document_is_safe_step(child.name, child.old.len == 0)) {
         document_append_step(&change->path, child.name, child.index);
         document_compare_values(change, child.old, child.new, depth + 1);
     }
