@@ -5,6 +5,7 @@
 #include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 enum { DEPTH_MAX = 128 };
 
@@ -89,14 +90,27 @@ void document_indent(struct bytes value, struct buffer *out)
     buffer_append_char(out, '\n');
 }
 
-bool document_compact(struct bytes text, struct buffer *out, struct error *error)
+/* jansson refuses \u0000 in a name, so it gets a copy with the noncharacter \uFFFF instead. */
+static bool document_check(struct bytes text, struct error *error)
 {
+    char *copy = memory_copy_as_text(text.data, text.len);
+    for (size_t i = 0; i < text.len; i += copy[i] == '\\' ? 2 : 1)
+        if (copy[i] == '\\' && strncmp(copy + i, "\\u0000", 6) == 0)
+            memset(copy + i + 2, 'F', 4);
     json_error_t why;
-    json_t *parsed = json_loadb(text.len > 0 ? text.data : "", text.len,
-        JSON_DECODE_ANY | JSON_DECODE_INT_AS_REAL | JSON_ALLOW_NUL | JSON_REJECT_DUPLICATES, &why);
+    json_t *parsed = json_loadb(
+        copy, text.len, JSON_DECODE_ANY | JSON_DECODE_INT_AS_REAL | JSON_REJECT_DUPLICATES, &why);
+    free(copy);
     if (parsed == NULL)
         return error_set(error, "invalid JSON in line %d: %s", why.line, why.text);
     json_decref(parsed);
+    return true;
+}
+
+bool document_compact(struct bytes text, struct buffer *out, struct error *error)
+{
+    if (!document_check(text, error))
+        return false;
     for (const char *at = text.data, *end = at + text.len, *next; at < end; at = next) {
         next = document_skip_token(at, end);
         if ((unsigned char)*at > ' ')

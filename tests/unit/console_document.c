@@ -35,6 +35,10 @@ Test(console_document, indenting_and_compacting_change_only_spaces)
     cr_expect_str_eq(take_text(&text), compact);
     cr_expect(!document_compact(BYTES("[1\n2]"), &text, &error));
     cr_expect_not_null(strstr(error.text, "line 2"));
+    compact = "{\"a\\u0000\":\"\\u0000\",\"a\":1,\"\\\\u0000\":2,\"\\\\uFFFF\":3}";
+    cr_assert(document_compact(bytes_of(compact), &text, &error), "%s", error.text);
+    cr_expect_str_eq(take_text(&text), compact);
+    cr_expect(!document_compact(BYTES("{\"\\u0000\":1,\"\\u0000\":2}"), &text, &error));
 }
 
 Test(console_document, only_differences_become_commands)
