@@ -71,7 +71,8 @@ static void key_change_write_name(struct bytes name, char *out, size_t size)
 {
     struct buffer quoted = { 0 };
     words_quote(&quoted, name);
-    text_print(out, size, "%.*s", (int)quoted.len, quoted.data);
+    size_t len = text_print(out, size - 3, "%.*s", (int)quoted.len, quoted.data);
+    snprintf(out + len, size - len, "%s", len < quoted.len ? "..." : "");
     buffer_free(&quoted);
 }
 

@@ -53,9 +53,9 @@ static void key_change_describe_json(const struct key_change *change, struct cho
     const struct document_change *command = &change->json;
     char line[4 * PART];
     choice_dialog_add_text(dialog, "%s will be changed with:", change->name);
-    text_print(line, sizeof line, "%s %.*s %s%s%.*s%s", command->command,
-        BYTES_SHOWN(buffer_bytes(&command->path), PART), command->index,
-        command->index[0] != '\0' ? " " : "", BYTES_SHOWN(command->value, PART),
+    text_print(line, sizeof line, "%s %.*s%s %s%s%.*s%s", command->command,
+        BYTES_SHOWN(buffer_bytes(&command->path), PART), command->path.len > PART ? "..." : "",
+        command->index, command->index[0] != '\0' ? " " : "", BYTES_SHOWN(command->value, PART),
         command->value.len > PART ? "..." : "");
     choice_dialog_add_text(dialog, "%s", line);
 }

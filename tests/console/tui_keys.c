@@ -140,7 +140,11 @@ Test(tui_keys, json_documents_are_trees_and_only_changes_are_written)
     press(terminal, "Down d", "value .price of doc will be deleted");
     node_expect(node, "{\"price\":1.10,\"a b\":{\"tags\":[\"old\",7,8]}}", "JSON.GET doc");
     press(terminal, "Down Enter", "deleted value");
+    terminal_wait_gone(terminal, SHOW_MS, "1.10");
     node_expect(node, "[a b]", "JSON.OBJKEYS doc");
+    press(terminal, "Home e", "the editor waits");
+    enter(terminal, scratch_printf("s/\"tags/\"%070d\":1,&/", 0), "0... 1");
+    press_away(terminal, "Enter", "Change a key");
     press(terminal, "Home Enter", "+ $");
     quit(terminal);
 }
