@@ -146,7 +146,7 @@ static void key_change_on_taken(void *context, struct client_answer *answer)
         return;
     }
     if (answer->error != NULL)
-        tui_show_message(tui, MODEL_BAD, "%s%s", answer->error, goes_on);
+        tui_show_message(tui, MODEL_BAD, "%s%s", key_answer_error(answer), goes_on);
     else if (answer->reply->integer != 0)
         tui_show_message(tui, MODEL_BAD, "nothing was done, because this %s already exists%s",
             change->type->element, goes_on);
@@ -273,12 +273,10 @@ static const char *key_change_find_obstacle(
     const struct key_change *change, const struct client_answer *answer, struct bytes *value)
 {
     const redisReply *reply = answer->reply;
-    if (reply_error_is(reply, "MOVED") || reply_error_is(reply, "ASK"))
-        return "the slot of this key is being moved to another node: try again";
     if (change->refused[0] != '\0')
         return change->refused;
     if (answer->error != NULL)
-        return answer->error;
+        return key_answer_error(answer);
     if ((reply->type == REDIS_REPLY_INTEGER && reply->integer == 0) ||
         (reply->type == REDIS_REPLY_ARRAY && reply->elements == 0))
         return change->type != NULL && change->kind != KEY_ADD ? "this element no longer exists"

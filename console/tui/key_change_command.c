@@ -14,7 +14,7 @@ static const char *key_change_find_error(
     if (change->refused[0] != '\0')
         return change->refused;
     if (answer->error != NULL)
-        return answer->error;
+        return key_answer_error(answer);
     if (reply->type != REDIS_REPLY_ARRAY)
         return "nothing was done, because a client has changed the key in the meantime";
     if (reply->elements == 0)
@@ -67,7 +67,7 @@ void key_change_on_queued(void *context, struct client_answer *answer)
 {
     struct key_change *change = context;
     if (answer->error != NULL && change->refused[0] == '\0')
-        text_print(change->refused, sizeof change->refused, "%s", answer->error);
+        text_print(change->refused, sizeof change->refused, "%s", key_answer_error(answer));
 }
 
 void key_change_send(struct key_change *change, const struct key_command *command,
@@ -130,7 +130,7 @@ static void key_change_on_entry(void *context, struct client_answer *answer)
 {
     struct key_change *change = context;
     const redisReply *reply = answer->reply;
-    const char *error = answer->error;
+    const char *error = key_answer_error(answer);
     struct buffer entry = { 0 };
     if (error == NULL && reply->type == REDIS_REPLY_ARRAY && reply->elements == 1)
         key_type_write_entry(reply->element[0], &entry);

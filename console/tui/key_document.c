@@ -174,7 +174,7 @@ static const struct list_kind key_document_kind = { key_document_columns, key_do
 static void key_document_on_text(void *context, struct client_answer *answer)
 {
     struct key_document *document = context;
-    const char *trouble = answer->error;
+    const char *trouble = key_answer_error(answer);
     if (trouble == NULL) {
         freeReplyObject(document->reply);
         document->reply = client_answer_take(answer);

@@ -236,7 +236,7 @@ static void key_elements_on_page(void *context, struct client_answer *answer)
     elements->waits = false;
     elements->complete = true;
     if (answer->error != NULL) {
-        text_print(elements->trouble, sizeof elements->trouble, "%s", answer->error);
+        text_print(elements->trouble, sizeof elements->trouble, "%s", key_answer_error(answer));
     } else if (answer->reply->type == REDIS_REPLY_ARRAY) {
         redisReply *reply = client_answer_take(answer);
         if (elements->again)

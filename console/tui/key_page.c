@@ -218,7 +218,7 @@ static void key_page_on_value(void *context, struct client_answer *answer)
 {
     struct key_page *page = context;
     if (answer->error != NULL)
-        text_print(page->error, sizeof page->error, "%s", answer->error);
+        text_print(page->error, sizeof page->error, "%s", key_answer_error(answer));
     else
         page->value = client_answer_take(answer);
     key_page_show(page);
@@ -284,7 +284,7 @@ static void key_page_on_fact(void *context, struct client_answer *answer)
     if (answer->error == NULL)
         fact->reply = client_answer_take(answer);
     else if (fact == &page->facts[FACT_TYPE])
-        text_print(page->error, sizeof page->error, "%s", answer->error);
+        text_print(page->error, sizeof page->error, "%s", key_answer_error(answer));
     if (--page->waiting > 0)
         return;
     reply_text(page->facts[FACT_TYPE].reply, &type);

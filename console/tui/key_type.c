@@ -1,6 +1,7 @@
 #include "console/tui/key_type.h"
 
 #include "common/words.h"
+#include "console/client/node.h"
 #include "console/client/reply.h"
 #include "console/tui/document.h"
 
@@ -53,6 +54,14 @@ const struct key_type *key_type_find(struct bytes name)
         if (bytes_is(name, key_types[i].name))
             return &key_types[i];
     return NULL;
+}
+
+const char *key_answer_error(const struct client_answer *answer)
+{
+    if (reply_error_is(answer->reply, "MOVED") || reply_error_is(answer->reply, "ASK") ||
+        reply_error_is(answer->reply, "TRYAGAIN"))
+        return "the slot of this key is being moved to another node: try again";
+    return answer->error;
 }
 
 void key_type_write_entry(const redisReply *entry, struct buffer *out)

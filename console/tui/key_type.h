@@ -7,6 +7,7 @@
 #include "common/buffer.h"
 #include "common/bytes.h"
 
+struct client_answer;
 struct redisReply;
 
 enum {
@@ -57,6 +58,9 @@ const struct key_type *key_type_find(struct bytes name);
  * left out. */
 size_t key_command_fill(const struct key_command *command, const struct key_values *values,
     struct bytes argv[KEY_ARGUMENTS]);
+/* The error of an answer about a key, with redirects put into words; NULL: there is none. It is
+ * valid as long as the answer. */
+const char *key_answer_error(const struct client_answer *answer);
 /* Appends the fields and values of a stream's entry as they are shown. `entry` is an element of the
  * reply to XRANGE; nothing is appended if it has another form. */
 void key_type_write_entry(const struct redisReply *entry, struct buffer *out);

@@ -177,6 +177,16 @@ Test(tui_keys, an_element_that_has_shifted_in_a_json_array_is_not_changed)
     press(terminal, "d", "will be deleted");
     press(terminal, "Down Enter", "deleted value");
     node_expect(node, "{\"l\":[{\"on\":[],\"id\":\"second\"},5]}", "JSON.GET doc");
+
+    /* The key leaves the node while the question is shown. */
+    struct node *target = cluster->nodes[node == cluster->nodes[0]];
+    int slot = (int)node_integer(node, "CLUSTER KEYSLOT doc");
+    terminal_wait(terminal, SHOW_MS, "[]");
+    press(terminal, "d", "will be deleted");
+    node_expect(target, "OK", "CLUSTER SETSLOT %d IMPORTING %s", slot, node_id(node));
+    node_expect(node, "OK", "CLUSTER SETSLOT %d MIGRATING %s", slot, node_id(target));
+    node_expect(node, "OK", "MIGRATE 127.0.0.1 %d doc 0 30000", node_port(target));
+    press(terminal, "Down Enter", "doc: the slot of this key is being moved");
     quit(terminal);
 }
 
