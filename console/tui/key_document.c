@@ -41,6 +41,7 @@ struct key_document {
     size_t key_len;
     char facts[200], trouble[160];
     struct client_node *node;
+    redisReply *expires;           /* owned; the last reply to PTTL; may be NULL */
     redisReply *reply;             /* owned; has the text; NULL: it hasn't been read */
     struct key_document_row *rows; /* owned */
     int count, capacity;
@@ -185,14 +186,38 @@ static void key_document_on_text(void *context, struct client_answer *answer)
     tui_redraw(document->tui);
 }
 
+static void key_document_on_expiry(void *context, struct client_answer *answer)
+{
+    struct key_document *document = context;
+    freeReplyObject(document->expires);
+    document->expires = answer->error == NULL ? client_answer_take(answer) : NULL;
+}
+
+static void key_document_on_memory(void *context, struct client_answer *answer)
+{
+    struct key_document *document = context;
+    struct bytes argv[] = { BYTES("JSON.GET"), key_document_key(document) };
+    key_page_write_facts(document->tui, argv[1], answer->reply, document->expires, document->facts,
+        sizeof document->facts);
+    if (answer->reply == NULL || answer->reply->integer <= KEY_DOCUMENT_MAX)
+        client_node_send(document->node, argv, 2, 0, key_document_on_text, document);
+    else
+        text_print(document->trouble, sizeof document->trouble,
+            "the document has become too large to be read again");
+    tui_redraw(document->tui);
+}
+
 static void key_document_read(struct tui *tui, void *state)
 {
     struct key_document *document = state;
-    struct bytes argv[] = { BYTES("JSON.GET"), key_document_key(document) };
-    int owner = tui->model->slots[slot_of_key(argv[1])].owner;
+    struct bytes key = key_document_key(document);
+    struct bytes expiry[] = { BYTES("PTTL"), key },
+                 memory[] = { BYTES("MEMORY"), BYTES("USAGE"), key };
+    int owner = tui->model->slots[slot_of_key(key)].owner;
     if (owner != MODEL_NOBODY) /* the slot may have moved */
         client_node_set_address(document->node, &tui->model->nodes[owner]->address);
-    client_node_send(document->node, argv, 2, 0, key_document_on_text, document);
+    client_node_send(document->node, expiry, 2, 0, key_document_on_expiry, document);
+    client_node_send(document->node, memory, 3, 0, key_document_on_memory, document);
 }
 
 /* --- The page --- */
@@ -227,6 +252,7 @@ static void key_document_close(struct tui *tui, void *state)
     struct key_document *document = state;
     key_change_end(tui);
     client_node_free(document->node);
+    freeReplyObject(document->expires);
     freeReplyObject(document->reply);
     list_free(&document->list);
     free(document->choices);
@@ -346,7 +372,7 @@ static const struct view key_document_view = {
     .bindings = key_document_bindings,
 };
 
-void key_document_open(struct tui *tui, struct bytes key, const char *facts)
+void key_document_open(struct tui *tui, struct bytes key)
 {
     int owner = tui->model->slots[slot_of_key(key)].owner;
     if (owner == MODEL_NOBODY)
@@ -355,7 +381,6 @@ void key_document_open(struct tui *tui, struct bytes key, const char *facts)
     document->tui = tui;
     document->key = memory_copy_as_text(key.data, key.len);
     document->key_len = key.len;
-    snprintf(document->facts, sizeof document->facts, "%s", facts);
     document->node = client_node_new(tui->client, &tui->model->nodes[owner]->address);
     client_node_select(document->node, tui->database);
     client_node_name(document->node);

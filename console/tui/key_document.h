@@ -8,8 +8,7 @@ struct tui;
 
 enum { KEY_DOCUMENT_MAX = 16 * 1024 * 1024 }; /* bytes of memory; larger documents aren't read */
 
-/* Opens the page, and reads the whole document. facts: a line with its memory, expiry and so on.
- * Everything is copied. */
-void key_document_open(struct tui *tui, struct bytes key, const char *facts);
+/* Opens the page, and reads the whole document. The key is copied. */
+void key_document_open(struct tui *tui, struct bytes key);
 
 #endif

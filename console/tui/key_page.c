@@ -235,27 +235,34 @@ static int key_page_elements(const struct key_page *page)
     return size > ELEMENT_MAX ? 0 : room > ELEMENTS_MAX ? ELEMENTS_MAX : room > 0 ? (int)room : 1;
 }
 
+void key_page_write_facts(const struct tui *tui, struct bytes name, const redisReply *used,
+    const redisReply *expires, char *out, size_t size)
+{
+    struct format memory, ttl;
+    char node[64];
+    unsigned slot = slot_of_key(name);
+    bool ends = expires != NULL && expires->type == REDIS_REPLY_INTEGER && expires->integer >= 0;
+    bool measured = used != NULL && used->type == REDIS_REPLY_INTEGER;
+    snprintf(out, size, "%s  %s%s  slot %u on %s",
+        format_bytes(&memory, measured ? used->integer : -1),
+        ends ? "expires in " : "never expires", ends ? format_duration(&ttl, expires->integer) : "",
+        slot, model_node_name(tui->model, tui->model->slots[slot].owner, node, sizeof node));
+}
+
 static void key_page_open_elements(const struct key_page *page, int count)
 {
     struct tui *tui = page->tui;
     struct bytes name = { page->name, page->len }, type = { 0 };
-    struct format memory, ttl;
-    const redisReply *expires = page->facts[FACT_TTL].reply, *used = page->facts[FACT_MEMORY].reply;
-    char facts[200], node[64];
-    unsigned slot = slot_of_key(name);
+    char facts[200];
     if (!key_page_is_wanted(page))
         return;
-    bool ends = expires != NULL && expires->type == REDIS_REPLY_INTEGER && expires->integer >= 0;
-    bool measured = used != NULL && used->type == REDIS_REPLY_INTEGER;
-    snprintf(facts, sizeof facts, "%s  %s%s  slot %u on %s",
-        format_bytes(&memory, measured ? used->integer : -1),
-        ends ? "expires in " : "never expires", ends ? format_duration(&ttl, expires->integer) : "",
-        slot, model_node_name(tui->model, tui->model->slots[slot].owner, node, sizeof node));
     reply_text(page->facts[FACT_TYPE].reply, &type);
     if (bytes_is(type, DOCUMENT_TYPE)) {
-        key_document_open(tui, name, facts);
+        key_document_open(tui, name);
         return;
     }
+    key_page_write_facts(tui, name, page->facts[FACT_MEMORY].reply, page->facts[FACT_TTL].reply,
+        facts, sizeof facts);
     struct key_elements_facts known = { facts, page->length->integer, count };
     key_elements_open(tui, name, key_type_find(type), &known);
 }

@@ -7,6 +7,7 @@
 struct binding;
 struct key_page;
 struct page;
+struct redisReply;
 struct tui;
 
 /* Asks the key's owner, and opens the page when it has answered. If the user has moved on by then,
@@ -14,6 +15,10 @@ struct tui;
  * elements (key_elements.h). */
 struct key_page *key_page_open(struct tui *tui, struct bytes name, const struct binding *bindings);
 struct bytes key_page_name(const struct key_page *page);
+/* Writes a line with the key's memory, expiry, slot and node. used, expires: the replies to MEMORY
+ * USAGE and PTTL; they may be NULL. */
+void key_page_write_facts(const struct tui *tui, struct bytes name, const struct redisReply *used,
+    const struct redisReply *expires, char *out, size_t size);
 /* Adds a text to a page, line by line; quoted if it isn't text. */
 void key_page_add_text(struct page *page, struct bytes text);
 /* Discards outstanding answers; an open page stays. NULL is fine. */

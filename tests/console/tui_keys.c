@@ -145,6 +145,8 @@ Test(tui_keys, json_documents_are_trees_and_only_changes_are_written)
     press(terminal, "Home e", "the editor waits");
     enter(terminal, scratch_printf("s/\"tags/\"%070d\":1,&/", 0), "0... 1");
     press_away(terminal, "Enter", "Change a key");
+    node_expect(node, "1", "EXPIRE doc 100000");
+    press(terminal, "r", "expires in");
     press(terminal, "Home Enter", "+ $");
     quit(terminal);
 }
