@@ -204,6 +204,22 @@ Test(json, the_limit_on_work_is_for_a_whole_request_of_a_client)
     node_expect(node, "[1]", "JSON.GET d $.n");
 }
 
+/* JSON.MSET copies an object before it adds a member, and may do so for each of its keys. */
+Test(json, mset_is_charged_for_the_objects_that_it_copies)
+{
+    /* This path leaves about 30,000 steps. */
+    const char *path = scratch_printf("$[?(@[?(@.%053200d)] || @ == 0)]", 0);
+    struct node *node = node_start("");
+    node_expect(node, "OK", "JSON.MSET a $ {\"a\":%s,\"n\":0} small $ {} large $ {}", zeros(6000));
+    node_expect(node, "OK", "JSON.SET a $.a[*] {}");
+    node_expect(node, "OK", "EVAL %s 1 large",
+        "local t = {} for i = 1, 60000 do t['m' .. i] = 0 end "
+        "return redis.call('JSON.SET', KEYS[1], '$', cjson.encode(t))");
+    node_expect(node, "-ERR the path takes more than 20*", "JSON.MSET a %s 1 large $.new 1", path);
+    node_expect(node, "60000", "JSON.OBJLEN large");
+    node_expect(node, "OK", "JSON.MSET a %s 1 small $.new 1", path);
+}
+
 /* A value that is stored at many matches needs its memory at once, as it does after a reload. */
 Test(json, each_match_gets_its_own_copy)
 {
