@@ -90,6 +90,8 @@ Test(tui_looks, demo_starts_and_stops)
     press(terminal, "q", "The six nodes are still running, with a light load");
     terminal_wait(terminal, SHOW_MS, "ended: 0");
     terminal_end(terminal);
+    shell_run(SHOW_MS, &output, "redis-cli -c -p %d JSON.GET product:1:details name", port);
+    cr_expect(strstr(output, "Product 1") != NULL, "%s", output);
     cr_expect_eq(
         shell_run(SHOW_MS, &output, "env %s %s stop", environment, script), 0, "%s", output);
     cr_expect(strstr(output, "The data is still in ./demo") != NULL, "%s", output);

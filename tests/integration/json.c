@@ -244,7 +244,11 @@ Test(json, each_match_gets_its_own_copy)
     node_expect(node, "[0]", "JSON.GET d $[0]");
 }
 
-enum { DOCUMENTS = 40 };
+/* Documents that are never changed: one for each way in which a root is stored. */
+static const char *const kinds[] = { "null", "true", "-1", "1.10", "-9223372036854775808", "''",
+    "'a text with \\u0000, \\' and é'", "[]", "{}", "[[[[[[{'':[{}]}]]]]],1e3]" };
+
+enum { DOCUMENTS = 40, KINDS = sizeof(kinds) / sizeof(*kinds) };
 
 static void create_documents(struct node *node)
 {
@@ -254,6 +258,8 @@ static void create_documents(struct node *node)
     for (int i = 0; i < DOCUMENTS; i++)
         node_expect(node, "OK", "JSON.SET {d}%d $ %s", i,
             quote(scratch_printf("{%s'n':%d,'o':{'list':[null,true],'text':''}}", large, i)));
+    for (int i = 0; i < KINDS; i++)
+        node_expect(node, "OK", "JSON.SET {d}%d $ %s", DOCUMENTS + i, quote(kinds[i]));
 }
 
 /* None of these changes gives the same result if it is applied twice. */
@@ -272,6 +278,11 @@ static const char *all_documents(struct node *node)
     const char *text = "";
     for (int i = 0; i < DOCUMENTS; i++)
         text = scratch_printf("%s%s", text, node_text(node, "JSON.GET {d}%d", i));
+    for (int i = 0; i < KINDS; i++) {
+        const redisReply *reply =
+            client_command_kept(node_client(node), "JSON.GET {d}%d", DOCUMENTS + i);
+        cr_expect_str_eq(reply->str, quote(kinds[i]));
+    }
     return text;
 }
 
@@ -282,7 +293,7 @@ Test(json, a_snapshot_has_the_documents_of_its_beginning)
     const char *before = all_documents(node);
     node_expect(node, "Background*", "BGSAVE");
     wait_until(20000, node_info_number(node, "current_save_keys_processed") > 0);
-    cr_expect_eq(node_info_number(node, "current_save_keys_total"), DOCUMENTS);
+    cr_expect_eq(node_info_number(node, "current_save_keys_total"), DOCUMENTS + KINDS);
     change_documents(node);
     node_expect(node, "1", "JSON.DEL {d}0 $.o");
     node_expect(node, "OK", "CONFIG SET rdb-key-save-delay 0");
@@ -290,6 +301,21 @@ Test(json, a_snapshot_has_the_documents_of_its_beginning)
     node_kill(node);
     node_restart(node);
     cr_expect(strcmp(all_documents(node), before) == 0);
+}
+
+Test(json, documents_survive_an_atomic_slot_migration)
+{
+    struct cluster *cluster = cluster_start(2, 0, "cluster-node-timeout 15000\n");
+    struct node *source = cluster_owner_of_key(cluster, "{d}");
+    struct node *target = cluster->nodes[source == cluster->nodes[0]];
+    int slot = (int)node_integer(source, "CLUSTER KEYSLOT {d}");
+    create_documents(source);
+    change_documents(source);
+    const char *expected = all_documents(source);
+    node_expect(
+        source, "OK", "CLUSTER MIGRATESLOTS SLOTSRANGE %d %d NODE %s", slot, slot, node_id(target));
+    wait_until(30000, strcmp(node_text(target, "EXISTS {d}0"), "1") == 0);
+    cr_expect(strcmp(all_documents(target), expected) == 0);
 }
 
 Test(json, documents_survive_full_sync_slot_move_and_failover)
@@ -305,7 +331,7 @@ Test(json, documents_survive_full_sync_slot_move_and_failover)
 
     node_expect(target, "OK", "CLUSTER SETSLOT %d IMPORTING %s", slot, node_id(source));
     node_expect(source, "OK", "CLUSTER SETSLOT %d MIGRATING %s", slot, node_id(target));
-    for (int i = 0; i < DOCUMENTS; i++)
+    for (int i = 0; i < DOCUMENTS + KINDS; i++)
         node_expect(source, "OK", "MIGRATE 127.0.0.1 %d {d}%d 0 30000", node_port(target), i);
     node_expect(target, "OK", "CLUSTER SETSLOT %d NODE %s", slot, node_id(target));
     node_expect(source, "OK", "CLUSTER SETSLOT %d NODE %s", slot, node_id(target));
@@ -316,8 +342,12 @@ Test(json, documents_survive_full_sync_slot_move_and_failover)
         20000, strcmp(node_text(replica, "CLUSTER REPLICATE %s", node_id(target)), "OK") == 0);
     change_documents(target);
     cluster_wait_ok(cluster, 30000);
+    wait_until(20000, node_in_sync(replica, target));
+    int64_t offset = node_info_number(target, "master_repl_offset");
     change_documents(target);
     expected = all_documents(target);
+    cr_expect_lt(node_info_number(target, "master_repl_offset") - offset, (int64_t)strlen(expected),
+        "the replica must receive the changes, not the documents");
     wait_until(20000, node_in_sync(replica, target));
     node_expect(replica, "OK", "CLUSTER FAILOVER TAKEOVER");
     wait_until(20000, node_has_role(replica, "master"));
