@@ -37,8 +37,9 @@ struct document_change {
 
 /* Finds the one command that turns the value at a path from one compact text into another. With
  * several commands, a later one could fail after an earlier one has removed something. If there are
- * several differences, it replaces the smallest container that has them all. So it does for an object
- * whose members were reordered; the position of a new member doesn't count. The caller frees the path of the result. */
+ * several differences, it replaces the smallest container that has them all. An object whose
+ * members were reordered is replaced, too; the position of a new member doesn't count. The caller
+ * frees the path of the result. */
 struct document_change document_compare(struct bytes path, struct bytes old, struct bytes new);
 
 #endif
