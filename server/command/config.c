@@ -56,7 +56,10 @@ static void config_command_get(struct call *call)
 {
     struct selection selection = { .call = call };
     struct reply_mark mark = reply_deferred(call->reply);
-    config_each(config_command_matches, config_command_reply_match, &selection);
+    if (call->argc == 3 && !glob_is_pattern(call->argv[2]))
+        config_visit_one(call->argv[2], config_command_reply_match, &selection);
+    else
+        config_each(config_command_matches, config_command_reply_match, &selection);
     reply_deferred_map(call->reply, mark, selection.count);
 }
 

@@ -85,47 +85,42 @@ bool config_may_change_while_loading(struct bytes name)
 
 /* ---- All directives ---- */
 
-/* A name or an alias, to sort both together. */
-struct named {
-    const char *name;
-    const struct directive *row;
-};
-
-static int config_compare_names(const void *a, const void *b)
-{
-    return strcmp(((const struct named *)a)->name, ((const struct named *)b)->name);
-}
-
 /* Some programs set everything that CONFIG GET * shows, except what they know to be immutable in
  * Redis 7.0. So immutable directives from later versions are hidden, as are directives for
  * tests. */
-static bool config_is_hidden(const struct named *named)
+static bool config_is_hidden(const struct directive_name *named)
 {
     bool is_alias = named->name == named->row->alias;
     return named->row->flags & (is_alias ? DIRECTIVE_ALIAS_HIDDEN : DIRECTIVE_HIDDEN);
 }
 
+/* text: a buffer for the value, which the caller frees. */
+static void config_visit(
+    const struct directive_name *named, struct buffer *text, config_visit_fn *visit, void *arg)
+{
+    struct config_value value;
+    config_value_read(named->row, &value);
+    text->len = 0;
+    named->row->type->format(named->row, &value, text);
+    config_value_free(&value);
+    visit(arg, named->name, text->len ? buffer_bytes(text) : BYTES(""));
+}
+
 void config_each(config_wants_fn *wants, config_visit_fn *visit, void *arg)
 {
-    struct named all[2 * DIRECTIVES_MAX];
-    size_t count = 0;
-    for (const struct directive *row = config_directives; row->name; row++) {
-        const struct named names[] = { { row->name, row }, { row->alias, row } };
-        for (size_t i = 0; i < 2 && names[i].name; i++)
-            if (!wants || wants(arg, names[i].name, config_is_hidden(&names[i])))
-                all[count++] = names[i];
-    }
-    qsort(all, count, sizeof(all[0]), config_compare_names);
     struct buffer text = { 0 };
-    for (size_t i = 0; i < count; i++) {
-        struct config_value value;
-        config_value_read(all[i].row, &value);
-        text.len = 0;
-        all[i].row->type->format(all[i].row, &value, &text);
-        config_value_free(&value);
-        struct bytes shown = text.len ? buffer_bytes(&text) : BYTES("");
-        visit(arg, all[i].name, shown);
-    }
+    for (const struct directive_name *named = directive_names(); named->name; named++)
+        if (!wants || wants(arg, named->name, config_is_hidden(named)))
+            config_visit(named, &text, visit, arg);
+    buffer_free(&text);
+}
+
+void config_visit_one(struct bytes name, config_visit_fn *visit, void *arg)
+{
+    const struct directive_name *named = directive_find_name(name);
+    struct buffer text = { 0 };
+    if (named)
+        config_visit(named, &text, visit, arg);
     buffer_free(&text);
 }
 

@@ -371,6 +371,8 @@ enum config_outcome config_change(const struct config_pair *pairs, size_t count,
 typedef bool config_wants_fn(void *arg, const char *name, bool hidden);
 typedef void config_visit_fn(void *arg, const char *name, struct bytes value);
 void config_each(config_wants_fn *wants, config_visit_fn *visit, void *arg);
+/* The same for the directive with this name, in upper or lower case, if there is one. */
+void config_visit_one(struct bytes name, config_visit_fn *visit, void *arg);
 /* Whether the directive holds a password, which the slow log and MONITOR must not show. */
 bool config_is_secret(struct bytes name);
 /* Whether CONFIG SET may change the directive while the data is being loaded. */

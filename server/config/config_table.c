@@ -634,11 +634,3 @@ const struct directive config_directives[] = {
 };
 _Static_assert(sizeof(config_directives) / sizeof(config_directives[0]) <= DIRECTIVES_MAX,
     "DIRECTIVES_MAX must be raised");
-
-const struct directive *directive_find(struct bytes name)
-{
-    for (const struct directive *row = config_directives; row->name; row++)
-        if (bytes_is(name, row->name) || (row->alias && bytes_is(name, row->alias)))
-            return row;
-    return NULL;
-}

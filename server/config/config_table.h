@@ -48,7 +48,16 @@ struct directive {
 /* In the order of their names; the last row has no name. */
 extern const struct directive config_directives[];
 
-/* By name or alias, without regard to case; NULL: there is none. */
+/* The name or the alias of a directive. */
+struct directive_name {
+    const char *name;
+    const struct directive *row;
+};
+
+/* All names in alphabetical order, followed by one that is NULL. Any thread. */
+const struct directive_name *directive_names(void);
+/* Both search by name or alias, without regard to case; NULL: there is none. */
+const struct directive_name *directive_find_name(struct bytes name);
 const struct directive *directive_find(struct bytes name);
 
 #endif

@@ -7,6 +7,7 @@
 #include "tests/support/file.h"
 #include "tests/support/scratch.h"
 #include <criterion/criterion.h>
+#include <ctype.h>
 #include <sched.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -52,6 +53,17 @@ static const char *value_of(const char *name)
     return search.value;
 }
 
+static void expect_found_by_name(void *arg, const char *name, struct bytes value)
+{
+    struct search search = { name, NULL };
+    char *other = scratch_printf("%c%s", toupper(name[0]), name + 1);
+    config_visit_one((struct bytes){ other, strlen(name) + 1 }, note_value, &search);
+    config_visit_one((struct bytes){ other, strlen(name) - 1 }, note_value, &search);
+    cr_assert_null(search.value, "%s is found by a longer or shorter name", name);
+    config_visit_one(bytes_of(other), note_value, &search);
+    cr_assert(search.value && bytes_equal(bytes_of(search.value), value), "%s is not found", name);
+}
+
 static void expect_value(const char *name, const char *value)
 {
     const char *is = value_of(name);
@@ -86,6 +98,12 @@ Test(config, defaults_are_those_of_redis)
     char *dir = getcwd(NULL, 0);
     expect_value("dir", dir);
     free(dir);
+}
+
+Test(config, every_directive_is_found_by_its_name_in_either_case)
+{
+    expect_loaded("");
+    config_each(NULL, expect_found_by_name, NULL);
 }
 
 Test(config, workers_are_as_many_as_cores_but_eight_at_most)
