@@ -83,18 +83,31 @@ static void set_random_pop_one(struct call *call, struct key *key)
         collection_delete(call, key);
 }
 
+/* Removes the drawn members. Those of a listpack go last to first, so that each is still at the
+ * offset that it has in the copy, and need not be searched for. */
+static void set_random_remove_drawn(struct set *set, const struct set_sample *drawn, size_t count)
+{
+    for (size_t i = count; i-- > 0;) {
+        if (drawn->pack) {
+            const unsigned char *at =
+                listpack_first(set->value) + (drawn->elements[i] - listpack_first(drawn->pack));
+            set->value = listpack_remove(set->value, &at, 1);
+        } else {
+            char scratch[NUMBER_TEXT_MAX];
+            struct set_member member = set_random_drawn_member(drawn, i, scratch);
+            set_remove(set, &member);
+        }
+    }
+}
+
 /* `wanted` members; the set has more. They are journaled as SREMs of up to BATCH members each. A
- * member's text is valid until it is removed, so each batch is added to the reply and journaled
- * first. */
+ * member's text is valid until it is removed, so that comes last. */
 static void set_random_pop_several(struct call *call, struct key *key, size_t wanted)
 {
     enum { BATCH = 1024 };
     size_t size = wanted < BATCH ? wanted : BATCH;
     struct bytes *argv = memory_alloc((2 + size) * sizeof(*argv));
-    struct {
-        struct set_member member;
-        char scratch[NUMBER_TEXT_MAX];
-    } *batch = memory_alloc(size * sizeof(*batch));
+    char(*scratch)[NUMBER_TEXT_MAX] = memory_alloc(size * sizeof(*scratch));
     argv[0] = BYTES("SREM");
     argv[1] = call->argv[1];
     struct set set = set_key_begin_change(call, key);
@@ -103,15 +116,13 @@ static void set_random_pop_several(struct call *call, struct key *key, size_t wa
     for (size_t done = 0; done < wanted;) {
         int count = 0;
         for (; count < BATCH && done < wanted; count++, done++) {
-            batch[count].member = set_random_drawn_member(&drawn, done, batch[count].scratch);
-            argv[2 + count] = batch[count].member.text;
+            argv[2 + count] = set_random_drawn_member(&drawn, done, scratch[count]).text;
             reply_bulk(call->reply, argv[2 + count]);
         }
         call_effect(call, argv, 2 + count);
-        for (int i = 0; i < count; i++)
-            set_remove(&set, &batch[i].member);
     }
-    free(batch);
+    set_random_remove_drawn(&set, &drawn, wanted);
+    free(scratch);
     free(argv);
     set_random_free_drawn(&drawn);
     set_key_end_change(call, key, &set);

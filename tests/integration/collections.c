@@ -434,3 +434,19 @@ Test(collections, only_fields_that_expire_need_memory_for_that)
             more > 0 && more <= 8 * timed + FIELDS, "%lld bytes for %d", (long long)more, timed);
     }
 }
+
+/* The members of the listpack have different lengths, and the hash table takes several batches. */
+Test(collections, spop_removes_exactly_the_members_that_it_returns)
+{
+    static const char script[] =
+        "local n = tonumber(ARGV[1]) "
+        "for i = 1, n do redis.call('SADD', KEYS[1], ARGV[2]:rep(i % 40) .. i) end "
+        "local encoding = redis.call('OBJECT', 'ENCODING', KEYS[1]) "
+        "local popped = redis.call('SPOP', KEYS[1], n / 2) "
+        "local left = redis.call('SCARD', KEYS[1]) "
+        "return encoding .. ' ' .. left .. ' ' .. redis.call('SADD', KEYS[1], unpack(popped))";
+    struct node *node = node_start("");
+    node_expect(node, "intset 50 50", "EVAL %s 1 a 100 %s", script, "");
+    node_expect(node, "listpack 50 50", "EVAL %s 1 b 100 m", script);
+    node_expect(node, "hashtable 1500 1500", "EVAL %s 1 c 3000 m", script);
+}
