@@ -46,9 +46,10 @@ void libraries_free(struct libraries *list)
 
 static void libraries_copy_current(struct libraries *to)
 {
-    *to = (struct libraries){ 0 };
-    for (size_t i = 0; i < libraries_current.count; i++)
-        libraries_append(to, libraries_current.items[i]);
+    to->count = libraries_current.count;
+    to->items = memory_alloc((to->count + 1) * sizeof(struct library *));
+    for (size_t i = 0; i < to->count; i++)
+        to->items[i] = library_hold(libraries_current.items[i]);
 }
 
 void libraries_copy(struct libraries *list)
