@@ -4,6 +4,7 @@
 #include "tests/support/simulation.h"
 
 #include "common/memory.h"
+#include "server/cluster/gossip.h"
 #include <criterion/criterion.h>
 #include <endian.h>
 #include <inttypes.h>
@@ -242,7 +243,7 @@ static void sim_accept_connection(struct sim *sim, struct connection *connection
 {
     unsigned from = connection->node[0], to = connection->node[1];
     struct sim_node *target = &sim->nodes[to];
-    if (!connection->open[0])
+    if (!connection->open[0] || connection->established)
         return;
     if (sim->cut[from][to] || sim->cut[to][from] || !target->powered ||
         sim->nodes[from].drops_connects) {
@@ -624,7 +625,7 @@ int64_t sim_doubled(const struct sim *sim)
 /* Between two events nothing changes but the time. */
 static void sim_move_time(struct sim *sim, int64_t to)
 {
-    if (to > sim->now && sim_has_two_writers(sim))
+    if (to > sim->now && !sim->options.is_idle && sim_has_two_writers(sim))
         sim->doubled += to - sim->now;
     sim->now = to;
 }
@@ -636,8 +637,9 @@ void sim_run(struct sim *sim, int64_t ms)
         struct event event = sim_take_event(sim);
         sim_move_time(sim, event.time);
         sim_run_event(sim, &event);
-        cr_assert_not(sim_has_conflict(sim), "seed %" PRIu64 ", at %" PRId64 " ms: %s",
-            sim->options.seed, sim->now - start_of_time, sim->reason);
+        cr_assert(sim->options.is_idle || !sim_has_conflict(sim),
+            "seed %" PRIu64 ", at %" PRId64 " ms: %s", sim->options.seed, sim->now - start_of_time,
+            sim->reason);
     }
     sim_move_time(sim, end);
 }
@@ -686,22 +688,95 @@ static void sim_launch(struct sim *sim, unsigned index)
     sim_apply_effects(sim, index);
 }
 
+static void sim_write_ip(char *ip, unsigned index)
+{
+    snprintf(ip, ADDRESS_IP_MAX, "10.0.%u.%u", index / 250, index % 250 + 1);
+}
+
+/* Gives each node the nodes.conf that it would have after sim_form. */
+static void sim_write_formed_configs(struct sim *sim)
+{
+    unsigned count = sim->options.nodes, primaries = sim->options.primaries;
+    struct node_id ids[SIM_NODES_MAX] = { 0 };
+    for (unsigned i = 0; i < count; i++) {
+        for (unsigned digit = 0; digit < NODE_ID_LEN; digit++)
+            ids[i].text[digit] = "0123456789abcdef"[sim_random(sim, 16)];
+        unsigned shard = i % primaries;
+        struct topology_node line = { .address = { .port = SIM_PORT, .bus_port = SIM_BUS_PORT },
+            .flags = i == shard ? NODE_PRIMARY : NODE_REPLICA,
+            .config_epoch = shard + 1 };
+        sim_write_ip(line.address.ip, i);
+        line.id = ids[i];
+        line.shard_id = ids[shard];
+        if (i == shard)
+            slot_set_add_range(
+                &line.slots, i * SLOT_COUNT / primaries, (i + 1) * SLOT_COUNT / primaries - 1);
+        else
+            line.primary = line.shard_id;
+        for (unsigned at = 0; at < count; at++) {
+            line.flags = (line.flags & ~(unsigned)NODE_MYSELF) | (at == i ? NODE_MYSELF : 0);
+            topology_write_node(&sim->nodes[at].saved, &line, true);
+        }
+    }
+}
+
+/* Sets what the first PING and PONG on a connection would have set. */
+static void sim_skip_greeting(struct sim *sim, struct connection *connection, uint64_t digest)
+{
+    struct sim_node *from = &sim->nodes[connection->node[0]],
+                    *to = &sim->nodes[connection->node[1]];
+    connection->open[1] = connection->established = true;
+    connection->link[1] = cluster_link_accepted(to->cluster, from->ip, to->ip, sim->now);
+    sim_add_link(to, connection->link[1], connection);
+    struct cluster_link *out = links_find(from->cluster, connection->link[0]),
+                        *in = links_find(to->cluster, connection->link[1]);
+    links_set_sender(to->cluster, in, sim_node_seen_by(sim, to->index, from->index));
+    out->connected = true;
+    if (!sim_is_redis(from) && !sim_is_redis(to)) {
+        out->peer = in->peer = LINK_PEER_COMPACT;
+        out->digest = in->digest = digest;
+    }
+    struct cluster_node *node = out->node;
+    node->flags |= NODE_EXTENSIONS | NODE_LIGHT_HEADER;
+    node->knows_shards = node->refusals.was_up = true;
+    node->answered = node->data_received = node->pong_received =
+        sim->now - (int64_t)sim_random(sim, (uint64_t)sim->options.node_timeout / 2);
+}
+
+/* Connects all nodes without a message. */
+static void sim_connect_all(struct sim *sim)
+{
+    struct message message = { 0 };
+    gossip_shorten(sim->nodes[0].cluster, &(struct cluster_link){ 0 }, &message, NULL, NULL);
+    for (unsigned i = 0; i < sim->options.nodes; i++) {
+        links_tick(sim->nodes[i].cluster);
+        sim_apply_effects(sim, i);
+        sim->nodes[i].cluster->lease = (struct lease){ .is_outdated = true };
+    }
+    for (size_t i = 0; i < sim->connection_count; i++)
+        sim_skip_greeting(sim, sim->connections[i], message.digest);
+}
+
 struct sim *sim_create(const struct sim_options *options)
 {
     struct sim *sim = memory_alloc_zeroed(1, sizeof(*sim));
     sim->options = *options;
     sim->random = options->seed * 0x2545f4914f6cdd1d + 1;
     sim->now = start_of_time;
+    if (options->is_idle)
+        sim_write_formed_configs(sim);
     for (unsigned i = 0; i < options->nodes; i++) {
         struct sim_node *node = &sim->nodes[i];
         node->sim = sim;
         node->index = i;
         node->powered = true;
-        snprintf(node->ip, sizeof(node->ip), "10.0.0.%u", i + 1);
+        sim_write_ip(node->ip, i);
         sim_launch(sim, i);
         sim_add_event(sim, sim->now + (int64_t)sim_random(sim, TICK), EVENT_TICK, i, NULL);
     }
     sim_add_event(sim, sim->now, EVENT_REPLICATION, 0, NULL);
+    if (options->is_idle)
+        sim_connect_all(sim);
     return sim;
 }
 

@@ -22,7 +22,7 @@
 #include "server/cluster/saved_state.h"
 
 enum {
-    SIM_NODES_MAX = 250,
+    SIM_NODES_MAX = 1000,
     SIM_REASON_MAX = 256,
     SIM_PORT = 7000,
     SIM_BUS_PORT = 17000,
@@ -40,6 +40,9 @@ struct sim_options {
     unsigned loss;     /* how many of 1000 packets are lost */
     int migration_barrier;
     uint32_t redis; /* bit i % 32: node i has the rules of redis-server; see above */
+    /* For measuring large clusters without faults. sim_create returns the nodes formed and
+     * connected, and sim_run doesn't look for conflicts: both would take too long otherwise. */
+    bool is_idle;
 };
 
 /* ---- Making a cluster ---- */

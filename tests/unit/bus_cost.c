@@ -1,5 +1,6 @@
 /* What an idle cluster sends on its bus, in the simulation. Half of the nodes are primaries.
- * SIM_NODES=N and SIM_TIMEOUT=MS set the size and the node timeout, and print the figures. */
+ * SIM_NODES=N and SIM_TIMEOUT=MS set the size and the node timeout, and print the figures.
+ * SIM_SECONDS=N sets for how long they are measured. */
 #include "tests/support/simulation.h"
 #include <criterion/criterion.h>
 #include <stdio.h>
@@ -7,7 +8,20 @@
 
 struct traffic {
     double messages, bytes;
+    double between_primaries; /* of the messages */
 };
+
+/* The PINGs that a primary has sent to other primaries, and their PONGs. */
+static double count_between_primaries(const struct cluster *cluster)
+{
+    uint64_t sum = 0;
+    for (size_t i = 0; i < cluster->nodes.count && node_votes(cluster->myself); i++) {
+        const struct cluster_node *node = cluster->nodes.items[i];
+        if (node_votes(node) && link_is_up(node))
+            sum += node->link->pings + node->link->pongs;
+    }
+    return (double)sum;
+}
 
 static struct traffic count_sent(struct sim *sim)
 {
@@ -17,6 +31,7 @@ static struct traffic count_sent(struct sim *sim)
             sum.messages += (double)sim_cluster(sim, i)->sent[type];
             sum.bytes += (double)sim_cluster(sim, i)->bytes_sent[type];
         }
+        sum.between_primaries += count_between_primaries(sim_cluster(sim, i));
     }
     return sum;
 }
@@ -34,22 +49,27 @@ static struct traffic measure(uint32_t redis)
         .node_timeout = environment_number("SIM_TIMEOUT", 15000),
         .delay_max = 2,
         .migration_barrier = 1,
-        .redis = redis };
+        .redis = redis,
+        .is_idle = getenv("SIM_NODES") != NULL };
     cr_assert(options.nodes >= 6 && options.nodes <= SIM_NODES_MAX);
     options.primaries = options.nodes / 2;
     struct sim *sim = sim_create(&options);
-    sim_form(sim);
-    sim_run(sim, 2 * options.node_timeout);
+    if (!options.is_idle)
+        sim_form(sim);
+    sim_run(sim, options.node_timeout);
     struct traffic before = count_sent(sim);
-    sim_run(sim, 4 * options.node_timeout);
+    int64_t ms = 1000 * environment_number("SIM_SECONDS", 60);
+    sim_run(sim, ms);
     struct traffic after = count_sent(sim);
+    cr_assert(sim_is_settled(sim), "%s", sim_reason(sim));
     sim_free(sim);
-    double node_seconds = options.nodes * 4.0 * (double)options.node_timeout / 1000;
+    double node_seconds = options.nodes * (double)ms / 1000;
     struct traffic each = { (after.messages - before.messages) / node_seconds,
-        (after.bytes - before.bytes) / node_seconds };
+        (after.bytes - before.bytes) / node_seconds,
+        (after.between_primaries - before.between_primaries) / node_seconds };
     if (getenv("SIM_NODES") != NULL)
-        printf("%s messages: %.1f messages and %.0f bytes per second and node, %.0f bytes each\n",
-            redis != 0 ? "full" : "compact", each.messages, each.bytes, each.bytes / each.messages);
+        printf("%s messages: %.1f per second and node (%.1f between primaries), %.0f bytes\n",
+            redis != 0 ? "full" : "compact", each.messages, each.between_primaries, each.bytes);
     return each;
 }
 
