@@ -61,6 +61,7 @@ struct move_crossing {
     bool open[2];        /* by end: a slot of others is open there, see enum crossing_end */
     char found[300];     /* by the current check; empty: nothing */
     bool sure;           /* another move is known to be running there */
+    bool target_hangs;   /* the current check has waited for it in vain */
     uint64_t seen, last; /* slots opened by others, in this check and in the previous one */
     uint64_t stale;      /* the same for slots whose move was abandoned */
     int64_t changed_at;  /* when `last` changed */
@@ -284,6 +285,9 @@ void step_move_slot_continue(struct moving_slot *slot);
 void step_move_slot_close(struct moving_slot *slot);
 /* The part of step_move_slot_close that follows the check for other moves. */
 void step_move_slot_take(struct moving_slot *slot);
+
+/* The limit of one ordinary request. */
+int64_t step_move_request_ms(const struct operation *operation);
 
 /* Begins to move the slot whose number and text are set; all else but the timer is zero. */
 void step_move_slot_begin(struct moving_slot *slot);

@@ -12,7 +12,8 @@
  * than FRESH_MS. A tool that moves one slot after the other has none open in between; then its last
  * command shows it.
  *
- * An open slot whose move was interrupted is no reason to wait. */
+ * An open slot whose move was interrupted is no reason to wait. A target that hangs ends the move:
+ * it may be running a MIGRATE of another program. */
 #include "console/client/client.h"
 #include "console/client/reply.h"
 #include "console/model/format.h"
@@ -29,7 +30,7 @@ enum {
     REST_MS = 200,       /* at least; and at most this much more: */
     REST_MORE_MS = 1000,
     TELL_MS = 1500,           /* when the user is told of the wait */
-    LIMIT_MS = 60000,         /* of a query: the node may run a MIGRATE first */
+    LIMIT_MS = 60000,         /* of a query to the source, which may run a MIGRATE first */
     WAIT_MAX_MS = 3600 * 1000 /* for another move that is running */
 };
 
@@ -107,14 +108,11 @@ static void step_crossing_is_clear(struct operation *operation)
         step_move_begin(operation);
 }
 
-static void step_crossing_give_up(struct operation *operation)
+/* Fails the waiting slots, or the step if there are none. */
+static void step_crossing_fail(struct operation *operation, int node, const char *text)
 {
     struct step_move *move = operation->move;
     struct moving_slot *first = NULL;
-    char text[400];
-    snprintf(text, sizeof text,
-        "%s. Wait until that move finishes; slotctl fix closes slots that were left open",
-        move->crossing.found);
     move->crossing.resting = false;
     for (size_t i = 0; i < MOVE_SLOTS; i++) {
         struct moving_slot *slot = &move->slots[i];
@@ -123,16 +121,25 @@ static void step_crossing_give_up(struct operation *operation)
         slot->on_clear = NULL;
         if (first == NULL)
             first = slot;
-        step_move_slot_failed(slot, move->source, "the move", text);
+        step_move_slot_failed(slot, node, "the move", text);
         if (operation->report.outcome != OPERATION_RUNNING)
             return;
     }
     if (first == NULL) {
         snprintf(move->failure, sizeof move->failure, "%s", text);
-        move->failed_at = move->source;
+        move->failed_at = node;
         move->failing = true;
         step_move_begin(operation);
     }
+}
+
+static void step_crossing_give_up(struct operation *operation)
+{
+    char text[400];
+    snprintf(text, sizeof text,
+        "%s. Wait until that move finishes; slotctl fix closes slots that were left open",
+        operation->move->crossing.found);
+    step_crossing_fail(operation, operation->move->source, text);
 }
 
 static void step_crossing_on_target_closed(
@@ -212,6 +219,8 @@ static void step_crossing_answered(struct operation *operation)
         return;
     if (crossing->found[0] != '\0')
         step_crossing_is_found(operation);
+    else if (crossing->target_hangs)
+        step_crossing_fail(operation, operation->move->target, "the target doesn't answer");
     else
         step_crossing_is_clear(operation);
 }
@@ -221,6 +230,21 @@ static void step_crossing_answered(struct operation *operation)
 static enum crossing_end step_crossing_end_of(const struct operation *operation, int node)
 {
     return node == operation->move->source ? CROSSING_SOURCE : CROSSING_TARGET;
+}
+
+/* The target has as much time as for the other commands of the move. */
+static int64_t step_crossing_limit(const struct operation *operation, int node)
+{
+    return node == operation->move->source ? LIMIT_MS : step_move_request_ms(operation);
+}
+
+/* A target that refuses connections runs no MIGRATE, and fails the next command of the move. */
+static void step_crossing_note_silence(struct operation *operation, int node, redisReply *reply)
+{
+    struct move_crossing *crossing = &operation->move->crossing;
+    if (reply == NULL && node == operation->move->target &&
+        client_now() - crossing->asked_at >= step_crossing_limit(operation, node))
+        crossing->target_hangs = true;
 }
 
 static void step_crossing_write_found(
@@ -251,6 +275,7 @@ static void step_crossing_on_clients(
     struct bytes list;
     struct other other;
     struct slot_set slots;
+    step_crossing_note_silence(operation, node, reply);
     if (error != NULL || !reply_text(reply, &list)) {
         /* The user isn't permitted to see the list. */
         if (crossing->open[end])
@@ -292,6 +317,7 @@ static void step_crossing_on_nodes(
     struct bytes text;
     struct model_view view = { 0 };
     struct error wrong;
+    step_crossing_note_silence(operation, node, reply);
     crossing->open[end] = false;
     if (error == NULL && reply_text(reply, &text) && model_view_parse(text, &view, &wrong)) {
         for (size_t i = 0; i < view.move_count; i++) {
@@ -303,9 +329,10 @@ static void step_crossing_on_nodes(
         }
         model_view_free(&view);
     }
-    if (crossing->open[end] || !crossing->begun || crossing->since != 0)
-        step_ask_on(operation, node, STEP_NAMED_CONNECTION, STEP_TRIES, LIMIT_MS,
-            step_crossing_on_clients, NULL, list, 2);
+    if (!crossing->target_hangs &&
+        (crossing->open[end] || !crossing->begun || crossing->since != 0))
+        step_ask_on(operation, node, STEP_NAMED_CONNECTION, STEP_TRIES,
+            step_crossing_limit(operation, node), step_crossing_on_clients, NULL, list, 2);
     else
         step_crossing_answered(operation);
 }
@@ -319,12 +346,12 @@ static void step_crossing_look(struct operation *operation)
         return;
     move->crossing.unanswered = 2;
     move->crossing.found[0] = '\0';
-    move->crossing.sure = false;
+    move->crossing.sure = move->crossing.target_hangs = false;
     move->crossing.seen = 0;
     move->crossing.asked_at = client_now();
     for (size_t i = 0; i < 2; i++)
-        step_ask_on(operation, ends[i], STEP_NAMED_CONNECTION, STEP_TRIES, LIMIT_MS,
-            step_crossing_on_nodes, NULL, nodes, 2);
+        step_ask_on(operation, ends[i], STEP_NAMED_CONNECTION, STEP_TRIES,
+            step_crossing_limit(operation, ends[i]), step_crossing_on_nodes, NULL, nodes, 2);
 }
 
 void step_crossing_begin(struct operation *operation)

@@ -34,14 +34,18 @@ static const char *step_slot_node_id(const struct operation *operation, int node
     return operation->plan.nodes[node].id.text;
 }
 
+int64_t step_move_request_ms(const struct operation *operation)
+{
+    return operation->options.request_ms > 0 ? operation->options.request_ms
+                                             : client_options(operation->client)->request_ms;
+}
+
 /* The source may answer only after the MIGRATEs that run there. */
 static int64_t step_slot_limit(const struct operation *operation, int node)
 {
     const struct step_move *move = operation->move;
-    int64_t limit = operation->options.request_ms > 0
-                        ? operation->options.request_ms
-                        : client_options(operation->client)->request_ms;
-    return limit + (node == move->source ? (int64_t)move->migrating * MIGRATE_LIMIT_MS : 0);
+    return step_move_request_ms(operation) +
+           (node == move->source ? (int64_t)move->migrating * MIGRATE_LIMIT_MS : 0);
 }
 
 /* Each moving slot has its own connections to source and target. */

@@ -498,11 +498,13 @@ Test(console_change, reshard_whose_target_dies, LONG_TEST)
  * failed, too. */
 static void reshard_whose_target_hangs(void)
 {
-    struct cluster *cluster = cluster_start(3, 1, "cluster-node-timeout 5000\n");
+    struct cluster *cluster =
+        cluster_start(3, 1, "cluster-node-timeout 5000\nrepl-diskless-sync-delay 0\n");
     struct node *source = cluster->nodes[0], *target = cluster->nodes[2];
     int port = node_port(cluster->nodes[1]);
     pid_t pid = begin_reshard(cluster, port);
     node_pause(target);
+    wait_until(120000, slotctl_has_ended(pid));
     cr_expect_eq(end_reshard(pid), 1, "%s", slotctl_output);
     const char *command = continuation();
     cr_expect_str_eq(node_role(source), "master");
