@@ -286,11 +286,13 @@ static void key_elements_draw(struct tui *tui, void *state, struct area area)
     snprintf(facts, sizeof facts, "%s of %s %s  %s", elements->type->name,
         format_count(&all, length), length == 1 ? elements->type->element : elements->type->several,
         elements->facts);
-    draw_shortened(area, 1, 1, area.cols - 2, theme_style(ROLE_DIM), facts);
+    bool loading = elements->count == 0 && !elements->complete;
+    draw_shortened(
+        area, 1, 1, area.cols - 2, theme_style(ROLE_DIM), loading ? "loading..." : facts);
     bool at_end = list->scroll.cursor >= list->scroll.count - 1;
     if (at_end && !elements->waits && !elements->complete && elements->count < ELEMENTS_READ_MAX)
         key_elements_ask(elements);
-    int more = !elements->complete || elements->trouble[0] != '\0';
+    int more = (!elements->complete && !loading) || elements->trouble[0] != '\0';
     list_draw(list, area_rows(area, HEAD_ROWS, area.rows - HEAD_ROWS - more));
     if (elements->trouble[0] != '\0')
         draw_text(area, area.rows - 1, 1, theme_style(ROLE_BAD_TEXT), elements->trouble);
