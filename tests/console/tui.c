@@ -445,9 +445,10 @@ Test(tui, adds_and_removes_nodes)
     terminal_wait(terminal, OPERATION_MS, "7 nodes  16384 slots");
     wait_until(SHOW_MS, strstr(node_text(added, "ROLE"), "slave") != NULL);
     terminal_wait(terminal, OPERATION_MS, "done in "); /* or this replaces the next message */
-    const char *events = file_read(output, NULL);      /* of another console */
-    cr_expect(
-        strstr(events, "is new") != NULL && strstr(events, "not connected") == NULL, "%s", events);
+    const char *events;                                /* of another console */
+    cr_expect(wait_for(SHOW_MS, strstr(events = file_read(output, NULL), "is new")) &&
+                  strstr(events, "not connected") == NULL,
+        "%s", events);
     kill(watch, SIGTERM);
     waitpid(watch, &status, 0);
     command(terminal, scratch_printf("failover %d", node_port(cluster->nodes[1])));

@@ -392,6 +392,7 @@ Test(tui_edits, members_are_never_merged)
     node_expect(node, "[blue]", "SMEMBERS a");
     cr_expect_gt(node_integer(node, "TTL a"), 4000);
 
+    terminal_wait(terminal, SHOW_MS, " blue\n");
     node_expect(node, "1", "SADD a green");
     press(terminal, "e", "change it to: blue");
     terminal_press(terminal, "C-u");
