@@ -22,7 +22,7 @@ struct full_resync {
 static struct raw *open_replica(struct node *primary)
 {
     struct raw *raw = raw_open(node_port(primary));
-    raw_expect(raw, "+OK\r\n", "REPLCONF listening-port 12345");
+    raw_expect(raw, "+OK\r\n", "REPLCONF listening-port 1"); /* nothing listens there */
     raw_expect(raw, "+OK\r\n", "REPLCONF capa eof capa psync2");
     return raw;
 }
@@ -272,15 +272,12 @@ Test(psync, snapshot_may_begin_with_its_length)
     cr_expect_null(file_find(node_folder(primary), ".part"), "the temporary file is still there");
 }
 
-/* The workers of a replica may have nothing else to do, so its own replicas must wake them. Without
- * that, the stream waits for the next tick, which comes after 100 ms or more. */
-Test(psync, stream_follows_the_snapshot_at_once)
+/* Whether the writes after a snapshot arrive quickly in four of five rounds. */
+static bool stream_follows_quickly(struct node *primary, struct node *replica)
 {
     enum { ROUNDS = 100, WRITES = 5, SLOW_MS = 50 };
-    struct node *primary = start_primary(""), *replica = node_start_replica(primary, "");
     int slow = 0;
-    wait_until(10000, node_in_sync(replica, primary));
-    for (int i = 0; i < ROUNDS; i++) {
+    for (int i = 0; i < ROUNDS && slow < ROUNDS / 5; i++) {
         struct raw *raw = raw_open(node_port(replica));
         raw_send_text(raw, "SYNC\r\n");
         read_bytes(raw, (size_t)strtol(read_line(raw, 10000) + 1, NULL, 10), 10000);
@@ -292,7 +289,17 @@ Test(psync, stream_follows_the_snapshot_at_once)
         slow += now_ms() - start > SLOW_MS;
         raw_close(raw);
     }
-    cr_expect_lt(slow, ROUNDS / 5, "%d of %d rounds were slow", slow, ROUNDS);
+    return slow < ROUNDS / 5;
+}
+
+/* The workers of a replica may have nothing else to do, so its own replicas must wake them. Without
+ * that, the stream waits for the next tick, which comes after 100 ms or more. A busy machine delays
+ * it as much, but not all the time. */
+Test(psync, stream_follows_the_snapshot_at_once)
+{
+    struct node *primary = start_primary(""), *replica = node_start_replica(primary, "");
+    wait_until(10000, node_in_sync(replica, primary));
+    wait_until(30000, stream_follows_quickly(primary, replica));
 }
 
 Test(psync, snapshot_begins_when_enough_replicas_wait)
@@ -365,7 +372,7 @@ Test(psync, failover_without_a_target_is_called_off)
     node_expect(primary, "OK", "FAILOVER TIMEOUT 500");
     wait_until(10000, strcmp(node_info(primary, "master_failover_state"), "no-failover") == 0);
     node_expect(primary, "OK", "SET k 2");
-    node_expect(primary, "OK", "FAILOVER TO 127.0.0.1 12345 FORCE TIMEOUT 200");
+    node_expect(primary, "OK", "FAILOVER TO 127.0.0.1 1 FORCE TIMEOUT 200");
     wait_until(
         10000, strcmp(node_info(primary, "master_failover_state"), "failover-in-progress") == 0);
     node_expect(primary, "-ERR FAILOVER already in progress.", "FAILOVER");
