@@ -152,7 +152,7 @@ Test(cluster, replica_that_is_reset_serves_none_of_its_old_keys)
     cr_assert(client_queue(admin, "CLUSTER RESET") && client_flush(admin));
     wait_until(20000, info_number(node_text(replica, "CLUSTER INFO"), "cluster_known_nodes") == 1);
     node_expect(replica, "OK", "CLUSTER ADDSLOTSRANGE 0 16383");
-    node_expect(replica, "OK", "SCRIPT KILL");
+    wait_until(20000, strcmp(node_text(replica, "SCRIPT KILL"), "OK") == 0);
     client_expect_next(admin, "OK");
     client_expect(admin, "0", "DBSIZE");
 }
@@ -244,6 +244,7 @@ static struct client *begin_endless_script(struct node *node)
                        "while true do end";
     cr_assert(client_queue(client, "EVAL %s 1 k", text) && client_flush(client));
     wait_until(10000, node_log_has(node, "the script runs"));
+    wait_until(10000, strstr(node_text(node, "FUNCTION KILL"), "-BUSY")); /* it can be killed */
     return client;
 }
 

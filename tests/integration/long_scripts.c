@@ -49,7 +49,7 @@ static int count_descriptors(struct node *node)
     return count;
 }
 
-/* A script holds the key until it is killed. Returns when it has begun. */
+/* A script holds the key until it is killed. Returns when SCRIPT KILL would find it. */
 static struct client *hold_key(struct node *node, const char *key)
 {
     static int number;
@@ -58,6 +58,7 @@ static struct client *hold_key(struct node *node, const char *key)
         "redis.log(redis.LOG_WARNING, 'script ' .. ARGV[1] .. ' runs') while true do end", key,
         ++number);
     wait_until(10000, node_log_has(node, scratch_printf("script %d runs", number)));
+    wait_until(10000, strstr(node_text(node, "FUNCTION KILL"), "-BUSY"));
     return holder;
 }
 
@@ -358,10 +359,11 @@ Test(long_scripts, scripts_publish_and_write_nothing_during_a_pause)
     struct node *node = node_start("io-threads 1\n");
     struct client *client = open_client(node);
     send(client, "EVAL %s 1 key",
-        "redis.log(redis.LOG_WARNING, 'it runs') " TAKE(
-            400) "redis.call('publish', 'news', 'text') return redis.call('incr', KEYS[1])");
+        "redis.log(redis.LOG_WARNING, 'it runs') repeat until redis.call('pubsub', 'numpat') > 0 "
+        "redis.call('publish', 'news', 'text') return redis.call('incr', KEYS[1])");
     wait_until(10000, node_log_has(node, "it runs"));
-    node_expect(node, "OK", "CLIENT PAUSE 60000 WRITE");
+    node_expect(node, "OK", "CLIENT PAUSE 600000 WRITE");
+    client_expect(open_client(node), "*", "PSUBSCRIBE end");
     wait_until(
         10000, node_integer(node, "EXISTS key") || node_info_number(node, "blocked_clients") == 1);
     node_expect(node, "(nil)", "GET key");
@@ -599,8 +601,10 @@ Test(long_scripts, a_script_holds_up_no_full_sync)
     struct node *replica = node_start_replica(primary, "");
     wait_until(20000, node_in_sync(replica, primary));
     struct client *reader = hold_key(replica, "key");
+    node_pause(replica); /* or it may be back before the backlog has overflowed */
     node_expect(primary, "1", "CLIENT KILL TYPE replica");
     node_expect(primary, "OK", "SET large %s", scratch_printf("%0*d", 100000, 0));
+    node_resume(replica);
     client_expect_next(reader, "-ERR Script killed*");
     wait_until(20000, node_in_sync(replica, primary));
     client_close(reader);
