@@ -1,5 +1,6 @@
 /* Restarts of one node and of whole clusters, after SIGTERM and after kill -9. All data must be
  * there afterwards, with its expiries. */
+#include "tests/support/bad_host.h"
 #include "tests/support/cluster.h"
 #include "tests/support/file.h"
 #include "tests/support/scratch.h"
@@ -177,22 +178,21 @@ Test(restart, old_primary_becomes_a_replica)
  * expiry. */
 Test(restart, keys_that_have_expired_stay_deleted)
 {
-    enum { LIFE_MS = 3000 };
+    enum { LIFE_S = 3600 };
     struct node *node = node_start("appendonly yes\n");
-    int64_t start = now_ms();
-    node_expect(node, "OK", "SET counter 7 PX %d", LIFE_MS);
+    node_expect(node, "OK", "SET counter 7 EX %d", LIFE_S);
     node_expect(node, "OK", "XGROUP CREATE stream group 0 MKSTREAM");
-    node_expect(node, "1", "PEXPIRE stream %d", LIFE_MS);
+    node_expect(node, "1", "EXPIRE stream %d", LIFE_S);
     node_expect(node, "*", "BGREWRITEAOF");
-    wait_until(
-        LIFE_MS, node_info_is(node, "aof_rewrite_in_progress", "0") &&
-                     file_exists(node_path(node, "appendonlydir/appendonly.aof.2.base.rdb")));
+    wait_until(20000, node_info_is(node, "aof_rewrite_in_progress", "0") &&
+                          file_exists(node_path(node, "appendonlydir/appendonly.aof.2.base.rdb")));
     node_expect(node, "8", "INCR counter");
     node_expect(node, "1", "XGROUP CREATECONSUMER stream group consumer");
     node_expect(node, "1", "LPUSH list a");
     node_kill(node);
-    wait_until(LIFE_MS * 2, now_ms() - start > LIFE_MS);
+    bad_host_begin((struct bad_host){ .clock_ahead_s = 2 * LIFE_S });
     node_restart(node);
+    bad_host_end();
     node_expect(node, "0", "EXISTS counter stream");
     node_expect(node, "1", "LLEN list");
 }
