@@ -407,10 +407,11 @@ Test(clients, idle_clients_are_closed_after_the_timeout)
 /* They wait for messages, and have nothing to send. */
 Test(clients, subscribers_and_monitors_are_never_idle)
 {
-    struct node *node = node_start("timeout 1\n");
+    struct node *node = node_start("");
     struct raw *subscriber = raw_open_subscriber(node_port(node), "SUBSCRIBE a");
     struct raw *monitor = raw_open(node_port(node)), *idle = raw_open(node_port(node));
     raw_expect(monitor, "+OK\r\n", "MONITOR");
+    node_expect(node, "OK", "CONFIG SET timeout 1");
     cr_expect(raw_wait_closed(idle, 10000));
     cr_expect_not(raw_wait_closed(subscriber, 300));
     cr_expect_not(raw_wait_closed(monitor, 100));

@@ -145,25 +145,29 @@ Test(contention, all_are_answered_by_three_workers, SHORTENED_TEST)
     check_all_are_answered("io-threads 3\n");
 }
 
-static int lrange_calls(struct node *node)
-{
-    const char *calls = strstr(node_text(node, "INFO commandstats"), "cmdstat_lrange:calls=");
-    return calls ? atoi(strchr(calls, '=') + 1) : 0;
-}
-
+/* The other client's request is in its socket before the first reply is made. */
 Test(contention, many_large_replies_leave_time_for_others)
 {
     enum { REQUESTS = 500 };
     struct node *node = node_start("io-threads 1\n");
-    struct client *greedy = client_open(node_port(node));
+    struct client *greedy = client_open(node_port(node)), *other = client_open(node_port(node));
     node_text(node, "EVAL %s 1 k", "for i = 1, 10000 do redis.call('rpush', KEYS[1], i) end");
     node_expect(node, "10000", "LLEN k");
+    client_queue(other, "BLPOP begun 0");
+    client_queue(other, "INFO commandstats");
+    cr_assert(client_flush(other));
+    node_wait_blocked(node, 1);
+    client_queue(greedy, "RPUSH begun yes");
     for (int i = 0; i < REQUESTS; i++)
         client_queue(greedy, "LRANGE k 0 -1");
     cr_assert(client_flush(greedy));
-    int calls = 0;
-    wait_until(20000, (calls = lrange_calls(node)) > 0);
-    cr_expect_lt(calls, REQUESTS);
+    client_expect_next(other, "[begun, yes]");
+    redisReply *stats = client_next_reply(other);
+    cr_assert_not_null(stats);
+    const char *calls = strstr(stats->str, "cmdstat_lrange:calls=");
+    cr_expect_lt(calls ? atoi(strchr(calls, '=') + 1) : 0, REQUESTS / 2);
+    freeReplyObject(stats);
+    client_close(other);
     client_close(greedy);
 }
 

@@ -638,10 +638,10 @@ Test(operation, info_shows_what_was_copied_for_a_save)
 {
     enum { KEYS = 100, SIZE = 1000 };
     struct node *node = node_start("cluster-enabled no\nenable-debug-command yes\n");
-    node_expect(node, "OK", "CONFIG SET rdb-key-save-delay 20000");
+    node_expect(node, "OK", "CONFIG SET rdb-key-save-delay 2000000000");
     node_expect(node, "OK", "DEBUG POPULATE %d key %d", KEYS, SIZE);
     node_expect(node, "Background saving started", "BGSAVE");
-    wait_until(20000, node_info_number(node, "current_save_keys_processed") > 0);
+    wait_until(20000, node_info_number(node, "current_save_keys_total") > 0);
     cr_expect(node_info_is(node, "rdb_last_cow_size", "0"));
     for (int i = 0; i < KEYS; i++)
         node_text(node, "SETRANGE key:%d 0 changed", i);

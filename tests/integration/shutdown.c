@@ -196,14 +196,15 @@ Test(shutdown, for_a_restart_also_restarts_a_server_that_is_loading)
 /* They are jobs of background threads, which run until the process has ended. */
 Test(shutdown, can_come_in_the_middle_of_long_commands)
 {
-    enum { CLIENTS = 4 };
+    enum { CLIENTS = 4, DIGESTS = 500 /* so that they are still running when the test looks */ };
     struct node *node = node_start("enable-debug-command yes\n");
     for (int round = 0; round < test_amount(6, 2); round++) {
         struct client *clients[CLIENTS];
         node_expect(node, "OK", "DEBUG POPULATE %d", test_amount(300000, 50000));
         for (int i = 0; i < CLIENTS; i++) {
             clients[i] = client_open(node_port(node));
-            client_queue(clients[i], "DEBUG DIGEST");
+            for (int k = 0; k < DIGESTS; k++)
+                client_queue(clients[i], "DEBUG DIGEST");
             client_flush(clients[i]);
         }
         wait_until(10000, node_info_number(node, "blocked_clients") == CLIENTS);
