@@ -326,7 +326,8 @@ Test(eviction, evictions_cause_invalidations_and_events)
 
 Test(eviction, rename_keeps_the_frequency)
 {
-    struct node *node = node_start("maxmemory-policy allkeys-lfu\nlfu-log-factor 0\n");
+    struct node *node =
+        node_start("maxmemory-policy allkeys-lfu\nlfu-log-factor 0\nlfu-decay-time 0\n");
     node_expect(node, "OK", "SET {k}a v");
     for (int i = 0; i < 60; i++)
         node_text(node, "GET {k}a");
