@@ -23,18 +23,21 @@ struct prober {
     struct client *client;
     pthread_t thread;
     atomic_bool stop;
-    _Atomic int64_t first, last; /* ms; 0: none */
+    /* When the first one was answered, and when the last one was sent, so that a delay of this
+     * thread makes the span shorter and never longer. In ms; 0: none. */
+    _Atomic int64_t first, last;
 };
 
 static void *prober_run(void *arg)
 {
     struct prober *prober = arg;
     while (!prober->stop) {
+        int64_t sent = now_ms();
         redisReply *reply = client_command(prober->client, "SET {%s}key value", "b1");
         if (reply != NULL && reply->type == REDIS_REPLY_STATUS) {
-            prober->last = now_ms();
+            prober->last = sent;
             if (prober->first == 0)
-                prober->first = prober->last;
+                prober->first = now_ms();
         }
         freeReplyObject(reply);
         usleep(500); /* paces its writes; not a wait for a condition */
@@ -74,7 +77,7 @@ static void expect_one_primary(const char *old_program, const char *others, bool
     if (here)
         hosts_run(0, scratch_printf("ip addr add %s/32 dev lo", hosts_ip(1)));
     wait_until(20000, new.first != 0);
-    assert_for(TIMEOUT_MS, new.last >= new.first);
+    wait_until(20000, new.last >= new.first + TIMEOUT_MS);
     prober_stop(&old);
     prober_stop(&new);
     fprintf(stderr, "the old primary took writes for %lld ms, the new one after %lld ms\n",

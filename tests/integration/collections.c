@@ -309,7 +309,6 @@ Test(collections, snapshot_of_large_collections_delays_no_client, SHORTENED_TEST
 {
     struct node *node = node_start("");
     struct client *client = client_open(node_port(node));
-    int64_t start = now_ms();
     fill_large(node_client(node), "HSET {x}large");
     fill_large(node_client(node), "SADD {x}many");
     fill_large(node_client(node), "RPUSH {x}long");
@@ -318,8 +317,7 @@ Test(collections, snapshot_of_large_collections_delays_no_client, SHORTENED_TEST
     cr_expect_eq(node_integer(node, "HLEN {x}large"), member_count());
     cr_expect_eq(node_integer(node, "SCARD {x}many"), member_count());
     cr_expect_eq(node_integer(node, "ZCARD {x}ranks"), member_count());
-    int64_t filling = now_ms() - start;
-    start = now_ms();
+    int64_t start = now_ms();
     node_text(node, "BGSAVE");
     int64_t longest = longest_while(client, !snapshot_is_done(node)), took = now_ms() - start;
     fprintf(stderr, "BGSAVE took %lld ms, a command at most %lld ms\n", (long long)took,
@@ -334,12 +332,11 @@ Test(collections, snapshot_of_large_collections_delays_no_client, SHORTENED_TEST
     cr_expect_lt(longest, took / 3 + 1, "a command waited for a good part of the full sync");
     wait_until(30000, node_in_sync(replica, node));
     cr_expect(node_same_data(node, replica));
-    start = now_us();
+    wait_until(30000, node_info_number(node, "lazyfree_pending_objects") == 0);
+    int64_t freed = node_info_number(node, "lazyfreed_objects");
     node_expect(node, "1", "DEL {x}large");
     node_expect(node, "1", "DEL {x}long");
-    int64_t deleting = (now_us() - start) / 2000;
-    cr_expect_lt(deleting, filling / 4 + 1, "DEL took %lld ms, filling %lld", (long long)deleting,
-        (long long)filling);
+    wait_until(30000, node_info_number(node, "lazyfreed_objects") >= freed + 2);
     client_close(client);
 }
 
