@@ -147,8 +147,7 @@ static bool bus_thread_is_deposed(void)
 static void bus_thread_publish_view(void)
 {
     bool has_role = !cluster_is_primary(bus_thread.cluster) || bus_thread_lead();
-    struct cluster_view *view =
-        cluster_view_create(bus_thread.cluster, bus_thread.view, bus_thread_now());
+    struct cluster_view *view = cluster_view_create(bus_thread.cluster, bus_thread.view);
     int64_t step = clock_unix_ms() - bus_thread_now();
     if (llabs(step) > CLOCK_STEP_MS)
         cluster_view_shift_times(view, step);

@@ -124,11 +124,10 @@ static void cluster_view_copy_links(const struct cluster *cluster, struct cluste
 }
 
 struct cluster_view *cluster_view_create(
-    const struct cluster *cluster, const struct cluster_view *before, int64_t now)
+    const struct cluster *cluster, const struct cluster_view *before)
 {
     struct cluster_view *view = memory_alloc_zeroed(1, sizeof(*view));
     view->revision = cluster->revision;
-    view->made = now;
     view->node_count = cluster->nodes.count;
     view->nodes = memory_alloc(view->node_count * sizeof(view->nodes[0]));
     for (size_t i = 0; i < view->node_count; i++)

@@ -36,7 +36,6 @@ struct cluster_view_link {
 struct cluster_view_slots; /* shared by consecutive views as long as no slot changes */
 
 struct cluster_view {
-    int64_t made; /* Unix ms */
     uint64_t revision;
     struct cluster_view_node *nodes; /* by ID, ascending: the order of CLUSTER NODES */
     size_t node_count;
@@ -57,7 +56,7 @@ struct cluster_view {
 
 /* before: the view before this one, or NULL; slots that have not changed are shared with it. */
 struct cluster_view *cluster_view_create(
-    const struct cluster *cluster, const struct cluster_view *before, int64_t now);
+    const struct cluster *cluster, const struct cluster_view *before);
 void cluster_view_free(struct cluster_view *view);
 /* Adds `ms` to the times that clients are shown, for a wall clock that has been set since the
  * start. */

@@ -10,7 +10,7 @@ Test(cluster_view, gives_the_replies_of_redis)
     struct sim *sim = sim_create_formed(4, 3, 22);
     struct error error;
     sim_set_slot(sim, 0, 7, CLUSTER_SETSLOT_MIGRATING, 1, &error);
-    struct cluster_view *view = cluster_view_create(sim_cluster(sim, 0), NULL, sim_now(sim));
+    struct cluster_view *view = cluster_view_create(sim_cluster(sim, 0), NULL);
     struct buffer nodes = { 0 }, info = { 0 };
     struct topology topology;
     cluster_view_render_nodes(view, false, &nodes);
@@ -52,8 +52,8 @@ static struct cluster_view *compare_views_for(
     struct sim *sim, struct cluster_view *last, int64_t ms)
 {
     for (int64_t end = sim_now(sim) + ms; sim_now(sim) < end; sim_run(sim, 2)) {
-        struct cluster_view *view = cluster_view_create(sim_cluster(sim, 0), last, sim_now(sim));
-        struct cluster_view *whole = cluster_view_create(sim_cluster(sim, 0), NULL, sim_now(sim));
+        struct cluster_view *view = cluster_view_create(sim_cluster(sim, 0), last);
+        struct cluster_view *whole = cluster_view_create(sim_cluster(sim, 0), NULL);
         size_t size = SLOT_COUNT * sizeof(view->owner[0]);
         cr_assert_eq(memcmp(view->owner, whole->owner, size), 0);
         cr_assert_eq(memcmp(view->migrating_to, whole->migrating_to, size), 0);

@@ -40,7 +40,7 @@ TestSuite(redirect, .init = begin, .fini = end, .timeout = 10);
 static const char *reply_for_missing_key(const char *conf)
 {
     struct cluster *cluster = lone_node_create(conf, 1000, 1000000);
-    current_view_publish(cluster_view_create(cluster, NULL, 1000000));
+    current_view_publish(cluster_view_create(cluster, NULL));
     cluster_free(cluster);
     struct slot *slot = store_slot(store, 0, SLOT);
     slot->serving = SLOT_MIGRATING;
