@@ -46,22 +46,26 @@ static bool slot_queue_holds_back(const struct slot_place *place)
  * not overtaken. */
 static void slot_queue_wake_next(const struct slot_lock *lock)
 {
-    bool is_held_back = false, is_held_for_long = false;
+    bool scripts_must_wait = false, scripts_are_skipped = false;
     if (slot_lock_is_long(lock))
         return; /* its release will do it */
     for (struct slot_place *place = slot_queue_chain(lock)->first; place; place = place->next) {
         struct slot_waiter *waiter = place->waiter;
         if (place->lock != lock)
             continue;
-        if (waiter->wake && waiter->awaited == lock && !(waiter->is_script && is_held_for_long)) {
-            if (!waiter->woken && !(waiter->is_script && is_held_back)) {
+        if (waiter->wake && waiter->awaited == lock &&
+            !(waiter->is_script && scripts_are_skipped)) {
+            if (!waiter->woken && !(waiter->is_script && scripts_must_wait)) {
                 waiter->woken = true;
                 waiter->wake(waiter);
             }
             return;
         }
-        is_held_back |= slot_queue_holds_back(place);
-        is_held_for_long |= slot_queue_holds_back(place) && (!place->is_kept || waiter->awaited);
+        if (slot_queue_holds_back(place)) {
+            bool batch_is_running = place->is_kept && !waiter->awaited;
+            scripts_must_wait = true;
+            scripts_are_skipped |= !batch_is_running;
+        }
     }
 }
 
