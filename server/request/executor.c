@@ -50,10 +50,15 @@ struct executor *executor_at(unsigned index)
 
 void executor_lock_slot(struct executor *executor, struct slot *slot)
 {
-    if (!suspension_is_possible(executor))
-        slot_lock_acquire(&slot->lock);
-    else if (!slot_lock_acquire_unless_long(&slot->lock))
+    if (slot_lock_acquire_unless_long(&slot->lock))
+        return;
+    /* The command joins the end of the queue, perhaps behind a script that waits for its batch. */
+    if (executor->run.client)
+        session_leave_queues(executor->run.client, false);
+    if (suspension_is_possible(executor))
         suspension_wait_for(executor, &slot->lock);
+    else
+        slot_lock_acquire(&slot->lock);
 }
 
 static void executor_retry(void *arg)

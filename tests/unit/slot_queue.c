@@ -2,6 +2,8 @@
 #include "server/store/slot_queue.h"
 
 #include "server/dispatch/busy_scripts.h"
+#include "server/request/executor.h"
+#include "server/request/session.h"
 #include "server/store/store.h"
 #include "server/store/turn.h"
 #include "tests/support/wait.h"
@@ -132,6 +134,34 @@ Test(slot_queue, those_who_wait_for_something_else_are_passed_over)
     slot_queue_leave(&both);
     cr_assert(woken_count == 3 && woken[2] == &script);
     slot_queue_leave(&script);
+}
+
+static void *lock_within_command(void *executor)
+{
+    executor_lock_slot(executor, &a);
+    slot_lock_release(&a.lock);
+    return NULL;
+}
+
+/* Otherwise the command would wait behind the script, and the script for the end of the batch. */
+Test(slot_queue, a_command_that_waits_halfway_gives_up_the_places_of_its_batch)
+{
+    static struct executor executor;
+    static struct session session = { .executor = &executor };
+    struct slot *slots[] = { &a };
+    struct slot_waiter script = WAITER;
+    pthread_t thread;
+    executor.run.client = &session;
+    session_wait_for(&session, &a.lock);
+    session_keep_queues(&session, &a.lock);
+    cr_assert(slot_queue_must_wait(&script, slots, 1));
+    hold_long(&a);
+    pthread_create(&thread, NULL, lock_within_command, &executor);
+    wait_until(5000, !slot_queue_must_wait(&script, slots, 1));
+    slot_lock_release(&a.lock);
+    slot_queue_leave(&script);
+    pthread_join(thread, NULL);
+    session_leave_queues(&session, true);
 }
 
 static void *take_lock(void *arg)
