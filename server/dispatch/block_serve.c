@@ -19,7 +19,7 @@
 #include "server/sys/latency_events.h"
 #include <stdlib.h>
 
-enum { PAUSED_MS = 10 }; /* between tries while writes are paused */
+enum { RETRY_MS = 10 }; /* between tries while writes are paused or a key is being migrated */
 
 /* Slots whose locks the caller holds, in ascending order. */
 struct held {
@@ -94,6 +94,18 @@ static bool block_may_serve(const struct block_waiter *waiter)
            block_waiter_is_served(waiter);
 }
 
+/* Whether its command would change a key that is being migrated. Its slots are locked. */
+static bool block_awaits_migration(struct executor *executor, struct block_waiter *waiter)
+{
+    return migrating_keys_any() && migrating_keys_block(&(struct call){ .executor = executor,
+                                       .session = &waiter->stand_in,
+                                       .entry = waiter->entry,
+                                       .argv = waiter->argv,
+                                       .argc = waiter->argc,
+                                       .store = executor->store,
+                                       .database = waiter->stand_in.database });
+}
+
 static void block_try_again(struct executor *executor, struct block_waiter *waiter)
 {
     struct session *session = &waiter->stand_in;
@@ -116,13 +128,7 @@ static void block_try_again(struct executor *executor, struct block_waiter *wait
     call.hash = store_hash(call.store, first);
     push_serve_reply(executor, &session->reply);
     int64_t begin = latency_event_begin();
-    if (migrating_keys_any() && migrating_keys_block(&call)) {
-        call.still_waits = true;
-        if (waiter->slot_count > 1) /* the end of a MIGRATE signals only the slots of its keys */
-            waiter->polls = true;
-    } else {
-        dispatch_try_again(&call);
-    }
+    dispatch_try_again(&call);
     latency_event_end("command-unblocking", begin);
     if (call.still_waits) {
         push_serve_reply(executor, NULL);
@@ -160,7 +166,7 @@ static const struct entry *block_find_entry(
 }
 
 /* Serves the waiters after mark->after. Returns the first one that needs locks of other slots,
- * too, or NULL when all have been tried. */
+ * too, or has to wait for a migration; or NULL when all have been tried. */
 static struct block_waiter *block_serve_queue(
     struct executor *executor, const struct held *held, struct block_mark *mark)
 {
@@ -181,7 +187,7 @@ static struct block_waiter *block_serve_queue(
         if (atomic_load(&waiter->state) == BLOCK_LEAVING || !block_is_ready(waiter, entry) ||
             !block_may_serve(waiter))
             continue;
-        if (!block_holds_slots(held, waiter))
+        if (!block_holds_slots(held, waiter) || block_awaits_migration(executor, waiter))
             return waiter;
         mark->after = place->turn;
         int expected = BLOCK_WAITING;
@@ -210,7 +216,7 @@ void block_serve_marked(struct executor *executor, struct slot **slots, size_t c
     executor->run.marked_count = kept;
 }
 
-/* ---- Waiters with keys in several slots ---- */
+/* ---- Waiters with keys in several slots, or keys that are being migrated ---- */
 
 /* Copies the slots that must be locked for the next waiter of the key. Returns how many. */
 static size_t block_find_wanted_slots(
@@ -233,18 +239,23 @@ static size_t block_find_wanted_slots(
 }
 
 /* Each round serves at least the waiter whose slots it has locked, unless that waiter has left.
- * Returns the slot that a long script holds, or NULL when all have been served. In the first
- * case, the waiter's slots are reserved for `queued`, unless that is NULL. */
-static struct slot *block_serve_key(
-    struct executor *executor, struct block_mark *mark, struct slot_waiter *queued)
+ * False: a waiter has to wait for a migration, or for the long script that holds *busy, which is
+ * NULL otherwise. For a script, the waiter's slots are reserved for `queued`, unless that is
+ * NULL. */
+static bool block_serve_key(struct executor *executor, struct block_mark *mark,
+    struct slot_waiter *queued, struct slot **busy)
 {
-    struct slot **slots, *busy = NULL;
+    struct slot **slots;
     size_t count;
-    while (!busy && (count = block_find_wanted_slots(executor, mark, &slots, &busy)) > 0) {
-        busy = store_lock_many_unless_long(slots, &count);
-        if (!busy) {
+    bool migrates = false;
+    *busy = NULL;
+    while (!*busy && !migrates &&
+           (count = block_find_wanted_slots(executor, mark, &slots, busy)) > 0) {
+        *busy = store_lock_many_unless_long(slots, &count);
+        if (!*busy) {
             struct held held = { slots, count };
-            block_serve_queue(executor, &held, mark);
+            const struct block_waiter *next = block_serve_queue(executor, &held, mark);
+            migrates = next && block_holds_slots(&held, next);
             push_enqueue_deferred(executor);
             store_unlock_many(slots, count);
         } else if (queued) {
@@ -252,10 +263,11 @@ static struct slot *block_serve_key(
         }
         free(slots);
     }
-    return busy;
+    return !*busy && !migrates;
 }
 
-/* A key whose waiters can't be served until a script has ended. Used by the executor's thread. */
+/* A key whose waiters can't be served until a script or a migration has ended. Used by the
+ * executor's thread. */
 struct block_postponed {
     struct slot_waiter waiter; /* must be first: waits in the queue of the script's slot */
     struct executor *executor;
@@ -272,6 +284,18 @@ static void block_free_postponed(struct block_postponed *postponed)
     free(postponed);
 }
 
+static void block_serve_postponed(void *arg);
+
+/* busy: the slot of the script that is in the way, or NULL. */
+static void block_schedule_postponed(struct block_postponed *postponed, struct slot *busy)
+{
+    struct executor *executor = postponed->executor;
+    if (busy)
+        slot_queue_join(&postponed->waiter, &busy->lock);
+    else
+        executor->post_after(executor, RETRY_MS, block_serve_postponed, postponed);
+}
+
 static void block_serve_postponed(void *arg)
 {
     struct block_postponed *postponed = arg;
@@ -279,16 +303,15 @@ static void block_serve_postponed(void *arg)
     turn_begin(executor->turn);
     executor_read_clock(executor);
     bool is_paused = pause_is_on(); /* the pause began after the key was written */
-    struct slot *busy =
-        is_paused ? NULL : block_serve_key(executor, &postponed->mark, &postponed->waiter);
+    struct slot *busy = NULL;
+    bool is_done =
+        !is_paused && block_serve_key(executor, &postponed->mark, &postponed->waiter, &busy);
     if (!busy)
         slot_queue_leave(&postponed->waiter);
-    if (is_paused)
-        executor->post_after(executor, PAUSED_MS, block_serve_postponed, postponed);
-    else if (busy)
-        slot_queue_join(&postponed->waiter, &busy->lock);
-    else
+    if (is_done)
         block_free_postponed(postponed);
+    else
+        block_schedule_postponed(postponed, busy);
     block_serve_rest(executor);
     turn_end(executor->turn);
     push_flush(executor);
@@ -331,7 +354,7 @@ static void block_postpone(
     if (postponed->next)
         postponed->next->previous = &postponed->next;
     executor->postponed = postponed;
-    slot_queue_join(&postponed->waiter, &busy->lock);
+    block_schedule_postponed(postponed, busy);
 }
 
 void block_serve_marked_rest(struct executor *executor)
@@ -340,8 +363,8 @@ void block_serve_marked_rest(struct executor *executor)
     executor_read_clock(executor);
     for (size_t i = 0; i < executor->run.marked_count; i++) {
         struct block_mark item = executor->run.marked[i];
-        struct slot *busy = block_serve_key(executor, &item, NULL);
-        if (!busy)
+        struct slot *busy;
+        if (block_serve_key(executor, &item, NULL, &busy))
             free(item.key);
         else if (executor->post)
             block_postpone(executor, &item, busy);
@@ -372,7 +395,9 @@ static void block_poll(struct executor *executor, struct block_waiter *waiter)
     if (!block_waiter_lock_slots(waiter))
         return; /* the next try will do */
     command_keys_find(&keys, waiter->entry->command, waiter->argv, waiter->argc);
-    for (int i = 0; i < keys.count && block_may_poll(waiter); i++) {
+    for (int i = 0;
+         i < keys.count && block_may_poll(waiter) && !block_awaits_migration(executor, waiter);
+         i++) {
         int expected = BLOCK_WAITING;
         if (!atomic_compare_exchange_strong(&waiter->state, &expected, BLOCK_SERVING))
             break;

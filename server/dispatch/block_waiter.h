@@ -36,7 +36,7 @@ struct block_waiter {
     size_t memory;     /* bytes */
     enum type_id type; /* of value that it waits for */
     bool also_gone;    /* a key that is removed ends the wait, too */
-    atomic_bool polls; /* its command is also tried again regularly; any thread may set it */
+    bool polls;        /* its command is also tried again regularly */
     bool as_primary;   /* this node was a primary when the wait began */
     int64_t deadline;  /* monotonic ms; 0: none */
     size_t heap_at;    /* 1 + its place among the deadlines of its thread; 0: none */

@@ -361,20 +361,25 @@ Test(script_order, unpause_cancels_a_pause_that_waits_for_a_script)
     node_expect(node, "2", "EVAL %s 1 k", "return redis.call('incr', 'k')");
 }
 
-Test(script_order, a_waiter_is_served_after_its_destination_has_migrated)
+Test(script_order, waiters_are_served_in_order_after_their_destination_has_migrated)
 {
     struct node *node = node_start("%s", config), *target = node_start("");
-    struct client *waiter = open_client(node), *mover = open_client(node);
+    struct client *waiters[3], *mover = open_client(node);
     node_expect(node, "1", "RPUSH k old");
-    send(waiter, "BLMOVE q k LEFT LEFT 0");
-    node_wait_blocked(node, 1);
+    for (int i = 0; i < 3; i++) {
+        waiters[i] = open_client(node);
+        send(waiters[i], i < 2 ? "BLMOVE q k LEFT LEFT 0" : "BLPOP q 0");
+        node_wait_blocked(node, i + 1);
+    }
     node_pause(target);
     send(mover, "MIGRATE 127.0.0.1 %d k 0 60000", node_port(target));
     await_requests(node);
-    node_expect(node, "1", "RPUSH q job");
+    node_expect(node, "3", "RPUSH q first second third");
     node_resume(target);
     client_expect_next(mover, "OK");
-    client_expect_next(waiter, "job");
+    client_expect_next(waiters[0], "first");
+    client_expect_next(waiters[1], "second");
+    client_expect_next(waiters[2], "[q, third]");
 }
 
 Test(script_order, a_script_replaces_an_expired_key_during_a_shutdown)
