@@ -341,6 +341,12 @@ static bool dispatch_is_for_listener(struct call *call)
     return true;
 }
 
+/* Whether the command is only added to a transaction. */
+static bool dispatch_only_queues(const struct call *call)
+{
+    return call->session->transaction && !(call->entry->command->flags & CMD_IN_MULTI);
+}
+
 /* Queued requests take memory, too. */
 static bool dispatch_must_not_queue(const struct call *call)
 {
@@ -376,17 +382,19 @@ static enum dispatch_result dispatch_run_locked(struct call *call, size_t key_co
         !dispatch_is_for_listener(call))
         return DISPATCH_DONE;
     if (__builtin_expect(busy_script_any(), 0) && command->flags & CMD_ALL_SLOTS &&
-        call_from_client(call)) {
+        call_from_client(call) && !dispatch_only_queues(call)) {
         call_wait_for(call, &slot_queue_all);
         return dispatch_wait_for_script(call);
     }
-    if (admission_must_wait(call) || (migrating_keys_any() && migrating_keys_block(call)))
+    if (admission_must_wait(call))
         return DISPATCH_RETRY;
-    if (session->transaction && !(command->flags & CMD_IN_MULTI)) {
+    if (dispatch_only_queues(call)) {
         transaction_add(session, call->entry, call->argv, call->argc);
         reply_simple(call->reply, "QUEUED");
         return DISPATCH_DONE;
     }
+    if (migrating_keys_any() && migrating_keys_block(call))
+        return DISPATCH_RETRY;
     if (__builtin_expect(call->entry->may_suspend, 0)) {
         if (dispatch_must_exclude_transactions(call)) {
             call->wants = UNDECLARED_SLOTS;
@@ -403,6 +411,18 @@ static enum dispatch_result dispatch_run_locked(struct call *call, size_t key_co
 
 /* ---- Locking ---- */
 
+/* A long script holds a slot of the command. One that is only queued needs the slot just for an
+ * early redirect, which EXEC makes up for. But a redirect would take precedence over a refusal. */
+static enum dispatch_result dispatch_run_without_slots(struct call *call)
+{
+    if (!dispatch_only_queues(call) || !call_from_client(call) || busy_script_error() ||
+        admission_refusal(call->session, call->entry->command->flags))
+        return dispatch_wait_for_script(call);
+    call->retry = call->queued = false;
+    call->slot = NULL;
+    return dispatch_run_locked(call, 0);
+}
+
 /* The usual request: one key, one lock. */
 static enum dispatch_result dispatch_run_one_key(struct call *call)
 {
@@ -411,7 +431,7 @@ static enum dispatch_result dispatch_run_one_key(struct call *call)
     if (__builtin_expect(!slot_lock_acquire_unless_long(&slot->lock), 0)) {
         if (!(call->session->flags & SESSION_LOADER)) {
             call_wait_for(call, &slot->lock);
-            return dispatch_wait_for_script(call);
+            return dispatch_run_without_slots(call);
         }
         slot_lock_acquire(&slot->lock);
     }
@@ -430,7 +450,7 @@ static enum dispatch_result dispatch_run_many_keys(struct call *call)
     if (slot_locks_take(call, &locks))
         result = dispatch_run_locked(call, locks.key_count);
     else if (call->retry)
-        result = dispatch_wait_for_script(call);
+        result = dispatch_run_without_slots(call);
     else
         call->refused = true;
     if (__builtin_expect(call->unlocked, 0))

@@ -11,6 +11,7 @@ struct slot_place {
     struct slot_waiter *waiter;
     struct slot_lock *lock;
     bool needs_all;                     /* of slot_queue_all: no script begins before it */
+    bool is_reserved;                   /* by slot_queue_reserve, for one slot */
     bool is_kept;                       /* see slot_queue_keep */
     struct slot_place *next, *previous; /* in its chain */
     struct slot_place *next_of_waiter;
@@ -81,7 +82,8 @@ static struct slot_place *slot_queue_find_place(
 }
 
 /* Adds a place, usually at the end. */
-static void slot_queue_add_place(struct slot_waiter *waiter, struct slot_lock *lock, bool needs_all)
+static struct slot_place *slot_queue_add_place(
+    struct slot_waiter *waiter, struct slot_lock *lock, bool needs_all)
 {
     if (!waiter->ticket)
         waiter->ticket = ++last_ticket;
@@ -92,7 +94,7 @@ static void slot_queue_add_place(struct slot_waiter *waiter, struct slot_lock *l
     struct slot_place *place = slot_queue_find_place(waiter, lock, before);
     if (place) {
         place->needs_all |= needs_all;
-        return;
+        return place;
     }
     place = memory_alloc(sizeof(*place));
     *place = (struct slot_place){ .waiter = waiter,
@@ -105,6 +107,7 @@ static void slot_queue_add_place(struct slot_waiter *waiter, struct slot_lock *l
     *(before ? &before->next : &chain->first) = place;
     waiter->places = place;
     atomic_fetch_add(&slot_queue_places, 1);
+    return place;
 }
 
 static void slot_queue_remove_place(const struct slot_place *place)
@@ -149,7 +152,7 @@ void slot_queue_reserve(struct slot_waiter *waiter, struct slot *const *slots, s
     if (count > MANY)
         slot_queue_add_place(waiter, &slot_queue_all, true);
     for (size_t i = 0; count <= MANY && i < count; i++)
-        slot_queue_add_place(waiter, &slots[i]->lock, false);
+        slot_queue_add_place(waiter, &slots[i]->lock, false)->is_reserved = true;
     pthread_mutex_unlock(&mutex);
 }
 
@@ -253,7 +256,8 @@ void slot_queue_keep(struct slot_waiter *waiter, const struct slot_lock *lock)
 {
     pthread_mutex_lock(&mutex);
     for (struct slot_place **link = &waiter->places; *link;) {
-        (*link)->is_kept |= (*link)->lock == lock;
+        (*link)->is_kept |=
+            (*link)->lock == lock || ((*link)->is_reserved && (*link)->lock == waiter->awaited);
         if ((*link)->is_kept)
             link = &(*link)->next_of_waiter;
         else

@@ -52,8 +52,9 @@ bool slot_queue_is_awaited(const struct slot_lock *lock);
 void slot_queue_leave(struct slot_waiter *waiter);
 void slot_queue_leave_one(struct slot_waiter *waiter, const struct slot_lock *lock);
 /* For a waiter whose command has run, and that has more: it leaves all queues but that of this lock
- * (NULL: none) and those that it has kept before. These places only hold back later scripts, so its
- * next commands don't have to wait for the same slots again. */
+ * (NULL: none), that of the reserved slot that it has waited for last, and those that it has kept
+ * before. These places only hold back later scripts, so its next commands don't have to wait for
+ * the same slots again. */
 void slot_queue_keep(struct slot_waiter *waiter, const struct slot_lock *lock);
 
 /* For threads with nothing else to do: waits in the kernel until take(lock) returns true. It is

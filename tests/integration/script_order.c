@@ -291,6 +291,35 @@ Test(script_order, the_short_scripts_of_a_pipeline_wait_only_once)
     end_script(node, "later");
 }
 
+Test(script_order, the_transactions_of_a_pipeline_wait_only_once_and_only_in_exec)
+{
+    struct node *node = node_start("%s", config);
+    struct client *client = open_client(node), *later = open_client(node);
+    start_script(node, HOLD, "k", "first");
+    start_script(node, HOLD, "b", "second");
+    client_expect(client, "OK", "MULTI");
+    client_expect(client, "QUEUED", "KEYS *");
+    client_expect(client, "OK", "DISCARD");
+    client_expect(client, "OK", "MULTI");
+    client_expect(client, "QUEUED", "MSET other 1 k 1");
+    client_expect(client, "QUEUED", "INCR k");
+    cr_assert(client_queue(client, "EXEC") && client_queue(client, "GET b"));
+    cr_assert(client_queue(client, "MULTI") && client_queue(client, "INCR k"));
+    send(client, "EXEC");
+    await_requests(node);
+    send(later, "EVAL %s 1 k later", HOLD);
+    await_requests(node);
+    end_script(node, "first");
+    client_expect_next(client, "[OK, 2]");
+    await_requests(node);
+    end_script(node, "second");
+    client_expect_next(client, "(nil)");
+    client_expect_next(client, "OK");
+    client_expect_next(client, "QUEUED");
+    client_expect_next(client, "[3]");
+    end_script(node, "later");
+}
+
 /* The writer waits for the end of b's migration, and the reader, which holds a, for the writer. */
 Test(script_order, migrate_ends_the_keys_of_free_slots_while_a_script_holds_another)
 {
