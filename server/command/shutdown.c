@@ -109,6 +109,7 @@ static bool shutdown_cancel(unsigned number)
         shutdown_state.refusals = NULL;
         pause_end(PAUSE_SHUTDOWN); /* under the mutex: the next shutdown pauses again */
         slot_queue_leave(&script_stop);
+        busy_script_limit_frozen_waits(false);
     }
     pthread_mutex_unlock(&shutdown_mutex);
     if (!open)
@@ -177,10 +178,12 @@ static bool shutdown_leave_slots(const struct shutdown *now)
     return true;
 }
 
-static void shutdown_end_scripts(void)
+static void shutdown_end_scripts(const struct shutdown *now)
 {
     busy_script_end_readers();
-    busy_script_end_frozen_waits();
+    pthread_mutex_lock(&shutdown_mutex);
+    busy_script_limit_frozen_waits(shutdown_is_open(now->number));
+    pthread_mutex_unlock(&shutdown_mutex);
 }
 
 /* False: a script that has written is still running, or the shutdown has been aborted in the
@@ -191,7 +194,7 @@ static bool shutdown_pause(struct shutdown *now)
                       ? pause_try_begin_beside_scripts(PAUSE_SHUTDOWN, true, INT64_MAX)
                       : pause_try_begin(PAUSE_SHUTDOWN, true, INT64_MAX);
     if (!paused && (now->flags & SHUTDOWN_NOW || clock_unix_ms() >= now->patient_until))
-        shutdown_end_scripts();
+        shutdown_end_scripts(now);
     pthread_mutex_lock(&shutdown_mutex);
     bool open = shutdown_is_open(now->number);
     if (!open) {
@@ -216,7 +219,7 @@ static bool shutdown_waits_for_script(const struct shutdown *now, bool in_time)
     if (now->flags & SHUTDOWN_NOSAVE)
         return false;
     if (busy_script_any() && !in_time)
-        shutdown_end_scripts();
+        shutdown_end_scripts(now);
     return busy_script_any();
 }
 

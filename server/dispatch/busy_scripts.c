@@ -8,6 +8,7 @@
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER; /* guards the list */
 static struct running_script *busy_list;
 atomic_uint busy_count;
+static atomic_bool frozen_waits_are_limited; /* any thread */
 
 static const char busy_eval[] = "BUSY Redis is busy running a script. You can only call SCRIPT "
                                 "KILL or SHUTDOWN NOSAVE.";
@@ -137,12 +138,14 @@ void busy_script_end_readers(void)
     pthread_mutex_unlock(&mutex);
 }
 
-void busy_script_end_frozen_waits(void)
+void busy_script_limit_frozen_waits(bool on)
 {
-    pthread_mutex_lock(&mutex);
-    for (struct running_script *script = busy_list; script; script = script->next)
-        atomic_store(&script->must_not_await_thaw, true);
-    pthread_mutex_unlock(&mutex);
+    atomic_store(&frozen_waits_are_limited, on);
+}
+
+bool busy_script_frozen_waits_are_limited(void)
+{
+    return atomic_load(&frozen_waits_are_limited);
 }
 
 bool busy_script_tell(bool functions,

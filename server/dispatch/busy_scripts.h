@@ -25,13 +25,12 @@ enum script_state {
 struct running_script {
     const char *name; /* SHA of the script, or name of the function */
     bool is_function;
-    bool from_primary;               /* cannot be killed */
-    bool must_finish;                /* its transaction may write: only its user may kill it */
-    int64_t start_us;                /* monotonic */
-    _Atomic int64_t run_us;          /* how long it has run, excluding the time spent suspended */
-    atomic_uint state;               /* enum script_state */
-    atomic_bool must_not_await_thaw; /* see busy_script_end_frozen_waits */
-    const struct bytes *argv;        /* of the command that runs it */
+    bool from_primary;        /* cannot be killed */
+    bool must_finish;         /* its transaction may write: only its user may kill it */
+    int64_t start_us;         /* monotonic */
+    _Atomic int64_t run_us;   /* how long it has run, excluding the time spent suspended */
+    atomic_uint state;        /* enum script_state */
+    const struct bytes *argv; /* of the command that runs it */
     int argc;
     /* Held for long while it is listed: its end wakes slot_queue_all even if it holds no slot. */
     struct slot_lock lock;
@@ -69,9 +68,11 @@ const char *busy_script_kill(bool functions);
 /* Ends all scripts that can be killed and run alone: they are blocking an operation that must not
  * wait. */
 void busy_script_end_readers(void);
-/* Makes scripts fail that wait for a slot which a migration is handing over, even if they have
- * written. That lasts as long as the target can't be reached, and would block a shutdown. */
-void busy_script_end_frozen_waits(void);
+/* While this is on, scripts soon fail if they wait for a slot that a migration is handing over,
+ * even if they have written. That wait lasts as long as the target can't be reached, and would
+ * block a shutdown. Any thread. */
+void busy_script_limit_frozen_waits(bool on);
+bool busy_script_frozen_waits_are_limited(void);
 
 /* Calls tell() for one of the listed scripts, which cannot end meanwhile, with its name, its
  * command and the ms that it has run. functions: only for a function. False: there is none. */

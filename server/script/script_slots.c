@@ -262,7 +262,7 @@ static bool script_slots_poll(struct script *script, struct slot *slot, struct s
         if (answer == SLOT_TAKEN)
             return true;
         int64_t now = clock_monotonic_us();
-        bool awaits_thaw = answer == SLOT_FROZEN && !atomic_load(&script->run.script.must_not_await_thaw);
+        bool awaits_thaw = answer == SLOT_FROZEN && !busy_script_frozen_waits_are_limited();
         if (suspends && (answer == SLOT_MIGRATES || awaits_thaw ||
                             (answer == SLOT_OUTDATED && before == SLOT_BUSY)))
             end = now + limit; /* MIGRATE has a limit of its own; a new obstacle gets a new one */

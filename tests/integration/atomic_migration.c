@@ -789,6 +789,48 @@ Test(atomic_migration, script_that_reads_keeps_no_other_slot_frozen)
     }
 }
 
+/* Returns the client of a script that has written, and waits for a slot whose handover can't be
+ * settled. hold: Lua code that runs before it asks for the slot. */
+static struct client *strand_script(struct node *source, struct node *target, const char *hold)
+{
+    fill_slot(source);
+    struct relay relay = relay_begin_job(source, target, SLOT);
+    relay_until(&relay, "FAILOVER-GRANTED");
+    node_pause(target);
+    return begin_script(source, "it has written", "{c}", "redis.call('set', '{c}', 1)",
+        scratch_printf("%s return redis.call('incr', '{b}1')", hold));
+}
+
+Test(atomic_migration, an_unsettled_handover_does_not_block_a_shutdown, LONG_TEST)
+{
+    struct cluster *cluster = start_cluster(2, 0, "save 3600 1\nshutdown-timeout 0\n");
+    struct node *source = cluster->nodes[0];
+    strand_script(source, cluster->nodes[1], "");
+    cr_expect_eq(node_stop(source), 0);
+    node_restart(source);
+    node_expect(source, scratch_printf("%d", KEYS + 1), "DBSIZE");
+    node_resume(cluster->nodes[1]);
+}
+
+/* With the limit of the shutdown, the script would fail after a second or two. */
+Test(atomic_migration, a_script_waits_for_the_handover_after_an_aborted_shutdown, LONG_TEST)
+{
+    struct cluster *cluster = start_cluster(2, 0, "busy-reply-threshold 0\n");
+    struct node *source = cluster->nodes[0], *target = cluster->nodes[1];
+    struct client *admin = client_open(node_port(source));
+    struct client *reader = begin_script(source, "it reads", "{f}", "", "while true do end");
+    client_close(reader);
+    struct client *script =
+        strand_script(source, target, "repeat until redis.call('pubsub', 'numsub', 'go')[2] > 0");
+    cr_assert(client_queue(admin, "SHUTDOWN NOW") && client_flush(admin));
+    wait_until(LIMIT, node_log_has(source, "Killing the script"));
+    node_expect(source, "OK", "SHUTDOWN ABORT");
+    client_expect(client_open(node_port(source)), "[subscribe, *", "SUBSCRIBE go");
+    assert_for(1500, strcmp(node_text(source, "GET {b}1"), "1") == 0);
+    node_resume(target);
+    client_expect_next(script, "2");
+}
+
 /* ---- Valkey ---- */
 
 /* Each primary has a replica of the other kind. */
