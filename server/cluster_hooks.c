@@ -48,6 +48,8 @@ static void cluster_hooks_set_state(bool ok, bool is_primary)
     if (ok && is_primary)
         data_set_set_serving(true);
     condition_set(CONDITION_CLUSTER_DOWN, !ok);
+    if (!ok && migrating_keys_any()) /* a handover may not end now: waiting writes get the error */
+        executor_retry_all();
 }
 
 /* ---- Deleting the keys of slots that another node owns now ---- */

@@ -746,6 +746,21 @@ Test(atomic_migration, writes_go_on_if_the_target_stops_answering, LONG_TEST)
     cr_expect(has_no_keys(target));
 }
 
+Test(atomic_migration, a_write_to_a_frozen_slot_fails_when_the_cluster_goes_down)
+{
+    struct cluster *cluster = start_cluster(2, 0, "cluster-require-full-coverage no\n");
+    struct node *source = cluster->nodes[0], *target = cluster->nodes[1];
+    fill_slot(source);
+    struct relay relay = relay_begin_job(source, target, SLOT);
+    relay_until(&relay, "FAILOVER-GRANTED");
+    node_pause(target);
+    node_expect(source, "OK", "CLUSTER DELSLOTS 0");
+    struct client *writer = expect_frozen(source);
+    node_expect(source, "OK", "CONFIG SET cluster-require-full-coverage yes");
+    client_expect_next(writer, "-CLUSTERDOWN*");
+    node_resume(target);
+}
+
 /* Sends a script with one key, and waits until it has begun. */
 static struct client *begin_script(
     struct node *node, const char *name, const char *key, const char *before, const char *after)
