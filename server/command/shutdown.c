@@ -228,8 +228,8 @@ static bool shutdown_waits_for_script(const struct shutdown *now, bool in_time)
 static void shutdown_exit_now(void)
 {
     struct error error;
-    log_write(LOG_WARNING, "Exiting without waiting for a busy script to finish");
     output_halt();
+    log_write(LOG_WARNING, "Exiting without waiting for a busy script to finish");
     if (!aof_switch_off(&error))
         log_write(LOG_WARNING, "%s", error.text);
     pidfile_remove();

@@ -68,6 +68,34 @@ Test(shutdown, without_saving_does_not_wait_for_a_script_that_has_written)
     check_nosave("redis.call('set', KEYS[1], 'v')");
 }
 
+/* A reply could acknowledge a script that has ended too late for the append-only file. Closing that
+ * takes a second, in which the second worker still runs. Each worker gets some of the clients. */
+Test(shutdown, without_saving_sends_no_reply_once_it_has_given_up_a_script)
+{
+    enum { CLIENTS = 4 };
+    bad_host_begin((struct bad_host){ 0 });
+    struct node *node = node_start("appendonly yes\nappendfsync no\nio-threads 2\n");
+    bad_host_end();
+    struct client *clients[CLIENTS];
+    node_expect(node, "OK", "SET other v");
+    for (int i = 0; i < CLIENTS; i++) {
+        clients[i] = client_open(node_port(node));
+        client_expect(clients[i], "PONG", "PING");
+    }
+    begin_script(node, "redis.call('set', KEYS[1], 'v')");
+    bad_host_change((struct bad_host){ .fsync_ms = 1000 });
+    cr_assert(
+        client_queue(node_client(node), "SHUTDOWN NOSAVE") && client_flush(node_client(node)));
+    wait_until(10000, node_log_has(node, "Exiting without waiting"));
+    for (int i = 0; i < CLIENTS; i++) {
+        client_queue(clients[i], "PING");
+        client_flush(clients[i]);
+    }
+    for (int i = 0; i < CLIENTS; i++)
+        cr_expect_null(client_next_reply(clients[i]));
+    node_wait_exit(node, 20000);
+}
+
 /* The next script has waited for the slot since before SIGTERM, and BGSAVE waits behind it. LCS
  * takes until the next tick, so that the shutdown looks for scripts between the two. */
 Test(shutdown, does_not_wait_for_a_script_that_begins_in_the_last_turn)
