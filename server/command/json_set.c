@@ -81,8 +81,8 @@ static enum json_outcome json_assign_new(struct json_assignment *assignment,
         error_set(search->error, "array index out of range: add elements with JSON.ARRAPPEND");
         return JSON_FAILED;
     }
-    if (assignment->merges && json_is(assignment->value, JSON_NULL))
-        return JSON_ASSIGNED; /* the member is already absent */
+    if (assignment->merges && json_is(assignment->value, JSON_NULL)) /* it is already absent */
+        return search->count > 0 ? JSON_ASSIGNED : JSON_NOT_ASSIGNED;
     assignment->name = json_make_name(json_path_name(last));
     struct json added[] = { assignment->name, assignment->value };
     struct json_edit edit = { json_add_member, assignment, JSON_KIND_OBJECT, false, added, 2 };

@@ -74,6 +74,7 @@ static const char *const commands[][2] = {
     { "COPY d c", "1" },
     { "JSON.MERGE d $ {'o':{'a':null,'m':{'z':null}},'t':null}", "OK" },
     { "JSON.MERGE d $.n null", "OK" },
+    { "JSON.MERGE d $.no.no null", "(nil)" },
     { "JSON.GET d", "{'a':3.0,'o':{'l':[2.50,3],'m':{}}}" },
     { "JSON.MGET c d none $.t", "[[true], [], (nil)]" },
     { "JSON.MSET d $.a 7 e $ {} none $.a 1", "-ERR new objects must be created at the root" },
