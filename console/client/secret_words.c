@@ -1,6 +1,7 @@
 #include "console/client/secret_words.h"
 
 #include "common/number.h"
+#include "common/words.h"
 #include <ctype.h>
 
 bool secret_words_is_directive(const char *directive)
@@ -10,13 +11,15 @@ bool secret_words_is_directive(const char *directive)
            (len >= 4 && strcmp(directive + len - 4, "auth") == 0); /* also Valkey's primaryauth */
 }
 
-/* Whether a password follows. The names of options that begin with --password don't count: a file
- * or a command follows them. */
+/* Whether a password follows. Servers take directives as options, too: --requirepass. Options such
+ * as --password-file don't count: a file or a command follows them. */
 static bool secret_words_is_name(struct bytes word)
 {
     char name[64];
-    if (word.len >= sizeof name || (word.len > 0 && word.data[0] == '-'))
-        return bytes_is(word, "-a") || bytes_is(word, "--pass");
+    if (word.len >= sizeof name || bytes_start_with(word, BYTES("--password-")))
+        return false;
+    if (bytes_start_with(word, BYTES("-")) && !bytes_start_with(word, BYTES("--")))
+        return bytes_is(word, "-a");
     for (size_t i = 0; i < word.len; i++)
         name[i] = (char)tolower((unsigned char)word.data[i]);
     name[word.len] = '\0';
@@ -29,7 +32,7 @@ static bool secret_words_follows_directive(const struct bytes *words, size_t at)
 {
     bool is_config = false;
     for (size_t i = 0; i < at; i++) {
-        if (is_config && !bytes_is(words[i], "-a") && secret_words_is_name(words[i]))
+        if (is_config && !bytes_start_with(words[i], BYTES("-")) && secret_words_is_name(words[i]))
             return !bytes_is(words[at], "--rewrite");
         is_config |= bytes_is(words[i], "config");
     }
@@ -88,17 +91,50 @@ static bool secret_words_is_joined(struct bytes word)
            (len < word.len && secret_words_is_name((struct bytes){ word.data, len }));
 }
 
+static bool secret_words_has_login(struct bytes word)
+{
+    return word.len > 0 && memchr(word.data, '@', word.len) != NULL && secret_words_is_login(word);
+}
+
+/* A word with blanks may be a command for a shell, in which >word is a redirection. */
+static bool secret_words_is_in_script(struct bytes script)
+{
+    struct bytes before = BYTES("");
+    while (script.len > 0) {
+        size_t len = 0;
+        while (len < script.len && strchr(" \t\n'\"", script.data[len]) == NULL)
+            len++;
+        struct bytes word = { script.data, len };
+        size_t used = len + (len < script.len);
+        script = (struct bytes){ script.data + used, script.len - used };
+        if (len == 0)
+            continue;
+        if (secret_words_is_name(before) || bytes_is(before, "SETUSER") ||
+            secret_words_is_joined(word) || secret_words_has_login(word))
+            return true;
+        before = word;
+    }
+    return false;
+}
+
 bool secret_words_is_hidden(const struct bytes *words, size_t at)
 {
-    static const char *const in_shell[] = { " -a ", " --pass ", "_AUTH=" };
+    bool of_sshpass = at > 1 && bytes_is(words[at - 2], "sshpass") && bytes_is(words[at - 1], "-p");
     struct bytes word = words[at];
-    if (word.len == 0)
-        return secret_words_has(words, at);
-    for (size_t i = 0; i < sizeof in_shell / sizeof *in_shell; i++)
-        if (memmem(word.data, word.len, in_shell[i], strlen(in_shell[i])) != NULL)
-            return true;
-    return secret_words_has(words, at) || secret_words_is_joined(word) ||
-           (memchr(word.data, '@', word.len) != NULL && secret_words_is_login(word));
+    return secret_words_has(words, at) || of_sshpass || secret_words_has_login(word) ||
+           secret_words_is_in_script(word);
+}
+
+bool secret_words_write(const struct bytes *words, size_t count, struct buffer *out)
+{
+    bool any = false;
+    for (size_t i = 0; i < count; i++) {
+        bool hidden = secret_words_is_hidden(words, i);
+        buffer_append_text(out, i > 0 ? " " : "");
+        words_quote(out, hidden ? BYTES("*") : words[i]);
+        any |= hidden;
+    }
+    return any;
 }
 
 /* --- error messages --- */

@@ -11,8 +11,10 @@ bool secret_words_is_directive(const char *directive);
  * or in AUTH, ACL SETUSER or a URI. */
 bool secret_words_has(const struct bytes *words, size_t at);
 /* The same for a command line that is shown, which may be another program's: also -aWORD,
- * REDISCLI_AUTH=WORD, USER:WORD@HOST, and a shell command with such an option. */
+ * REDISCLI_AUTH=WORD, USER:WORD@HOST, and a shell command that has any of these. */
 bool secret_words_is_hidden(const struct bytes *words, size_t at);
+/* Appends the words as a command line, with * for those that are hidden. Returns whether any is. */
+bool secret_words_write(const struct bytes *words, size_t count, struct buffer *out);
 /* Replaces by * what an error message repeats of those words that may be or contain a password. The
  * user may have given it in the wrong place, so this hides more than secret_words_has. */
 void secret_words_hide(char *message, const struct bytes *words, size_t count);

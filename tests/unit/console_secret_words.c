@@ -24,6 +24,14 @@ Test(console_secret_words, passwords_are_found)
         { "rolling redis-cli --pass word -aword ping", "rolling redis-cli --pass * * ping" },
         { "rolling env REDISCLI_AUTH=word A=b true", "rolling env * A=b true" },
         { "rolling sh -c 'redis-cli -a word ping'", "rolling sh -c *" },
+        { "rolling redis-server --requirepass word --port 1",
+            "rolling redis-server --requirepass * --port 1" },
+        { "rolling restart --password=word", "rolling restart *" },
+        { "rolling sshpass -p word ssh", "rolling sshpass * * ssh" },
+        { "rolling ssh a 'redis-cli config set masterauth word'", "rolling ssh a *" },
+        { "rolling ssh a 'cd; PASSWORD=word restart'", "rolling ssh a *" },
+        { "rolling ssh a 'redis-cli acl setuser ann \\>word'", "rolling ssh a *" },
+        { "rolling ssh a 'restart >log'", "rolling ssh a restart >log" },
         { "import ann:word@a:1 b:1@10001", "import * b:1@10001" },
     };
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
