@@ -73,7 +73,8 @@ static const struct prompt_kind app_filter_kind = { "/", .most = LIST_FILTER_MAX
     .changed = app_filter, .hint = app_filter_hint };
 static const struct prompt_kind app_find_kind = { "/", .run = app_find, .hint = app_find_hint };
 static const struct prompt_kind app_command_kind = { ":", .run = app_run_command,
-    .hint = prompt_line_hint, .complete = prompt_line_complete };
+    .is_secret = prompt_line_is_secret, .hint = prompt_line_hint,
+    .complete = prompt_line_complete };
 
 static void app_open_filter(struct tui *tui, void *state)
 {

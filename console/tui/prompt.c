@@ -77,7 +77,8 @@ void prompt_close(struct prompt *prompt)
 
 static void prompt_remember(struct prompt *prompt)
 {
-    if (prompt->text.len == 0 || prompt->kind->no_history)
+    if (prompt->text.len == 0 ||
+        (prompt->kind->is_secret != NULL && prompt->kind->is_secret(prompt->text.data)))
         return;
     if (prompt->history_count == PROMPT_HISTORY)
         free(prompt->history[--prompt->history_count].text);

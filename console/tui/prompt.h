@@ -17,7 +17,8 @@ struct prompt_kind {
     const char *label; /* shown before the text: ":" */
     size_t most;       /* bytes of the text; 0: PROMPT_MAX. A longer one is refused, never cut */
     bool lines;        /* it may have several lines, which can only be pasted */
-    bool no_history;   /* it is a password, which Up must not show again */
+    /* Whether the text has a password, which Up must not show again. */
+    bool (*is_secret)(const char *text);
     /* Gets the text when Enter is pressed. */
     void (*run)(struct tui *tui, void *context, const char *text);
     /* Called after each change of the text, and with "" when it is cancelled with Esc. */

@@ -366,6 +366,18 @@ void prompt_line_run(struct tui *tui, const char *text)
     prompt_line_free(&line);
 }
 
+bool prompt_line_is_secret(const char *text)
+{
+    struct words words = { 0 };
+    struct bytes whole = bytes_of(text);
+    bool is_split = words_split(whole, &words); /* otherwise a quote is not closed */
+    bool secret = !is_split && secret_words_is_hidden(&whole, 0);
+    for (size_t i = 0; is_split && i < words.count; i++)
+        secret |= secret_words_is_hidden(words.items, i);
+    words_free(&words);
+    return secret;
+}
+
 void prompt_line_help(struct page *page)
 {
     for (const struct prompt_command *command = prompt_commands; command->name != NULL; command++)

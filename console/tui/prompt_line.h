@@ -2,12 +2,16 @@
 #ifndef CONSOLE_TUI_PROMPT_LINE_H
 #define CONSOLE_TUI_PROMPT_LINE_H
 
+#include <stdbool.h>
+
 struct buffer;
 struct page;
 struct tui;
 
 /* Runs a line. Errors are shown as a message. */
 void prompt_line_run(struct tui *tui, const char *line);
+/* Whether the line may contain a password. */
+bool prompt_line_is_secret(const char *line);
 /* Extends the last word to the longest common prefix of its completions. */
 void prompt_line_complete(struct tui *tui, struct buffer *line);
 /* What can be typed after the text so far; valid until the next call. */

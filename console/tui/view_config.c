@@ -227,10 +227,15 @@ static bool view_config_may_change(struct tui *tui)
     return permitted;
 }
 
+static bool view_config_is_secret(const char *text)
+{
+    return true;
+}
+
 static void view_config_edit(struct tui *tui, void *state)
 {
     static const struct prompt_kind kind = { "new value: ", .run = view_config_ask };
-    static const struct prompt_kind secret = { "new value: ", .no_history = true,
+    static const struct prompt_kind secret = { "new value: ", .is_secret = view_config_is_secret,
         .run = view_config_ask };
     const struct directive *directive = view_config_current(tui, state);
     if (directive == NULL || !view_config_may_change(tui))

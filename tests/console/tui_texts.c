@@ -281,6 +281,13 @@ Test(tui_texts, passwords_are_in_no_list_and_no_question)
     }
     press(terminal, "8", "Enter shows the output");
     cr_expect_not(terminal_shows(terminal, "sesame"), "%s", terminal_screen(terminal));
+    press(terminal, ":", "Tab completes");
+    enter(terminal, "AUTH ann \"sesame", "a quote is not closed");
+    press(terminal, ":", "Tab completes");
+    enter(terminal, "AUTH ann sesame", "exit code 1");
+    press_away(terminal, "Escape", "exit code 1");
+    press(terminal, ": Up Z", "call config get masterau*Z");
+    press_away(terminal, "Escape", "masterau*Z");
     press(terminal, "7", "acl-pubsub-default");
     press(terminal, "/", "shows only rows that contain this");
     enter(terminal, "masterauth", "(not shown)");
