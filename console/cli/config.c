@@ -273,10 +273,11 @@ static json_t *config_about(const struct config_request *request)
     char summary[120];
     json_t *ids = json_array(), *lines = json_array(), *backs = json_array();
     const char *id, *value = "";
+    bool secret = secret_words_is_directive(request->directive);
     json_t *to;
     json_object_foreach((json_t *)request->to, id, to)
     {
-        value = json_string_value(to);
+        value = secret ? "*" : json_string_value(to);
         buffer_printf(&at, "%s%s", at.len > 0 ? "," : " --at ", id);
         json_array_append_new(ids, json_string(id));
     }
@@ -286,16 +287,16 @@ static json_t *config_about(const struct config_request *request)
     words_quote(&line, bytes_of(value));
     buffer_printf(&back, "config undo %s%s --unfinished ", request->directive, at.data);
     words_quote(&back, bytes_of(value));
-    if (!secret_words_is_directive(request->directive)) {
-        json_array_append_new(lines, json_stringn(line.data, line.len));
+    json_array_append_new(lines, json_stringn(line.data, line.len));
+    if (!secret)
         json_array_append_new(backs, json_stringn(back.data, back.len));
-    }
     snprintf(summary, sizeof summary, "set %.60s on %zu node%s", request->directive,
         json_array_size(ids), json_array_size(ids) == 1 ? "" : "s");
     buffer_free(&at);
     buffer_free(&line);
     buffer_free(&back);
-    return operation_about_command("config set", summary, lines, backs, ids, json_array());
+    json_t *about = operation_about_command("config set", summary, lines, backs, ids, json_array());
+    return secret ? operation_about_without_password(about) : about;
 }
 
 struct config_job {

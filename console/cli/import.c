@@ -21,6 +21,7 @@
 #include "console/client/uri.h"
 #include "console/model/format.h"
 #include "console/model/view.h"
+#include "console/operation/operation_about.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -564,9 +565,10 @@ static json_t *import_about(const struct import *import)
     snprintf(
         summary, sizeof summary, "copy about %lld keys from %s", (long long)import->total, from);
     buffer_append_text(&line, "import ");
-    if (scheme != NULL && at != NULL) {
-        buffer_append(&line, name, (size_t)(scheme + 3 - name));
-        name = at + 1;
+    bool secret = scheme != NULL && at != NULL;
+    if (secret) {
+        buffer_printf(&line, "%.*s*", (int)(scheme + 3 - name), name);
+        name = at;
     }
     words_quote(&line, bytes_of(name));
     if (import->match != NULL) {
@@ -580,7 +582,7 @@ static json_t *import_about(const struct import *import)
     buffer_terminate(&line);
     json_t *about = cli_keys_about(import->cli, "import", summary, line.data);
     buffer_free(&line);
-    return about;
+    return secret ? operation_about_without_password(about) : about;
 }
 
 /* Says what will be copied. Returns an exit code; nothing is written if it fails. */
@@ -665,7 +667,7 @@ const struct cli_command import_command = {
         "~/.config/slotctl/config. The source keeps its keys. Stop its clients first, or use "
         "--follow. To continue after an "
         "interruption, run the same command again: keys that already exist are skipped. slotctl "
-        "resume also continues an import, but it doesn't know a password given on the command "
+        "resume also continues an import, unless a password was given on the command "
         "line, and never overwrites a key. Functions are copied too, unless --match is given.\n"
         "With --follow, slotctl then keeps copying the keys that change, and shows the lag. To "
         "switch over, stop the clients of the source and press Enter (in a script, send a line to "

@@ -3,11 +3,9 @@
  * batch file. */
 #include "console/cli/resume.h"
 #include "common/number.h"
-#include "common/words.h"
 #include "console/cli/batch.h"
 #include "console/client/client.h"
 #include "console/client/read_only.h"
-#include "console/client/secret_words.h"
 #include "console/model/format.h"
 #include "console/operation/interrupted.h"
 #include "console/operation/operation_about.h"
@@ -61,27 +59,6 @@ static void resume_print_entry(const struct cli *cli, const struct operation_ent
             json_string_value(json_object_get(entry->state, "host")));
 }
 
-/* A copy of the commands without the passwords, which the command of `rolling` may have. */
-static json_t *resume_hide_passwords(const json_t *lines)
-{
-    json_t *shown = json_array();
-    for (size_t i = 0; i < json_array_size(lines); i++) {
-        struct words words = { 0 };
-        struct buffer line = { 0 };
-        words_split(bytes_of(json_string_value(json_array_get(lines, i))), &words);
-        for (size_t w = 0; w < words.count; w++) {
-            buffer_append_text(&line, w > 0 ? " " : "");
-            words_quote(
-                &line, secret_words_is_hidden(words.items, w) ? BYTES("*") : words.items[w]);
-        }
-        buffer_terminate(&line);
-        json_array_append_new(shown, json_string(line.data));
-        buffer_free(&line);
-        words_free(&words);
-    }
-    return shown;
-}
-
 static json_t *resume_entry_to_json(const struct operation_entry *entry)
 {
     json_t *object =
@@ -91,8 +68,6 @@ static json_t *resume_entry_to_json(const struct operation_entry *entry)
     json_object_del(state, "note");
     json_object_update(object, state);
     json_object_update(object, entry->about);
-    json_object_set_new(
-        object, "continue", resume_hide_passwords(json_object_get(entry->about, "continue")));
     json_decref(state);
     return object;
 }
@@ -122,6 +97,16 @@ static int resume_list(struct cli *cli, const struct operation_entries *entries)
 
 /* --- one operation --- */
 
+/* The line is printed on its own, because it may be too long for an error message. */
+static int resume_ask_for_password(struct cli *cli, const char *line)
+{
+    const struct model_node *node = cli->model->nodes[model_any_node(cli->model)];
+    cli_announce(cli, "%s %s", client_command(cli->client, &node->address).text, line);
+    return cli_fail(cli, CLI_PROBLEM,
+        "slotctl doesn't store passwords: to finish this operation, run the command above "
+        "yourself, with what you had typed in place of each *");
+}
+
 static int resume_run_lines(struct cli *cli, const struct operation_entry *entry, bool back)
 {
     json_t *lines = operation_about_commands(entry->about, back, cli->model);
@@ -132,6 +117,8 @@ static int resume_run_lines(struct cli *cli, const struct operation_entry *entry
     if (json_array_size(lines) == 0)
         code =
             cli_fail(cli, CLI_PROBLEM, "slotctl can't %s this operation", back ? "undo" : "finish");
+    else if (!back && json_is_true(json_object_get(entry->about, "lacks_password")))
+        code = resume_ask_for_password(cli, json_string_value(json_array_get(lines, 0)));
     else if (!cli->options.dry_run &&
              operation_file_take(entry->number, &file, &error) != OPERATION_FILE_OPEN)
         code = cli_fail(cli, CLI_PROBLEM, "%s", error.text);
@@ -234,7 +221,8 @@ static const struct cli_field resume_fields[] = {
         "for each: number, state (running, interrupted, failed or cancelled), operation, summary, "
         "text (the error), host and pid of the slotctl that ran it, started and changed (Unix time "
         "in milliseconds), slots_done, slots_total, keys_done, the commands that continue or undo "
-        "it, and the slots and nodes that it uses and changes" },
+        "it, lacks_password if they have * in place of one, and the slots and nodes that it uses "
+        "and changes" },
     { "commands", "with NUMBER: number of commands that were run" },
     { "failed", "number of commands that failed" },
     { "results",

@@ -2,7 +2,6 @@
  * A primary first hands over to a replica, and the next node's turn comes when all replicas are in
  * sync. */
 #include "common/memory.h"
-#include "common/words.h"
 #include "console/cli/cli_nodes.h"
 #include "console/cli/cli_plan.h"
 #include "console/cli/rolling_to.h"
@@ -63,18 +62,31 @@ static void rolling_free_words(char **words)
     free(words);
 }
 
+/* Appends the words without their passwords. Returns whether they have any. */
+static bool rolling_write_command(char *const *words, size_t count, struct buffer *out)
+{
+    struct bytes *all = memory_alloc(count * sizeof *all);
+    for (size_t i = 0; i < count; i++)
+        all[i] = bytes_of(words[i]);
+    bool secret = secret_words_write(all, count, out);
+    free(all);
+    return secret;
+}
+
 static void rolling_announce(
     struct cli *cli, const struct cli_node *node, char **words, size_t count)
 {
     struct buffer line = { 0 };
-    struct bytes *shown = memory_alloc(count * sizeof *shown);
-    for (size_t i = 0; i < count; i++) {
-        shown[i] = bytes_of(words[i]);
-        buffer_printf(&line, " %s", secret_words_is_hidden(shown, i) ? "*" : words[i]);
-    }
-    free(shown);
-    cli_announce(cli, "%s:%.*s", node->name, (int)line.len, line.data);
+    rolling_write_command(words, count, &line);
+    cli_announce(cli, "%s: %.*s", node->name, (int)line.len, line.data);
     buffer_free(&line);
+}
+
+/* The program's name for messages. By mistake, it may be NAME=PASSWORD or a whole command. */
+static const char *rolling_program(char **words)
+{
+    struct bytes name = bytes_of(words[0]);
+    return secret_words_is_hidden(&name, 0) ? "*" : words[0];
 }
 
 /* Runs the command to completion. What it prints goes to standard error, because standard output
@@ -84,20 +96,21 @@ static int rolling_run_words(struct cli *cli, const struct cli_node *node, char 
     posix_spawn_file_actions_t actions;
     pid_t pid;
     int status;
+    const char *name = rolling_program(words);
     posix_spawn_file_actions_init(&actions);
     posix_spawn_file_actions_adddup2(&actions, STDERR_FILENO, STDOUT_FILENO);
     int failure = posix_spawnp(&pid, words[0], &actions, NULL, words, environ);
     posix_spawn_file_actions_destroy(&actions);
     if (failure != 0)
-        return cli_fail(cli, CLI_PROBLEM, "can't run %.100s: %s", words[0], strerror(failure));
+        return cli_fail(cli, CLI_PROBLEM, "can't run %.100s: %s", name, strerror(failure));
     while (waitpid(pid, &status, 0) < 0 && errno == EINTR) {
     }
     if (WIFEXITED(status) && WEXITSTATUS(status) == 0)
         return CLI_DONE;
     return WIFEXITED(status) ? cli_fail(cli, CLI_PROBLEM, "%s: %.100s exited with code %d",
-                                   node->name, words[0], WEXITSTATUS(status))
+                                   node->name, name, WEXITSTATUS(status))
                              : cli_fail(cli, CLI_PROBLEM, "%s: %.100s was killed by signal %d",
-                                   node->name, words[0], WTERMSIG(status));
+                                   node->name, name, WTERMSIG(status));
 }
 
 /* Makes a replica take over from a primary with slots. */
@@ -157,7 +170,7 @@ static int rolling_do_node(struct cli *cli, const struct cli_node *node, const c
     if (code == CLI_DONE)
         code = rolling_guard(cli, node);
     if (code == CLI_DONE) {
-        cli_print(cli, "%s  %s: %s\n", turn, node->name, words[0]);
+        cli_print(cli, "%s  %s: %s\n", turn, node->name, rolling_program(words));
         fflush(stdout);
         code = rolling_run_words(cli, node, words);
         started_remember(&node->id);
@@ -230,17 +243,15 @@ static json_t *rolling_about(
         buffer_printf(&line, "%s%s", i > done ? "," : "", nodes->items[i].id.text);
         json_array_append_new(changes, json_string(nodes->items[i].id.text));
     }
-    for (int i = 0; i < arguments->count; i++) {
-        buffer_append_char(&line, ' ');
-        words_quote(&line, bytes_of(arguments->words[i]));
-    }
+    buffer_append_char(&line, ' ');
+    bool secret = rolling_write_command(arguments->words, (size_t)arguments->count, &line);
     buffer_terminate(&line);
     snprintf(
         summary, sizeof summary, "run a command for each node, with %zu left", nodes->count - done);
     json_t *about = operation_about_command(
         "rolling", summary, json_pack("[s]", line.data), json_array(), changes, json_array());
     buffer_free(&line);
-    return about;
+    return secret ? operation_about_without_password(about) : about;
 }
 
 static int rolling_do_all(
@@ -382,7 +393,9 @@ const struct cli_command rolling_command = {
         "after a replica has taken over from it. {host}, {port} and {id} in the arguments are "
         "replaced with the node's values. The command must not return before the node has stopped. "
         "slotctl continues with the next node when all nodes answer and all replicas are in sync. "
-        "If a node is down at the start, nothing is run.\n"
+        "If a node is down at the start, nothing is run. Other users can see the command's "
+        "arguments while it runs, so pass passwords in its environment. slotctl doesn't store a "
+        "password among the arguments, so resume can't continue such a command.\n"
         "With --to, the command must restart the node with that program. Nodes that already run it "
         "are skipped. Nothing is run if the cluster has data that slotd can't load, and no further "
         "node is restarted if the program lacks a command that clients have used.",

@@ -238,6 +238,12 @@ json_t *operation_about_command(const char *name, const char *summary, json_t *l
         "changes", changes, "uses", "nodes", nodes);
 }
 
+json_t *operation_about_without_password(json_t *about)
+{
+    json_object_set_new(about, "lacks_password", json_true());
+    return about;
+}
+
 /* --- reading it --- */
 
 static bool operation_about_is_list(const json_t *list)
