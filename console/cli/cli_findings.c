@@ -6,11 +6,13 @@
 #include "console/cli/cli_count.h"
 #include "console/client/client.h"
 #include "console/model/load_sample.h"
+#include "console/model/permission.h"
 #include "console/model/poll.h"
 #include "console/operation/members.h"
 
 enum {
     SETTLE_MS = 5500,
+    GROWTH_MS = 1500,   /* longer than status waits for rates, so that it sees no more than check */
     MONITOR_MS = 60000, /* the longest time for MONITOR at all busy primaries, one by one */
 };
 
@@ -33,6 +35,19 @@ static bool cli_findings_awaits_rate(const struct model *model, const struct mod
            more * 1000 >= LOAD_SAMPLE_BUSY / 2 * (node->figures_at - node->rated_at);
 }
 
+/* A counter of failures matters only while it rises, which the first polls can't show. */
+static bool cli_findings_awaits_growth(const struct model *model, const struct model_node *node)
+{
+    const struct model_figures *figures = &node->figures;
+    bool counts =
+        figures->slow_fsyncs > 0 ||
+        (figures->noreplicas_errors > 0 && permission_is_refused(node, PERMISSION_CONFIG)) ||
+        (figures->connections_rejected > 0 && 2 * figures->clients >= figures->clients_max);
+    return counts && node->contact == MODEL_ANSWERED &&
+           (node->figures_at - node->earlier_at[0] < GROWTH_MS ||
+               node->figures_at >= model->merged_at);
+}
+
 /* Whether all findings have lasted long enough, the other nodes have had time to notice the nodes
  * that don't answer us, and all busy nodes were examined before the last merge. Anything that takes
  * longer than SETTLE_MS isn't waited for. */
@@ -46,6 +61,7 @@ static bool cli_findings_have_settled(void *context)
     for (size_t i = 0; i < model->node_count; i++)
         if ((model->nodes[i]->unnoticed && model->nodes[i]->health != MODEL_HIDDEN) ||
             cli_findings_awaits_rate(model, model->nodes[i]) ||
+            cli_findings_awaits_growth(model, model->nodes[i]) ||
             load_sample_is_due(model->nodes[i]) || model->nodes[i]->load.at >= model->merged_at)
             return false;
     return true;

@@ -289,13 +289,14 @@ static void findings_add_refused_writes(
     int64_t good = node->figures.good_replicas, errors = node->figures.noreplicas_errors;
     bool refuses =
         good == 0 || finding_growth(node, errors, node->earlier[0].noreplicas_errors) > 0;
-    if (!refuses && errors <= 0)
-        return;
     struct finding *finding = finding_add(findings, row, model, index,
         "%s %s with NOREPLICAS: the number of good replicas is %lld, and min-replicas-to-write "
         "can't be read",
         finding_node_name(model, index).text,
-        refuses ? "refuses writes" : "has refused writes earlier", (long long)good);
+        refuses      ? "refuses writes"
+        : errors > 0 ? "has refused writes earlier, and may still do so,"
+                     : "may refuse writes",
+        (long long)good);
     if (!refuses)
         finding->severity = FINDING_NOTE;
     finding->reason = findings_of_lagging_replica(model, findings, node);

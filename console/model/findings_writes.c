@@ -3,6 +3,7 @@
 
 #include "console/model/format.h"
 #include "console/model/model.h"
+#include "console/model/permission.h"
 #include <string.h>
 
 enum { PAUSED_MS = 3000 };
@@ -47,12 +48,14 @@ static void findings_find_failed_save(
         bool refuses = figures->append_failed || (figures->save_failed && stops);
         if (!refuses && !figures->save_failed)
             continue;
+        bool unknown = !node->replica && permission_is_refused(node, PERMISSION_CONFIG);
         struct finding *finding = finding_add(findings, row, model, i,
             "%s%s: its last %s failed; see its log for the reason",
             finding_node_name(model, i).text,
-            !refuses        ? " has no new RDB file"
-            : node->replica ? " can't save its data"
-                            : " refuses writes",
+            !refuses && unknown ? " may refuse writes (its settings can't be read)"
+            : !refuses          ? " has no new RDB file"
+            : node->replica     ? " can't save its data"
+                                : " refuses writes",
             figures->append_failed ? "write to the append-only file" : "RDB save");
         if (!refuses || node->replica)
             finding->severity = FINDING_WARNING;

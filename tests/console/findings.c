@@ -6,8 +6,10 @@
 #include "tests/support/scratch.h"
 #include "tests/support/terminal.h"
 #include "tests/support/wait.h"
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/prctl.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -94,6 +96,29 @@ static void says_what_the_user_may_not_see(void)
 
 TEST_BOTH(console_findings, says_what_the_user_may_not_see)
 TEST_PEERS(console_findings, says_what_the_user_may_not_see)
+
+static void says_that_writes_may_need_more_replicas(void)
+{
+    struct cluster *cluster = cluster_start(1, 1, "");
+    struct node *node = cluster->nodes[0];
+    int port = node_port(node);
+    node_expect(node, "OK", "CONFIG SET min-replicas-to-write 2");
+    node_expect(node, "OK", "ACL SETUSER default -config");
+    expect_found(port, "too-few-replicas", "note", "may refuse writes with NOREPLICAS");
+    pid_t writer = fork();
+    if (writer == 0) {
+        prctl(PR_SET_PDEATHSIG, SIGKILL);
+        execlp("sh", "sh", "-c",
+            scratch_printf("exec redis-cli -p %d -r -1 -i 0.5 SET a 1 >/dev/null", port), NULL);
+        _exit(127);
+    }
+    expect_found(port, "too-few-replicas", "problem", "refuses writes with NOREPLICAS");
+    kill(writer, SIGKILL);
+    waitpid(writer, NULL, 0);
+}
+
+TEST_BOTH(console_findings, says_that_writes_may_need_more_replicas, LONG_TEST)
+TEST_PEERS(console_findings, says_that_writes_may_need_more_replicas)
 
 Test(console_findings, finds_a_primary_with_most_data)
 {

@@ -519,8 +519,8 @@ Test(console_findings, a_failed_node_that_was_not_asked_does_not_answer)
 Test(console_findings, refused_writes_are_found_without_config)
 {
     static const struct {
-        int good, errors, severity; /* -1: nothing is found */
-    } polls[] = { { 1, 0, -1 }, { 0, 0, FINDING_PROBLEM }, { 1, 3, FINDING_PROBLEM },
+        int good, errors, severity;
+    } polls[] = { { 1, 0, FINDING_NOTE }, { 0, 0, FINDING_PROBLEM }, { 1, 3, FINDING_PROBLEM },
         { 1, 3, FINDING_NOTE } };
     char error[] = "ERR unknown command 'CONFIG', with args beginning with: 'GET' 'save' ";
     redisReply renamed = { .type = REDIS_REPLY_ERROR, .str = error, .len = strlen(error) };
@@ -538,6 +538,11 @@ Test(console_findings, refused_writes_are_found_without_config)
         cr_expect_eq(few != NULL ? (int)few->severity : -1, polls[i].severity, "poll %d", i);
     }
     cr_expect_not_null(fake_cluster_finding(model, "permission-missing"));
+    model_build_info(model, primary, BYTES("rdb_last_bgsave_status:err\r\n"), 5 * MODEL_WINDOW_MS);
+    fake_cluster_update(model);
+    const struct finding *save = fake_cluster_finding(model, "save-failed");
+    cr_assert_not_null(save);
+    cr_expect_not_null(strstr(save->text, "may refuse writes"), "%s", save->text);
 }
 
 Test(console_findings, a_lost_replica_comes_before_taking_writes_without_it)
