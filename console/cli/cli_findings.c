@@ -8,6 +8,7 @@
 #include "console/model/load_sample.h"
 #include "console/model/permission.h"
 #include "console/model/poll.h"
+#include "console/operation/interrupted.h"
 #include "console/operation/members.h"
 
 enum {
@@ -101,6 +102,7 @@ struct model *cli_find_all(struct cli *cli, bool monitor, bool quiet)
         model = cli_model(cli);
     if (model == NULL)
         return NULL;
+    interrupted_forget_undone(model);
     model_poll_sample_load(model);
     if (monitor && !quiet)
         cli_announce(cli, "%s", model_poll_monitor_notice);

@@ -266,6 +266,17 @@ static void config_announce(
         cli, "directives", json_pack("{s:{s:o,s:o}}", request->directive, "from", from, "to", to));
 }
 
+/* Adds the old values, by which a change that was undone is recognized. If they are the new ones as
+ * well, they can't show that. */
+static void config_add_before(json_t *about, const struct config_request *request)
+{
+    json_t *values = json_deep_copy(request->to);
+    json_object_update_existing(values, (json_t *)request->from);
+    if (!json_equal(values, request->to))
+        json_object_set_new(about, "before", json_pack("{s:O}", request->directive, values));
+    json_decref(values);
+}
+
 /* `slotctl resume` changes all nodes, or undoes the change. Passwords aren't kept for that. */
 static json_t *config_about(const struct config_request *request)
 {
@@ -296,6 +307,8 @@ static json_t *config_about(const struct config_request *request)
     buffer_free(&line);
     buffer_free(&back);
     json_t *about = operation_about_command("config set", summary, lines, backs, ids, json_array());
+    if (!secret)
+        config_add_before(about, request);
     return secret ? operation_about_without_password(about) : about;
 }
 

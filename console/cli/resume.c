@@ -66,8 +66,10 @@ static json_t *resume_entry_to_json(const struct operation_entry *entry)
     json_t *state = json_deep_copy(entry->state);
     json_object_del(state, "outcome");
     json_object_del(state, "note");
+    json_object_del(state, "took_effect");
     json_object_update(object, state);
     json_object_update(object, entry->about);
+    json_object_del(object, "before");
     json_decref(state);
     return object;
 }
@@ -166,9 +168,8 @@ static int resume_one(
             entry = &entries->items[i];
     if (entry == NULL)
         return cli_fail(cli, CLI_PROBLEM,
-            "there is no interrupted operation %lld in this cluster; it may have completed, or "
-            "belong to "
-            "another cluster (see slotctl resume --all)",
+            "there is no interrupted operation %lld in this cluster; it may have been finished or "
+            "undone, or belong to another cluster (see slotctl resume --all)",
             (long long)number);
     if (!cli->options.dry_run && !read_only_permits(&cli->options.client, &error))
         return cli_fail(cli, CLI_NOT_CONFIRMED, "%s", error.text);
@@ -205,9 +206,10 @@ static int resume_run(struct cli *cli, const struct cli_arguments *arguments)
     if (all) {
         operation_file_read_all(&entries);
     } else {
-        const struct model *model = cli_model(cli);
+        struct model *model = cli_model(cli);
         if (model == NULL)
             return CLI_NO_CONNECTION;
+        interrupted_forget_undone(model);
         interrupted_read(model, &entries);
     }
     int code =

@@ -234,7 +234,7 @@ struct model_node {
     int64_t told_lag_at;     /* client_now(); 0: its primary reports nothing */
     bool syncs;              /* a replica that is receiving or waiting for a full sync */
     struct model_history ops_history, latency_history; /* latency in ms */
-    /* Owned; see setting_write_others. Empty unless there is a recording. */
+    /* Owned; see setting_write_others. Empty unless there is a recording, or it was requested. */
     struct buffer other_settings;
     struct buffer users;       /* owned; see acl_users_write. Empty unless there is a recording */
     struct model_probe *probe; /* its connection and timer; NULL: not polled */

@@ -159,6 +159,12 @@ void model_poll_ask_settings(struct model *model)
             probe_ask_settings(model->nodes[i]->probe);
 }
 
+void model_poll_ask_all_settings(struct model *model)
+{
+    model->poll->probing.all_settings = true;
+    model_poll_ask_settings(model);
+}
+
 void model_poll_record(struct model *model, struct recording *recording)
 {
     model->poll->probing.recording = recording;

@@ -19,6 +19,8 @@ void model_poll_now(struct model *model);
 /* The next poll of each node also asks for its directives (settings.h), because some were
  * changed. */
 void model_poll_ask_settings(struct model *model);
+/* The same, and from now on for all directives, as for a recording: see other_settings. */
+void model_poll_ask_all_settings(struct model *model);
 /* Polls all nodes now and begins a new round. Returns the value that model->rounds will have
  * reached when every node has answered a poll sent from now on, or has timed out. */
 uint64_t model_poll_request_round(struct model *model);

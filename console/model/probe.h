@@ -13,6 +13,7 @@ struct probing {
     struct recording *recording; /* of all answers; NULL: none */
     int64_t interval_ms;         /* from one poll of a node to the next, in a small cluster */
     int64_t limit_ms;            /* for each answer */
+    bool all_settings;           /* all directives are read, even without a recording */
     /* Called when a poll is finished: all its answers are in the model. */
     void (*finished)(struct probing *probing);
 };

@@ -76,7 +76,7 @@ void probe_ask_directives(struct model_probe *probe, int64_t limit)
         client_node_send_words(probe->connection, limit, probe_take_setting, probe, "CONFIG", "GET",
             setting_name(s), NULL);
     }
-    if (probe->probing->recording == NULL)
+    if (probe->probing->recording == NULL && !probe->probing->all_settings)
         return;
     probe->waiting += 2;
     probe->node->own_requests += 2;

@@ -139,6 +139,27 @@ void setting_write_others(const struct redisReply *reply, struct buffer *out)
     free(pairs);
 }
 
+bool setting_has(
+    const struct model_settings *settings, struct bytes others, const char *name, const char *value)
+{
+    char usual[100];
+    if (setting_usual_name(name, usual, sizeof usual))
+        name = usual;
+    struct model_settings wanted = { 0 };
+    setting_keep(&wanted, bytes_of(name), bytes_of(value)); /* some are kept as checksums */
+    for (unsigned s = 0; s < SETTING_COUNT; s++)
+        if (wanted.known[s])
+            return settings->known[s] && strcmp(settings->values[s], wanted.values[s]) == 0;
+    struct buffer line = { 0 };
+    bool found = false;
+    buffer_printf(&line, "%s ", name);
+    words_quote(&line, bytes_of(value));
+    while (others.len > 0 && !found)
+        found = bytes_equal(bytes_cut(&others, '\n'), buffer_bytes(&line));
+    buffer_free(&line);
+    return found;
+}
+
 int64_t setting_number(
     const struct model_settings *settings, enum setting setting, int64_t otherwise)
 {

@@ -49,6 +49,9 @@ void setting_read_all(struct model_settings *settings, struct bytes text);
 /* Writes sorted lines "NAME VALUE" of the other directives in a reply to CONFIG GET *, with the
  * value quoted as a word, and at most 64 KB of them. Passwords and aliases are left out. */
 void setting_write_others(const struct redisReply *reply, struct buffer *out);
+/* Whether the directive is known to have this value, from `settings` or from such lines. */
+bool setting_has(const struct model_settings *settings, struct bytes others, const char *name,
+    const char *value);
 /* Stands for that text if CONFIG GET is refused. It has no complete line. */
 #define SETTING_OTHERS_DENIED "denied"
 /* The value as a number; `otherwise` if it isn't known or isn't a number. */

@@ -5,6 +5,43 @@
 #include "console/model/poll.h"
 #include "console/operation/operation_about.h"
 
+/* An operation that has had no effect yet isn't undone, but still to be done. A directive that all
+ * nodes have at its old value leaves nothing to finish either way. */
+static bool interrupted_may_be_undone(
+    const struct operation_entry *entry, const struct model *model)
+{
+    return !entry->running && operation_about_is_of(entry->about, model) &&
+           (json_object_get(entry->state, "took_effect") != NULL ||
+               json_object_get(entry->about, "before") != NULL);
+}
+
+static bool interrupted_is_undone(const struct operation_entry *entry, const struct model *model)
+{
+    return interrupted_may_be_undone(entry, model) &&
+           operation_about_is_as_before(entry->about, model);
+}
+
+void interrupted_forget_undone(struct model *model)
+{
+    struct operation_entries entries;
+    struct error error;
+    bool any = false;
+    operation_file_read_all(&entries);
+    for (size_t i = 0; i < entries.count; i++) {
+        const struct operation_entry *entry = &entries.items[i];
+        if (!interrupted_may_be_undone(entry, model))
+            continue;
+        any = true;
+        if (json_object_get(entry->about, "before") != NULL)
+            model_poll_ask_all_settings(model);
+    }
+    if (any && model_poll_refresh(model, &error)) /* older answers may predate the operation */
+        for (size_t i = 0; i < entries.count; i++)
+            if (interrupted_is_undone(&entries.items[i], model))
+                operation_file_remove(entries.items[i].number, &error);
+    operation_file_free_all(&entries);
+}
+
 void interrupted_read(const struct model *model, struct operation_entries *entries)
 {
     size_t kept = 0;
@@ -16,7 +53,7 @@ void interrupted_read(const struct model *model, struct operation_entries *entri
         bool is_over = is_of && !entry.running && operation_about_is_reached(entry.about, model);
         if (is_over)
             operation_file_remove(entry.number, &error);
-        if (is_of && !is_over) {
+        if (is_of && !is_over && !interrupted_is_undone(&entry, model)) {
             entries->items[kept++] = entry;
         } else {
             json_decref(entry.about);

@@ -4,8 +4,12 @@
 
 #include "console/operation/operation_file.h"
 
+/* Forgets the operations that someone has undone by other means. If there may be any, it runs the
+ * loop to poll the nodes again, so the dashboard can't use it. */
+void interrupted_forget_undone(struct model *model);
 /* Reads the operations of the model's cluster, also those that run or were cancelled. Those that
- * have reached their goal in the meantime are forgotten. Free them with operation_file_free_all. */
+ * have reached their goal in the meantime are forgotten, and those that appear undone are left
+ * out. Free them with operation_file_free_all. */
 void interrupted_read(const struct model *model, struct operation_entries *entries);
 /* Whether slotctl was killed in this operation. */
 bool interrupted_was_killed(const struct operation_entry *entry);

@@ -456,3 +456,54 @@ bool operation_about_is_reached(const json_t *about, const struct model *model)
     }
     return json_array_size(json_object_get(about, "steps")) > 0;
 }
+
+static bool operation_about_is_step_undone(const json_t *step, const struct model *model)
+{
+    const char *name = json_string_value(json_object_get(step, "step"));
+    int node = operation_about_find(model, json_string_value(json_object_get(step, "node")));
+    int peer = operation_about_find(model, json_string_value(json_object_get(step, "peer")));
+    if (name == NULL || (node != MODEL_NOBODY && model_node_is_lost(model->nodes[node])))
+        return false;
+    if (strcmp(name, "move") == 0) /* a failover of the target may have lost the slots */
+        return (node == MODEL_NOBODY || !model->nodes[node]->replica) &&
+               operation_about_has_slots(model, peer, step);
+    if (strcmp(name, "failover") == 0)
+        return node != MODEL_NOBODY && model->nodes[node]->replica && peer != MODEL_NOBODY &&
+               !model->nodes[peer]->replica;
+    if (strcmp(name, "meet") == 0 || strcmp(name, "replicate") == 0)
+        return node == MODEL_NOBODY;
+    return strcmp(name, "agree") == 0 || strcmp(name, "sync") == 0 || strcmp(name, "login") == 0;
+}
+
+static bool operation_about_has_values(
+    const struct model *model, const char *directive, json_t *values)
+{
+    const char *id;
+    json_t *value;
+    json_object_foreach(values, id, value)
+    {
+        int index = operation_about_find(model, id);
+        const struct model_node *node = index != MODEL_NOBODY ? model->nodes[index] : NULL;
+        if (node == NULL || model_node_is_lost(node) || !json_is_string(value) ||
+            !setting_has(&node->settings, buffer_bytes(&node->other_settings), directive,
+                json_string_value(value)))
+            return false;
+    }
+    return true;
+}
+
+bool operation_about_is_as_before(const json_t *about, const struct model *model)
+{
+    size_t i;
+    json_t *step;
+    void *before = json_object_iter(json_object_get(about, "before"));
+    if (before != NULL)
+        return operation_about_has_values(
+            model, json_object_iter_key(before), json_object_iter_value(before));
+    json_array_foreach(json_object_get(about, "steps"), i, step)
+    {
+        if (!operation_about_is_step_undone(step, model))
+            return false;
+    }
+    return json_array_size(json_object_get(about, "steps")) > 0;
+}

@@ -38,5 +38,8 @@ bool operation_about_is_of(const json_t *about, const struct model *model);
 json_t *operation_about_commands(const json_t *about, bool back, const struct model *model);
 /* Whether the model shows all that the operation was to reach. */
 bool operation_about_is_reached(const json_t *about, const struct model *model);
+/* Whether the model shows all as it was before the operation. For the change of a directive, that
+ * is "before": {directive: {ID: value}}, and the model needs all directives of the nodes. */
+bool operation_about_is_as_before(const json_t *about, const struct model *model);
 
 #endif

@@ -239,13 +239,14 @@ static json_t *operation_file_new_state(void)
 static struct operation_file *operation_file_new(
     unsigned number, int fd, off_t state_at, const json_t *before)
 {
-    json_t *note = json_object_get(before, "note");
+    static const char *const inherited[] = { "note", "took_effect" };
     struct operation_file *file = memory_alloc(sizeof *file);
     *file = (struct operation_file){
         .number = number, .fd = fd, .state_at = state_at, .state = operation_file_new_state()
     };
-    if (note != NULL)
-        json_object_set(file->state, "note", note);
+    for (size_t i = 0; i < sizeof inherited / sizeof *inherited; i++)
+        if (json_object_get(before, inherited[i]) != NULL)
+            json_object_set(file->state, inherited[i], json_object_get(before, inherited[i]));
     operation_file_write_state(file);
     return file;
 }
@@ -424,6 +425,14 @@ void operation_file_note(struct operation_file *file, json_t *note)
         operation_file_write_state(file);
     } else {
         json_decref(note);
+    }
+}
+
+void operation_file_took_effect(struct operation_file *file)
+{
+    if (file != NULL && json_object_get(file->state, "took_effect") == NULL) {
+        json_object_set_new(file->state, "took_effect", json_true());
+        operation_file_write_state(file);
     }
 }
 

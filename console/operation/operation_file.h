@@ -43,6 +43,9 @@ void operation_file_progress(
 /* Immediately saves a small note that the operation needs if it is resumed. Takes ownership of the
  * note, which replaces the previous one. `file` may be NULL. */
 void operation_file_note(struct operation_file *file, json_t *note);
+/* Immediately saves that the operation has changed the cluster: if that is found as it was before,
+ * someone has undone the operation. NULL is fine. */
+void operation_file_took_effect(struct operation_file *file);
 /* If the operation fails now, nothing is left to be continued: everything is as it was before, or
  * all is done that can be. NULL is fine. */
 void operation_file_undone(struct operation_file *file);
@@ -58,7 +61,7 @@ struct operation_entry {
     bool running;
     json_t *about; /* owned */
     /* {"outcome", "text", "pid", "host", "started", "changed": milliseconds since 1970,
-     * "slots_done", "slots_total", "keys_done", perhaps "note"}; owned */
+     * "slots_done", "slots_total", "keys_done", perhaps "note" and "took_effect"}; owned */
     json_t *state;
 };
 

@@ -121,6 +121,18 @@ static void step_take_sample(struct operation *operation, int64_t now)
         (struct step_sample){ now, operation->keys_done, operation->slots_done };
 }
 
+/* Its own file, or that of the command that it is a part of. NULL: there is none. */
+static struct operation_file *step_file(const struct operation *operation)
+{
+    return operation->file != NULL ? operation->file : operation->options.file;
+}
+
+void step_count_slot(struct operation *operation)
+{
+    operation->whole->slots_done++;
+    operation_file_took_effect(step_file(operation->whole));
+}
+
 void step_progress(struct operation *operation)
 {
     int64_t now = client_now();
@@ -130,8 +142,7 @@ void step_progress(struct operation *operation)
         struct operation_progress progress;
         operation->progress_at = now;
         operation_progress(operation, &progress);
-        operation_file_progress(
-            operation->file != NULL ? operation->file : operation->options.file, &progress);
+        operation_file_progress(step_file(operation), &progress);
         step_report(operation, OPERATION_PROGRESS, "");
     }
 }
@@ -194,8 +205,7 @@ struct client_command step_command_line(const struct operation *operation, int n
 
 void step_write_resume(struct operation *operation, int node)
 {
-    const struct operation_file *file =
-        operation->file != NULL ? operation->file : operation->options.file;
+    const struct operation_file *file = step_file(operation);
     struct buffer command = { 0 };
     buffer_printf(&command, "%s ", step_command_line(operation, node).text);
     size_t start = command.len;
@@ -302,6 +312,9 @@ void step_run(struct operation *operation)
 
 void step_done(struct operation *operation)
 {
+    enum plan_step_kind kind = step_current(operation)->kind;
+    if (kind == PLAN_FAILOVER_STEP || (kind == PLAN_AGREE && operation->plan.kind == PLAN_ADD))
+        operation_file_took_effect(step_file(operation->whole));
     operation->step++;
     step_later(operation, 0, step_begin);
 }

@@ -116,6 +116,8 @@ void step_log(struct operation *operation, const char *format, ...)
 void step_held_up(struct operation *operation, int64_t since);
 /* Reports progress, at most about 20 times per second. */
 void step_progress(struct operation *operation);
+/* Counts a slot that has moved. */
+void step_count_slot(struct operation *operation);
 
 /* --- continuing and ending --- */
 

@@ -185,7 +185,7 @@ void step_move_slot_done(struct moving_slot *slot)
 {
     struct operation *operation = slot->operation;
     slot_set_add(&operation->whole->moved, slot->number);
-    operation->whole->slots_done++;
+    step_count_slot(operation);
     if (step_move_is_ending(operation))
         slot_set_add(&operation->move->finished, slot->number);
     step_move_end_slot(slot);

@@ -148,7 +148,7 @@ static void step_atomic_note_moved(struct operation *operation, unsigned slot, i
     slot_set_add(&operation->whole->moved, slot);
     if (operation->cancelling)
         slot_set_add(&move->finished, slot);
-    operation->whole->slots_done++;
+    step_count_slot(operation);
     operation->whole->keys_done += keys;
     step_move_replicas_note(operation); /* the target doesn't wait for every replica */
 }

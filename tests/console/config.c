@@ -128,11 +128,6 @@ Test(console_config, a_change_without_a_reply_can_be_undone)
     terminal_end(terminal);
     cr_expect_eq(slotctl("-p %d --dry-run config undo", port), 0, "%s", slotctl_output);
     cr_expect(slotctl_printed("new: masteruser ann"), "%s", slotctl_output);
-
-    wait_until(20000, slotctl("-p %d resume", port) == 0 && !slotctl_printed("running"));
-    int number = (int)strtol(slotctl_output, NULL, 10);
-    cr_expect_eq(slotctl("-p %d --yes resume %d", port, number), 0, "%s", slotctl_output);
-    cr_expect(slotctl_printed("new: masteruser -bob"), "%s", slotctl_output);
 }
 
 Test(console_config, resume_undoes_no_other_change)
@@ -144,6 +139,8 @@ Test(console_config, resume_undoes_no_other_change)
     cr_assert_eq(slotctl("%s config set masteruser ann", yes), 0, "%s", slotctl_output);
     cr_assert_eq(
         slotctl("%s config set masteruser --rewrite -- -bob", yes), 1, "%s", slotctl_output);
+    cr_expect_eq(slotctl("%s --dry-run resume 1", yes), 0, "%s", slotctl_output);
+    cr_expect(slotctl_printed("new: masteruser -bob"), "%s", slotctl_output);
     cr_assert_eq(slotctl("%s config set masteruser eve", yes), 0, "%s", slotctl_output);
     cr_expect_eq(slotctl("%s resume 1 --back", yes), 1, "%s", slotctl_output);
     node_expect(node, "[masteruser, eve]", shown);
@@ -154,15 +151,32 @@ Test(console_config, resume_undoes_no_other_change)
     cr_assert_eq(slotctl("%s config set masteruser '' --rewrite", yes), 1, "%s", slotctl_output);
     cr_assert_eq(slotctl("%s config undo", yes), 0, "%s", slotctl_output);
     cr_expect_eq(slotctl("%s resume 1 --back", yes), 1, "%s", slotctl_output);
-    cr_expect(slotctl_printed("has already been undone"), "%s", slotctl_output);
+    cr_expect(slotctl_printed("there is no interrupted operation"), "%s", slotctl_output);
     node_expect(node, "[masteruser, ann]", shown);
 
     /* Finishing a change doesn't record it twice. */
     cr_assert_eq(slotctl("%s config set masteruser joe --rewrite", yes), 1, "%s", slotctl_output);
     node_expect(node, "OK", "ACL SETUSER default +config|rewrite");
-    cr_expect_eq(slotctl("%s resume 2", yes), 0, "%s", slotctl_output);
+    cr_expect_eq(slotctl("%s resume 1", yes), 0, "%s", slotctl_output);
     cr_expect_eq(slotctl("%s config undo", yes), 0, "%s", slotctl_output);
     node_expect(node, "[masteruser, ann]", shown);
+}
+
+Test(console_config, a_change_that_was_undone_by_hand_is_forgotten)
+{
+    static const char *const rows[][2] = { { "timeout", "0" }, { "slowlog-max-len", "128" } };
+    struct node *node = node_start_owner("");
+    int port = node_port(node);
+    node_expect(node, "OK", "ACL SETUSER default -config|rewrite");
+    for (int i = 0; i < 2; i++) {
+        cr_assert_eq(slotctl("-p %d --yes config set %s 900 --rewrite", port, rows[i][0]), 1);
+        slotctl("-p %d resume", port);
+        cr_expect(slotctl_printed("1  failed"), "%s", slotctl_output);
+        node_expect(node, "OK", "CONFIG SET %s %s", rows[i][0], rows[i][1]);
+        slotctl("-p %d %s", port, i == 0 ? "resume" : "check");
+        slotctl("resume --all");
+        cr_expect(slotctl_printed("no operation was interrupted"), "%s", slotctl_output);
+    }
 }
 
 Test(console_config, no_change_locks_slotctl_out)

@@ -91,6 +91,39 @@ static void killed_reshard_is_finished_or_taken_back(void)
 
 TEST_BOTH(console_interrupted, killed_reshard_is_finished_or_taken_back)
 
+/* Lets a reshard fail at this slot, whose owner refuses to move it, and closes the slot again. */
+static void fail_at(struct cluster *cluster, const char *range, int slot)
+{
+    int target = node_port(cluster->nodes[2]);
+    cr_assert_eq(slotctl("-p %d reshard --to %d --range %s --yes", target, target, range), 1, "%s",
+        slotctl_output);
+    node_expect(cluster->nodes[2], "OK", "CLUSTER SETSLOT %d STABLE", slot);
+}
+
+static void a_reshard_that_was_undone_by_hand_is_forgotten(void)
+{
+    struct cluster *cluster = cluster_start(3, 0, "");
+    int first =
+        node_port(cluster->nodes[1]) < node_port(cluster->nodes[0]); /* as plans sort them */
+    int port = node_port(cluster->nodes[first]), moves = 6000 * first, stays = 6000 * !first;
+    struct node *refuses = cluster->nodes[!first];
+    node_expect(refuses, "OK", "ACL SETUSER default -cluster|setslot");
+    node_text(refuses, "ACL SETUSER default -cluster|migrateslots"); /* if it has that */
+    fail_at(cluster, scratch_printf("%d", stays), stays);
+    fail_at(cluster, scratch_printf("%d,%d", moves, stays + 1), stays + 1);
+    node_expect(refuses, "OK", "ACL SETUSER default +@all");
+    slotctl_wait_clean(cluster);
+    slotctl("-p %d resume", port);
+    cr_expect(slotctl_printed("2  failed"), "%s", slotctl_output);
+    cr_assert_eq(slotctl("-p %d reshard --to %d --range %d --yes", port, port, moves), 0, "%s",
+        slotctl_output);
+    cr_expect(wait_for(30000, slotctl("-p %d resume", port) == 0 && !slotctl_printed("2  failed")),
+        "%s", slotctl_output);
+    cr_expect(slotctl_printed("1  failed"), "it is still to be done: %s", slotctl_output);
+}
+
+TEST_BOTH(console_interrupted, a_reshard_that_was_undone_by_hand_is_forgotten)
+
 /* Starts an operation, and kills slotctl when it has printed this. */
 static void kill_at(const char *text, const char *line)
 {

@@ -3,6 +3,7 @@
 
 #include "console/model/build.h"
 #include "console/model/merge.h"
+#include "console/operation/operation_about.h"
 #include "tests/support/expect_plan.h"
 #include "tests/support/fake_cluster.h"
 #include "tests/support/scratch.h"
@@ -322,6 +323,31 @@ Test(console_plan, failover_of_a_primary_chooses_the_replica_with_the_most_data)
         plan_failover(model, node_at(7001), PLAN_FAILOVER_PLAIN, &plan, &error), "%s", error.text);
     expect_plan_summary(&plan, "A 7005 takes over from A 7001");
     cr_assert_eq(plan.nodes[plan.steps[0].node].slots_after, 5461);
+}
+
+Test(console_plan, an_undone_failover_or_addition_is_recognized)
+{
+    fake_cluster_create(model, "0-5460", "10923-16383");
+    cr_assert(plan_failover(model, node_at(7001), PLAN_FAILOVER_PLAIN, &plan, &error));
+    json_t *about = operation_about_plan(&plan);
+    cr_expect(operation_about_is_as_before(about, model));
+    model->nodes[node_at(7001)]->replica = true;
+    cr_expect_not(operation_about_is_as_before(about, model));
+    model->nodes[node_at(7001)]->replica = false;
+    json_decref(about);
+    plan_free(&plan);
+
+    fake_cluster_add_empty(model, 8, "127.0.0.1", 7009);
+    fake_cluster_update(model);
+    struct address address = model->nodes[node_at(7009)]->address;
+    cr_assert(plan_add(model, &address, 1, node_at(7004), &plan, &error), "%s", error.text);
+    about = operation_about_plan(&plan);
+    cr_expect_not(operation_about_is_as_before(about, model));
+    struct model *without = model_build_new();
+    fake_cluster_create(without, "0-5460", "10923-16383");
+    cr_expect(operation_about_is_as_before(about, without));
+    model_build_free(without);
+    json_decref(about);
 }
 
 /* A forced failover loses writes. So it is advised only after the automatic election has had its
