@@ -7,6 +7,7 @@
 #include "console/client/client.h"
 #include "console/model/load_sample.h"
 #include "console/model/permission.h"
+#include "console/model/ping_sample.h"
 #include "console/model/poll.h"
 #include "console/operation/interrupted.h"
 #include "console/operation/members.h"
@@ -110,6 +111,8 @@ struct model *cli_find_all(struct cli *cli, bool monitor, bool quiet)
         model_poll_monitor(model);
     cli_findings_count_keys(cli);
     cli_findings_merge_again(cli, model);
+    if (ping_sample_take(model))
+        cli_findings_merge_again(cli, model);
     client_run_until(
         cli->client, cli_findings_have_settled, model, monitor ? MONITOR_MS : SETTLE_MS);
     return model;

@@ -5,6 +5,7 @@
 #include "console/model/format.h"
 #include "console/model/load_sample.h"
 #include "console/model/model.h"
+#include "console/model/ping_sample.h"
 #include "console/model/slot_load.h"
 #include <stdlib.h>
 #include <string.h>
@@ -19,7 +20,6 @@ enum {
     UNEVEN_LEAST = 100 << 20, /* bytes on a primary: less can be moved quickly */
     PINGS = 60,               /* the last ones, see slow-node */
     PINGS_LEAST = 20,
-    SLOW_PING_MS = 300,
     SLOW_MS = 60000,
     OLD_SAVE_S = 24 * 3600,
     MANY_SLOTS_PERCENT = 110, /* of the average */
@@ -158,7 +158,7 @@ static void findings_find_slow_nodes(
     for (int i = 0; i < (int)model->node_count; i++) {
         const struct model_node *node = model->nodes[i];
         double ms = findings_ping_p90(node);
-        if (ms <= SLOW_PING_MS ||
+        if (ms <= PING_SLOW_MS ||
             (node->contact != MODEL_ANSWERED && model->merged_at - node->heard_at >= SLOW_MS))
             continue;
         struct finding *finding = finding_add(findings, row, model, i,
@@ -170,24 +170,21 @@ static void findings_find_slow_nodes(
     }
 }
 
-/* `check` doesn't poll for a whole minute, so it gets a result from the first few PINGs. */
+/* `check` doesn't poll for a whole minute, so it has only a sample. */
 static void findings_find_slow_pings(
     const struct finding_row *row, const struct model *model, struct findings *findings)
 {
-    struct format time;
+    struct format longest, total;
     for (int i = 0; i < (int)model->node_count; i++) {
-        const struct model_history *pings = &model->nodes[i]->latency_history;
-        if (model->nodes[i]->contact != MODEL_ANSWERED || pings->count < 2 ||
-            pings->count >= PINGS_LEAST)
+        const struct model_node *node = model->nodes[i];
+        if (!ping_sample_is_slow(&node->pings) ||
+            model->merged_at - node->pings.ended_at >= SLOW_MS)
             continue;
-        double least = model_history_at(pings, 0);
-        for (unsigned p = 1; p < pings->count; p++)
-            least = model_history_at(pings, p) < least ? model_history_at(pings, p) : least;
-        if (least <= SLOW_PING_MS)
-            continue;
-        struct finding *finding =
-            finding_add(findings, row, model, i, "%s has taken %s or more for each PING so far",
-                finding_node_name(model, i).text, format_duration(&time, (int64_t)least));
+        struct finding *finding = finding_add(findings, row, model, i,
+            "%s responds slowly: in a sample of %s, the 90th percentile of PING latency is above "
+            "%d ms, and the maximum is %s",
+            finding_node_name(model, i).text, format_duration(&total, node->pings.total_ms),
+            PING_SLOW_MS, format_duration(&longest, node->pings.longest_ms));
         finding->once = true;
         finding_advise(finding, "to see whether this persists: %s watch",
             finding_command(model, model->nodes[i]).text);
@@ -394,7 +391,8 @@ const struct finding_row findings_of_limits[] = {
         FINDING_IN_SLOW_LOG },
     { "slow-node", FINDING_WARNING, SLOW_MS, findings_find_slow_nodes, "high latency",
         FINDING_IN_SLOW_LOG },
-    { "slow-ping", FINDING_NOTE, 0, findings_find_slow_pings, "high latency", FINDING_IN_SLOW_LOG },
+    { "slow-ping", FINDING_NOTE, 0, findings_find_slow_pings, "high latency", FINDING_IN_SLOW_LOG,
+        .in_status = true },
     { "old-save", FINDING_WARNING, 0, findings_find_old_saves,
         "nothing, but a crash now would lose these changes", FINDING_AT_NODE },
     { "evicting", FINDING_NOTE, 0, findings_find_evictions, "keys disappear before they expire",

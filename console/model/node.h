@@ -123,6 +123,14 @@ struct model_migration {
 
 enum { MODEL_MIGRATIONS = 16 };
 
+/* A few seconds of PINGs, see ping_sample.h. */
+struct model_pings {
+    unsigned slow;             /* how many took too long */
+    int64_t slow_ms, total_ms; /* the time during which one would have; the length of the sample */
+    int64_t longest_ms;
+    int64_t ended_at; /* client_now() */
+};
+
 /* The result of sampling a busy node's commands, see load_sample.h. */
 struct model_load {
     int64_t at; /* client_now() of the sample; 0: not sampled recently */
@@ -181,11 +189,13 @@ struct model_node {
      * that no node announces, and gets them from as many replicas as it has. */
     bool listed_elsewhere;
     enum model_announced at_announced;
-    char trouble[400];   /* why it doesn't answer; empty: it does */
-    int64_t lost_at;     /* client_now() when it became silent or failed; 0: it is neither */
-    int64_t heard_at;    /* client_now() of the last answer; 0: never */
-    int64_t fresh_until; /* client_now() when its answers go stale unless new ones arrive */
-    int64_t latency_us;  /* of the last PING; -1: no answer */
+    char trouble[400];       /* why it doesn't answer; empty: it does */
+    int64_t lost_at;         /* client_now() when it became silent or failed; 0: it is neither */
+    int64_t heard_at;        /* client_now() of the last answer; 0: never */
+    int64_t fresh_until;     /* client_now() when its answers go stale unless new ones arrive */
+    int64_t latency_us;      /* of the last PING; -1: no answer */
+    int64_t slowest_poll_ms; /* since the last sample of PINGs */
+    struct model_pings pings;
     bool no_failover;
 
     bool has_view;   /* it has answered CLUSTER NODES */

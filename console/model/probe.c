@@ -72,7 +72,9 @@ static int64_t probe_pause(const struct model_probe *probe)
 
 static void probe_finish(struct model_probe *probe)
 {
-    int64_t pause = probe_pause(probe);
+    int64_t pause = probe_pause(probe), took = client_now() - probe->started;
+    if (took > probe->node->slowest_poll_ms)
+        probe->node->slowest_poll_ms = took;
     if (probe->settings_kept_at == probe->started)
         probe_record_settings(probe);
     probe->finished = probe->started;

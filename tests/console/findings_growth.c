@@ -101,15 +101,18 @@ Test(console_findings_growth, finds_slow_nodes, LONG_TEST)
 }
 
 /* The node sleeps between any two answers. It has no slots, so no keys are counted. */
-Test(console_findings_growth, check_notes_slow_pings, LONG_TEST)
+Test(console_findings_growth, check_and_status_note_slow_pings, LONG_TEST)
 {
-    static const char line[] =
-        "for i in 1 2 3; do redis-cli -p %d -r -1 DEBUG SLEEP 0.15 "
-        ">/dev/null 2>&1 & done; '%s' -p %d --timeout 20 --json check; kill $(jobs -p)";
+    static const char line[] = "redis-cli -p %d -r -1 DEBUG SLEEP 0.45 >/dev/null 2>&1 & "
+                               "'%s' -p %d --timeout 20 %s; kill $!";
     int port = node_port(
         node_start_program("redis-server", "cluster-enabled yes\nenable-debug-command yes\n"));
-    cr_expect(wait_for(60000,
-                  (shell_run(SLOTCTL_LIMIT_MS, &slotctl_output, line, port, console_path(), port),
-                      slotctl_found("slow-ping", "note", NULL, "for each PING so far"))),
+    cr_expect(wait_for(60000, (shell_run(SLOTCTL_LIMIT_MS, &slotctl_output, line, port,
+                                   console_path(), port, "--json check"),
+                                  slotctl_found("slow-ping", "note", NULL, "responds slowly"))),
+        "%s", slotctl_output);
+    cr_expect(wait_for(60000, (shell_run(SLOTCTL_LIMIT_MS, &slotctl_output, line, port,
+                                   console_path(), port, "status"),
+                                  slotctl_printed("responds slowly"))),
         "%s", slotctl_output);
 }

@@ -7,6 +7,7 @@
 #include "console/model/changes.h"
 #include "console/model/merge.h"
 #include "console/model/permission.h"
+#include "console/model/ping_sample.h"
 #include "console/operation/plan.h"
 #include "tests/support/fake_cluster.h"
 #include "tests/support/file.h"
@@ -851,19 +852,22 @@ Test(console_findings, every_seventh_ping_is_slow_and_one_times_out)
     cr_expect_not_null(fake_cluster_finding(model, "slow-node"));
 }
 
-Test(console_findings, name_slow_pings_at_once)
+Test(console_findings, a_sample_of_pings_counts_time_and_not_pings)
 {
+    static const struct {
+        int stalls, ms, quick; /* PINGs that take this long, and that take no time */
+        bool slow;
+    } rows[] = { { 5, 380, 0, true }, { 2, 700, 100, true }, { 1, 1500, 0, false },
+        { 9, 290, 0, false }, { 2, 400, 200, false } };
     fake_cluster_create(model, "0-5460", "10923-16383");
-    struct model_node *node = model->nodes[fake_cluster_find(model, 7002)];
-    answer_pings(node, 1, 450);
-    fake_cluster_update(model);
-    cr_expect_null(fake_cluster_finding(model, "slow-ping"), "once means nothing");
-    answer_pings(node, 1, 900);
-    fake_cluster_update(model);
-    cr_expect_not_null(fake_cluster_finding(model, "slow-ping"));
-    answer_pings(node, 1, 2);
-    fake_cluster_update(model);
-    cr_expect_null(fake_cluster_finding(model, "slow-ping"));
+    struct model_pings *pings = &model->nodes[fake_cluster_find(model, 7002)]->pings;
+    for (size_t r = 0; r < sizeof rows / sizeof *rows; r++) {
+        *pings = (struct model_pings){ .ended_at = model->merged_at };
+        for (int i = 0; i < rows[r].stalls + rows[r].quick; i++)
+            ping_sample_add(pings, i < rows[r].stalls ? rows[r].ms : 0);
+        fake_cluster_update(model);
+        cr_expect_eq(fake_cluster_finding(model, "slow-ping") != NULL, rows[r].slow, "row %zu", r);
+    }
 }
 
 Test(console_findings, count_the_reads_of_replicas_as_load)
