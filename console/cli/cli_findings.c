@@ -50,10 +50,7 @@ static bool cli_findings_awaits_growth(const struct model *model, const struct m
                node->figures_at >= model->merged_at);
 }
 
-/* Whether all findings have lasted long enough, the other nodes have had time to notice the nodes
- * that don't answer us, and all busy nodes were examined before the last merge. Anything that takes
- * longer than SETTLE_MS isn't waited for. */
-static bool cli_findings_have_settled(void *context)
+bool cli_findings_have_settled(void *context)
 {
     const struct model *model = context;
     const struct findings *findings = &model->findings;

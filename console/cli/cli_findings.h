@@ -9,6 +9,10 @@
  * and stores the error if no node answers. `monitor` enables the checks that need MONITOR,
  * which is announced unless `quiet`. */
 struct model *cli_find_all(struct cli *cli, bool monitor, bool quiet);
+/* What cli_find_all waits for, a few seconds at most: all findings of the model (`context`) have
+ * lasted long enough, the other nodes have had time to notice the nodes that don't answer us, and
+ * all busy nodes were examined before the last merge. */
+bool cli_findings_have_settled(void *context);
 /* Returns the exit code for the verdict. With `quiet` and CLI_DONE, nothing will be printed, and
  * the command must return. */
 int cli_findings_exit(struct cli *cli, bool quiet);

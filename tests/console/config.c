@@ -345,6 +345,15 @@ Test(console_config, the_dashboard_undoes_only_the_confirmed_change)
     press(terminal, "Down Enter", "nothing was undone");
     node_expect(node, "[maxmemory, 104857600]", "CONFIG GET maxmemory");
     node_expect(node, "[timeout, 900]", "CONFIG GET timeout");
+
+    /* The list behind the dialog shows when the dashboard has seen the new value. */
+    press(terminal, "/", "shows only rows that contain this");
+    enter(terminal, "maxmemory", "104857600");
+    press(terminal, "u", "It is now 104857600");
+    node_expect(node, "OK", "CONFIG SET maxmemory 77777777");
+    terminal_wait(terminal, SHOW_MS, "77777777");
+    press(terminal, "Down Enter", "the value has changed in the meantime");
+    node_expect(node, "[maxmemory, 77777777]", "CONFIG GET maxmemory");
     quit(terminal);
 }
 

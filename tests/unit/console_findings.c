@@ -2,6 +2,7 @@
  * tests/console/findings.c damages real clusters. */
 #include "console/model/findings.h"
 
+#include "console/cli/cli_findings.h"
 #include "console/client/reply.h"
 #include "console/model/build.h"
 #include "console/model/changes.h"
@@ -884,6 +885,37 @@ Test(console_findings, count_the_reads_of_replicas_as_load)
     model->nodes[fake_cluster_find(model, 7003)]->ops = 9000;
     fake_cluster_update(model);
     cr_expect_null(fake_cluster_finding(model, "uneven-load"));
+}
+
+Test(console_findings, check_waits_for_the_rate_of_a_busy_replica)
+{
+    fake_cluster_create(model, "0-5460", "10923-16383");
+    struct model_node *node = model->nodes[fake_cluster_find(model, 7004)];
+    node->ops = -1;
+    node->rated_at = model->merged_at - 200;
+    node->figures_at = model->merged_at - 100;
+    node->own_requests = node->rated.commands_total = node->figures.commands_total = 0;
+    cr_expect(cli_findings_have_settled(model), "an idle one isn't waited for");
+    node->figures.commands_total = 1000;
+    cr_expect_not(cli_findings_have_settled(model));
+    node->ops = 10000;
+    node->rated_at = model->merged_at;
+    cr_expect_not(cli_findings_have_settled(model), "the rate is newer than the findings");
+    node->rated_at--;
+    cr_expect(cli_findings_have_settled(model));
+}
+
+Test(console_findings, check_waits_to_see_whether_writes_still_fail)
+{
+    fake_cluster_create(model, "0-5460", "10923-16383");
+    struct model_node *node = model->nodes[fake_cluster_find(model, 7001)];
+    node->earlier_at[0] = node->figures_at = model->merged_at - 1;
+    node->figures.noreplicas_errors = 1;
+    cr_expect(cli_findings_have_settled(model), "the directive says enough");
+    permission_keep(node, PERMISSION_CONFIG, true);
+    cr_expect_not(cli_findings_have_settled(model));
+    node->earlier_at[0] -= 2000;
+    cr_expect(cli_findings_have_settled(model));
 }
 
 Test(console_findings, name_primaries_with_far_more_data)
