@@ -271,6 +271,25 @@ Test(tui_keys, commands_are_refused_in_another_database)
     quit(terminal);
 }
 
+/* The message is cleared again, so that it can't be mistaken for the next one. */
+static void expect_read_only(struct terminal *terminal, const char *keys)
+{
+    press(terminal, keys, "slotctl is in read-only mode");
+    press_away(terminal, "g", "slotctl is in read-only mode");
+}
+
+/* Esc is ignored if it arrives before the page is drawn, and q asks first while a command runs. */
+static void expect_command_is_refused(
+    struct terminal *terminal, const char *line, const char *title)
+{
+    press(terminal, ":", "Tab completes");
+    enter(terminal, line, "exit code");
+    cr_expect(terminal_shows(terminal, title) && terminal_shows(terminal, "read-only mode"), "%s",
+        terminal_screen(terminal));
+    press_away(terminal, "Escape", "exit code");
+    terminal_wait_gone(terminal, SHOW_MS, "read-only mode");
+}
+
 Test(tui_keys, nothing_changes_with_read_only)
 {
     struct cluster *cluster = cluster_start(3, 1, "%s", "");
@@ -280,18 +299,13 @@ Test(tui_keys, nothing_changes_with_read_only)
     struct terminal *terminal = open_keys(cluster, "", " --read-only", "1 found");
     static const char *const keys[] = { "e", "t", "R", "d" };
     for (int i = 0; i < 4; i++)
-        press(terminal, keys[i], "slotctl is in read-only mode, so keys can't be changed");
-    press(terminal, ":", ":");
-    enter(terminal, "set a other", "slotctl is in read-only mode");
-    press_away(terminal, "Escape", "slotctl is in read-only mode");
-    press(terminal, ":", ":");
-    enter(terminal, "acl setuser ann >word", "acl setuser ann *"); /* no password is shown */
-    press_away(terminal, "Escape", "slotctl is in read-only mode");
-    press(terminal, "1 g f", "read-only mode"); /* at once, without a plan */
-    press_away(terminal, "2", "read-only mode");
-    press(terminal, "r", "read-only mode");
+        expect_read_only(terminal, keys[i]);
+    expect_command_is_refused(terminal, "set a other", "set a other");
+    expect_command_is_refused(terminal, "acl setuser ann >word", "acl setuser ann *");
+    expect_read_only(terminal, "1 g f"); /* at once, without a plan */
+    expect_read_only(terminal, "2 r");
     press(terminal, "7", "acl-pubsub-default");
-    press(terminal, "e", "read-only mode");
+    expect_read_only(terminal, "e");
     node_expect(node, "value", "GET a");
     cr_expect_eq(cluster_owner_of_slot(cluster, 0), first);
     quit(terminal);
