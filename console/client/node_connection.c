@@ -336,6 +336,19 @@ static void node_take_rejection(struct client_node *node, redisReply *reply)
     freeReplyObject(reply);
 }
 
+/* Waiting for a measurement doesn't count against a time limit. Otherwise several slow answers
+ * would add up, and a slow node would be taken for one that doesn't answer. */
+static void node_release_held(struct client_node *node)
+{
+    struct client_request *request;
+    int64_t now = client_now();
+    TAILQ_FOREACH(request, &node->queue, link)
+    {
+        request->deadline = now + request->limit_ms;
+    }
+    node_transmit_queue(node);
+}
+
 /* Takes one answer, which belongs to the first request of the queue. Returns whether there may be
  * another. */
 static bool node_take_answer(struct client_node *node)
@@ -366,7 +379,7 @@ static bool node_take_answer(struct client_node *node)
     node_finish_request(node, request, CLIENT_ANSWERED, reply, NULL);
     struct client_request *next = TAILQ_FIRST(&node->queue);
     if (node->held && !node->dying && node->state == READY && (next == NULL || next->sent_us == 0))
-        node_transmit_queue(node);
+        node_release_held(node);
     return !node->dying && node->stream != NULL;
 }
 

@@ -2,6 +2,7 @@
 #include "console/client/client.h"
 #include "console/client/node.h"
 #include "console/client/reply.h"
+#include "console/client/request.h"
 #include "console/client/seeds.h"
 #include "console/client/uri.h"
 #include <criterion/criterion.h>
@@ -186,6 +187,8 @@ static void *run_slow_server(void *context)
 }
 
 struct measuring {
+    const struct client_request *behind;
+    int64_t deadline; /* that it had at first */
     int64_t took_us;
     int answers;
 };
@@ -199,6 +202,8 @@ static void take_answer(void *context, struct client_answer *answer)
 
 static void take_measurement(void *context, struct client_answer *answer)
 {
+    const struct measuring *waiting = context;
+    cr_expect_gt(waiting->behind->deadline, waiting->deadline, "its time limit has begun anew");
     struct measuring *measuring = context;
     measuring->took_us = answer->took_us;
     take_answer(context, answer);
@@ -230,7 +235,8 @@ Test(console_client, latency_has_no_other_requests)
         client_node_send_words(node, 0, take_answer, &measuring, "BEFORE", NULL);
     client_node_measure(node, 0, take_measurement, &measuring);
     for (int i = 0; i < 2; i++)
-        client_node_send_words(node, 0, take_answer, &measuring, "BEHIND", NULL);
+        measuring.behind = client_node_send_words(node, 0, take_answer, &measuring, "BEHIND", NULL);
+    measuring.deadline = measuring.behind->deadline;
     cr_expect(client_run_until(client, all_are_answered, &measuring, 60000));
     int64_t all_us = (client_now() - started + 1) * 1000;
     client_node_free(node);
