@@ -377,15 +377,12 @@ static void rolling_warns_no_other_console(void)
 
 TEST_BOTH(console_nodes, rolling_warns_no_other_console)
 
-/* Only a console that doesn't know of it reports that the node started later than others. */
-static void rolling_restarts_are_no_findings(void)
+/* Restarts the node with rolling. Returns whether a console on another machine reports that. */
+static bool restart_is_reported_elsewhere(int port, struct node *node)
 {
-    struct cluster *cluster = cluster_start(3, 1, "enable-debug-command yes\n");
-    int port = cluster_first_port(cluster);
-    wait_until(60000, node_info_number(cluster->nodes[0], "uptime_in_seconds") > 20);
     cr_expect_eq(
         slotctl("-p %d --yes rolling --at %d sh -c 'redis-cli -p {port} debug restart; true'", port,
-            node_port(cluster->nodes[3])),
+            node_port(node)),
         0, "%s", slotctl_output);
     cr_expect_not(slotctl_finds(scratch_printf("-p %d", port), "node-restarted", "note", ""), "%s",
         slotctl_output);
@@ -393,7 +390,18 @@ static void rolling_restarts_are_no_findings(void)
         shell_run(SLOTCTL_LIMIT_MS, &slotctl_output, "XDG_STATE_HOME=%s/elsewhere %s -p %d check",
             scratch_folder(), console_path(), port),
         0, "%s", slotctl_output);
-    cr_expect(slotctl_printed("was started"), "%s", slotctl_output);
+    return slotctl_printed("was started");
+}
+
+/* Only a console that doesn't know of it reports that the node started later than others. That is
+ * true for a few seconds only, and for longer with each attempt. */
+static void rolling_restarts_are_no_findings(void)
+{
+    struct cluster *cluster = cluster_start(3, 1, "enable-debug-command yes\n");
+    int port = cluster_first_port(cluster);
+    wait_until(60000, node_info_number(cluster->nodes[0], "uptime_in_seconds") > 20);
+    cr_expect(wait_for(60000, restart_is_reported_elsewhere(port, cluster->nodes[3])), "%s",
+        slotctl_output);
 }
 
 TEST_BOTH(console_nodes, rolling_restarts_are_no_findings)
