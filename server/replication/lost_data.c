@@ -170,8 +170,14 @@ static int64_t lost_data_find_start(struct bytes info, const struct lost_data_an
 static bool lost_data_has_restarted(struct bytes info, const struct lost_data_question *question,
     const struct lost_data_processes *processes, const struct lost_data_answer *answer)
 {
-    return processes->followed[0] ? strcmp(processes->asked, processes->followed) != 0
-                                  : lost_data_find_start(info, answer) >= question->current_ms;
+    if (processes->followed[0])
+        return strcmp(processes->asked, processes->followed) != 0;
+    /* This node may have stayed a primary until long after the restart of its successor. A process
+     * without an earlier replication ID is not the one that was promoted. */
+    if (question->is_elected && answer->loaded == LOADED_NOTHING &&
+        lost_data_find_number(info, "\nsecond_repl_offset:") < 0)
+        return true;
+    return lost_data_find_start(info, answer) >= question->current_ms;
 }
 
 /* The offset up to which the primary has the stream with this replication ID; -1: it has none of

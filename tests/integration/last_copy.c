@@ -569,8 +569,9 @@ Test(last_copy, replica_that_was_away_does_not_take_over)
     cr_expect_eq(node_integer(replica, "DBSIZE"), keys);
 }
 
-/* It was elected, but has started again since. */
-Test(last_copy, successor_without_its_data_is_replaced)
+/* The successor was elected, but has started again since. Its predecessor was killed, or else it
+ * learns of the election only after that start. */
+static void restart_successor_without_its_data(bool kills_first)
 {
     struct cluster *cluster = cluster_start(3, 1, "cluster-node-timeout 1000\nappendonly yes\n");
     struct node *first = cluster->nodes[0], *second = cluster->nodes[3];
@@ -578,13 +579,27 @@ Test(last_copy, successor_without_its_data_is_replaced)
     node_expect(second, "OK", "CONFIG REWRITE");
     cluster_fill(cluster, "k", KEYS);
     wait_until(20000, node_in_sync(second, first));
-    node_kill(first);
-    wait_until(20000, node_has_role(second, "master"));
+    (kills_first ? node_kill : node_pause)(first);
+    wait_until(20000, cluster_sees(cluster->nodes[1], second, "master"));
     node_kill(second);
-    node_restart(first);
+    if (kills_first)
+        node_restart(first);
     node_restart(second);
+    if (!kills_first)
+        node_resume(first);
+    wait_until(40000, cluster_sees(second, second, "slave") && node_in_sync(second, first));
     cluster_wait_ok(cluster, 40000);
     cr_expect_eq(cluster_count_wrong(cluster, "k", KEYS), 0);
+}
+
+Test(last_copy, successor_without_its_data_is_replaced)
+{
+    restart_successor_without_its_data(true);
+}
+
+Test(last_copy, successor_without_its_data_is_replaced_by_a_primary_that_was_paused)
+{
+    restart_successor_without_its_data(false);
 }
 
 /* There is nothing to keep, whichever node is the primary then. */
