@@ -1,7 +1,7 @@
 /* Sends the same random commands to the server under test, to redis-server and to Valkey. Each
  * reply must equal that of one of these references, and at the end all data must. Commands that
- * redis-server 7.0 doesn't have are compared with Valkey only. The test prints its seed:
- * RANDOM_SEED=N runs the same commands again, and RANDOM_COUNT=N sets how many. */
+ * redis-server 7.0 doesn't have are compared with Valkey only. Each test has a fixed seed:
+ * RANDOM_SEED=N runs other commands, and RANDOM_COUNT=N sets how many. */
 #include "tests/support/choice.h"
 #include "tests/support/node.h"
 #include "tests/support/normalize.h"
@@ -150,7 +150,7 @@ static void compare_servers(int protocol)
     };
     struct sides sides = { .count = programs[VALKEY] != NULL ? SIDES : SIDES - 1 };
     struct random_commands commands = { .state = number_from_environment(
-                                            "RANDOM_SEED", (uint64_t)now_us() * 2 + 1) };
+                                            "RANDOM_SEED", (uint64_t)protocol) };
     commands.with_valkey = sides.count > VALKEY;
     int count =
         (int)number_from_environment("RANDOM_COUNT", (uint64_t)test_amount(COUNT, COUNT / 4));
