@@ -352,37 +352,32 @@ Test(operation, clients_are_sent_to_the_preferred_endpoint)
 
 /* ---- active-expire-effort ---- */
 
-/* How many ms after their expiry 400 unread keys are deleted. They are among many keys
- * without an expiry, so that finding them takes the time. */
-static int64_t time_to_expire(struct node *node, int effort)
+/* In how many steps 400 expired keys of as many slots are seen to go. The only worker answers
+ * between its ticks, so there are no more steps than ticks. */
+static int count_steps_to_expire(struct node *node, int effort)
 {
+    int64_t left = 400;
+    int steps = 0;
     node_expect(node, "OK", "CONFIG SET active-expire-effort %d", effort);
-    int64_t staying = node_integer(node, "DBSIZE");
-    int64_t with_them = node_integer(node, "EVAL %s 0",
-        "for i = 1, 400 do redis.call('SET', 'g:' .. i, 'v', 'PX', 1500) end "
-        "return redis.call('DBSIZE')");
-    cr_assert_eq(with_them, staying + 400);
-    /* Reading one key deletes it, and shows that all have expired. */
-    wait_until(20000, node_integer(node, "EXISTS g:1") == 0);
-    int64_t start = now_ms();
-    wait_until(20000, node_integer(node, "DBSIZE") == staying);
-    return now_ms() - start;
+    node_expect(node, "OK", "DEBUG SET-ACTIVE-EXPIRE 0");
+    node_expect(node, "(nil)", "EVAL %s 0 %d",
+        "for i = 1, tonumber(ARGV[1]) do redis.call('SET', i, 'v', 'PX', 1) end", (int)left);
+    node_expect(node, "OK", "DEBUG SLEEP 0.01");
+    node_expect(node, "OK", "DEBUG SET-ACTIVE-EXPIRE 1");
+    for (int64_t before = left; left > 0; before = left, steps++)
+        wait_until(20000, (left = node_integer(node, "DBSIZE")) < before);
+    return steps;
 }
 
+/* With the least effort, a round of all slots takes 8 ticks; with the most, it takes one. The test
+ * may miss steps, and a preemption may end a tick early: then it tries again. */
 Test(operation, more_effort_finds_expired_keys_sooner, .timeout = 120)
 {
     if (!server_is_slotd())
         cr_skip_test("redis-server samples keys at random, and finds so few of them late");
-    struct node *node = node_start("io-threads 1\ndatabases 1\n");
-    node_text(node, "EVAL %s 0",
-        "for i = 1, 60000 do redis.call('SET', 'k:' .. i, 'v', 'EX', 100000) end");
-    bool sooner = false;
-    for (int i = 0; i < 5 && !sooner; i++) {
-        int64_t with_least = time_to_expire(node, 1), with_most = time_to_expire(node, 10);
-        /* Least effort: one round in 8 ticks of 100 ms; most: in one tick. */
-        sooner = with_most + 200 < with_least;
-    }
-    cr_expect(sooner);
+    struct node *node = node_start("io-threads 1\ndatabases 1\nenable-debug-command yes\n");
+    wait_until(30000, count_steps_to_expire(node, 1) >= 4);
+    wait_until(30000, count_steps_to_expire(node, 10) == 1);
     node_expect(node,
         "-ERR CONFIG SET failed (possibly related to argument 'active-expire-effort') - "
         "argument must be between 1 and 10 inclusive",
@@ -586,6 +581,7 @@ Test(operation, the_log_tells_how_saves_end)
     for (size_t i = 0; i < 3; i++)
         wait_until(20000, node_log_has(node, lines[i]));
     cr_expect_not(node_log_has(node, lines[3]));
+    node_wait_aof_rewrite(node); /* its line is written before it ends */
     shell_run(10000, NULL, "mkdir -p %s/full.rdb/x", node_folder(node));
     node_expect(node, "OK", "CONFIG SET dbfilename full.rdb");
     node_text(node, "BGSAVE");
