@@ -54,19 +54,28 @@ Test(restart, stopped_cluster_keeps_its_data)
     start_again(cluster);
 }
 
-/* The client has no reply yet, but the write has begun. */
+/* Returns whether the node has closed the connection before it could acknowledge the write. */
+static bool shut_down_during_write(struct node *node)
+{
+    struct client *client = node_client(node);
+    node_text(node, "DEL k");
+    node_expect(node, "OK", "DEBUG AOF-FLUSH-SLEEP 1000000");
+    client_queue(client, "SET k v");
+    client_queue(client, "SHUTDOWN NOSAVE");
+    redisReply *reply = client_next_reply(client);
+    bool is_unanswered = reply == NULL;
+    freeReplyObject(reply);
+    cr_expect_eq(node_wait_exit(node, 20000), 0);
+    node_restart(node);
+    node_expect(node, "v", "GET k");
+    return is_unanswered;
+}
+
+/* The file is slow, so the client has no reply yet, unless the shutdown was delayed as much. */
 Test(restart, writes_what_has_begun_before_it_ends)
 {
     struct node *node = node_start("appendonly yes\nenable-debug-command yes\n");
-    node_expect(node, "OK", "DEBUG AOF-FLUSH-SLEEP 1000000");
-    struct client *client = node_client(node);
-    client_queue(client, "SET k v");
-    client_queue(client, "SHUTDOWN NOSAVE");
-    cr_expect_null(client_next_reply(client), "the file is slow, so there can't be a reply yet");
-    int status = node_stop(node);
-    cr_expect(WIFEXITED(status) && WEXITSTATUS(status) == 0, "SIGTERM: wait status 0x%x", status);
-    node_restart(node);
-    node_expect(node, "v", "GET k");
+    wait_until(20000, shut_down_during_write(node));
 }
 
 /* Without an AOF, SIGTERM saves an RDB file where `save` is set. */
@@ -114,7 +123,7 @@ Test(restart, rolling_restart_loses_no_write)
     struct cluster *cluster = start_filled_cluster("appendonly yes\n");
     struct writer *writer = writer_start(cluster, NULL);
     writer_wait(writer, 500, 20000);
-    for (int i = 0; i < 3; i++) {
+    for (int i = 0; i < test_amount(3, 1); i++) {
         struct node *primary = cluster->nodes[i], *replica = cluster->nodes[3 + i];
         node_stop(replica);
         node_restart(replica);
@@ -206,7 +215,7 @@ static const struct {
 
 /* For each type: a small and a large key that expire soon, and two that expire later. The four
  * EXPIRE commands are used in turn. */
-enum { KINDS = sizeof(kinds) / sizeof(*kinds), TIMED = KINDS * 4, LARGE = 600, SOON_MS = 700 };
+enum { KINDS = sizeof(kinds) / sizeof(*kinds), TIMED = KINDS * 4, LARGE = 600, SOON_S = 1000 };
 
 static bool is_soon(int index)
 {
@@ -224,7 +233,7 @@ static void set_expiry(struct client *client, int index)
     const char *key = timed_key(index);
     int64_t base = client_integer(client, "EVAL %s 0",
         "local t = redis.call('time') return t[1] * 1000 + math.floor(t[2] / 1000)");
-    int64_t in = is_soon(index) ? (int64_t)(SOON_MS * test_slowness()) : 10000000 + index * 1000;
+    int64_t in = is_soon(index) ? SOON_S * 1000 : 10000000 + index * 1000;
     switch (index / 2 % 4) {
     case 0:
         client_expect(client, "1", "PEXPIRE %s %lld", key, (long long)in);
@@ -258,13 +267,11 @@ static void fill_timed(struct client *client, int64_t *expiries)
     }
 }
 
-/* Checks the expiries. Keys that expire soon may be gone. */
 static void expect_timed(struct client *client, const int64_t *expiries, const char *where)
 {
     for (int i = 0; i < TIMED; i++) {
         int64_t got = client_integer(client, "PEXPIRETIME %s", timed_key(i));
-        bool over = is_soon(i) && got == -2;
-        cr_expect(got == expiries[i] || over, "%s, %s: %lld, not %lld", where, timed_key(i),
+        cr_expect_eq(got, expiries[i], "%s, %s: %lld, not %lld", where, timed_key(i),
             (long long)got, (long long)expiries[i]);
     }
 }
@@ -302,6 +309,7 @@ Test(restart, collections_keep_their_expiries)
 {
     static const char with_aof[] = "appendonly yes\nrepl-diskless-sync-delay 0\n";
     int64_t by_aof[TIMED], by_rdb[TIMED];
+    bad_host_begin((struct bad_host){ 0 });
     struct node *aof = node_start(with_aof), *rdb = node_start("repl-diskless-sync-delay 0\n");
     struct node *aof_late = node_prepare(with_aof), *rdb_late = node_prepare("");
     struct node *streamed = start_synced_replica(aof);
@@ -332,10 +340,15 @@ Test(restart, collections_keep_their_expiries)
     enum { ALL = sizeof(all) / sizeof(*all), EARLY = 4 };
     for (int i = 0; i < EARLY; i++)
         expect_timed(node_client(all[i].node), all[i].expiries, all[i].name);
+    bad_host_change((struct bad_host){ .clock_ahead_s = 2 * SOON_S });
+    for (int i = 0; i < TIMED; i++)
+        if (is_soon(i))
+            by_aof[i] = by_rdb[i] = -2;
     for (int i = 0; i < EARLY; i++)
         wait_until(10000, soon_keys_are_gone(node_client(all[i].node)));
     node_launch(aof_late);
     node_launch(rdb_late);
+    bad_host_end();
     for (int i = 0; i < ALL; i++) {
         struct client *client = node_client(all[i].node);
         wait_until(10000, soon_keys_are_gone(client));

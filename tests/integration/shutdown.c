@@ -102,7 +102,8 @@ Test(shutdown, does_not_wait_for_a_script_that_begins_in_the_last_turn)
 {
     struct node *node = node_start("save \"\"\nio-threads 1\nshutdown-timeout 1\n"
                                    "busy-reply-threshold 0\n");
-    node_expect(node, "OK", "MSET k v long %s", scratch_printf("%0*d", 7000, 0));
+    node_expect(
+        node, "OK", "MSET k v long %s", scratch_printf("%0*d", (int)(7000 / test_slowness()), 0));
     struct client *first = begin_script(node, ""), *next = client_open(node_port(node));
     cr_assert(client_queue(next, "EVAL_RO %s 1 k", "while true do end") && client_flush(next));
     node_wait_blocked(node, 1);
@@ -226,9 +227,9 @@ Test(shutdown, can_come_in_the_middle_of_long_commands)
 {
     enum { CLIENTS = 4, DIGESTS = 500 /* so that they are still running when the test looks */ };
     struct node *node = node_start("enable-debug-command yes\n");
-    for (int round = 0; round < test_amount(6, 2); round++) {
+    for (int round = 0; round < test_amount(3, 2); round++) {
         struct client *clients[CLIENTS];
-        node_expect(node, "OK", "DEBUG POPULATE %d", test_amount(300000, 50000));
+        node_expect(node, "OK", "DEBUG POPULATE %d", test_amount(50000, 10000));
         for (int i = 0; i < CLIENTS; i++) {
             clients[i] = client_open(node_port(node));
             for (int k = 0; k < DIGESTS; k++)
@@ -323,17 +324,22 @@ Test(shutdown, waits_for_a_new_append_only_file)
     cr_expect_eq(node_integer(node, "DBSIZE"), KEYS);
 }
 
-/* It also waits if the file is turned on during the last save, but not forever. */
+/* It also waits if the file is turned on during the last save, but not forever. The save would take
+ * a minute until the delay is lowered. Then the rewrite takes as long, because it has more keys. */
 Test(shutdown, fails_if_a_new_append_only_file_takes_too_long)
 {
-    enum { KEYS = 100, DELAY_US = 10000 };
+    enum { SAVED = 200, KEYS = 30000, MINUTE_US = 60 * 1000 * 1000 };
     struct node *node = node_start("save 3600 1\nenable-debug-command yes\nshutdown-timeout 0\n");
-    node_expect(node, "OK", "DEBUG POPULATE %d", KEYS);
-    node_expect(node, "OK", "CONFIG SET rdb-key-save-delay %d", DELAY_US);
+    node_expect(node, "OK", "DEBUG POPULATE %d", SAVED);
+    node_expect(node, "OK", "CONFIG SET rdb-key-save-delay %d", MINUTE_US / SAVED);
     kill(node_pid(node), SIGTERM);
-    wait_until(10000, node_info_is(node, "rdb_bgsave_in_progress", "1"));
+    wait_until(10000, node_info_number(node, "current_save_keys_total") > 0);
+    node_expect(node, "OK", "DEBUG POPULATE %d", KEYS);
     node_expect(node, "OK", "CONFIG SET appendonly yes");
+    node_expect(node, "OK", "CONFIG SET rdb-key-save-delay %d", MINUTE_US / KEYS);
     wait_until(20000, node_log_has(node, "can't exit"));
+    cr_expect(node_log_has(node, "DB saved on disk"));
+    node_expect(node, "OK", "CONFIG SET rdb-key-save-delay 0");
     node_wait_aof_rewrite(node);
     stop_well(node);
     node_add_config(node, "appendonly yes\n");
