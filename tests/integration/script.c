@@ -12,6 +12,7 @@
 TestSuite(script, .init = nodes_begin, .fini = nodes_end, .timeout = 90);
 
 #define FOREVER "while true do end"
+#define UNTIL_GO "repeat until redis.call('pubsub', 'numsub', 'go')[2] > 0 "
 #define BUSY                                                                                       \
     "-BUSY Redis is busy running a script. You can only call SCRIPT KILL or SHUTDOWN NOSAVE."
 
@@ -39,6 +40,12 @@ static void check_reply(struct client *client, const char *expected)
 {
     client_expect_next(client, expected);
     client_close(client);
+}
+
+/* Ends UNTIL_GO. */
+static void let_go(struct node *node)
+{
+    client_expect(client_open(node_port(node)), "[subscribe, *", "SUBSCRIBE go");
 }
 
 static bool is_busy(struct node *node, const char *key)
@@ -190,18 +197,18 @@ Test(script, waiting_commands_run_after_the_script)
 {
     struct node *node = node_start("io-threads 2\nbusy-reply-threshold 60000\n");
     struct client *waiting[CONNECTIONS];
-    const char *script =
-        scratch_printf("local n = %d for i = 1, n do if i == n then "
-                       "redis.call('set', KEYS[1], 'end') end end return 'through'",
-            (int)(100000000 * test_slowness()));
-    struct client *busy = send_script(node, script, "key");
-    wait_until(10000, node_info_number(node, "number_of_cached_scripts") > 0); /* it runs */
+    struct client *busy = send_script(node,
+        "redis.log(redis.LOG_WARNING, 'it runs') " UNTIL_GO
+        "redis.call('set', KEYS[1], 'end') return 'through'",
+        "key");
+    wait_until(10000, node_log_has(node, "it runs"));
     for (int i = 0; i < CONNECTIONS; i++) {
         waiting[i] = client_open(node_port(node));
         client_set_timeout(waiting[i], 60000);
         cr_assert(client_queue(waiting[i], "APPEND key .") && client_flush(waiting[i]));
     }
     node_wait_blocked(node, CONNECTIONS);
+    let_go(node);
     check_reply(busy, "through");
     for (int i = 0; i < CONNECTIONS; i++) {
         redisReply *reply = client_next_reply(waiting[i]);
@@ -302,15 +309,15 @@ Test(script, script_that_has_written_ends_only_with_the_process)
 Test(script, snapshot_waits_for_a_script_that_has_written)
 {
     struct node *node = node_start("io-threads 2\nbusy-reply-threshold 100\n");
-    struct client *busy = send_script(node,
-        "redis.call('incr',KEYS[1]) for i=1,300000000 do end return redis.call('incr',KEYS[1])",
-        "key");
+    struct client *busy = send_script(
+        node, "redis.call('incr',KEYS[1]) " UNTIL_GO "return redis.call('incr',KEYS[1])", "key");
     wait_until(10000, is_busy(node, "key"));
     node_expect(node, "Background saving started", "BGSAVE");
     struct client *clients[CONNECTIONS];
     open_clients(node, clients);
     for (int i = 0; i < CONNECTIONS; i++)
         client_expect(clients[i], "OK", "SET other v");
+    let_go(node);
     check_reply(busy, "2");
     wait_until(20000, node_info_is(node, "rdb_bgsave_in_progress", "0"));
     node_kill(node);
@@ -545,11 +552,12 @@ Test(script, scripts_that_need_each_others_slots_go_on)
     const char *script = "redis.call('incr', KEYS[1]) return redis.call('incr', 'k' .. ARGV[1])";
     struct node *node = node_start("io-threads 4\n");
     struct client *clients[MANY];
+    const int rounds = test_amount(30, 8);
     int64_t sum = 0;
     node_expect(node, "1", "EVAL %s 1 k0 1", script); /* now it is known for that */
     for (int i = 0; i < MANY; i++)
         clients[i] = client_open(node_port(node));
-    for (int round = 0; round < ROUNDS / 10; round++) {
+    for (int round = 0; round < rounds; round++) {
         for (int i = 0; i < MANY; i++) {
             for (int k = 0; k < BATCH; k++)
                 client_queue(clients[i], "EVAL %s 1 k%d %d", script, (i + k) % SLOTS,
@@ -561,7 +569,7 @@ Test(script, scripts_that_need_each_others_slots_go_on)
     }
     for (int i = 0; i < SLOTS; i++)
         sum += client_integer(node_client(node), "INCRBY k%d 0", i);
-    cr_expect_eq(sum, 2 + 2 * BATCH * MANY * (ROUNDS / 10));
+    cr_expect_eq(sum, 2 + 2 * BATCH * MANY * rounds);
 }
 
 /* All are killed, one after the other. */

@@ -245,6 +245,7 @@ Test(script_interference, messages_for_the_client_of_a_suspended_script_are_limi
     cr_expect_lt(
         atoll(strstr(node_text(node, "CLIENT LIST TYPE PUBSUB"), " omem=") + strlen(" omem=")),
         1024 * 1024);
+    node_expect(node, "OK", "SCRIPT KILL"); /* or the shutdown waits for it */
 }
 
 /* Whatever waits for transactions that write, such as a failover, relies on this. */
@@ -327,7 +328,7 @@ Test(script_interference, a_script_can_be_killed_while_it_goes_through_emptied_t
 Test(script_interference, a_script_that_has_waited_for_a_full_worker_keeps_no_other_waiting)
 {
     enum { SCRIPTS_MAX = 64 };
-    struct node *node = node_start("%s", config);
+    struct node *node = node_start("%sshutdown-timeout 0\n", config); /* most never end */
     struct client *clients[SCRIPTS_MAX + 2];
     for (int i = 0; i < SCRIPTS_MAX; i++)
         clients[i] = start_script(node, scratch_printf("script %d runs", i),
@@ -369,7 +370,7 @@ Test(script_interference, a_transaction_subscribes_no_client_that_has_gone)
 
 Test(script_interference, replicas_apply_a_script_that_writes_to_two_slots)
 {
-    struct cluster *cluster = cluster_start(3, 1, "%s", config);
+    struct cluster *cluster = cluster_start(3, 1, "%scluster-node-timeout 15000\n", config);
     struct node *primary = cluster_owner_of_key(cluster, "b");
     struct node *replica = cluster_replica_of(cluster, primary);
     wait_until(20000, node_in_sync(replica, primary));
@@ -391,7 +392,7 @@ static void let_scripts_go_on(struct node *node)
 /* The replica takes over without the script's write, so no client may see it. */
 Test(script_interference, a_replaced_primary_hides_what_its_script_has_written)
 {
-    struct cluster *cluster = cluster_start(3, 1, "%s", config);
+    struct cluster *cluster = cluster_start(3, 1, "%scluster-node-timeout 15000\n", config);
     struct node *primary = cluster_owner_of_key(cluster, "k");
     struct node *replica = cluster_replica_of(cluster, primary);
     struct client *waiter = client_open(node_port(primary));
@@ -517,7 +518,7 @@ Test(script_interference, a_script_is_killed_when_64_mb_of_the_replication_strea
  * knowledge. The script outlasts the 100 ms after the lease in which that is impossible. */
 Test(script_interference, a_script_that_ends_while_the_cluster_is_down_is_not_acknowledged)
 {
-    struct cluster *cluster = cluster_start(3, 1, "%scluster-node-timeout 1000\n", config);
+    struct cluster *cluster = cluster_start(3, 1, "%scluster-node-timeout 15000\n", config);
     struct node *primary = cluster_owner_of_key(cluster, "k");
     wait_until(20000, node_in_sync(cluster_replica_of(cluster, primary), primary));
     struct client *script = start_script(primary, "it runs", "k", "redis.call('set', 'k', 'v')",
@@ -526,6 +527,7 @@ Test(script_interference, a_script_that_ends_while_the_cluster_is_down_is_not_ac
     for (int i = 0; i < 3; i++)
         if (cluster->nodes[i] != primary)
             node_pause(cluster->nodes[i]);
+    node_expect(primary, "OK", "CONFIG SET cluster-node-timeout 1000");
     wait_until(20000, node_log_has(primary, "Cluster state changed: fail"));
     let_scripts_go_on(primary);
     cr_expect_null(client_next_reply(script));
@@ -570,7 +572,7 @@ Test(script_interference, a_script_that_has_not_written_gives_up_in_a_deadlock)
 
 Test(script_interference, a_replaced_primary_lets_its_script_finish_in_undeclared_slots)
 {
-    struct cluster *cluster = cluster_start(3, 1, "%s", config);
+    struct cluster *cluster = cluster_start(3, 1, "%scluster-node-timeout 15000\n", config);
     struct node *primary = cluster_owner_of_key(cluster, "b");
     struct node *replica = cluster_replica_of(cluster, primary);
     wait_until(20000, node_in_sync(replica, primary));

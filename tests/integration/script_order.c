@@ -172,13 +172,12 @@ Test(script_order, keys_expire_between_the_scripts_of_their_slot)
 /* Another worker could take the element as soon as the slot is unlocked. */
 Test(script_order, a_blocked_client_gets_what_a_script_pushes_to_an_undeclared_key)
 {
-    enum { ROUNDS = 20 };
     static const char *const scripts[] = { "redis.call('rpush', 'k', 'job')" HOLD,
         "redis.call('randomkey') redis.call('rpush', 'k', 'job')" HOLD };
     struct node *node = node_start("io-threads 3\n");
     struct client *script = open_client(node), *waiter = open_client(node);
     struct client *later = open_client(node);
-    for (int i = 0; i < ROUNDS; i++) {
+    for (int i = 0; i < test_amount(20, 6); i++) {
         const char *name = scratch_printf("pusher%d", i);
         send(waiter, "BLPOP k 0");
         wait_until(20000, node_info_is(node, "blocked_clients", "1"));
