@@ -195,8 +195,7 @@ Test(full_disk, replica_keeps_little_in_memory)
     wait_until(30000, node_info_number(replica, "used_memory") < 100 * 1000 * 1000);
     make_room(disk);
     node_expect(primary, "OK", "SET k last");
-    wait_until(20000, node_in_sync(replica, primary));
-    node_wait_aof_rewrite(replica);
+    wait_until(30000, strcmp(node_text(primary, "WAITAOF 0 1 1000"), "[0, 1]") == 0);
     kill_and_restart(replica);
     node_expect(replica, "last", "GET k");
 }

@@ -195,8 +195,7 @@ Test(psync, replica_continues_after_a_break)
     raw = open_replica(primary);
     raw_send_text(raw, scratch_printf("PSYNC %s %lld\r\n", resync.id, known + 1));
     cr_expect_str_eq(read_line(raw, 5000), scratch_printf("+CONTINUE %s", resync.id));
-    struct bytes missing = read_bytes(raw, strlen(SET_K("2")), 5000);
-    cr_expect_neq(strncmp(missing.data, "+", 1), 0);
+    expect_stream(raw, SET_K("2"));
     raw_close(raw);
     cr_expect_eq(node_info_number(primary, "sync_partial_ok"), 1);
 }
@@ -367,7 +366,7 @@ Test(psync, failover_without_a_target_is_called_off)
 {
     struct node *primary = start_primary("");
     struct raw *raw = open_replica(primary);
-    struct full_resync resync = full_sync(primary, raw);
+    full_sync(primary, raw);
     node_expect(primary, "OK", "SET k 1");
     node_expect(primary, "OK", "FAILOVER TIMEOUT 500");
     wait_until(10000, strcmp(node_info(primary, "master_failover_state"), "no-failover") == 0);
@@ -380,6 +379,5 @@ Test(psync, failover_without_a_target_is_called_off)
     node_expect(primary, "OK", "FAILOVER ABORT");
     wait_until(10000, strcmp(node_try(primary, "SET k 3"), "OK") == 0);
     cr_expect_str_eq(node_info(primary, "role"), "master");
-    cr_expect_geq(resync.offset, 0);
     raw_close(raw);
 }

@@ -113,17 +113,21 @@ static const char *fake_primary_read_request(struct fake_primary *fake, int limi
     return text;
 }
 
-/* Accepts the replica and answers its handshake up to PSYNC, which is returned. */
+/* Accepts the replica and answers its handshake up to PSYNC, which is returned. The replica may have
+ * given up a connection before it is accepted: after REPLICAOF, or after its timeout. */
 static const char *fake_primary_handshake(struct fake_primary *fake)
 {
-    cr_assert(fake_primary_accept(fake, 15000), "no replica connects");
-    for (;;) {
-        const char *request = fake_primary_read_request(fake, 5000);
-        cr_assert_not_null(request, "the replica has disconnected");
-        if (strncmp(request, "PSYNC ", 6) == 0)
-            return request;
-        fake_primary_send_text(fake, strcmp(request, "PING") == 0 ? "+PONG\r\n" : "+OK\r\n");
+    for (int tries = 0; tries < 3; tries++) {
+        cr_assert(fake_primary_accept(fake, 15000), "no replica connects");
+        for (const char *request; (request = fake_primary_read_request(fake, 5000)) != NULL;) {
+            if (strncmp(request, "PSYNC ", 6) == 0)
+                return request;
+            const char *reply = strcmp(request, "PING") == 0 ? "+PONG\r\n" : "+OK\r\n";
+            send(fake->fd, reply, strlen(reply), MSG_NOSIGNAL);
+        }
     }
+    cr_assert_fail("the replica disconnects again and again");
+    return NULL;
 }
 
 static void fake_primary_expect_ack(struct fake_primary *fake, long long offset)
@@ -479,9 +483,10 @@ Test(psync_replica, incomplete_snapshot_keeps_the_old_data)
 Test(psync_replica, silent_primary_is_left_after_repl_timeout)
 {
     struct fake_primary *fake = fake_primary_open();
-    struct node *replica = start_replica_of(fake, "repl-timeout 2\n");
+    struct node *replica = start_replica_of(fake, "");
     fake_primary_full_sync(fake);
     fake_primary_expect_ack(fake, 100);
+    node_expect(replica, "OK", "CONFIG SET repl-timeout 2");
     wait_until(10000, !link_has_status(replica, "up"));
     cr_expect_eq(strncmp(fake_primary_handshake(fake), "PSYNC " HISTORY_A, 46), 0);
     fake_primary_close(fake);

@@ -182,10 +182,11 @@ Test(replication, replicas_of_replicas_get_all_writes)
     cr_expect_str_neq(node_info(nodes[1], "master_replid"), id);
 }
 
-/* The other replica and the old primary continue from the second replication ID of the new one. */
+/* The other replica and the old primary continue from the second replication ID of the new one. A
+ * PING in the old stream would put them ahead of it. */
 Test(replication, replicas_follow_a_new_primary_without_a_full_sync)
 {
-    struct node *primary = node_start("");
+    struct node *primary = node_start("repl-ping-replica-period 1000\n");
     struct node *first = node_start_replica(primary, ""), *second = node_start_replica(primary, "");
     write_keys_of_size(primary, "k", 1000, 50);
     wait_until(20000, node_in_sync(first, primary) && node_in_sync(second, primary));
@@ -216,7 +217,7 @@ Test(replication, rewritten_file_of_a_replica_keeps_keys_in_their_database)
     client_expect(client, "OK", "SET after 1");
     wait_until(20000, node_in_sync(replica, primary));
     node_kill(primary); /* no full sync now */
-    node_kill(replica);
+    node_stop(replica); /* it may not have written what it has applied */
     node_restart(replica);
     cr_expect(node_info_is(replica, "db2", "keys=2,expires=0,avg_ttl=0"));
     client_close(client);
@@ -411,7 +412,7 @@ Test(replication, replica_refuses_writes)
 /* Such writes do not reach other nodes, and do not count in the offset. */
 Test(replication, writes_to_a_replica_stay_there)
 {
-    struct node *primary = node_start("enable-debug-command yes\n");
+    struct node *primary = node_start("repl-ping-replica-period 1000\n");
     struct node *replica = node_start_replica(primary, "replica-read-only no\n");
     wait_until(20000, node_in_sync(replica, primary));
     int64_t full = full_syncs(primary);
@@ -532,9 +533,8 @@ Test(replication, role_describes_primary_and_replica)
     wait_until(20000, node_in_sync(replica, primary));
     node_expect(
         replica, scratch_printf("[slave, 127.0.0.1, %d, connected, *", node_port(primary)), "ROLE");
-    const char *text = node_text(primary, "ROLE");
-    cr_expect_not_null(
-        strstr(text, scratch_printf("[127.0.0.1, %d, ", node_port(replica))), "%s", text);
+    const char *listed = scratch_printf("[127.0.0.1, %d, ", node_port(replica));
+    wait_until(20000, strstr(node_text(primary, "ROLE"), listed)); /* when it is online */
     cr_expect_str_eq(node_info(replica, "slave_priority"), "7");
     cr_expect_str_eq(node_info(primary, "connected_slaves"), "1");
     node_expect(primary, "OK", "REPLICAOF NO ONE");

@@ -31,7 +31,8 @@ static void write_all_kinds(struct node *primary)
 
 static void follow_and_compare(const char *leads, const char *follows)
 {
-    static const char config[] = "repl-diskless-sync-delay 0\n";
+    /* A PING between the two changes of role would put the old primary ahead of the new one. */
+    static const char config[] = "repl-diskless-sync-delay 0\nrepl-ping-replica-period 1000\n";
     struct node *primary =
         leads ? node_start_program(leads, "%s", config) : node_start("%s", config);
     struct node *replica =
