@@ -10,12 +10,13 @@
 
 TestSuite(disk_failover, .init = nodes_begin, .fini = nodes_end, .timeout = 90);
 
-/* Starts a cluster in which only the append-only file of node 0 is on a small disk. */
-static struct cluster *start_with_small_disk(const char *config)
+enum { TIMEOUT_MS = 4000 }; /* so that no primary is replaced because the machine is busy */
+
+/* Starts a cluster in which only the append-only file of node 0 is on the disk. */
+static struct cluster *start_with_disk(const char *disk, const char *config)
 {
-    const char *disk = small_disk_mount(400);
-    struct cluster *cluster =
-        cluster_start(3, 1, "cluster-node-timeout 1000\nauto-aof-rewrite-percentage 0\n%s", config);
+    struct cluster *cluster = cluster_start(
+        3, 1, "cluster-node-timeout %d\nauto-aof-rewrite-percentage 0\n%s", TIMEOUT_MS, config);
     struct node *node = cluster->nodes[0];
     cr_assert_eq(symlink(disk, node_path(node, "appendonlydir")), 0);
     node_expect(node, "OK", "CONFIG SET appendonly yes");
@@ -25,13 +26,16 @@ static struct cluster *start_with_small_disk(const char *config)
 
 Test(disk_failover, replica_takes_over_when_the_disk_has_failed)
 {
-    struct cluster *cluster = start_with_small_disk("");
+    const char *disk = small_disk_mount(400);
+    struct cluster *cluster = start_with_disk(disk, "");
     struct node *full = cluster->nodes[0], *replica = cluster->nodes[3];
     node_expect(replica, "OK", "CONFIG SET appendfsync no appendonly yes"); /* it never fsyncs */
-    struct writer *writer =
-        writer_start(cluster, &(struct writer_options){ .slot_max = 5000, .pause_us = 50 });
+    struct writer *writer = writer_start(
+        cluster, &(struct writer_options){ .slot_max = 5000, .keys = 200, .pause_us = 5000 });
+    writer_wait(writer, 200, 20000);
+    small_disk_fill(disk);
     wait_until(30000, node_info_is(full, "aof_last_write_status", "err"));
-    wait_until(15000, node_has_role(replica, "master"));
+    wait_until(30000, node_has_role(replica, "master"));
     writer_wait_round(writer, 20000);
     writer_stop(writer);
     wait_until(10000, node_has_role(full, "slave")); /* before that its old data may be read */
@@ -42,11 +46,12 @@ Test(disk_failover, replica_takes_over_when_the_disk_has_failed)
 
 Test(disk_failover, primary_stays_if_the_directive_says_so)
 {
-    struct cluster *cluster = start_with_small_disk("cluster-failover-on-disk-failure no\n");
+    struct cluster *cluster =
+        start_with_disk(small_disk_mount(400), "cluster-failover-on-disk-failure no\n");
     struct node *full = cluster->nodes[0];
     const char *value = scratch_printf("%10000s", "x");
     wait_until(20000, strcmp(node_text(full, "SET {06S}%d %s", rand(), value), "OK") != 0);
-    assert_for(3000, node_has_role(full, "master"));
+    assert_for(TIMEOUT_MS + 2000, node_has_role(full, "master"));
     node_expect(full, "-MISCONF *", "SET {06S} 1");
     cluster_wait_ok(cluster, 2000);
 }
@@ -56,7 +61,7 @@ Test(disk_failover, primary_stays_if_the_replica_has_no_room_either)
 {
     const char *disk = small_disk_mount(800);
     struct cluster *cluster =
-        cluster_start(3, 1, "cluster-node-timeout 1000\nauto-aof-rewrite-percentage 0\n");
+        cluster_start(3, 1, "cluster-node-timeout %d\nauto-aof-rewrite-percentage 0\n", TIMEOUT_MS);
     struct node *full = cluster->nodes[0], *replica = cluster->nodes[3];
     for (int i = 0; i < 4; i += 3) {
         struct node *node = cluster->nodes[i];
@@ -69,7 +74,7 @@ Test(disk_failover, primary_stays_if_the_replica_has_no_room_either)
     small_disk_fill(disk);
     node_expect(full, "-MISCONF *", "SET {06S} %s", scratch_printf("%10000s", "x"));
     wait_until(20000, node_info_is(replica, "aof_last_write_status", "err"));
-    assert_for(5000, node_has_role(full, "master"));
+    assert_for(TIMEOUT_MS + 4000, node_has_role(full, "master"));
     cluster_wait_ok(cluster, 2000);
 }
 
@@ -83,12 +88,14 @@ static void break_saves(struct node *node)
 
 Test(disk_failover, replica_takes_over_when_saves_fail)
 {
-    struct cluster *cluster = cluster_start(3, 1, "cluster-node-timeout 2000\nsave 3600 1\n");
+    struct cluster *cluster =
+        cluster_start(3, 1, "cluster-node-timeout %d\nsave 3600 1\n", TIMEOUT_MS);
     struct node *broken = cluster->nodes[0], *replica = cluster->nodes[3];
     break_saves(replica);
     break_saves(broken);
     node_expect(broken, "-MISCONF *", "SET {06S} 1");
-    assert_for(4000, node_has_role(broken, "master")); /* the replica would refuse writes, too */
+    assert_for(TIMEOUT_MS + 2000,
+        node_has_role(broken, "master")); /* the replica would refuse writes, too */
     cr_assert_eq(rmdir(node_path(replica, "dump.rdb")), 0);
     wait_until(30000, node_has_role(replica, "master")); /* a save is tried every 5 seconds */
     wait_until(10000, strcmp(node_text(replica, "SET {06S} 1"), "OK") == 0);

@@ -336,7 +336,7 @@ Test(pubsub, messages_reach_all_nodes_of_a_cluster)
 /* The subscriptions at the old primary end, so that its clients look for the new one. */
 Test(pubsub, failover_ends_sharded_subscriptions_at_the_old_primary)
 {
-    struct cluster *cluster = cluster_start(3, 1, "");
+    struct cluster *cluster = cluster_start(3, 1, "cluster-node-timeout 15000\n");
     struct node *owner = cluster_owner_of_key(cluster, "shard");
     struct node *replica = cluster_replica_of(cluster, owner);
     struct raw *at_owner = raw_open_subscriber(node_port(owner), "SSUBSCRIBE shard");

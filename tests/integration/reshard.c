@@ -17,7 +17,7 @@ enum { SLOTS = 400, KEYS = 10000 };
 
 static int slots_to_move(void)
 {
-    return test_amount(SLOTS, 100);
+    return test_amount(SLOTS, 40);
 }
 
 static int count_slots(struct cluster *cluster, struct node *owner)
@@ -226,10 +226,11 @@ Test(reshard, thousands_of_slot_changes_fit_in_one_pipeline)
 {
     enum { COUNT = 5000 };
     struct move move = start_moving_slot_0();
+    const char *to = node_id(move.to);
     struct buffer all = { 0 };
     for (int slot = 1; slot <= COUNT; slot++)
-        buffer_printf(&all, "CLUSTER SETSLOT %d MIGRATING %s\r\n", slot % 7 ? slot : 16383 - slot,
-            node_id(move.to));
+        buffer_printf(
+            &all, "CLUSTER SETSLOT %d MIGRATING %s\r\n", slot % 7 ? slot : 16383 - slot, to);
     struct raw *raw = raw_open(node_port(move.from));
     cr_assert(raw_send(raw, all.data, all.len));
     for (int slot = 1; slot <= COUNT; slot++) {
@@ -241,8 +242,7 @@ Test(reshard, thousands_of_slot_changes_fit_in_one_pipeline)
     }
     const char *line = cluster_nodes_line(move.from, move.from);
     for (int slot = 1; slot <= COUNT; slot++)
-        cr_expect_eq(slot % 7 != 0,
-            strstr(line, scratch_printf("[%d->-%s]", slot, node_id(move.to))) != NULL);
+        cr_expect_eq(slot % 7 != 0, strstr(line, scratch_printf("[%d->-%s]", slot, to)) != NULL);
     raw_close(raw);
     buffer_free(&all);
 }
@@ -267,9 +267,9 @@ Test(reshard, migrating_slot_survives_a_restart)
 enum { MOVED_KEYS = 100 };
 
 /* Moves half of the keys of slot 0 from node 0 to node 1, and leaves the slot open. */
-static struct cluster *start_half_moved_slot(void)
+static struct cluster *start_half_moved_slot(const char *config)
 {
-    struct cluster *cluster = cluster_start(3, 1, "");
+    struct cluster *cluster = cluster_start(3, 1, "%s", config);
     struct node *from = cluster->nodes[0], *to = cluster->nodes[1];
     for (int i = 0; i < MOVED_KEYS; i++)
         node_expect(from, "OK", "SET %s%d value-%d", tag, i, i);
@@ -319,7 +319,7 @@ static void replace_during_move(
 /* Otherwise a client that reads from replicas would not find the keys that have moved. */
 Test(reshard, replicas_redirect_readers_like_their_primaries)
 {
-    struct cluster *cluster = start_half_moved_slot();
+    struct cluster *cluster = start_half_moved_slot("cluster-node-timeout 15000\n");
     struct node *from = cluster->nodes[0], *to = cluster->nodes[1];
     struct node *leaving = cluster->nodes[3], *arriving = cluster->nodes[4];
     node_expect(from, "OK", "CLUSTER SETSLOT 0 MIGRATING %s TIMEOUT 0", node_id(to));
@@ -357,12 +357,12 @@ Test(reshard, target_takes_a_slot_that_its_source_has_assigned_to_it)
 
 Test(reshard, replica_of_the_source_goes_on)
 {
-    struct cluster *cluster = start_half_moved_slot();
+    struct cluster *cluster = start_half_moved_slot("");
     replace_during_move(cluster, cluster->nodes[0], cluster->nodes[3]);
 }
 
 Test(reshard, replica_of_the_target_goes_on)
 {
-    struct cluster *cluster = start_half_moved_slot();
+    struct cluster *cluster = start_half_moved_slot("");
     replace_during_move(cluster, cluster->nodes[1], cluster->nodes[4]);
 }

@@ -11,7 +11,7 @@ TestSuite(slots, .init = nodes_begin, .fini = nodes_end, .timeout = 60);
 Test(slots, clusterscan_finds_each_key_once_by_following_redirects)
 {
     enum { KEYS = 200 };
-    struct cluster *cluster = cluster_start(2, 0, "");
+    struct cluster *cluster = cluster_start(2, 0, "cluster-node-timeout 15000\n");
     cluster_fill(cluster, "{a}", KEYS);
     cluster_fill(cluster, "key", KEYS);
     int seen[2][KEYS] = { 0 }, redirects = 0;
