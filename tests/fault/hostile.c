@@ -169,6 +169,13 @@ Test(hostile, query_buffer_limit_closes_the_connection)
     free(block);
 }
 
+/* Before its first GET has run, the client would seem to be gone, too. */
+static void wait_until_reader_is_closed(struct node *node)
+{
+    wait_until(10000, node_info_number(node, "keyspace_hits") > 0);
+    wait_until(15000, node_info_number(node, "connected_clients") == 1);
+}
+
 /* The client reaches the hard client-output-buffer-limit. */
 Test(hostile, client_that_never_reads_is_closed)
 {
@@ -181,7 +188,7 @@ Test(hostile, client_that_never_reads_is_closed)
         buffer_append_text(&gets, "*2\r\n$3\r\nGET\r\n$3\r\nbig\r\n");
     send_repeatedly(raw, gets.data, gets.len, 20 * gets.len);
     cr_expect_lt(node_rss(node) - before, 64L * MB, "%ld MB more", (node_rss(node) - before) / MB);
-    wait_until(10000, strstr(node_text(node, "CLIENT LIST TYPE normal"), "cmd=get") == NULL);
+    wait_until_reader_is_closed(node);
     node_expect(node, "PONG", "PING");
     raw_close(raw);
     buffer_free(&gets);
@@ -334,7 +341,7 @@ Test(hostile, soft_output_limit_closes_after_its_time)
     for (int i = 0; i < 200; i++)
         buffer_append_text(&gets, "*2\r\n$3\r\nGET\r\n$3\r\nbig\r\n");
     raw_send(raw, gets.data, gets.len);
-    wait_until(15000, strstr(node_text(node, "CLIENT LIST TYPE normal"), "cmd=get") == NULL);
+    wait_until_reader_is_closed(node);
     raw_close(raw);
     buffer_free(&gets);
 }
@@ -414,7 +421,7 @@ Test(hostile, closed_connections_leave_no_memory_behind)
     struct node *node = node_start_owner("");
     for (int round = 0; round < 2; round++) {
         long before = node_rss(node);
-        for (int i = 0; i < 3000; i++) {
+        for (int i = 0; i < test_amount(3000, 500); i++) {
             struct raw *raw = raw_open(node_port(node));
             raw_send_text(raw, i % 2 == 0 ? "PING\r\n" : "*2\r\n$3\r\nGET\r\n$100\r\nabc");
             if (i % 2 == 0)

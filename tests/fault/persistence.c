@@ -76,9 +76,10 @@ Test(persistence, appendfsync_always_loses_no_write_during_rewrites)
 Test(persistence, appendfsync_everysec_loses_two_seconds_at_most)
 {
     struct node *node = node_start("appendonly yes\nappendfsync everysec\n");
-    struct writer *writer = writer_start_node(node, NULL);
-    writer_wait(writer, 3000, 20000);
-    int64_t until = now_ms() - 2000;
+    struct writer *writer = writer_start_node(node, &(struct writer_options){ .pause_us = 5000 });
+    writer_wait(writer, 200, 20000);
+    int64_t until = now_ms();
+    wait_until(10000, now_ms() >= until + 2000);
     node_kill(node);
     writer_stop(writer);
     node_restart(node);
