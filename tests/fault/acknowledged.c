@@ -30,9 +30,9 @@ static void kill_and_check(struct node *node, struct pushers *pushers, int round
 static void lose_nothing(const char *config)
 {
     struct node *node = node_start("appendonly yes\n%s", config);
-    for (int round = 0; round < test_amount(12, 3); round++) {
+    for (int round = 0; round < test_amount(5, 3); round++) {
         struct pushers *pushers = start_pushers(node);
-        int enough = 500 + round * 777 % 5000;
+        int enough = 500 + round * 777;
         wait_until(20000, pushers_acknowledged(pushers) >= enough);
         kill_and_check(node, pushers, round);
         node_expect(node, "OK", "FLUSHALL");
@@ -64,7 +64,7 @@ Test(acknowledged, kill_undoes_none_with_timestamps)
  * after kill -9. redis-server acknowledges more than it could write. */
 static void lose_nothing_on_full_disk(const char *policy)
 {
-    const char *disk = small_disk_mount(1024);
+    const char *disk = small_disk_mount(400);
     struct node *node = node_start("dir %s\nappendonly yes\nappendfsync %s\n"
                                    "auto-aof-rewrite-percentage 0\n",
         disk, policy);

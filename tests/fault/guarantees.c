@@ -236,8 +236,9 @@ static const struct fault_row {
     void (*inject)(struct cluster *cluster); /* returns when all nodes run again */
     unsigned safe;      /* bits: the weakest settings with which slotd loses nothing */
     bool on_both_sides; /* there are clients on the primary's host, too */
-    int run_ms;         /* how long clients write before the fault, at least */
+    int run_ms;         /* for the table: how long clients write before the fault, at least */
     enum role role;
+    bool is_slow; /* clients get errors for many seconds */
 } faults[FAULTS] = {
     [KILL] = { "process killed", kill_primary, 1 << NO, false, 0 },
     [KILL_ALL] = { "all processes killed", kill_and_start_all, 1 << NO, false, 0 },
@@ -248,8 +249,10 @@ static const struct fault_row {
     [DISK] = { "disk full, then all processes killed", fill_disk, 1 << ALWAYS | 1 << NO, false, 0 },
     [PAUSE] = { "process paused", pause_primary, 1 << NO, false, 0 },
     [EMPTY] = { "primary returns empty", empty_primary, 1 << NO, false, 0 },
-    [UNSYNCED] = { "replica never synchronized", kill_primary_of_new_replica, 1 << NO, false, 0 },
-    [MOST] = { "most primaries lost, then slotctl fix", lose_most_primaries, 1 << NO, false, 0 },
+    [UNSYNCED] = { "replica never synchronized", kill_primary_of_new_replica, 1 << NO, false, 0,
+        .is_slow = true },
+    [MOST] = { "most primaries lost, then slotctl fix", lose_most_primaries, 1 << NO, false, 0,
+        .is_slow = true },
     [SOURCE_KILL] = { "source of a move killed", kill_primary, 1 << NO, false, 0, SOURCE },
     [SOURCE_PAUSE] = { "source of a move paused", pause_primary, 1 << NO, false, 0, SOURCE },
     [SOURCE_PARTITION] = { "source of a move cut off", cut_off_primary, 1 << WAIT, true, 0,
@@ -343,6 +346,11 @@ static void prepare_move(struct cluster *cluster, int source)
 
 /* ---- Rounds ---- */
 
+static bool makes_table(void)
+{
+    return getenv("FAULT_ROUNDS") != NULL;
+}
+
 /* The results of all tests are lines in this file, for the runner, whose child each test is. */
 static const char *results_path(pid_t runner)
 {
@@ -353,15 +361,15 @@ static const char *results_path(pid_t runner)
 }
 
 /* Clients on a host that write to a node: to node 0 or its replica, or to the partner. */
-static struct pushers *start_clients(
-    struct cluster *cluster, int host, int node, enum setting setting)
+static struct pushers *start_clients(const struct fault_row *fault, struct cluster *cluster,
+    int host, int node, enum setting setting)
 {
     hosts_enter(host);
     struct pushers_options options = { .list = scratch_printf("{b1}:%d:%d", host, node),
         .clients = CLIENTS,
         .pipeline = 8,
         .replicas = settings[setting].replicas,
-        .pause_us = 1000 };
+        .pause_us = fault->is_slow && !makes_table() ? 10000 : 1000 };
     if (host == 1 && node == 0) {
         options.ip = hosts_ip(0);
         options.other_ip = hosts_ip(1);
@@ -400,14 +408,15 @@ static void run_round(const struct fault_row *fault, struct cluster *cluster, en
     if (fault->role != NO_MOVE)
         prepare_move(cluster, source);
     int64_t begun = now_ms();
-    struct pushers *there = start_clients(cluster, 1, 0, setting);
-    struct pushers *here = fault->on_both_sides ? start_clients(cluster, 0, 0, setting) : NULL;
+    struct pushers *there = start_clients(fault, cluster, 1, 0, setting);
+    struct pushers *here =
+        fault->on_both_sides ? start_clients(fault, cluster, 0, 0, setting) : NULL;
     struct pushers *partner =
-        fault->role != NO_MOVE ? start_clients(cluster, 1, PARTNER, setting) : NULL;
+        fault->role != NO_MOVE ? start_clients(fault, cluster, 1, PARTNER, setting) : NULL;
     struct pushers *all[] = { there, here, partner };
     wait_until(LIMIT_MS, pushers_acknowledged(source == 0 ? there : partner) >= 500);
     wait_until(LIMIT_MS, source != 0 || here == NULL || pushers_acknowledged(here) >= 500);
-    wait_until(LIMIT_MS, now_ms() - begun >= fault->run_ms);
+    wait_until(LIMIT_MS, !makes_table() || now_ms() - begun >= fault->run_ms);
     if (fault->role != NO_MOVE)
         move_until(cluster, source, PARTNER - source, (PAUSED + round) % (SUCCESS + 1));
     fault->inject(cluster);
@@ -479,7 +488,7 @@ static void inject(enum fault fault)
     hosts_create();
     if (fault == HOST || fault == ALL_HOSTS)
         note_synced_lengths();
-    if (getenv("FAULT_ROUNDS") != NULL) {
+    if (makes_table()) {
         fill_row(fault, atoi(getenv("FAULT_ROUNDS")));
         return;
     }

@@ -1,6 +1,7 @@
 /* A primary that was paused (SIGSTOP, a suspended machine) and replaced meanwhile acknowledges no
  * write when it wakes up, whichever servers the others are. Its replica has taken over, so such a
  * write would be lost. */
+#include "tests/support/choice.h"
 #include "tests/support/cluster.h"
 #include "tests/support/raw.h"
 #include "tests/support/scratch.h"
@@ -69,17 +70,17 @@ Test(pause, replaced_primary_acknowledges_no_write)
     expect_no_write_after_pause(0);
 }
 
-Test(pause, the_others_are_redis)
+Test(pause, the_others_are_redis, LONG_TEST)
 {
     expect_no_write_after_pause(076);
 }
 
-Test(pause, its_replica_is_redis)
+Test(pause, its_replica_is_redis, LONG_TEST)
 {
     expect_no_write_after_pause(010);
 }
 
-Test(pause, another_primary_is_redis)
+Test(pause, another_primary_is_redis, LONG_TEST)
 {
     expect_no_write_after_pause(002);
 }

@@ -5,6 +5,7 @@
  * To cut the hosts off, each gets the address of the other as one of its own: nothing listens
  * there, so the kernel resets all connections. */
 #include "common/slot.h"
+#include "tests/support/choice.h"
 #include "tests/support/hosts.h"
 #include "tests/support/scratch.h"
 #include "tests/support/wait.h"
@@ -102,12 +103,12 @@ Test(rejection, the_side_of_the_old_primary_rejects)
     expect_one_primary(NULL, NULL, true, false);
 }
 
-Test(rejection, the_others_are_redis)
+Test(rejection, the_others_are_redis, LONG_TEST)
 {
     expect_one_primary(NULL, "redis-server", false, true);
 }
 
-Test(rejection, the_old_primary_is_redis)
+Test(rejection, the_old_primary_is_redis, LONG_TEST)
 {
     expect_one_primary("redis-server", NULL, false, true);
 }

@@ -209,8 +209,8 @@ Test(scripts, texts_cannot_add_replies)
     raw_close(raw);
 }
 
-/* Two tables that contain each other make an endless reply, even if no client receives it. */
-Test(scripts, replies_have_an_end)
+/* Two tables that contain each other make an endless reply. */
+Test(scripts, replies_have_an_end, LONG_TEST)
 {
     static const struct attempt rows[] = {
         { "local t = {string.rep('x', 1000000)} for i = 1, 60 do t = {t, t} end return t",
@@ -218,11 +218,15 @@ Test(scripts, replies_have_an_end)
         { "local t = {string.rep('x', 1000000)} t[2] = t t[3] = t return t",
             "-ERR The reply of the script *" },
     };
+    CHECK_ATTEMPTS(rows);
+}
+
+Test(scripts, replies_that_no_client_receives_have_an_end)
+{
     static const char request[] =
         "CLIENT REPLY OFF\r\n"
         "EVAL \"local t = {1} for i = 1, 60 do t = {t, t} end return t\" 0\r\n"
         "CLIENT REPLY ON\r\n";
-    CHECK_ATTEMPTS(rows);
     struct node *node = node_start("");
     struct raw *raw = raw_open(node_port(node));
     raw_send(raw, request, sizeof(request) - 1);

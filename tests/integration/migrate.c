@@ -679,13 +679,14 @@ static long find_largest_deletion(struct node *node)
  * none may cost more because there are many. */
 Test(migrate, moves_100000_keys_in_small_pieces)
 {
-    enum { PIECE = 1000, FEW = 10 * PIECE, ALL = 100 * PIECE };
+    enum { PIECE = 1000 };
+    const int many = test_amount(100 * PIECE, 20 * PIECE), some = many / 10;
     struct node *source = node_start("appendonly yes\n"), *target = node_start("");
     bool is_linear = false;
     for (int i = 0; i < 4 && !is_linear; i++) { /* other processes can inflate CPU time, too */
-        double few = move_keys(source, target, FEW), all = move_keys(source, target, ALL);
-        fprintf(stderr, "CPU time of %d keys: %.3f s, of %d keys: %.3f s\n", FEW, few, ALL, all);
-        is_linear = all / ALL < 3 * few / FEW;
+        double few = move_keys(source, target, some), all = move_keys(source, target, many);
+        fprintf(stderr, "CPU time of %d keys: %.3f s, of %d keys: %.3f s\n", some, few, many, all);
+        is_linear = all / many < 3 * few / some;
     }
     cr_expect(is_linear);
     long largest = find_largest_deletion(source);

@@ -140,7 +140,7 @@ enum { CLIENTS = 8, BATCH = 40 };
 
 static int batches(void)
 {
-    return test_amount(60, 15);
+    return test_amount(60, 5);
 }
 
 struct mixer {

@@ -114,9 +114,10 @@ static void run_program(const char *name, const char *program, const char *check
             "%s is not here: `make deps` installs it where Node.js and npm, or Python, are", name);
     struct cluster *cluster = cluster_start_mixed(REDIS, 2, 1, "cluster-node-timeout 15000\n");
     const char *stop = scratch_printf("%s/stop", scratch_folder());
-    FILE *output = popen(scratch_printf("timeout 100 %s %s %d %d 2>&1", program, stop,
-                             node_port(cluster->nodes[0]), node_port(cluster->nodes[1])),
-        "r");
+    FILE *output =
+        popen(scratch_printf("timeout %d %s %s %d %d 2>&1", (int)test_time_limit(100), program,
+                  stop, node_port(cluster->nodes[0]), node_port(cluster->nodes[1])),
+            "r");
     cr_assert_not_null(output);
     disturb(cluster, name, output);
     file_write_text(stop, "");
@@ -256,7 +257,7 @@ static void *run_rounds(void *arg)
     return NULL;
 }
 
-Test(clients, hiredis_loses_nothing)
+Test(clients, hiredis_loses_nothing, LONG_TEST)
 {
     struct cluster *cluster = cluster_start_mixed(REDIS, 2, 1, "cluster-node-timeout 15000\n");
     int ports[] = { node_port(cluster->nodes[0]), node_port(cluster->nodes[1]) };

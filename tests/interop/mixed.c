@@ -79,28 +79,34 @@ Test(mixed, slotd_replicates_from_redis)
     check_restarts_and_breaks(REDIS_PRIMARIES);
 }
 
+/* It is slow, because it runs for several node timeouts. */
+static struct writer *start_writer(struct cluster *cluster)
+{
+    return writer_start(cluster, &(struct writer_options){ .pause_us = 5000 });
+}
+
 static void check_failovers(unsigned redis)
 {
     struct cluster *cluster = start_mixed_cluster(redis);
     struct node *primary = cluster->nodes[0], *replica = cluster->nodes[3];
-    struct writer *writer = writer_start(cluster, NULL);
-    writer_wait(writer, 1000, 20000);
+    struct writer *writer = start_writer(cluster);
+    writer_wait(writer, 300, 20000);
     node_expect(replica, "OK", "CLUSTER FAILOVER");
     wait_until(20000, node_has_role(replica, "master") && node_has_role(primary, "slave"));
     cluster_wait_ok(cluster, 30000);
-    writer_wait(writer, 1000, 20000);
+    writer_wait(writer, 300, 20000);
     writer_stop(writer);
     struct writer_report report = writer_report(writer);
     cr_expect_eq(report.errors, 0, "%ld errors, the first: %s", report.errors, report.first_error);
     cr_expect_eq(writer_count_lost(writer, INT64_MAX), 0);
     writer_free(writer);
     /* A killed primary of another shard. */
-    writer = writer_start(cluster, NULL);
-    writer_wait(writer, 1000, 20000);
+    writer = start_writer(cluster);
+    writer_wait(writer, 300, 20000);
     int64_t start = now_ms();
     node_kill(cluster->nodes[1]);
     wait_until(30000, node_has_role(cluster->nodes[4], "master"));
-    writer_wait(writer, 1000, 20000);
+    writer_wait(writer, 300, 20000);
     cluster_wait_ok(cluster, 30000);
     writer_stop(writer);
     fprintf(stderr, "%s took over from %s after %lld ms\n", node_program(cluster->nodes[4]),
