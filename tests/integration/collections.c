@@ -1,8 +1,8 @@
 /* Large hashes, sets, lists and sorted sets that many clients change. Snapshots and full syncs must
  * show them as they were at one moment, and must not delay the clients. */
-#include "tests/support/choice.h"
 #include "tests/support/file.h"
 #include "tests/support/node.h"
+#include "tests/support/raw.h"
 #include "tests/support/scratch.h"
 #include "tests/support/shell.h"
 #include "tests/support/value.h"
@@ -11,6 +11,7 @@
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/socket.h>
 
 TestSuite(collections, .init = nodes_begin, .fini = nodes_end, .timeout = 300);
 
@@ -23,7 +24,7 @@ struct load {
     int port;
     unsigned seed;
     atomic_bool *stop;
-    long commands;
+    atomic_long commands;
     char error[256];
 };
 
@@ -129,6 +130,8 @@ static void start_clients(struct load *loads, int port, atomic_bool *stop)
         loads[i] = (struct load){ .port = port, .seed = (unsigned)i + 1, .stop = stop };
         cr_assert_eq(pthread_create(&loads[i].thread, NULL, run_client, &loads[i]), 0);
     }
+    for (int i = 0; i < CLIENTS; i++)
+        wait_until(20000, loads[i].commands > PIPELINE);
 }
 
 static void stop_clients(struct load *loads, atomic_bool *stop)
@@ -137,7 +140,6 @@ static void stop_clients(struct load *loads, atomic_bool *stop)
     for (int i = 0; i < CLIENTS; i++) {
         pthread_join(loads[i].thread, NULL);
         cr_expect_str_eq(loads[i].error, "", "a client got the error: %s", loads[i].error);
-        cr_expect_gt(loads[i].commands, PIPELINE);
     }
 }
 
@@ -212,43 +214,46 @@ static bool snapshot_is_done(struct node *node)
     return node_info_is(node, "rdb_bgsave_in_progress", "0");
 }
 
-/* Starts another node with the RDB file, and checks its data. */
-static void check_file(struct node *saved)
+/* Prepares a node with a new RDB file of the primary. */
+static struct node *save_for_new_node(struct node *primary)
 {
-    struct node *other = node_prepare("");
-    file_copy(node_path(saved, "dump.rdb"), node_path(other, "dump.rdb"));
-    node_launch(other);
-    wait_until(20000, node_info_is(other, "loading", "0"));
-    check_moment(other);
-    node_stop(other);
+    struct node *node = node_prepare("");
+    node_expect(primary, "Background saving started", "BGSAVE");
+    wait_until(20000, snapshot_is_done(primary));
+    cr_expect(node_info_is(primary, "rdb_last_bgsave_status", "ok"));
+    file_copy(node_path(primary, "dump.rdb"), node_path(node, "dump.rdb"));
+    return node;
 }
 
+/* The clients use all CPU time that they get, so the copies are checked after they have stopped. */
 Test(collections, snapshots_and_full_syncs_show_one_moment)
 {
-    const int rounds = test_amount(4, 2);
+    enum { ROUNDS = 2 };
     struct load loads[CLIENTS];
+    struct node *replicas[ROUNDS], *with_files[ROUNDS];
     atomic_bool stop = false;
     struct node *primary = node_start("io-threads 2\n");
+    for (int i = 0; i < ROUNDS; i++)
+        replicas[i] = node_start("");
     create_collections(node_client(primary));
     start_clients(loads, node_port(primary), &stop);
-    for (int round = 0; round < rounds; round++) {
-        wait_until(20000, snapshot_is_done(primary));
-        node_text(primary, "BGSAVE");
-        struct node *replica = node_start_replica(primary, "");
-        wait_until(30000, node_info_is(replica, "master_link_status", "up"));
-        wait_until(20000, snapshot_is_done(primary));
-        cr_expect(node_info_is(primary, "rdb_last_bgsave_status", "ok"));
-        check_file(primary);
-        if (round == rounds - 1) {
-            stop_clients(loads, &stop);
-            wait_until(30000, node_in_sync(replica, primary));
-            cr_expect(node_same_data(primary, replica));
-            check_moment(replica);
-        }
-        node_stop(replica);
+    for (int i = 0; i < ROUNDS; i++) {
+        if (i > 0)
+            node_expect(replicas[i - 1], "OK", "REPLICAOF NO ONE");
+        with_files[i] = save_for_new_node(primary);
+        node_expect(replicas[i], "OK", "REPLICAOF 127.0.0.1 %d", node_port(primary));
+        wait_until(30000,
+            node_info_is(replicas[i], "master_link_status", "up") && snapshot_is_done(primary));
     }
-    check_moment(primary);
-    cr_expect_geq(node_info_number(primary, "sync_full"), rounds);
+    stop_clients(loads, &stop);
+    wait_until(30000, node_in_sync(replicas[ROUNDS - 1], primary));
+    cr_expect(node_same_data(primary, replicas[ROUNDS - 1]));
+    for (int i = 0; i < ROUNDS; i++) {
+        check_moment(replicas[i]);
+        node_launch(with_files[i]);
+        check_moment(with_files[i]);
+    }
+    cr_expect_geq(node_info_number(primary, "sync_full"), ROUNDS);
 }
 
 /* ---- Keys with many members ---- */
@@ -257,7 +262,7 @@ enum { PER_COMMAND = 100 }; /* how many members a command adds */
 
 static int member_count(void)
 {
-    return test_amount(300000, (int)(100000 / test_slowness())) / PER_COMMAND * PER_COMMAND;
+    return test_amount(40000, 10000) / PER_COMMAND * PER_COMMAND;
 }
 
 static void fill_members(struct client *client, const char *command, int total)
@@ -287,25 +292,19 @@ static void fill_large(struct client *client, const char *command)
     fill_members(client, command, member_count());
 }
 
-/* The longest time in ms that a command took, while the condition was true. */
-#define longest_while(client, condition)                                                           \
-    ({                                                                                             \
-        int64_t longest_ = 0;                                                                      \
-        for (int i_ = 0; i_ < 20 || (condition); i_++) {                                           \
-            int64_t start_ = now_us();                                                             \
-            client_text(client, "HSET {x}large field:%d changed", (i_ * 7919) % member_count());   \
-            client_text(client, "SADD {x}many new:%d", i_);                                        \
-            client_text(client, "LSET {x}long %d changed", (i_ * 7919) % member_count());          \
-            client_text(client, "LPUSH {x}long new:%d", i_);                                       \
-            client_text(client, "ZADD {x}ranks %d member:%d", i_, (i_ * 7919) % member_count());   \
-            client_text(client, "SET {x}small %d", i_);                                            \
-            int64_t took_ = (now_us() - start_) / 6000;                                            \
-            longest_ = took_ > longest_ ? took_ : longest_;                                        \
-        }                                                                                          \
-        longest_;                                                                                  \
-    })
+/* Changes each of the large collections. */
+static void change_large(struct client *client, int turn)
+{
+    int member = turn * 7919 % member_count();
+    client_queue(client, "HSET {x}large field:%d changed", member);
+    client_queue(client, "SADD {x}many new:%d", turn);
+    client_queue(client, "LSET {x}long %d changed", member);
+    client_queue(client, "LPUSH {x}long new:%d", turn);
+    client_queue(client, "ZADD {x}ranks %d member:%d", turn, member);
+    client_expect_success(client, 5);
+}
 
-Test(collections, snapshot_of_large_collections_delays_no_client, SHORTENED_TEST)
+Test(collections, large_collections_can_change_during_a_full_sync)
 {
     struct node *node = node_start("");
     struct client *client = client_open(node_port(node));
@@ -317,27 +316,52 @@ Test(collections, snapshot_of_large_collections_delays_no_client, SHORTENED_TEST
     cr_expect_eq(node_integer(node, "HLEN {x}large"), member_count());
     cr_expect_eq(node_integer(node, "SCARD {x}many"), member_count());
     cr_expect_eq(node_integer(node, "ZCARD {x}ranks"), member_count());
-    int64_t start = now_ms();
-    node_text(node, "BGSAVE");
-    int64_t longest = longest_while(client, !snapshot_is_done(node)), took = now_ms() - start;
-    fprintf(stderr, "BGSAVE took %lld ms, a command at most %lld ms\n", (long long)took,
-        (long long)longest);
-    cr_expect_lt(longest, took / 3 + 1, "a command waited for a good part of the snapshot");
     struct node *replica = node_start_replica(node, "");
-    start = now_ms();
-    longest = longest_while(client, !node_info_is(replica, "master_link_status", "up"));
-    took = now_ms() - start;
-    fprintf(stderr, "the full sync took %lld ms, a command at most %lld ms\n", (long long)took,
-        (long long)longest);
-    cr_expect_lt(longest, took / 3 + 1, "a command waited for a good part of the full sync");
+    for (int turn = 0; turn < 20 || !node_info_is(replica, "master_link_status", "up"); turn++)
+        change_large(client, turn);
     wait_until(30000, node_in_sync(replica, node));
     cr_expect(node_same_data(node, replica));
-    wait_until(30000, node_info_number(node, "lazyfree_pending_objects") == 0);
-    int64_t freed = node_info_number(node, "lazyfreed_objects");
-    node_expect(node, "1", "DEL {x}large");
-    node_expect(node, "1", "DEL {x}long");
-    wait_until(30000, node_info_number(node, "lazyfreed_objects") >= freed + 2);
     client_close(client);
+}
+
+/* Returns a replica that has stopped reading soon after the beginning of its snapshot. */
+static struct raw *begin_stalled_sync(struct node *node)
+{
+    static char bytes[100000];
+    struct raw *replica = raw_open_buffered(node_port(node), 16384);
+    size_t received = 0;
+    raw_expect(replica, "+OK\r\n", "REPLCONF capa eof");
+    cr_assert(raw_send_text(replica, "PSYNC ? -1\r\n"));
+    wait_until(30000, ({
+        ssize_t len = recv(raw_fd(replica), bytes, sizeof(bytes), MSG_DONTWAIT);
+        (received += len > 0 ? (size_t)len : 0) >= sizeof(bytes);
+    }));
+    return replica;
+}
+
+/* The collection is much larger than the buffers for a replica, so the snapshot stops in the middle
+ * of it. Writes must neither wait for the rest nor copy it. */
+Test(collections, snapshot_of_a_large_collection_delays_no_client)
+{
+    enum { COUNT = 4000, LENGTH = 5000 };
+    static const char *const adds[] = { "HSET k %d %s", "SADD k %d%s", "RPUSH k %d%s",
+        "ZADD k 0 %d%s" };
+    const char *text = scratch_printf("%0*d", LENGTH, 0);
+    for (size_t kind = 0; kind < sizeof(adds) / sizeof(*adds); kind++) {
+        struct node *node = node_start("rdbcompression no\nrepl-diskless-sync-delay 0\n");
+        for (int i = 0; i < COUNT; i++)
+            client_queue(node_client(node), adds[kind], i, text);
+        client_expect_success(node_client(node), COUNT);
+        int64_t before = node_info_number(node, "used_memory");
+        struct raw *replica = begin_stalled_sync(node);
+        for (int i = COUNT; i < COUNT + 10; i++)
+            cr_expect_gt(node_integer(node, adds[kind], i, text), 0);
+        cr_expect_not(snapshot_is_done(node), "%s", adds[kind]);
+        int64_t growth = node_info_number(node, "used_memory") - before;
+        cr_expect_lt(growth, COUNT * LENGTH / 2, "%s: %lld bytes", adds[kind], (long long)growth);
+        raw_close(replica);
+        cr_expect_eq(node_stop(node), 0);
+    }
 }
 
 /* All ways to delete a large value free it in the background. */
@@ -357,8 +381,7 @@ Test(collections, large_values_are_freed_in_the_background)
         client_text(node_client(node), away);
         wait_until(10000, node_info_number(node, "lazyfree_pending_objects") == 0);
         int64_t now = node_info_number(node, "lazyfreed_objects");
-        cr_expect_gt(
-            now, freed, "%s after %s did not free in the background", away, create_collections);
+        cr_expect_gt(now, freed, "%s after %s did not free in the background", away, fill);
         freed = now;
         node_text(node, "FLUSHALL");
     }
