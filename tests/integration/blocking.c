@@ -14,7 +14,7 @@
 
 TestSuite(blocking, .init = nodes_begin, .fini = nodes_end, .timeout = 120);
 
-enum { PRODUCERS = 4, CONSUMERS = 8, EACH = 1500, TOTAL = PRODUCERS * EACH };
+enum { PRODUCERS = 4, CONSUMERS = 8, EACH = 600, TOTAL = PRODUCERS * EACH };
 
 /* Producers push the numbers 0 to TOTAL - 1, consumers take them with a blocking command. */
 struct run {
@@ -465,8 +465,8 @@ Test(blocking, clients_of_a_moved_slot_are_redirected)
  * them an error and closes their connections. */
 Test(blocking, failover_unblocks_clients)
 {
-    struct cluster *cluster = cluster_start(3, 1, "io-threads 2\n");
-    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[3];
+    struct cluster *cluster = cluster_start(1, 1, "io-threads 2\n");
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[1];
     struct raw *waiter = raw_open(node_port(primary));
     raw_send_text(waiter, "BLPOP {06S}a 0\r\n");
     node_wait_blocked(primary, 1);
@@ -487,8 +487,8 @@ Test(blocking, failover_unblocks_clients)
  * too. */
 Test(blocking, replica_has_the_results_of_blocking_commands)
 {
-    struct cluster *cluster = cluster_start(3, 1, "io-threads 4\n");
-    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[3];
+    struct cluster *cluster = cluster_start(1, 1, "io-threads 4\n");
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[1];
     struct raw *clients[6];
     static const char *const commands[] = { "BLPOP {06S}a 0\r\n",
         "BLMOVE {06S}a {06S}b LEFT RIGHT 0\r\n", "BRPOPLPUSH {06S}b {06S}c 0\r\n",

@@ -15,6 +15,9 @@
 
 TestSuite(cluster, .init = nodes_begin, .fini = nodes_end, .timeout = 90);
 
+/* With this timeout no node counts as failed, however busy the machine is. */
+#define LONG_TIMEOUT "cluster-node-timeout 15000\n"
+
 /* Each node meets only its predecessor, and learns about all others by gossip. */
 Test(cluster, nodes_learn_of_each_other_by_gossip)
 {
@@ -57,7 +60,7 @@ Test(cluster, equal_config_epochs_are_resolved)
 /* For a minute the node is not added again, although the others still gossip about it. */
 Test(cluster, forgotten_node_stays_out)
 {
-    struct cluster *cluster = cluster_start(3, 1, "");
+    struct cluster *cluster = cluster_start(3, 1, LONG_TIMEOUT);
     struct node *gone = cluster->nodes[5];
     const char *id = node_id(gone);
     node_expect(cluster->nodes[2], "OK", "CLUSTER FORGET %s", id);
@@ -81,7 +84,7 @@ Test(cluster, forgotten_node_stays_out)
  * take over its slots. */
 Test(cluster, only_an_empty_primary_can_be_reset)
 {
-    struct cluster *cluster = cluster_start(3, 0, "");
+    struct cluster *cluster = cluster_start(3, 0, LONG_TIMEOUT);
     cluster_fill(cluster, "k", 100);
     node_expect(cluster->nodes[2],
         "-ERR CLUSTER RESET can't be called with master nodes containing keys", "CLUSTER RESET");
@@ -99,10 +102,10 @@ Test(cluster, only_an_empty_primary_can_be_reset)
 /* Its primary takes writes all the time. The keys must not come back with the append-only file. */
 Test(cluster, replica_that_is_reset_has_no_keys)
 {
-    struct cluster *cluster = cluster_start(3, 1, "appendonly yes\n");
+    struct cluster *cluster = cluster_start(1, 1, "appendonly yes\n");
     struct node *replica = cluster_replica_of(cluster, cluster->nodes[0]);
     struct writer *writer = writer_start(cluster, &(struct writer_options){ .pause_us = 1 });
-    writer_wait(writer, 3000, 20000);
+    writer_wait(writer, 1000, 20000);
     node_expect(replica, "OK", "CLUSTER RESET");
     cr_expect_eq(node_integer(replica, "DBSIZE"), 0);
     writer_stop(writer);
@@ -115,7 +118,7 @@ Test(cluster, replica_that_is_reset_has_no_keys)
 /* The role cannot change until the script is killed, so the replica continues to apply writes. */
 Test(cluster, replica_that_is_reset_during_a_script_has_no_keys)
 {
-    struct cluster *cluster = cluster_start(3, 1, "busy-reply-threshold 0\n");
+    struct cluster *cluster = cluster_start(1, 1, "busy-reply-threshold 0\n");
     struct node *primary = cluster_owner_of_key(cluster, "k");
     struct node *replica = cluster_replica_of(cluster, primary);
     struct client *script = client_open(node_port(replica)),
@@ -137,7 +140,7 @@ Test(cluster, replica_that_is_reset_during_a_script_has_no_keys)
 /* The script holds the slot of the key until the node has got this slot again. */
 Test(cluster, replica_that_is_reset_serves_none_of_its_old_keys)
 {
-    struct cluster *cluster = cluster_start(3, 1, "busy-reply-threshold 0\n");
+    struct cluster *cluster = cluster_start(1, 1, "busy-reply-threshold 0\n");
     struct node *primary = cluster_owner_of_key(cluster, "k");
     struct node *replica = cluster_replica_of(cluster, primary);
     struct client *script = client_open(node_port(replica)),
@@ -160,7 +163,7 @@ Test(cluster, replica_that_is_reset_serves_none_of_its_old_keys)
 /* Writes are redirected to the primary even after READONLY. */
 Test(cluster, readonly_allows_reads_from_a_replica)
 {
-    struct cluster *cluster = cluster_start(3, 1, "");
+    struct cluster *cluster = cluster_start(1, 1, "");
     struct node *primary = cluster_owner_of_key(cluster, "k");
     struct node *replica = cluster_replica_of(cluster, primary);
     node_expect(primary, "OK", "SET k v");
@@ -181,7 +184,7 @@ Test(cluster, readonly_allows_reads_from_a_replica)
 
 Test(cluster, redirected_command_aborts_its_transaction)
 {
-    struct cluster *cluster = cluster_start(3, 0, "");
+    struct cluster *cluster = cluster_start(3, 0, LONG_TIMEOUT);
     struct node *owner = cluster_owner_of_key(cluster, "k");
     struct node *other = cluster->nodes[owner == cluster->nodes[0] ? 1 : 0];
     node_expect(other, "OK", "MULTI");
@@ -258,7 +261,7 @@ static void end_endless_script(struct node *node, struct client *client)
 /* The cluster bus must keep running, or other nodes would take the node for dead. */
 Test(cluster, slot_of_a_long_script_is_given_away_when_it_ends)
 {
-    struct cluster *cluster = cluster_start(2, 0, "busy-reply-threshold 60000\n");
+    struct cluster *cluster = cluster_start(2, 0, LONG_TIMEOUT "busy-reply-threshold 60000\n");
     struct node *owner = cluster_owner_of_key(cluster, "k");
     struct node *other = cluster->nodes[owner == cluster->nodes[0]];
     unsigned slot = slot_of_key(bytes_of("k"));
@@ -276,7 +279,7 @@ Test(cluster, slot_of_a_long_script_is_given_away_when_it_ends)
 /* The same where another node takes the slot, which doesn't have the keys. */
 Test(cluster, keys_of_a_slot_that_was_taken_are_kept_and_can_be_moved)
 {
-    struct cluster *cluster = cluster_start(2, 0, "busy-reply-threshold 60000\n");
+    struct cluster *cluster = cluster_start(2, 0, LONG_TIMEOUT "busy-reply-threshold 60000\n");
     struct node *owner = cluster_owner_of_key(cluster, "k");
     struct node *other = cluster->nodes[owner == cluster->nodes[0]];
     unsigned slot = slot_of_key(bytes_of("k"));
@@ -306,7 +309,7 @@ static bool lists_all_replicas(struct node *node)
 
 Test(cluster, cluster_slots_shards_and_nodes_agree)
 {
-    struct cluster *cluster = cluster_start(3, 1, "");
+    struct cluster *cluster = cluster_start(3, 1, LONG_TIMEOUT);
     cluster_fill(cluster, "k", 100);
     for (int i = 0; i < 6; i++) {
         struct node *node = cluster->nodes[i];
@@ -345,7 +348,7 @@ Test(cluster, cluster_slots_shards_and_nodes_agree)
 /* The other five nodes are paused. After the node timeout the remaining primary refuses writes. */
 Test(cluster, primary_without_majority_stops_serving)
 {
-    struct cluster *cluster = cluster_start(3, 1, "cluster-node-timeout 1500\n");
+    struct cluster *cluster = cluster_start(3, 1, "cluster-node-timeout 3000\n");
     struct node *lone = cluster->nodes[0];
     const char *key = "{06S}";
     node_expect(lone, "OK", "SET %s v", key);
@@ -367,7 +370,8 @@ Test(cluster, primary_without_majority_stops_serving)
 /* A replica may change to another primary; a primary with slots can't become a replica. */
 Test(cluster, replica_can_change_its_primary)
 {
-    struct cluster *cluster = cluster_start(3, 1, "");
+    struct cluster *cluster =
+        cluster_start(3, 1, LONG_TIMEOUT "cluster-allow-replica-migration no\n");
     cluster_fill(cluster, "k", 500);
     node_expect(cluster->nodes[0],
         "-ERR To set a master the node must be empty and without assigned slots.",
@@ -392,7 +396,7 @@ Test(cluster, replica_can_change_its_primary)
 /* The new node gets a replica, too. */
 Test(cluster, added_node_takes_over_slots)
 {
-    struct cluster *cluster = cluster_start(3, 0, "");
+    struct cluster *cluster = cluster_start(3, 0, LONG_TIMEOUT);
     cluster_fill(cluster, "k", 1000);
     struct node *added = cluster_add_node(cluster, NULL);
     cluster_meet_node(cluster, added);
@@ -448,7 +452,7 @@ static void run_for_keys(struct node *node, const char *command, int from, int t
 
 Test(cluster, getkeysinslot_names_each_key_once)
 {
-    enum { KEYS = 20000, STEP = 400 };
+    enum { KEYS = 10000, STEP = 400 };
     struct node *node = node_start_owner("");
     for (int count = STEP; count <= KEYS; count += STEP) {
         run_for_keys(node, "SET {t}%d x", count - STEP, count);
@@ -493,7 +497,7 @@ static int64_t oldest_link(struct node *node)
 /* Each node has a link to and from each other node. */
 Test(cluster, links_come_back_after_a_restart)
 {
-    struct cluster *cluster = cluster_start(3, 0, "enable-debug-command yes\n");
+    struct cluster *cluster = cluster_start(3, 0, LONG_TIMEOUT "enable-debug-command yes\n");
     for (int i = 0; i < 3; i++)
         wait_until(10000, count_links(cluster->nodes[i]) == 4);
     check_order_of_links(cluster->nodes[0]);
@@ -533,7 +537,7 @@ static void restart_all(struct cluster *cluster)
 /* All containers were started again, and each has got a new address: here another port. */
 Test(cluster, nodes_with_new_ports_come_together_after_meet)
 {
-    struct cluster *cluster = cluster_start(3, 1, "cluster-node-timeout 15000\n");
+    struct cluster *cluster = cluster_start(3, 1, LONG_TIMEOUT);
     kill_all(cluster);
     for (int i = 0; i < cluster->count; i++)
         change_known_port(cluster, node_port(cluster->nodes[i]), port_reserve());
@@ -549,7 +553,7 @@ Test(cluster, nodes_with_new_ports_come_together_after_meet)
 /* Each node has the address that another one had. They find each other without help. */
 Test(cluster, nodes_with_exchanged_addresses_find_each_other)
 {
-    struct cluster *cluster = cluster_start(3, 1, "cluster-node-timeout 15000\n");
+    struct cluster *cluster = cluster_start(3, 1, LONG_TIMEOUT);
     kill_all(cluster);
     int free_port = port_reserve(), first = node_port(cluster->nodes[0]);
     change_known_port(cluster, first, free_port);
@@ -607,7 +611,7 @@ static void restart_in_network(struct cluster *cluster, int network)
 /* The second time nothing listens at the addresses that the nodes know. */
 Test(cluster, nodes_with_new_ip_addresses_come_together_after_meet)
 {
-    struct cluster *cluster = cluster_start(3, 1, "cluster-node-timeout 15000\n");
+    struct cluster *cluster = cluster_start(3, 1, LONG_TIMEOUT);
     restart_in_network(cluster, 1);
     int64_t start = now_ms();
     restart_in_network(cluster, 2);

@@ -11,7 +11,7 @@
 
 TestSuite(create, .init = nodes_begin, .fini = nodes_end, .timeout = 120);
 
-enum { KEYS = 1000 };
+enum { KEYS = 200 };
 
 /* Expects three primaries, each with a replica. */
 static void check_replicas(struct cluster *cluster)

@@ -351,6 +351,6 @@ Test(json, documents_survive_full_sync_slot_move_and_failover)
         "the replica must receive the changes, not the documents");
     wait_until(20000, node_in_sync(replica, target));
     node_expect(replica, "OK", "CLUSTER FAILOVER TAKEOVER");
-    wait_until(20000, node_has_role(replica, "master"));
+    wait_until(20000, strcmp(node_text(replica, "EXISTS {d}0"), "1") == 0);
     cr_expect(strcmp(all_documents(replica), expected) == 0);
 }

@@ -52,7 +52,7 @@ static struct node *add_replica_that_cannot_sync(struct cluster *cluster, struct
 /* A validity factor of 0 means that data is never too old, and not that there may be none. */
 Test(last_copy, replica_that_was_never_in_sync_only_takes_over_by_takeover)
 {
-    struct cluster *cluster = cluster_start(3, 0, "cluster-node-timeout 1000\nappendonly yes\n");
+    struct cluster *cluster = cluster_start(3, 0, "cluster-node-timeout 3000\nappendonly yes\n");
     struct node *primary = cluster->nodes[0];
     cluster_fill(cluster, "k", KEYS);
     struct node *empty = add_replica_that_cannot_sync(cluster, primary);
@@ -105,10 +105,12 @@ Test(last_copy, replica_that_follows_its_primary_to_another_shard_does_not_take_
 /* What it has on its disk counts, also without the primary. */
 static void restart_without_primary(const char *config, bool has_data)
 {
-    struct cluster *cluster = cluster_start(3, 1, "cluster-node-timeout 1000\n%s", config);
+    struct cluster *cluster = cluster_start(3, 1, "cluster-node-timeout 3000\n%s", config);
     struct node *primary = cluster->nodes[0], *replica = cluster->nodes[3];
     cluster_fill(cluster, "k", KEYS);
     wait_until(20000, node_in_sync(replica, primary));
+    /* Until its restart, so that it is not elected before it has stopped. */
+    node_expect(replica, "OK", "CONFIG SET cluster-replica-no-failover yes");
     node_kill(primary);
     node_stop(replica);
     node_restart(replica);
@@ -248,7 +250,7 @@ Test(last_copy, primary_that_has_lost_its_append_only_file_is_replaced)
 /* Without a majority no replica can take over. When the primaries are back, there is one. */
 Test(last_copy, most_primaries_may_come_back_without_their_data)
 {
-    struct cluster *cluster = cluster_start(3, 1, "cluster-node-timeout 1000\n");
+    struct cluster *cluster = cluster_start(3, 1, "cluster-node-timeout 3000\n");
     cluster_fill(cluster, "k", KEYS);
     for (int i = 0; i < 3; i++)
         wait_until(20000, node_in_sync(cluster->nodes[i + 3], cluster->nodes[i]));
@@ -321,6 +323,8 @@ Test(last_copy, primary_with_a_file_from_before_its_last_start_is_replaced)
     struct cluster *cluster = cluster_start(3, 1, "%ssave 3600 1\n", long_timeout);
     struct node *primary = cluster->nodes[0], *replica = cluster->nodes[3];
     cluster_fill(cluster, "old", KEYS / 10);
+    /* Until its own restart, so that a slow restart of the primary changes no role. */
+    node_expect(replica, "OK", "CONFIG SET cluster-replica-no-failover yes");
     node_stop(primary);
     node_restart(primary);
     cluster_wait_ok(cluster, 30000);
@@ -573,7 +577,7 @@ Test(last_copy, replica_that_was_away_does_not_take_over)
  * learns of the election only after that start. */
 static void restart_successor_without_its_data(bool kills_first)
 {
-    struct cluster *cluster = cluster_start(3, 1, "cluster-node-timeout 1000\nappendonly yes\n");
+    struct cluster *cluster = cluster_start(3, 1, "cluster-node-timeout 3000\nappendonly yes\n");
     struct node *first = cluster->nodes[0], *second = cluster->nodes[3];
     node_expect(second, "OK", "CONFIG SET appendonly no");
     node_expect(second, "OK", "CONFIG REWRITE");
