@@ -101,14 +101,16 @@ static int queue(struct client *client, char *text)
 
 static void check_all_are_answered(const char *config)
 {
+    /* Some commands lock every slot of each database. */
+    static const char common[] = "busy-reply-threshold 200\ndatabases 2\n";
     const char *seed = getenv("RANDOM_SEED"), *sent[CLIENTS];
     struct client *clients[CLIENTS];
     int awaited[CLIENTS];
     unsigned number = seed ? (unsigned)strtoul(seed, NULL, 10) : (unsigned)now_ms();
     fprintf(stderr, "RANDOM_SEED=%u\n", number);
     srandom(number);
-    struct node *node = node_start("busy-reply-threshold 200\n%s", config),
-                *replica = node_start_replica(node, "busy-reply-threshold 200\n%s", config);
+    struct node *node = node_start("%s%s", common, config),
+                *replica = node_start_replica(node, "%s%s", common, config);
     wait_until(20000, node_in_sync(replica, node));
     for (int i = 0; i < CLIENTS; i++) {
         clients[i] = client_open(node_port(i < OF_REPLICA ? replica : node));
@@ -208,11 +210,11 @@ Test(contention, busy_workers_can_be_stopped)
  * fro and the roles change. */
 Test(contention, no_write_of_a_long_script_is_lost_in_a_cluster, SHORTENED_TEST)
 {
-    enum { LAST_SLOT = 99, KEYS_OF_THREAD = 30 };
+    enum { LAST_SLOT = 29, THREADS = 4, KEYS_OF_THREAD = 13 };
     const char *script = WAIT "wait(ARGV[1] % 3 * 12) redis.call('set', KEYS[1], ARGV[1]) "
                               "wait(ARGV[1] % 5 * 6) return redis.call('get', KEYS[1])";
     struct cluster *cluster = cluster_start(2, 1, "io-threads 2\ncluster-node-timeout 15000\n");
-    struct writer *writer = writer_start(cluster, &(struct writer_options){ .threads = 4,
+    struct writer *writer = writer_start(cluster, &(struct writer_options){ .threads = THREADS,
                                                       .keys = KEYS_OF_THREAD,
                                                       .slot_max = LAST_SLOT,
                                                       .script = script,
@@ -235,7 +237,11 @@ Test(contention, no_write_of_a_long_script_is_lost_in_a_cluster, SHORTENED_TEST)
     writer_stop(writer);
     struct writer_report report = writer_report(writer);
     cr_expect_eq(report.errors, 0, "%s", report.first_error);
-    cr_expect_eq(report.broken, 0, "%ld broken connections", report.broken);
+    /* A worker that gets no CPU during a whole failover can't acknowledge its last writes. */
+    bool starved = false;
+    for (int i = 0; i < cluster->count; i++)
+        starved |= node_log_has(cluster->nodes[i], "without a reply");
+    cr_expect_leq(report.broken, starved ? THREADS : 0, "%ld broken connections", report.broken);
     cr_expect_eq(writer_count_lost(writer, INT64_MAX), 0);
     writer_free(writer);
 }

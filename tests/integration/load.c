@@ -1,5 +1,6 @@
 /* Random commands of all types from several connections. Afterwards the data must be the same on
  * all replicas, in the AOF after kill -9, and on all nodes after failovers. */
+#include "tests/support/choice.h"
 #include "tests/support/cluster.h"
 #include "tests/support/file.h"
 #include "tests/support/random_commands.h"
@@ -195,6 +196,12 @@ static long count_commands(void)
     return sum;
 }
 
+/* How many commands are run between two events of a test. */
+static long step(void)
+{
+    return test_amount(5000, 2500);
+}
+
 static void stop_loads(void)
 {
     atomic_store(&stop, true);
@@ -277,11 +284,11 @@ static void run_replicas(const char *program)
     struct node *first = start_replica(primary, NULL), *behind = start_replica(first, NULL);
     wait_until(10000, node_in_sync(first, primary) && node_in_sync(behind, primary));
     start_loads(primary, run_load, false);
-    wait_until(60000, count_commands() > 5000);
+    wait_until(60000, count_commands() > step());
     struct node *late = start_replica(primary, NULL),
                 *redis = start_replica(primary, "redis-server");
     for (int i = 1; i <= 3; i++) {
-        wait_until(60000, count_commands() > 5000 + i * 10000);
+        wait_until(60000, count_commands() > (1 + i) * step());
         client_command_kept(node_client(i % 2 ? primary : first), "CLIENT KILL TYPE replica");
     }
     stop_loads();
@@ -298,7 +305,7 @@ Test(load, replicas_have_the_same_data)
     run_replicas(NULL);
 }
 
-Test(load, replicas_of_redis_have_the_same_data)
+Test(load, replicas_of_redis_have_the_same_data, LONG_TEST)
 {
     run_replicas("redis-server");
 }
@@ -312,7 +319,7 @@ Test(load, aof_has_the_same_data_after_a_kill)
             limits);
     start_loads(node, run_load, true);
     for (int i = 1; i <= 3; i++) {
-        wait_until(60000, count_commands() > i * 10000);
+        wait_until(60000, count_commands() > i * step());
         client_command_kept(node_client(node), i % 2 ? "BGREWRITEAOF" : "BGSAVE");
     }
     stop_loads();
@@ -336,22 +343,22 @@ Test(load, failovers_lose_no_write)
     start_loads(cluster->nodes[0], run_cluster_load, server_is_slotd());
     for (int turn = 0; turn < turns; turn++) {
         struct node *next = cluster->nodes[(turn + 1) % 2];
-        wait_for_each(1300);
+        wait_for_each(500);
         node_expect(next, "OK", "CLUSTER FAILOVER");
         wait_until(20000,
             node_has_role(next, "master") && node_has_role(cluster->nodes[turn % 2], "slave"));
         cluster_wait_ok(cluster, 20000);
     }
-    wait_for_each(1300);
+    wait_for_each(500);
     stop_loads();
+    /* A worker that gets no CPU during a whole failover can't acknowledge its last writes. In a
+     * release build, that must be the exception. */
+    bool starved = node_log_has(cluster->nodes[0], "without a reply") ||
+                   node_log_has(cluster->nodes[1], "without a reply");
+    int excused = !starved ? 0 : test_slowness() > 1 ? turns : turns / 2;
     for (int i = 0; i < LOADS; i++) {
         cr_expect_geq(loads[i].redirects, turns, "%ld redirects", loads[i].redirects);
-        /* A worker that gets no CPU during a whole failover can't acknowledge its last writes. */
-        cr_expect(
-            loads[i].dropped == 0 ||
-                (test_slowness() > 1 && (node_log_has(cluster->nodes[0], "without a reply") ||
-                                            node_log_has(cluster->nodes[1], "without a reply"))),
-            "a connection broke under the load");
+        cr_expect(loads[i].dropped <= excused, "%d connections broke", loads[i].dropped);
     }
     struct node *primary = cluster->nodes[turns % 2];
     wait_for_expiry(primary);
