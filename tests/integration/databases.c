@@ -11,7 +11,7 @@
 
 TestSuite(databases, .init = nodes_begin, .fini = nodes_end, .timeout = 120);
 
-enum { WRITERS = 3, COUNTERS = 16, DATABASES = 4, ROUNDS = 150, KEYS = 20000 };
+enum { WRITERS = 3, COUNTERS = 16, DATABASES = 4, ROUNDS = 150, KEYS = 2000 };
 
 struct writer {
     pthread_t thread;
@@ -219,36 +219,36 @@ static int model_count_keys(const struct model *model, int database, char value)
  * are overwritten and deleted. */
 Test(databases, snapshot_shows_databases_at_one_moment)
 {
-    struct node *node = node_start("cluster-enabled no\nio-threads 2\n");
+    struct node *node = node_start("cluster-enabled no\nio-threads 2\nrdb-key-save-delay 100000\n");
     fill_database(node, 0, "z");
     fill_database(node, 1, "o");
-    int turn = 0, meanwhile = 0;
+    int turn = 0;
     change(node, turn++);
-    for (int tries = 0; meanwhile < 3 && tries < 100; tries++) { /* some snapshots end too soon */
-        node_text(node, "BGSAVE");
-        for (meanwhile = 0;
-             meanwhile == 0 ||
-             (node_info_number(node, "rdb_bgsave_in_progress") == 1 && turn < KEYS / 2);
-             meanwhile++)
-            change(node, turn++);
-    }
+    node_text(node, "BGSAVE");
+    wait_until(20000, node_info_number(node, "current_save_keys_processed") > 0);
+    while (turn < 4)
+        change(node, turn++);
+    cr_assert(node_info_is(node, "rdb_bgsave_in_progress", "1"));
+    node_expect(node, "OK", "CONFIG SET rdb-key-save-delay 0");
+    while (turn < 20 && node_info_is(node, "rdb_bgsave_in_progress", "1"))
+        change(node, turn++);
+    wait_until(20000, node_info_is(node, "rdb_bgsave_in_progress", "0"));
     cr_expect(node_info_is(node, "rdb_last_bgsave_status", "ok"));
-    cr_assert_geq(meanwhile, 3, "each snapshot ended before three swaps were made");
+
     node_kill(node);
     node_restart(node);
     node_expect(node, "OK", "SELECT 7");
-    int seen = atoi(node_text(node, "GET marker"));
+    node_expect(node, "1", "GET marker");
     static struct model model;
     memset(model.keys[0], 'z', KEYS);
     memset(model.keys[1], 'o', KEYS);
-    for (int i = 0; i < seen; i++)
-        change_model(&model, i);
+    change_model(&model, 0);
     static const int numbers[] = { 0, 1, 5 };
     for (int i = 0; i < 9; i++) {
         char value[] = { "zoc"[i % 3], 0 };
         int there = count_keys_with(node, numbers[i / 3], value);
         int expected = model_count_keys(&model, i / 3, value[0]);
-        cr_expect_eq(there, expected, "after turn %d of %d, database %d has %d of %d '%s'", seen,
-            turn, numbers[i / 3], there, expected, value);
+        cr_expect_eq(there, expected, "database %d has %d of %d '%s'", numbers[i / 3], there,
+            expected, value);
     }
 }
