@@ -49,58 +49,68 @@ static int zipf_draw(const double *sums, unsigned *state)
     return low;
 }
 
-struct outcome {
+/* A node that is used as a cache. All servers get the same keys. */
+struct cache {
+    struct node *node;
+    bool timed;     /* its keys expire */
+    unsigned state; /* of rand_r */
+    int64_t limit;
     int hits, refused;
     int64_t over; /* the most that used_memory was above the limit */
 };
 
-/* Uses the node as a cache: reads keys, and sets those that are missing. All servers get the same
- * keys. */
-static struct outcome run_cache(struct node *node, const char *policy)
+static struct cache begin_cache(struct node *node, const char *policy)
 {
-    struct outcome outcome = { 0 };
-    struct client *client = node_client(node);
-    bool timed = strncmp(policy, "volatile", 8) == 0;
-    double *sums = zipf_sums();
-    unsigned state = 12345;
     int64_t limit = node_info_number(node, "used_memory") + ROOM;
     node_expect(node, "OK", "CONFIG SET maxmemory-policy %s", policy);
     node_expect(node, "OK", "CONFIG SET maxmemory %lld", (long long)limit);
-    char *value = scratch_printf("%*s", VALUE, "v");
-    for (int done = 0; done < LOOKUPS; done += BATCH) {
-        int keys[BATCH], missed = 0;
-        for (int i = 0; i < BATCH; i++) {
-            keys[i] = zipf_draw(sums, &state);
-            client_queue(client, "GET key:%d", keys[i]);
-        }
-        for (int i = 0; i < BATCH; i++) {
-            redisReply *reply = client_next_reply(client);
-            if (reply->type == REDIS_REPLY_NIL)
-                keys[missed++] = keys[i];
-            else
-                outcome.hits += done > LOOKUPS / 3;
-            freeReplyObject(reply);
-        }
-        for (int i = 0; i < missed; i++)
-            client_queue(client, timed ? "SET key:%d %s EX %d" : "SET key:%d %s", keys[i], value,
-                10000 + keys[i] % 1000);
-        for (int i = 0; i < missed; i++) {
-            redisReply *reply = client_next_reply(client);
-            outcome.refused += reply->type == REDIS_REPLY_ERROR;
-            freeReplyObject(reply);
-        }
-        int64_t over = node_info_number(node, "used_memory") - limit;
-        outcome.over = over > outcome.over ? over : outcome.over;
-    }
-    free(sums);
-    return outcome;
+    return (struct cache){
+        .node = node, .timed = strncmp(policy, "volatile", 8) == 0, .state = 12345, .limit = limit
+    };
 }
 
+/* Reads a batch of keys, and sets those that are missing. */
+static void use_cache(struct cache *cache, const double *sums, bool is_warm)
+{
+    struct client *client = node_client(cache->node);
+    const char *value = scratch_printf("%*s", VALUE, "v");
+    int keys[BATCH], missed = 0;
+    for (int i = 0; i < BATCH; i++) {
+        keys[i] = zipf_draw(sums, &cache->state);
+        client_queue(client, "GET key:%d", keys[i]);
+    }
+    for (int i = 0; i < BATCH; i++) {
+        redisReply *reply = client_next_reply(client);
+        if (reply->type == REDIS_REPLY_NIL)
+            keys[missed++] = keys[i];
+        else
+            cache->hits += is_warm;
+        freeReplyObject(reply);
+    }
+    for (int i = 0; i < missed; i++)
+        client_queue(client, cache->timed ? "SET key:%d %s EX %d" : "SET key:%d %s", keys[i], value,
+            10000 + keys[i] % 1000);
+    for (int i = 0; i < missed; i++) {
+        redisReply *reply = client_next_reply(client);
+        cache->refused += reply->type == REDIS_REPLY_ERROR;
+        freeReplyObject(reply);
+    }
+    int64_t over = info_number(client_text(client, "INFO memory"), "used_memory") - cache->limit;
+    cache->over = over > cache->over ? over : cache->over;
+}
+
+/* The servers take turns: idle times are whole seconds, so a slower run would have more hits. */
 static void compare_with_redis(const char *policy)
 {
-    struct node *redis = node_start_program("redis-server", "");
     struct node *node = node_start("io-threads 2\n");
-    struct outcome theirs = run_cache(redis, policy), ours = run_cache(node, policy);
+    struct cache ours = begin_cache(node, policy);
+    struct cache theirs = begin_cache(node_start_program("redis-server", ""), policy);
+    double *sums = zipf_sums();
+    for (int done = 0; done < LOOKUPS; done += BATCH) {
+        use_cache(&theirs, sums, done > LOOKUPS / 3);
+        use_cache(&ours, sums, done > LOOKUPS / 3);
+    }
+    free(sums);
     fprintf(stderr, "%s: %d hits, redis-server %d; at most %lld bytes above the limit\n", policy,
         ours.hits, theirs.hits, (long long)ours.over);
     cr_expect_geq(
@@ -122,13 +132,24 @@ Test(eviction, volatile_policies_keep_the_limit_and_the_hot_keys, SHORTENED_TEST
         compare_with_redis(evicting[3 + i]);
 }
 
-/* Sets keys until the server refuses one. Returns how many it accepted. */
-static int write_until_refused(struct node *node, const char *prefix, const char *more)
+/* Sets KEYS keys. `format` is a SET with %d for the number and %s for the value. */
+static void set_keys(struct node *node, const char *format)
 {
-    char *value = scratch_printf("%*s", VALUE, "v");
+    const char *value = scratch_printf("%*s", VALUE, "v");
+    for (int done = 0; done < KEYS; done += BATCH) {
+        for (int i = done; i < done + BATCH; i++)
+            client_queue(node_client(node), format, i, value);
+        client_expect_success(node_client(node), BATCH);
+    }
+}
+
+/* Sets keys until the server refuses one. Returns how many it accepted. */
+static int write_until_refused(struct node *node, const char *prefix)
+{
+    char *value = scratch_printf("%*s", 5 * VALUE, "v");
     int taken = 0;
     for (; taken < 100000; taken++) {
-        const char *reply = node_text(node, "SET %s%d %s%s", prefix, taken, value, more);
+        const char *reply = node_text(node, "SET %s%d %s", prefix, taken, value);
         if (strcmp(reply, "OK") != 0) {
             cr_expect_str_eq(reply, "-OOM command not allowed when used memory > 'maxmemory'.");
             break;
@@ -148,7 +169,7 @@ Test(eviction, noeviction_refuses_writes)
 {
     struct node *node = node_start("");
     set_limit(node, "noeviction");
-    int taken = write_until_refused(node, "k", "");
+    int taken = write_until_refused(node, "k");
     cr_assert(taken > 1000 && taken < 100000, "%d keys were taken", taken);
     cr_expect_eq(node_info_number(node, "evicted_keys"), 0);
     cr_expect_eq(node_integer(node, "DBSIZE"), taken);
@@ -190,16 +211,14 @@ Test(eviction, limit_is_kept_exactly)
 Test(eviction, volatile_policies_keep_keys_without_expiry)
 {
     struct node *node = node_start("");
-    const char *value = scratch_printf("%*s", VALUE, "v");
     for (int i = 0; i < 500; i++)
         node_expect(node, "OK", "SET stays%d %d", i, i);
     set_limit(node, "volatile-lru");
-    for (int i = 0; i < 20000; i++)
-        node_expect(node, "OK", "SET goes%d %s EX 1000", i, value);
+    set_keys(node, "SET goes%d %s EX 1000");
     cr_expect_gt(node_info_number(node, "evicted_keys"), 5000);
     for (int i = 0; i < 500; i++)
         node_expect(node, scratch_printf("%d", i), "GET stays%d", i);
-    int taken = write_until_refused(node, "full", "");
+    int taken = write_until_refused(node, "full");
     cr_expect_lt(taken, 100000, "without keys that may be evicted it must refuse writes");
 }
 
@@ -207,10 +226,8 @@ Test(eviction, volatile_policies_keep_keys_without_expiry)
 Test(eviction, keys_are_evicted_from_one_slot_and_from_few_keys)
 {
     struct node *node = node_start("");
-    const char *value = scratch_printf("%*s", VALUE, "v");
     set_limit(node, "allkeys-lru");
-    for (int i = 0; i < 20000; i++)
-        node_expect(node, "OK", "SET {one}%d %s", i, value);
+    set_keys(node, "SET {one}%d %s");
     cr_expect_gt(node_info_number(node, "evicted_keys"), 5000);
     node_expect(node, "OK", "FLUSHALL");
     const char *large = scratch_printf("%*s", 200000, "v");
@@ -239,10 +256,8 @@ Test(eviction, no_keys_are_evicted_for_values_that_are_being_freed)
 Test(eviction, lowered_maxmemory_evicts_without_a_command)
 {
     struct node *node = node_start("maxmemory-policy allkeys-random\n");
-    const char *value = scratch_printf("%*s", VALUE, "v");
     int64_t empty = node_info_number(node, "used_memory");
-    for (int i = 0; i < 20000; i++)
-        node_expect(node, "OK", "SET k%d %s", i, value);
+    set_keys(node, "SET k%d %s");
     int64_t goal = empty + ROOM / 2;
     node_expect(node, "OK", "CONFIG SET maxmemory %lld", (long long)goal);
     wait_until(20000, node_info_number(node, "used_memory") <= goal + SLACK);
@@ -254,12 +269,10 @@ Test(eviction, replicas_evict_only_what_their_primary_evicts)
     struct node *primary = node_start("repl-backlog-size 1mb\n"); /* it counts toward the limit */
     struct node *replica = node_start("");
     node_expect(replica, "OK", "REPLICAOF 127.0.0.1 %d", node_port(primary));
-    const char *value = scratch_printf("%*s", VALUE, "v");
     wait_until(20000, node_in_sync(replica, primary));
     node_expect(replica, "OK", "CONFIG SET maxmemory 1 maxmemory-policy allkeys-lru");
     set_limit(primary, "allkeys-lru");
-    for (int i = 0; i < 20000; i++)
-        node_expect(primary, "OK", "SET k%d %s", i, value);
+    set_keys(primary, "SET k%d %s");
     /* The comparison below takes memory, and must not evict more keys. */
     node_expect(primary, "OK", "CONFIG SET maxmemory 0");
     wait_until(20000, node_in_sync(replica, primary));
