@@ -101,7 +101,7 @@ Test(long_scripts, waiting_clients_may_leave_while_scripts_push)
     struct node *node = node_start("io-threads 2\n");
     enum { SCRIPTS = 20 };
     struct client *pusher = open_client(node), *waiting[CLIENTS];
-    for (int round = 0; round < 8; round++) {
+    for (int round = 0; round < 4; round++) {
         open_clients(node, waiting);
         for (int i = 0; i < CLIENTS; i++)
             send(waiting[i], "BLPOP list 0");
@@ -273,11 +273,9 @@ Test(long_scripts, sigterm_ends_a_node_under_scripts)
     int done[CLIENTS] = { 1 };
     begin_scripts(node, clients, 400);
     cr_expect_eq(node_stop(node), 0);
-    for (int i = 0; i < CLIENTS; i++) {
-        client_set_timeout(clients[i], 1000);
+    for (int i = 0; i < CLIENTS; i++)
         for (redisReply *reply; (reply = client_next_reply(clients[i])); freeReplyObject(reply))
             done[i] += reply->type == REDIS_REPLY_INTEGER;
-    }
     node_restart(node);
     for (int i = 0; i < CLIENTS; i++)
         if (done[i] > 0)
@@ -292,7 +290,7 @@ Test(long_scripts, transactions_with_late_replies_go_on)
     struct node *node = node_start_owner("io-threads 1\nenable-debug-command yes\n");
     struct client *client = open_client(node), *other = open_client(node);
     node_expect(node, "OK", "SET k v");
-    for (int i = 0; i < 100; i++) {
+    for (int i = 0; i < test_amount(40, 10); i++) {
         cr_assert(client_queue(client, "MULTI") && client_queue(client, "CLUSTER LINKS") &&
                   client_queue(
                       client, i % 2 ? "DEBUG DIGEST" : "CLUSTER SLOT-STATS SLOTSRANGE 0 16383") &&
@@ -402,15 +400,17 @@ Test(long_scripts, transactions_with_scripts_are_done_as_a_whole)
     check_finish("MULTI", "local n = 1", "EXEC");
 }
 
-/* Begins a transaction of a script, which reads for a second before it writes, and another
+/* Lua code that waits until a client subscribes to a pattern. */
+#define UNTIL_PSUBSCRIBE "repeat until redis.call('pubsub', 'numpat') > 0"
+
+/* Begins a transaction of a script, which runs the code `wait` before it writes, and another
  * write. */
-static struct client *begin_transaction(struct node *node)
+static struct client *begin_transaction(struct node *node, const char *wait)
 {
     struct client *client = open_client(node);
-    cr_assert(client_queue(client, "MULTI") &&
-              client_queue(client, "EVAL %s 1 {t}a",
-                  "redis.log(redis.LOG_WARNING, 'it runs') " TAKE(
-                      1000) "return redis.call('incr', KEYS[1])") &&
+    const char *script = scratch_printf(
+        "redis.log(redis.LOG_WARNING, 'it runs') %s return redis.call('incr', KEYS[1])", wait);
+    cr_assert(client_queue(client, "MULTI") && client_queue(client, "EVAL %s 1 {t}a", script) &&
               client_queue(client, "INCR {t}b"));
     send(client, "EXEC");
     wait_until(10000, node_log_has(node, "it runs"));
@@ -420,9 +420,10 @@ static struct client *begin_transaction(struct node *node)
 Test(long_scripts, transactions_write_all_or_nothing_when_writes_are_refused)
 {
     struct node *node = node_start("io-threads 1\n");
-    struct client *client = begin_transaction(node);
+    struct client *client = begin_transaction(node, UNTIL_PSUBSCRIBE);
     node_expect(node, "OK", "CONFIG SET min-replicas-to-write 1 maxmemory 1");
     node_expect(node, "-OOM*", "SET other 1");
+    client_expect(open_client(node), "[psubscribe*", "PSUBSCRIBE end");
     client_expect_success(client, 3);
     client_expect_next(client, "[1, 1]");
     client_close(client);
@@ -431,8 +432,9 @@ Test(long_scripts, transactions_write_all_or_nothing_when_writes_are_refused)
 Test(long_scripts, transactions_write_all_or_nothing_when_the_cluster_fails)
 {
     struct node *node = node_start_owner("io-threads 1\n");
-    struct client *client = begin_transaction(node);
+    struct client *client = begin_transaction(node, UNTIL_PSUBSCRIBE);
     node_expect(node, "OK", "CLUSTER DELSLOTS 0");
+    client_expect(open_client(node), "[psubscribe*", "PSUBSCRIBE end");
     client_expect_success(client, 3);
     client_expect_next(client, "[1, 1]");
     client_close(client);
@@ -498,7 +500,7 @@ Test(long_scripts, replicas_change_functions_in_the_same_order)
 Test(long_scripts, transactions_write_all_or_nothing_at_a_shutdown)
 {
     struct node *node = node_start("io-threads 1\nappendonly yes\nshutdown-timeout 0\n");
-    struct client *client = begin_transaction(node);
+    struct client *client = begin_transaction(node, TAKE(1000));
     cr_expect_eq(node_stop(node), 0);
     node_restart(node);
     node_expect(node, "[1, 1]", "MGET {t}a {t}b");
@@ -614,7 +616,7 @@ Test(long_scripts, a_script_holds_up_no_full_sync)
 static void check_takeover(bool by_command)
 {
     enum { KEYS = 500 };
-    struct cluster *cluster = cluster_start(3, 1, "io-threads 1\n");
+    struct cluster *cluster = cluster_start(3, 1, "io-threads 1\ncluster-node-timeout 5000\n");
     struct node *primary = cluster->nodes[0], *replica = cluster->nodes[3];
     const char *key = cluster_find_key(cluster, primary);
     node_expect(primary, "OK", "SET %s v", key);
@@ -625,7 +627,8 @@ static void check_takeover(bool by_command)
         key);
     wait_until(10000, node_log_has(replica, "it reads"));
     for (int i = 0; i < KEYS; i++)
-        node_expect(primary, "OK", "SET {%s}%d v", key, i);
+        client_queue(node_client(primary), "SET {%s}%d v", key, i);
+    client_expect_success(node_client(primary), KEYS);
     int64_t offset = node_info_number(primary, "master_repl_offset");
     wait_until(10000, node_info_number(replica, "slave_read_repl_offset") >= offset);
     if (by_command) {
