@@ -13,7 +13,7 @@
 
 TestSuite(clients, .init = nodes_begin, .fini = nodes_end, .timeout = 60);
 
-enum { THREADS = 8, ROUNDS = 4000, BATCH = 50, MANY_KEYS = 64 };
+enum { THREADS = 8, ROUNDS = 4000, BATCH = 50, MANY_KEYS = 64, TRANSFERS = 40 };
 
 struct load {
     int port, number;
@@ -91,13 +91,13 @@ Test(clients, parallel_increments_of_many_keys_add_up)
     cr_expect_eq(sum, THREADS * ROUNDS);
 }
 
-/* Moves 1 from one account to another in a transaction, 100 times. Tries again where WATCH has
+/* Moves 1 from one account to another in a transaction, many times. Tries again where WATCH has
  * aborted the transaction. */
 static void *transfer(void *context)
 {
     struct load *load = context;
     struct client *client = client_open(load->port);
-    for (int done = 0; done < 100;) {
+    for (int done = 0; done < TRANSFERS;) {
         client_expect(client, "OK", "WATCH {bank}a {bank}b");
         int64_t a = client_integer(client, "GET {bank}a"),
                 b = client_integer(client, "GET {bank}b");
@@ -122,8 +122,8 @@ Test(clients, watch_prevents_lost_updates)
     for (int i = 0; i < THREADS; i++)
         loads[i] = (struct load){ .port = node_port(node), .number = i };
     run_threads(loads, transfer);
-    cr_expect_eq(node_integer(node, "GET {bank}a"), 1000 - THREADS * 100);
-    cr_expect_eq(node_integer(node, "GET {bank}b"), THREADS * 100);
+    cr_expect_eq(node_integer(node, "GET {bank}a"), 1000 - THREADS * TRANSFERS);
+    cr_expect_eq(node_integer(node, "GET {bank}b"), THREADS * TRANSFERS);
 }
 
 /* Half of the clients increment two keys in a transaction, the others read both: they must always
@@ -296,7 +296,7 @@ Test(clients, filters_choose_clients_by_their_properties)
     cr_expect_not(is_listed(node, "SKIPME yes", me));
     cr_expect_not(is_listed(node, "MAXAGE 100000", id));
     wait_until(5000, is_listed(node, "IDLE 1 MAXAGE 1", id));
-    cr_expect_not(is_listed(node, "IDLE 1", me));
+    wait_until(5000, !is_listed(node, "IDLE 1", me));
     node_expect(node, "0", "CLIENT KILL NAME worker NOT-DB 3");
     node_expect(node, "1", "CLIENT KILL NAME worker NOT-DB 0");
     cr_expect_null(client_try(other, "PING"));

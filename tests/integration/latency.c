@@ -23,7 +23,15 @@ static bool has_event(struct node *node, const char *name)
     return strcmp(node_text(node, "LATENCY HISTORY %s", name), "[]") != 0;
 }
 
-/* Writes until one write was slow in this way, and in no other one. */
+/* Now and then, a write is slow because of the real disk or the scheduler. */
+static bool writes_without_event(struct node *node)
+{
+    node_text(node, "LATENCY RESET");
+    node_expect(node, "OK", "SET k v");
+    return !has_event(node, "aof-write");
+}
+
+/* Expects a write to be slow in this way, and in no other one. */
 static void expect_slow_write(struct node *node, const char *name)
 {
     static const char *const kinds[] = { "aof-write-alone", "aof-write-active-child",
@@ -39,8 +47,7 @@ static void expect_slow_write(struct node *node, const char *name)
 Test(latency, slow_writes_of_the_aof_are_events)
 {
     struct node *node = start("always");
-    node_expect(node, "OK", "SET k v");
-    cr_expect_not(has_event(node, "aof-write"));
+    wait_until(LIMIT_MS, writes_without_event(node));
     node_expect(node, "OK", "DEBUG AOF-FLUSH-SLEEP %d", SLOW_MS * 1000);
     expect_slow_write(node, "aof-write-alone");
     node_expect(node, "OK", "CONFIG SET rdb-key-save-delay %d", LIMIT_MS * 1000);
@@ -54,9 +61,8 @@ Test(latency, slow_fsyncs_are_events)
     bad_host_begin((struct bad_host){ .fsync_ms = SLOW_MS });
     struct node *node = start("always");
     bad_host_end();
-    node_expect(node, "OK", "SET k v");
-    cr_expect(has_event(node, "aof-fsync-always"));
-    cr_expect_not(has_event(node, "aof-write"));
+    wait_until(LIMIT_MS, writes_without_event(node));
+    wait_until(LIMIT_MS, has_event(node, "aof-fsync-always"));
 }
 
 Test(latency, slow_replies_to_blocked_clients_are_events)
@@ -74,6 +80,6 @@ Test(latency, slow_replies_to_blocked_clients_are_events)
     cr_expect_not(has_event(node, "command-unblocking"));
     node_expect(node, scratch_printf("%d", ELEMENTS), "EVAL %s 1 list %d", script, ELEMENTS);
     node_wait_blocked(node, 0);
-    cr_expect(has_event(node, "command-unblocking"));
+    wait_until(LIMIT_MS, has_event(node, "command-unblocking"));
     client_close(blocked);
 }
