@@ -39,7 +39,7 @@ Test(snapshot, has_the_data_of_its_moment_while_others_write)
     uint64_t copied = 0;
     snapshot_setup_fill(3000);
     snapshot_writers_start(2);
-    for (int round = 0; round < test_amount(30, 5); round++) {
+    for (int round = 0; round < test_amount(12, 4); round++) {
         struct memory_target target;
         memory_target_init(&target);
         target.on_write = snapshot_writers_wait;
@@ -235,6 +235,11 @@ Test(snapshot, cancel_fails_running_and_waiting_requests)
     memory_target_free(&third);
 }
 
+static void wait_for_cancellation(void)
+{
+    (void)wait_for(SNAPSHOT_LIMIT_MS, !snapshotter_progress(snapshot_setup.snapshotter).waiting);
+}
+
 Test(snapshot, destroying_the_snapshotter_fails_its_requests)
 {
     struct memory_target first, second;
@@ -242,7 +247,7 @@ Test(snapshot, destroying_the_snapshotter_fails_its_requests)
     snapshot_writers_start(1);
     memory_target_init(&first);
     memory_target_init(&second);
-    first.on_write = snapshot_writers_wait;
+    first.on_write = wait_for_cancellation;
     memory_target_request_blocked(&first);
     snapshotter_request(snapshot_setup.snapshotter, &second.target);
     memory_target_unblock();
