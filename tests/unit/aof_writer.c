@@ -50,7 +50,7 @@ int fdatasync(int fd)
 {
     static _Atomic int64_t synced_size;
     while (atomic_load(&sync_blocked))
-        syscall(SYS_sched_yield);
+        usleep(1000);
     errno = atomic_load(&sync_errno);
     int64_t size = syscall(SYS_lseek, fd, 0, SEEK_END);
     if (errno != 0) {
@@ -69,7 +69,7 @@ ssize_t pwritev(int fd, const struct iovec *views, int count, off_t at)
 {
     atomic_fetch_add(&blocked_writes, 1);
     while (atomic_load(&write_blocked))
-        syscall(SYS_sched_yield);
+        usleep(1000);
     atomic_fetch_sub(&blocked_writes, 1);
     size_t len = views[0].iov_len;
     int64_t left = atomic_load(&room);

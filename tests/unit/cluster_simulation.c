@@ -294,7 +294,9 @@ static uint64_t environment_number(const char *name, uint64_t otherwise)
 
 Test(cluster_simulation, nodes_agree_after_random_faults, SHORTENED_TEST, .timeout = 600)
 {
-    uint64_t count = environment_number("SIM_COUNT", (uint64_t)test_amount(SCHEDULES, 4));
+    /* A schedule takes 0.1 s, so `make test` runs even fewer than a quarter of them. */
+    int schedules = test_amount(choice_is_shortened() ? SCHEDULES / 4 : SCHEDULES, 4);
+    uint64_t count = environment_number("SIM_COUNT", (uint64_t)schedules);
     if (getenv("SIM_SEED") != NULL) {
         run_schedule(environment_number("SIM_SEED", 1));
         return;

@@ -1,6 +1,7 @@
 /* Failures and failovers on small simulated clusters: each test shows one rule. Random faults are
  * in cluster_simulation.c. */
 #include "server/cluster/outgoing.h"
+#include "tests/support/choice.h"
 #include "tests/support/simulation.h"
 #include "tests/support/wait.h"
 
@@ -49,7 +50,7 @@ static bool has_manual_failover(const struct cluster *cluster)
     return cluster->manual_failover.deadline != 0;
 }
 
-Test(cluster_state, a_killed_primary_is_replaced_within_a_second)
+Test(cluster_state, a_killed_primary_is_replaced_within_a_second, SHORTENED_TEST)
 {
     int64_t longest = 0;
     for (uint64_t seed = (uint64_t)test_amount(40, 5); seed > 0; seed--) {
@@ -72,7 +73,7 @@ Test(cluster_state, a_killed_primary_is_replaced_within_a_second)
     fprintf(stderr, "the longest took %" PRId64 " ms\n", longest);
 }
 
-Test(cluster_state, one_of_two_replicas_replaces_a_killed_primary_at_once)
+Test(cluster_state, one_of_two_replicas_replaces_a_killed_primary_at_once, SHORTENED_TEST)
 {
     for (uint64_t seed = (uint64_t)test_amount(20, 5); seed > 0; seed--) {
         struct sim *sim = sim_create_formed(9, 3, seed);
@@ -207,7 +208,8 @@ Test(cluster_state, a_primary_that_only_refuses_connections_is_not_replaced)
 
 /* The others get its messages again, but cannot connect to it to find out whether it works. So it
  * stays failed. */
-Test(cluster_state, a_failed_primary_that_refuses_connections_is_replaced_without_delay)
+Test(cluster_state, a_failed_primary_that_refuses_connections_is_replaced_without_delay,
+    SHORTENED_TEST)
 {
     for (uint64_t seed = (uint64_t)test_amount(40, 2); seed > 0; seed--) {
         struct sim *sim = sim_create_formed(6, 3, seed);
@@ -366,7 +368,7 @@ Test(cluster_state, a_replica_that_lacks_writes_gives_its_primary_time_to_restar
 }
 
 /* Whether the others have noticed that it was away, and whose rules they have, does not matter. */
-Test(cluster_state, a_primary_that_returns_without_its_data_is_replaced_at_once)
+Test(cluster_state, a_primary_that_returns_without_its_data_is_replaced_at_once, SHORTENED_TEST)
 {
     enum { REDIS_PRIMARIES = 6 };
     for (uint64_t seed = (uint64_t)test_amount(40, 8); seed > 0; seed--) {

@@ -2,6 +2,7 @@
 #include "common/number.h"
 #include "console/model/recording.h"
 #include "console/model/settings.h"
+#include "tests/support/choice.h"
 #include "tests/support/scratch.h"
 #include <criterion/criterion.h>
 #include <stdio.h>
@@ -84,7 +85,7 @@ Test(recording, the_oldest_minutes_are_dropped)
 
 /* 50 nodes with answers that compress badly. The poll asks recording_spacing how many of them to
  * keep. */
-Test(recording, an_hour_fits_into_the_limit)
+Test(recording, an_hour_fits_into_the_limit, LONG_TEST)
 {
     enum { LIMIT = 1 << 20, HOUR = 3600, MANY = 50 };
     struct recording *recording = recording_new(LIMIT);

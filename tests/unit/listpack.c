@@ -6,6 +6,7 @@
 #include "tests/support/wait.h"
 #include <criterion/criterion.h>
 #include <stdlib.h>
+#include <string.h>
 
 enum { STRINGS_MAX = 64, STEPS = 20000 };
 
@@ -157,13 +158,19 @@ Test(listpack, find_skips_and_remove_reaches_the_end)
 
 Test(listpack, may_have_more_elements_than_the_header_can_count)
 {
-    struct listpack *pack = listpack_create();
-    for (int i = 0; i < 70000; i++)
+    /* Most are written directly: with valgrind, each append copies the whole listpack. */
+    enum { HEADER = 6, FIRST = 65500 };
+    static char bytes[HEADER + 2 * FIRST + 1];
+    memset(bytes, 1, sizeof(bytes)); /* the integer 1 and its length */
+    bytes[sizeof(bytes) - 1] = '\xff';
+    listpack_set_header((struct listpack *)bytes, sizeof(bytes), FIRST);
+    struct listpack *pack = listpack_from((struct bytes){ bytes, sizeof(bytes) });
+    for (int i = FIRST; i < 66000; i++)
         pack = listpack_append_integer(pack, 1);
-    cr_assert_eq(listpack_count(pack), 70000);
+    cr_assert_eq(listpack_count(pack), 66000);
     cr_assert(listpack_is_valid(listpack_bytes(pack)));
     const unsigned char *at = listpack_seek(pack, 100);
-    pack = listpack_remove(pack, &at, 10000);
+    pack = listpack_remove(pack, &at, 6000);
     cr_assert_eq(listpack_count(pack), 60000);
     cr_assert_not_null(listpack_seek(pack, 59999));
     cr_assert_null(listpack_seek(pack, 60000));

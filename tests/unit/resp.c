@@ -1,5 +1,6 @@
 /* The RESP parser of requests. */
 #include "common/resp.h"
+#include "tests/support/wait.h"
 
 #include "tests/support/resp_chunks.h"
 #include <criterion/criterion.h>
@@ -159,10 +160,11 @@ Test(resp, announced_arguments_allocate_no_memory)
 
 Test(resp, a_million_arguments_are_read_once)
 {
-    enum { COUNT = 1000000, PIECE = 16 * 1024 };
+    enum { PIECE = 16 * 1024 };
+    const int count = test_amount(1000000, 50000);
     struct buffer text = { 0 };
-    resp_write_array(&text, COUNT);
-    for (int i = 0; i < COUNT; i++) {
+    resp_write_array(&text, (size_t)count);
+    for (int i = 0; i < count; i++) {
         char value[16];
         resp_write_bulk(&text, (struct bytes){ value, (size_t)sprintf(value, "v%d", i) });
     }
@@ -179,8 +181,8 @@ Test(resp, a_million_arguments_are_read_once)
     cr_assert_eq(status, RESP_OK);
     cr_assert_eq(consumed, text.len);
     cr_assert_eq(calls, (text.len + PIECE - 1) / PIECE);
-    cr_assert_eq(reader.argc, COUNT);
-    for (int i = 0; i < COUNT; i += 997) {
+    cr_assert_eq(reader.argc, (size_t)count);
+    for (int i = 0; i < count; i += 997) {
         char value[16];
         sprintf(value, "v%d", i);
         cr_assert(bytes_is(reader.argv[i], value));
