@@ -43,9 +43,12 @@
 
 enum { REFUSALS = 3, SPREAD = 300 /* ms */ };
 
+/* The end of file still counts. The kernel closes the sockets of a dead process one after the other,
+ * so its listener may accept a connection after its links have ended, and then reset it. */
 void crash_detection_link_up(struct cluster_node *node)
 {
-    node->refusals = (struct refusals){ .was_up = node->refusals.was_up };
+    node->refusals.count = 0;
+    node->refusals.crashed = false;
 }
 
 void crash_detection_pong_received(struct cluster_node *node)

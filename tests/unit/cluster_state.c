@@ -1,5 +1,6 @@
 /* Failures and failovers on small simulated clusters: each test shows one rule. Random faults are
  * in cluster_simulation.c. */
+#include "server/cluster/crash_detection.h"
 #include "server/cluster/outgoing.h"
 #include "tests/support/choice.h"
 #include "tests/support/simulation.h"
@@ -71,6 +72,22 @@ Test(cluster_state, a_killed_primary_is_replaced_within_a_second, SHORTENED_TEST
         sim_free(sim);
     }
     fprintf(stderr, "the longest took %" PRId64 " ms\n", longest);
+}
+
+/* On a busy host, the listener of a dead process may be closed well after its links. */
+Test(cluster_state, a_crash_is_detected_although_the_listener_was_closed_last)
+{
+    struct sim *sim = sim_create_formed(6, 3, 1);
+    struct cluster_node *seen[6];
+    unsigned replica = 3;
+    for (unsigned i = 1; i < 6; i++)
+        seen[i] = sim_node_seen_by(sim, i, 0);
+    sim_kill(sim, 0);
+    sim_run(sim, 100);
+    for (unsigned i = 1; i < 6; i++)
+        crash_detection_link_up(seen[i]);
+    cr_expect(sim_run_until(sim, node_leads, &replica, 1000));
+    sim_free(sim);
 }
 
 Test(cluster_state, one_of_two_replicas_replaces_a_killed_primary_at_once, SHORTENED_TEST)
