@@ -106,6 +106,7 @@ struct move_count {
     uint32_t *sent;        /* owned; by slot. NULL: none yet */
     bool all_databases;    /* they were counted with SLOT-STATS */
     bool begun, done;      /* the count at the end */
+    bool is_given_up;      /* the target doesn't answer, so no more slots are counted */
     unsigned next;         /* slot */
     unsigned waiting;      /* for answers */
     int64_t missing;       /* keys */

@@ -16,7 +16,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { WINDOW = 64, LIMIT_MS = 60000 };
+enum { WINDOW = 64, SOURCE_MS = 60000 /* the source may run a MIGRATE first */ };
 
 /* Parts of the names of commands that can delete a key. The commands that a script runs are counted
  * under their own names. */
@@ -154,8 +154,9 @@ static void step_count_ask_info(struct operation *operation, bool after)
     const int nodes[] = { move->source, move->target };
     move->count.waiting = after ? 2 : 0;
     for (size_t i = 0; i < 2; i++)
-        step_ask(operation, nodes[i], STEP_TRIES, LIMIT_MS, step_count_on_info,
-            after ? &move->count : NULL, argv, 3);
+        step_ask(operation, nodes[i], STEP_TRIES,
+            nodes[i] == move->source ? SOURCE_MS : step_move_request_ms(operation),
+            step_count_on_info, after ? &move->count : NULL, argv, 3);
 }
 
 void step_count_begin(struct operation *operation)
@@ -190,6 +191,11 @@ static void step_count_on_keys(
         count->missing += count->sent[slot] - keys;
         slot_set_add(&count->fewer, slot);
     }
+    if (reply == NULL && !count->is_given_up) {
+        count->is_given_up = true;
+        step_log(operation, "the keys that have arrived on %s could not be counted: %s",
+            step_node_name(operation, node), error);
+    }
     count->waiting--;
     step_count_ask(operation);
 }
@@ -200,7 +206,8 @@ static void step_count_ask(struct operation *operation)
 {
     struct step_move *move = operation->move;
     struct move_count *count = &move->count;
-    for (; count->next < SLOT_COUNT && count->waiting < WINDOW; count->next++) {
+    for (; !count->is_given_up && count->next < SLOT_COUNT && count->waiting < WINDOW;
+         count->next++) {
         char number[8];
         if (count->sent[count->next] == 0)
             continue;
@@ -210,8 +217,9 @@ static void step_count_ask(struct operation *operation)
             argv[2], argv[2] };
         bool all = move->selects || count->all_databases;
         count->waiting++;
-        step_ask_on(operation, move->target, STEP_NAMED_CONNECTION, STEP_TRIES, LIMIT_MS,
-            step_count_on_keys, (void *)(uintptr_t)count->next, all ? stats : argv, all ? 5 : 3);
+        step_ask_on(operation, move->target, STEP_NAMED_CONNECTION, STEP_TRIES,
+            step_move_request_ms(operation), step_count_on_keys, (void *)(uintptr_t)count->next,
+            all ? stats : argv, all ? 5 : 3);
     }
     if (count->waiting > 0)
         return;
