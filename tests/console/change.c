@@ -13,6 +13,11 @@ TestSuite(console_change, .init = nodes_begin, .fini = nodes_end, .timeout = 180
 /* Where no client may get an error, no node may fail because the machine is busy for a moment. */
 static const char patient[] = "cluster-node-timeout 15000\n";
 
+/* Writes to the first slots, which are the ones that the tests move. */
+static const struct writer_options first_slots = {
+    .keys = 100, .slot_max = 99, .pause_us = 10000, .reply_ms = 10000
+};
+
 /* --- reshard --- */
 
 static int64_t slots_of(const struct cluster *cluster, int node)
@@ -37,8 +42,8 @@ static void reshard_under_load(void)
     cluster_fill(cluster, "key:", 3000);
     slotctl_wait_clean(cluster);
     int64_t before = slots_of(cluster, 2);
-    struct writer *writer = writer_start(cluster, &(struct writer_options){ .reply_ms = 10000 });
-    writer_wait(writer, 500, 20000);
+    struct writer *writer = writer_start(cluster, &first_slots);
+    writer_wait_round(writer, 20000);
 
     cr_expect_eq(slotctl("-p %d reshard --to %s --slots 300", port, node_id(cluster->nodes[2])), 4);
     json_t *dry = slotctl_json(
@@ -57,7 +62,7 @@ static void reshard_under_load(void)
         port, node_port(cluster->nodes[2]), port);
     cr_expect_str_eq(slotctl_json_text(back, "outcome"), "succeeded");
     json_decref(back);
-    writer_wait(writer, 500, 20000);
+    writer_wait_round(writer, 20000);
     writer_stop(writer);
     writer_expect_success(writer);
     writer_free(writer);
@@ -85,7 +90,7 @@ static void add_rebalance_remove(void)
         node_start("cluster-enabled yes\nmaxmemory-policy allkeys-lru\n%s", patient);
     struct node *replica =
         node_start("cluster-enabled yes\nmaxmemory-policy allkeys-lru\n%s", patient);
-    struct writer *writer = writer_start(cluster, NULL);
+    struct writer *writer = writer_start(cluster, &first_slots);
     int added = node_port(primary);
     cr_expect_eq(slotctl("-p %d rebalance", port), 0, "%s", slotctl_output);
     cr_expect(slotctl_printed("already balanced"), "%s", slotctl_output);
@@ -189,14 +194,15 @@ Test(console_change, removes_a_node_that_is_down)
 
 /* --- interrupted reshards --- */
 
-/* Starts a long reshard of slots 0-999, and sends it a signal in the middle. Returns its
+/* Starts a long reshard of slots 0-299, and sends it a signal in the middle. Returns its
  * status. */
 static int interrupt_reshard(struct cluster *cluster, int signal_number)
 {
     const char *output = scratch_printf("%s/reshard.out", scratch_folder());
     cluster_fill(cluster, "key:", 8000);
-    pid_t pid = slotctl_start(output, scratch_printf("-p %d reshard --to %s --range 0-999 --yes",
-                                          cluster_first_port(cluster), node_id(cluster->nodes[2])));
+    pid_t pid = slotctl_start(output,
+        scratch_printf("-p %d %s reshard --to %s --range 0-299 --yes", cluster_first_port(cluster),
+            slotctl_add_ballast(cluster, 250), node_id(cluster->nodes[2])));
     wait_until(30000, has_moved_some(cluster));
     int status;
     kill(pid, signal_number);
@@ -241,7 +247,7 @@ Test(console_change, killed_reshard_continues, LONG_TEST)
     int64_t before = slots_of(cluster, 2);
     int status = interrupt_reshard(cluster, SIGKILL);
     cr_assert(WIFSIGNALED(status));
-    cr_assert_eq(slotctl("-p %d reshard --to %s --range 0-999 --yes", cluster_first_port(cluster),
+    cr_assert_eq(slotctl("-p %d reshard --to %s --range 0-299 --yes", cluster_first_port(cluster),
                      node_id(cluster->nodes[2])),
         0, "%s", slotctl_output);
     cr_assert_eq(slotctl("-p %d wait ok --timeout 20", cluster_first_port(cluster)), 0, "%s",
@@ -249,7 +255,7 @@ Test(console_change, killed_reshard_continues, LONG_TEST)
     json_t *now = slotctl_status(cluster_first_port(cluster));
     cr_expect_eq(json_array_size(json_object_get(now, "slots_open")), 0, "%s", slotctl_output);
     json_decref(now);
-    cr_expect_eq(slots_of(cluster, 2), before + 1000);
+    cr_expect_eq(slots_of(cluster, 2), before + 300);
     cr_expect_eq(cluster_count_wrong(cluster, "key:", 8000), 0);
 }
 
@@ -421,15 +427,16 @@ static const char *continuation(void)
     return scratch_printf("%.*s", (int)strcspn(start, "\n"), start);
 }
 
-/* Begins to move slots 0 to 999 to the third primary, and returns when some have moved. `port`: the
+/* Begins to move slots 0 to 299 to the third primary, and returns when some have moved. `port`: the
  * node that slotctl asks first. */
 static pid_t begin_reshard(struct cluster *cluster, int port)
 {
     cluster_fill(cluster, "key:", 8000);
+    const char *rate = slotctl_add_ballast(cluster, 250);
     slotctl_wait_clean(cluster);
     pid_t pid = slotctl_start(scratch_printf("%s/reshard.out", scratch_folder()),
-        scratch_printf(
-            "-p %d reshard --to %s --range 0-999 --yes", port, node_id(cluster->nodes[2])));
+        scratch_printf("-p %d %s reshard --to %s --range 0-299 --yes", port, rate,
+            node_id(cluster->nodes[2])));
     wait_until(30000, has_moved_some(cluster));
     return pid;
 }
@@ -465,7 +472,7 @@ static void reshard_whose_nodes_both_die(void)
     const char *command = continuation();
     wait_until(60000, slotctl("-p %d wait ok --timeout 20", other) == 0);
     cr_assert_eq(slotctl("%s --yes", command), 0, "%s: %s", command, slotctl_output);
-    cr_expect_eq(cluster_owner_of_slot(cluster, 999), successor);
+    cr_expect_eq(cluster_owner_of_slot(cluster, 299), successor);
 }
 
 TEST_BOTH(console_change, reshard_whose_nodes_both_die, LONG_TEST)
@@ -481,13 +488,13 @@ Test(console_change, reshard_whose_target_dies, LONG_TEST)
     pid_t pid = begin_reshard(cluster, port);
     node_kill(target);
     cr_expect_eq(end_reshard(pid), 1, "%s", slotctl_output);
-    cr_expect(slotctl_printed("of 1000 slots were moved"), "%s", slotctl_output);
+    cr_expect(slotctl_printed("of 300 slots were moved"), "%s", slotctl_output);
     cr_expect_not_null(strstr(continuation(), " resume 1"), "%s", slotctl_output);
     wait_until(30000, strcmp(node_role(successor), "master") == 0);
     wait_until(30000, slotctl("-p %d wait ok --timeout 20", port) == 0);
 
     cr_assert_eq(slotctl("-p %d resume 1 --yes", port), 0, "%s", slotctl_output);
-    cr_expect_eq(cluster_owner_of_slot(cluster, 999), successor);
+    cr_expect_eq(cluster_owner_of_slot(cluster, 299), successor);
     json_t *now = slotctl_status(port);
     cr_expect_eq(json_array_size(json_object_get(now, "slots_open")), 0, "%s", slotctl_output);
     json_decref(now);
@@ -513,7 +520,7 @@ static void reshard_whose_target_hangs(void)
     wait_until(60000, slotctl("%s --yes", command) == 0);
     cr_expect_eq(cluster_count_wrong(cluster, "key:", 8000), 0);
     wait_until(30000,
-        cluster_owner_of_slot(cluster, 999) == cluster_owner_of_slot(cluster, SLOT_COUNT - 1));
+        cluster_owner_of_slot(cluster, 299) == cluster_owner_of_slot(cluster, SLOT_COUNT - 1));
 }
 
 TEST_BOTH(console_change, reshard_whose_target_hangs, LONG_TEST)
@@ -550,7 +557,7 @@ Test(console_change, reshard_outlives_another_primary, LONG_TEST)
     pid_t pid = begin_reshard(cluster, cluster_first_port(cluster));
     node_kill(cluster->nodes[1]);
     cr_expect_eq(end_reshard(pid), 0, "%s", slotctl_output);
-    cr_expect_eq(cluster_owner_of_slot(cluster, 999), cluster->nodes[2]);
+    cr_expect_eq(cluster_owner_of_slot(cluster, 299), cluster->nodes[2]);
     cluster_wait_ok(cluster, 30000);
     cr_expect_eq(cluster_count_wrong(cluster, "key:", 8000), 0);
 }

@@ -96,7 +96,7 @@ static void keys_left_behind_go_to_the_owner(void)
     /* While clients write new keys, the number of all keys doesn't reveal one extra key. */
     leave_key(other, owner, "{a}:late", "value");
     struct writer *writer = writer_start(
-        cluster, &(struct writer_options){ .threads = 2, .keys = 200000, .pause_us = 1 });
+        cluster, &(struct writer_options){ .threads = 2, .keys = 20000, .pause_us = 500 });
     writer_wait(writer, 1000, 20000);
     const char *options = scratch_printf("-p %d", port), *part = "1 key in slot 15495";
     cr_expect(slotctl_finds(options, "keys-elsewhere", "warning", part) ||
@@ -266,7 +266,7 @@ static void interrupted_moves_are_finished(void)
 
 TEST_BOTH(console_fix, interrupted_moves_are_finished)
 
-/* slotctl is killed in the middle of a reshard, as often as it takes to leave an open slot. */
+/* slotctl is killed in the middle of a reshard. */
 static void killed_reshard_is_repaired(void)
 {
     enum { KEYS = 20000 };
@@ -274,11 +274,13 @@ static void killed_reshard_is_repaired(void)
     const char *output = scratch_printf("%s/reshard.out", scratch_folder());
     int port = cluster_first_port(cluster), status;
     cluster_fill(cluster, "key:", KEYS);
-    pid_t pid = slotctl_start(output, scratch_printf("-p %d reshard --to %s --slots 3000 --yes",
-                                          port, node_id(cluster->nodes[1])));
-    wait_until(30000, node_integer(cluster->nodes[1], "DBSIZE") > KEYS / 3 + 500);
+    pid_t pid =
+        slotctl_start(output, scratch_printf("-p %d %s reshard --to %s --range 0-299 --yes", port,
+                                  slotctl_add_ballast(cluster, 250), node_id(cluster->nodes[1])));
+    wait_until(30000, cluster_owner_of_slot(cluster, 50) == cluster->nodes[1]);
     kill(pid, SIGKILL);
     waitpid(pid, &status, 0);
+    cr_assert(WIFSIGNALED(status), "it was still running");
     cr_expect_eq(slotctl("-p %d fix --yes", port), 0, "%s", slotctl_output);
     expect_clean(port);
     cr_expect_eq(cluster_count_wrong(cluster, "key:", KEYS), 0);

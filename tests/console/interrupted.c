@@ -39,15 +39,15 @@ static int finish(void)
 static void expect_all_keys(struct cluster *cluster)
 {
     cr_expect_eq(cluster_count_wrong(cluster, "key:", KEYS), 0);
-    cr_expect_eq(cluster_count_keys(cluster), KEYS, "each key is there once");
+    cr_expect_eq(cluster_count_keys(cluster), KEYS + SLOTCTL_BALLAST, "each key is there once");
 }
 
 /* Starts to move slots from node 0 to node 2, and returns in the middle. */
 static void start_reshard(struct cluster *cluster)
 {
     int port = cluster_first_port(cluster);
-    start(scratch_printf(
-        "-p %d reshard --to %s --range 0-999 --yes", port, node_id(cluster->nodes[2])));
+    start(scratch_printf("-p %d %s reshard --to %s --range 0-299 --yes", port,
+        slotctl_add_ballast(cluster, 250), node_id(cluster->nodes[2])));
     wait_until(30000, cluster_owner_of_slot(cluster, 50) == cluster->nodes[2]);
 }
 
@@ -84,7 +84,7 @@ static void killed_reshard_is_finished_or_taken_back(void)
     kill(pid, SIGKILL);
     cr_assert_eq(finish(), -1, "%s", slotctl_output);
     cr_expect_eq(slotctl("-p %d resume 1 --yes", port), 0, "%s", slotctl_output);
-    cr_expect_eq(cluster_owner_of_slot(cluster, 999), cluster->nodes[2]);
+    cr_expect_eq(cluster_owner_of_slot(cluster, 299), cluster->nodes[2]);
     slotctl_wait_clean(cluster);
     expect_all_keys(cluster);
 }
@@ -220,10 +220,9 @@ Test(console_interrupted, damaged_files_are_set_aside_and_others_are_still_locke
     int port = cluster_first_port(cluster), other = node_port(cluster->nodes[2]);
     const char *state = "\"${XDG_STATE_HOME:-$HOME/.local/state}\"/slotctl/operations";
     cr_assert_eq(shell_run(SLOTCTL_LIMIT_MS, NULL, "mkdir -p %s && : >%s/7", state, state), 0);
-    start(scratch_printf("-p %d reshard --to %d --range 0-999 --yes", port, other));
-    wait_until(30000, cluster_owner_of_slot(cluster, 50) == cluster->nodes[2]);
+    start_reshard(cluster);
     kill(pid, SIGSTOP);
-    cr_expect_eq(slotctl("-p %d reshard --to %d --range 900-1100 --yes", port, other), 1);
+    cr_expect_eq(slotctl("-p %d reshard --to %d --range 280-400 --yes", port, other), 1);
     cr_expect(slotctl_printed("another slotctl is working on"), "%s", slotctl_output);
     kill(pid, SIGCONT);
     cr_expect_eq(finish(), 0, "%s", slotctl_output);
@@ -270,11 +269,10 @@ static void keys_that_clients_delete_during_a_reshard_are_no_loss(void)
     node_expect(cluster->nodes[2], "1", "EVAL %s 1 %s", "return redis.call('del', KEYS[1])", key);
     node_expect(cluster->nodes[2], "OK", "SET {06S}expires value PX 1");
     wait_until(10000, node_integer(cluster->nodes[2], "EXISTS {06S}expires") == 0);
-    bool in_time = cluster_owner_of_slot(cluster, 999) == cluster->nodes[0];
     kill(pid, SIGCONT);
     cr_expect_eq(finish(), 0, "%s", slotctl_output);
-    cr_expect(!in_time || slotctl_printed("has 2 keys fewer than"), "%s", slotctl_output);
-    cr_expect_eq(cluster_count_keys(cluster), KEYS - 1);
+    cr_expect(slotctl_printed("has 2 keys fewer than"), "%s", slotctl_output);
+    cr_expect_eq(cluster_count_keys(cluster), KEYS + SLOTCTL_BALLAST - 1);
 }
 
 TEST_BOTH(console_interrupted, keys_that_clients_delete_during_a_reshard_are_no_loss)
@@ -396,22 +394,22 @@ static void two_consoles_do_not_work_on_the_same_slots(void)
     start_reshard(cluster);
     kill(pid, SIGSTOP);
     const char *process = scratch_printf("process %d", pid);
-    cr_expect_eq(slotctl("-p %d reshard --to %d --range 800-1500 --yes", port, other), 1);
-    cr_expect(slotctl_printed("working on slots 800-999"), "%s", slotctl_output);
+    cr_expect_eq(slotctl("-p %d reshard --to %d --range 200-500 --yes", port, other), 1);
+    cr_expect(slotctl_printed("working on slots 200-299"), "%s", slotctl_output);
     cr_expect(slotctl_printed(process), "%s", slotctl_output);
-    cr_expect_eq(slotctl("-p %d reshard --to %d --range 800-1500 --dry-run", port, other), 0);
-    cr_expect(slotctl_printed("working on slots 800-999"), "%s", slotctl_output);
+    cr_expect_eq(slotctl("-p %d reshard --to %d --range 200-500 --dry-run", port, other), 0);
+    cr_expect(slotctl_printed("working on slots 200-299"), "%s", slotctl_output);
     cr_expect_eq(slotctl("-p %d resume 1 --yes", port), 1, "%s", slotctl_output);
     cr_expect(slotctl_printed("still running"), "%s", slotctl_output);
     cr_expect_eq(slotctl("-p %d reshard --to %d --range 4000-4010 --yes", port, other), 0,
         "other slots can move: %s", slotctl_output);
     const char *line = "-p %d reshard --to %d --range %s --yes";
-    cr_expect_eq(elsewhere(scratch_printf(line, port, other, "900-1100")), 1);
+    cr_expect_eq(elsewhere(scratch_printf(line, port, other, "280-400")), 1);
     cr_expect(slotctl_printed("another slotctl is moving the same slots"), "%s", slotctl_output);
-    cr_expect(slotctl_printed(scratch_printf(":%d:0-999", pid)), "%s", slotctl_output);
+    cr_expect(slotctl_printed(scratch_printf(":%d:0-299", pid)), "%s", slotctl_output);
     const char *dry = "-p %d reshard --to %d --range %s --dry-run";
-    cr_expect_eq(elsewhere(scratch_printf(dry, port, other, "900-1100")), 0);
-    cr_expect(slotctl_printed(scratch_printf(":%d:0-999", pid)), "%s", slotctl_output);
+    cr_expect_eq(elsewhere(scratch_printf(dry, port, other, "280-400")), 0);
+    cr_expect(slotctl_printed(scratch_printf(":%d:0-299", pid)), "%s", slotctl_output);
     cr_expect_eq(
         elsewhere(scratch_printf(line, port, other, "4011-4020")), 0, "%s", slotctl_output);
     kill(pid, SIGCONT);

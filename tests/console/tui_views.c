@@ -258,15 +258,20 @@ Test(tui_views, slow_log_is_of_all_nodes)
     quit(terminal);
 }
 
+static bool shows_in_order(struct terminal *terminal, const char *first, const char *second)
+{
+    const char *screen = terminal_screen(terminal);
+    const char *above = strstr(screen, first), *below = strstr(screen, second);
+    return above != NULL && below != NULL && above < below;
+}
+
 /* Keeps the client busy until the other client is below it on the screen. */
 static bool shows_busy_first(
     struct terminal *terminal, struct client *busy, const char *name, const char *other_name)
 {
     for (int i = 0; i < 50; i++)
         client_expect(busy, "PONG", "PING");
-    const char *screen = terminal_screen(terminal);
-    const char *first = strstr(screen, name), *other = strstr(screen, other_name);
-    return strstr(screen, "ops/s") != NULL && first != NULL && other != NULL && first < other;
+    return shows_in_order(terminal, name, other_name) && terminal_shows(terminal, "ops/s");
 }
 
 /* First one client works, and later the other one. */
@@ -321,8 +326,7 @@ Test(tui_views, clients_can_be_closed)
     struct terminal *terminal = open_view(cluster, "6", "worker-7");
     terminal_wait(terminal, SHOW_MS, "(slotctl)");
     cr_expect_null(strstr(terminal_screen(terminal), "client|list"), "it is a slotctl itself");
-    cr_expect_lt(strstr(terminal_screen(terminal), "worker-7"),
-        strstr(terminal_screen(terminal), "(slotctl)"), "others come first");
+    wait_until(SHOW_MS, shows_in_order(terminal, "worker-7", "(slotctl)"));
     press(terminal, "Tab", "127.0.0.1");
     press(terminal, "Enter", "worker-7");
     terminal_press(terminal, "Escape /");
@@ -363,25 +367,24 @@ Test(tui_views, directives_change_and_change_back)
 Test(tui_views, killed_operations_go_on)
 {
     struct cluster *cluster = cluster_start(3, 0, "%s", "");
-    struct node *target = NULL;
+    struct node *target = cluster->nodes[1];
     int port = node_port(cluster->nodes[0]), status;
     cluster_fill(cluster, "key:", 2000);
-    do { /* again if it has ended before it could be killed */
-        target = cluster->nodes[target == cluster->nodes[1] ? 2 : 1];
-        pid_t reshard = slotctl_start("/dev/null",
-            scratch_printf("-p %d reshard --to %d --range 0-2000 --yes", port, node_port(target)));
-        wait_until(SHOW_MS, cluster_owner_of_slot(cluster, 5) == target);
-        kill(reshard, SIGKILL);
-        waitpid(reshard, &status, 0);
-    } while (WIFEXITED(status));
+    pid_t reshard =
+        slotctl_start("/dev/null", scratch_printf("-p %d %s reshard --to %d --range 0-299 --yes",
+                                       port, slotctl_add_ballast(cluster, 250), node_port(target)));
+    wait_until(SHOW_MS, cluster_owner_of_slot(cluster, 5) == target);
+    kill(reshard, SIGKILL);
+    waitpid(reshard, &status, 0);
+    cr_assert(WIFSIGNALED(status), "it was still running");
     struct terminal *terminal = terminal_start(100, 30, "", "%s -p %d", console_path(), port);
     terminal_wait(terminal, SHOW_MS, "3 nodes  16384 slots");
     press(terminal, "8", "1 unfinished operation");
-    press(terminal, "r", "finish 1: move 2001 slots");
+    press(terminal, "r", "finish 1: move 300 slots");
     press(terminal, "Enter", "Run this plan?");
     press(terminal, "Down Enter", "keys moved in");
     terminal_wait(terminal, SHOW_MS, "  done");
-    wait_until(SHOW_MS, cluster_owner_of_slot(cluster, 2000) == target);
+    wait_until(SHOW_MS, cluster_owner_of_slot(cluster, 299) == target);
     press(terminal, "Escape", "resume 1");
     terminal_wait_gone(terminal, SHOW_MS, "unfinished operation");
     quit(terminal);

@@ -1,9 +1,11 @@
 #include "tests/support/slotctl.h"
+#include "common/slot.h"
 #include "tests/support/file.h"
 #include "tests/support/scratch.h"
 #include "tests/support/wait.h"
 #include "tests/support/writer.h"
 #include <stdarg.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -54,6 +56,17 @@ const char *slotctl_json_text(const json_t *json, const char *name)
 bool slotctl_printed(const char *part)
 {
     return strstr(slotctl_output, part) != NULL;
+}
+
+const char *slotctl_add_ballast(struct cluster *cluster, unsigned slot)
+{
+    char prefix[32];
+    int tag = 0;
+    do
+        snprintf(prefix, sizeof prefix, "{%d}", tag++);
+    while (slot_of_key(bytes_of(prefix)) != slot);
+    cluster_fill(cluster, prefix, SLOTCTL_BALLAST);
+    return "--rate 1000";
 }
 
 void slotctl_wait_clean(const struct cluster *cluster)

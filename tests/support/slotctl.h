@@ -54,6 +54,13 @@ json_t *slotctl_status(int port);
 pid_t slotctl_start(const char *output, const char *line);
 /* Whether it has ended. The caller still has to wait for it. */
 bool slotctl_has_ended(pid_t pid);
+
+enum { SLOTCTL_BALLAST = 5000 };
+/* Fills a slot with SLOTCTL_BALLAST keys, and returns an option with which slotctl needs seconds to
+ * move them with MIGRATE. Slots with few keys move at full speed. So a test can interrupt a reshard
+ * before that slot without having to be quick. */
+const char *slotctl_add_ballast(struct cluster *cluster, unsigned slot);
+
 /* Waits until `slotctl check` finds no problem and no warning. All replicas are in sync then. */
 void slotctl_wait_clean(const struct cluster *cluster);
 
