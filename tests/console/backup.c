@@ -248,7 +248,7 @@ static void killed_restore_continues(void)
 
 TEST_BOTH(console_backup, killed_restore_continues)
 
-enum { MANY_KEYS = 100000, SAMPLE = 100 };
+enum { MANY_KEYS = 40000, SAMPLE = MANY_KEYS / 1000 };
 
 static void set_many(struct node *node, const char *value)
 {
@@ -274,13 +274,27 @@ static int count_many(struct node *node, int step, const char *value)
     return count;
 }
 
+/* slotctl is stopped, or the node's writes are paused, at any time. So each call lets through only
+ * the requests that slotctl sends without waiting for a reply. It leaves slotctl stopped. */
+static void let_some_writes_through(struct node *node, pid_t pid)
+{
+    node_expect(node, "OK", "CLIENT PAUSE 600000 WRITE");
+    kill(pid, SIGCONT);
+    wait_until(30000, node_info_number(node, "blocked_clients") > 0);
+    kill(pid, SIGSTOP);
+    waitpid(pid, NULL, WUNTRACED);
+    node_expect(node, "OK", "CLIENT UNPAUSE");
+}
+
 /* The node has "old" everywhere, and the command replaces that by "saved". It is killed half-way,
  * and clients keep using what it has written. Returns what `slotctl resume` prints as JSON. */
 static json_t *resume_after_newer_writes(struct node *node, const char *command)
 {
     int port = node_port(node), status, newer = 0;
+    node_expect(node, "OK", "CLIENT PAUSE 600000 WRITE");
     pid_t pid = slotctl_start(folder("killed"), scratch_printf("-p %d --yes %s", port, command));
-    wait_until(30000, count_many(node, SAMPLE, "saved") > 100);
+    wait_until(
+        30000, (let_some_writes_through(node, pid), count_many(node, SAMPLE, "saved") > 250));
     kill(pid, SIGKILL);
     waitpid(pid, &status, 0);
     cr_assert(WIFSIGNALED(status), "it was still running");
