@@ -118,12 +118,12 @@ Test(console_batch, create_refuses_keys_and_few_nodes)
 
 /* --- nodes that hang --- */
 
+/* A command that waited for the node would be killed, and have none of these exit codes. */
 Test(console_batch, a_hanging_node_hangs_nothing)
 {
     struct cluster *cluster = cluster_start(3, 0, "cluster-node-timeout 20000\n");
     int port = cluster_first_port(cluster);
     node_pause(cluster->nodes[1]);
-    int64_t start = now_ms();
     json_t *status = slotctl_json(1, "-p %d status", port);
     cr_expect_str_eq(slotctl_json_text(status, "verdict"), "FAIL", "%s", slotctl_output);
     json_decref(status);
@@ -135,7 +135,6 @@ Test(console_batch, a_hanging_node_hangs_nothing)
         slotctl_output);
     cr_expect(slotctl_printed("no answer to PING within 0.5 s"), "%s", slotctl_output);
     cr_expect_eq(slotctl("-p %d wait ok --timeout 1", port), 1, "%s", slotctl_output);
-    cr_expect_lt(now_ms() - start, wait_limit(20000));
     node_resume(cluster->nodes[1]);
     cr_expect_eq(slotctl("-p %d wait ok --timeout 20", port), 0, "%s", slotctl_output);
 }

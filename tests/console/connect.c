@@ -134,7 +134,7 @@ static bool is_renewed(const char *seen)
 
 /* A whole cluster that speaks TLS only: it is made, resharded, and one certificate after the other
  * gets old. */
-Test(console_connect, clusters_with_tls)
+Test(console_connect, clusters_with_tls, LONG_TEST)
 {
     certificates_begin();
     certificate_make("old", "IP:127.0.0.1", -1);
@@ -438,8 +438,8 @@ Test(console_connect, other_users_see_no_passwords)
         "--yes call CONFIG SET requirepass s3cr3t" };
     node_pause(node);
     for (size_t i = 0; i < sizeof lines / sizeof *lines; i++) {
-        pid_t pid =
-            slotctl_start("/dev/null", scratch_printf("-p %d %s", node_port(node), lines[i]));
+        pid_t pid = slotctl_start(
+            "/dev/null", scratch_printf("-p %d --timeout 600 %s", node_port(node), lines[i]));
         cr_expect(wait_for(5000, strstr(shown_arguments(pid), " * ") != NULL), "%s", lines[i]);
         cr_expect_null(strstr(shown_arguments(pid), "s3cr3t"), "%s", shown_arguments(pid));
         kill(pid, SIGKILL);

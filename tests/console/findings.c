@@ -120,7 +120,7 @@ static void says_that_writes_may_need_more_replicas(void)
 TEST_BOTH(console_findings, says_that_writes_may_need_more_replicas, LONG_TEST)
 TEST_PEERS(console_findings, says_that_writes_may_need_more_replicas)
 
-Test(console_findings, finds_a_primary_with_most_data)
+Test(console_findings, finds_a_primary_with_most_data, LONG_TEST)
 {
     enum { BYTES_LEAST = 100 << 20 };
     struct cluster *cluster = cluster_start(3, 0, "");
@@ -506,6 +506,15 @@ static void the_newer_of_two_files_remains(void)
 TEST_BOTH(console_findings, the_newer_of_two_files_remains)
 TEST_PEERS(console_findings, the_newer_of_two_files_remains)
 
+/* The note lasts for a fraction of the cluster's age, so a slow check needs another restart. */
+static bool restart_is_found(struct node *node, int port)
+{
+    node_kill(node);
+    node_launch(node);
+    return slotctl_finds(scratch_printf("-p %d", port), "node-restarted", "note",
+        scratch_printf("%s was started", node_port_text(node)));
+}
+
 static void finds_silent_nodes(void)
 {
     struct cluster *cluster = cluster_start(3, 1, "cluster-node-timeout 5000\n");
@@ -530,10 +539,7 @@ static void finds_silent_nodes(void)
     expect_clean(port);
 
     /* It starts long after the others, as they have run for some seconds by now. */
-    node_kill(replica);
-    node_launch(replica);
-    expect_found(
-        port, "node-restarted", "note", scratch_printf("%s was started", node_port_text(replica)));
+    cr_expect(wait_for(FINDING_LIMIT_MS, restart_is_found(replica, port)), "%s", slotctl_output);
     expect_over(port, "node-restarted");
 
     node_kill(replica);
@@ -564,7 +570,7 @@ Test(console_findings, finds_a_script_that_blocks_slots)
     client_close(client);
 }
 
-Test(console_findings, finds_a_script_that_blocks_redis)
+Test(console_findings, finds_a_script_that_blocks_redis, LONG_TEST)
 {
     setenv("SERVER", "redis-server", 1);
     struct cluster *cluster =

@@ -431,7 +431,8 @@ static void new_nodes_warn_no_other_console(void)
     const char *events = file_read(output, NULL);
     cr_expect_null(strstr(events, "replica-not-connected"), "%s", events);
 
-    /* The same without slotctl. */
+    /* The same without slotctl. The test ends long before this sync. */
+    node_expect(primary, "OK", "CONFIG SET rdb-key-save-delay %d", 5 * SAVE_US);
     node_expect(primary, "OK", "CLUSTER MEET 127.0.0.1 %d", node_port(nodes[2]));
     wait_until(
         20000, strcmp(node_try(nodes[2], "CLUSTER REPLICATE %s", node_id(primary)), "OK") == 0);

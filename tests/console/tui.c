@@ -432,6 +432,7 @@ Test(tui, adds_and_removes_nodes)
     const char *output = scratch_printf("%s/watch.out", scratch_folder());
     int status;
     pid_t watch = slotctl_start(output, scratch_printf("-p %d watch", cluster_first_port(cluster)));
+    wait_until(SHOW_MS, file_size(output) > 0);
     cluster_fill(cluster, "key:", KEYS);
     node_expect(cluster->nodes[1], "OK", "CONFIG SET rdb-key-save-delay 10000");
     struct terminal *terminal = open_dashboard(cluster, 80, 24, "");
