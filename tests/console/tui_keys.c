@@ -309,9 +309,9 @@ Test(tui_keys, nothing_changes_with_read_only)
     node_expect(node, "value", "GET a");
     cr_expect_eq(cluster_owner_of_slot(cluster, 0), first);
     quit(terminal);
-    cr_expect_eq(shell_run(SHOW_MS, NULL, "ls %s/slotctl/config.json %s/slotctl/operations/*",
-                     scratch_folder(), scratch_folder()),
-        2, "nothing is left to be taken back or finished");
+    const char *files;
+    shell_run(SHOW_MS, &files, "ls slotctl/config.json slotctl/operations/* 2>/dev/null");
+    cr_expect_str_empty(files, "nothing is left to be taken back or finished: %s", files);
 }
 
 /* Like vim, the editor ends the last line as the other lines end. */
