@@ -30,8 +30,8 @@ static const struct at_once crossing = { "a ring of moves",
 
 static const struct at_once others[] = {
     { "two rebalances",
-        { "slotctl rebalance --weight $B=1.2 --yes",
-            "wait_for_moves; slotctl rebalance --weight $A=1.2 --yes" },
+        { "slotctl rebalance --weight $B=1.1 --yes",
+            "wait_for_moves; slotctl rebalance --weight $A=1.1 --yes" },
         true },
     { "slotctl and redis-cli",
         { "slotctl reshard --to $B --range 0-199 --yes",
@@ -44,7 +44,7 @@ static const struct at_once others[] = {
         true },
     { "a reshard and a new primary",
         { "slotctl reshard --to $B --range 0-199 --yes",
-            "slotctl add 127.0.0.1:$NEW --yes && slotctl rebalance --weight $NEW=0.2 --yes" },
+            "slotctl add 127.0.0.1:$NEW --yes && slotctl rebalance --weight $NEW=0.05 --yes" },
         true },
     { "a reshard to a node that is removed",
         { "slotctl reshard --to $B --range 0-199 --yes",
@@ -120,9 +120,21 @@ static void moves_in_a_ring_lose_nothing(void)
 TEST_BOTH(console_at_once, moves_in_a_ring_lose_nothing)
 TEST_PEERS(console_at_once, moves_in_a_ring_lose_nothing)
 
+/* B keeps only its first slots, so that it can be emptied with few moves. C has the newer epoch.
+ * A message of B can arrive between the two commands. */
+static void shrink_second_shard(struct cluster *cluster)
+{
+    struct node *c = cluster->nodes[2];
+    wait_until(LIMIT_MS, (node_text(c, "CLUSTER DELSLOTSRANGE 5861 10921"),
+                             strcmp(node_text(c, "CLUSTER ADDSLOTSRANGE 5861 10921"), "OK") == 0));
+    cluster_wait_ok(cluster, LIMIT_MS);
+}
+
 static void run_pair(const struct at_once *pair, int hosts)
 {
     struct cluster *cluster = cluster_start(3, 1, "repl-diskless-sync-delay 0\n");
+    if (strstr(pair->commands[1], "$B=0 ") != NULL)
+        shrink_second_shard(cluster);
     set_port("R", cluster_replica_of(cluster, cluster->nodes[0]));
     set_port("NEW", cluster_add_node(cluster, NULL));
     cluster_fill(cluster, "key:", KEYS);

@@ -6,6 +6,7 @@
 #include "tests/support/scratch.h"
 #include "tests/support/slotctl.h"
 #include <criterion/criterion.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -172,20 +173,17 @@ static void check_documented(const char *help, const struct row *row, json_t *va
 static const char *state_of(const struct cluster *cluster, const char *folder)
 {
     const char *state = "";
-    int port = cluster_first_port(cluster);
-    json_t *status = slotctl_json(0, "-p %d status", port), *node;
-    size_t i;
-    json_array_foreach(json_object_get(status, "nodes"), i, node)
-    {
-        char *slots = json_dumps(json_object_get(node, "slots"), JSON_COMPACT);
-        state = scratch_printf("%s%s %s %s %s %lld\n", state, slotctl_json_text(node, "id"),
-            slotctl_json_text(node, "role"), slotctl_json_text(node, "primary"), slots,
-            (long long)json_integer_value(json_object_get(node, "keys")));
-        free(slots);
+    for (int i = 0; i < cluster->count; i++) {
+        struct node *node = cluster->nodes[i];
+        char role[64], primary[64], slots[256] = "";
+        const char *line = cluster_nodes_line(node, node);
+        cr_assert_geq(
+            sscanf(line, "%*s %*s %63s %63s %*s %*s %*s %*s %255[^\n]", role, primary, slots), 2,
+            "%s", line);
+        state = scratch_printf("%s%s %s %s %s, %s nodes, %s keys, %s\n", state, node_id(node), role,
+            primary, slots, info_field(node_text(node, "CLUSTER INFO"), "cluster_known_nodes"),
+            node_text(node, "DBSIZE"), node_text(node, "CONFIG GET maxmemory"));
     }
-    json_decref(status);
-    cr_assert_eq(slotctl("-p %d config get maxmemory", port), 0);
-    state = scratch_printf("%s%s", state, slotctl_output);
     cr_assert_eq(shell_run(SLOTCTL_LIMIT_MS, &slotctl_output, "find %s | sort", folder), 0);
     return scratch_printf("%s%s", state, slotctl_output);
 }

@@ -418,7 +418,7 @@ Test(console_findings_load, finds_bad_hosts, LONG_TEST)
     for (int n = 0; n < 2; n++)
         node_wait_aof_rewrite(primaries[n]);
     bad_host_change((struct bad_host){ .fsync_ms = 4000 });
-    struct writer *writer = writer_start(cluster, NULL);
+    struct writer *writer = writer_start(cluster, &(struct writer_options){ .pause_us = 20000 });
     expect_found_at(port, "slow-disk", "warning", primaries, "has a slow disk");
     bad_host_change((struct bad_host){ 0 });
     writer_stop(writer);

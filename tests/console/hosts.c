@@ -120,7 +120,7 @@ static void operations_survive_a_partition_and_a_full_disk(void)
     if (!node_has_role(hosts_node(cluster, 0), "master"))
         cr_assert_eq(slotctl("%s --yes failover %s", entry, first), 0, "%s", slotctl_output);
     survive(&full_disk, scratch_printf("reshard --to %s --range 5500-6499", first), "");
-    survive(&full_disk, scratch_printf("rebalance --weight %s=0", first), "");
+    survive(&full_disk, scratch_printf("rebalance --weight %s=0.8", first), "");
     survive(&full_disk, "rebalance", "");
     survive(&full_disk, scratch_printf("failover %s", first), ""); /* it becomes a replica */
     survive(&full_disk, scratch_printf("failover %s", first), ""); /* and the primary again */

@@ -213,7 +213,7 @@ Test(console_peers, valkey, LONG_TEST)
 }
 
 /* A primary of Valkey whose replicas don't answer for a moment refuses to open slots. */
-Test(console_peers, reshard_waits_for_replicas_of_valkey)
+Test(console_peers, reshard_waits_for_replicas_of_valkey, LONG_TEST)
 {
     choose_server("valkey");
     create_cluster();

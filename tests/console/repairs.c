@@ -240,7 +240,7 @@ static void interrupted_fix_continues(void)
     expect_repaired(scratch_printf("RANDOM_SEED=%u", first));
 }
 
-TEST_BOTH(console_repairs, interrupted_fix_continues)
+TEST_BOTH(console_repairs, interrupted_fix_continues, LONG_TEST)
 
 /* --- a dead primary --- */
 

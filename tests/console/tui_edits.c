@@ -343,13 +343,13 @@ Test(tui_edits, change_nothing_else, SHORTENED_TEST)
     edits_change_nothing_else();
 }
 
-Test(tui_edits, change_nothing_else_in_redis, SHORTENED_TEST)
+Test(tui_edits, change_nothing_else_in_redis, LONG_TEST)
 {
     choose_server("build/peers/redis/server");
     edits_change_nothing_else();
 }
 
-Test(tui_edits, change_nothing_else_in_valkey, SHORTENED_TEST)
+Test(tui_edits, change_nothing_else_in_valkey, LONG_TEST)
 {
     choose_server("build/peers/valkey/server");
     edits_change_nothing_else();

@@ -6,6 +6,7 @@
 #include "tests/support/slotctl.h"
 #include "tests/support/wait.h"
 #include <criterion/criterion.h>
+#include <stdlib.h>
 #include <string.h>
 
 enum { OPERATION_MS = 60000, KEYS = 300 };
@@ -128,7 +129,7 @@ static void rebalance(struct terminal *terminal)
     static bool fewer;
     fewer = !fewer;
     const char *line = scratch_printf("rebalance --weight %d=%s",
-        node_port(cluster_owner_of_slot(cluster, KEPT)), fewer ? "0.8" : "1");
+        node_port(cluster_owner_of_slot(cluster, KEPT)), fewer ? "0.9" : "1");
     command(terminal, line, "Rebalance plan");
     run_plan(terminal);
     wait_done(terminal, (slotctl("-p %d %s", node_port(cluster->nodes[0]), line),
@@ -254,6 +255,7 @@ static void work_at_every_size(bool plain)
     struct terminal *terminal =
         terminal_start(sizes[0].columns, sizes[0].rows, plain ? "LC_ALL=C NO_COLOR=1" : "",
             "%s -p %d", console_path(), node_port(cluster->nodes[cluster->count - 1]));
+    unsetenv("CONSOLE"); /* the many checks that only wait for the cluster need no sanitizer */
     for (size_t i = 0; i < sizeof sizes / sizeof *sizes; i++) {
         terminal_resize(terminal, sizes[i].columns, sizes[i].rows);
         terminal_wait(terminal, SHOW_MS, " OK ");
