@@ -140,7 +140,7 @@ static void key_change_on_taken(void *context, struct client_answer *answer)
 {
     struct key_change *change = context;
     struct tui *tui = change->tui;
-    const char *goes_on = change->written ? "; e reopens your text" : "";
+    const char *goes_on = key_change_reopening(change);
     if (answer->error == NULL && answer->reply->integer == 0 && key_change_is_wanted(change)) {
         key_change_ask(tui);
         return;
@@ -161,8 +161,7 @@ static bool key_change_compare_json(struct key_change *change)
     change->compact.len = 0;
     buffer_free(&change->json.path);
     if (!document_compact(buffer_bytes(&change->text), &change->compact, &error)) {
-        tui_show_message(change->tui, MODEL_BAD, "%s%s", error.text,
-            change->written ? "; e reopens your text" : "");
+        tui_show_message(change->tui, MODEL_BAD, "%s%s", error.text, key_change_reopening(change));
         return false;
     }
     change->json = document_compare((struct bytes){ change->element, change->element_len },
@@ -275,6 +274,8 @@ static const char *key_change_find_obstacle(
     const redisReply *reply = answer->reply;
     if (change->refused[0] != '\0')
         return change->refused;
+    if (change->type == NULL && reply_error_is(reply, "WRONGTYPE"))
+        return "this key is not a string: open it with Enter to edit what it contains";
     if (answer->error != NULL)
         return key_answer_error(answer);
     if ((reply->type == REDIS_REPLY_INTEGER && reply->integer == 0) ||
@@ -476,7 +477,8 @@ static void key_change_on_outer(void *context, struct client_answer *answer)
     if (change->refused[0] == '\0' &&
         !(reply_text(answer->reply, &text) && bytes_equal(text, buffer_bytes(&change->outer))))
         text_print(change->refused, sizeof change->refused,
-            "a client has changed or moved this array element; r reads the document again");
+            "a client has changed %s; r reads the document again",
+            change->type != NULL ? "or moved this array element" : "this document");
 }
 
 void key_change_start_json(struct tui *tui, enum key_change_kind kind, struct bytes key,
@@ -486,11 +488,18 @@ void key_change_start_json(struct tui *tui, enum key_change_kind kind, struct by
     struct key_change *change = key_change_new(tui, kind, key, done, context);
     if (change == NULL)
         return;
+    bool deletes_key = kind == KEY_DELETE && bytes_is(value.path, ".");
+    if (deletes_key)
+        outer = value;
     key_change_watch(change);
     if (outer.path.len > 0) {
         struct bytes argv[] = { BYTES("JSON.GET"), key, outer.path };
         buffer_append(&change->outer, outer.text.data, outer.text.len);
         client_node_send(change->node, argv, 3, 0, key_change_on_outer, change);
     }
-    key_change_read_element(change, key_type_find(BYTES(DOCUMENT_TYPE)), value.path, value.text);
+    if (deletes_key)
+        key_change_send(change, &key_change_exists, key_change_on_read);
+    else
+        key_change_read_element(
+            change, key_type_find(BYTES(DOCUMENT_TYPE)), value.path, value.text);
 }

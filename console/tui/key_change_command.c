@@ -43,8 +43,8 @@ static void key_change_on_exec(void *context, struct client_answer *answer)
     const char *error = key_change_find_error(change, answer);
     char what[sizeof change->name + sizeof change->element_name + 30];
     if (error != NULL) {
-        tui_show_message(tui, MODEL_BAD, "%s: %s%s", change->name, error,
-            change->written ? "; e reopens your text" : "");
+        tui_show_message(
+            tui, MODEL_BAD, "%s: %s%s", change->name, error, key_change_reopening(change));
     } else {
         if (key_change_goes_on(change) || key_change_removes_last(change)) {
             key_change_free(change->last);

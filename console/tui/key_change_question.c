@@ -112,8 +112,8 @@ void key_change_ask(struct tui *tui)
         break;
     }
     buffer_free(&text);
-    choice_dialog_add_row(dialog, CHOICE_NOTHING, -1, "Leave it as it is%s",
-        change->written ? "; e reopens your text" : "");
+    choice_dialog_add_row(
+        dialog, CHOICE_NOTHING, -1, "Leave it as it is%s", key_change_reopening(change));
     choice_dialog_add_row(dialog, DO_IT, -1, "%s",
         change->kind == KEY_DELETE ? "Delete"
         : change->kind == KEY_ADD  ? "Add"

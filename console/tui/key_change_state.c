@@ -35,7 +35,15 @@ bool key_change_goes_on(const struct key_change *change)
            last->type == change->type &&
            bytes_equal(key_change_element(change), key_change_element(last)) &&
            (!key_change_has_index(change) ||
-               bytes_equal(buffer_bytes(&change->before), buffer_bytes(&last->before)));
+               (bytes_equal(buffer_bytes(&change->before), buffer_bytes(&last->before)) &&
+                   bytes_equal(buffer_bytes(&change->outer), buffer_bytes(&last->outer))));
+}
+
+const char *key_change_reopening(const struct key_change *change)
+{
+    return !change->written               ? ""
+           : key_change_has_index(change) ? "; if the element is unchanged, e reopens your text"
+                                          : "; e reopens your text";
 }
 
 bool key_change_removes_last(const struct key_change *change)

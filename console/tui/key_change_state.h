@@ -30,7 +30,8 @@ struct key_change {
     /* Of a JSON value: `text` without spaces, and the command, which refers to that. */
     struct buffer compact;
     struct document_change json;
-    struct buffer outer; /* the text that the user has seen of the array element around it */
+    struct buffer
+        outer; /* the text that the user has seen of the array element around it, or of the document that is deleted */
     key_change_done *done;
     void *context;
 };
@@ -39,6 +40,8 @@ struct key_change {
 struct key_change *key_change_current(const struct tui *tui);
 /* Whether the earlier change edited the same text. */
 bool key_change_goes_on(const struct key_change *change);
+/* How to get unsaved text back, to be appended to a message; "" if there is none. */
+const char *key_change_reopening(const struct key_change *change);
 /* Whether the change deletes or renames the target of the earlier change's unsaved text. */
 bool key_change_removes_last(const struct key_change *change);
 /* The bytes belong to the change. */

@@ -319,10 +319,6 @@ static void key_document_change(
     struct buffer path = { 0 }, outer_path = { 0 };
     if (item < 0)
         return;
-    if (kind == KEY_DELETE && item == 0) {
-        key_change_start(tui, kind, key_document_key(document), key_document_changed, document);
-        return;
-    }
     struct key_change_value value = key_document_value(document, item, &path);
     struct key_change_value outer =
         key_document_value(document, key_document_find_outer(document, item), &outer_path);

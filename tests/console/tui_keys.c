@@ -148,6 +148,34 @@ Test(tui_keys, json_documents_are_trees_and_only_changes_are_written)
     node_expect(node, "1", "EXPIRE doc 100000");
     press(terminal, "r", "expires in");
     press(terminal, "Home Enter", "+ $");
+    node_expect(node, "OK", "JSON.SET doc new 1");
+    press(terminal, "d", "a client has changed this document");
+    press_away(terminal, "Escape", "JSON document");
+    press(terminal, "e", "this key is not a string");
+    quit(terminal);
+}
+
+Test(tui_keys, unsaved_text_does_not_reopen_on_another_element_of_a_json_array)
+{
+    struct cluster *cluster = cluster_start(2, 0, "%s", "");
+    struct node *node = cluster_owner_of_key(cluster, "doc");
+    const char *editor = scratch_printf("%s/editor", scratch_folder());
+    file_write_text(
+        editor, "#!/bin/sh\necho 'the editor waits'; read -r line; sed -i \"$line\" \"$1\"\n");
+    cr_assert_eq(shell_run(SHOW_MS, NULL, "chmod +x %s", editor), 0);
+    node_expect(
+        node, "OK", "JSON.SET doc $ %s", "[{\"r\":[1],\"n\":\"ann\"},{\"r\":[1],\"n\":\"bob\"}]");
+    struct terminal *terminal =
+        open_keys(cluster, scratch_printf("VISUAL= EDITOR=%s", editor), "", "1 found");
+    press(terminal, "Enter", "bob");
+    press(terminal, "Down Down e", "the editor waits");
+    node_expect(node, "1", "JSON.DEL doc [0]");
+    enter(terminal, "s/1/7/", "Change a key");
+    press(terminal, "Down Enter", "in the meantime; if the element is");
+    press_away(terminal, "r", "ann");
+    terminal_wait(terminal, SHOW_MS, "bob");
+    press(terminal, "e", "the editor waits");
+    enter(terminal, "s/7/8/", "nothing was changed");
     quit(terminal);
 }
 
