@@ -221,7 +221,7 @@ void step_move_slot_failed(
     struct operation *operation = slot->operation;
     struct step_move *move = operation->move;
     if (!move->failing) {
-        snprintf(move->failure, sizeof move->failure, "slot %u: %s failed on %s: %.255s",
+        snprintf(move->failure, sizeof move->failure, "slot %u: %s failed on %s: %.380s",
             slot->number, command, step_node_name(operation, node), step_move_explain(error));
         if (move->busy > 1)
             step_log(operation, "%s; waiting for the other slots that are moving", move->failure);
@@ -234,6 +234,7 @@ void step_move_slot_failed(
     if (!slot->closed)
         slot_set_add(slot->opened ? &move->open : &move->half_rolled_back, slot->number);
     move->open_keys += slot->keys_moved;
+    move->has_uncounted |= slot->has_uncounted || step_current(operation)->resumed;
     step_move_end_slot(slot);
 }
 

@@ -23,14 +23,15 @@ struct moving_slot {
     bool target_owns;            /* an earlier run made the target the owner already */
     bool source_imports;         /* the source isn't the owner, but has keys */
     unsigned keys_moved;
+    bool has_uncounted; /* a MIGRATE that failed may have moved more keys */
 
     unsigned database;   /* whose keys are moving: one after the other */
     bool wrong_database; /* the source didn't take the last SELECT */
 
     struct bytes *argv;     /* owned: the MIGRATE that waits or runs; NULL: none */
     bool listed;            /* argv isn't a MIGRATE, but has all keys of the slot */
-    size_t compared;        /* keys of it that were compared with those of the target */
-    unsigned conflicts;     /* how many of them have other values there */
+    size_t compared;        /* keys of it that were looked at after it has failed */
+    unsigned conflicts;     /* how many of them the target has refused, or has with other values */
     struct buffer conflict; /* owned: their names */
     struct buffer value;    /* owned: of the key that is compared, as the source has it */
     char failure[400];      /* why the last MIGRATE failed for good */
@@ -161,6 +162,7 @@ struct step_move {
     struct slot_set half_rolled_back; /* the same, but the target may still say importing */
     struct slot_set open;             /* failed in the middle */
     unsigned open_keys;               /* keys of these that had moved */
+    bool has_uncounted;               /* there may be more */
     char failure[512];                /* the first failure, and its node */
     int failed_at;
 };
@@ -242,6 +244,9 @@ void step_roles_check_reply(struct operation *operation, redisReply *reply, cons
 /* Looks at the keys of slot->argv, a MIGRATE that failed because the target has some of them. Then
  * the slot continues, or fails. */
 void step_move_conflict(struct moving_slot *slot);
+/* Finds out which keys of slot->argv have moved, a MIGRATE that the target has refused with this
+ * error. Then the slot fails. */
+void step_move_refused(struct moving_slot *slot, const char *error);
 /* At the end of the step: says how many keys had other values, if not all of them were named. */
 void step_move_log_conflicts(struct operation *operation);
 

@@ -9,7 +9,10 @@
  * If they differ, only the user can say which value is right. If the user has allowed overwriting
  * the target's values, these keys are named, and the MIGRATE is sent again with REPLACE. If not,
  * all keys of the slot are compared, so that the user knows what would be overwritten, and the move
- * ends. */
+ * ends.
+ *
+ * If the target has refused keys for another reason, the move ends, too. The error names no key, but
+ * the refused ones are those that the source still has. */
 #include "common/memory.h"
 #include "console/client/reply.h"
 #include "console/operation/step_move.h"
@@ -220,4 +223,56 @@ void step_move_conflict(struct moving_slot *slot)
     slot->conflicts = 0;
     slot->conflict.len = 0;
     step_conflict_compare_next(slot);
+}
+
+/* --- keys that the target has refused --- */
+
+/* Other errors, such as a wrong password or a lack of memory, aren't caused by these keys. */
+static void step_conflict_end_refused(struct moving_slot *slot)
+{
+    const struct operation *operation = slot->operation;
+    char text[sizeof slot->failure], more[40] = "";
+    if (slot->conflicts > 1)
+        snprintf(more, sizeof more, " and %u more", slot->conflicts - 1);
+    if (slot->conflicts > 0 && strstr(slot->failure, "Bad data format") != NULL)
+        snprintf(text, sizeof text,
+            "%s can't read the value of %.*s%s (Bad data format). The move can't be finished or "
+            "undone until that node can, for example with a module, or until you save such keys "
+            "elsewhere and delete them",
+            step_node_name(operation, operation->move->target), (int)slot->conflict.len,
+            slot->conflict.data, more);
+    else
+        memcpy(text, slot->failure, sizeof text);
+    step_move_slot_give_up(slot, text);
+}
+
+static void step_conflict_on_exists(
+    struct operation *operation, int node, redisReply *reply, const char *error, void *context)
+{
+    struct moving_slot *slot = context;
+    bool is_redirect = reply != NULL && reply_error_is(reply, "ASK");
+    if (!is_redirect && (reply == NULL || reply->type != REDIS_REPLY_INTEGER)) {
+        slot->has_uncounted = true;
+        step_conflict_end_refused(slot);
+        return;
+    }
+    if (is_redirect || reply->integer == 0) {
+        slot->keys_moved++;
+        operation->whole->keys_done++;
+    } else if (slot->conflicts++ == 0) {
+        step_conflict_write_name(step_conflict_key(slot), NAME_LOGGED_BYTES, &slot->conflict);
+    }
+    if (++slot->compared == slot->keys)
+        step_conflict_end_refused(slot);
+    else
+        step_conflict_ask(slot, node, "EXISTS", step_conflict_on_exists);
+}
+
+void step_move_refused(struct moving_slot *slot, const char *error)
+{
+    snprintf(slot->failure, sizeof slot->failure, "%s", error);
+    slot->compared = 0;
+    slot->conflicts = 0;
+    slot->conflict.len = 0;
+    step_conflict_ask(slot, slot->operation->move->source, "EXISTS", step_conflict_on_exists);
 }

@@ -280,6 +280,13 @@ static bool step_slot_is_temporary(const redisReply *reply)
     return reply == NULL || reply_error_is(reply, "IOERR") || step_move_is_cluster_down(reply->str);
 }
 
+/* Whether the target has refused keys for good, and not because it has them. */
+static bool step_slot_is_refusal(const redisReply *reply)
+{
+    return reply_is_error(reply) && strstr(reply->str, "Target instance replied") != NULL &&
+           strstr(reply->str, "BUSYKEY") == NULL && !step_slot_is_temporary(reply);
+}
+
 static const char step_slot_unserved[] = "CLUSTERDOWN Hash slot not served";
 
 static void step_slot_on_target_told(
@@ -305,6 +312,12 @@ static void step_slot_on_migrated(
     operation->move->migrating--;
     operation->move->target_silent = reply != NULL && reply_error_is(reply, "IOERR");
     step_held_up(operation, operation->migrate_at);
+    if (step_slot_is_refusal(reply)) {
+        step_move_slot_send(operation);
+        step_move_refused(slot, error);
+        return;
+    }
+    slot->has_uncounted |= error != NULL;
     if (error != NULL && strstr(error, "BUSYKEY") != NULL) {
         step_move_slot_send(operation);
         step_move_conflict(slot);

@@ -58,10 +58,15 @@ static void step_parts_write_state(struct operation *operation)
         const struct step_move *move = parts->list[i]->move;
         const char *source = step_node_name(operation, move->source);
         const char *target = step_node_name(operation, move->target);
+        char moved[40] = "keys may have moved";
+        if (move->open_keys > 0 || !move->has_uncounted)
+            snprintf(moved, sizeof moved, "%s%u key%s moved",
+                move->has_uncounted ? "at least " : "", move->open_keys,
+                move->open_keys == 1 ? "" : "s");
         if (!slot_set_is_empty(&move->open))
-            buffer_printf(&open, "; %s %s open: %s migrating, %s importing, %u key%s moved",
+            buffer_printf(&open, "; %s %s open: %s migrating, %s importing, %s",
                 format_slots(&move->open).text, slot_set_count(&move->open) == 1 ? "is" : "are",
-                source, target, move->open_keys, move->open_keys == 1 ? "" : "s");
+                source, target, moved);
         if (!slot_set_is_empty(&move->half_rolled_back))
             buffer_printf(&half, "; %s stayed on %s, but %s may still be in the importing state",
                 format_slots(&move->half_rolled_back).text, source, target);

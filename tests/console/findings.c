@@ -786,6 +786,15 @@ Test(console_findings, a_plan_warns_of_a_target_without_json)
     node_expect(source, "OK", "JSON.SET doc $ {}");
     cr_expect_eq(slotctl("%s", reshard), 0, "%s", slotctl_output);
     cr_expect(slotctl_printed("no JSON module"), "%s", slotctl_output);
+
+    /* MIGRATE moves the other keys, and its error doesn't say which one was refused. */
+    node_expect(source, "OK", "MSET {doc}1 1 {doc}2 2");
+    cr_expect_neq(
+        slotctl("-p %d reshard --range %lld --to %d --yes", node_port(source),
+            (long long)node_integer(source, "CLUSTER KEYSLOT doc"), node_port(cluster->nodes[1])),
+        0);
+    cr_expect(slotctl_printed("the value of \"doc\" (Bad data format)"), "%s", slotctl_output);
+    cr_expect(slotctl_printed("importing, 2 keys moved"), "%s", slotctl_output);
 }
 
 /* redis-server skips the JSON commands, so its offset is that of its primary. */
