@@ -95,7 +95,8 @@ static void backup_wait_for_replicas(struct backup *backup)
     client_run_until(backup->cli->client, backup_have_all_caught_up, backup, CATCH_UP_MS);
 }
 
-/* A replica that is connected may still lack keys, or follow an earlier process of its primary. */
+/* A replica that is connected may still lack keys, or follow an earlier process of its primary. With
+ * another implementation of JSON, or none, the same commands may have given it other data. */
 static int backup_choose_source(const struct backup *backup, const struct model *model, int primary)
 {
     struct recovery recovery = recovery_find(model, primary, MODEL_NOBODY);
@@ -106,7 +107,8 @@ static int backup_choose_source(const struct backup *backup, const struct model 
                   strcmp(replica->figures.replid, model->nodes[primary]->figures.replid) == 0 &&
                   replica->lag >= 0 && replica->lag < BEHIND_MAX &&
                   backup_has_caught_up(backup, replica) &&
-                  !model_node_lacks_json(replica, model->nodes[primary]);
+                  replica->figures.json == model->nodes[primary]->figures.json &&
+                  !replica->figures.has_rejected;
     return synced ? recovery.replica : primary;
 }
 
@@ -504,7 +506,8 @@ const struct cli_command backup_command = {
     .summary = "save the data of all shards as RDB files",
     .description =
         "Creates the directory DIR with one RDB file per shard and a manifest, backup.json. All "
-        "shards are copied at the same time, from replicas that are in sync if there are any. Each "
+        "shards are copied at the same time, from replicas that are in sync if there are any, "
+        "unless they have another implementation of JSON than their primary, or none. Each "
         "file is a point-in-time snapshot, but the snapshots of two shards may be seconds apart. "
         "The user must be allowed to run PSYNC and REPLCONF.\n"
         "If slots move during the backup, it starts over, up to three times. An existing backup is "

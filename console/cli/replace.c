@@ -9,6 +9,7 @@
 #include "console/client/client.h"
 #include "console/model/changes.h"
 #include "console/model/poll.h"
+#include "console/model/replica_json.h"
 #include "console/operation/operation_about.h"
 #include <stdio.h>
 
@@ -122,8 +123,17 @@ static int replace_all_steps(void *context)
 static int replace_check(struct replacement *replacement)
 {
     struct plan plan;
-    if (replace_has_reset(replacement) || replace_has_joined(replacement))
+    if (replace_has_reset(replacement))
         return CLI_DONE;
+    if (replace_has_joined(replacement)) {
+        const struct model *model = replacement->cli->model;
+        struct finding_text risk =
+            replica_json_describe(model, model_find_address(model, &replacement->address),
+                model_find_id(model, &replacement->old));
+        if (risk.text[0] != '\0')
+            cli_print(replacement->cli, "note: %s\n", risk.text);
+        return CLI_DONE;
+    }
     int code =
         add_plan_nodes(replacement->cli, &replacement->address, 1, replacement->old.text, &plan);
     if (code == CLI_DONE) {

@@ -10,6 +10,7 @@
 #include "console/client/secret_words.h"
 #include "console/model/changes.h"
 #include "console/model/guard.h"
+#include "console/model/replica_json.h"
 #include "console/operation/operation_about.h"
 #include "console/operation/started.h"
 #include <errno.h>
@@ -345,6 +346,29 @@ static int rolling_prepare_replacement(
     return code;
 }
 
+/* Each primary hands over to a replica, and each node may need a full sync after its restart. */
+static void rolling_note_json(struct cli *cli, const struct cli_nodes *nodes, const char *program)
+{
+    const struct model *model = cli->model;
+    bool has_documents = false;
+    for (int r = 0; r < (int)model->node_count; r++) {
+        const struct model_node *node = model->nodes[r];
+        int primary = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
+        bool is_involved = false;
+        for (size_t i = 0; i < nodes->count && primary != MODEL_NOBODY; i++)
+            is_involved |= node_id_equal(&nodes->items[i].id, &node->id) ||
+                           node_id_equal(&nodes->items[i].id, &node->primary);
+        has_documents |= is_involved && model->nodes[primary]->figures.json_used;
+        if (is_involved && replica_json_is_at_risk(node, model->nodes[primary]))
+            cli_print(cli, "note: %s\n", replica_json_describe(model, r, primary).text);
+    }
+    if (has_documents && program != NULL && strcmp(program, "slotd") != 0)
+        cli_print(cli,
+            "note: %s needs a module for the JSON documents, with which they may differ in content "
+            "and expiry; slotctl import --follow copies them exactly\n",
+            program);
+}
+
 static int rolling_check(struct cli *cli, const struct cli_arguments *arguments)
 {
     const char *program = arguments->values[ROLLING_TO];
@@ -364,6 +388,7 @@ static int rolling_run(struct cli *cli, const struct cli_arguments *arguments)
         code = rolling_prepare_replacement(cli, &nodes, arguments->values[ROLLING_TO]);
     if (code == CLI_DONE && nodes.count > 0) {
         rolling_sort(cli->model, &nodes);
+        rolling_note_json(cli, &nodes, arguments->values[ROLLING_TO]);
         for (size_t i = 0; i < nodes.count; i++) {
             char **words = rolling_words(arguments, &nodes.items[i]);
             rolling_announce(cli, &nodes.items[i], words, (size_t)arguments->count);

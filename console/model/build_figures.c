@@ -161,6 +161,15 @@ static bool build_has_module(struct bytes info, const char *name)
     return info.len > 0 && memmem(info.data, info.len, start, len) != NULL;
 }
 
+static enum model_json build_read_json(struct bytes info)
+{
+    struct bytes version;
+    return reply_field(info, "slotd_version", &version) ? MODEL_JSON_SLOTD
+           : build_has_module(info, "json")             ? MODEL_JSON_VALKEY
+           : build_has_module(info, "ReJSON")           ? MODEL_JSON_REDIS
+                                                        : MODEL_JSON_NONE;
+}
+
 void model_build_jobs(struct model_figures *figures, struct bytes text)
 {
     struct bytes value;
@@ -200,7 +209,7 @@ static void build_read_figures(struct bytes info, struct model_figures *figures)
             value.data);
     figures->json_used = reply_field_number(info, "json_used", 0) != 0;
     figures->has_rejected = reply_field_number(info, "unexpected_error_replies", 0) > 0;
-    figures->json_module = build_has_module(info, "ReJSON") || build_has_module(info, "json");
+    figures->json = build_read_json(info);
     figures->loading = reply_field_number(info, "loading", 0) != 0;
     /* If there is no size, it has only requested a full sync, which may be refused. */
     figures->syncing = reply_field_number(info, "master_sync_in_progress", 0) != 0 &&

@@ -194,14 +194,16 @@ static void findings_find_without_json(
         int primary = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
         if (primary == MODEL_NOBODY || !model_node_lacks_json(node, model->nodes[primary]))
             continue;
+        bool is_sure = model->nodes[primary]->figures.json_used;
         struct finding *finding = finding_add(findings, row, model, i,
-            "replica %s runs %s %s the JSON documents of its primary %s",
+            "replica %s runs %s %s the JSON documents of its primary %s%s",
             finding_node_name(model, i).text, node->figures.version,
-            node->figures.json_module
+            node->figures.json != MODEL_JSON_NONE
                 ? "and has rejected a replicated command, so it may lack changes to"
                 : "without JSON, so it doesn't have",
-            finding_node_name(model, primary).text);
-        finding_advise(finding, "replace it with a node that runs slotd: slotctl replace %s NEW",
+            finding_node_name(model, primary).text, is_sure ? "" : ", which may have some");
+        finding_advise(finding, "replace it with a node that %s: slotctl replace %s NEW",
+            is_sure ? "runs slotd" : "has the JSON module of its primary",
             finding_node_name(model, i).text);
     }
 }

@@ -1,6 +1,7 @@
 #include "console/model/guard.h"
 
 #include "console/model/format.h"
+#include "console/model/replica_json.h"
 #include <string.h>
 
 /* --- deleting the keys of a node --- */
@@ -169,14 +170,16 @@ static bool guard_check_overwrite(
 static bool guard_check_json(
     const struct model *model, int replica, int primary, struct error *error)
 {
-    return !model_node_lacks_json(model->nodes[replica], model->nodes[primary]) ||
-           model_node_is_lost(model->nodes[primary]) ||
-           error_set(error,
-               "the JSON documents of %s would be lost, because %s doesn't support their commands: "
-               "choose a "
-               "replica that runs slotd. If all documents have been deleted, restart the primary "
-               "first",
-               finding_node_name(model, primary).text, finding_node_name(model, replica).text);
+    const struct model_node *node = model->nodes[primary];
+    if (!model_node_lacks_json(model->nodes[replica], node) || model_node_is_lost(node))
+        return true;
+    return error_set(error, "the JSON documents of %s %s be lost: %s. Choose a replica that %s",
+        finding_node_name(model, primary).text, node->figures.json_used ? "would" : "may",
+        replica_json_describe(model, replica, primary).text,
+        node->figures.json_used
+            ? "runs slotd. If all documents have been deleted, restart the primary first"
+            : "has had the same module since its first sync. If there are no documents, run "
+              "CLUSTER FAILOVER on the replica");
 }
 
 static bool guard_check_hand_over(

@@ -3,6 +3,7 @@
 
 #include "console/model/build.h"
 #include "console/model/poll.h"
+#include "console/model/replica_json.h"
 
 struct model *model_new(struct client *client, const struct address *seeds, size_t seed_count,
     const struct model_options *options)
@@ -147,6 +148,15 @@ bool model_has_other_data(const struct model *model, const struct model_node *re
     return found;
 }
 
+/* 2: it has the JSON documents of its primary, if any; 1: they may differ; 0: it lacks them. */
+static int model_rank_json(const struct model *model, const struct model_node *replica)
+{
+    int primary = model_find_id(model, &replica->primary);
+    if (primary == MODEL_NOBODY || !replica_json_is_at_risk(replica, model->nodes[primary]))
+        return 2;
+    return model_node_lacks_json(replica, model->nodes[primary]) ? 0 : 1;
+}
+
 /* Whether replica a is a better candidate than b to take over from the primary. */
 static bool model_is_better_replica(
     const struct model *model, const struct model_node *a, const struct model_node *b)
@@ -161,6 +171,8 @@ static bool model_is_better_replica(
         return b_lacks;
     if (a->figures.link_up != b->figures.link_up)
         return a->figures.link_up;
+    if (a->figures.link_up && model_rank_json(model, a) != model_rank_json(model, b))
+        return model_rank_json(model, a) > model_rank_json(model, b);
     /* A replica that has never been connected may have the data and offset of another shard. */
     if ((a->figures.link_down_for >= 0) != (b->figures.link_down_for >= 0))
         return a->figures.link_down_for >= 0;

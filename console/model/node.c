@@ -74,10 +74,18 @@ bool model_node_is_slotd(const struct model_node *node)
     return strncmp(node->figures.version, "slotd ", 6) == 0;
 }
 
+bool model_node_may_have_json(const struct model_node *node)
+{
+    enum model_json json = node->figures.json;
+    return node->figures.json_used || json == MODEL_JSON_VALKEY || json == MODEL_JSON_REDIS;
+}
+
 bool model_node_lacks_json(const struct model_node *node, const struct model_node *other)
 {
-    return other->figures.json_used && node->figures.version[0] != '\0' &&
-           !model_node_is_slotd(node) && (!node->figures.json_module || node->figures.has_rejected);
+    if (!model_node_may_have_json(other) || node->figures.version[0] == '\0' ||
+        (model_node_is_slotd(node) && model_node_is_slotd(other)))
+        return false;
+    return node->figures.json == MODEL_JSON_NONE || node->figures.has_rejected;
 }
 
 bool model_node_reads(const struct model_node *node, const struct model_node *other)

@@ -59,6 +59,10 @@ struct model_history {
 float model_history_at(const struct model_history *history, unsigned ago);
 void model_history_add(struct model_history *history, double sample);
 
+/* The implementations of JSON. They share the format of documents, but the same command can have
+ * different effects. */
+enum model_json { MODEL_JSON_NONE, MODEL_JSON_SLOTD, MODEL_JSON_VALKEY, MODEL_JSON_REDIS };
+
 /* Figures from INFO; -1 if the node doesn't report one. */
 struct model_figures {
     int64_t keys, expires;                               /* of all databases */
@@ -92,7 +96,7 @@ struct model_figures {
     bool replica;
     bool link_up;           /* a replica is connected to its primary */
     bool json_used;         /* slotd: it has stored JSON documents since it started */
-    bool json_module;       /* Redis or Valkey: it has a module for them */
+    enum model_json json;   /* meaningless while `version` is empty */
     bool has_rejected;      /* since its start, a command from its primary has failed */
     int64_t link_down_for;  /* seconds; -1: it is up */
     int64_t link_idle;      /* seconds since the primary last sent something */
@@ -274,9 +278,12 @@ bool model_node_is_slotd(const struct model_node *node);
 /* Whether the node can read the data that the other one sends. It may be unable to if it is older,
  * if one is Redis and the other Valkey, or if it lacks JSON. */
 bool model_node_reads(const struct model_node *node, const struct model_node *other);
-/* Whether the other node has stored JSON documents, and the node is a server without JSON, or one
- * whose module may have rejected some of their commands. As a replica, it skips their commands, so
- * it appears to be in sync. */
+/* Whether it is slotd and has stored JSON documents, or has a JSON module: INFO doesn't show
+ * whether a module is in use. */
+bool model_node_may_have_json(const struct model_node *node);
+/* Whether the other node may have JSON documents, and the node is a server without JSON, or may
+ * have rejected some of their commands. As a replica, it skips these commands, so it appears to be
+ * in sync. */
 bool model_node_lacks_json(const struct model_node *node, const struct model_node *other);
 /* Whether it is Redis 7.0.12 to 7.2.1. Once the owner of a slot has not claimed it in a message,
  * these versions accept any node's claim to it, even after they have taken over the slot. */

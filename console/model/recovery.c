@@ -2,6 +2,7 @@
 
 #include "common/text.h"
 #include "console/model/format.h"
+#include "console/model/replica_json.h"
 #include "console/model/takeover.h"
 #include <stdlib.h>
 #include <string.h>
@@ -250,6 +251,24 @@ static bool recovery_was_ahead(const struct model_node *lost, const struct model
            known.offset > replica->figures.offset;
 }
 
+/* Whether the replica may not have the primary's JSON documents. If the primary has never answered
+ * this console, the other replicas show whether it had some. */
+static bool recovery_risks_json(const struct model *model, int primary, int replica)
+{
+    const struct model_node *node = model->nodes[primary];
+    if (replica == MODEL_NOBODY)
+        return false;
+    if (node->figures.version[0] != '\0')
+        return replica_json_is_at_risk(model->nodes[replica], node);
+    for (int i = 0; i < (int)model->node_count; i++) {
+        const struct model_node *other = model->nodes[i];
+        if (i != replica && other->replica && node_id_equal(&other->primary, &node->id) &&
+            replica_json_is_at_risk(model->nodes[replica], other))
+            return true;
+    }
+    return false;
+}
+
 struct recovery recovery_find(const struct model *model, int primary, int replica)
 {
     const struct model_node *node = model->nodes[primary];
@@ -288,7 +307,7 @@ struct recovery recovery_find(const struct model *model, int primary, int replic
     recovery.takes_over = recovery.copy != RECOVERY_NO_COPY && recovery.disk != RECOVERY_DISK_FULL;
     recovery.is_harmless =
         recovery.takes_over && recovery.has_ended && recovery.rival == MODEL_NOBODY &&
-        !recovery.lost_has_more &&
+        !recovery.lost_has_more && !recovery_risks_json(model, primary, recovery.replica) &&
         (recovery.copy == RECOVERY_FULL_COPY ? recovery.disk < RECOVERY_DISK_UNKNOWN
                                              : recovery.disk == RECOVERY_DISK_EMPTY);
     return recovery;
@@ -434,6 +453,9 @@ struct finding_text recovery_describe_loss(
     text_print(text.text, sizeof text.text, "%s; %s", copy.text,
         recovery->is_harmless ? "no other node has more" : loss);
     size_t len = strlen(text.text);
+    if (recovery_risks_json(model, primary, recovery->replica))
+        len += text_print(
+            text.text + len, sizeof text.text - len, "; JSON documents may be lost or differ");
     if (recovery->lost_has_more)
         recovery_describe_lost_replica(
             model, recovery->lost_replica, text.text + len, sizeof text.text - len);

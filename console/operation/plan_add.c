@@ -1,6 +1,7 @@
 /* Plans for adding nodes. A new node meets one member of the cluster; the others learn of it by
  * gossip. */
 #include "console/model/model.h"
+#include "console/model/replica_json.h"
 #include "console/operation/plan_build.h"
 #include "console/operation/plan_text.h"
 
@@ -103,7 +104,9 @@ static void plan_add_note_versions(
     const char *other = model->nodes[primary]->figures.version;
     for (size_t i = 0; i < count; i++) {
         int node = model_find_id(model, &plan->nodes[i].id);
-        if (!model_node_reads(model->nodes[node], model->nodes[primary]))
+        if (replica_json_is_at_risk(model->nodes[node], model->nodes[primary]))
+            plan_note(plan, "note: %s", replica_json_describe(model, node, primary).text);
+        else if (!model_node_reads(model->nodes[node], model->nodes[primary]))
             plan_note(plan,
                 "note: %s runs %s, and its primary runs %s: make sure that it can read the "
                 "primary's data format",

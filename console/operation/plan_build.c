@@ -291,25 +291,42 @@ static void plan_build_note_memory(struct plan *plan, const struct model *model)
     }
 }
 
+/* Warns if the node, which is the target of a move or one of its replicas, has no JSON. */
+static void plan_build_note_json_at(struct plan *plan, const struct model *model, int index, int to)
+{
+    const struct model_figures *figures = &model->nodes[index]->figures;
+    char note[300], name[64], target[64];
+    if (figures->version[0] == '\0' || figures->json != MODEL_JSON_NONE)
+        return;
+    model_node_name(model, index, name, sizeof name);
+    if (index == to)
+        snprintf(note, sizeof note,
+            "%s has no JSON module: if these slots have a JSON document, the move stops there, and "
+            "can't be finished or undone until you load a module or delete the document",
+            name);
+    else
+        snprintf(note, sizeof note,
+            "replica %s has no JSON module: a failover to it loses any JSON documents that move "
+            "to %s",
+            name, model_node_name(model, to, target, sizeof target));
+    if (strstr(plan->notes, note) == NULL)
+        plan_note(plan, "%s", note);
+}
+
 /* Only a scan of all keys would tell whether these slots have documents, so this is no error. */
 static void plan_build_note_json(struct plan *plan, const struct model *model)
 {
     for (size_t i = 0; i < plan->step_count; i++) {
         const struct plan_step *step = &plan->steps[i];
-        char note[300];
         if (step->kind != PLAN_MOVE)
             continue;
-        const struct plan_node *target = &plan->nodes[step->node];
-        const struct model_node *to = model->nodes[model_find_id(model, &target->id)];
+        int to = model_find_id(model, &plan->nodes[step->node].id);
         int from = model_find_id(model, &plan->nodes[step->peer].id);
-        if (to->figures.json_module || !model_node_lacks_json(to, model->nodes[from]))
+        if (!model_node_may_have_json(model->nodes[from]))
             continue;
-        snprintf(note, sizeof note,
-            "%s has no JSON module: the move will stop at the first JSON document, and its slot "
-            "will stay open until you load a module there or delete the document",
-            target->name);
-        if (strstr(plan->notes, note) == NULL)
-            plan_note(plan, "%s", note);
+        for (int n = 0; n < (int)model->node_count; n++)
+            if (plan_primary_of(model, n) == to)
+                plan_build_note_json_at(plan, model, n, to);
     }
 }
 

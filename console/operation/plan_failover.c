@@ -4,6 +4,7 @@
 #include "common/text.h"
 #include "console/model/format.h"
 #include "console/model/guard.h"
+#include "console/model/replica_json.h"
 #include "console/model/takeover.h"
 #include "console/operation/plan_build.h"
 #include "console/operation/plan_text.h"
@@ -80,10 +81,11 @@ static bool plan_failover_make(const struct model *model, int node, enum plan_fa
     plan_add_step(plan, PLAN_AGREE, PLAN_NO_NODE, PLAN_NO_NODE);
     plan_add_members(plan, model, false); /* all must agree at the end */
     if (mode == PLAN_FAILOVER_PLAIN) {
+        struct finding_text risk = replica_json_describe(model, replica, primary);
         plan_note(plan,
             "clients of %s are paused briefly until the replica has all writes, and are then "
-            "redirected; nothing is lost",
-            plan->nodes[from].name);
+            "redirected; %s",
+            plan->nodes[from].name, risk.text[0] != '\0' ? risk.text : "nothing is lost");
     } else {
         struct recovery recovery = recovery_find(model, primary, replica);
         plan->steps[0].copy = (int)recovery.copy;
@@ -95,7 +97,8 @@ static bool plan_failover_make(const struct model *model, int node, enum plan_fa
             mode == PLAN_FAILOVER_TAKEOVER
                 ? "; the other primaries don't vote, so two nodes may claim the slots for a while"
                 : "");
-        if (!model_node_is_lost(model->nodes[primary]) && !recovery_is_last_copy(model, replica))
+        if (!model_node_is_lost(model->nodes[primary]) && !recovery_is_last_copy(model, replica) &&
+            !replica_json_is_at_risk(model->nodes[replica], model->nodes[primary]))
             plan_note(plan, "%s is reachable: without --%s nothing would be lost",
                 plan->nodes[from].name, mode == PLAN_FAILOVER_TAKEOVER ? "takeover" : "force");
     }

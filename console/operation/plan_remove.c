@@ -2,6 +2,7 @@
 #include "common/slot.h"
 #include "console/model/guard.h"
 #include "console/model/open_slots.h"
+#include "console/model/replica_json.h"
 #include "console/operation/plan_build.h"
 #include "console/operation/plan_text.h"
 
@@ -36,6 +37,20 @@ static bool plan_remove_check_moves(const struct model *model, int index, struct
     return true;
 }
 
+/* The other replicas appear to be copies, too. */
+static void plan_remove_note_json(struct plan *plan, const struct model *model, int index)
+{
+    const struct model_node *node = model->nodes[index];
+    int primary = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
+    for (int i = 0; i < (int)model->node_count && primary != MODEL_NOBODY; i++) {
+        const struct model_node *other = model->nodes[i];
+        if (i != index && other->replica && node_id_equal(&other->primary, &node->primary) &&
+            replica_json_is_at_risk(other, model->nodes[primary]))
+            plan_note(plan, "of the remaining replicas, %s",
+                replica_json_describe(model, i, primary).text);
+    }
+}
+
 bool plan_remove(const struct model *model, int node, struct plan *plan, struct error *error)
 {
     char name[64];
@@ -61,6 +76,7 @@ bool plan_remove(const struct model *model, int node, struct plan *plan, struct 
                 model_node_name(model, (int)i, name, sizeof name));
         }
     }
+    plan_remove_note_json(plan, model, node);
     return true;
 }
 

@@ -127,6 +127,19 @@ Test(json_module, each_is_a_replica_of_the_other, LONG_TEST)
 }
 
 /* Valkey refuses atomic migrations while valkey-json is loaded. */
+Test(json_module, a_replica_with_the_other_implementation_is_no_source_of_a_backup, LONG_TEST)
+{
+    const char *member = "cluster-enabled yes\n";
+    struct node *primary = start(false, member), *replica = start(true, member);
+    node_expect(primary, "OK", "CLUSTER ADDSLOTSRANGE 0 16383");
+    int port = node_port(primary);
+    cr_assert_eq(slotctl("-p %d add %s --to %d --yes", port, node_address(replica), port), 0, "%s",
+        slotctl_output);
+    cr_expect_eq(slotctl("-p %d wait synced", port), 0, "%s", slotctl_output);
+    cr_expect_eq(slotctl("-p %d backup %s/copy", port, scratch_folder()), 0, "%s", slotctl_output);
+    cr_expect(slotctl_printed("from primary"), "%s", slotctl_output);
+}
+
 Test(json_module, slots_move_there_and_back, LONG_TEST)
 {
     struct node *other = start(true, "cluster-enabled yes\n");

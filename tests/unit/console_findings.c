@@ -154,12 +154,70 @@ Test(console_findings, a_replica_without_json_would_lose_documents)
     cr_expect_not_null(fake_cluster_finding(model, "replica-without-json"));
     cr_assert(!plan_failover(model, index, PLAN_FAILOVER_PLAIN, &plan, &error));
     cr_expect_not_null(strstr(error.text, "JSON documents"), "%s", error.text);
-    replica->figures.json_module = true;
+    replica->figures.json = MODEL_JSON_REDIS;
     fake_cluster_update(model);
     cr_expect_null(fake_cluster_finding(model, "replica-without-json"));
     replica->figures.has_rejected = true;
     fake_cluster_update(model);
     cr_expect_not_null(fake_cluster_finding(model, "replica-without-json"));
+}
+
+static int run_json(int port, enum model_json json)
+{
+    int index = fake_cluster_find(model, port);
+    struct model_figures *figures = &model->nodes[index]->figures;
+    strcpy(figures->version, json == MODEL_JSON_SLOTD ? "slotd 0.1.0" : "valkey 9.1.0");
+    figures->json = json;
+    fake_cluster_update(model);
+    return index;
+}
+
+Test(console_findings, info_shows_the_implementation_of_json)
+{
+    static const char *const infos[] = {
+        [MODEL_JSON_NONE] = "valkey_version:9.1.0\r\nmodule:name=lua,ver=1\r\n",
+        [MODEL_JSON_SLOTD] = "redis_version:8.0.0\r\nslotd_version:0.1.0\r\n",
+        [MODEL_JSON_VALKEY] = "valkey_version:9.1.0\r\nmodule:name=json,ver=10000\r\n",
+        [MODEL_JSON_REDIS] = "redis_version:8.0.0\r\nmodule:name=ReJSON,ver=80000\r\n",
+    };
+    int index = fake_cluster_add(model, "127.0.0.1", 7001);
+    for (unsigned json = 0; json < sizeof infos / sizeof *infos; json++) {
+        model_build_info(model, index, bytes_of(infos[json]), 1000 + json);
+        cr_expect_eq(model->nodes[index]->figures.json, json, "%s", infos[json]);
+    }
+}
+
+static void expect_note(bool is_planned, struct plan *plan, const char *part)
+{
+    cr_assert(is_planned, "%s", part);
+    cr_expect_not_null(strstr(plan->notes, part), "%s is not in: %s", part, plan->notes);
+    plan_free(plan);
+}
+
+Test(console_findings, a_primary_with_a_json_module_may_have_documents)
+{
+    struct plan plan;
+    struct error error;
+    fake_cluster_create(model, "0-5460", "10923-16383");
+    int primary = run_json(7001, MODEL_JSON_VALKEY), plain = run_json(7004, MODEL_JSON_NONE);
+    int other = run_json(7005, MODEL_JSON_VALKEY);
+    cr_expect_not_null(fake_cluster_finding(model, "replica-without-json"));
+    cr_assert(!plan_failover(model, plain, PLAN_FAILOVER_PLAIN, &plan, &error));
+    cr_expect_not_null(strstr(error.text, "may be lost"), "%s", error.text);
+    model->nodes[plain]->figures.offset = model->nodes[other]->figures.offset + 1;
+    expect_note(plan_failover(model, primary, PLAN_FAILOVER_PLAIN, &plan, &error), &plan,
+        "nothing is lost");
+    expect_note(plan_remove(model, other, &plan, &error), &plan, "7004 has no JSON module");
+
+    run_json(7005, MODEL_JSON_SLOTD);
+    expect_note(plan_failover(model, primary, PLAN_FAILOVER_PLAIN, &plan, &error), &plan,
+        "implement JSON differently");
+    expect_note(plan_failover(model, other, PLAN_FAILOVER_FORCE, &plan, &error), &plan,
+        "JSON documents may be lost or differ");
+
+    struct plan_reshard_request request = { .to = primary, .slots = 10 };
+    run_json(7002, MODEL_JSON_REDIS);
+    expect_note(plan_reshard(model, &request, &plan, &error), &plan, "7004 has no JSON module");
 }
 
 /* Its primary waits some seconds for more replicas, and only it says so. */

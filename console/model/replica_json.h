@@ -1,0 +1,14 @@
+/* Whether a replica has the JSON documents of its primary. Its offset doesn't tell: it receives the
+ * commands, and skips those that it doesn't know, or runs them in its own way. */
+#ifndef CONSOLE_MODEL_REPLICA_JSON_H
+#define CONSOLE_MODEL_REPLICA_JSON_H
+
+#include "console/model/model.h"
+
+/* Whether it lacks the documents that the primary may have, or may have different ones. */
+bool replica_json_is_at_risk(const struct model_node *replica, const struct model_node *primary);
+/* That risk, in a sentence; empty if there is none. Both are indexes in the model. The first node
+ * needn't be a replica yet, and the second may be another replica. */
+struct finding_text replica_json_describe(const struct model *model, int replica, int primary);
+
+#endif
