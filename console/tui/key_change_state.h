@@ -30,8 +30,8 @@ struct key_change {
     /* Of a JSON value: `text` without spaces, and the command, which refers to that. */
     struct buffer compact;
     struct document_change json;
-    struct buffer
-        outer; /* the text that the user has seen of the array element around it, or of the document that is deleted */
+    /* What the user has seen of the array element around it, or of the document to be deleted. */
+    struct buffer outer;
     key_change_done *done;
     void *context;
 };
