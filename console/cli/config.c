@@ -519,7 +519,8 @@ const struct cli_command config_command = {
         "set changes a directive on all nodes, or on none if any node rejects it or would "
         "no longer accept connections from slotctl. undo reverts the "
         "last set, or the last set of NAME, also in the configuration files if --rewrite has "
-        "written it there; passwords aren't stored, so they can't be reverted.",
+        "written it there; passwords aren't stored, so they can't be reverted. requirepass is "
+        "not set if ACL rules have given the default user other passwords.",
     .options = { [CONFIG_AT] = { "--at", "primaries|replicas|A,B",
                      "only these nodes (default all)" },
         [CONFIG_REWRITE] = { "--rewrite", NULL,

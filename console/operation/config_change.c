@@ -1,5 +1,5 @@
 /* Nodes are changed one at a time. If one refuses, the earlier ones are restored to their old
- * values. */
+ * values. For requirepass, all nodes are first checked for whether that would be possible. */
 #include "console/operation/config_change.h"
 
 #include "common/memory.h"
@@ -13,6 +13,8 @@
 #include "console/model/model.h"
 #include "console/model/poll.h"
 #include "console/operation/config_change_record.h"
+#include <openssl/sha.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -44,6 +46,11 @@ static void config_change_refused(struct config_change *change, const char *why)
     char before[sizeof change->error];
     memcpy(before, change->error, sizeof before);
     switch (change->phase) {
+    case CHECKING:
+        text_print(change->error, sizeof change->error, "nothing was changed: %s: %s", name, why);
+        change->phase = REVERTING;
+        change->next = change->count; /* there is no node to restore */
+        break;
     case CHANGING:
         text_print(change->error, sizeof change->error, "%s: %s; %s", name, why,
             change->undo        ? "nothing was undone"
@@ -94,6 +101,60 @@ static void config_change_on_trial(void *context, struct client_answer *answer)
     }
     client_node_free(change->trial);
     change->trial = NULL;
+    config_change_go_on(change);
+}
+
+/* Whether a list in the reply to ACL GETUSER has this item. Sets *count to the list's length. */
+static bool config_change_user_has(
+    const redisReply *user, const char *list, const char *item, size_t *count)
+{
+    struct bytes text;
+    *count = 0;
+    for (size_t i = 0; i + 1 < user->elements; i += 2) {
+        if (!reply_text(user->element[i], &text) || !bytes_is(text, list))
+            continue;
+        *count = user->element[i + 1]->elements;
+        for (size_t j = 0; j < *count; j++)
+            if (reply_text(user->element[i + 1]->element[j], &text) && bytes_is(text, item))
+                return true;
+    }
+    return false;
+}
+
+/* Whether the user has exactly the passwords that setting requirepass to this value gives it. */
+static bool config_change_is_password_of(const redisReply *user, const char *password)
+{
+    unsigned char digest[SHA256_DIGEST_LENGTH];
+    char hash[2 * sizeof digest + 1];
+    size_t count;
+    if (password[0] == '\0')
+        return config_change_user_has(user, "flags", "nopass", &count);
+    SHA256((const unsigned char *)password, strlen(password), digest);
+    for (size_t i = 0; i < sizeof digest; i++)
+        snprintf(&hash[2 * i], 3, "%02x", digest[i]);
+    return config_change_user_has(user, "passwords", hash, &count) && count == 1;
+}
+
+/* ACL rules change the passwords of the default user, but not the value of requirepass. Restoring
+ * that value would then remove the password, or bring back a revoked one. */
+static void config_change_on_default_user(void *context, struct client_answer *answer)
+{
+    struct config_change *change = context;
+    const json_t *old = json_object_get(change->from, change->nodes[change->next].id.text);
+    char why[300];
+    change->sent = NULL;
+    if (answer->error == NULL &&
+        config_change_is_password_of(answer->reply, json_string_value(old))) {
+        change->next++;
+    } else {
+        text_print(why, sizeof why,
+            "%s%.130s, so a failed change could not be rolled back; to set it anyway, use slotctl "
+            "call CONFIG SET",
+            answer->error != NULL ? "the passwords of the default user can't be read: " : "",
+            answer->error != NULL ? client_reason(answer->error)
+                                  : "ACL rules have set the passwords of the default user");
+        config_change_refused(change, why);
+    }
     config_change_go_on(change);
 }
 
@@ -166,6 +227,11 @@ static struct client_node *config_change_connection(struct config_change *change
 static void config_change_send(struct config_change *change, const char *value)
 {
     struct client_node *node = config_change_connection(change);
+    if (change->phase == CHECKING) {
+        change->sent = client_node_send_words(
+            node, 0, config_change_on_default_user, change, "ACL", "GETUSER", "default", NULL);
+        return;
+    }
     if (change->phase == CHANGING)
         change->read = client_node_send_words(
             node, 0, config_change_on_read, change, "CONFIG", "GET", change->directive, NULL);
@@ -189,8 +255,8 @@ static void config_change_go_on(struct config_change *change)
         }
         change->next += change->phase == REVERTING ? (size_t)-1 : 1;
     }
-    if (change->phase == CHANGING && change->rewrite) {
-        change->phase = REWRITING;
+    if (change->phase == CHECKING || (change->phase == CHANGING && change->rewrite)) {
+        change->phase = change->phase == CHECKING ? CHANGING : REWRITING;
         change->next = 0;
         config_change_go_on(change);
         return;
@@ -292,6 +358,7 @@ struct config_change *config_change_start(struct client *client,
     change->count = request->count;
     change->rewrite = request->rewrite;
     change->undo = request->undo;
+    change->phase = strcmp(request->directive, "requirepass") == 0 ? CHECKING : CHANGING;
     change->client = client;
     change->model = request->model;
     change->done = done;

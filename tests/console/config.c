@@ -112,6 +112,33 @@ static void changes_of_passwords_are_not_skipped(void)
 
 TEST_BOTH(console_config, changes_of_passwords_are_not_skipped)
 
+/* A rollback to the value of requirepass would remove the password, or restore a revoked one. */
+static void passwords_of_acl_rules_survive(void)
+{
+    static const char *const rows[][2] = { { "", "resetpass" }, { "revoked", "resetpass" },
+        { "second", "on" } };
+    struct cluster *cluster = cluster_start(2, 0, "");
+    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+        for (int n = 0; n < 2; n++) {
+            node_expect(cluster->nodes[n], "OK", "CONFIG SET requirepass %s", rows[i][0]);
+            node_expect(cluster->nodes[n], "OK", "ACL SETUSER default %s >current", rows[i][1]);
+        }
+        cr_expect_eq(slotctl("-p %d -a current --yes config set requirepass new",
+                         cluster_first_port(cluster)),
+            1, "%s", slotctl_output);
+        cr_expect(slotctl_printed("ACL rules have set"), "%s", slotctl_output);
+        for (int n = 0; n < 2; n++)
+            node_expect(cluster->nodes[n], "OK", "AUTH current");
+    }
+    for (int n = 0; n < 2; n++)
+        node_expect(cluster->nodes[n], "OK", "CONFIG SET requirepass current");
+    cr_expect_eq(
+        slotctl("-p %d -a current --yes config set requirepass new", cluster_first_port(cluster)),
+        0, "%s", slotctl_output);
+}
+
+TEST_BOTH(console_config, passwords_of_acl_rules_survive)
+
 /* The node may have the new value, so this is the change to undo, and not the one before it. */
 Test(console_config, a_change_without_a_reply_can_be_undone)
 {
