@@ -171,7 +171,8 @@ static void config_change_on_read(void *context, struct client_answer *answer)
     json_t *value = json_stringn(text.data, text.len);
     if (value != NULL && !json_equal(value, json_object_get(change->from, id))) {
         json_object_set(change->from, id, value);
-        if (!change->undo && !change->continues && !secret_words_is_directive(change->directive))
+        if (!change->undo && !secret_words_is_directive(change->directive) &&
+            !(change->continues && config_change_is_new_value(change, id)))
             config_change_correct_old_value(change, id, value);
     }
     json_decref(value);

@@ -61,6 +61,9 @@ json_t *config_change_last(const struct config_node *nodes, size_t count, struct
 /* The same for one directive. */
 json_t *config_change_last_of(
     const struct config_node *nodes, size_t count, const char *directive, struct error *error);
+/* Forgets the unfinished change with these old values, which someone has restored by other means.
+ * It is kept if a configuration file may have the new value, or if the records can't be written. */
+void config_change_forget_unfinished(const char *directive, const json_t *values);
 
 /* Whether nodes have different values on purpose: their addresses, ports and files. */
 bool config_change_is_own(const char *directive);

@@ -1,6 +1,7 @@
 /* The records are a list in one file, oldest first; config_change_last describes their members. */
 #include "console/operation/config_change_record.h"
 
+#include "common/number.h"
 #include "console/client/client.h"
 #include "console/client/secret_words.h"
 #include "console/operation/state_file.h"
@@ -119,8 +120,21 @@ static json_t *config_change_addresses(const struct config_change *change)
     return addresses;
 }
 
+bool config_change_is_new_value(const struct config_change *change, const char *id)
+{
+    const char *has = json_string_value(json_object_get(change->from, id));
+    const char *wanted = json_string_value(json_object_get(change->to, id));
+    int64_t size, wanted_size;
+    if (has == NULL || wanted == NULL)
+        return false;
+    return strcmp(has, wanted) == 0 ||
+           (number_parse_size(bytes_of(has), &size) &&
+               number_parse_size(bytes_of(wanted), &wanted_size) && size == wanted_size);
+}
+
 /* Takes the record of the last change of the directive out of the list, if that was an unfinished
- * attempt at this one: a second record would have the new value as the old one. NULL: it wasn't. */
+ * attempt at this one: a second record would have the new value as the old one. NULL: it wasn't,
+ * or a node has been given a third value since, which is the one that undo must restore. */
 static json_t *config_change_take_unfinished(const struct config_change *change, json_t *all)
 {
     size_t i = json_array_size(all);
@@ -137,6 +151,9 @@ static json_t *config_change_take_unfinished(const struct config_change *change,
     json_object_foreach(values, id, value)
     {
         if (!json_equal(json_object_get(change->to, id), json_object_get(kept, "unfinished")))
+            return NULL;
+        if (!json_equal(json_object_get(change->from, id), value) &&
+            !config_change_is_new_value(change, id))
             return NULL;
     }
     json_incref(kept);
@@ -215,6 +232,25 @@ bool config_change_forget(const struct config_change *change, struct error *erro
     }
     config_change_close(all, lock);
     return done;
+}
+
+void config_change_forget_unfinished(const char *directive, const json_t *values)
+{
+    struct error error;
+    int lock;
+    json_t *all = config_change_open(&lock, &error);
+    for (size_t i = json_array_size(all); i-- > 0;) {
+        const json_t *kept = json_array_get(all, i);
+        if (config_change_is_valid(kept) && json_object_get(kept, "unfinished") != NULL &&
+            !json_is_true(json_object_get(kept, "rewritten")) &&
+            strcmp(json_string_value(json_object_get(kept, "name")), directive) == 0 &&
+            json_equal(json_object_get(kept, "values"), values)) {
+            json_array_remove(all, i);
+            state_file_write(config_change_file, all, &error);
+            break;
+        }
+    }
+    config_change_close(all, lock);
 }
 
 void config_change_mark_finished(const struct config_change *change)

@@ -31,6 +31,9 @@ struct config_change {
     void *context;
 };
 
+/* Whether the node's value in `from` is the one in `to` already. Of the ways in which a node may
+ * spell it differently, only sizes are recognized. */
+bool config_change_is_new_value(const struct config_change *change, const char *id);
 /* Records the old values before the first node is changed; sets `undone` and `continues`. */
 bool config_change_keep(struct config_change *change, struct error *error);
 /* Forgets a change that was taken back, or has failed. It is kept for the nodes that were left

@@ -3,6 +3,7 @@
 #include "console/model/format.h"
 #include "console/model/model.h"
 #include "console/model/poll.h"
+#include "console/operation/config_change.h"
 #include "console/operation/operation_about.h"
 
 /* An operation that has had no effect yet isn't undone, but still to be done. A directive that all
@@ -19,6 +20,15 @@ static bool interrupted_is_undone(const struct operation_entry *entry, const str
 {
     return interrupted_may_be_undone(entry, model) &&
            operation_about_is_as_before(entry->about, model);
+}
+
+static void interrupted_forget(const struct operation_entry *entry)
+{
+    struct error error;
+    void *before = json_object_iter(json_object_get(entry->about, "before"));
+    if (operation_file_remove(entry->number, &error) && before != NULL)
+        config_change_forget_unfinished(
+            json_object_iter_key(before), json_object_iter_value(before));
 }
 
 void interrupted_forget_undone(struct model *model)
@@ -38,7 +48,7 @@ void interrupted_forget_undone(struct model *model)
     if (any && model_poll_refresh(model, &error)) /* older answers may predate the operation */
         for (size_t i = 0; i < entries.count; i++)
             if (interrupted_is_undone(&entries.items[i], model))
-                operation_file_remove(entries.items[i].number, &error);
+                interrupted_forget(&entries.items[i]);
     operation_file_free_all(&entries);
 }
 

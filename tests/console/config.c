@@ -203,7 +203,22 @@ Test(console_config, a_change_that_was_undone_by_hand_is_forgotten)
         slotctl("-p %d %s", port, i == 0 ? "resume" : "check");
         slotctl("resume --all");
         cr_expect(slotctl_printed("no operation was interrupted"), "%s", slotctl_output);
+        cr_expect_eq(slotctl("-p %d --yes config undo", port), 1, "%s", slotctl_output);
     }
+}
+
+Test(console_config, undo_restores_no_value_from_before_an_abandoned_change)
+{
+    struct node *node = node_start_owner("maxmemory 80000000\n");
+    const char *config = scratch_printf("-p %d --yes config", node_port(node));
+    node_expect(node, "OK", "ACL SETUSER default -config|rewrite");
+    cr_assert_eq(slotctl("%s set maxmemory 200mb --rewrite", config), 1, "%s", slotctl_output);
+    node_expect(node, "OK", "CONFIG SET maxmemory 100000000");
+    cr_assert_eq(slotctl("%s set maxmemory 200mb --rewrite", config), 1, "%s", slotctl_output);
+    /* This finishes the second change, although the node reports the value in bytes. */
+    cr_assert_eq(slotctl("%s set maxmemory 200mb", config), 0, "%s", slotctl_output);
+    cr_assert_eq(slotctl("%s undo", config), 0, "%s", slotctl_output);
+    node_expect(node, "[maxmemory, 100000000]", "CONFIG GET maxmemory");
 }
 
 Test(console_config, no_change_locks_slotctl_out)
