@@ -1,8 +1,8 @@
 /* The global options, one row each. */
 #include "console/cli/cli_options.h"
 #include "common/number.h"
-#include "common/words.h"
 #include "console/cli/cli_password.h"
+#include "console/client/shell_words.h"
 #include "console/client/uri.h"
 #include <math.h>
 #include <stdio.h>
@@ -401,10 +401,10 @@ void cli_options_remember(struct cli_options *options, const char *word, const c
     size_t before = strlen(again);
     struct buffer text = { 0 };
     buffer_append_char(&text, ' ');
-    words_quote(&text, bytes_of(word));
+    shell_words_quote(&text, bytes_of(word));
     if (value != NULL) {
         buffer_append_char(&text, ' ');
-        words_quote(&text, bytes_of(value));
+        shell_words_quote(&text, bytes_of(value));
     }
     buffer_terminate(&text);
     /* Given twice, an option must leave the bytes unchanged: see cli_same_connection. */

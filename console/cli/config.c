@@ -288,7 +288,7 @@ static json_t *config_about(const struct config_request *request)
     json_t *to;
     json_object_foreach((json_t *)request->to, id, to)
     {
-        value = secret ? "*" : json_string_value(to);
+        value = secret ? SECRET_WORDS_PLACEHOLDER : json_string_value(to);
         buffer_printf(&at, "%s%s", at.len > 0 ? "," : " --at ", id);
         json_array_append_new(ids, json_string(id));
     }

@@ -18,6 +18,7 @@
 #include "console/client/node.h"
 #include "console/client/reply.h"
 #include "console/client/resolve.h"
+#include "console/client/secret_words.h"
 #include "console/client/uri.h"
 #include "console/model/format.h"
 #include "console/model/view.h"
@@ -567,7 +568,7 @@ static json_t *import_about(const struct import *import)
     buffer_append_text(&line, "import ");
     bool secret = scheme != NULL && at != NULL;
     if (secret) {
-        buffer_printf(&line, "%.*s*", (int)(scheme + 3 - name), name);
+        buffer_printf(&line, "%.*s" SECRET_WORDS_PLACEHOLDER, (int)(scheme + 3 - name), name);
         name = at;
     }
     words_quote(&line, bytes_of(name));

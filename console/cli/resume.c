@@ -6,6 +6,8 @@
 #include "console/cli/batch.h"
 #include "console/client/client.h"
 #include "console/client/read_only.h"
+#include "console/client/secret_words.h"
+#include "console/client/shell_words.h"
 #include "console/model/format.h"
 #include "console/operation/interrupted.h"
 #include "console/operation/operation_about.h"
@@ -103,10 +105,15 @@ static int resume_list(struct cli *cli, const struct operation_entries *entries)
 static int resume_ask_for_password(struct cli *cli, const char *line)
 {
     const struct model_node *node = cli->model->nodes[model_any_node(cli->model)];
-    cli_announce(cli, "%s %s", client_command(cli->client, &node->address).text, line);
+    struct buffer words = { 0 };
+    if (!shell_words_from_line(&words, line))
+        return cli_fail(cli, CLI_PROBLEM, "slotctl can't finish this operation");
+    cli_announce(cli, "%s%.*s", client_command(cli->client, &node->address).text, (int)words.len,
+        words.data);
+    buffer_free(&words);
     return cli_fail(cli, CLI_PROBLEM,
         "slotctl doesn't store passwords: to finish this operation, run the command above "
-        "yourself, with what you had typed in place of each *");
+        "yourself, with what you had typed in place of each " SECRET_WORDS_PLACEHOLDER);
 }
 
 static int resume_run_lines(struct cli *cli, const struct operation_entry *entry, bool back)
@@ -223,7 +230,8 @@ static const struct cli_field resume_fields[] = {
         "for each: number, state (running, interrupted, failed or cancelled), operation, summary, "
         "text (the error), host and pid of the slotctl that ran it, started and changed (Unix time "
         "in milliseconds), slots_done, slots_total, keys_done, the commands that continue or undo "
-        "it, lacks_password if they have * in place of one, and the slots and nodes that it uses "
+        "it, lacks_password if they have SECRET in place of one, and the slots and nodes that it "
+        "uses "
         "and changes" },
     { "commands", "with NUMBER: number of commands that were run" },
     { "failed", "number of commands that failed" },

@@ -2,12 +2,14 @@
  * A primary first hands over to a replica, and the next node's turn comes when all replicas are in
  * sync. */
 #include "common/memory.h"
+#include "common/words.h"
 #include "console/cli/cli_nodes.h"
 #include "console/cli/cli_plan.h"
 #include "console/cli/rolling_to.h"
 #include "console/cli/wait.h"
 #include "console/client/client.h"
 #include "console/client/secret_words.h"
+#include "console/client/shell_words.h"
 #include "console/model/changes.h"
 #include "console/model/guard.h"
 #include "console/model/replica_json.h"
@@ -64,12 +66,13 @@ static void rolling_free_words(char **words)
 }
 
 /* Appends the words without their passwords. Returns whether they have any. */
-static bool rolling_write_command(char *const *words, size_t count, struct buffer *out)
+static bool rolling_write_command(char *const *words, size_t count,
+    void (*quote)(struct buffer *out, struct bytes word), struct buffer *out)
 {
     struct bytes *all = memory_alloc(count * sizeof *all);
     for (size_t i = 0; i < count; i++)
         all[i] = bytes_of(words[i]);
-    bool secret = secret_words_write(all, count, out);
+    bool secret = secret_words_write(all, count, quote, out);
     free(all);
     return secret;
 }
@@ -78,7 +81,7 @@ static void rolling_announce(
     struct cli *cli, const struct cli_node *node, char **words, size_t count)
 {
     struct buffer line = { 0 };
-    rolling_write_command(words, count, &line);
+    rolling_write_command(words, count, shell_words_quote, &line);
     cli_announce(cli, "%s: %.*s", node->name, (int)line.len, line.data);
     buffer_free(&line);
 }
@@ -245,7 +248,8 @@ static json_t *rolling_about(
         json_array_append_new(changes, json_string(nodes->items[i].id.text));
     }
     buffer_append_char(&line, ' ');
-    bool secret = rolling_write_command(arguments->words, (size_t)arguments->count, &line);
+    bool secret =
+        rolling_write_command(arguments->words, (size_t)arguments->count, words_quote, &line);
     buffer_terminate(&line);
     snprintf(
         summary, sizeof summary, "run a command for each node, with %zu left", nodes->count - done);

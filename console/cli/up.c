@@ -1,11 +1,11 @@
 /* up: starts nodes on this machine and makes them a cluster. It first checks what is already
  * running, so running the command twice does no harm. */
 #include "console/cli/up.h"
-#include "common/words.h"
 #include "console/cli/cli_plan.h"
 #include "console/cli/create.h"
 #include "console/cli/wait.h"
 #include "console/client/client.h"
+#include "console/client/shell_words.h"
 #include "console/model/poll.h"
 #include "console/operation/local.h"
 #include <stdio.h>
@@ -92,7 +92,7 @@ static int up_read(struct up *up, const struct cli_arguments *arguments)
     if (code != CLI_DONE)
         return code;
     struct buffer dir = { 0 };
-    words_quote(&dir, bytes_of(up->dir));
+    shell_words_quote(&dir, bytes_of(up->dir));
     snprintf(up->down, sizeof up->down, "slotctl down --dir %.*s",
         BYTES_SHOWN(buffer_bytes(&dir), LOCAL_PATH_MAX));
     buffer_free(&dir);

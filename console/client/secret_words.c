@@ -1,7 +1,6 @@
 #include "console/client/secret_words.h"
 
 #include "common/number.h"
-#include "common/words.h"
 #include <ctype.h>
 
 bool secret_words_is_directive(const char *directive)
@@ -125,13 +124,14 @@ bool secret_words_is_hidden(const struct bytes *words, size_t at)
            secret_words_is_in_script(word);
 }
 
-bool secret_words_write(const struct bytes *words, size_t count, struct buffer *out)
+bool secret_words_write(const struct bytes *words, size_t count,
+    void (*quote)(struct buffer *out, struct bytes word), struct buffer *out)
 {
     bool any = false;
     for (size_t i = 0; i < count; i++) {
         bool hidden = secret_words_is_hidden(words, i);
         buffer_append_text(out, i > 0 ? " " : "");
-        words_quote(out, hidden ? BYTES("*") : words[i]);
+        quote(out, hidden ? BYTES(SECRET_WORDS_PLACEHOLDER) : words[i]);
         any |= hidden;
     }
     return any;

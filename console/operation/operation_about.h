@@ -24,8 +24,8 @@ json_t *operation_about_plan(const struct plan *plan);
  * reach. Takes ownership of them. */
 json_t *operation_about_command(const char *name, const char *summary, json_t *lines, json_t *back,
     json_t *changes, json_t *steps);
-/* Notes that the command in "continue" has * in place of a password, so that only the user can run
- * it: "lacks_password": true. Returns `about`. */
+/* Notes that the command in "continue" has SECRET in place of a password, so that only the user
+ * can run it: "lacks_password": true. Returns `about`. */
 json_t *operation_about_without_password(json_t *about);
 /* Whether it has all members, with the right types. */
 bool operation_about_is_valid(const json_t *about);

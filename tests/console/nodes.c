@@ -303,11 +303,11 @@ static void rolling_command_meets_only_replicas(void)
     cr_expect_not(slotctl_printed("sesame"), "%s", slotctl_output);
     cr_expect(slotctl_printed(scratch_printf("--at %d", port)), "%s", slotctl_output);
     json_decref(slotctl_json(0, "-p %d resume", port));
-    cr_expect(slotctl_printed("false -a *"), "%s", slotctl_output);
+    cr_expect(slotctl_printed("false -a SECRET"), "%s", slotctl_output);
     cr_expect_eq(shell_run(SLOTCTL_LIMIT_MS, NULL, "grep -r sesame $XDG_STATE_HOME/slotctl"), 1);
     cr_expect_eq(slotctl("-p %d --yes resume 1", port), 1, "%s", slotctl_output);
-    cr_expect(slotctl_printed("false -a *\n") && slotctl_printed("doesn't store passwords"), "%s",
-        slotctl_output);
+    cr_expect(slotctl_printed("false -a SECRET\n") && slotctl_printed("doesn't store passwords"),
+        "%s", slotctl_output);
 
     /* All of them have changed their role. */
     struct node *primary = cluster->nodes[5], *replica = cluster_replica_of(cluster, primary);
