@@ -1,7 +1,10 @@
 #include "console/client/secret_words.h"
 
+#include "common/memory.h"
 #include "common/number.h"
 #include <ctype.h>
+#include <stdlib.h>
+#include <strings.h>
 
 bool secret_words_is_directive(const char *directive)
 {
@@ -15,7 +18,8 @@ bool secret_words_is_directive(const char *directive)
 static bool secret_words_is_name(struct bytes word)
 {
     char name[64];
-    if (word.len >= sizeof name || bytes_start_with(word, BYTES("--password-")))
+    if (word.len == 0 || word.len >= sizeof name || memchr(word.data, '=', word.len) != NULL ||
+        bytes_start_with(word, BYTES("--password-")))
         return false;
     if (bytes_start_with(word, BYTES("-")) && !bytes_start_with(word, BYTES("--")))
         return bytes_is(word, "-a");
@@ -95,18 +99,25 @@ static bool secret_words_has_login(struct bytes word)
     return word.len > 0 && memchr(word.data, '@', word.len) != NULL && secret_words_is_login(word);
 }
 
+/* Takes the next word off a shell command, ignoring its quotes. The word may be empty. */
+static struct bytes secret_words_cut(struct bytes *script)
+{
+    size_t len = 0;
+    while (len < script->len && strchr(" \t\n'\"", script->data[len]) == NULL)
+        len++;
+    struct bytes word = { script->data, len };
+    size_t used = len + (len < script->len);
+    *script = (struct bytes){ script->data + used, script->len - used };
+    return word;
+}
+
 /* A word with blanks may be a command for a shell, in which >word is a redirection. */
 static bool secret_words_is_in_script(struct bytes script)
 {
     struct bytes before = BYTES("");
     while (script.len > 0) {
-        size_t len = 0;
-        while (len < script.len && strchr(" \t\n'\"", script.data[len]) == NULL)
-            len++;
-        struct bytes word = { script.data, len };
-        size_t used = len + (len < script.len);
-        script = (struct bytes){ script.data + used, script.len - used };
-        if (len == 0)
+        struct bytes word = secret_words_cut(&script);
+        if (word.len == 0)
             continue;
         if (secret_words_is_name(before) || bytes_is(before, "SETUSER") ||
             secret_words_is_joined(word) || secret_words_has_login(word))
@@ -116,24 +127,130 @@ static bool secret_words_is_in_script(struct bytes script)
     return false;
 }
 
+static bool secret_words_is_program(struct bytes word, const char *name)
+{
+    const char *slash = word.len > 0 ? memrchr(word.data, '/', word.len) : NULL;
+    size_t folder = slash != NULL ? (size_t)(slash + 1 - word.data) : 0;
+    return bytes_is((struct bytes){ word.data + folder, word.len - folder }, name);
+}
+
+/* The password of sshpass: -p WORD or -pWORD, perhaps after other options. */
+static bool secret_words_is_of_sshpass(const struct bytes *words, size_t at)
+{
+    size_t first = at;
+    while (first > 0 && bytes_start_with(words[first - 1], BYTES("-")))
+        first--;
+    return first > 0 && secret_words_is_program(words[first - 1], "sshpass") &&
+           (bytes_is(words[at - 1], "-p") ||
+               (words[at].len > 2 && bytes_start_with(words[at], BYTES("-p"))));
+}
+
 bool secret_words_is_hidden(const struct bytes *words, size_t at)
 {
-    bool of_sshpass = at > 1 && bytes_is(words[at - 2], "sshpass") && bytes_is(words[at - 1], "-p");
     struct bytes word = words[at];
-    return secret_words_has(words, at) || of_sshpass || secret_words_has_login(word) ||
-           secret_words_is_in_script(word);
+    return secret_words_has(words, at) || secret_words_is_of_sshpass(words, at) ||
+           secret_words_has_login(word) || secret_words_is_in_script(word);
+}
+
+/* --- commands that the user confirms --- */
+
+/* Such a command should be shown in full. So the words that only look like the name of a password
+ * are blanked out in a copy, to which the rules above are applied. For a program that isn't known,
+ * those rules stay as they are. */
+
+struct secret_scan {
+    struct bytes before; /* the previous word */
+    bool in_tool;        /* a known tool was named, and nothing since that may talk to a node */
+    bool at_options;     /* only options have followed its name */
+};
+
+static bool secret_words_is_tool(struct bytes word)
+{
+    static const char *const tools[] = { "cp", "docker", "grep", "helm", "journalctl", "kubectl",
+        "ls", "pgrep", "podman", "ps", "rsync", "scp", "service", "ssh", "systemctl", "tar",
+        "tee" };
+    for (size_t i = 0; i < sizeof tools / sizeof *tools; i++)
+        if (secret_words_is_program(word, tools[i]))
+            return true;
+    return false;
+}
+
+/* Whether the word contains one of the parts, which are separated by spaces. Ignores case. */
+static bool secret_words_contains(struct bytes word, const char *parts)
+{
+    for (struct bytes rest = bytes_of(parts); rest.len > 0;) {
+        struct bytes part = bytes_cut(&rest, ' ');
+        for (size_t i = 0; i + part.len <= word.len; i++)
+            if (strncasecmp(word.data + i, part.data, part.len) == 0)
+                return true;
+    }
+    return false;
+}
+
+static bool secret_words_is_harmless(const struct secret_scan *scan, struct bytes word)
+{
+    if (!scan->in_tool || secret_words_has_login(word))
+        return false;
+    if (bytes_start_with(word, BYTES("-a")))
+        return scan->at_options;
+    if (secret_words_contains(word, "authentication= authentications=")) /* options of ssh */
+        return true;
+    if (bytes_is(word, "auth")) /* as the value of an option, it isn't the command */
+        return word.data[0] == 'a' && bytes_start_with(scan->before, BYTES("-"));
+    /* A redirection, or the name of a host, user or service, such as compass or oauth. */
+    return word.data[0] == '>' ||
+           (secret_words_is_name(word) && word.data[0] != '-' && !bytes_is(word, "pass") &&
+               !secret_words_contains(word,
+                   "/ ; & | ( ` \\ passw passphrase -pass _pass sshpass requirepass masterauth "
+                   "primaryauth"));
+}
+
+/* Blanks out the harmless words of one argument in `copy`, which has the same bytes. */
+static void secret_words_blank(struct secret_scan *scan, struct bytes argument, char *copy)
+{
+    for (struct bytes rest = argument; rest.len > 0;) {
+        struct bytes word = secret_words_cut(&rest);
+        if (word.len == 0)
+            continue;
+        if (secret_words_is_harmless(scan, word))
+            memset(copy + (word.data - argument.data), 'x', word.len);
+        /* In "redis-cli -h docker -a word", docker is a host. In "sh -c", a program follows. */
+        if (secret_words_is_tool(word) &&
+            (!bytes_start_with(scan->before, BYTES("-")) || bytes_is(scan->before, "-c")))
+            scan->in_tool = scan->at_options = true;
+        else if (secret_words_contains(word, "-cli slotctl setuser echo printf") ||
+                 bytes_is(word, "config"))
+            scan->in_tool = false;
+        else if (word.data[0] != '-')
+            scan->at_options = false;
+        scan->before = word;
+    }
 }
 
 bool secret_words_write(const struct bytes *words, size_t count,
     void (*quote)(struct buffer *out, struct bytes word), struct buffer *out)
 {
+    struct secret_scan scan = { .before = BYTES("") };
+    struct bytes *blanked = memory_alloc(count * sizeof *blanked);
     bool any = false;
     for (size_t i = 0; i < count; i++) {
-        bool hidden = secret_words_is_hidden(words, i);
+        char *copy = memory_copy(words[i].data, words[i].len);
+        secret_words_blank(&scan, words[i], copy);
+        blanked[i] = (struct bytes){ copy, words[i].len };
+        bool hidden = secret_words_is_of_sshpass(words, i);
+        bool is_option_of_sshpass = i > 0 && secret_words_is_program(words[i - 1], "sshpass") &&
+                                    bytes_start_with(words[i], BYTES("-"));
+        if (hidden) /* this password isn't the name of another one */
+            memset(copy, 'x', words[i].len);
+        else if (!is_option_of_sshpass)
+            hidden = secret_words_is_hidden(blanked, i);
         buffer_append_text(out, i > 0 ? " " : "");
         quote(out, hidden ? BYTES(SECRET_WORDS_PLACEHOLDER) : words[i]);
         any |= hidden;
     }
+    for (size_t i = 0; i < count; i++)
+        free((char *)blanked[i].data);
+    free(blanked);
     return any;
 }
 

@@ -17,7 +17,8 @@ bool secret_words_has(const struct bytes *words, size_t at);
  * REDISCLI_AUTH=WORD, USER:WORD@HOST, and a shell command that has any of these. */
 bool secret_words_is_hidden(const struct bytes *words, size_t at);
 /* Appends the words as a command line, with the placeholder for those that are hidden. Returns
- * whether any is. `quote` is words_quote or shell_words_quote. */
+ * whether any is. The options of well-known tools, as in cp -a, are not taken for passwords.
+ * `quote` is words_quote or shell_words_quote. */
 bool secret_words_write(const struct bytes *words, size_t count,
     void (*quote)(struct buffer *out, struct bytes word), struct buffer *out);
 /* Replaces by * what an error message repeats of those words that may be or contain a password. The

@@ -50,6 +50,41 @@ Test(console_secret_words, passwords_are_found)
     }
 }
 
+Test(console_secret_words, a_command_to_confirm_loses_only_its_passwords)
+{
+    static const char *const rows[][2] = {
+        /* NULL: all is shown */
+        { "kubectl -n auth delete pod a", NULL },
+        { "ssh a \"cp -a /data /old && systemctl restart redis\"", NULL },
+        { "ssh -o PasswordAuthentication=no -l compass a restart >log", NULL },
+        { "docker compose -p oauth restart a", NULL },
+        { "rsync -avz a b", NULL },
+        { "sh -c \"cp -a b c\"", NULL },
+        { "sshpass -p compass ssh a", "sshpass -p SECRET ssh a" },
+        { "sshpass -pword ssh a", "sshpass SECRET ssh a" },
+        { "/bin/sshpass -v -p word ssh a", "/bin/sshpass -v -p SECRET ssh a" },
+        { "env PASSWORD=word restart", "env SECRET restart" },
+        { "ssh a restart -a word", "ssh a restart -a SECRET" },
+        { "ssh a redis-cli -h docker -a word", "ssh a redis-cli -h docker -a SECRET" },
+        { "ssh a redis-cli -c auth word", "ssh a redis-cli -c auth SECRET" },
+        { "ssh a r acl setuser ann >word", "ssh a r acl setuser ann SECRET" },
+        { "ssh a 'cp -a b c; redis-cli -a word ping'", "ssh a SECRET" },
+        { "ssh a 'echo masterauth word >>conf'", "ssh a SECRET" },
+        { "ssh a 'sshpass -p word ssh b'", "ssh a SECRET" },
+    };
+    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+        struct words words;
+        struct buffer shown = { 0 };
+        cr_assert(words_split(bytes_of(rows[i][0]), &words));
+        bool any = secret_words_write(words.items, words.count, words_quote, &shown);
+        buffer_terminate(&shown);
+        cr_expect_str_eq(shown.data, rows[i][rows[i][1] != NULL]);
+        cr_expect_eq(any, rows[i][1] != NULL, "%s", rows[i][0]);
+        buffer_free(&shown);
+        words_free(&words);
+    }
+}
+
 Test(console_secret_words, messages_lose_only_what_may_be_a_password)
 {
     static const char *const rows[][3] = {
