@@ -147,6 +147,7 @@ static int resume_run_lines(struct cli *cli, const struct operation_entry *entry
         cli->error[0] = '\0';
         code = CLI_DONE;
     }
+    file = cli->file; /* NULL if the command has replaced it */
     cli->file = outer;
     operation_file_close(file,
         code == CLI_DONE            ? OPERATION_SUCCEEDED

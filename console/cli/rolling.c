@@ -14,6 +14,7 @@
 #include "console/model/guard.h"
 #include "console/model/replica_json.h"
 #include "console/operation/operation_about.h"
+#include "console/operation/operation_file.h"
 #include "console/operation/started.h"
 #include <errno.h>
 #include <spawn.h>
@@ -248,6 +249,7 @@ static json_t *rolling_about(
         json_array_append_new(changes, json_string(nodes->items[i].id.text));
     }
     buffer_append_char(&line, ' ');
+    size_t command_at = line.len;
     bool secret =
         rolling_write_command(arguments->words, (size_t)arguments->count, words_quote, &line);
     buffer_terminate(&line);
@@ -255,6 +257,7 @@ static json_t *rolling_about(
         summary, sizeof summary, "run a command for each node, with %zu left", nodes->count - done);
     json_t *about = operation_about_command(
         "rolling", summary, json_pack("[s]", line.data), json_array(), changes, json_array());
+    json_object_set_new(about, "for_each_node", json_string(line.data + command_at));
     buffer_free(&line);
     return secret ? operation_about_without_password(about) : about;
 }
@@ -272,7 +275,12 @@ static int rolling_do_all(
         snprintf(rolling.turn, sizeof rolling.turn, "%zu of %zu", done + 1, nodes->count);
         code = cli_plan_run_whole(
             cli, rolling_about(nodes, done, arguments), rolling_do_next, &rolling);
-        done += code == CLI_DONE;
+        if (code != CLI_DONE)
+            break;
+        done++;
+        /* The file that `resume` has taken lists this node. The next turn gets a new one. */
+        operation_file_close(cli->file, OPERATION_SUCCEEDED, "");
+        cli->file = NULL;
     }
     cli->options.yes = yes;
     if (code != CLI_DONE)

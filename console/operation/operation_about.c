@@ -345,6 +345,21 @@ bool operation_about_collide(const json_t *one, const json_t *other, char *what,
     return true;
 }
 
+bool operation_about_repeats(const json_t *about, const json_t *earlier)
+{
+    size_t i;
+    json_t *id;
+    const json_t *command = json_object_get(about, "for_each_node");
+    if (command == NULL || !json_equal(command, json_object_get(earlier, "for_each_node")))
+        return json_equal(json_object_get(about, "continue"), json_object_get(earlier, "continue"));
+    json_array_foreach(json_object_get(earlier, "changes"), i, id)
+    {
+        if (!operation_about_has(json_object_get(about, "changes"), json_string_value(id)))
+            return false;
+    }
+    return true;
+}
+
 /* --- comparing it with the cluster --- */
 
 static int operation_about_find(const struct model *model, const char *id)

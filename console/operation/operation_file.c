@@ -253,8 +253,7 @@ static struct operation_file *operation_file_new(
 
 static bool operation_file_is_repeated(const struct operation_entry *entry, const json_t *about)
 {
-    return !entry->running && json_equal(json_object_get(entry->about, "continue"),
-                                  json_object_get(about, "continue"));
+    return !entry->running && operation_about_repeats(about, entry->about);
 }
 
 /* The state of the last operation that the new one repeats; NULL: there is none. */

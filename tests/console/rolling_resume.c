@@ -32,3 +32,29 @@ Test(console_rolling_resume, a_shell_reads_the_printed_command_as_it_was_typed)
     slotctl("resume --all");
     cr_expect(slotctl_printed("no operation was interrupted"), "%s", slotctl_output);
 }
+
+Test(console_rolling_resume, no_node_that_is_done_stays_in_the_list)
+{
+    struct cluster *cluster = cluster_start(1, 2, "");
+    const char *yes = scratch_printf("-p %d --yes", cluster_first_port(cluster));
+    const char *command = scratch_printf("sh -c 'cd %s; test -e go.{port}'", scratch_folder());
+    int a = node_port(cluster->nodes[1]), b = node_port(cluster->nodes[2]);
+    cr_assert_eq(slotctl("%s rolling --at %d,%d %s", yes, a, b, command), 1, "%s", slotctl_output);
+    cr_assert_eq(slotctl("%s rolling --at %d,%d %s", yes, b, a, command), 1, "%s", slotctl_output);
+    json_t *list = slotctl_json(0, "%s resume", yes), *all = json_object_get(list, "operations");
+    cr_assert_eq(json_array_size(all), 1, "%s", slotctl_output);
+    const char *id =
+        json_string_value(json_array_get(json_object_get(json_array_get(all, 0), "changes"), 0));
+    int first = strcmp(id, node_id(cluster->nodes[1])) == 0 ? a : b;
+    json_decref(list);
+
+    shell_run(SLOTCTL_LIMIT_MS, NULL, "touch go.%d", first);
+    cr_assert_eq(slotctl("%s resume 2", yes), 1, "%s", slotctl_output);
+    slotctl("%s resume", yes);
+    cr_expect(slotctl_printed("with 1 left"), "%s", slotctl_output);
+
+    shell_run(SLOTCTL_LIMIT_MS, NULL, "touch go.%d go.%d", a, b);
+    cr_assert_eq(slotctl("%s rolling --at %d,%d %s", yes, b, a, command), 0, "%s", slotctl_output);
+    slotctl("%s resume", yes);
+    cr_expect(slotctl_printed("no operation was interrupted"), "%s", slotctl_output);
+}
