@@ -145,13 +145,15 @@ void cluster_tick(struct cluster *cluster, int64_t now)
     election_check(cluster);
     replica_migration_tick(cluster);
     node_role_tick(cluster);
+    ownership_tick(cluster);
     cluster->check_health |= !cluster->health.ok || !lease_is_held(cluster);
     cluster_end_input(cluster);
 }
 
 int cluster_tick_interval(const struct cluster *cluster)
 {
-    return cluster->config.ping_interval == 0 && health_is_quiet(cluster)
+    return cluster->config.ping_interval == 0 && health_is_quiet(cluster) &&
+                   slot_set_is_empty(&cluster->slots.uncounted)
                ? health_quiet_interval(cluster)
                : CLUSTER_TICK;
 }

@@ -132,6 +132,16 @@ static bool handover_is_declined(
     return all;
 }
 
+/* A slot that a script held when the target's claim came is importing, but the target has its
+ * keys. */
+static void handover_unmark_uncounted(struct cluster *cluster, const struct slot_set *slots)
+{
+    for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
+        if (slot_set_has(slots, slot) && slot_set_has(&cluster->slots.uncounted, slot))
+            ownership_set_importing(cluster, slot, NULL);
+    cluster_end_input(cluster);
+}
+
 enum handover_result handover_resolve(struct cluster *cluster, const struct node_id *target,
     const struct slot_set *slots, int64_t granted, int64_t now)
 {
@@ -142,8 +152,10 @@ enum handover_result handover_resolve(struct cluster *cluster, const struct node
         for (unsigned slot = first; slot <= last; slot++)
             all_taken = all_taken && cluster->slots.owner[slot] != cluster->myself &&
                         handover_is_same_shard(cluster->slots.owner[slot], node);
-    if (all_taken)
+    if (all_taken) {
+        handover_unmark_uncounted(cluster, slots);
         return HANDOVER_TAKEN;
+    }
     if (!node_is_primary(cluster->myself))
         return HANDOVER_UNKNOWN;
     if (!slot_set_overlaps(slots, &cluster->myself->slots))

@@ -16,7 +16,8 @@
  *   - If this node loses a slot to a replica of its own, that replica has the keys, and they are
  *     deleted here. Any other node doesn't have them: it was made the owner by an operator or a
  *     tool, perhaps while this node was away. Then they are kept, and the slot is importing, so
- *     that they can be moved to the owner.
+ *     that they can be moved to the owner. If a script holds the slot, it is importing until its
+ *     keys can be counted.
  *   - If this node loses its last slot, it becomes a replica of the new owner, unless that would
  *     delete such keys. */
 #include "server/cluster/ownership.h"
@@ -112,6 +113,7 @@ void ownership_set_migrating(struct cluster *cluster, unsigned slot, struct clus
 
 void ownership_set_importing(struct cluster *cluster, unsigned slot, struct cluster_node *from)
 {
+    slot_set_remove(&cluster->slots.uncounted, slot);
     ownership_set_move(cluster, &cluster->slots.importing_from[slot], slot, from);
 }
 
@@ -157,16 +159,21 @@ static void ownership_apply_claim(struct cluster *cluster, struct cluster_node *
             claimer->disputed_time = cluster->now;
         return;
     }
-    bool has_keys = owner == myself && cluster->host.count_keys(cluster->host.context, slot) > 0;
+    size_t keys = owner == myself ? cluster->host.count_keys(cluster->host.context, slot) : 0;
+    bool has_keys = keys > 0;
+    bool is_uncounted = slot_set_has(&slots->uncounted, slot) ||
+                        (keys == CLUSTER_KEYS_UNKNOWN && !claimer->succeeds);
     if (has_keys && claimer->succeeds) {
         slot_set_add(&losses->with_keys, slot);
         losses->any_with_keys = true;
     }
-    losses->kept += has_keys && !claimer->succeeds;
+    losses->kept += has_keys && !claimer->succeeds && !is_uncounted;
     losses->lost += owner != NULL && owner == shard_primary;
     ownership_assign(cluster, slot, claimer);
     if (slots->importing_from[slot] != NULL || (has_keys && !claimer->succeeds))
         ownership_set_importing(cluster, slot, claimer);
+    if (is_uncounted)
+        slot_set_add(&slots->uncounted, slot);
     cluster_changed_saved(cluster);
 }
 
@@ -392,24 +399,50 @@ void ownership_reminded(struct cluster *cluster, uint64_t epoch, const struct sl
     cluster_changed_saved(cluster);
 }
 
+static void ownership_keep_keys(struct cluster *cluster, unsigned slot)
+{
+    struct cluster_node *owner = cluster->slots.owner[slot];
+    if (owner == NULL) {
+        cluster_log(cluster, LOG_WARNING,
+            "I have keys for unassigned slot %u. Taking responsibility for it.", slot);
+        ownership_assign(cluster, slot, cluster->myself);
+        cluster_changed_synced(cluster);
+    } else {
+        cluster_log(cluster, LOG_WARNING,
+            "I have keys for slot %u, but the slot is assigned to another node. Setting it to "
+            "importing state.",
+            slot);
+        ownership_set_importing(cluster, slot, owner);
+    }
+}
+
+static void ownership_verify_slot(struct cluster *cluster, unsigned slot)
+{
+    struct ownership *slots = &cluster->slots;
+    slot_set_remove(&slots->uncounted, slot);
+    if (!node_is_primary(cluster->myself) || slots->owner[slot] == cluster->myself)
+        return;
+    size_t keys = cluster->host.count_keys(cluster->host.context, slot);
+    if (keys == CLUSTER_KEYS_UNKNOWN)
+        slot_set_add(&slots->uncounted, slot);
+    else if (keys > 0)
+        ownership_keep_keys(cluster, slot);
+    else
+        ownership_set_importing(cluster, slot, NULL);
+}
+
 void ownership_verify_keys(struct cluster *cluster)
 {
-    for (unsigned slot = 0; slot < SLOT_COUNT && node_is_primary(cluster->myself); slot++) {
-        struct cluster_node *owner = cluster->slots.owner[slot];
-        if (owner == cluster->myself || cluster->slots.importing_from[slot] != NULL ||
-            cluster->host.count_keys(cluster->host.context, slot) == 0)
-            continue;
-        if (owner == NULL) {
-            cluster_log(cluster, LOG_WARNING,
-                "I have keys for unassigned slot %u. Taking responsibility for it.", slot);
-            ownership_assign(cluster, slot, cluster->myself);
-            cluster_changed_synced(cluster);
-        } else {
-            cluster_log(cluster, LOG_WARNING,
-                "I have keys for slot %u, but the slot is assigned to another node. Setting it to "
-                "importing state.",
-                slot);
-            ownership_set_importing(cluster, slot, owner);
-        }
-    }
+    for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
+        if (cluster->slots.importing_from[slot] == NULL)
+            ownership_verify_slot(cluster, slot);
+}
+
+void ownership_tick(struct cluster *cluster)
+{
+    if (slot_set_is_empty(&cluster->slots.uncounted))
+        return;
+    for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
+        if (slot_set_has(&cluster->slots.uncounted, slot))
+            ownership_verify_slot(cluster, slot);
 }

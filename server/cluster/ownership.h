@@ -17,6 +17,7 @@ struct ownership {
     uint64_t changes;                                /* counts the changes of these three */
     uint64_t page_changes[SLOT_PAGES];               /* `changes` after the last one in the page */
     struct slot_set unclaimed; /* slots that their owner no longer claims in its messages */
+    struct slot_set uncounted; /* slots that may have keys here: see ownership_tick() */
     unsigned assigned;         /* slots with an owner */
     unsigned moves;            /* slots that are migrating or importing */
 };
@@ -76,6 +77,9 @@ void ownership_unclaim_all_of(struct cluster *cluster, const struct cluster_node
 
 /* See cluster_verify_keys() in cluster.h. */
 void ownership_verify_keys(struct cluster *cluster);
+/* Counts the keys of the slots for which the host has answered CLUSTER_KEYS_UNKNOWN. Such a slot is
+ * importing afterwards only if it has keys. */
+void ownership_tick(struct cluster *cluster);
 
 /* Whether this node may take a slot that it imports now. */
 bool ownership_may_end_import(const struct cluster *cluster);

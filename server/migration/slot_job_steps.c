@@ -142,16 +142,20 @@ bool slot_job_is_safe(int64_t offset, bool synced)
 
 /* ---- Keys of slots that other nodes own ---- */
 
-/* Whether this node does not serve the slot, but has keys in it or can't tell now. */
+/* Whether this node does not own the slot, but has keys in it or can't tell now. The slot's own
+ * field can't say who owns it: after a script, it is outdated until the next tick of the bus. */
 static bool slot_job_has_foreign_keys(unsigned number)
 {
     struct store *store = slot_job_store();
-    bool found = false;
-    for (unsigned database = 0; database < store_databases(store) && !found; database++) {
+    const struct cluster_view *view = current_view_hold();
+    bool is_mine = view->owner[number] == view->myself, found = false;
+    current_view_release(view);
+    for (unsigned database = 0; database < store_databases(store) && !is_mine && !found;
+         database++) {
         struct slot *slot = store_slot(store, database, number);
         if (!slot_lock_acquire_unless_long(&slot->lock))
             return true;
-        found = slot->table.used > 0 && !store_slot_is_mine(slot->serving);
+        found = slot->table.used > 0;
         slot_lock_release(&slot->lock);
     }
     return found;
@@ -197,12 +201,9 @@ static void slot_job_verify_in_bus(struct cluster *cluster, int64_t now, void *a
 
 void slot_job_report_leftovers(struct slot_job *job)
 {
-    const struct cluster_view *view = current_view_hold();
     bool any = false;
     for (unsigned number = 0; number < SLOT_COUNT && !any; number++)
-        any = slot_set_has(&job->spec.slots, number) && view->owner[number] != view->myself &&
-              slot_job_has_foreign_keys(number);
-    current_view_release(view);
+        any = slot_set_has(&job->spec.slots, number) && slot_job_has_foreign_keys(number);
     if (any && slot_job_may_act())
         slot_job_ask_bus(slot_job_verify_in_bus, NULL);
 }

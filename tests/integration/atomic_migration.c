@@ -804,6 +804,34 @@ Test(atomic_migration, script_that_reads_keeps_no_other_slot_frozen)
     }
 }
 
+/* A script holds two slots, of which one is empty, when the target's claim comes. The pause keeps
+ * the job from deleting anything until the script has ended. */
+Test(atomic_migration, nothing_is_left_of_slots_that_a_script_held_at_the_handover)
+{
+    enum { SLOT_OF_F = 3168 };
+    struct cluster *cluster = start_cluster(2, 0, "busy-reply-threshold 0\n");
+    struct node *source = cluster->nodes[0], *target = cluster->nodes[1];
+    node_expect(source, "OK", "SET {b}1 1");
+    struct relay relay = relay_begin_job(source, target, SLOT_OF_F);
+    relay_until(&relay, "PAUSED");
+    struct client *reader = begin_script(source, "the script runs", "{b}",
+        "#!lua flags=no-writes,allow-cross-slot-keys\nredis.call('get', '{f}')",
+        "while true do end");
+    node_expect(source, "OK", "CLIENT PAUSE 120000 WRITE");
+    relay_pass_held(&relay);
+    relay_until(&relay, "FAILOVER-GRANTED");
+    relay_pass_held(&relay);
+    wait_until(LIMIT, job_is(target, "success") || job_is(target, "failed"));
+    bool has_moved = job_is(target, "success"); /* on a busy machine the grant may come too late */
+    wait_until(LIMIT, cluster_agrees_on_owners(cluster));
+    wait_until(LIMIT, strcmp(node_text(source, "SCRIPT KILL"), "OK") == 0);
+    client_expect_next(reader, "-ERR Script killed*");
+    node_expect(source, "OK", "CLIENT UNPAUSE");
+    await_job(source, has_moved ? "success" : "failed");
+    node_expect(source, has_moved ? "0" : "1", "DBSIZE");
+    cr_expect_null(strstr(node_text(source, "CLUSTER NODES"), "-<-"), "a slot is importing");
+}
+
 /* Returns the client of a script that has written, and waits for a slot whose handover can't be
  * settled. hold: Lua code that runs before it asks for the slot. */
 static struct client *strand_script(struct node *source, struct node *target, const char *hold)

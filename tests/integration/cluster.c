@@ -296,6 +296,20 @@ Test(cluster, keys_of_a_slot_that_was_taken_are_kept_and_can_be_moved)
     node_expect(other, "v", "GET k");
 }
 
+Test(cluster, empty_slot_that_was_taken_during_a_script_does_not_stay_importing)
+{
+    struct cluster *cluster = cluster_start(2, 0, LONG_TIMEOUT "busy-reply-threshold 60000\n");
+    struct node *owner = cluster_owner_of_key(cluster, "k");
+    struct node *other = cluster->nodes[owner == cluster->nodes[0]];
+    unsigned slot = slot_of_key(bytes_of("k"));
+    struct client *script = begin_endless_script(owner);
+    node_expect(other, "OK", "CLUSTER SETSLOT %u NODE %s", slot, node_id(other));
+    node_text(other, "CLUSTER BUMPEPOCH");
+    wait_until(10000, cluster_agrees_on_owners(cluster));
+    end_endless_script(owner, script);
+    wait_until(10000, !strstr(node_text(owner, "CLUSTER NODES"), "-<-"));
+}
+
 /* Whether CLUSTER SLOTS has a replica in each row. A node lists a replica only after it has
  * received data from its primary. */
 static bool lists_all_replicas(struct node *node)
