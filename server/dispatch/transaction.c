@@ -228,16 +228,33 @@ static void transaction_list_every_slot(struct call *call, struct exec_slots *al
             transaction_add_slot(all, store_slot(call->store, database, slot));
 }
 
+/* Whether one of the commands has keys, may be redirected, and has none of these flags. */
+static bool transaction_needs_slot(const struct transaction *transaction, unsigned without)
+{
+    for (size_t i = 0; i < transaction->count; i++) {
+        const struct queued *queued = &transaction->queue[i];
+        const struct command *command = queued->entry->command;
+        int first;
+        if (command->keys && !command->is_local && !(command->flags & without) &&
+            command_keys_list_slotted(command, queued->argv, queued->argc, &first, 1) > 0)
+            return true;
+    }
+    return false;
+}
+
+/* Commands that were queued while a script held their slot have not been checked before. */
 static bool transaction_is_served(struct call *call, struct slot *first, size_t key_count)
 {
-    if (!dispatch_is_cluster() || !first)
+    const struct transaction *transaction = call->session->transaction;
+    if (!dispatch_is_cluster() || !first || !transaction_needs_slot(transaction, 0))
         return true;
     call->retry = redirect_is_outdated(call->session, first);
     if (call->retry)
         return false;
-    const struct transaction *transaction = call->session->transaction;
     /* A replica serves messages without READONLY, unless the transaction does anything else. */
     unsigned flags = transaction->flags & (transaction->common_flags | ~(unsigned)CMD_PUBSUB);
+    if (flags & CMD_ASKING && transaction_needs_slot(transaction, CMD_ASKING))
+        flags &= ~(unsigned)CMD_ASKING;
     struct redirect redirect = { .slot = first, .flags = flags, .key_count = key_count };
     unsigned database = call->session->database;
     for (size_t i = 0; redirect_counts_missing(first) && i < transaction->count; i++) {

@@ -310,6 +310,36 @@ Test(cluster, empty_slot_that_was_taken_during_a_script_does_not_stay_importing)
     wait_until(10000, !strstr(node_text(owner, "CLUSTER NODES"), "-<-"));
 }
 
+/* While a script holds their slot, commands are queued without a check, which EXEC makes up for. */
+Test(cluster, exec_redirects_what_would_be_redirected_alone)
+{
+    struct cluster *cluster = cluster_start(2, 0, LONG_TIMEOUT "busy-reply-threshold 60000\n");
+    struct node *owner = cluster_owner_of_key(cluster, "k");
+    struct node *other = cluster->nodes[owner == cluster->nodes[0]];
+    struct client *client = client_open(node_port(other)), *script = client_open(node_port(other));
+    client_expect(client, "OK", "MULTI");
+    client_expect(client, "QUEUED", "SUNSUBSCRIBE k");
+    client_expect(client, "[[sunsubscribe, k, 0]]", "EXEC");
+    node_expect(
+        other, "OK", "CLUSTER SETSLOT %u IMPORTING %s", slot_of_key(bytes_of("k")), node_id(owner));
+    client_expect(client, "OK", "MULTI");
+    client_expect(client, "QUEUED", "RESTORE-ASKING k 0 damaged");
+    client_expect(client, "QUEUED", "PING");
+    client_expect(client, "[-ERR DUMP payload*", "EXEC");
+    client_expect(script, "OK", "ASKING");
+    client_queue(script, "EVAL_RO %s 1 k",
+        "redis.log(redis.LOG_WARNING, 'the script runs') while true do end");
+    cr_assert(client_flush(script));
+    wait_until(10000, node_log_has(other, "the script runs"));
+    wait_until(10000, strstr(node_text(other, "FUNCTION KILL"), "-BUSY"));
+    client_expect(client, "OK", "MULTI");
+    client_expect(client, "QUEUED", "RESTORE-ASKING k 0 damaged");
+    client_expect(client, "QUEUED", "SET k v");
+    end_endless_script(other, script);
+    client_expect(client, "-MOVED *", "EXEC");
+    client_close(client);
+}
+
 /* Whether CLUSTER SLOTS has a replica in each row. A node lists a replica only after it has
  * received data from its primary. */
 static bool lists_all_replicas(struct node *node)
