@@ -3,6 +3,7 @@
 #include "server/dispatch/async_reply.h"
 #include "server/dispatch/expire_cycle.h"
 #include "server/dispatch/migrating_keys.h"
+#include "server/dispatch/redirect.h"
 #include "server/dispatch/slot_locks.h"
 #include "server/dispatch/watch.h"
 #include "server/journal/journal.h"
@@ -11,6 +12,7 @@
 #include "server/pubsub/tracking.h"
 #include "server/request/condition.h"
 #include "server/request/pause.h"
+#include "server/request/write_lease.h"
 #include "server/store/lazy.h"
 #include "server/store/slot_export.h"
 #include "server/sys/thread_pool.h"
@@ -40,6 +42,7 @@ struct migration {
     unsigned database;
     char history[JOURNAL_ID_LEN + 1]; /* replication ID of the node when the migration began */
     uint64_t swaps;                   /* store_swap_count then */
+    unsigned lease_losses;            /* write_lease_losses then */
     const struct bytes *names;        /* of the keys after the first piece */
     size_t name_count;                /* names not yet in any piece */
     struct request_memory memory;     /* of the names, once the migration has begun */
@@ -167,7 +170,8 @@ static bool migration_is_same_node(const struct migration *migration)
 {
     struct journal_history history = journal_history(migration->executor->journal);
     return !(condition_all() & CONDITION_REPLICA) && strcmp(history.id, migration->history) == 0 &&
-           store_swap_count(migration->executor->store) == migration->swaps;
+           store_swap_count(migration->executor->store) == migration->swaps &&
+           write_lease_losses() == migration->lease_losses && !redirect_is_deposed();
 }
 
 static bool migration_delete_key(struct migration *migration, const struct migrate_item *item)
@@ -327,7 +331,8 @@ static void migration_go_on_later(void *arg);
  * be waiting for it. Between two pieces, requests that wait for the slots can run.
  *
  * While writes are paused, the keys stay marked and this is tried again later: a manual failover
- * relies on a journal that does not grow. */
+ * relies on a journal that does not grow. The same goes for a primary without a lease, which may
+ * have been replaced by a node that still has the keys. */
 static void migration_go_on(void *arg)
 {
     struct migration *migration = arg;
@@ -339,7 +344,10 @@ static void migration_go_on(void *arg)
     size_t name_count = ends_piece ? 0 : left < PIECE_KEYS ? left : PIECE_KEYS;
     turn_begin(executor->turn);
     executor_read_clock(executor);
-    bool is_paused = migration_has_accepted(migration) && pause_stops_begun_writes();
+    write_lease_check(executor->now);
+    bool deletes = migration_has_accepted(migration);
+    bool is_paused = (deletes && pause_stops_begun_writes()) ||
+                     ((deletes || name_count > 0) && condition_all() & CONDITION_NO_LEASE);
     bool has_changed =
         !is_paused && migration_try_change_piece(migration, name_count, &was_awaited);
     bool is_done = has_changed && !(ends_piece && migration->piece.count > 0);
@@ -399,6 +407,7 @@ void migration_begin(struct migration *migration, struct call *call, struct migr
     atomic_fetch_add(&migrations, 1);
     memcpy(migration->history, history.id, sizeof(migration->history));
     migration->swaps = store_swap_count(call->store);
+    migration->lease_losses = write_lease_losses();
     migration->target = target;
     migration->async_reply = async_reply_begin(call);
     migration_mark_keys(migration);

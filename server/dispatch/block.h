@@ -10,7 +10,8 @@
  * Without a cluster, the keys of a waiter may be in several slots. Such a waiter, and those
  * behind it, are served after the locks have been released, with all slots of the waiter locked
  * in order. While a script holds one of these slots, they keep waiting, and may time out. The same
- * goes for a waiter that would change a key that is being migrated. */
+ * goes for a waiter that would change a key that is being migrated, and for one whose command would
+ * not be admitted now, for example on a primary without a lease. */
 #ifndef SERVER_DISPATCH_BLOCK_H
 #define SERVER_DISPATCH_BLOCK_H
 

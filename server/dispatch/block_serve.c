@@ -19,7 +19,7 @@
 #include "server/sys/latency_events.h"
 #include <stdlib.h>
 
-enum { RETRY_MS = 10 }; /* between tries while writes are paused or a key is being migrated */
+enum { RETRY_MS = 10 }; /* between tries while block_must_wait */
 
 /* Slots whose locks the caller holds, in ascending order. */
 struct held {
@@ -88,22 +88,35 @@ void block_mark_all(struct executor *executor, struct slot *slot)
 static bool block_may_serve(const struct block_waiter *waiter)
 {
     uint32_t conditions = condition_all();
-    if (waiter->as_primary && conditions & (CONDITION_REPLICA | CONDITION_CLUSTER_DOWN))
+    if ((waiter->as_primary && conditions & CONDITION_REPLICA) ||
+        ((waiter->as_primary || waiter->polls) && conditions & CONDITION_CLUSTER_DOWN))
         return false;
     return !(conditions & CONDITION_SLOTS_OUTDATED && redirect_is_deposed()) &&
            block_waiter_is_served(waiter);
 }
 
-/* Whether its command would change a key that is being migrated. Its slots are locked. */
-static bool block_awaits_migration(struct executor *executor, struct block_waiter *waiter)
+/* Whether its command can't run now, but perhaps later. Its slots are locked. At the end of a
+ * request, the admission of that request counts for the waiter, too, unless the lease has ended
+ * since. Otherwise the waiter has to be admitted itself. It only moves what is in memory already,
+ * so maxmemory does not apply. */
+static bool block_must_wait(struct executor *executor, struct block_waiter *waiter)
 {
-    return migrating_keys_any() && migrating_keys_block(&(struct call){ .executor = executor,
-                                       .session = &waiter->stand_in,
-                                       .entry = waiter->entry,
-                                       .argv = waiter->argv,
-                                       .argc = waiter->argc,
-                                       .store = executor->store,
-                                       .database = waiter->stand_in.database });
+    struct call call = { .executor = executor,
+        .session = &waiter->stand_in,
+        .entry = waiter->entry,
+        .argv = waiter->argv,
+        .argc = waiter->argc,
+        .store = executor->store,
+        .database = waiter->stand_in.database };
+    call.session->executor = executor;
+    write_lease_check(executor->now);
+    if ((migrating_keys_any() && migrating_keys_block(&call)) ||
+        redirect_is_outdated(call.session, waiter->slots[0]))
+        return true;
+    if (executor->run.client && !(condition_all() & CONDITION_NO_LEASE))
+        return false;
+    return admission_must_wait(&call) ||
+           admission_refusal(call.session, call.entry->command->flags & ~(unsigned)CMD_DENYOOM);
 }
 
 static void block_try_again(struct executor *executor, struct block_waiter *waiter)
@@ -159,14 +172,14 @@ static const struct entry *block_find_entry(
     struct entry *entry = cell ? table_cell_entry(cell) : NULL;
     if (!entry || !entry_is_expired(entry, executor->now))
         return entry;
-    if (!(condition_all() & CONDITION_REPLICA))
+    if (!(condition_all() & CONDITION_REPLICA) && !pause_is_on())
         expire_cycle_remove(
             executor, store_slot_database(executor->store, mark->slot), mark->slot, entry);
     return NULL;
 }
 
 /* Serves the waiters after mark->after. Returns the first one that needs locks of other slots,
- * too, or has to wait for a migration; or NULL when all have been tried. */
+ * too, or has to wait (block_must_wait); or NULL when all have been tried. */
 static struct block_waiter *block_serve_queue(
     struct executor *executor, const struct held *held, struct block_mark *mark)
 {
@@ -184,10 +197,13 @@ static struct block_waiter *block_serve_queue(
         const struct entry *entry = block_find_entry(executor, mark);
         if (!entry && queue->also_gone == 0)
             break;
-        if (atomic_load(&waiter->state) == BLOCK_LEAVING || !block_is_ready(waiter, entry) ||
-            !block_may_serve(waiter))
+        if (atomic_load(&waiter->state) == BLOCK_LEAVING || !block_is_ready(waiter, entry))
             continue;
-        if (!block_holds_slots(held, waiter) || block_awaits_migration(executor, waiter))
+        /* In this order: writes stop waiting for the lease once they are refused. */
+        bool waits = !block_holds_slots(held, waiter) || block_must_wait(executor, waiter);
+        if (!block_may_serve(waiter))
+            continue;
+        if (waits)
             return waiter;
         mark->after = place->turn;
         int expected = BLOCK_WAITING;
@@ -216,7 +232,7 @@ void block_serve_marked(struct executor *executor, struct slot **slots, size_t c
     executor->run.marked_count = kept;
 }
 
-/* ---- Waiters with keys in several slots, or keys that are being migrated ---- */
+/* ---- Waiters with keys in several slots, and waiters that have to wait ---- */
 
 /* Copies the slots that must be locked for the next waiter of the key. Returns how many. */
 static size_t block_find_wanted_slots(
@@ -239,7 +255,7 @@ static size_t block_find_wanted_slots(
 }
 
 /* Each round serves at least the waiter whose slots it has locked, unless that waiter has left.
- * False: a waiter has to wait for a migration, or for the long script that holds *busy, which is
+ * False: a waiter has to wait (block_must_wait), perhaps for the long script that holds *busy, which is
  * NULL otherwise. For a script, the waiter's slots are reserved for `queued`, unless that is
  * NULL. */
 static bool block_serve_key(struct executor *executor, struct block_mark *mark,
@@ -247,15 +263,15 @@ static bool block_serve_key(struct executor *executor, struct block_mark *mark,
 {
     struct slot **slots;
     size_t count;
-    bool migrates = false;
+    bool waits = false;
     *busy = NULL;
-    while (!*busy && !migrates &&
-           (count = block_find_wanted_slots(executor, mark, &slots, busy)) > 0) {
+    while (
+        !*busy && !waits && (count = block_find_wanted_slots(executor, mark, &slots, busy)) > 0) {
         *busy = store_lock_many_unless_long(slots, &count);
         if (!*busy) {
             struct held held = { slots, count };
             const struct block_waiter *next = block_serve_queue(executor, &held, mark);
-            migrates = next && block_holds_slots(&held, next);
+            waits = next && block_holds_slots(&held, next);
             push_enqueue_deferred(executor);
             store_unlock_many(slots, count);
         } else if (queued) {
@@ -263,10 +279,10 @@ static bool block_serve_key(struct executor *executor, struct block_mark *mark,
         }
         free(slots);
     }
-    return !*busy && !migrates;
+    return !*busy && !waits;
 }
 
-/* A key whose waiters can't be served until a script or a migration has ended. Used by the
+/* A key whose waiters can't be served yet. Used by the
  * executor's thread. */
 struct block_postponed {
     struct slot_waiter waiter; /* must be first: waits in the queue of the script's slot */
@@ -376,18 +392,6 @@ void block_serve_marked_rest(struct executor *executor)
 
 /* ---- Waiters that poll ---- */
 
-/* This attempt does not follow an admitted client write, so the admission checks are made here. */
-static bool block_may_poll(struct block_waiter *waiter)
-{
-    struct call call = { .session = &waiter->stand_in,
-        .entry = waiter->entry,
-        .argv = waiter->argv,
-        .argc = waiter->argc };
-    return block_may_serve(waiter) && !(condition_all() & CONDITION_CLUSTER_DOWN) &&
-           !admission_refusal(call.session, call.entry->command->flags) &&
-           !admission_must_wait(&call);
-}
-
 /* The waiter is freed by this thread, so it stays valid after it has been served. */
 static void block_poll(struct executor *executor, struct block_waiter *waiter)
 {
@@ -395,8 +399,7 @@ static void block_poll(struct executor *executor, struct block_waiter *waiter)
     if (!block_waiter_lock_slots(waiter))
         return; /* the next try will do */
     command_keys_find(&keys, waiter->entry->command, waiter->argv, waiter->argc);
-    for (int i = 0;
-         i < keys.count && block_may_poll(waiter) && !block_awaits_migration(executor, waiter);
+    for (int i = 0; i < keys.count && !block_must_wait(executor, waiter) && block_may_serve(waiter);
          i++) {
         int expected = BLOCK_WAITING;
         if (!atomic_compare_exchange_strong(&waiter->state, &expected, BLOCK_SERVING))
@@ -413,7 +416,6 @@ void block_serve_polling(struct executor *executor)
 {
     turn_begin(executor->turn);
     executor_read_clock(executor);
-    write_lease_check(executor->now);
     for (struct block_waiter *waiter = executor->waiters->first; waiter; waiter = waiter->next)
         if (waiter->polls)
             block_poll(executor, waiter);

@@ -85,6 +85,33 @@ Test(pause, another_primary_is_redis, LONG_TEST)
     expect_no_write_after_pause(002);
 }
 
+/* A client waits for a list that MIGRATE is sending, and the target accepts it during the pause. The
+ * new primary still has the list and the element. */
+Test(pause, replaced_primary_serves_no_waiter_and_ends_no_migrate)
+{
+    struct cluster *cluster = cluster_start(3, 1, "cluster-node-timeout 1000\n");
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[3];
+    struct node *target = node_start("");
+    struct client *waiter = client_open(node_port(primary));
+    struct client *mover = client_open(node_port(primary));
+    node_expect(primary, "1", "RPUSH {b}to old");
+    cr_assert(client_queue(waiter, "BLMOVE {b}from {b}to LEFT LEFT 0") && client_flush(waiter));
+    wait_until(10000, strstr(node_text(primary, "INFO clients"), "total_blocking_keys:1"));
+    node_expect(target, "OK", "CLIENT PAUSE 120000 WRITE");
+    cr_assert(client_queue(mover, "MIGRATE 127.0.0.1 %d {b}to 1 120000", node_port(target)));
+    cr_assert(client_flush(mover));
+    wait_until(10000, strstr(node_text(target, "CLIENT LIST"), "db=1 "));
+    node_expect(primary, "1", "RPUSH {b}from job");
+    node_pause(primary);
+    node_expect(target, "OK", "CLIENT UNPAUSE");
+    wait_until(30000, node_has_role(replica, "master"));
+    node_resume(primary);
+    client_expect_next(waiter, "-*");
+    client_expect_next(mover, "-*");
+    client_close(waiter);
+    client_close(mover);
+}
+
 /* The replaced primary answers a client whose script was running, but has written nothing. */
 Test(pause, clients_that_only_read_stay_connected)
 {

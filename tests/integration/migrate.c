@@ -136,6 +136,30 @@ Test(migrate, flushall_deletes_keys_being_migrated)
     migration_end(&migration);
 }
 
+/* The end of MIGRATE is no client's write, so the waiter is admitted by itself. */
+Test(migrate, a_waiter_for_the_key_is_not_served_while_writes_are_stopped)
+{
+    static const char *const stops[][2] = { { "CLIENT PAUSE 60000 WRITE", "CLIENT UNPAUSE" },
+        { "CONFIG SET min-replicas-to-write 1", "CONFIG SET min-replicas-to-write 0" } };
+    struct node *node = node_start("");
+    node_expect(node, "1", "RPUSH {t}to old");
+    for (int i = 0; i < 2; i++) {
+        struct raw *waiter = open_and_send(node, "BLMOVE {t}from {t}to LEFT LEFT 0\r\n");
+        wait_until(10000, strstr(node_text(node, "INFO clients"), "total_blocking_keys:1"));
+        struct migration migration = migration_begin(node, "{t}to", 60000);
+        node_expect(node, "1", "RPUSH {t}from job");
+        node_expect(node, "OK", stops[i][0]);
+        wait_until(10000, i == 0 || strstr(node_text(node, "DEL none"), "NOREPLICAS"));
+        cr_assert_eq(send(migration.target, "+OK\r\n-no\r\n", 10, 0), 10);
+        raw_expect_next(migration.client, "-ERR Target instance replied with error: no\r\n");
+        node_expect(node, "1", "LLEN {t}from");
+        node_expect(node, "OK", stops[i][1]);
+        raw_expect_next(waiter, "$3\r\njob\r\n");
+        raw_close(waiter);
+        migration_end(&migration);
+    }
+}
+
 Test(migrate, client_may_disconnect_during_migrate)
 {
     struct node *node = node_start("");
