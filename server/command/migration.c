@@ -10,6 +10,7 @@
 #include "server/pubsub/notify.h"
 #include "server/pubsub/push.h"
 #include "server/pubsub/tracking.h"
+#include "server/replication/role.h"
 #include "server/request/condition.h"
 #include "server/request/pause.h"
 #include "server/request/write_lease.h"
@@ -40,16 +41,16 @@ struct migration {
     bool copy;
     bool in_exec; /* of a transaction or script: no DEL may come between its commands */
     unsigned database;
-    char history[JOURNAL_ID_LEN + 1]; /* replication ID of the node when the migration began */
-    uint64_t swaps;                   /* store_swap_count then */
-    unsigned lease_losses;            /* write_lease_losses then */
-    const struct bytes *names;        /* of the keys after the first piece */
-    size_t name_count;                /* names not yet in any piece */
-    struct request_memory memory;     /* of the names, once the migration has begun */
-    struct migration_piece piece;     /* what is being sent */
-    struct slot_waiter waiter;  /* keeps later scripts from the slots that it is waiting for */
-    enum migrate_result result; /* of sending that piece */
-    bool found;                 /* one of the keys existed */
+    uint64_t role;                /* role_generation when the migration began */
+    unsigned database_id;         /* store_database_id then */
+    unsigned lease_losses;        /* write_lease_losses then */
+    const struct bytes *names;    /* of the keys after the first piece */
+    size_t name_count;            /* names not yet in any piece */
+    struct request_memory memory; /* of the names, once the migration has begun */
+    struct migration_piece piece; /* what is being sent */
+    struct slot_waiter waiter;    /* keeps later scripts from the slots that it is waiting for */
+    enum migrate_result result;   /* of sending that piece */
+    bool found;                   /* one of the keys existed */
     char failure[MIGRATE_FAILURE_MAX]; /* the first error; empty: none */
     int64_t offset;                    /* of the journal after the last deletion; 0: none */
 };
@@ -164,14 +165,19 @@ bool migration_is_needed(const struct migration *migration)
 
 /* ---- Step 3: deleting keys ---- */
 
-/* Whether this node has kept its role and its data since the migration began. The caller is in a
- * turn, in which that cannot change. */
-static bool migration_is_same_node(const struct migration *migration)
+/* Why the keys here are no longer those that the migration began with; NULL: they are. The caller
+ * is in a turn, and has locked a slot of the database. */
+static const char *migration_find_change(const struct migration *migration)
 {
-    struct journal_history history = journal_history(migration->executor->journal);
-    return !(condition_all() & CONDITION_REPLICA) && strcmp(history.id, migration->history) == 0 &&
-           store_swap_count(migration->executor->store) == migration->swaps &&
-           write_lease_losses() == migration->lease_losses && !redirect_is_deposed();
+    if (condition_all() & CONDITION_REPLICA || role_generation() != migration->role ||
+        redirect_is_deposed())
+        return "this node's role changed";
+    if (write_lease_losses() != migration->lease_losses)
+        return "this node lost contact with the cluster";
+    if (store_database_id(migration->executor->store, migration->database) !=
+        migration->database_id)
+        return "the database was swapped";
+    return NULL;
 }
 
 static bool migration_delete_key(struct migration *migration, const struct migrate_item *item)
@@ -282,17 +288,16 @@ static struct migration_piece migration_find_free_keys(struct migration *migrati
 static bool migration_change_piece(
     struct migration *migration, struct migration_piece sent, size_t name_count)
 {
-    bool same_node = migration_is_same_node(migration);
+    const char *change = migration_find_change(migration);
     bool deletes = migration_has_accepted(migration);
-    if (deletes && same_node)
+    if (deletes && !change)
         migration_delete_accepted(migration, &sent);
     bool was_awaited = migration_unmark_keys(migration, &sent);
     migration_free_entries(sent);
     migration->piece.count -= sent.count;
-    if (!same_node && (deletes || name_count > 0)) {
+    if (change && (deletes || name_count > 0)) {
         snprintf(migration->failure, sizeof(migration->failure),
-            "this node's role changed during the migration: the keys may be on both "
-            "nodes");
+            "%s during the migration: the keys may be on both nodes", change);
         name_count = migration->name_count = 0;
     }
     if (name_count > 0) {
@@ -403,10 +408,9 @@ static void migration_keep_names(struct migration *migration, const struct call 
 
 void migration_begin(struct migration *migration, struct call *call, struct migrate_target target)
 {
-    struct journal_history history = journal_history(call->executor->journal);
     atomic_fetch_add(&migrations, 1);
-    memcpy(migration->history, history.id, sizeof(migration->history));
-    migration->swaps = store_swap_count(call->store);
+    migration->role = role_generation();
+    migration->database_id = store_database_id(call->store, call->database);
     migration->lease_losses = write_lease_losses();
     migration->target = target;
     migration->async_reply = async_reply_begin(call);

@@ -40,6 +40,7 @@ struct store {
     /* For each database, see store_snapshot_origin. Guarded by the locks of its slots: a writer
      * holds all of them. Reset while all turns are stopped. */
     unsigned *origins;
+    atomic_uint *ids; /* for each database, see store_database_id; written like `origins` */
     _Atomic uint64_t swaps;
     /* Written while all turns are stopped; threads read it in their turns. */
     const struct store_snapshot *_Atomic snapshot;
@@ -168,6 +169,9 @@ struct store *store_create(unsigned databases)
         memory_alloc_zeroed((size_t)databases * FILLED_WORDS, sizeof(*store->expiring));
     store->origins = memory_alloc(databases * sizeof(*store->origins));
     store_reset_origins(store);
+    store->ids = memory_alloc(databases * sizeof(*store->ids));
+    for (unsigned database = 0; database < databases; database++)
+        atomic_init(&store->ids[database], database);
     if (getrandom(&store->seed, sizeof(store->seed), 0) != sizeof(store->seed))
         store->seed = (uintptr_t)store;
     return store;
@@ -188,6 +192,7 @@ void store_destroy(struct store *store)
     free(store->filled);
     free(store->expiring);
     free(store->origins);
+    free(store->ids);
     free(store);
 }
 
@@ -631,12 +636,18 @@ void store_swap_databases(struct store *store, unsigned one, unsigned other)
         store_swap_counts(&left->timed_hashes, &right->timed_hashes);
     }
     SWAP(store->origins[one], store->origins[other]);
+    store->ids[one] = atomic_exchange(&store->ids[other], store->ids[one]);
     atomic_fetch_add(&store->swaps, 1);
 }
 
 unsigned store_snapshot_origin(const struct store *store, unsigned database)
 {
     return store->origins[database];
+}
+
+unsigned store_database_id(const struct store *store, unsigned database)
+{
+    return atomic_load(&store->ids[database]);
 }
 
 uint64_t store_swap_count(const struct store *store)

@@ -203,5 +203,7 @@ unsigned store_snapshot_origin(const struct store *store, unsigned database);
 /* How many times databases have been swapped. If the number changes during a walk, entries may have
  * moved to where the walk has already been. */
 uint64_t store_swap_count(const struct store *store);
+/* Identifies the keys of a database: a swap exchanges the numbers of its two. Any thread. */
+unsigned store_database_id(const struct store *store, unsigned database);
 
 #endif

@@ -136,6 +136,31 @@ Test(migrate, flushall_deletes_keys_being_migrated)
     migration_end(&migration);
 }
 
+static void expect_reply_after(
+    struct node *node, const char *requests, int replies, const char *reply, const char *exists)
+{
+    node_expect(node, "OK", "SET key old");
+    struct migration migration = migration_begin(node, "key", 60000);
+    struct raw *other = open_and_send(node, requests);
+    while (replies-- > 0)
+        cr_assert_gt(raw_read_reply(other, (int)wait_limit(10000)).len, 0);
+    cr_assert_eq(send(migration.target, "+OK\r\n+OK\r\n", 10, 0), 10);
+    raw_expect_next(migration.client, reply);
+    node_expect(node, exists, "EXISTS key");
+    raw_close(other);
+    migration_end(&migration);
+}
+
+Test(migrate, keeps_the_keys_only_if_the_role_has_changed)
+{
+    struct node *node = node_start("repl-diskless-sync-delay 0\n");
+    expect_reply_after(node, "SWAPDB 2 3\r\n", 1, "+OK\r\n", "0");
+    expect_reply_after(node, "PSYNC ? -1\r\n", 1, "+OK\r\n", "0"); /* a new replication ID */
+    expect_reply_after(node, "REPLICAOF 127.0.0.1 1\r\nREPLICAOF NO ONE\r\n", 2,
+        "-ERR this node's role changed during the migration: the keys may be on both nodes\r\n",
+        "1");
+}
+
 /* The end of MIGRATE is no client's write, so the waiter is admitted by itself. */
 Test(migrate, a_waiter_for_the_key_is_not_served_while_writes_are_stopped)
 {
@@ -328,6 +353,22 @@ Test(migrate, keeps_the_keys_that_the_target_has_not_confirmed)
     raw_close(client);
     close(target);
     close(listener);
+}
+
+/* With COPY, SWAPDB does not wait for the piece that is being sent. */
+Test(migrate, sends_no_keys_of_a_database_that_was_swapped_in)
+{
+    struct node *node = node_start("");
+    int port;
+    struct migration migration = { .listener = raw_listen(&port) };
+    set_many_keys(node);
+    migration.client = open_and_send(node, migrate_many_keys(port, "COPY"));
+    migration.target = accept(migration.listener, NULL, NULL);
+    node_expect(node, "OK", "SWAPDB 0 1");
+    confirm(migration.target, 1 + 250);
+    raw_expect_next(migration.client, "-ERR the database was swapped during the migration: the "
+                                      "keys may be on both nodes\r\n");
+    migration_end(&migration);
 }
 
 /* ---- Scripts ---- */
