@@ -307,8 +307,10 @@ static void shutdown_save(const struct shutdown *now)
     if (!shutdown_check_aof(now))
         return;
     pthread_mutex_lock(&shutdown_mutex);
-    if (shutdown_is_open(now->number))
+    if (shutdown_is_open(now->number)) {
         shutdown_state.save = SAVE_RUNS;
+        pause_make_final(PAUSE_SHUTDOWN); /* the file would lack later writes */
+    }
     pthread_mutex_unlock(&shutdown_mutex);
     if (now->flags & SHUTDOWN_NOSAVE || !rdb_save_begin_last(now->flags & SHUTDOWN_SAVE,
                                             shutdown_save_ended, (void *)(uintptr_t)now->number))

@@ -255,9 +255,9 @@ static size_t block_find_wanted_slots(
 }
 
 /* Each round serves at least the waiter whose slots it has locked, unless that waiter has left.
- * False: a waiter has to wait (block_must_wait), perhaps for the long script that holds *busy, which is
- * NULL otherwise. For a script, the waiter's slots are reserved for `queued`, unless that is
- * NULL. */
+ * False: a waiter has to wait (block_must_wait), perhaps for the long script that holds *busy,
+ * which is NULL otherwise. For a script, the waiter's slots are reserved for `queued`, unless that
+ * is NULL. */
 static bool block_serve_key(struct executor *executor, struct block_mark *mark,
     struct slot_waiter *queued, struct slot **busy)
 {
@@ -282,8 +282,7 @@ static bool block_serve_key(struct executor *executor, struct block_mark *mark,
     return !*busy && !waits;
 }
 
-/* A key whose waiters can't be served yet. Used by the
- * executor's thread. */
+/* A key whose waiters can't be served yet. Used by the executor's thread. */
 struct block_postponed {
     struct slot_waiter waiter; /* must be first: waits in the queue of the script's slot */
     struct executor *executor;

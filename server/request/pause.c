@@ -7,6 +7,7 @@
 static struct {
     int64_t until_ms;
     bool writes_only;
+    bool is_final; /* see pause_make_final */
 } pauses[PAUSE_PURPOSES];
 
 static pthread_mutex_t pause_mutex = PTHREAD_MUTEX_INITIALIZER;
@@ -71,7 +72,15 @@ void pause_end(enum pause_purpose purpose)
     pause_give_up(purpose);
     pthread_mutex_lock(&pause_mutex);
     pauses[purpose].until_ms = 0;
+    pauses[purpose].is_final = false;
     pause_set_conditions();
+    pthread_mutex_unlock(&pause_mutex);
+}
+
+void pause_make_final(enum pause_purpose purpose)
+{
+    pthread_mutex_lock(&pause_mutex);
+    pauses[purpose].is_final = true;
     pthread_mutex_unlock(&pause_mutex);
 }
 
@@ -90,7 +99,7 @@ bool pause_stops_begun_writes(void)
         return false;
     pthread_mutex_lock(&pause_mutex);
     for (int i = 0; i < PAUSE_PURPOSES; i++)
-        stops = stops || (pauses[i].until_ms && i != PAUSE_SHUTDOWN);
+        stops = stops || (pauses[i].until_ms && (i != PAUSE_SHUTDOWN || pauses[i].is_final));
     pthread_mutex_unlock(&pause_mutex);
     return stops;
 }

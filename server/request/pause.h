@@ -21,8 +21,10 @@ void pause_give_up(enum pause_purpose purpose);
 void pause_end(enum pause_purpose purpose);
 bool pause_is_for(enum pause_purpose purpose);
 /* Whether a write must wait although its request had begun before the pause. At a shutdown it need
- * not: the shutdown waits for such requests to end. */
+ * not, because the shutdown waits for such requests to end; it calls pause_make_final when it has
+ * stopped waiting. */
 bool pause_stops_begun_writes(void);
+void pause_make_final(enum pause_purpose purpose);
 /* Appends the fields of INFO about pauses, which are Valkey's. now_ms: Unix time. */
 void pause_append_info(struct buffer *out, int64_t now_ms);
 /* Ends the pauses that have expired. Called about ten times per second. */

@@ -266,6 +266,29 @@ Test(shutdown, waits_for_the_answer_to_a_migrate)
     client_close(moving);
 }
 
+/* The file would still have the key, although MIGRATE had reported it as moved. */
+Test(shutdown, a_migrate_deletes_nothing_during_the_last_save)
+{
+    struct node *node = node_start("save 3600 1\nshutdown-timeout 0\nenable-debug-command yes\n"),
+                *target = node_start("");
+    struct client *moving = client_open(node_port(node));
+    node_expect(node, "OK", "SET k v");
+    node_expect(node, "OK", "DEBUG POPULATE 1000");
+    node_expect(node, "OK", "CONFIG SET rdb-key-save-delay 100000");
+    node_pause(target);
+    cr_assert(client_queue(moving, "MIGRATE 127.0.0.1 %d k 0 60000", node_port(target)) &&
+              client_flush(moving));
+    wait_until(10000, node_info_is(node, "blocked_clients", "1"));
+    kill(node_pid(node), SIGTERM);
+    wait_until(10000, node_info_number(node, "current_save_keys_total") > 0);
+    node_resume(target);
+    wait_until(10000, node_integer(target, "EXISTS k") == 1);
+    assert_for(300, node_integer(node, "EXISTS k") == 1);
+    node_expect(node, "OK", "CONFIG SET rdb-key-save-delay 0");
+    cr_expect_null(client_next_reply(moving));
+    cr_expect_eq(node_wait_exit(node, 20000), 0);
+}
+
 static bool is_port_free(int port)
 {
     struct sockaddr_in address = { .sin_family = AF_INET,
