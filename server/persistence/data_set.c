@@ -82,6 +82,18 @@ int64_t data_set_synced_offset(void)
     return atomic_load(&synced_offset);
 }
 
+static atomic_bool is_foreign; /* any thread */
+
+bool data_set_is_foreign(void)
+{
+    return atomic_load(&is_foreign);
+}
+
+void data_set_set_foreign(bool foreign)
+{
+    atomic_store(&is_foreign, foreign);
+}
+
 int64_t data_set_current_ms(void)
 {
     return atomic_load(&current_ms);
@@ -92,6 +104,7 @@ void data_set_set_serving(bool serves)
     int64_t was = WHILE_SERVING;
     if (serves) {
         atomic_store(&synced_offset, 0);
+        atomic_store(&is_foreign, false);
         atomic_store(&current_ms, WHILE_SERVING);
     } else {
         atomic_compare_exchange_strong(&current_ms, &was, clock_unix_ms());

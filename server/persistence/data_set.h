@@ -47,6 +47,10 @@ int64_t data_set_aof_offset(void);
 /* Where the last write of that file begins, counted from one; the offset of its base if there is no
  * write after that. Any thread. */
 int64_t data_set_aof_last_write(void);
+/* Whether the data and its replication offset are from another server's RDB file, and this node has
+ * since neither had a stream from a primary nor served as one. Any thread. */
+bool data_set_is_foreign(void);
+void data_set_set_foreign(bool foreign);
 
 /* The last moment, in Unix ms, at which this node is known to have had all data of its shard: when
  * it stopped being the primary, or when the files loaded at startup were written; 0:

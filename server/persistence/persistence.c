@@ -410,6 +410,7 @@ static void persistence_fill_preamble(void *context, struct rdb_preamble *preamb
     preamble->repl_id = journal_backlog(journal).active ? history.id : NULL;
     preamble->repl_offset = journal_offset(journal);
     preamble->repl_database = stream_database();
+    preamble->is_own_position = preamble->repl_id && !data_set_is_foreign();
     preamble->shard = persistence_name_shard();
     preamble->migrations = data_set_describe_migrations();
     struct memory_usage usage;

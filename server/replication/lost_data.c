@@ -33,6 +33,7 @@
 #include "common/resp.h"
 #include "server/persistence/data_set.h"
 #include "server/sys/clock.h"
+#include "server/type/json.h"
 #include <ctype.h>
 #include <stdio.h>
 
@@ -88,6 +89,12 @@ static uint64_t lost_data_find_keys(struct bytes info)
             keys += (uint64_t)lost_data_find_number(rest, ":keys=");
     }
     return keys;
+}
+
+static bool lost_data_has_json_module(struct bytes info)
+{
+    return lost_data_find(info, "\nmodule:name=json,").len > 0 ||
+           lost_data_find(info, "\nmodule:name=ReJSON,").len > 0;
 }
 
 /* What the primary had when its process started. */
@@ -203,6 +210,9 @@ static bool lost_data_is_contained(struct bytes info, const struct lost_data_que
     const struct lost_data_answer *answer)
 {
     const struct journal_history *history = question->history;
+    if (json_was_used() && lost_data_find(info, "\njson_used:").len == 0 &&
+        !lost_data_has_json_module(info))
+        return false; /* it has skipped the JSON commands in the stream */
     int64_t earlier = lost_data_find_end(info, history->second_id);
     if (lost_data_ends_by(question, lost_data_find_end(info, question->have->id)) ||
         (lost_data_ends_by(question, earlier) &&
@@ -261,6 +271,8 @@ static enum lost_data lost_data_judge(struct bytes info, const struct lost_data_
                         lost_data_find_number(info, "\nrdb_saves:") == 0,
     };
     snprintf(processes->asked, sizeof processes->asked, "%.*s", (int)process.len, process.data);
+    processes->may_have_json =
+        lost_data_find_number(info, "\njson_used:") != 0 || lost_data_has_json_module(info);
     answer.has_restarted = lost_data_has_restarted(info, question, processes, &answer);
     bool was_shown = process.len > 0 && strcmp(processes->asked, processes->lacking) == 0;
     bool has_keys = data_set_count_keys() > 0;
@@ -291,6 +303,7 @@ bool lost_data_check(struct primary_socket *socket, const struct lost_data_quest
     char line[PRIMARY_LINE_MAX];
     int64_t len;
     *lost = data_set_count_keys() > 0 ? LOST_DATA_LATE : LOST_DATA_NONE;
+    processes->may_have_json = true;
     resp_write_command(&request, (struct bytes[]){ BYTES("INFO") }, 1);
     bool ok = primary_socket_send(socket, buffer_bytes(&request), timeout_ms, error) &&
               primary_socket_read_line(socket, line, timeout_ms, error);

@@ -9,6 +9,8 @@ struct origin {
     char id[JOURNAL_ID_LEN + 1]; /* replication ID; empty: the file has none */
     int64_t offset;
     int database; /* that is selected in the stream there; -1: the position can't be used */
+    /* Otherwise, the server that wrote it may have skipped JSON commands before this position. */
+    bool is_from_slotd;
 };
 
 /* Reads the auxiliary fields at the start of the file. False: there is no such file, or it is not

@@ -315,6 +315,7 @@ static struct stream_position primary_link_get_position(struct primary_link *lin
 
 static void primary_link_set_connected(struct primary_link *link)
 {
+    data_set_set_foreign(false);
     link->connected_ms = clock_monotonic_ms();
     link->failed_loads = 0;
     link->logged[0] = '\0';
@@ -533,6 +534,18 @@ static bool primary_link_check_identity(
                expected.text);
 }
 
+/* The position to name in PSYNC. Other servers skip the JSON commands that they don't know, but
+ * count them in their offset. */
+static struct stream_position primary_link_trusted_position(
+    const struct primary_link *link, const struct stream_position *have)
+{
+    if (!data_set_is_foreign() || !link->processes.may_have_json || link->target.failover)
+        return *have;
+    log_write(LOG_NOTICE, "A full resynchronization is needed, because the RDB file is from "
+                          "another server, and the primary may have JSON documents");
+    return (struct stream_position){ "", 0 };
+}
+
 static enum end primary_link_sync(struct primary_link *link, struct error *error)
 {
     int timeout_ms = (int)config_number(CONFIG_REPL_TIMEOUT) * 1000;
@@ -549,8 +562,9 @@ static enum end primary_link_sync(struct primary_link *link, struct error *error
     if (!primary_link_may_sync(link, &have, error) ||
         !primary_link_check_identity(link, timeout_ms, error))
         return END_RETRY;
+    struct stream_position from = primary_link_trusted_position(link, &have);
     switch (
-        handshake_synchronize(&link->socket, &link->target, &have, &answer, timeout_ms, error)) {
+        handshake_synchronize(&link->socket, &link->target, &from, &answer, timeout_ms, error)) {
     case HANDSHAKE_CONTINUE:
         if (!primary_link_continue(link, &have, &answer))
             return END_RETRY;

@@ -122,6 +122,7 @@ static int replication_restore_position(void)
         journal_restart(journal, origin.id, origin.offset);
         journal_backlog_start(journal);
         database = origin.database;
+        data_set_set_foreign(!origin.is_from_slotd);
     }
     free(path);
     return database;

@@ -208,6 +208,8 @@ void rdb_write_preamble(struct rdb_writer *writer, const struct rdb_preamble *pr
     }
     if (preamble->repl_id || preamble->aof_base)
         rdb_write_aux_number(writer, "repl-offset", preamble->repl_offset);
+    if (preamble->is_own_position)
+        rdb_write_aux_number(writer, "slotd-repl", 1);
     if (preamble->shard)
         rdb_write_aux(writer, "slotd-shard", bytes_of(preamble->shard));
     if (preamble->migrations.len > 0)

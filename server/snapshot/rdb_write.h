@@ -63,7 +63,8 @@ struct rdb_preamble {
     uint64_t used_memory; /* bytes */
     const char *repl_id;  /* 40 digits; NULL: no repl-* fields */
     int64_t repl_offset;
-    int repl_database; /* of the replication stream; -1: it begins with SELECT */
+    int repl_database;    /* of the replication stream; -1: it begins with SELECT */
+    bool is_own_position; /* field slotd-repl: no other server has skipped commands before it */
     /* Field slotd-shard: the ID of the shard whose complete data this is; "": none, as on a replica
      * before its first full sync is complete; NULL: not in a cluster, no field. */
     const char *shard;
