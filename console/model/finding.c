@@ -8,6 +8,7 @@
 #include "console/model/format.h"
 #include "console/model/model.h"
 #include "console/model/poll.h"
+#include "console/model/replica_json.h"
 #include "console/model/slot_load.h"
 #include <stdio.h>
 #include <string.h>
@@ -213,6 +214,7 @@ struct finding_text finding_save_elsewhere(
     struct finding_text text = { "" };
     int replica = primary->replica ? MODEL_NOBODY : model_best_replica(model, primary);
     if (replica == MODEL_NOBODY || !model->nodes[replica]->figures.link_up ||
+        replica_json_of(model, model->nodes[replica]) == REPLICA_JSON_LACKS ||
         model->nodes[replica]->figures.save_failed || model->nodes[replica]->figures.append_failed)
         return text;
     struct finding_text name = finding_node_name(model, replica);

@@ -5,6 +5,7 @@
 #include "console/model/model.h"
 #include "console/model/permission.h"
 #include "console/model/recovery.h"
+#include "console/model/replica_json.h"
 #include "console/model/spare.h"
 #include <string.h>
 
@@ -202,9 +203,7 @@ static void findings_find_without_json(
                 ? "and has rejected a replicated command, so it may lack changes to"
                 : "without JSON, so it doesn't have",
             finding_node_name(model, primary).text, is_sure ? "" : ", which may have some");
-        finding_advise(finding, "replace it with a node that %s: slotctl replace %s NEW",
-            is_sure ? "runs slotd" : "has the JSON module of its primary",
-            finding_node_name(model, i).text);
+        finding_advise(finding, "%s", replica_json_advise(model, i, primary).text);
     }
 }
 
@@ -254,7 +253,7 @@ static void findings_find_incomplete(
         if (count == 0)
             continue;
         int primary = model_find_id(model, &node->primary);
-        if (model_node_lacks_json(node, model->nodes[primary]))
+        if (replica_json_of(model, node) == REPLICA_JSON_LACKS)
             continue; /* has its own finding; it couldn't load the copy that this repair makes */
         finding_set_repair(finding_add(findings, row, model, i,
                                "replica %s is missing %s of the %s of its primary %s: if it takes "

@@ -24,6 +24,14 @@ static bool guard_check_replica(const struct model *model, int node, struct erro
     if (primary == MODEL_NOBODY)
         return true;
     bool lost = model_node_is_lost(model->nodes[primary]);
+    const struct model_node *own = model->nodes[node], *its = model->nodes[primary];
+    if (!lost && !model_node_is_lost(own) && own->figures.link_up &&
+        model_node_lacks_json(its, own) && model_missing_between(&own->figures, &its->figures) > 0)
+        return error_set(error,
+            "%s has more keys than its primary, and may have the only copy of JSON documents: %s. "
+            "Run slotctl failover %s first; if nobody needs them, stop the replica",
+            finding_node_name(model, node).text, replica_json_describe(model, primary, node).text,
+            finding_node_name(model, node).text);
     return (!lost && !model->nodes[primary]->figures.loading) ||
            error_set(error, "%s may have the only copy of its shard's keys: its primary %s %s",
                finding_node_name(model, node).text, finding_node_name(model, primary).text,
@@ -114,10 +122,12 @@ static bool guard_check_holder(
         return error_set(error,
             "%s, which has the keys of the shard, isn't ready: slotctl check shows why",
             holder_name.text);
-    if (node->replica ? guard_is_ahead(other, node) : guard_is_contained(node, other))
+    bool lacks_json = model_node_lacks_json(other, node); /* whatever its offset is */
+    if (!lacks_json &&
+        (node->replica ? guard_is_ahead(other, node) : guard_is_contained(node, other)))
         return true;
     int primary = guard_primary_of(model, holder);
-    bool behind = (!node->replica && guard_is_ahead(node, other)) ||
+    bool behind = lacks_json || (!node->replica && guard_is_ahead(node, other)) ||
                   (primary != MODEL_NOBODY &&
                       recovery_find(model, primary, holder).copy != RECOVERY_FULL_COPY);
     bool may_have_all =
@@ -173,13 +183,11 @@ static bool guard_check_json(
     const struct model_node *node = model->nodes[primary];
     if (!model_node_lacks_json(model->nodes[replica], node) || model_node_is_lost(node))
         return true;
-    return error_set(error, "the JSON documents of %s %s be lost: %s. Choose a replica that %s",
+    return error_set(error, "the JSON documents of %s %s be lost: %s; %s%s",
         finding_node_name(model, primary).text, node->figures.json_used ? "would" : "may",
         replica_json_describe(model, replica, primary).text,
-        node->figures.json_used
-            ? "runs slotd. If all documents have been deleted, restart the primary first"
-            : "has had the same module since its first sync. If there are no documents, run "
-              "CLUSTER FAILOVER on the replica");
+        replica_json_advise(model, replica, primary).text,
+        node->figures.json_used ? "" : ". If JSON was never used, run CLUSTER FAILOVER on it");
 }
 
 static bool guard_check_hand_over(

@@ -148,13 +148,12 @@ bool model_has_other_data(const struct model *model, const struct model_node *re
     return found;
 }
 
-/* 2: it has the JSON documents of its primary, if any; 1: they may differ; 0: it lacks them. */
-static int model_rank_json(const struct model *model, const struct model_node *replica)
+bool model_has_skipped_less(const struct model_node *a, const struct model_node *b)
 {
-    int primary = model_find_id(model, &replica->primary);
-    if (primary == MODEL_NOBODY || !replica_json_is_at_risk(replica, model->nodes[primary]))
-        return 2;
-    return model_node_lacks_json(replica, model->nodes[primary]) ? 0 : 1;
+    const struct model_figures *own = &a->figures, *its = &b->figures;
+    return own->replid[0] != '\0' && strcmp(own->replid, its->replid) == 0 &&
+           own->offset == its->offset && its->keys >= 0 && own->keys > its->keys &&
+           own->keys - own->expires > its->keys - its->expires;
 }
 
 /* Whether replica a is a better candidate than b to take over from the primary. */
@@ -171,12 +170,13 @@ static bool model_is_better_replica(
         return b_lacks;
     if (a->figures.link_up != b->figures.link_up)
         return a->figures.link_up;
-    if (a->figures.link_up && model_rank_json(model, a) != model_rank_json(model, b))
-        return model_rank_json(model, a) > model_rank_json(model, b);
     /* A replica that has never been connected may have the data and offset of another shard. */
     if ((a->figures.link_down_for >= 0) != (b->figures.link_down_for >= 0))
         return a->figures.link_down_for >= 0;
-    return a->figures.offset > b->figures.offset;
+    if (model_has_skipped_less(a, b) || model_has_skipped_less(b, a))
+        return a->figures.keys > b->figures.keys;
+    enum replica_json a_json = replica_json_of(model, a), b_json = replica_json_of(model, b);
+    return a_json != b_json ? a_json > b_json : a->figures.offset > b->figures.offset;
 }
 
 int model_best_replica(const struct model *model, const struct model_node *primary)

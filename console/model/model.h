@@ -161,9 +161,12 @@ int64_t model_missing_between(
 /* Whether the replica has the data of another shard, because it has not synchronized with its new
  * primary yet. */
 bool model_has_other_data(const struct model *model, const struct model_node *replica);
+/* Whether `a` has more permanent keys than `b`, although both are at the same position of the same
+ * replication stream: `b` has skipped writes. */
+bool model_has_skipped_less(const struct model_node *a, const struct model_node *b);
 /* The replica of this primary that should take over from it: one that answers, has data of the
- * primary, lacks no keys and is connected to it if any is, with the highest replication offset.
- * MODEL_NOBODY: none answers. */
+ * primary, lacks no keys, is connected to it and has its JSON documents if any does, with the
+ * highest replication offset. MODEL_NOBODY: none answers. */
 int model_best_replica(const struct model *model, const struct model_node *primary);
 /* All replicas of a shard, by the same rule: the best one first, those that don't answer last.
  * Returns how many there are. */

@@ -120,6 +120,7 @@ static enum recovery_copy recovery_copy_of(
         (figures->keys <= 0 && (!to_the_end || primary->figures.keys > 0)))
         return RECOVERY_NO_COPY;
     bool lacks = primary->figures_at != 0 && model_missing_between(&primary->figures, figures) > 0;
+    lacks |= replica_json_of(model, replica) == REPLICA_JSON_LACKS;
     return to_the_end && !lacks ? RECOVERY_FULL_COPY : RECOVERY_OLD_COPY;
 }
 
@@ -217,8 +218,13 @@ bool recovery_has_more(const struct model *model, int primary, int a, int b)
     const struct model_node *first = model->nodes[a], *second = model->nodes[b];
     enum recovery_copy copy = recovery_copy_of(model, model->nodes[primary], first),
                        other = recovery_copy_of(model, model->nodes[primary], second);
+    if (model_has_skipped_less(first, second) || model_has_skipped_less(second, first))
+        return first->figures.keys > second->figures.keys;
     if (copy != RECOVERY_OLD_COPY || other != RECOVERY_OLD_COPY)
         return copy > other;
+    if (replica_json_of(model, first) == REPLICA_JSON_LACKS &&
+        replica_json_of(model, second) != REPLICA_JSON_LACKS)
+        return false;
     return recovery_has_same_history(first, second) ? first->figures.offset > second->figures.offset
                                                     : first->figures.keys > second->figures.keys;
 }
@@ -241,6 +247,7 @@ static bool recovery_is_rival(const struct model *model, int primary, int other,
     return !model_node_is_lost(node) && node->figures.keys > 0 &&
            recovery_copy_of(model, model->nodes[primary], node) != RECOVERY_NO_COPY &&
            (!recovery_has_same_history(node, model->nodes[replica]) ||
+               node->figures.offset > model->nodes[replica]->figures.offset ||
                recovery_has_more(model, primary, other, replica));
 }
 
@@ -249,24 +256,6 @@ static bool recovery_was_ahead(const struct model_node *lost, const struct model
     struct model_last_seen known = recovery_last_known(lost);
     return known.replid[0] != '\0' && strcmp(known.replid, replica->figures.replid) == 0 &&
            known.offset > replica->figures.offset;
-}
-
-/* Whether the replica may not have the primary's JSON documents. If the primary has never answered
- * this console, the other replicas show whether it had some. */
-static bool recovery_risks_json(const struct model *model, int primary, int replica)
-{
-    const struct model_node *node = model->nodes[primary];
-    if (replica == MODEL_NOBODY)
-        return false;
-    if (node->figures.version[0] != '\0')
-        return replica_json_is_at_risk(model->nodes[replica], node);
-    for (int i = 0; i < (int)model->node_count; i++) {
-        const struct model_node *other = model->nodes[i];
-        if (i != replica && other->replica && node_id_equal(&other->primary, &node->id) &&
-            replica_json_is_at_risk(model->nodes[replica], other))
-            return true;
-    }
-    return false;
 }
 
 struct recovery recovery_find(const struct model *model, int primary, int replica)
@@ -307,7 +296,8 @@ struct recovery recovery_find(const struct model *model, int primary, int replic
     recovery.takes_over = recovery.copy != RECOVERY_NO_COPY && recovery.disk != RECOVERY_DISK_FULL;
     recovery.is_harmless =
         recovery.takes_over && recovery.has_ended && recovery.rival == MODEL_NOBODY &&
-        !recovery.lost_has_more && !recovery_risks_json(model, primary, recovery.replica) &&
+        !recovery.lost_has_more &&
+        replica_json_of(model, model->nodes[recovery.replica]) == REPLICA_JSON_SAME &&
         (recovery.copy == RECOVERY_FULL_COPY ? recovery.disk < RECOVERY_DISK_UNKNOWN
                                              : recovery.disk == RECOVERY_DISK_EMPTY);
     return recovery;
@@ -453,9 +443,11 @@ struct finding_text recovery_describe_loss(
     text_print(text.text, sizeof text.text, "%s; %s", copy.text,
         recovery->is_harmless ? "no other node has more" : loss);
     size_t len = strlen(text.text);
-    if (recovery_risks_json(model, primary, recovery->replica))
-        len += text_print(
-            text.text + len, sizeof text.text - len, "; JSON documents may be lost or differ");
+    enum replica_json json = replica_json_of(model, model->nodes[recovery->replica]);
+    if (json != REPLICA_JSON_SAME)
+        len += text_print(text.text + len, sizeof text.text - len, "; %s",
+            json == REPLICA_JSON_LACKS ? "any JSON documents may be lost too"
+                                       : "JSON documents may be lost or differ");
     if (recovery->lost_has_more)
         recovery_describe_lost_replica(
             model, recovery->lost_replica, text.text + len, sizeof text.text - len);

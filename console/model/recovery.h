@@ -8,7 +8,7 @@
 /* How much of the primary's data a replica that answers has. */
 enum recovery_copy {
     RECOVERY_NO_COPY,   /* it never completed a synchronization */
-    RECOVERY_OLD_COPY,  /* it lost its connection some time before the primary failed */
+    RECOVERY_OLD_COPY,  /* it was disconnected before the primary failed, or has skipped writes */
     RECOVERY_FULL_COPY, /* all but the very last writes */
 };
 
@@ -55,7 +55,7 @@ struct finding_text recovery_advise_return(const struct model *model, int index)
  * was last seen. */
 bool recovery_lacks_most(const struct model_node *primary, int64_t keys);
 /* Whether replica `a` has more of the primary's data than replica `b`. Two full copies are
- * equal. */
+ * equal, unless one has skipped writes. Newer writes don't make up for missing JSON documents. */
 bool recovery_has_more(const struct model *model, int primary, int a, int b);
 /* Whether any replica of the primary answers, has data, and may start an election by itself. */
 bool recovery_has_candidate(const struct model *model, int primary);

@@ -31,3 +31,43 @@ struct finding_text replica_json_describe(const struct model *model, int replica
             name.text, other_name.text);
     return text;
 }
+
+static enum replica_json replica_json_compare(
+    const struct model_node *replica, const struct model_node *other)
+{
+    return model_node_lacks_json(replica, other)     ? REPLICA_JSON_LACKS
+           : replica_json_is_at_risk(replica, other) ? REPLICA_JSON_DIFFERS
+                                                     : REPLICA_JSON_SAME;
+}
+
+enum replica_json replica_json_of(const struct model *model, const struct model_node *replica)
+{
+    int primary = replica->replica ? model_find_id(model, &replica->primary) : MODEL_NOBODY;
+    if (primary == MODEL_NOBODY)
+        return REPLICA_JSON_SAME;
+    if (model->nodes[primary]->figures.version[0] != '\0')
+        return replica_json_compare(replica, model->nodes[primary]);
+    if (replica->figures.has_rejected && !model_node_is_slotd(replica))
+        return REPLICA_JSON_LACKS;
+    enum replica_json least = REPLICA_JSON_SAME;
+    for (size_t i = 0; i < model->node_count; i++) {
+        const struct model_node *other = model->nodes[i];
+        if (other != replica && other->replica &&
+            node_id_equal(&other->primary, &replica->primary) &&
+            replica_json_compare(replica, other) < least)
+            least = replica_json_compare(replica, other);
+    }
+    return least;
+}
+
+struct finding_text replica_json_advise(const struct model *model, int replica, int primary)
+{
+    struct finding_text text;
+    text_print(text.text, sizeof text.text,
+        "a restart with a module doesn't bring back what it has skipped, so replace it with a node "
+        "that %s: slotctl replace %s NEW",
+        model->nodes[primary]->figures.json_used ? "runs slotd"
+                                                 : "has the JSON module of its primary",
+        finding_node_name(model, replica).text);
+    return text;
+}

@@ -11,4 +11,17 @@ bool replica_json_is_at_risk(const struct model_node *replica, const struct mode
  * needn't be a replica yet, and the second may be another replica. */
 struct finding_text replica_json_describe(const struct model *model, int replica, int primary);
 
+/* What a replica has of the documents of its shard. Whatever counts a replica as a copy, or chooses
+ * among replicas, asks this. */
+enum replica_json {
+    REPLICA_JSON_LACKS,   /* it may have skipped their commands, and the rest of a transaction */
+    REPLICA_JSON_DIFFERS, /* it has another implementation */
+    REPLICA_JSON_SAME,    /* also if there are no documents, or the node is no replica */
+};
+
+/* If the primary has never answered this console, the replicas show whether it had documents. */
+enum replica_json replica_json_of(const struct model *model, const struct model_node *replica);
+/* The advice for a replica that lacks them. Both are indexes in the model. */
+struct finding_text replica_json_advise(const struct model *model, int replica, int primary);
+
 #endif

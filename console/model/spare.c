@@ -1,5 +1,6 @@
 #include "console/model/spare.h"
 
+#include "console/model/replica_json.h"
 #include <string.h>
 
 /* A replica that answers and, as far as that is known, has its primary's data. */
@@ -36,7 +37,7 @@ static bool spare_shares_host(const struct model_node *one, const struct model_n
 }
 
 /* How many replicas the shard has without this one; 0 also if those are all on the host of their
- * primary, and this one isn't. */
+ * primary, and this one isn't. Those with less of the JSON documents don't count. */
 static unsigned spare_count_others(const struct model *model, const struct model_node *without)
 {
     const struct model_shard *shard = &model->shards[without->shard];
@@ -44,7 +45,9 @@ static unsigned spare_count_others(const struct model *model, const struct model
     unsigned count = 0, elsewhere = 0;
     for (unsigned m = 0; primary != NULL && m < shard->member_count; m++) {
         const struct model_node *node = model->nodes[shard->members[m]];
-        if (node != without && spare_works(node)) {
+        enum replica_json json = replica_json_of(model, node);
+        if (node != without && spare_works(node) && json != REPLICA_JSON_LACKS &&
+            json >= replica_json_of(model, without)) {
             count++;
             elsewhere += !spare_shares_host(node, primary);
         }

@@ -98,6 +98,18 @@ static bool plan_add_has_joined(
     return is_free && plan_add_know_each_other(model, primary, index);
 }
 
+/* A server without JSON exits when a full sync has a document. */
+static bool plan_add_check_json(
+    const struct model *model, const struct address *address, int primary, struct error *error)
+{
+    int node = model_find_address(model, address);
+    return node == MODEL_NOBODY || !model->nodes[primary]->figures.json_used ||
+           model->nodes[node]->figures.json != MODEL_JSON_NONE ||
+           !model_node_lacks_json(model->nodes[node], model->nodes[primary]) ||
+           error_set(error, "%s: use a node that runs slotd",
+               replica_json_describe(model, node, primary).text);
+}
+
 static void plan_add_note_versions(
     struct plan *plan, const struct model *model, size_t count, int primary)
 {
@@ -122,6 +134,9 @@ bool plan_add(const struct model *model, const struct address *nodes, size_t cou
     *plan = (struct plan){ .kind = PLAN_ADD, .seconds = -1 };
     if (!plan_add_check_primary(model, primary, error))
         return false;
+    for (size_t i = 0; to != MODEL_NOBODY && i < count; i++)
+        if (!plan_add_check_json(model, &nodes[i], primary, error))
+            return false;
     for (size_t i = 0; i < count; i++) {
         bool foreign = plan_add_is_foreign(model, &nodes[i], primary);
         if (!foreign && plan_add_has_joined(model, &nodes[i], primary)) {

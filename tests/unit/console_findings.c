@@ -6,9 +6,12 @@
 #include "console/client/reply.h"
 #include "console/model/build.h"
 #include "console/model/changes.h"
+#include "console/model/guard.h"
 #include "console/model/merge.h"
 #include "console/model/permission.h"
 #include "console/model/ping_sample.h"
+#include "console/model/recovery.h"
+#include "console/model/spare.h"
 #include "console/operation/plan.h"
 #include "tests/support/fake_cluster.h"
 #include "tests/support/file.h"
@@ -218,6 +221,87 @@ Test(console_findings, a_primary_with_a_json_module_may_have_documents)
     struct plan_reshard_request request = { .to = primary, .slots = 10 };
     run_json(7002, MODEL_JSON_REDIS);
     expect_note(plan_reshard(model, &request, &plan, &error), &plan, "7004 has no JSON module");
+}
+
+/* 7004 has no JSON, and 7005 runs slotd and has documents. Both have followed the same stream. */
+static void create_unequal_replicas(int *plain, int *complete)
+{
+    fake_cluster_create(model, "0-5460", "10923-16383");
+    *plain = run_json(7004, MODEL_JSON_NONE);
+    *complete = run_json(7005, MODEL_JSON_SLOTD);
+    for (int i = 0; i < 2; i++) {
+        struct model_figures *figures = &model->nodes[i ? *complete : *plain]->figures;
+        strcpy(figures->replid, "stream");
+        figures->offset = 5000;
+        figures->keys = 10;
+        figures->expires = 0;
+        figures->json_used = i;
+    }
+}
+
+Test(console_findings, the_replica_with_the_documents_replaces_a_primary_that_never_answered)
+{
+    int plain, complete;
+    create_unequal_replicas(&plain, &complete);
+    int primary = fake_cluster_find(model, 7001);
+    fake_cluster_silence(model, 7001);
+    model->nodes[primary]->figures.version[0] = '\0';
+    model->nodes[primary]->figures_at = 0;
+    struct model_figures *own = &model->nodes[plain]->figures,
+                         *its = &model->nodes[complete]->figures;
+    own->link_up = its->link_up = false;
+    own->link_down_for = its->link_down_for = 0;
+    own->offset += 14;
+    cr_expect_eq(recovery_find(model, primary, MODEL_NOBODY).replica, complete);
+    cr_expect_eq(recovery_find(model, primary, plain).copy, RECOVERY_OLD_COPY);
+
+    its->link_down_for = 100000; /* each has something that the other one lacks */
+    cr_expect_eq(recovery_find(model, primary, MODEL_NOBODY).replica, complete);
+    cr_expect_eq(recovery_find(model, primary, MODEL_NOBODY).rival, plain);
+
+    its->link_down_for = 0;
+    its->json_used = false;
+    own->offset = its->offset;
+    its->keys = 1000;
+    cr_expect_eq(model_best_replica(model, model->nodes[primary]), complete);
+    cr_expect(recovery_has_more(model, primary, complete, plain));
+
+    cr_expect_eq(recovery_find(model, primary, plain).copy, RECOVERY_FULL_COPY);
+    own->has_rejected = true;
+    cr_expect_eq(recovery_find(model, primary, plain).copy, RECOVERY_OLD_COPY);
+}
+
+Test(console_findings, the_only_replica_with_the_documents_is_not_spare)
+{
+    int plain, complete;
+    create_unequal_replicas(&plain, &complete);
+    int other = run_json(7002, MODEL_JSON_SLOTD), primary = run_json(7001, MODEL_JSON_SLOTD);
+    model->nodes[other]->figures.json_used = true;
+    cr_expect_eq(spare_find_replica(model, model->nodes[other]->shard), complete);
+    model->nodes[primary]->figures.json_used = true;
+    cr_expect_eq(spare_find_replica(model, model->nodes[other]->shard), MODEL_NOBODY);
+}
+
+Test(console_findings, documents_are_kept_from_a_node_without_json)
+{
+    int plain, complete;
+    struct plan plan;
+    struct error error;
+    create_unequal_replicas(&plain, &complete);
+    int empty = fake_cluster_add_empty(model, 6, "127.0.0.1", 7007);
+    run_json(7007, MODEL_JSON_NONE);
+    int primary = run_json(7001, MODEL_JSON_SLOTD);
+    struct model_figures *figures = &model->nodes[primary]->figures;
+    figures->json_used = true;
+    cr_assert(!plan_add(model, &model->nodes[empty]->address, 1, primary, &plan, &error));
+    cr_expect_not_null(strstr(error.text, "no JSON module"), "%s", error.text);
+
+    run_json(7001, MODEL_JSON_NONE); /* as after an automatic failover */
+    figures->json_used = false;
+    figures->offset = 5000;
+    figures->keys = 1;
+    cr_assert(!guard_permits(model, &(struct guard_request){ GUARD_DISCARD, complete }, &error));
+    cr_expect_not_null(strstr(error.text, "only copy of JSON"), "%s", error.text);
 }
 
 /* Its primary waits some seconds for more replicas, and only it says so. */
