@@ -36,10 +36,12 @@ const struct cli_command failover_command = {
     .summary = "make a replica the primary of its shard",
     .description = "NODE is the replica to promote, or a primary, in which case its most "
                    "up-to-date replica is promoted. Without options, the replica first receives "
-                   "all writes from the primary, so nothing is lost. Use --force if the primary is "
-                   "down and no replica has taken over automatically: writes that had not reached "
-                   "the replica are lost. --takeover is the last resort when most primaries are "
-                   "down: there is no vote, so two nodes may claim the same slots for a while.",
+                   "all writes from the primary, so nothing is lost. (A replica that lacks the "
+                   "JSON documents is refused; with another implementation of JSON, they may "
+                   "differ.) Use --force if the primary is down and no replica has taken over "
+                   "automatically: writes that had not reached the replica are lost. --takeover is "
+                   "the last resort when most primaries are down: there is no vote, so two nodes "
+                   "may claim the same slots for a while.",
     .options = { [FAILOVER_FORCE] = { "--force", NULL, "don't wait for the primary" },
         [FAILOVER_TAKEOVER] = { "--takeover", NULL,
             "don't wait for a vote of the other primaries either" },

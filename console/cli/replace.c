@@ -119,6 +119,20 @@ static int replace_all_steps(void *context)
     return code == CLI_DONE ? replace_remove(replacement) : code;
 }
 
+/* The new node must not have less of the JSON documents than the old one. */
+static int replace_check_json(const struct replacement *replacement)
+{
+    const struct model *model = replacement->cli->model;
+    int new_node = model_find_address(model, &replacement->address);
+    int old = model_find_id(model, &replacement->old);
+    if (new_node == MODEL_NOBODY || old == MODEL_NOBODY ||
+        !model_node_lacks_json(model->nodes[new_node], model->nodes[old]))
+        return CLI_DONE;
+    return cli_fail(replacement->cli, CLI_PROBLEM,
+        "%s: use an empty node with the same JSON support",
+        replica_json_describe(model, new_node, old).text);
+}
+
 /* Finds out whether the new node can join, unless it has already joined. */
 static int replace_check(struct replacement *replacement)
 {
@@ -130,14 +144,17 @@ static int replace_check(struct replacement *replacement)
         struct finding_text risk =
             replica_json_describe(model, model_find_address(model, &replacement->address),
                 model_find_id(model, &replacement->old));
-        if (risk.text[0] != '\0')
+        int code = replace_check_json(replacement);
+        if (code == CLI_DONE && risk.text[0] != '\0')
             cli_print(replacement->cli, "note: %s\n", risk.text);
-        return CLI_DONE;
+        return code;
     }
     int code =
         add_plan_nodes(replacement->cli, &replacement->address, 1, replacement->old.text, &plan);
     if (code == CLI_DONE) {
-        cli_print(replacement->cli, "%s", plan.notes);
+        code = replace_check_json(replacement);
+        if (code == CLI_DONE)
+            cli_print(replacement->cli, "%s", plan.notes);
         plan_free(&plan);
     }
     return code;
@@ -299,7 +316,9 @@ const struct cli_command replace_command = {
     .description =
         "The new node becomes a replica, receives all data, and takes over if NODE is a primary. "
         "Then NODE leaves the cluster. Nothing is lost, and clients can read and write all keys "
-        "throughout. To continue after an interruption, run the same command again.\n"
+        "throughout. To continue after an interruption, run the same command again. "
+        "If NODE may have JSON documents, a new node without JSON is refused, and with another "
+        "implementation of JSON the documents may differ.\n"
         "This command also lets a node rejoin after it was restarted without its nodes.conf: NODE "
         "is its old ID, and HOST:PORT is its address. The node serves its slots again if it has "
         "an append-only file with appendfsync always and at least as many keys as its replica, if "

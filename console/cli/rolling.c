@@ -358,27 +358,42 @@ static int rolling_prepare_replacement(
     return code;
 }
 
-/* Each primary hands over to a replica, and each node may need a full sync after its restart. */
-static void rolling_note_json(struct cli *cli, const struct cli_nodes *nodes, const char *program)
+static bool rolling_includes(const struct cli_nodes *nodes, const struct node_id *id)
+{
+    for (size_t i = 0; i < nodes->count; i++)
+        if (node_id_equal(&nodes->items[i].id, id))
+            return true;
+    return false;
+}
+
+/* A replica that has skipped JSON commands continues at its offset after a restart, and would then
+ * appear to be complete. Only slotd asks for a full sync when it replaces another server. */
+static int rolling_check_json(struct cli *cli, const struct cli_nodes *nodes, const char *program)
 {
     const struct model *model = cli->model;
-    bool has_documents = false;
+    bool to_slotd = program != NULL && strcmp(program, "slotd") == 0;
     for (int r = 0; r < (int)model->node_count; r++) {
         const struct model_node *node = model->nodes[r];
         int primary = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
-        bool is_involved = false;
-        for (size_t i = 0; i < nodes->count && primary != MODEL_NOBODY; i++)
-            is_involved |= node_id_equal(&nodes->items[i].id, &node->id) ||
-                           node_id_equal(&nodes->items[i].id, &node->primary);
-        has_documents |= is_involved && model->nodes[primary]->figures.json_used;
-        if (is_involved && replica_json_is_at_risk(node, model->nodes[primary]))
-            cli_print(cli, "note: %s\n", replica_json_describe(model, r, primary).text);
+        bool restarts = rolling_includes(nodes, &node->id);
+        if (primary == MODEL_NOBODY || (!restarts && !rolling_includes(nodes, &node->primary)))
+            continue;
+        if (program != NULL && !to_slotd && model->nodes[primary]->figures.json_used)
+            return cli_fail(cli, CLI_PROBLEM,
+                "%s has stored JSON documents. %s can't load them without a module, and with one "
+                "a replica could differ from its primary. Copy the data to a new cluster instead: "
+                "slotctl import --follow",
+                finding_node_name(model, primary).text, program);
+        enum replica_json json = replica_json_of(model, node);
+        if (json == REPLICA_JSON_SAME || (to_slotd && restarts))
+            continue;
+        struct finding_text risk = replica_json_describe(model, r, primary);
+        if (json == REPLICA_JSON_LACKS)
+            return cli_fail(
+                cli, CLI_PROBLEM, "%s; %s", risk.text, replica_json_advise(model, r, primary).text);
+        cli_print(cli, "note: %s\n", risk.text);
     }
-    if (has_documents && program != NULL && strcmp(program, "slotd") != 0)
-        cli_print(cli,
-            "note: %s needs a module for the JSON documents, with which they may differ in content "
-            "and expiry; slotctl import --follow copies them exactly\n",
-            program);
+    return CLI_DONE;
 }
 
 static int rolling_check(struct cli *cli, const struct cli_arguments *arguments)
@@ -398,9 +413,10 @@ static int rolling_run(struct cli *cli, const struct cli_arguments *arguments)
         code = rolling_check_all_answer(cli);
     if (code == CLI_DONE && arguments->values[ROLLING_TO] != NULL)
         code = rolling_prepare_replacement(cli, &nodes, arguments->values[ROLLING_TO]);
+    if (code == CLI_DONE)
+        code = rolling_check_json(cli, &nodes, arguments->values[ROLLING_TO]);
     if (code == CLI_DONE && nodes.count > 0) {
         rolling_sort(cli->model, &nodes);
-        rolling_note_json(cli, &nodes, arguments->values[ROLLING_TO]);
         for (size_t i = 0; i < nodes.count; i++) {
             char **words = rolling_words(arguments, &nodes.items[i]);
             rolling_announce(cli, &nodes.items[i], words, (size_t)arguments->count);
@@ -430,7 +446,8 @@ const struct cli_command rolling_command = {
         "after a replica has taken over from it. {host}, {port} and {id} in the arguments are "
         "replaced with the node's values. The command must not return before the node has stopped. "
         "slotctl continues with the next node when all nodes answer and all replicas are in sync. "
-        "If a node is down at the start, nothing is run. Other users can see the command's "
+        "If a node is down at the start, or a replica lacks JSON documents, nothing is run. Other "
+        "users can see the command's "
         "arguments while it runs, so pass passwords in its environment. slotctl doesn't store a "
         "password among the arguments, so resume can't continue such a command.\n"
         "With --to, the command must restart the node with that program. Nodes that already run it "

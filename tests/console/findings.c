@@ -811,6 +811,10 @@ Test(console_findings, a_replica_without_json_is_no_copy)
     wait_until(FINDING_LIMIT_MS, node_in_sync(replica, primary));
     cr_expect_neq(slotctl("-p %d failover %s --yes", port, node_address(replica)), 0);
     cr_expect(slotctl_printed("the JSON documents of"), "%s", slotctl_output);
+    cr_expect_neq(slotctl("-p %d --dry-run rolling true", port), 0);
+    cr_expect(slotctl_printed("slotctl replace"), "%s", slotctl_output);
+    cr_expect_neq(slotctl("-p %d --dry-run rolling --to valkey true", port), 0);
+    cr_expect(slotctl_printed("has stored JSON documents"), "%s", slotctl_output);
     cr_expect_eq(slotctl("-p %d backup copy --yes", port), 0, "%s", slotctl_output);
     cr_expect(slotctl_printed(scratch_printf("from primary %d", port)), "%s", slotctl_output);
 }
