@@ -189,6 +189,8 @@ Test(psync, replica_continues_after_a_break)
     expect_stream(raw, SELECT_0 SET_K("1"));
     long long known = resync.offset + (long long)strlen(SELECT_0 SET_K("1"));
     raw_send_text(raw, scratch_printf("REPLCONF ACK %lld\r\n", known));
+    /* A WAIT that comes before the acknowledgement would add a GETACK to the stream. */
+    wait_until(5000, strstr(node_info(primary, "slave0"), scratch_printf("offset=%lld,", known)));
     cr_expect_eq(node_integer(primary, "WAIT 1 5000"), 1);
     raw_close(raw);
     node_expect(primary, "OK", "SET k 2");
