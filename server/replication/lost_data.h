@@ -28,8 +28,8 @@ struct lost_data_processes {
     /* The process that lacked data when it was asked. It still lacks that data, whatever clients
      * have written to it since. Empty: none. */
     char lacking[LOST_DATA_RUN_ID + 1];
-    bool
-        may_have_json; /* the process that was asked last has documents or a module, or won't say */
+    /* The process that was asked last has documents or a JSON module, or has refused INFO. */
+    bool may_have_json;
 };
 
 enum lost_data {
