@@ -219,10 +219,19 @@ bool plan_repair_backlog(const struct repair *repair)
             "repl-backlog-size should be %lldmb, which is too much for its host. Find out why the "
             "replicas disconnect: often their client-output-buffer-limit is too low",
             (long long)(wanted / MEMORY_MB));
-    for (int i = 0; i < (int)model->node_count; i++)
-        if (model->nodes[i]->contact == MODEL_ANSWERED && model->nodes[i]->member &&
-            model->nodes[i]->figures.backlog_size == size)
-            plan_add_node(repair->plan, model, i);
+    for (int i = 0; i < (int)model->node_count; i++) {
+        const struct model_node *other = model->nodes[i];
+        int64_t most = other->figures.memory_max;
+        if (other->contact != MODEL_ANSWERED || !other->member ||
+            other->figures.backlog_size != size)
+            continue;
+        if (most > 0 && finding_counted_memory(other) + wanted - size > most)
+            return error_set(repair->error,
+                "repl-backlog-size should be %lldmb, but the backlog counts toward maxmemory, so "
+                "%s would evict keys or refuse writes. Raise its maxmemory first",
+                (long long)(wanted / MEMORY_MB), finding_node_name(model, i).text);
+        plan_add_node(repair->plan, model, i);
+    }
     plan_note(repair->plan, "replicas that reconnect within a minute will need only a partial "
                             "sync. Each node needs this much memory for the backlog");
     return plan_repair_set(repair, "repl-backlog-size", "%lldmb", (long long)(wanted / MEMORY_MB));
@@ -259,13 +268,33 @@ static const char *plan_repair_common_value(const struct repair *repair)
     return best;
 }
 
+/* How well a value protects data, compared with other values of the directive: higher is safer. */
+static int64_t plan_repair_safety(
+    const struct model_node *node, enum setting setting, const char *value)
+{
+    bool evicts = strcmp(node->settings.values[SETTING_MAXMEMORY_POLICY], "noeviction") != 0;
+    switch (setting) {
+    case SETTING_MAXMEMORY:
+        return evicts && atoll(value) > 0 ? atoll(value) : INT64_MAX;
+    case SETTING_MAXMEMORY_POLICY:
+        return strcmp(value, "noeviction") == 0 ? 2 : strncmp(value, "volatile-", 9) == 0;
+    case SETTING_APPENDFSYNC:
+        return strcmp(value, "always") == 0 ? 2 : strcmp(value, "everysec") == 0;
+    case SETTING_STOP_WRITES:
+        return strcmp(value, "yes") == 0;
+    case SETTING_MIN_REPLICAS:
+        return atoll(value);
+    default: /* save and appendonly have no repair */
+        return 0;
+    }
+}
+
 bool plan_repair_setting(const struct repair *repair)
 {
     const struct model *model = repair->model;
-    const char *value = plan_repair_common_value(repair),
-               *name = setting_name(repair->finding->setting);
-    int64_t limit =
-        repair->finding->setting == SETTING_MAXMEMORY && value != NULL ? atoll(value) : 0;
+    enum setting setting = repair->finding->setting;
+    const char *value = plan_repair_common_value(repair), *name = setting_name(setting);
+    int64_t limit = setting == SETTING_MAXMEMORY && value != NULL ? atoll(value) : 0;
     if (value == NULL || strlen(value) + 1 == sizeof model->nodes[0]->settings.values[0])
         return error_set(repair->error, "set it yourself: slotctl config set %s VALUE", name);
     for (int i = 0; i < (int)model->node_count; i++) {
@@ -278,6 +307,12 @@ bool plan_repair_setting(const struct repair *repair)
                 "most nodes have %s, but %s needs more. Choose a value for all nodes: slotctl "
                 "config set maxmemory VALUE",
                 value, finding_node_name(model, i).text);
+        if (plan_repair_safety(model->nodes[i], setting, value) <
+            plan_repair_safety(model->nodes[i], setting, own))
+            return error_set(repair->error,
+                "most nodes have %s, but with that value %s could lose data that it keeps with %s. "
+                "Choose a value for all nodes: slotctl config set %s VALUE",
+                value, finding_node_name(model, i).text, own, name);
         plan_add_node(repair->plan, model, i);
     }
     if (repair->plan->node_count == 0)

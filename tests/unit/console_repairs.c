@@ -346,8 +346,41 @@ Test(console_repairs, plan_limits_by_what_grows)
     node->figures_at = 30000;
     fake_cluster_update(model);
     cr_expect_str_eq(planned_value("full-syncs-repeat", "repl-backlog-size"), "58mb");
+    struct error error;
+    node->figures.memory_max = 50 << 20;
+    cr_expect_not(plan_repair_is_possible(
+        model, fake_cluster_finding(model, "full-syncs-repeat"), NULL, &error));
+    node->figures.memory_max = 0;
     cr_expect_str_eq(planned_value("clients-growing", "timeout"), "81", "it is full in 160 s");
     setting_keep(&node->settings, BYTES("timeout"), BYTES("81"));
     fake_cluster_update(model);
     cr_expect_null(fake_cluster_finding(model, "clients-growing"));
+}
+
+Test(console_repairs, the_most_common_value_is_not_set_if_it_is_less_safe)
+{
+    static const struct {
+        const char *name, *safer, *weaker;
+    } rows[] = { { "maxmemory-policy", "noeviction", "volatile-lru" },
+        { "maxmemory-policy", "volatile-ttl", "allkeys-lru" }, { "maxmemory", "0", "2000000000" },
+        { "maxmemory", "2000000000", "1000000000" }, { "appendfsync", "always", "everysec" },
+        { "appendfsync", "everysec", "no" }, { "stop-writes-on-bgsave-error", "yes", "no" },
+        { "min-replicas-to-write", "1", "0" } };
+    struct error error;
+    fake_cluster_create(model, "0-5460", "10923-16383");
+    for (size_t r = 0; r < sizeof rows / sizeof *rows; r++) {
+        for (int most_are_safer = 0; most_are_safer <= 1; most_are_safer++) {
+            for (size_t i = 0; i < model->node_count; i++) {
+                bool safer = (i != 1) == most_are_safer;
+                model->nodes[i]->settings = (struct model_settings){ 0 };
+                setting_keep(&model->nodes[i]->settings, bytes_of(rows[r].name),
+                    bytes_of(safer ? rows[r].safer : rows[r].weaker));
+            }
+            fake_cluster_update(model);
+            const struct finding *differ = fake_cluster_finding(model, "settings-differ");
+            cr_assert_not_null(differ);
+            cr_expect_eq(
+                plan_repair_is_possible(model, differ, NULL, &error), most_are_safer, "row %zu", r);
+        }
+    }
 }
