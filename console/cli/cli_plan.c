@@ -250,6 +250,20 @@ static void cli_plan_note_others(struct cli *cli, struct plan *plan)
     }
 }
 
+/* --yes confirms a plan unseen, so it doesn't accept a loss of keys. */
+static bool cli_plan_check_eviction(struct cli *cli, const struct plan *plan)
+{
+    struct error why;
+    bool refused = plan->eviction == PLAN_EVICTION_REFUSED;
+    if (plan->eviction == PLAN_EVICTION_ACCEPTED || !(refused || cli->options.yes) ||
+        !plan_would_evict(plan, cli->model, &why))
+        return true;
+    cli_fail(cli, CLI_PROBLEM, "the plan was not run: %s. Raise its maxmemory, or %s", why.text,
+        refused ? "run fix with --accept-loss all"
+                : "confirm the plan without --yes; reshard and rebalance also take --accept-loss");
+    return false;
+}
+
 int cli_plan_run(struct cli *cli, struct plan *plan)
 {
     struct buffer text = { 0 };
@@ -267,8 +281,9 @@ int cli_plan_run(struct cli *cli, struct plan *plan)
     cli_plan_keep_earlier(cli);
     cli_set(cli, "plan", plan_to_json(plan));
     if (!cli->options.dry_run && plan->step_count > 0)
-        code = cli_plan_confirm(cli, "Run this plan?") ? cli_plan_operate(cli, plan)
-                                                       : CLI_NOT_CONFIRMED;
+        code = !cli_plan_check_eviction(cli, plan)       ? CLI_PROBLEM
+               : cli_plan_confirm(cli, "Run this plan?") ? cli_plan_operate(cli, plan)
+                                                         : CLI_NOT_CONFIRMED;
     plan_free(plan);
     return code;
 }

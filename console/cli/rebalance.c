@@ -13,7 +13,8 @@ enum {
     REBALANCE_THRESHOLD,
     REBALANCE_MEASURE,
     REBALANCE_MAX_MOVES,
-    REBALANCE_WATCH
+    REBALANCE_WATCH,
+    REBALANCE_ACCEPT_LOSS
 };
 
 enum { MEASURE_SECONDS = 10, WATCH_MOVES = 100, WATCH_POLL_MS = 1000, HOUR_MS = 3600 * 1000 };
@@ -22,6 +23,7 @@ struct rebalance {
     struct cli *cli;
     struct plan_rebalance_request *request; /* owned */
     int64_t seconds;                        /* of a measurement of the load */
+    bool accepts_loss;
 };
 
 /* Measures what the plan needs, and makes it. */
@@ -38,7 +40,11 @@ static bool rebalance_plan(struct rebalance *rebalance, struct plan *plan, struc
         cli->error[0] = '\0';
         return error_set(error, "the load could not be measured: the nodes don't answer");
     }
-    return plan_rebalance(cli->model, rebalance->request, plan, error);
+    if (!plan_rebalance(cli->model, rebalance->request, plan, error))
+        return false;
+    if (rebalance->accepts_loss)
+        plan->eviction = PLAN_EVICTION_ACCEPTED;
+    return true;
 }
 
 static int rebalance_once(struct rebalance *rebalance)
@@ -191,7 +197,9 @@ static int rebalance_check(struct cli *cli, const struct cli_arguments *argument
 static int rebalance_run(struct cli *cli, const struct cli_arguments *arguments)
 {
     const char *const *values = arguments->values;
-    struct rebalance rebalance = { .cli = cli, .seconds = MEASURE_SECONDS };
+    struct rebalance rebalance = { .cli = cli,
+        .seconds = MEASURE_SECONDS,
+        .accepts_loss = values[REBALANCE_ACCEPT_LOSS] != NULL };
     struct error error;
     if (values[REBALANCE_WATCH] != NULL)
         cli->poll_ms = WATCH_POLL_MS;
@@ -239,7 +247,9 @@ const struct cli_command rebalance_command = {
         [REBALANCE_MAX_MOVES] = { "--max-moves", "SLOTS",
             "with --by load, the most slots to move (default: no limit, or 100 per hour with "
             "--watch)" },
-        [REBALANCE_WATCH] = { "--watch", NULL, "keep the load balanced" } },
+        [REBALANCE_WATCH] = { "--watch", NULL, "keep the load balanced" },
+        [REBALANCE_ACCEPT_LOSS] = { "--accept-loss", NULL,
+            "with --yes or --watch, move slots even if a target has to evict keys" } },
     .examples = { { "slotctl -p 7001 rebalance --weight 7004=0",
                       "Moves all slots away from the node on port 7004, which can then be "
                       "removed." },

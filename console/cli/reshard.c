@@ -3,7 +3,14 @@
 #include "console/cli/cli_plan.h"
 #include <stdlib.h>
 
-enum { RESHARD_FROM, RESHARD_TO, RESHARD_SLOTS, RESHARD_RANGE, RESHARD_REPLACE };
+enum {
+    RESHARD_FROM,
+    RESHARD_TO,
+    RESHARD_SLOTS,
+    RESHARD_RANGE,
+    RESHARD_REPLACE,
+    RESHARD_ACCEPT_LOSS
+};
 
 /* Reads --slots or --range. */
 static bool reshard_read_slots(struct cli *cli, const char *const *values,
@@ -68,9 +75,10 @@ static int reshard_run(struct cli *cli, const struct cli_arguments *arguments)
     if (reshard_read(cli, arguments->values, model, &request, &ranges, sources)) {
         struct plan plan;
         struct error error;
-        code = plan_reshard(model, &request, &plan, &error)
-                   ? cli_plan_run(cli, &plan)
-                   : cli_fail(cli, CLI_PROBLEM, "%s", error.text);
+        bool possible = plan_reshard(model, &request, &plan, &error);
+        if (arguments->values[RESHARD_ACCEPT_LOSS] != NULL)
+            plan.eviction = PLAN_EVICTION_ACCEPTED;
+        code = possible ? cli_plan_run(cli, &plan) : cli_fail(cli, CLI_PROBLEM, "%s", error.text);
     }
     free(sources);
     return code;
@@ -91,7 +99,9 @@ const struct cli_command reshard_command = {
         [RESHARD_TO] = { "--to", "NODE", "node that receives the slots" },
         [RESHARD_SLOTS] = { "--slots", "N", "number of slots to move" },
         [RESHARD_RANGE] = { "--range", "RANGES", "slots to move, as in 0-99,200" },
-        [RESHARD_REPLACE] = { "--replace", NULL, "overwrite keys that the target already has" } },
+        [RESHARD_REPLACE] = { "--replace", NULL, "overwrite keys that the target already has" },
+        [RESHARD_ACCEPT_LOSS] = { "--accept-loss", NULL,
+            "with --yes, move slots even if the target has to evict keys" } },
     .examples = { { "slotctl -p 7001 reshard --to 7003 --slots 1000",
                       "Moves 1000 slots from the other primaries to the one on port 7003." },
         { "slotctl -p 7001 reshard --to 7003 --range 0-99 --dry-run",

@@ -30,6 +30,8 @@ enum {
 /* The load of a slot is its CPU time in microseconds per second. */
 enum plan_measure { PLAN_BY_SLOTS, PLAN_BY_KEYS, PLAN_BY_BYTES, PLAN_BY_LOAD };
 enum plan_failover_mode { PLAN_FAILOVER_PLAIN, PLAN_FAILOVER_FORCE, PLAN_FAILOVER_TAKEOVER };
+/* Whether a plan may run although a node would evict keys to make room for those that arrive. */
+enum plan_eviction { PLAN_EVICTION_IF_CONFIRMED, PLAN_EVICTION_ACCEPTED, PLAN_EVICTION_REFUSED };
 
 /* A node as the plan names it. */
 struct plan_node {
@@ -100,8 +102,10 @@ struct plan {
     size_t step_count, step_capacity;
     enum plan_failover_mode mode; /* of a failover */
     bool loses_keys;              /* the user has accepted that */
-    bool replace;                 /* of a reshard: overwrite keys that the target already has */
-    enum plan_measure by;         /* of a rebalance */
+    bool evicts;                  /* see plan_would_evict; the notes say so */
+    enum plan_eviction eviction;
+    bool replace;         /* of a reshard: overwrite keys that the target already has */
+    enum plan_measure by; /* of a rebalance */
     /* Of a rebalance, in percent: the deviation above which it moves slots, and how far the worst
      * node is from its share now. */
     double threshold, distance;
@@ -222,6 +226,9 @@ bool plan_repair_needs_keys(const struct finding *finding);
 /* Sets the keys and bytes of all slots that move, and the duration, from the last count
  * (key_count.h). */
 void plan_update_figures(struct plan *plan, const struct model *model);
+/* Whether a node would evict keys, because the estimated size of those that it receives doesn't fit
+ * below its maxmemory. If so, `why` names the node and the sizes. */
+bool plan_would_evict(const struct plan *plan, const struct model *model, struct error *why);
 
 /* --- Showing plans --- */
 

@@ -261,34 +261,68 @@ static void plan_build_note_sample(struct plan *plan, const struct model *model)
         plan_note(plan, "%s", note);
 }
 
-/* A node that evicts keys would throw away some of those that arrive, or others. */
-static void plan_build_note_memory(struct plan *plan, const struct model *model)
+/* Keys that weren't measured count with the average size of their node's keys. */
+static int64_t plan_build_step_bytes(const struct plan_step *step, const struct model_figures *from)
 {
-    for (size_t n = 0; n < plan->node_count; n++) {
-        int index = model_find_id(model, &plan->nodes[n].id);
-        int64_t arriving = 0;
-        char note[300];
-        for (size_t i = 0; i < plan->step_count; i++)
-            if (plan->steps[i].kind == PLAN_MOVE && plan->steps[i].node == (int)n &&
-                plan->steps[i].bytes > 0)
-                arriving += plan->steps[i].bytes;
-        if (index == MODEL_NOBODY || arriving == 0)
+    if (step->bytes >= 0 || step->keys == 0)
+        return step->bytes > 0 ? step->bytes : 0;
+    bool known = step->keys > 0 && from->keys > 0 && from->dataset > 0;
+    return known ? from->dataset / from->keys * step->keys : 1;
+}
+
+enum plan_room { PLAN_HAS_ROOM, PLAN_REJECTS, PLAN_EVICTS };
+
+/* What a node of the plan does with the keys that it receives. Sets `why` unless it has room. */
+static enum plan_room plan_build_find_room(
+    const struct plan *plan, const struct model *model, int target, struct error *why)
+{
+    int index = model_find_id(model, &plan->nodes[target].id);
+    int64_t arriving = 0;
+    bool expiring = false;
+    for (size_t i = 0; i < plan->step_count; i++) {
+        const struct plan_step *step = &plan->steps[i];
+        int from = step->kind == PLAN_MOVE && step->node == target
+                       ? model_find_id(model, &plan->nodes[step->peer].id)
+                       : MODEL_NOBODY;
+        if (from == MODEL_NOBODY)
             continue;
-        const struct model_node *node = model->nodes[index];
-        int64_t left = node->figures.memory_max - finding_counted_memory(node);
-        if (node->figures.memory_max <= 0 || left >= arriving)
-            continue;
-        struct format size, room;
-        bool evicts = finding_why_no_eviction(node).text[0] == '\0';
-        snprintf(note, sizeof note,
-            "%s will receive about %s, but has only %s left below its maxmemory: %s",
-            plan->nodes[n].name, format_bytes(&size, arriving),
-            format_bytes(&room, left > 0 ? left : 0),
-            evicts ? "it will evict keys, which are lost"
-                   : "it will reject keys, and the move will stop");
-        if (strstr(plan->notes, note) == NULL)
-            plan_note(plan, "%s", note);
+        arriving += plan_build_step_bytes(step, &model->nodes[from]->figures);
+        expiring |= model->nodes[from]->figures.expires > 0;
     }
+    if (index == MODEL_NOBODY || arriving == 0)
+        return PLAN_HAS_ROOM;
+    const struct model_node *node = model->nodes[index];
+    int64_t left = node->figures.memory_max - finding_counted_memory(node);
+    if (node->figures.memory_max <= 0 || left >= arriving)
+        return PLAN_HAS_ROOM;
+    struct format size, room;
+    bool evicts =
+        finding_why_no_eviction(node).text[0] == '\0' ||
+        (expiring && strcmp(node->settings.values[SETTING_MAXMEMORY_POLICY], "noeviction") != 0);
+    error_set(why, "%s will receive about %s, but has only %s left below its maxmemory: %s",
+        plan->nodes[target].name, format_bytes(&size, arriving),
+        format_bytes(&room, left > 0 ? left : 0),
+        evicts ? "it will evict keys, which are lost"
+               : "it will reject keys, and the move will stop");
+    return evicts ? PLAN_EVICTS : PLAN_REJECTS;
+}
+
+bool plan_would_evict(const struct plan *plan, const struct model *model, struct error *why)
+{
+    for (int n = 0; n < (int)plan->node_count; n++)
+        if (plan_build_find_room(plan, model, n, why) == PLAN_EVICTS)
+            return true;
+    return false;
+}
+
+void plan_note_memory(struct plan *plan, const struct model *model)
+{
+    struct error why;
+    plan->evicts = plan_would_evict(plan, model, &why);
+    for (int n = 0; n < (int)plan->node_count; n++)
+        if (plan_build_find_room(plan, model, n, &why) != PLAN_HAS_ROOM &&
+            strstr(plan->notes, why.text) == NULL)
+            plan_note(plan, "%s", why.text);
 }
 
 /* Warns if the node, which is the target of a move or one of its replicas, has no JSON. */
@@ -337,7 +371,7 @@ static void plan_build_update_figures(struct plan *plan, const struct model *mod
             plan_build_set_figures(plan, model, i);
     plan->seconds = plan_build_estimate_seconds(plan, model);
     plan_build_note_sample(plan, model);
-    plan_build_note_memory(plan, model);
+    plan_note_memory(plan, model);
     plan_build_note_json(plan, model);
 }
 

@@ -302,6 +302,7 @@ static void plan_rebalance_write_command(const struct plan *plan, struct buffer 
     }
     if (plan->threshold != (plan->by == PLAN_BY_LOAD ? PLAN_LOAD_THRESHOLD : PLAN_THRESHOLD))
         buffer_printf(out, " --threshold %g", plan->threshold);
+    buffer_append_text(out, plan->eviction == PLAN_EVICTION_ACCEPTED ? " --accept-loss" : "");
 }
 
 const struct plan_texts plan_rebalance_texts = { "rebalance", plan_rebalance_write_summary,

@@ -38,6 +38,28 @@ static bool plan_repair_may_lose(const struct repair *repair, const char *why)
     return repair->plan->loses_keys || error_set(repair->error, "%s", why);
 }
 
+/* A node may evict keys of any slot, not only of those that move. */
+static bool plan_repair_accepts_eviction(const struct repair *repair)
+{
+    return repair->lossy != NULL && slot_set_count(repair->lossy) == SLOT_COUNT;
+}
+
+/* Whether the plan's moves evict no keys, or the user accepts that. */
+static bool plan_repair_check_eviction(const struct repair *repair)
+{
+    struct plan *plan = repair->plan;
+    struct error why;
+    bool accepted = plan_repair_accepts_eviction(repair);
+    plan->eviction = accepted ? PLAN_EVICTION_ACCEPTED : PLAN_EVICTION_REFUSED;
+    if (!plan_would_evict(plan, repair->model, &why))
+        return true;
+    plan_note_memory(plan, repair->model);
+    plan->loses_keys = true;
+    return accepted || error_set(repair->error,
+                           "%.250s. Raise its maxmemory, or run slotctl fix %s --accept-loss all",
+                           why.text, repair->finding->row->name);
+}
+
 /* --- open slots --- */
 
 /* Moves keys of the slots to their owner. Slots don't move, so no node has more or fewer of them
@@ -425,6 +447,14 @@ static bool plan_repair_second_owner(const struct repair *repair)
     step = plan_repair_add_keys(repair, to, from, finding->slots);
     step->keys = keys;
     step->bytes = -1;
+    struct error why;
+    if (!plan_repair_accepts_eviction(repair) && plan_would_evict(plan, model, &why)) {
+        free(plan->steps[--plan->step_count].slots); /* giving up the slots is still urgent */
+        plan_note(plan,
+            "%s keeps its keys for now, because the owner would have to evict keys for them. Raise "
+            "the owner's maxmemory, then run slotctl fix again",
+            finding->name);
+    }
     return true;
 }
 
@@ -552,7 +582,7 @@ static bool plan_repair_make(const struct repair *repair)
     if (finding->repair == REPAIR_NONE)
         return error_set(repair->error, "%s",
             finding->advice[0] != '\0' ? finding->advice : "slotctl has no repair for this");
-    if (!plan_repairs[finding->repair].make(repair)) {
+    if (!plan_repairs[finding->repair].make(repair) || !plan_repair_check_eviction(repair)) {
         plan_free(plan);
         return false;
     }

@@ -313,6 +313,7 @@ static void plan_reshard_write_command(const struct plan *plan, struct buffer *o
     buffer_printf(out, "reshard --to %s --range ", plan->nodes[to].id.text);
     format_ranges(&all, 0, out);
     buffer_append_text(out, plan->replace ? " --replace" : "");
+    buffer_append_text(out, plan->eviction == PLAN_EVICTION_ACCEPTED ? " --accept-loss" : "");
 }
 
 const struct plan_texts plan_reshard_texts = { "reshard", plan_reshard_write_summary,

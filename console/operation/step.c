@@ -247,21 +247,25 @@ void step_held_up(struct operation *operation, int64_t since)
 static void step_end_succeeded(struct operation *operation)
 {
     struct format age, held_up, keys;
-    char noticed[FORMAT_MAX + 30] = "";
+    char noticed[FORMAT_MAX + 30] = "", lost[FORMAT_MAX + 40] = "";
     int64_t elapsed = client_now() - operation->started - operation->paused_ms;
     format_duration(&age, elapsed);
+    if (operation->keys_evicted > 0)
+        snprintf(lost, sizeof lost, ", with %s lost to eviction",
+            format_keys(&keys, operation->keys_evicted));
     if (operation->held_up > 0)
         snprintf(noticed, sizeof noticed, "; clients waited at most %s",
             format_duration(&held_up, operation->held_up));
     if (operation->slots_total > 0) {
         unsigned slots = operation->slots_done;
-        step_end(operation, OPERATION_SUCCEEDED, "%u slot%s with %s moved in %s%s", slots,
-            slots == 1 ? "" : "s", format_keys(&keys, operation->keys_done), age.text, noticed);
+        step_end(operation, OPERATION_SUCCEEDED, "%u slot%s with %s moved in %s%s%s", slots,
+            slots == 1 ? "" : "s", format_keys(&keys, operation->keys_done), age.text, lost,
+            noticed);
     } else {
         struct buffer summary = { 0 };
         plan_write_summary(&operation->plan, &summary);
-        step_end(operation, OPERATION_SUCCEEDED, "%.*s: done in %s%s",
-            (int)(summary.len < 400 ? summary.len : 400), summary.data, age.text, noticed);
+        step_end(operation, OPERATION_SUCCEEDED, "%.*s: done in %s%s%s",
+            (int)(summary.len < 400 ? summary.len : 400), summary.data, age.text, lost, noticed);
         buffer_free(&summary);
     }
 }

@@ -55,6 +55,7 @@ struct operation {
     int64_t migrate_at;  /* when the running MIGRATE was sent */
     /* The longest time that a client's command may have been delayed, in ms; 0 if none was. */
     int64_t held_up;
+    int64_t keys_evicted; /* by the targets of its moves */
     bool cancelling;
 
     size_t step;

@@ -108,13 +108,15 @@ struct move_count {
     bool all_databases;    /* they were counted with SLOT-STATS */
     bool begun, done;      /* the count at the end */
     bool is_given_up;      /* the target doesn't answer, so no more slots are counted */
+    bool any_sent;         /* that count has found a slot whose keys were sent */
     unsigned next;         /* slot */
     unsigned waiting;      /* for answers */
     int64_t missing;       /* keys */
-    bool are_lost;         /* their absence is unexplained */
+    bool are_lost;         /* their absence is unexplained, or the target evicted unexpectedly */
     struct slot_set fewer; /* slots that lack keys */
     int64_t vanished;      /* keys that can have expired or gone one by one, at both nodes */
     int64_t emptied;       /* slots in which a command can have deleted any number of keys */
+    int64_t evicted[2];    /* keys, by target and source during the move */
     int64_t commands[2];   /* total_commands_processed of target and source */
     bool is_unknown;       /* their statistics are missing, or were reset */
 };

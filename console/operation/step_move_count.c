@@ -6,7 +6,10 @@
  *
  * Most commands delete at most one key, DEL and UNLINK keys of one slot, and only FLUSHALL and the
  * like more. So a few commands can't account for many missing keys or slots. Nodes count commands
- * for all slots together: on a node where clients delete many keys, a loss can hide behind them. */
+ * for all slots together: on a node where clients delete many keys, a loss can hide behind them.
+ *
+ * A target that evicts may drop keys of any slot, so its evicted_keys is compared even if all keys
+ * have arrived. Unless the plan has announced evictions, they make the operation fail, too. */
 #include "common/memory.h"
 #include "common/text.h"
 #include "console/client/reply.h"
@@ -91,6 +94,27 @@ static void step_count_add_commands(struct move_count *count, const char *info, 
     }
 }
 
+static void step_count_report_evictions(struct operation *operation)
+{
+    struct step_move *move = operation->move;
+    struct format keys;
+    int64_t evicted = move->count.evicted[0];
+    if (move->count.is_unknown || evicted <= 0 || move->failing)
+        return;
+    const char *target = step_node_name(operation, move->target);
+    operation->whole->keys_evicted += evicted;
+    format_keys(&keys, evicted);
+    if (operation->plan.evicts || operation->plan.eviction == PLAN_EVICTION_ACCEPTED) {
+        step_log(operation, "%s evicted %s during the move", target, keys.text);
+        return;
+    }
+    text_print(move->failure, sizeof move->failure,
+        "%s reached its maxmemory and evicted %s during the move; evicted keys are lost", target,
+        keys.text);
+    move->failing = move->count.are_lost = true;
+    move->failed_at = move->target;
+}
+
 static void step_count_end(struct operation *operation)
 {
     struct step_move *move = operation->move;
@@ -108,7 +132,9 @@ static void step_count_end(struct operation *operation)
             format_count(&keys, count->missing), count->missing == 1 ? "" : "s", source,
             format_slots(&count->fewer).text,
             is_unknown ? "the nodes' statistics are missing or were reset, so the cause is unknown"
-                       : "keys expired or were deleted by clients during the move");
+            : count->evicted[0] + count->evicted[1] > 0
+                ? "keys were evicted during the move, and others may have expired or been deleted"
+                : "keys expired or were deleted by clients during the move");
     } else if (count->missing > 0) {
         text_print(move->failure, sizeof move->failure,
             "%s key%s of %s %s lost: %s sent more than %s has, and deletions by clients don't "
@@ -118,6 +144,7 @@ static void step_count_end(struct operation *operation)
         move->failing = count->are_lost = true;
         move->failed_at = move->target;
     }
+    step_count_report_evictions(operation);
     step_move_begin(operation);
 }
 
@@ -130,10 +157,11 @@ static void step_count_on_info(
     if (error == NULL && reply_text(reply, &info)) {
         /* A key that expires within a MIGRATE stays at the source, and may be listed again. */
         int times = node == operation->move->source ? 2 : 1;
+        int64_t evicted = step_count_field(info.data, "\nevicted_keys:");
+        count->evicted[node == operation->move->source] += sign * evicted;
         count->vanished += sign * (times * step_count_field(info.data, "\nexpired_keys:") +
                                       step_count_field(info.data, "\nexpired_subkeys:") +
-                                      step_count_field(info.data, "\nexpired_fields:") +
-                                      step_count_field(info.data, "\nevicted_keys:"));
+                                      step_count_field(info.data, "\nexpired_fields:") + evicted);
         step_count_add_commands(count, info.data, sign);
         int64_t *commands = &count->commands[node == operation->move->source];
         int64_t before = *commands;
@@ -146,14 +174,15 @@ static void step_count_on_info(
         step_count_end(operation);
 }
 
-/* `after`: the move has ended. */
+/* `after`: the move has ended. Then the source matters only if keys are missing. */
 static void step_count_ask_info(struct operation *operation, bool after)
 {
     static const struct bytes argv[] = { { "INFO", 4 }, { "stats", 5 }, { "commandstats", 12 } };
     struct step_move *move = operation->move;
-    const int nodes[] = { move->source, move->target };
-    move->count.waiting = after ? 2 : 0;
-    for (size_t i = 0; i < 2; i++)
+    const int nodes[] = { move->target, move->source };
+    unsigned asked = after && move->count.missing == 0 ? 1 : 2;
+    move->count.waiting = after ? asked : 0;
+    for (size_t i = 0; i < asked; i++)
         step_ask(operation, nodes[i], STEP_TRIES,
             nodes[i] == move->source ? SOURCE_MS : step_move_request_ms(operation),
             step_count_on_info, after ? &move->count : NULL, argv, 3);
@@ -217,13 +246,14 @@ static void step_count_ask(struct operation *operation)
             argv[2], argv[2] };
         bool all = move->selects || count->all_databases;
         count->waiting++;
+        count->any_sent = true;
         step_ask_on(operation, move->target, STEP_NAMED_CONNECTION, STEP_TRIES,
             step_move_request_ms(operation), step_count_on_keys, (void *)(uintptr_t)count->next,
             all ? stats : argv, all ? 5 : 3);
     }
     if (count->waiting > 0)
         return;
-    if (count->missing > 0)
+    if (count->any_sent)
         step_count_ask_info(operation, true);
     else
         step_count_end(operation);

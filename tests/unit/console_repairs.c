@@ -206,6 +206,38 @@ Test(console_repairs, slots_move_away_from_a_hot_one)
     cr_expect_not_null(strstr(error.text, "no busier than the other"), "%s", error.text);
 }
 
+Test(console_repairs, slots_move_to_a_node_that_would_evict_only_if_that_is_accepted)
+{
+    static const struct {
+        const char *policy;
+        int expires; /* of the keys that move */
+        bool evicts;
+    } rows[] = { { "allkeys-lru", 0, true }, { "volatile-lru", 9, true },
+        { "volatile-lru", 0, false }, { "noeviction", 9, false } };
+    struct plan plan;
+    struct error error;
+    struct slot_set all = { { 0 } };
+    slot_set_add_range(&all, 0, SLOT_COUNT - 1);
+    fake_cluster_create(model, "0-5460", "10923-16383");
+    struct model_node *busy = model->nodes[fake_cluster_find(model, 7002)];
+    struct model_node *small = model->nodes[fake_cluster_find(model, 7003)];
+    busy->load = (struct model_load){ .at = 1000, .slot = 6000, .slot_percent = 60 };
+    busy->ops = 9000;
+    fake_cluster_update(model);
+    const struct finding *hot = fake_cluster_finding(model, "hot-slot");
+    busy->figures = (struct model_figures){ .keys = 1000, .dataset = 100 << 20 };
+    small->figures = (struct model_figures){ .memory = 1 << 20, .memory_max = 20 << 20 };
+    for (size_t r = 0; r < sizeof rows / sizeof *rows; r++) {
+        setting_keep(&small->settings, BYTES("maxmemory-policy"), bytes_of(rows[r].policy));
+        busy->figures.expires = rows[r].expires;
+        cr_expect_neq(plan_repair_is_possible(model, hot, &busy->slots, &error), rows[r].evicts,
+            "row %zu", r);
+        cr_assert(plan_repair(model, hot, &all, &plan, &error), "%s", error.text);
+        cr_expect_eq(plan.loses_keys, rows[r].evicts, "row %zu", r);
+        plan_free(&plan);
+    }
+}
+
 /* SCRIPT KILL doesn't end a function. */
 Test(console_repairs, end_a_function_with_its_own_command)
 {
@@ -302,6 +334,14 @@ Test(console_repairs, nothing_is_done_that_lets_a_second_owner_delete_its_keys)
     cr_expect_eq(plan.steps[0].kind, PLAN_GIVE_UP);
     cr_expect_eq(plan.steps[1].kind, PLAN_MOVE);
     expect_plan_command(&plan, "fix slots-claimed-twice keys-elsewhere slots-open");
+    plan_free(&plan);
+
+    struct model_figures *owner = &model->nodes[model_find_id(model, &twice->repair_node)]->figures;
+    owner->memory = owner->memory_max = 1 << 20;
+    fake_cluster_say_keys(
+        model, model->nodes[model_find_id(model, &twice->node)]->address.port, 5000, 9);
+    cr_assert(plan_repair(model, twice, NULL, &plan, &error), "%s", error.text);
+    cr_expect_eq(plan.step_count, 1, "the keys stay where they are if the owner would evict");
     plan_free(&plan);
 
     struct finding other = *twice;
