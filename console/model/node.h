@@ -131,6 +131,7 @@ enum { MODEL_MIGRATIONS = 16 };
 struct model_pings {
     unsigned slow;             /* how many took too long */
     int64_t slow_ms, total_ms; /* the time during which one would have; the length of the sample */
+    int64_t poll_ms;           /* the part of total_ms that is a slow poll before the PINGs */
     int64_t longest_ms;
     int64_t ended_at; /* client_now() */
 };

@@ -1013,6 +1013,24 @@ Test(console_findings, a_sample_of_pings_counts_time_and_not_pings)
     }
 }
 
+Test(console_findings, a_stalled_poll_is_part_of_the_sample_of_pings)
+{
+    static const struct {
+        int poll_ms, gap_ms, stall_ms, most_ms; /* the last: how long the PINGs may take */
+        bool slow;
+    } rows[] = { { 1500, 2200, 1800, 4100, true }, { 2000, 4000, 3000, 7100, true },
+        { 1500, 60000, 1800, 5100, false }, { 400, 60000, 400, 2100, false } };
+    for (size_t r = 0; r < sizeof rows / sizeof *rows; r++) {
+        struct model_pings pings = ping_sample_begin(rows[r].poll_ms);
+        int64_t start = pings.total_ms;
+        while (!ping_sample_is_complete(&pings))
+            ping_sample_add(
+                &pings, pings.total_ms - start >= rows[r].gap_ms ? rows[r].stall_ms : 0);
+        cr_expect_eq(ping_sample_is_slow(&pings), rows[r].slow, "row %zu", r);
+        cr_expect_leq(pings.total_ms - start, rows[r].most_ms, "row %zu", r);
+    }
+}
+
 Test(console_findings, count_the_reads_of_replicas_as_load)
 {
     fake_cluster_create(model, "0-5460", "10923-16383");
