@@ -298,7 +298,7 @@ static void findings_add_refused_writes(
         : errors > 0 ? "has refused writes earlier, and may still do so,"
                      : "may refuse writes",
         (long long)good);
-    if (!refuses)
+    if (!refuses || node->slot_count == 0)
         finding->severity = FINDING_NOTE;
     finding->reason = findings_of_lagging_replica(model, findings, node);
     finding_advise(finding,
@@ -327,6 +327,8 @@ static void findings_find_few_replicas(
             finding_node_name(model, i).text, (long long)node->figures.good_replicas,
             (long long)least);
         finding_set_repair(finding, model, REPAIR_MIN_REPLICAS, MODEL_NOBODY);
+        if (node->slot_count == 0) /* no client writes to it yet */
+            finding->severity = FINDING_NOTE;
         finding->reason = reason;
         if (reason != NULL && reason->advice[0] != '\0') {
             char until_then[sizeof finding->advice];

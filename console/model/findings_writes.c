@@ -1,4 +1,5 @@
-/* Why a node that answers refuses writes. */
+/* Why a node that answers refuses writes. Without slots it gets none from clients, so that is no
+ * problem yet. */
 #include "console/model/findings.h"
 
 #include "console/model/format.h"
@@ -31,6 +32,8 @@ static void findings_find_full_memory(
             finding_node_name(model, i).text, format_bytes(&used, counted),
             format_bytes(&most, figures->memory_max), why.text);
         finding_set_repair(finding, model, REPAIR_MAXMEMORY, MODEL_NOBODY);
+        if (node->slot_count == 0)
+            finding->severity = FINDING_NOTE;
     }
 }
 
@@ -57,7 +60,7 @@ static void findings_find_failed_save(
             : node->replica     ? " can't save its data"
                                 : " refuses writes",
             figures->append_failed ? "write to the append-only file" : "RDB save");
-        if (!refuses || node->replica)
+        if (!refuses || node->replica || node->slot_count == 0)
             finding->severity = FINDING_WARNING;
         if (figures->append_failed)
             finding_advise(finding,
@@ -80,6 +83,8 @@ static void findings_find_paused(
             "%s is blocking writes: its clients are paused (CLIENT PAUSE)",
             finding_node_name(model, i).text);
         finding_set_repair(finding, model, REPAIR_UNPAUSE, MODEL_NOBODY);
+        if (node->slot_count == 0)
+            finding->severity = FINDING_NOTE;
     }
 }
 

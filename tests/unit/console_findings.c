@@ -689,6 +689,28 @@ Test(console_findings, refused_writes_are_found_without_config)
     cr_expect_not_null(strstr(save->text, "may refuse writes"), "%s", save->text);
 }
 
+Test(console_findings, refused_writes_are_no_problem_on_a_primary_without_slots)
+{
+    static const char *const kinds[] = { "memory-full", "save-failed", "writes-paused",
+        "too-few-replicas" };
+    fake_cluster_create(model, "0-5460 10923-16383", "");
+    for (int port = 7003; port >= 7002; port--) {
+        int node = fake_cluster_find(model, port);
+        setting_keep(&model->nodes[node]->settings, BYTES("min-replicas-to-write"), BYTES("1"));
+        model_build_info(model, node,
+            BYTES("used_memory:9\r\nmaxmemory:9\r\nmaxmemory_policy:noeviction\r\n"
+                  "aof_last_write_status:err\r\npaused_actions:write\r\n"
+                  "min_slaves_good_slaves:0\r\n"),
+            1000);
+        fake_cluster_update(model);
+        for (size_t k = 0; k < sizeof kinds / sizeof *kinds; k++) {
+            const struct finding *worst = fake_cluster_finding(model, kinds[k]);
+            cr_assert_not_null(worst, "%s", kinds[k]);
+            cr_expect_eq(worst->severity == FINDING_PROBLEM, port == 7002, "%s", worst->text);
+        }
+    }
+}
+
 Test(console_findings, a_lost_replica_comes_before_taking_writes_without_it)
 {
     fake_cluster_create(model, "0-5460", "10923-16383");
