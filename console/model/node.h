@@ -199,6 +199,7 @@ struct model_node {
     int64_t heard_at;        /* client_now() of the last answer; 0: never */
     int64_t fresh_until;     /* client_now() when its answers go stale unless new ones arrive */
     int64_t latency_us;      /* of the last PING; -1: no answer */
+    bool says_misconf;       /* in reply to that: it refuses writes because it can't save */
     int64_t slowest_poll_ms; /* since the last sample of PINGs */
     struct model_pings pings;
     bool no_failover;

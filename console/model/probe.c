@@ -149,7 +149,9 @@ static void probe_take_ping(void *context, struct client_answer *answer)
 {
     struct model_probe *probe = context;
     probe->node->latency_us = answer->result == CLIENT_ANSWERED ? answer->took_us : -1;
-    probe_record_number(probe, RECORDING_PING, probe->node->latency_us, "");
+    probe->node->says_misconf = reply_error_is(answer->reply, "MISCONF");
+    probe_record_number(
+        probe, RECORDING_PING, probe->node->latency_us, probe->node->says_misconf ? "MISCONF" : "");
     probe_count_answer(probe);
 }
 

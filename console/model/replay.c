@@ -83,6 +83,7 @@ static void replay_take_from_node(
     switch (entry->kind) {
     case RECORDING_PING:
         model->nodes[node]->latency_us = replay_number(entry->text, &rest);
+        model->nodes[node]->says_misconf = bytes_is(rest, "MISCONF");
         break;
     case RECORDING_CLUSTER_NODES:
         model_build_view(model, node, entry->text, entry->wall, entry->wall);

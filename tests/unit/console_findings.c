@@ -687,6 +687,9 @@ Test(console_findings, refused_writes_are_found_without_config)
     const struct finding *save = fake_cluster_finding(model, "save-failed");
     cr_assert_not_null(save);
     cr_expect_not_null(strstr(save->text, "may refuse writes"), "%s", save->text);
+    model->nodes[primary]->says_misconf = true;
+    fake_cluster_update(model);
+    cr_expect_eq(fake_cluster_finding(model, "save-failed")->severity, FINDING_PROBLEM);
 }
 
 Test(console_findings, refused_writes_are_no_problem_on_a_primary_without_slots)
