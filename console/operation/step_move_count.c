@@ -253,7 +253,7 @@ static void step_count_ask(struct operation *operation)
     }
     if (count->waiting > 0)
         return;
-    if (count->any_sent)
+    if (count->any_sent && !count->is_given_up)
         step_count_ask_info(operation, true);
     else
         step_count_end(operation);
