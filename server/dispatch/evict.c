@@ -97,6 +97,8 @@ static size_t evict_excess(void)
     if (limit == 0 || used <= limit)
         return 0;
     size_t other = evict_not_counted();
+    size_t again = memory_usage_estimate(limit); /* exempted memory may just have been freed */
+    used = again < used ? again : used;
     return used - other > limit && used > other ? used - other - limit : 0;
 }
 

@@ -12,12 +12,15 @@ enum { VERSION_MASK = 1023, VERSION_TEXT = 3, MODULE_END = 0, MODULE_STRING = 5 
 static void rdb_json_write(struct rdb_writer *writer, const struct entry *entry)
 {
     struct buffer text = { 0 };
-    json_write_buffer(&text, json_from_pointer(entry_value(entry)));
+    struct temporary memory = { 0 };
+    struct json root = json_from_pointer(entry_value(entry));
+    temporary_reserve(&memory, &text, json_size(root) + JSON_WRITE_SLACK);
+    json_write_buffer(&text, root);
     rdb_write_length(writer, JSON_MODULE_ID | VERSION_TEXT);
     rdb_write_length(writer, MODULE_STRING);
     rdb_write_string(writer, buffer_bytes(&text));
     rdb_write_length(writer, MODULE_END);
-    buffer_free(&text);
+    temporary_free(&memory, &text);
 }
 
 static bool rdb_json_expect(struct rdb_reader *reader, uint64_t opcode, struct error *error)

@@ -15,6 +15,7 @@ struct bytes rdb_payload_end(struct rdb_writer *writer)
 {
     struct buffer *pending = &writer->pending;
     uint16_t version = htole16(writer->valkey ? RDB_VERSION_VALKEY : RDB_VERSION);
+    temporary_reserve(&writer->pending_memory, pending, RDB_PAYLOAD_TAIL);
     buffer_append(pending, &version, sizeof(version));
     uint64_t crc = htole64(crc64(0, pending->data, pending->len));
     buffer_append(pending, &crc, sizeof(crc));

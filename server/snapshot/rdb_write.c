@@ -32,8 +32,8 @@ void rdb_writer_init(struct rdb_writer *writer, const struct rdb_writer_options 
 
 void rdb_writer_free(struct rdb_writer *writer)
 {
-    buffer_free(&writer->pending);
-    buffer_free(&writer->squeeze);
+    temporary_free(&writer->pending_memory, &writer->pending);
+    temporary_free(&writer->squeeze_memory, &writer->squeeze);
 }
 
 static void rdb_writer_send(struct rdb_writer *writer, struct bytes data)
@@ -51,7 +51,7 @@ static void rdb_writer_flush_pending(struct rdb_writer *writer)
     rdb_writer_send(writer, buffer_bytes(&writer->pending));
     writer->pending.len = 0;
     if (writer->pending.capacity > KEEP_MAX)
-        buffer_free(&writer->pending);
+        temporary_free(&writer->pending_memory, &writer->pending);
 }
 
 bool rdb_writer_flush(struct rdb_writer *writer, struct error *error)
@@ -72,6 +72,7 @@ static void rdb_writer_put(struct rdb_writer *writer, const void *data, size_t l
         rdb_writer_send(writer, (struct bytes){ data, len });
         return;
     }
+    temporary_reserve(&writer->pending_memory, &writer->pending, len);
     buffer_append(&writer->pending, data, len);
     if (writer->pending.len >= writer->options.flush_at)
         rdb_writer_flush_pending(writer);
@@ -138,7 +139,7 @@ static bool rdb_writer_put_compressed(struct rdb_writer *writer, struct bytes va
     if (!writer->options.compress || value.len <= RDB_COMPRESS_MIN || value.len > UINT32_MAX)
         return false;
     size_t room = value.len - LZF_GAIN;
-    buffer_reserve(&writer->squeeze, room);
+    temporary_reserve(&writer->squeeze_memory, &writer->squeeze, room);
     unsigned len =
         lzf_compress(value.data, (unsigned)value.len, writer->squeeze.data, (unsigned)room);
     if (len > 0) {
@@ -148,7 +149,7 @@ static bool rdb_writer_put_compressed(struct rdb_writer *writer, struct bytes va
         rdb_writer_put(writer, writer->squeeze.data, len);
     }
     if (writer->squeeze.capacity > KEEP_MAX)
-        buffer_free(&writer->squeeze);
+        temporary_free(&writer->squeeze_memory, &writer->squeeze);
     return len > 0;
 }
 

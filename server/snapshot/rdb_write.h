@@ -23,6 +23,7 @@
 #include "common/buffer.h"
 #include "common/error.h"
 #include "common/rdb.h"
+#include "server/sys/temporary.h"
 
 /* Takes all the bytes. If it returns false, with error set, writing ends. May block. */
 struct rdb_sink {
@@ -45,8 +46,9 @@ struct rdb_writer {
     struct rdb_writer_options options;
     struct buffer pending; /* not yet passed to the sink */
     struct buffer squeeze; /* output of LZF */
-    uint64_t crc;          /* of the bytes passed to the sink */
-    bool valkey;           /* rdb-format, as it was at the beginning */
+    struct temporary pending_memory, squeeze_memory;
+    uint64_t crc; /* of the bytes passed to the sink */
+    bool valkey;  /* rdb-format, as it was at the beginning */
     bool failed;
     struct error error; /* if failed */
 };

@@ -7,6 +7,7 @@
 #include "common/node_id.h"
 #include "server/snapshot/snapshot_measure.h"
 #include "server/sys/clock.h"
+#include "server/sys/memory_usage.h"
 #include <pthread.h>
 #include <stdlib.h>
 #include <time.h>
@@ -44,6 +45,19 @@ static struct timespec snapshot_queue_next_look(void)
     return (struct timespec){ at / 1000, at % 1000 * 1000000 };
 }
 
+/* Like the rest of a replica's output, chunks don't count toward maxmemory. */
+static ptrdiff_t snapshot_queue_chunk_memory(size_t len)
+{
+    return (ptrdiff_t)memory_usage_of_allocation(sizeof(struct snapshot_queue_chunk) + len);
+}
+
+static void snapshot_queue_free_chunk(struct snapshot_queue_chunk *chunk)
+{
+    ptrdiff_t bytes = snapshot_queue_chunk_memory(chunk->len);
+    free(chunk);
+    memory_usage_exempt(-bytes);
+}
+
 /* Drops a reference: releases the mutex, and frees the queue if it was the last reference. */
 static void snapshot_queue_release(struct snapshot_queue *queue)
 {
@@ -53,7 +67,7 @@ static void snapshot_queue_release(struct snapshot_queue *queue)
         return;
     while (queue->first) {
         struct snapshot_queue_chunk *next = queue->first->next;
-        free(queue->first);
+        snapshot_queue_free_chunk(queue->first);
         queue->first = next;
     }
     pthread_cond_destroy(&queue->room);
@@ -71,6 +85,7 @@ static void snapshot_queue_notify(struct snapshot_queue *queue)
 
 static void snapshot_queue_append(struct snapshot_queue *queue, struct bytes data)
 {
+    memory_usage_exempt(snapshot_queue_chunk_memory(data.len));
     struct snapshot_queue_chunk *chunk = memory_alloc(sizeof(*chunk) + data.len);
     chunk->next = NULL;
     chunk->len = data.len;
@@ -229,7 +244,7 @@ void snapshot_queue_advance(struct snapshot_queue *queue, size_t len)
     pthread_cond_signal(&queue->room);
     pthread_mutex_unlock(&queue->mutex);
     if (gone)
-        free(chunk);
+        snapshot_queue_free_chunk(chunk);
 }
 
 bool snapshot_queue_has_begun(struct snapshot_queue *queue)

@@ -12,6 +12,7 @@
 #include "server/store/lazy.h"
 #include "server/store/turn.h"
 #include "server/sys/key_delay.h"
+#include "server/sys/memory_usage.h"
 #include <stdlib.h>
 
 enum {
@@ -37,8 +38,11 @@ struct walk_database {
 
 /* --- Called by commands that write, under a slot's lock. --- */
 
+/* Old values don't count toward maxmemory. Otherwise evicting a key would free nothing, and all
+ * keys that the walk has not reached would be evicted. */
 static void walk_push_preserved(struct walk *walk, struct walk_preserved *preserved)
 {
+    memory_usage_exempt((ptrdiff_t)preserved->bytes);
     atomic_fetch_add_explicit(&walk->copied, preserved->bytes, memory_order_relaxed);
     preserved->next = atomic_load_explicit(&walk->preserved, memory_order_relaxed);
     while (!atomic_compare_exchange_weak_explicit(
@@ -55,7 +59,8 @@ static void walk_preserve_entry(
     struct walk_preserved *preserved = memory_alloc(sizeof(*preserved));
     *preserved = (struct walk_preserved){ .database = database,
         .entry = entry_copy(entry, entry_key(entry), entry_expiry(entry)) };
-    preserved->bytes = sizeof(*preserved) + entry_memory(preserved->entry);
+    preserved->bytes = memory_usage_of_allocation(sizeof(*preserved)) +
+                       memory_usage_of_allocation(entry_memory(preserved->entry));
     walk_push_preserved(walk, preserved);
 }
 
@@ -187,8 +192,10 @@ static void walk_write_all_preserved(struct walk *walk, struct rdb_writer *write
         atomic_exchange_explicit(&walk->preserved, NULL, memory_order_acquire);
     while (preserved) {
         struct walk_preserved *next = preserved->next;
+        ptrdiff_t bytes = (ptrdiff_t)preserved->bytes;
         walk_write_preserved(walk, writer, preserved);
         free(preserved);
+        memory_usage_exempt(-bytes);
         preserved = next;
     }
 }
