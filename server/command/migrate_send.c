@@ -8,6 +8,7 @@
 
 #include "common/number.h"
 #include "common/resp.h"
+#include "server/sys/temporary.h"
 #include <stdio.h>
 
 enum {
@@ -21,11 +22,12 @@ struct sending {
     const struct migrate_target *target;
     struct migrate_connection *connection;
     struct buffer out;
-    bool selects;    /* a SELECT was sent */
-    size_t answered; /* replies to RESTORE that were read */
-    bool refused;    /* the other node replied with an error, which is in `failure` */
-    bool excluded;   /* that error was for AUTH or SELECT */
-    bool waits;      /* a WAIT was sent */
+    struct temporary memory; /* of `out` */
+    bool selects;            /* a SELECT was sent */
+    size_t answered;         /* replies to RESTORE that were read */
+    bool refused;            /* the other node replied with an error, which is in `failure` */
+    bool excluded;           /* that error was for AUTH or SELECT */
+    bool waits;              /* a WAIT was sent */
     char *failure;
     const char *doing; /* "writing" or "reading" */
     enum migrate_connection_status status;
@@ -78,7 +80,7 @@ static bool migrate_send_restore(struct sending *sending, const struct entry *en
     struct bytes argv[] = { target->asking ? BYTES("RESTORE-ASKING") : BYTES("RESTORE"),
         entry_key(entry), { digits, number_format(digits, ttl) }, rdb_payload_end(&writer),
         BYTES("REPLACE") };
-    resp_write_command(&sending->out, argv, target->replace ? 5 : 4);
+    temporary_write_command(&sending->memory, &sending->out, argv, target->replace ? 5 : 4);
     rdb_writer_free(&writer);
     return true;
 }
@@ -224,7 +226,7 @@ static enum migrate_result migrate_send_attempt(
     }
     bool done = migrate_send_requests(sending, items, count) &&
                 migrate_send_read_replies(sending, items, count);
-    buffer_free(&sending->out);
+    temporary_free(&sending->memory, &sending->out);
     if (done) {
         sending->connection->database = sending->refused ? -1 : target->database;
         migrate_connection_keep(sending->connection);

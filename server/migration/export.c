@@ -33,7 +33,6 @@ struct exporter {
     struct slot_job *job;
     struct export_link link;
     struct slot_export *capture;
-    struct buffer effects;
     int64_t database; /* that is selected at the end of the output; -1: not known */
     struct slot_scan scan;
     struct slot **slots;  /* owned; one slot in all databases */
@@ -58,16 +57,19 @@ static void export_select(struct exporter *exporter, unsigned database)
 /* Moves the queued writes to the output. */
 static bool export_take_effects(struct exporter *exporter)
 {
+    struct export_output *output = &exporter->link.output;
+    struct buffer effects = { 0 };
+    struct temporary memory = { 0 };
     struct error error;
-    if (!slot_export_take_effects(exporter->capture, &exporter->effects, &error))
-        return slot_job_fail(exporter->job, "%s", error.text);
-    exporter->job->queued = exporter->effects.len;
-    if (exporter->effects.len == 0)
-        return true;
-    buffer_append(&exporter->link.output.bytes, exporter->effects.data, exporter->effects.len);
-    buffer_free(&exporter->effects);
-    exporter->database = -1;
-    return true;
+    bool ok = slot_export_take_effects(exporter->capture, &effects, &memory, &error);
+    exporter->job->queued = effects.len;
+    if (ok && effects.len > 0) {
+        temporary_reserve(&output->memory, &output->bytes, effects.len + EXPORT_FRAME_MAX);
+        buffer_append(&output->bytes, effects.data, effects.len);
+        exporter->database = -1;
+    }
+    temporary_free(&memory, &effects);
+    return ok || slot_job_fail(exporter->job, "%s", error.text);
 }
 
 static bool export_lock(struct exporter *exporter, struct slot **slots, size_t count)
@@ -431,7 +433,6 @@ static void export_run(struct slot_job *job)
     export_end_capture(&exporter);
     slot_job_finish(job, result == HANDOVER_TAKEN);
     slot_scan_free(&exporter.scan);
-    buffer_free(&exporter.effects);
     free(exporter.large);
     free(exporter.slots);
 }

@@ -34,7 +34,7 @@ static bool export_link_send(struct export_link *link)
         link->connection, buffer_bytes(bytes), export_link_timeout_ms(link));
     bytes->len = 0;
     if (bytes->capacity > OUTPUT_KEPT)
-        buffer_free(bytes);
+        temporary_free(&link->output.memory, bytes);
     return status == MIGRATE_CONNECTION_OK || export_link_report(link, status);
 }
 
@@ -154,5 +154,5 @@ void export_link_close(struct export_link *link)
     job_connection_close(link->job, link->connection);
     link->connection = NULL;
     resp_reader_free(&link->reader);
-    buffer_free(&link->output.bytes);
+    temporary_free(&link->output.memory, &link->output.bytes);
 }

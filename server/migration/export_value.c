@@ -18,7 +18,8 @@ struct export_piece {
     struct export_output *output;
     const char *command;
     struct bytes key;
-    struct buffer args; /* as RESP */
+    struct buffer args;      /* as RESP */
+    struct temporary memory; /* of `args` */
     size_t count;
     bool ok;
 };
@@ -31,6 +32,7 @@ static void export_value_end_piece(struct export_piece *piece)
     resp_write_array(out, 2 + piece->count);
     resp_write_bulk(out, bytes_of(piece->command));
     resp_write_bulk(out, piece->key);
+    temporary_reserve(&piece->output->memory, out, piece->args.len + EXPORT_FRAME_MAX);
     buffer_append(out, piece->args.data, piece->args.len);
     piece->args.len = piece->count = 0;
     piece->ok = piece->output->drain(piece->output);
@@ -39,8 +41,10 @@ static void export_value_end_piece(struct export_piece *piece)
 /* Adds an element, which is one or two arguments. */
 static void export_value_add(struct export_piece *piece, const struct bytes *args, size_t count)
 {
-    for (size_t i = 0; i < count; i++)
+    for (size_t i = 0; i < count; i++) {
+        temporary_reserve(&piece->memory, &piece->args, args[i].len + EXPORT_FRAME_MAX);
         resp_write_bulk(&piece->args, args[i]);
+    }
     piece->count += count;
     if (piece->count >= PIECE_ARGS || piece->args.len >= PIECE_BYTES)
         export_value_end_piece(piece);
@@ -96,7 +100,8 @@ static void export_value_write_hash(struct export_piece *piece, const struct ent
         struct bytes argv[] = { BYTES("HSETEX"), piece->key, BYTES("PXAT"),
             { digits, number_format(digits, pair.expiry) }, BYTES("FIELDS"), BYTES("1"), pair.field,
             pair.value };
-        resp_write_command(&piece->output->bytes, argv, sizeof(argv) / sizeof(*argv));
+        temporary_write_command(
+            &piece->output->memory, &piece->output->bytes, argv, sizeof(argv) / sizeof(*argv));
         piece->ok = piece->output->drain(piece->output);
     }
 }
@@ -126,7 +131,7 @@ bool export_value_write(struct export_output *output, const struct entry *entry)
     if (entry->type == TYPE_STRING) {
         struct bytes argv[] = { BYTES("SET"), key, entry_string(entry, scratch), BYTES("PXAT"),
             expiry };
-        resp_write_command(&output->bytes, argv, expires ? 5 : 3);
+        temporary_write_command(&output->memory, &output->bytes, argv, expires ? 5 : 3);
         return true;
     }
     export_value_fn *write_pieces = export_value_choose_pieces(entry);
@@ -135,7 +140,7 @@ bool export_value_write(struct export_output *output, const struct entry *entry)
         rdb_value_write_payload(&writer, entry, false);
         struct bytes argv[] = { BYTES("RESTORE"), key, expiry, rdb_payload_end(&writer),
             BYTES("ABSTTL") };
-        resp_write_command(&output->bytes, argv, 5);
+        temporary_write_command(&output->memory, &output->bytes, argv, 5);
         rdb_writer_free(&writer);
         return true;
     }
@@ -143,7 +148,7 @@ bool export_value_write(struct export_output *output, const struct entry *entry)
     write_pieces(&piece, entry);
     if (piece.ok)
         export_value_end_piece(&piece);
-    buffer_free(&piece.args);
+    temporary_free(&piece.memory, &piece.args);
     if (expires)
         resp_write_command(&output->bytes, (struct bytes[]){ BYTES("PEXPIREAT"), key, expiry }, 3);
     return piece.ok;

@@ -5,9 +5,13 @@
 
 #include "common/buffer.h"
 #include "server/store/entry.h"
+#include "server/sys/temporary.h"
+
+enum { EXPORT_FRAME_MAX = 128 }; /* more bytes than RESP adds to an argument, or than an ACK has */
 
 struct export_output {
-    struct buffer bytes; /* the commands are appended here */
+    struct buffer bytes;     /* the commands are appended here */
+    struct temporary memory; /* of `bytes` */
     /* Is called between the pieces of a large value, and may send and remove the bytes. False: the
      * rest is not needed. */
     bool (*drain)(struct export_output *output);

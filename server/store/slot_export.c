@@ -22,10 +22,11 @@ struct slot_export {
     size_t queue_max;         /* constant */
     struct slot_copy *copies; /* owned; one for each database */
 
-    pthread_mutex_t mutex; /* guards what follows; no other lock is taken under it */
+    pthread_mutex_t mutex; /* guards what follows; only memory_usage.c locks under it */
     struct buffer effects;
-    unsigned database;   /* the one selected at the end of the effects */
-    const char *failure; /* NULL: no effect is missing */
+    struct temporary memory; /* of `effects` */
+    unsigned database;       /* the one selected at the end of the effects */
+    const char *failure;     /* NULL: no effect is missing */
 };
 
 /* By the number of the slot. Written while that slot is locked in all databases. */
@@ -44,7 +45,7 @@ struct slot_export *slot_export_create(struct store *store, size_t queue_max)
 void slot_export_free(struct slot_export *capture)
 {
     pthread_mutex_destroy(&capture->mutex);
-    buffer_free(&capture->effects);
+    temporary_free(&capture->memory, &capture->effects);
     free(capture->copies);
     free(capture);
 }
@@ -144,7 +145,7 @@ static void slot_export_fail(struct slot_export *capture, const char *reason)
 {
     if (!capture->failure)
         capture->failure = reason;
-    buffer_free(&capture->effects);
+    temporary_free(&capture->memory, &capture->effects);
 }
 
 void slot_export_effect(
@@ -165,7 +166,7 @@ void slot_export_effect(
         capture->database = database;
     }
     if (!capture->failure)
-        resp_write_command(&capture->effects, argv, (size_t)argc);
+        temporary_write_command(&capture->memory, &capture->effects, argv, (size_t)argc);
     pthread_mutex_unlock(&capture->mutex);
 }
 
@@ -177,13 +178,16 @@ void slot_export_flushed(const struct store *store, const struct slot *slot)
     pthread_mutex_unlock(&capture->mutex);
 }
 
-bool slot_export_take_effects(
-    struct slot_export *capture, struct buffer *effects, struct error *error)
+bool slot_export_take_effects(struct slot_export *capture, struct buffer *effects,
+    struct temporary *memory, struct error *error)
 {
     pthread_mutex_lock(&capture->mutex);
     struct buffer queued = capture->effects;
     capture->effects = *effects;
     *effects = queued;
+    struct temporary exempted = capture->memory;
+    capture->memory = *memory;
+    *memory = exempted;
     const char *failure = capture->failure;
     pthread_mutex_unlock(&capture->mutex);
     return !failure || error_set(error, "%s", failure);

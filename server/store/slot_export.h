@@ -10,6 +10,7 @@
 #include "common/buffer.h"
 #include "common/error.h"
 #include "server/store/store.h"
+#include "server/sys/temporary.h"
 
 /* The field `exported` of a slot. */
 enum slot_exported {
@@ -41,11 +42,11 @@ void slot_export_advance(struct slot_export *capture, const struct slot *slot, u
  * table that the caller frees. */
 struct table slot_export_finish(struct slot_export *capture, struct slot *slot);
 
-/* Exchanges the queued effects for the empty buffer. They are RESP commands, of which the first is
+/* Exchanges the queued effects and their exemption for the empty buffer and its own. They are RESP commands, of which the first is
  * a SELECT. Not while a slot is being copied, whose effects must follow its keys. Needs no slot
  * lock. False: effects are missing, so the export must be aborted. */
-bool slot_export_take_effects(
-    struct slot_export *capture, struct buffer *effects, struct error *error);
+bool slot_export_take_effects(struct slot_export *capture, struct buffer *effects,
+    struct temporary *memory, struct error *error);
 
 /* --- For code that changes a slot, with the slot locked. --- */
 
