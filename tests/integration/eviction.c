@@ -423,6 +423,62 @@ Test(eviction, client_no_touch_keeps_idle_time_and_frequency)
     }
 }
 
+static int64_t not_counted(struct node *node)
+{
+    return node_info_number(node, "mem_not_counted_for_evict");
+}
+
+/* Returns an array of `count` elements as JSON text. */
+static const char *json_array_of(const char *element, int count)
+{
+    struct buffer text = { 0 };
+    for (int i = 0; i < count; i++)
+        buffer_printf(&text, "%s%s", i == 0 ? "[" : ",", element);
+    const char *array = scratch_printf("%s]", text.data);
+    buffer_free(&text);
+    return array;
+}
+
+/* The snapshot stalls in the text of a document in slot 0, before it has reached the other keys. */
+Test(eviction, a_stalled_snapshot_evicts_nothing)
+{
+    enum { MB = 1024 * 1024, TEXT_MB = 24 };
+    struct node *node =
+        node_start("enable-debug-command yes\nrdbcompression no\nrepl-backlog-size 16kb\n"
+                   "repl-diskless-sync-delay 0\nmaxmemory-policy allkeys-lru\n");
+    node_expect(node, "OK", "JSON.SET {06S} $ %s", json_array_of("0", TEXT_MB));
+    node_expect(node, "OK", "JSON.SET {06S} $[*] %s", scratch_printf("\"%0*d\"", MB, 0));
+    node_expect(node, "OK", "DEBUG POPULATE 4 key %d", MB);
+    int64_t used = node_info_number(node, "used_memory"), before = not_counted(node);
+    node_expect(node, "OK", "CONFIG SET maxmemory %lld", (long long)used + 3 * MB);
+    struct raw *replica = raw_open_buffered(node_port(node), 16384);
+    raw_expect(replica, "+OK\r\n", "REPLCONF capa eof");
+    cr_assert(raw_send_text(replica, "PSYNC ? -1\r\n"));
+    wait_until(30000, node_info_number(node, "used_memory") > used + (TEXT_MB + 2) * MB);
+    for (int i = 0; i < 4; i++)
+        node_expect(node, "0", "SETBIT key:%d 0 1", i);
+    node_expect(node, "5", "DBSIZE");
+    cr_expect_eq(node_info_number(node, "evicted_keys"), 0);
+    raw_close(replica);
+    wait_until(30000, not_counted(node) < before + 128 * 1024); /* the journal is active now */
+}
+
+Test(eviction, commands_leave_no_memory_exempted)
+{
+    static const char *const commands[] = { "JSON.GET j $[*]", "JSON.NUMINCRBY j $[*][0] 1",
+        "JSON.NUMMULTBY j $[*][0] 1e308", "DUMP j", "JSON.CLEAR j $[*]", "JSON.DEL j $[*]",
+        "SORT list ALPHA", "LCS key:0 key:1" };
+    struct node *node = node_start("enable-debug-command yes\nmaxmemory 1gb\n");
+    node_expect(node, "OK", "JSON.SET j $ %s", json_array_of("[1234567]", 30000));
+    node_expect(node, "1", "RPUSH list %s", scratch_printf("%0*d", 300000, 1));
+    node_expect(node, "OK", "DEBUG POPULATE 2 key 1600");
+    int64_t before = not_counted(node);
+    for (size_t i = 0; i < sizeof(commands) / sizeof(*commands); i++) {
+        client_command_kept(node_client(node), commands[i]);
+        cr_expect_eq(not_counted(node), before, "%s", commands[i]);
+    }
+}
+
 /* The client's own next command evicts the key that it has cached. */
 Test(eviction, clients_hear_of_evicted_keys_before_the_reply)
 {
