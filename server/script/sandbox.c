@@ -364,8 +364,8 @@ static int sandbox_base_load(lua_State *L)
 /* ---- Opening the libraries ---- */
 
 /* Global names that scripts get unchanged. */
-static const char *const base_names[] = { "_VERSION", "assert", "coroutine", "error", "gcinfo",
-    "ipairs", "rawequal", "select", "tonumber", "tostring", "type", NULL };
+static const char *const base_names[] = { "_VERSION", "assert", "error", "gcinfo", "ipairs",
+    "rawequal", "select", "tonumber", "tostring", "type", NULL };
 
 static const luaL_Reg base_functions[] = { { "next", sandbox_base_next },
     { "rawget", sandbox_base_rawget }, { "rawset", sandbox_base_rawset },
@@ -387,6 +387,28 @@ static void sandbox_open_table(lua_State *L, int globals)
     lib_table_register(L);
     sandbox_make_readonly(L);
     lua_setfield(L, globals, LUA_TABLIBNAME);
+}
+
+/* Each coroutine counts its own instructions until the hook is due, so a script that consists of
+ * short ones would never be suspended. Upvalue 1: Lua's own function. */
+static int sandbox_create_coroutine(lua_State *L)
+{
+    enum { STEPS = 1024 };
+    vm_work(L, STEPS);
+    return lua_tocfunction(L, lua_upvalueindex(1))(L);
+}
+
+static void sandbox_open_coroutine(lua_State *L, int globals)
+{
+    static const char *const creators[] = { "create", "wrap" };
+    lua_getglobal(L, LUA_COLIBNAME);
+    for (size_t i = 0; i < sizeof(creators) / sizeof(*creators); i++) {
+        lua_getfield(L, -1, creators[i]);
+        lua_pushcclosure(L, sandbox_create_coroutine, 1);
+        lua_setfield(L, -2, creators[i]);
+    }
+    sandbox_make_readonly(L);
+    lua_setfield(L, globals, LUA_COLIBNAME);
 }
 
 /* Lua finds the methods of strings in the real table; scripts get read-only ones. */
@@ -413,8 +435,6 @@ void sandbox_open(lua_State *L)
     int globals = lua_gettop(L);
     for (const char *const *name = base_names; *name; name++) {
         lua_getglobal(L, *name);
-        if (lua_istable(L, -1))
-            sandbox_make_readonly(L);
         lua_setfield(L, globals, *name);
     }
     luaL_register(L, NULL, base_functions);
@@ -426,6 +446,7 @@ void sandbox_open(lua_State *L)
     lua_setfield(L, globals, "collectgarbage");
     lib_table_push_unpack(L);
     lua_setfield(L, globals, "unpack");
+    sandbox_open_coroutine(L, globals);
     sandbox_open_table(L, globals);
     sandbox_open_string(L, globals);
     sandbox_open_library(L, luaopen_math, LUA_MATHLIBNAME);

@@ -703,6 +703,7 @@ Test(script, long_library_calls_can_be_killed)
         "loadstring(string.rep('x = 1 ', 10000000))",
         "xpcall(function() while true do end end, function() while true do end end)",
         "coroutine.wrap(function() while true do pcall(string.rep, 'x', 1000000) end end)()",
+        "local function f(d) for i = 1, d > 0 and 40 or 0 do coroutine.wrap(f)(d - 1) end end f(9)",
         "local t = {1, 2, 3} for i = 1, 15 do t = {t, t, t, t} end cmsgpack.pack(t)",
         "cjson.encode_sparse_array(false, 0) cjson.encode({[2^31 - 1] = 1})",
         "cjson.decode('[' .. string.rep('[],', 20000000) .. '1]')",
