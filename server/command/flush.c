@@ -194,11 +194,33 @@ static bool flush_has_database(struct call *call, const struct flush *flush, uns
     return false;
 }
 
-/* Waits for scripts that hold slots. False: this node has become a replica meanwhile, whose keys
- * are its primary's. */
-static bool flush_lock_late(struct call *call, struct flush *late)
+static bool flush_lacks_database(struct call *call, const struct flush *flush, unsigned database)
 {
-    bool was_replica = condition_all() & CONDITION_REPLICA;
+    return store_key_count(call->store, database) > 0 && !flush_has_database(call, flush, database);
+}
+
+/* Locks the chosen databases. That can take as long as other commands do, so it starts
+ * again if another database has gained keys meanwhile. False: as for call_lock_slots. */
+static bool flush_lock(struct call *call, bool all, struct flush *flush)
+{
+    enum { TRIES = 3 };
+    for (int tries = 1; call_lock_slots(call, flush->slots, &flush->slot_count); tries++) {
+        bool lacks = false;
+        for (unsigned database = 0; all && database < store_databases(call->store); database++)
+            lacks |= flush_lacks_database(call, flush, database);
+        if (!lacks || tries == TRIES)
+            return true;
+        store_unlock_many(flush->slots, flush->slot_count);
+        flush->slot_count = 0;
+        flush_choose_databases(call, all, flush);
+    }
+    return false;
+}
+
+/* Waits for scripts that hold slots. False: this node has become a replica since the flush began,
+ * so its keys are its primary's. */
+static bool flush_lock_late(struct call *call, struct flush *late, bool was_replica)
+{
     struct slot *busy;
     while ((busy = store_lock_many_unless_long(late->slots, &late->slot_count))) {
         executor_lock_slot(call->executor, busy);
@@ -215,13 +237,13 @@ static bool flush_lock_late(struct call *call, struct flush *late)
  * since. */
 static void flush_late_keys(struct call *call, const struct flush *flush)
 {
+    bool was_replica = condition_all() & CONDITION_REPLICA;
     for (unsigned database = 0; database < store_databases(call->store); database++) {
-        if (store_key_count(call->store, database) <= 0 ||
-            flush_has_database(call, flush, database))
+        if (!flush_lacks_database(call, flush, database))
             continue;
         struct flush *late = memory_alloc_zeroed(1, sizeof(*late));
         flush_add_database(call, database, late);
-        if (flush_lock_late(call, late)) {
+        if (flush_lock_late(call, late, was_replica)) {
             flush_empty_slots(call, late, database, BYTES("FLUSHDB"));
             thread_pool_run(0, flush_free_in_background, late);
         } else {
@@ -253,7 +275,7 @@ static void flush_run(struct call *call, bool all)
     flush_choose_databases(call, all, flush);
     if (call->executor->run.holds_all_slots) {
         flush_take_tables(call, flush); /* journaled with the rest of the transaction */
-    } else if (!call_lock_slots(call, flush->slots, &flush->slot_count)) {
+    } else if (!flush_lock(call, all, flush)) {
         flush_free(flush);
         return;
     } else {
