@@ -62,6 +62,8 @@ static size_t json_edit_copy_size(struct json value)
     enum { HEADER = 48 };
     if (!json_is_container(value))
         return json_tag(value) >= JSON_TAG_STRING ? HEADER + json_size(value) : 0;
+    if (json_is_packed(value))
+        return json_packed_bytes(value);
     size_t words = json_tag(value) == JSON_TAG_OBJECT ? 3 : 1; /* with name and index */
     return HEADER + json_count(value) * words * sizeof(struct json);
 }

@@ -265,7 +265,10 @@ size_t json_memory(struct json value, size_t budget)
             covered += json_size(*json_name(value, position)) + 1;
         }
     }
-    return own + bytes * size / covered;
+    /* If the samples explain only a small part of the text, they have missed a large child. */
+    size_t explained = 2 * covered * count / samples;
+    explained = explained < size ? explained : size;
+    return own + bytes * explained / covered + (size - explained);
 }
 
 /* ---- The row of JSON in the table of types ---- */

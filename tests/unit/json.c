@@ -227,6 +227,15 @@ Test(json, frequent_names_are_shared_and_memory_is_estimated)
     json_release(array);
 }
 
+Test(json, the_memory_estimate_includes_a_large_child_that_is_not_sampled)
+{
+    struct json array =
+        parse(repeat("[1,2,3,4,5,6,7,8,9,10,11,12,13,14,15,16,\"", "x", 100000, "\"]"));
+    size_t exact = json_memory(array, SIZE_MAX), estimate = json_memory(array, 1024);
+    cr_expect(estimate > exact * 9 / 10 && estimate < exact * 11 / 10, "%zu", estimate);
+    json_release(array);
+}
+
 Test(json, small_containers_stay_packed_until_they_grow)
 {
     const char *text = "{\"id\":1,\"description\":\"some long text\",\"tags\":[\"a\",\"b\"]}";
