@@ -148,6 +148,7 @@ static bool export_write_piece(struct exporter *exporter)
 static bool export_copy_table(struct exporter *exporter, struct slot *slot)
 {
     struct table old_values = { 0 };
+    struct temporary memory = { 0 };
     export_select(exporter, store_slot_database(slot_job_store(), slot));
     exporter->ok = true;
     for (uint64_t position = 0; exporter->ok && position != TABLE_SCAN_END;) {
@@ -155,12 +156,13 @@ static bool export_copy_table(struct exporter *exporter, struct slot *slot)
             return false;
         position = export_read_piece(exporter, slot, position);
         if (position == TABLE_SCAN_END)
-            old_values = slot_export_finish(exporter->capture, slot);
+            old_values = slot_export_finish(exporter->capture, slot, &memory);
         slot_lock_release(&slot->lock);
         exporter->ok = export_write_piece(exporter);
     }
     table_visit(&old_values, export_write_cell, exporter);
     lazy_free_table(old_values);
+    temporary_set(&memory, 0);
     return exporter->ok;
 }
 

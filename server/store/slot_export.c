@@ -7,6 +7,7 @@
 #include "common/number.h"
 #include "common/resp.h"
 #include "server/store/lazy.h"
+#include "server/sys/memory_usage.h"
 #include <pthread.h>
 #include <stdlib.h>
 
@@ -14,7 +15,8 @@
 struct slot_copy {
     uint64_t position;
     struct table old_values;
-    struct table created; /* only the keys matter */
+    struct temporary memory; /* of the old values; otherwise evicting a key would free nothing */
+    struct table created;    /* only the keys matter */
 };
 
 struct slot_export {
@@ -74,8 +76,11 @@ void slot_export_end(struct slot_export *capture, unsigned number)
     exports[number] = NULL;
     for (unsigned database = 0; database < store_databases(capture->store); database++) {
         struct slot *slot = store_slot(capture->store, database, number);
-        if (slot->exported == SLOT_EXPORT_COPYING)
-            lazy_free_table(slot_export_finish(capture, slot));
+        if (slot->exported == SLOT_EXPORT_COPYING) {
+            struct temporary memory;
+            lazy_free_table(slot_export_finish(capture, slot, &memory));
+            temporary_set(&memory, 0);
+        }
         slot->exported = SLOT_NOT_EXPORTED;
     }
 }
@@ -99,10 +104,12 @@ void slot_export_advance(struct slot_export *capture, const struct slot *slot, u
     slot_export_copy_of(capture, slot)->position = position;
 }
 
-struct table slot_export_finish(struct slot_export *capture, struct slot *slot)
+struct table slot_export_finish(
+    struct slot_export *capture, struct slot *slot, struct temporary *memory)
 {
     struct slot_copy *copy = slot_export_copy_of(capture, slot);
     struct table old_values = copy->old_values;
+    *memory = copy->memory;
     lazy_free_table(copy->created);
     *copy = (struct slot_copy){ 0 };
     slot->exported = SLOT_EXPORT_FOLLOWING;
@@ -124,6 +131,8 @@ static void slot_export_touch(
         return;
     struct entry *entry = old ? entry_copy(old, key, entry_expiry(old))
                               : entry_create_integer(key, 0, ENTRY_NO_EXPIRY);
+    if (old)
+        temporary_add(&copy->memory, memory_usage_of_allocation(entry_memory(entry)));
     table_insert(old ? &copy->old_values : &copy->created, hash, entry, slot_export_rehash, store);
 }
 

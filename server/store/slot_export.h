@@ -39,12 +39,14 @@ bool slot_export_is_unchanged(
 /* The entries before this position of a scan (table_scan) have been copied. */
 void slot_export_advance(struct slot_export *capture, const struct slot *slot, uint64_t position);
 /* All entries have been copied. Returns the old values of those that were changed before, in a
- * table that the caller frees. */
-struct table slot_export_finish(struct slot_export *capture, struct slot *slot);
+ * table that the caller frees. Then the caller sets *memory, their exemption, to 0. */
+struct table slot_export_finish(
+    struct slot_export *capture, struct slot *slot, struct temporary *memory);
 
-/* Exchanges the queued effects and their exemption for the empty buffer and its own. They are RESP commands, of which the first is
- * a SELECT. Not while a slot is being copied, whose effects must follow its keys. Needs no slot
- * lock. False: effects are missing, so the export must be aborted. */
+/* Exchanges the queued effects and their exemption for the empty buffer and its own. They are RESP
+ * commands, of which the first is a SELECT. Not while a slot is being copied, whose effects must
+ * follow its keys. Needs no slot lock. False: effects are missing, so the export must be
+ * aborted. */
 bool slot_export_take_effects(struct slot_export *capture, struct buffer *effects,
     struct temporary *memory, struct error *error);
 
