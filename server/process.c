@@ -68,6 +68,7 @@ static void process_raise_file_limit(void)
 bool process_init(struct error *error)
 {
     signal(SIGPIPE, SIG_IGN);
+    signal(SIGXFSZ, SIG_IGN); /* a file that exceeds `ulimit -f` is an error like a full disk */
     signal(SIGHUP, SIG_IGN);
     char *dir = config_text(CONFIG_DIR);
     char *logfile = config_text(CONFIG_LOGFILE);
