@@ -55,6 +55,7 @@ static struct shutdown {
     bool decided;    /* the workers are stopping: too late to abort */
     unsigned number; /* distinguishes it from a later one, if it is aborted */
     unsigned flags;
+    unsigned later_flags;   /* of a later SHUTDOWN NOSAVE, which count if a script is in the way */
     int64_t patient_until;  /* Unix ms; after this, scripts that delay the pause are killed */
     int64_t deadline;       /* Unix ms; 0: writes are not paused yet */
     int64_t failover_until; /* Unix ms; 0: no replica has been asked to take over */
@@ -75,14 +76,14 @@ bool shutdown_begin(unsigned flags, void (*refused)(void *arg), void *arg)
         shutdown_state.asked = true;
         shutdown_state.number++;
         shutdown_state.flags = flags;
+        shutdown_state.later_flags = 0;
         shutdown_state.deadline = shutdown_state.failover_until = 0;
         shutdown_state.may_leave = false;
         shutdown_state.patient_until =
             clock_unix_ms() + config_number(CONFIG_SHUTDOWN_TIMEOUT) * 1000;
         shutdown_state.save = SAVE_NOT_BEGUN;
-    } else if (flags & SHUTDOWN_NOSAVE && shutdown_state.save == SAVE_NOT_BEGUN &&
-               busy_script_any()) {
-        shutdown_state.flags = flags; /* the shutdown under way waits for a script */
+    } else if (flags & SHUTDOWN_NOSAVE) {
+        shutdown_state.later_flags = flags;
     }
     if (refused)
         callbacks_add(&shutdown_state.refusals, refused, arg);
@@ -332,6 +333,8 @@ static void shutdown_end_save(const struct shutdown *now)
 static void shutdown_tick(struct executor *executor, unsigned worker, unsigned workers)
 {
     pthread_mutex_lock(&shutdown_mutex);
+    if (shutdown_state.later_flags && shutdown_state.save == SAVE_NOT_BEGUN && busy_script_any())
+        shutdown_state.flags = shutdown_state.later_flags;
     struct shutdown now = shutdown_state;
     pthread_mutex_unlock(&shutdown_mutex);
     if (!now.asked || now.decided || now.save == SAVE_RUNS ||
