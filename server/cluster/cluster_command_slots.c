@@ -156,8 +156,7 @@ static bool cluster_setslot_node(const struct setslot *set)
     if (node == myself && was_importing && !cluster_may_end_import(cluster, set->error))
         return false;
     size_t keys = cluster->host.count_keys(cluster->host.context, set->slot);
-    bool is_migrating = cluster->slots.migrating_to[set->slot] != NULL;
-    if (was_mine && (node != myself || is_migrating) && keys == CLUSTER_KEYS_UNKNOWN)
+    if (was_mine && node != myself && keys == CLUSTER_KEYS_UNKNOWN)
         return error_set(set->error, "%s", "");
     if (was_mine && node != myself && keys != 0)
         return error_set(set->error,
