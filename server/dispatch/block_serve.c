@@ -84,12 +84,11 @@ void block_mark_all(struct executor *executor, struct slot *slot)
 /* ---- One waiter ---- */
 
 /* If the node has become a replica or lost the slot since, the waiter's own thread ends the wait.
- * Only a long script can write while the node is deposed or the cluster is down. */
+ * Only a long script can write while the node is deposed. */
 static bool block_may_serve(const struct block_waiter *waiter)
 {
     uint32_t conditions = condition_all();
-    if ((waiter->as_primary && conditions & CONDITION_REPLICA) ||
-        ((waiter->as_primary || waiter->polls) && conditions & CONDITION_CLUSTER_DOWN))
+    if (waiter->as_primary && conditions & CONDITION_REPLICA)
         return false;
     return !(conditions & CONDITION_SLOTS_OUTDATED && redirect_is_deposed()) &&
            block_waiter_is_served(waiter);
@@ -110,13 +109,15 @@ static bool block_must_wait(struct executor *executor, struct block_waiter *wait
         .database = waiter->stand_in.database };
     call.session->executor = executor;
     write_lease_check(executor->now);
-    if ((migrating_keys_any() && migrating_keys_block(&call)) ||
-        redirect_is_outdated(call.session, waiter->slots[0]))
+    if (migrating_keys_any() && migrating_keys_block(&call))
         return true;
-    if (executor->run.client && !(condition_all() & CONDITION_NO_LEASE))
-        return false;
-    return admission_must_wait(&call) ||
-           admission_refusal(call.session, call.entry->command->flags & ~(unsigned)CMD_DENYOOM);
+    if ((!executor->run.client || condition_all() & CONDITION_NO_LEASE) &&
+        (redirect_is_outdated(call.session, waiter->slots[0]) || admission_must_wait(&call) ||
+            admission_refusal(call.session, call.entry->command->flags & ~(unsigned)CMD_DENYOOM)))
+        return true;
+    /* Last, because writes stop waiting for the lease once the cluster is down. If it stays down,
+     * the waiter's own thread ends the wait. */
+    return (waiter->as_primary || waiter->polls) && condition_all() & CONDITION_CLUSTER_DOWN;
 }
 
 static void block_try_again(struct executor *executor, struct block_waiter *waiter)
@@ -199,7 +200,7 @@ static struct block_waiter *block_serve_queue(
             break;
         if (atomic_load(&waiter->state) == BLOCK_LEAVING || !block_is_ready(waiter, entry))
             continue;
-        /* In this order: writes stop waiting for the lease once they are refused. */
+        /* In this order: writes stop waiting for the lease once the node has been replaced. */
         bool waits = !block_holds_slots(held, waiter) || block_must_wait(executor, waiter);
         if (!block_may_serve(waiter))
             continue;

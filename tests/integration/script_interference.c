@@ -407,6 +407,26 @@ Test(script_interference, a_replaced_primary_hides_what_its_script_has_written)
     client_expect_next(waiter, "-MOVED *");
 }
 
+/* The slot's state can't be updated while the script holds it. */
+Test(script_interference, a_waiter_is_served_first_although_its_slot_has_begun_to_migrate)
+{
+    struct cluster *cluster = cluster_start(2, 0, "%scluster-node-timeout 15000\n", config);
+    struct node *source = cluster_owner_of_key(cluster, "k");
+    struct node *target = cluster->nodes[source == cluster->nodes[0]];
+    struct client *waiter = client_open(node_port(source)), *late = client_open(node_port(source));
+    cr_assert(client_queue(waiter, "BLPOP k 0") && client_flush(waiter));
+    wait_until(20000, node_info_is(source, "blocked_clients", "1"));
+    struct client *script =
+        start_script(source, "it runs", "k", "redis.call('rpush', 'k', 'job')", UNTIL_SUBSCRIBED);
+    node_expect(source, "OK", "CLUSTER SETSLOT %d MIGRATING %s",
+        (int)node_integer(source, "CLUSTER KEYSLOT k"), node_id(target));
+    cr_assert(client_queue(late, "LPOP k") && client_flush(late));
+    let_scripts_go_on(source);
+    client_expect_next(script, "(nil)");
+    client_expect_next(late, "-ASK *");
+    client_expect_next(waiter, "[k, job]");
+}
+
 Test(script_interference, a_node_is_not_empty_while_a_script_writes)
 {
     struct node *node = node_start_owner(config);
