@@ -125,6 +125,12 @@ static int replace_check_json(const struct replacement *replacement)
     const struct model *model = replacement->cli->model;
     int new_node = model_find_address(model, &replacement->address);
     int old = model_find_id(model, &replacement->old);
+    int keeper =
+        old != MODEL_NOBODY ? replica_json_find_only_copy(model, old, new_node) : MODEL_NOBODY;
+    if (keeper != MODEL_NOBODY)
+        return cli_fail(replacement->cli, CLI_PROBLEM, "%s. Run slotctl failover %s first",
+            replica_json_describe_only_copy(model, keeper).text,
+            finding_node_name(model, keeper).text);
     if (new_node == MODEL_NOBODY || old == MODEL_NOBODY ||
         !model_node_lacks_json(model->nodes[new_node], model->nodes[old]))
         return CLI_DONE;

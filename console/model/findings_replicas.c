@@ -207,6 +207,20 @@ static void findings_find_without_json(
     }
 }
 
+static void findings_find_json_only_on_replica(
+    const struct finding_row *row, const struct model *model, struct findings *findings)
+{
+    for (int i = 0; i < (int)model->node_count; i++) {
+        if (!replica_json_is_only_copy(model, i))
+            continue;
+        int primary = model_find_id(model, &model->nodes[i]->primary);
+        finding_advise(finding_add(findings, row, model, i, "%s",
+                           replica_json_describe_only_copy(model, i).text),
+            "don't restart either node. Run slotctl failover %s, and then slotctl replace %s NEW",
+            finding_node_name(model, i).text, finding_node_name(model, primary).text);
+    }
+}
+
 /* How long the primary took to write the bytes that the replica hasn't received yet, in ms; -1: not
  * known, or longer than the figures go back. */
 static int64_t findings_lag_time(const struct model *model, const struct model_node *replica)
@@ -406,6 +420,8 @@ const struct finding_row findings_of_replicas[] = {
         "missing keys, if they read from replicas", FINDING_AT_NODE },
     { "replica-without-json", FINDING_WARNING, 0, findings_find_without_json,
         "nothing, until a failover loses the documents", FINDING_AT_NODE },
+    { "primary-without-json", FINDING_PROBLEM, 0, findings_find_json_only_on_replica,
+        "JSON documents are missing", FINDING_AT_NODE },
     { "replica-behind", FINDING_WARNING, BEHIND_MS, findings_find_behind,
         "stale values, if they read from replicas", FINDING_AT_NODE },
     { "too-few-replicas", FINDING_PROBLEM, 0, findings_find_few_replicas,

@@ -24,14 +24,10 @@ static bool guard_check_replica(const struct model *model, int node, struct erro
     if (primary == MODEL_NOBODY)
         return true;
     bool lost = model_node_is_lost(model->nodes[primary]);
-    const struct model_node *own = model->nodes[node], *its = model->nodes[primary];
-    if (!lost && !model_node_is_lost(own) && own->figures.link_up &&
-        model_node_lacks_json(its, own) && model_missing_between(&own->figures, &its->figures) > 0)
+    if (replica_json_is_only_copy(model, node))
         return error_set(error,
-            "%s has more keys than its primary, and may have the only copy of JSON documents: %s. "
-            "Run slotctl failover %s first; if nobody needs them, stop the replica",
-            finding_node_name(model, node).text, replica_json_describe(model, primary, node).text,
-            finding_node_name(model, node).text);
+            "%s. Run slotctl failover %s first; if nobody needs them, stop the replica",
+            replica_json_describe_only_copy(model, node).text, finding_node_name(model, node).text);
     return (!lost && !model->nodes[primary]->figures.loading) ||
            error_set(error, "%s may have the only copy of its shard's keys: its primary %s %s",
                finding_node_name(model, node).text, finding_node_name(model, primary).text,
@@ -181,6 +177,11 @@ static bool guard_check_json(
     const struct model *model, int replica, int primary, struct error *error)
 {
     const struct model_node *node = model->nodes[primary];
+    int keeper = replica_json_find_only_copy(model, primary, replica);
+    if (keeper != MODEL_NOBODY)
+        return error_set(error, "%s. Run slotctl failover %s instead",
+            replica_json_describe_only_copy(model, keeper).text,
+            finding_node_name(model, keeper).text);
     if (!model_node_lacks_json(model->nodes[replica], node) || model_node_is_lost(node))
         return true;
     return error_set(error, "the JSON documents of %s %s be lost: %s; %s%s",

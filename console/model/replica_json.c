@@ -71,3 +71,41 @@ struct finding_text replica_json_advise(const struct model *model, int replica, 
         finding_node_name(model, replica).text);
     return text;
 }
+
+bool replica_json_is_only_copy(const struct model *model, int replica)
+{
+    const struct model_node *node = model->nodes[replica];
+    int index = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
+    if (index == MODEL_NOBODY || model_node_is_lost(node) ||
+        model_node_is_lost(model->nodes[index]))
+        return false;
+    const struct model_figures *own = &node->figures, *its = &model->nodes[index]->figures;
+    bool lacks = model_node_lacks_json(model->nodes[index], node);
+    if (lacks && own->json_used && its->json == MODEL_JSON_NONE)
+        return true; /* writes in transit, or skipped deletions, can hide it in the key counts */
+    /* A primary that has JSON may have copied its data from one that hadn't. */
+    return (lacks || (own->json_used && !its->json_used)) && own->link_up && !its->loading &&
+           model_missing_between(own, its) > 0;
+}
+
+int replica_json_find_only_copy(const struct model *model, int primary, int successor)
+{
+    if (successor != MODEL_NOBODY && replica_json_is_only_copy(model, successor))
+        return MODEL_NOBODY;
+    for (int i = 0; i < (int)model->node_count; i++)
+        if (node_id_equal(&model->nodes[i]->primary, &model->nodes[primary]->id) &&
+            replica_json_is_only_copy(model, i))
+            return i;
+    return MODEL_NOBODY;
+}
+
+struct finding_text replica_json_describe_only_copy(const struct model *model, int replica)
+{
+    int primary = model_find_id(model, &model->nodes[replica]->primary);
+    struct finding_text text;
+    text_print(text.text, sizeof text.text,
+        "replica %s may have the only copy of JSON documents: its primary %s has %s",
+        finding_node_name(model, replica).text, finding_node_name(model, primary).text,
+        model->nodes[primary]->figures.json == MODEL_JSON_NONE ? "no JSON module" : "fewer keys");
+    return text;
+}

@@ -24,4 +24,12 @@ enum replica_json replica_json_of(const struct model *model, const struct model_
 /* The advice for a replica that lacks them. Both are indexes in the model. */
 struct finding_text replica_json_advise(const struct model *model, int replica, int primary);
 
+/* Whether a replica may have documents that its running primary lacks, as after an automatic
+ * failover to a server without JSON. Both this and the next function take an index in the model. */
+bool replica_json_is_only_copy(const struct model *model, int replica);
+/* Such a replica of this primary, unless `successor` is one itself; otherwise MODEL_NOBODY. */
+int replica_json_find_only_copy(const struct model *model, int primary, int successor);
+/* That state, in a sentence. */
+struct finding_text replica_json_describe_only_copy(const struct model *model, int replica);
+
 #endif

@@ -17,6 +17,8 @@ static bool spare_can_follow(
     const struct model *model, const struct model_node *node, const struct model_node *primary)
 {
     int present = model_find_id(model, &node->primary);
+    if (node->figures.json_used && model_node_lacks_json(primary, node))
+        return false; /* it would appear to have the only copy of documents */
     return model_node_reads(node, primary) && present != MODEL_NOBODY &&
            strcmp(model->nodes[present]->settings.values[SETTING_PASSWORD],
                primary->settings.values[SETTING_PASSWORD]) == 0;

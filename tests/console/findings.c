@@ -817,4 +817,8 @@ Test(console_findings, a_replica_without_json_is_no_copy)
     cr_expect(slotctl_printed("has stored JSON documents"), "%s", slotctl_output);
     cr_expect_eq(slotctl("-p %d backup copy --yes", port), 0, "%s", slotctl_output);
     cr_expect(slotctl_printed(scratch_printf("from primary %d", port)), "%s", slotctl_output);
+
+    node_expect(replica, "OK", "CLUSTER FAILOVER TAKEOVER");
+    wait_until(FINDING_LIMIT_MS, strcmp(node_role(primary), "slave") == 0);
+    expect_found(port, "primary-without-json", "problem", "the only copy of JSON documents");
 }

@@ -278,8 +278,28 @@ Test(console_findings, the_only_replica_with_the_documents_is_not_spare)
     int other = run_json(7002, MODEL_JSON_SLOTD), primary = run_json(7001, MODEL_JSON_SLOTD);
     model->nodes[other]->figures.json_used = true;
     cr_expect_eq(spare_find_replica(model, model->nodes[other]->shard), complete);
+    run_json(7002, MODEL_JSON_NONE);
+    model->nodes[other]->figures.json_used = false;
+    strcpy(model->nodes[plain]->figures.version, "redis 7.0.15"); /* it can't follow Valkey */
+    cr_expect_eq(spare_find_replica(model, model->nodes[other]->shard), MODEL_NOBODY);
+    run_json(7002, MODEL_JSON_SLOTD);
+    model->nodes[other]->figures.json_used = true;
     model->nodes[primary]->figures.json_used = true;
     cr_expect_eq(spare_find_replica(model, model->nodes[other]->shard), MODEL_NOBODY);
+}
+
+static void expect_only_copy(int replica, int other)
+{
+    struct plan plan;
+    struct error error;
+    fake_cluster_update(model);
+    cr_expect_not_null(fake_cluster_finding(model, "primary-without-json"));
+    cr_assert(!guard_permits(model, &(struct guard_request){ GUARD_DISCARD, replica }, &error));
+    cr_expect_not_null(strstr(error.text, "only copy of JSON"), "%s", error.text);
+    cr_assert(!plan_failover(model, other, PLAN_FAILOVER_PLAIN, &plan, &error));
+    cr_expect_not_null(strstr(error.text, "only copy of JSON"), "%s", error.text);
+    cr_assert(plan_failover(model, replica, PLAN_FAILOVER_PLAIN, &plan, &error), "%s", error.text);
+    plan_free(&plan);
 }
 
 Test(console_findings, documents_are_kept_from_a_node_without_json)
@@ -299,9 +319,13 @@ Test(console_findings, documents_are_kept_from_a_node_without_json)
     run_json(7001, MODEL_JSON_NONE); /* as after an automatic failover */
     figures->json_used = false;
     figures->offset = 5000;
-    figures->keys = 1;
-    cr_assert(!guard_permits(model, &(struct guard_request){ GUARD_DISCARD, complete }, &error));
-    cr_expect_not_null(strstr(error.text, "only copy of JSON"), "%s", error.text);
+    figures->keys = 10; /* the counts show nothing */
+    expect_only_copy(complete, plain);
+
+    run_json(7001, MODEL_JSON_SLOTD); /* it has copied such a primary */
+    cr_expect_null(fake_cluster_finding(model, "primary-without-json"));
+    figures->keys = 9;
+    expect_only_copy(complete, plain);
 }
 
 /* Its primary waits some seconds for more replicas, and only it says so. */
