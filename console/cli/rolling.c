@@ -135,9 +135,49 @@ static int rolling_hand_over(struct cli *cli, const struct cli_node *node)
                : cli_fail(cli, CLI_PROBLEM, "%s", error.text);
 }
 
+static bool rolling_includes(const struct cli_nodes *nodes, const struct node_id *id)
+{
+    for (size_t i = 0; i < nodes->count; i++)
+        if (node_id_equal(&nodes->items[i].id, id))
+            return true;
+    return false;
+}
+
+/* A replica that has skipped JSON commands continues at its offset after a restart, and would then
+ * appear to be complete. Only slotd asks for a full sync when it replaces another server. */
+static int rolling_check_json(
+    struct cli *cli, const struct cli_nodes *nodes, const char *program, bool prints_notes)
+{
+    const struct model *model = cli->model;
+    bool to_slotd = program != NULL && strcmp(program, "slotd") == 0;
+    for (int r = 0; r < (int)model->node_count; r++) {
+        const struct model_node *node = model->nodes[r];
+        int primary = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
+        bool restarts = rolling_includes(nodes, &node->id);
+        if (primary == MODEL_NOBODY || (!restarts && !rolling_includes(nodes, &node->primary)))
+            continue;
+        if (program != NULL && !to_slotd && model->nodes[primary]->figures.json_used)
+            return cli_fail(cli, CLI_PROBLEM,
+                "%s has stored JSON documents. %s can't load them without a module, and with one "
+                "a replica could differ from its primary. Copy the data to a new cluster instead: "
+                "slotctl import --follow",
+                finding_node_name(model, primary).text, program);
+        enum replica_json json = replica_json_of(model, node);
+        if (json == REPLICA_JSON_SAME || (to_slotd && restarts))
+            continue;
+        struct finding_text risk = replica_json_describe(model, r, primary);
+        if (json == REPLICA_JSON_LACKS)
+            return cli_fail(
+                cli, CLI_PROBLEM, "%s; %s", risk.text, replica_json_advise(model, r, primary).text);
+        if (prints_notes)
+            cli_print(cli, "note: %s\n", risk.text);
+    }
+    return CLI_DONE;
+}
+
 /* The command may restart the node without its data. Since the last wait for the replicas, the node
- * may have become a primary, or its primary may have failed. */
-static int rolling_guard(struct cli *cli, const struct cli_node *node)
+ * may have become a primary, or its primary may have failed or may have JSON by now. */
+static int rolling_guard(struct cli *cli, const struct cli_node *node, const char *program)
 {
     struct error error;
     const struct model *model = cli_model(cli);
@@ -146,8 +186,10 @@ static int rolling_guard(struct cli *cli, const struct cli_node *node)
     struct guard_request request = { GUARD_DISCARD, model_find_id(model, &node->id) };
     if (request.node == MODEL_NOBODY)
         return cli_fail(cli, CLI_PROBLEM, "%s has left the cluster", node->name);
+    struct cli_node next = *node;
     return guard_permits(model, &request, &error)
-               ? CLI_DONE
+               ? rolling_check_json(
+                     cli, &(struct cli_nodes){ .items = &next, .count = 1 }, program, false)
                : cli_fail(cli, CLI_PROBLEM, "the command was not run for %s: %s", node->name,
                      error.text);
 }
@@ -169,11 +211,12 @@ static int rolling_check_program(struct cli *cli, const struct cli_node *node, c
 static int rolling_do_node(struct cli *cli, const struct cli_node *node, const char *turn,
     const struct cli_arguments *arguments)
 {
+    const char *program = arguments->values[ROLLING_TO];
     char **words = rolling_words(arguments, node);
     changes_announce(cli->model, &node->address, 1);
     int code = rolling_hand_over(cli, node);
     if (code == CLI_DONE)
-        code = rolling_guard(cli, node);
+        code = rolling_guard(cli, node, program);
     if (code == CLI_DONE) {
         cli_print(cli, "%s  %s: %s\n", turn, node->name, rolling_program(words));
         fflush(stdout);
@@ -183,7 +226,6 @@ static int rolling_do_node(struct cli *cli, const struct cli_node *node, const c
     rolling_free_words(words);
     if (code == CLI_DONE)
         code = wait_until_cluster_is(cli, WAIT_SYNCED, -1);
-    const char *program = arguments->values[ROLLING_TO];
     return code == CLI_DONE && program != NULL ? rolling_check_program(cli, node, program) : code;
 }
 
@@ -358,44 +400,6 @@ static int rolling_prepare_replacement(
     return code;
 }
 
-static bool rolling_includes(const struct cli_nodes *nodes, const struct node_id *id)
-{
-    for (size_t i = 0; i < nodes->count; i++)
-        if (node_id_equal(&nodes->items[i].id, id))
-            return true;
-    return false;
-}
-
-/* A replica that has skipped JSON commands continues at its offset after a restart, and would then
- * appear to be complete. Only slotd asks for a full sync when it replaces another server. */
-static int rolling_check_json(struct cli *cli, const struct cli_nodes *nodes, const char *program)
-{
-    const struct model *model = cli->model;
-    bool to_slotd = program != NULL && strcmp(program, "slotd") == 0;
-    for (int r = 0; r < (int)model->node_count; r++) {
-        const struct model_node *node = model->nodes[r];
-        int primary = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
-        bool restarts = rolling_includes(nodes, &node->id);
-        if (primary == MODEL_NOBODY || (!restarts && !rolling_includes(nodes, &node->primary)))
-            continue;
-        if (program != NULL && !to_slotd && model->nodes[primary]->figures.json_used)
-            return cli_fail(cli, CLI_PROBLEM,
-                "%s has stored JSON documents. %s can't load them without a module, and with one "
-                "a replica could differ from its primary. Copy the data to a new cluster instead: "
-                "slotctl import --follow",
-                finding_node_name(model, primary).text, program);
-        enum replica_json json = replica_json_of(model, node);
-        if (json == REPLICA_JSON_SAME || (to_slotd && restarts))
-            continue;
-        struct finding_text risk = replica_json_describe(model, r, primary);
-        if (json == REPLICA_JSON_LACKS)
-            return cli_fail(
-                cli, CLI_PROBLEM, "%s; %s", risk.text, replica_json_advise(model, r, primary).text);
-        cli_print(cli, "note: %s\n", risk.text);
-    }
-    return CLI_DONE;
-}
-
 static int rolling_check(struct cli *cli, const struct cli_arguments *arguments)
 {
     const char *program = arguments->values[ROLLING_TO];
@@ -414,7 +418,7 @@ static int rolling_run(struct cli *cli, const struct cli_arguments *arguments)
     if (code == CLI_DONE && arguments->values[ROLLING_TO] != NULL)
         code = rolling_prepare_replacement(cli, &nodes, arguments->values[ROLLING_TO]);
     if (code == CLI_DONE)
-        code = rolling_check_json(cli, &nodes, arguments->values[ROLLING_TO]);
+        code = rolling_check_json(cli, &nodes, arguments->values[ROLLING_TO], true);
     if (code == CLI_DONE && nodes.count > 0) {
         rolling_sort(cli->model, &nodes);
         for (size_t i = 0; i < nodes.count; i++) {

@@ -806,7 +806,15 @@ Test(console_findings, a_replica_without_json_is_no_copy)
     int port = node_port(primary);
     if (node_info(primary, "json_used") == NULL)
         cr_skip_test("the server is not slotd");
-    node_expect(primary, "OK", "JSON.SET doc $ {}");
+    /* During the first turn, both shards get their first document. */
+    const char *script = node_path(primary, "store.sh");
+    file_write_text(
+        script, scratch_printf(
+                    "for key in a b doc; do redis-cli -c -p %d JSON.SET $key . 1; done\n", port));
+    cr_expect_neq(slotctl("-p %d --yes rolling --at replicas sh %s", port, script), 0);
+    cr_expect(slotctl_printed("1 of 2") && !slotctl_printed("2 of 2") &&
+                  slotctl_printed("has no JSON module"),
+        "%s", slotctl_output);
     expect_found(port, "replica-without-json", "warning", "doesn't have the JSON documents");
     wait_until(FINDING_LIMIT_MS, node_in_sync(replica, primary));
     cr_expect_neq(slotctl("-p %d failover %s --yes", port, node_address(replica)), 0);
