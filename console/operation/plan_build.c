@@ -347,6 +347,21 @@ static void plan_build_note_json_at(struct plan *plan, const struct model *model
         plan_note(plan, "%s", note);
 }
 
+/* A primary that loses its last slot becomes a replica of the target, and so do its replicas. */
+static void plan_build_note_json_of_emptied(
+    struct plan *plan, const struct model *model, int from, int to)
+{
+    static const char risk[] = "may become a replica of a primary with JSON documents";
+    for (int n = 0; n < (int)model->node_count && strstr(plan->notes, risk) == NULL; n++)
+        if (plan_primary_of(model, n) == from && model->nodes[n]->figures.json == MODEL_JSON_NONE &&
+            model_node_lacks_json(model->nodes[n], model->nodes[to]))
+            plan_note(plan,
+                "%s has no JSON module, and %s when its shard has no slots left. It then exits "
+                "during the full sync. To prevent that, first set cluster-allow-replica-migration "
+                "to no on all nodes without JSON",
+                finding_node_name(model, n).text, risk);
+}
+
 /* Only a scan of all keys would tell whether these slots have documents, so this is no error. */
 static void plan_build_note_json(struct plan *plan, const struct model *model)
 {
@@ -356,6 +371,8 @@ static void plan_build_note_json(struct plan *plan, const struct model *model)
             continue;
         int to = model_find_id(model, &plan->nodes[step->node].id);
         int from = model_find_id(model, &plan->nodes[step->peer].id);
+        if (plan->nodes[step->peer].slots_after == 0)
+            plan_build_note_json_of_emptied(plan, model, from, to);
         if (!model_node_may_have_json(model->nodes[from]))
             continue;
         for (int n = 0; n < (int)model->node_count; n++)

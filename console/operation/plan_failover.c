@@ -52,6 +52,24 @@ static bool plan_failover_check(
     return guard_permits(model, request, error);
 }
 
+/* What a failover with the primary's consent may lose; empty: nothing. */
+static struct finding_text plan_failover_risk(const struct model *model, int replica, int primary)
+{
+    const struct model_node *node = model->nodes[replica], *other = model->nodes[primary];
+    struct finding_text risk = replica_json_describe(model, replica, primary);
+    if (risk.text[0] != '\0')
+        return risk;
+    if (other->figures_at == 0 || (node->figures_at == 0 && model_node_may_have_json(other)))
+        text_print(risk.text, sizeof risk.text,
+            "without INFO from %s, slotctl can't tell whether JSON documents would be lost",
+            finding_node_name(model, other->figures_at == 0 ? primary : replica).text);
+    else if (node->figures.has_rejected && !model_node_is_slotd(node))
+        text_print(risk.text, sizeof risk.text,
+            "%s has rejected a replicated command, so it may lack writes",
+            finding_node_name(model, replica).text);
+    return risk;
+}
+
 /* least: what the replica must have if it takes over without its primary. accepts_loss: a replica
  * that is down may have more. */
 static bool plan_failover_make(const struct model *model, int node, enum plan_failover_mode mode,
@@ -80,8 +98,8 @@ static bool plan_failover_make(const struct model *model, int node, enum plan_fa
     plan_add_step(plan, PLAN_FAILOVER_STEP, to, from);
     plan_add_step(plan, PLAN_AGREE, PLAN_NO_NODE, PLAN_NO_NODE);
     plan_add_members(plan, model, false); /* all must agree at the end */
+    struct finding_text risk = plan_failover_risk(model, replica, primary);
     if (mode == PLAN_FAILOVER_PLAIN) {
-        struct finding_text risk = replica_json_describe(model, replica, primary);
         plan_note(plan,
             "clients of %s are paused briefly until the replica has all writes, and are then "
             "redirected; %s",
@@ -98,7 +116,7 @@ static bool plan_failover_make(const struct model *model, int node, enum plan_fa
                 ? "; the other primaries don't vote, so two nodes may claim the slots for a while"
                 : "");
         if (!model_node_is_lost(model->nodes[primary]) && !recovery_is_last_copy(model, replica) &&
-            !replica_json_is_at_risk(model->nodes[replica], model->nodes[primary]))
+            risk.text[0] == '\0')
             plan_note(plan, "%s is reachable: without --%s nothing would be lost",
                 plan->nodes[from].name, mode == PLAN_FAILOVER_TAKEOVER ? "takeover" : "force");
     }

@@ -1,6 +1,7 @@
 /* Repairs of replication. */
 #include "console/model/findings.h"
 #include "console/model/model.h"
+#include "console/model/replica_json.h"
 #include "console/model/spare.h"
 #include "console/operation/plan_build.h"
 #include "console/operation/plan_repair.h"
@@ -14,6 +15,9 @@ static void plan_repair_hand_replica(const struct repair *repair, int replica, i
     int peer = plan_add_node(plan, repair->model, primary);
     plan_add_step(plan, PLAN_REPLICATE, node, peer);
     plan_add_step(plan, PLAN_SYNC, node, peer);
+    struct finding_text risk = replica_json_describe(repair->model, replica, primary);
+    if (risk.text[0] != '\0')
+        plan_note(plan, "note: %s", risk.text);
 }
 
 /* The shard of the finding's node, which is its primary; -1 with an error: it is gone. */

@@ -328,6 +328,34 @@ Test(console_findings, documents_are_kept_from_a_node_without_json)
     expect_only_copy(complete, plain);
 }
 
+Test(console_findings, plans_state_what_may_happen_to_documents)
+{
+    struct plan plan;
+    struct error error;
+    fake_cluster_create(model, "0-5460", "10923-16383");
+    int primary = run_json(7001, MODEL_JSON_SLOTD), plain = run_json(7004, MODEL_JSON_NONE);
+    model->nodes[plain]->figures.has_rejected = true;
+    expect_note(
+        plan_failover(model, plain, PLAN_FAILOVER_PLAIN, &plan, &error), &plan, "may lack writes");
+
+    run_json(7004, MODEL_JSON_SLOTD);
+    run_json(7005, MODEL_JSON_SLOTD);
+    run_json(7002, MODEL_JSON_VALKEY);
+    model->nodes[plain]->figures.has_rejected = false;
+    expect_note(plan_repair(model, fake_cluster_finding(model, "no-replica"), NULL, &plan, &error),
+        &plan, "implement JSON differently");
+
+    run_json(7003, MODEL_JSON_NONE);
+    model->nodes[primary]->figures.json_used = true;
+    struct plan_reshard_request request = { .to = primary, .slots = 2 * 5461 + 1 };
+    expect_note(plan_reshard(model, &request, &plan, &error), &plan,
+        "7003 has no JSON module, and may become a replica");
+
+    model->nodes[primary]->figures_at = 0;
+    expect_note(
+        plan_failover(model, plain, PLAN_FAILOVER_PLAIN, &plan, &error), &plan, "can't tell");
+}
+
 /* Its primary waits some seconds for more replicas, and only it says so. */
 Test(console_findings, a_replica_may_wait_for_its_full_sync)
 {
