@@ -166,7 +166,9 @@ static int rolling_check_json(
         if (json == REPLICA_JSON_SAME || (to_slotd && restarts))
             continue;
         struct finding_text risk = replica_json_describe(model, r, primary);
-        if (json == REPLICA_JSON_LACKS)
+        /* A module need not be in use, as during an upgrade to a version that comes with one. */
+        if (json == REPLICA_JSON_LACKS &&
+            (model->nodes[primary]->figures.json_used || node->figures.has_rejected))
             return cli_fail(
                 cli, CLI_PROBLEM, "%s; %s", risk.text, replica_json_advise(model, r, primary).text);
         if (prints_notes)
