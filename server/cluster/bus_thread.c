@@ -650,8 +650,10 @@ bool bus_thread_open(struct store *store, const struct cluster_hooks *hooks, str
 
 void bus_thread_data_loaded(void)
 {
-    if (bus_thread.cluster)
-        cluster_verify_keys(bus_thread.cluster, bus_thread_now());
+    if (!bus_thread.cluster)
+        return;
+    cluster_data_loaded(bus_thread.cluster, bus_thread_now());
+    cluster_verify_keys(bus_thread.cluster, bus_thread_now());
 }
 
 static void *bus_thread_run(void *arg)

@@ -122,6 +122,14 @@ struct cluster *cluster_create(const struct cluster_config *config, const struct
     return cluster;
 }
 
+void cluster_data_loaded(struct cluster *cluster, int64_t now)
+{
+    cluster_begin_input(cluster, now);
+    if (cluster->health.starting)
+        health_start(cluster);
+    cluster_end_input(cluster);
+}
+
 void cluster_verify_keys(struct cluster *cluster, int64_t now)
 {
     if (cluster->host.count_all_keys(cluster->host.context) == 0)

@@ -74,6 +74,7 @@ struct cluster_replication {
     bool has_data;
     /* A replica: its primary has come back without data that is here, and serves clients. */
     bool primary_lost_data;
+    bool has_no_replica; /* a primary: none has sent PSYNC on a connection that is still open */
 };
 
 /* What a primary that this node is to follow has, as seen from here. */
@@ -105,9 +106,11 @@ struct cluster *cluster_create(const struct cluster_config *config, const struct
 void cluster_free(struct cluster *cluster); /* NULL is fine */
 /* Directives have changed. */
 void cluster_configure(struct cluster *cluster, const struct cluster_config *config, int64_t now);
-/* Once, when the data set is loaded. A primary compares its keys with its slots: it takes slots
- * that have keys here and no owner, and marks those as importing that have keys here and another
- * owner. Both are logged. Does nothing on a replica. */
+/* Once, when the data set is loaded: the time that a primary waits after its start begins now. */
+void cluster_data_loaded(struct cluster *cluster, int64_t now);
+/* When the data set is loaded, and after a slot migration. A primary compares its keys with its
+ * slots: it takes slots that have keys here and no owner, and marks those as importing that have
+ * keys here and another owner. Both are logged. Does nothing on a replica. */
 void cluster_verify_keys(struct cluster *cluster, int64_t now);
 
 enum { CLUSTER_FAILOVER_TIMEOUT = 5000 /* ms; of a manual failover */ };

@@ -6,12 +6,15 @@
  * A primary must have a lease as well (lease.c). After its start, and after it was in a minority,
  * it also waits for a moment before it goes from "fail" to "ok": a redis-server that knows of a
  * successor tells it only when it has connected to this node again. A primary that knew no other
- * node when it started need not wait. */
+ * node when it started need not wait.
+ *
+ * After its start it waits longer while none of its replicas has asked it for a synchronization. A
+ * replica that has more data takes its place instead, and would lack the writes of that time. */
 #include "server/cluster/health.h"
 
 #include "server/cluster/cluster_state.h"
 
-enum { DELAY = 500 /* ms */ };
+enum { DELAY = 500, REPLICA_DELAY = 2000 /* in addition */ }; /* ms */
 
 void health_start(struct cluster *cluster)
 {
@@ -47,12 +50,20 @@ static unsigned health_count_primaries(struct cluster *cluster)
     return reachable;
 }
 
+static bool health_awaits_replica(const struct cluster *cluster)
+{
+    return cluster->health.starting && cluster->myself->replica_count > 0 &&
+           cluster->now < cluster->health.start_delay_end + REPLICA_DELAY &&
+           cluster->host.replication(cluster->host.context).has_no_replica;
+}
+
 static bool health_must_wait(const struct cluster *cluster)
 {
     const struct health *health = &cluster->health;
     if (!node_is_primary(cluster->myself))
         return false;
     return !lease_is_held(cluster) || cluster->now < health->start_delay_end ||
+           health_awaits_replica(cluster) ||
            (health->minority_time != 0 && cluster->now - health->minority_time < DELAY);
 }
 

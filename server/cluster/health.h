@@ -16,7 +16,7 @@ struct health {
     unsigned size;           /* primaries with slots: those that vote */
 };
 
-/* Once, when the nodes of nodes.conf are in the table. */
+/* When the nodes of nodes.conf are in the table, and again when the data has been loaded. */
 void health_start(struct cluster *cluster);
 /* How many of the primaries with slots are a majority; as of the last health_check(). */
 unsigned health_get_majority(const struct cluster *cluster);

@@ -7,6 +7,7 @@
  *   A connection that worked for a second is lost.   At once.
  *   It can't connect, or is cut off again, within    After 0.1 s. Until the replica is back, the
  *   5 s after it has lost a connection.              writes of the primary are nowhere else.
+ *   The primary is loading its data.                 After 0.1 s: it may lack data that is here.
  *   A snapshot can't be read or loaded.              After 1 s, 2 s, 4 s and so on up to a minute:
  *                                                    a snapshot is costly for the primary.
  *   The primary has sent an unknown command.         When there is a new target.
@@ -628,7 +629,9 @@ static int64_t primary_link_retry_delay(struct primary_link *link, enum end end)
         link->lost_ms = now;
     if (link->connected_ms && now - link->connected_ms >= RETRY_MS)
         return 0;
-    return link->lost_ms && now - link->lost_ms < SOON_MS ? RETRY_SOON_MS : RETRY_MS;
+    bool is_loading = link->loading_ms && now - link->loading_ms < RETRY_MS;
+    return is_loading || (link->lost_ms && now - link->lost_ms < SOON_MS) ? RETRY_SOON_MS
+                                                                          : RETRY_MS;
 }
 
 /* A failure that repeats is logged as a warning once only. */

@@ -87,7 +87,8 @@ struct cluster_replication replication_for_cluster(void)
         .unwritten_ms = replication_unwritten_ms(),
         .behind = primary_link_is_behind(),
         .has_data = status.has_data,
-        .primary_lost_data = status.primary_lost_data };
+        .primary_lost_data = status.primary_lost_data,
+        .has_no_replica = replicas_count(0).attached == 0 };
 }
 
 int replication_stream_database(void)

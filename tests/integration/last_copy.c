@@ -606,6 +606,21 @@ Test(last_copy, successor_without_its_data_is_replaced_by_a_primary_that_was_pau
     restart_successor_without_its_data(false);
 }
 
+/* The replica may have more data, and would then take over without the writes of this time. */
+Test(last_copy, restarted_primary_waits_for_its_replica)
+{
+    struct cluster *cluster = cluster_start(3, 1, "%sappendonly yes\n", long_timeout);
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[3];
+    wait_until(20000, node_in_sync(replica, primary));
+    node_pause(replica);
+    node_kill(primary);
+    int64_t begun = now_ms();
+    node_restart(primary);
+    wait_until(20000, strstr(node_text(primary, "CLUSTER INFO"), "cluster_state:ok") != NULL);
+    cr_expect_geq(now_ms() - begun, 2400);
+    node_resume(replica);
+}
+
 /* There is nothing to keep, whichever node is the primary then. */
 Test(last_copy, flushed_primary_stays_empty_after_a_restart)
 {
