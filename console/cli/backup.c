@@ -95,8 +95,8 @@ static void backup_wait_for_replicas(struct backup *backup)
     client_run_until(backup->cli->client, backup_have_all_caught_up, backup, CATCH_UP_MS);
 }
 
-/* A replica that is connected may still lack keys, or follow an earlier process of its primary. With
- * another implementation of JSON, or none, the same commands may have given it other data. */
+/* A replica that is connected may still lack keys, or follow an earlier process of its primary.
+ * With another implementation of JSON, or none, the same commands may have given it other data. */
 static int backup_choose_source(const struct backup *backup, const struct model *model, int primary)
 {
     struct recovery recovery = recovery_find(model, primary, MODEL_NOBODY);

@@ -11,8 +11,8 @@
  * all keys of the slot are compared, so that the user knows what would be overwritten, and the move
  * ends.
  *
- * If the target has refused keys for another reason, the move ends, too. The error names no key, but
- * the refused ones are those that the source still has. */
+ * If the target has refused keys for another reason, the move ends, too. The error names no key,
+ * but the refused ones are those that the source still has. */
 #include "common/memory.h"
 #include "console/client/reply.h"
 #include "console/operation/step_move.h"

@@ -43,8 +43,8 @@
 
 enum { REFUSALS = 3, SPREAD = 300 /* ms */ };
 
-/* The end of file still counts. The kernel closes the sockets of a dead process one after the other,
- * so its listener may accept a connection after its links have ended, and then reset it. */
+/* The end of file still counts. The kernel closes the sockets of a dead process one after the
+ * other, so its listener may accept a connection after its links have ended, and then reset it. */
 void crash_detection_link_up(struct cluster_node *node)
 {
     node->refusals.count = 0;

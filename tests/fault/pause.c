@@ -85,8 +85,8 @@ Test(pause, another_primary_is_redis, LONG_TEST)
     expect_no_write_after_pause(002);
 }
 
-/* A client waits for a list that MIGRATE is sending, and the target accepts it during the pause. The
- * new primary still has the list and the element. */
+/* A client waits for a list that MIGRATE is sending, and the target accepts it during the pause.
+ * The new primary still has the list and the element. */
 Test(pause, replaced_primary_serves_no_waiter_and_ends_no_migrate)
 {
     struct cluster *cluster = cluster_start(3, 1, "cluster-node-timeout 1000\n");

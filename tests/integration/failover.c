@@ -268,8 +268,9 @@ static void manual_failover(const char *option, bool lossless)
                 first_slot(cluster, 0), last_slot(cluster, 0)));
     struct writer_report report = writer_report(writer);
     cr_expect_eq(report.errors, 0, "%ld errors, the first: %s", report.errors, report.first_error);
-    /* A write that the new primary may lack is not acknowledged. Without TAKEOVER, that happens only
-     * if its worker gets no CPU during the whole failover: not to both threads in each turn. */
+    /* A write that the new primary may lack is not acknowledged. Without TAKEOVER, that happens
+     * only if its worker gets no CPU during the whole failover: not to both threads in each
+     * turn. */
     bool withheld =
         (node_log_has(primary, "without a reply") || node_log_has(replica, "without a reply")) &&
         (!lossless || report.broken < 2 * TURNS);

@@ -113,8 +113,8 @@ static const char *fake_primary_read_request(struct fake_primary *fake, int limi
     return text;
 }
 
-/* Accepts the replica and answers its handshake up to PSYNC, which is returned. The replica may have
- * given up a connection before it is accepted: after REPLICAOF, or after its timeout. */
+/* Accepts the replica and answers its handshake up to PSYNC, which is returned. The replica may
+ * have given up a connection before it is accepted: after REPLICAOF, or after its timeout. */
 static const char *fake_primary_handshake(struct fake_primary *fake)
 {
     for (int tries = 0; tries < 3; tries++) {
