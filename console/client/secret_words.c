@@ -162,6 +162,7 @@ struct secret_scan {
     struct bytes before; /* the previous word */
     bool in_tool;        /* a known tool was named, and nothing since that may talk to a node */
     bool at_options;     /* only options have followed its name */
+    bool has_rules;      /* ACL rules may follow, so no tool is recognized any more */
 };
 
 static bool secret_words_is_tool(struct bytes word)
@@ -196,7 +197,8 @@ static bool secret_words_is_harmless(const struct secret_scan *scan, struct byte
     if (secret_words_contains(word, "authentication= authentications=")) /* options of ssh */
         return true;
     if (bytes_is(word, "auth")) /* as the value of an option, it isn't the command */
-        return word.data[0] == 'a' && bytes_start_with(scan->before, BYTES("-"));
+        return word.data[0] == 'a' && bytes_start_with(scan->before, BYTES("-")) &&
+               !bytes_is(scan->before, "-c");
     /* A redirection, or the name of a host, user or service, such as compass or oauth. */
     return word.data[0] == '>' ||
            (secret_words_is_name(word) && word.data[0] != '-' && !bytes_is(word, "pass") &&
@@ -215,8 +217,11 @@ static void secret_words_blank(struct secret_scan *scan, struct bytes argument, 
         if (secret_words_is_harmless(scan, word))
             memset(copy + (word.data - argument.data), 'x', word.len);
         /* In "redis-cli -h docker -a word", docker is a host. In "sh -c", a program follows. */
-        if (secret_words_is_tool(word) &&
-            (!bytes_start_with(scan->before, BYTES("-")) || bytes_is(scan->before, "-c")))
+        scan->has_rules |= bytes_is(word, "setuser") || bytes_is(word, "--user");
+        if (scan->has_rules)
+            scan->in_tool = false;
+        else if (secret_words_is_tool(word) &&
+                 (!bytes_start_with(scan->before, BYTES("-")) || bytes_is(scan->before, "-c")))
             scan->in_tool = scan->at_options = true;
         else if (secret_words_contains(word, "-cli slotctl setuser echo printf") ||
                  bytes_is(word, "config"))
