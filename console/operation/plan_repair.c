@@ -55,9 +55,11 @@ static bool plan_repair_check_eviction(const struct repair *repair)
         return true;
     plan_note_memory(plan, repair->model);
     plan->loses_keys = true;
-    return accepted || error_set(repair->error,
-                           "%.250s. Raise its maxmemory, or run slotctl fix %s --accept-loss all",
-                           why.text, repair->finding->row->name);
+    return accepted ||
+           error_set(repair->error,
+               "%.250s. Raise its maxmemory, or run slotctl fix %s --accept-loss all, which also "
+               "lets the arriving keys overwrite those that it has",
+               why.text, repair->finding->row->name);
 }
 
 /* --- open slots --- */

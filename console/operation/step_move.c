@@ -203,7 +203,7 @@ bool step_move_is_cluster_down(const char *error)
     return strstr(error, "CLUSTERDOWN") != NULL;
 }
 
-/* Puts the ways in which servers refuse SETSLOT during an atomic migration in the user's terms. */
+/* Puts errors in the user's terms: SETSLOT refused during an atomic migration, and OOM. */
 static const char *step_move_explain(const char *error)
 {
     if (error == NULL)
@@ -212,6 +212,9 @@ static const char *step_move_explain(const char *error)
         strstr(error, "in an active atomic slot migration"))
         return "it takes part in an atomic slot migration, which slotctl status shows. Wait until "
                "that has ended";
+    if (strstr(error, "OOM command not allowed"))
+        return "OOM: the target has reached its maxmemory. Unless its policy is noeviction, it may "
+               "have evicted keys before: see its evicted_keys";
     return error;
 }
 
