@@ -161,8 +161,7 @@ static bool export_copy_table(struct exporter *exporter, struct slot *slot)
         exporter->ok = export_write_piece(exporter);
     }
     table_visit(&old_values, export_write_cell, exporter);
-    lazy_free_table(old_values);
-    temporary_set(&memory, 0);
+    lazy_free_exempted_table(old_values, memory);
     return exporter->ok;
 }
 

@@ -12,7 +12,8 @@ struct lazy_job {
     struct lazy_job *next;
     struct entry *entry; /* NULL: the table is freed */
     struct table table;
-    ptrdiff_t exempt; /* the entry's bytes: no keys are evicted for them meanwhile */
+    ptrdiff_t exempt;        /* the entry's bytes: no keys are evicted for them meanwhile */
+    struct temporary memory; /* of a table that was exempted before */
 };
 
 /* The queue and its thread. `mutex` guards all of these. */
@@ -47,6 +48,7 @@ static void *lazy_run_thread(void *arg)
         else
             table_free(&chore->table);
         memory_usage_exempt(-chore->exempt);
+        temporary_set(&chore->memory, 0);
         free(chore);
         lazy_add_freed(count);
         pthread_mutex_lock(&mutex);
@@ -54,10 +56,10 @@ static void *lazy_run_thread(void *arg)
     return NULL;
 }
 
-static void lazy_queue_job(struct entry *entry, struct table table)
+static void lazy_queue_job(struct entry *entry, struct table table, struct temporary memory)
 {
     struct lazy_job *chore = memory_alloc(sizeof(*chore));
-    *chore = (struct lazy_job){ .entry = entry, .table = table };
+    *chore = (struct lazy_job){ .entry = entry, .table = table, .memory = memory };
     if (entry)
         chore->exempt = (ptrdiff_t)memory_usage_of_allocation(entry_memory(entry));
     memory_usage_exempt(chore->exempt);
@@ -80,7 +82,7 @@ void lazy_free_entry(struct entry *entry)
     if (lazy_entry_effort(entry) <= CHEAP)
         entry_free(entry);
     else
-        lazy_queue_job(entry, (struct table){ 0 });
+        lazy_queue_job(entry, (struct table){ 0 }, (struct temporary){ 0 });
 }
 
 struct lazy_effort_sum {
@@ -105,12 +107,19 @@ size_t lazy_effort(const struct table *table, size_t enough)
     return effort.sum;
 }
 
+void lazy_free_exempted_table(struct table table, struct temporary memory)
+{
+    if (lazy_effort(&table, CHEAP) > CHEAP) {
+        lazy_queue_job(NULL, table, memory);
+        return;
+    }
+    table_free(&table);
+    temporary_set(&memory, 0);
+}
+
 void lazy_free_table(struct table table)
 {
-    if (lazy_effort(&table, CHEAP) <= CHEAP)
-        table_free(&table);
-    else
-        lazy_queue_job(NULL, table);
+    lazy_free_exempted_table(table, (struct temporary){ 0 });
 }
 
 void lazy_add_pending(size_t count)

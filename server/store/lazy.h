@@ -3,11 +3,14 @@
 #define SERVER_STORE_LAZY_H
 
 #include "server/store/table.h"
+#include "server/sys/temporary.h"
 
 /* Frees at once what is cheap to free and gives the rest to the background thread, which starts
  * when it is first needed. */
 void lazy_free_entry(struct entry *entry);
 void lazy_free_table(struct table table);
+/* The same, and takes over an exemption from maxmemory, which ends when the table is freed. */
+void lazy_free_exempted_table(struct table table, struct temporary memory);
 
 /* Estimates the number of allocations in a table's entries. Stops counting above `enough`. */
 size_t lazy_effort(const struct table *table, size_t enough);

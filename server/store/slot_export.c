@@ -78,8 +78,8 @@ void slot_export_end(struct slot_export *capture, unsigned number)
         struct slot *slot = store_slot(capture->store, database, number);
         if (slot->exported == SLOT_EXPORT_COPYING) {
             struct temporary memory;
-            lazy_free_table(slot_export_finish(capture, slot, &memory));
-            temporary_set(&memory, 0);
+            struct table old_values = slot_export_finish(capture, slot, &memory);
+            lazy_free_exempted_table(old_values, memory);
         }
         slot->exported = SLOT_NOT_EXPORTED;
     }

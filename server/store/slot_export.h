@@ -39,7 +39,7 @@ bool slot_export_is_unchanged(
 /* The entries before this position of a scan (table_scan) have been copied. */
 void slot_export_advance(struct slot_export *capture, const struct slot *slot, uint64_t position);
 /* All entries have been copied. Returns the old values of those that were changed before, in a
- * table that the caller frees. Then the caller sets *memory, their exemption, to 0. */
+ * table that the caller frees with lazy_free_exempted_table. *memory: their exemption. */
 struct table slot_export_finish(
     struct slot_export *capture, struct slot *slot, struct temporary *memory);
 
