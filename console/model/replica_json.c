@@ -40,13 +40,25 @@ static enum replica_json replica_json_compare(
                                                      : REPLICA_JSON_SAME;
 }
 
+/* Once the primary is lost, a module that may never have been used must not make a replica that
+ * is behind look better than one with all writes. */
+static enum replica_json replica_json_compare_orphan(
+    const struct model_node *replica, const struct model_node *other)
+{
+    bool was_used =
+        other->figures.json_used || replica->figures.json_used || replica->figures.has_rejected;
+    return was_used ? replica_json_compare(replica, other) : REPLICA_JSON_SAME;
+}
+
 enum replica_json replica_json_of(const struct model *model, const struct model_node *replica)
 {
     int primary = replica->replica ? model_find_id(model, &replica->primary) : MODEL_NOBODY;
     if (primary == MODEL_NOBODY)
         return REPLICA_JSON_SAME;
     if (model->nodes[primary]->figures.version[0] != '\0')
-        return replica_json_compare(replica, model->nodes[primary]);
+        return model_node_is_lost(model->nodes[primary])
+                   ? replica_json_compare_orphan(replica, model->nodes[primary])
+                   : replica_json_compare(replica, model->nodes[primary]);
     if (replica->figures.has_rejected && !model_node_is_slotd(replica))
         return REPLICA_JSON_LACKS;
     enum replica_json least = REPLICA_JSON_SAME;
@@ -54,8 +66,8 @@ enum replica_json replica_json_of(const struct model *model, const struct model_
         const struct model_node *other = model->nodes[i];
         if (other != replica && other->replica &&
             node_id_equal(&other->primary, &replica->primary) &&
-            replica_json_compare(replica, other) < least)
-            least = replica_json_compare(replica, other);
+            replica_json_compare_orphan(replica, other) < least)
+            least = replica_json_compare_orphan(replica, other);
     }
     return least;
 }
@@ -72,12 +84,27 @@ struct finding_text replica_json_advise(const struct model *model, int replica, 
     return text;
 }
 
+/* A former primary keeps json_used after it has copied a successor without the documents. */
+static bool replica_json_has_better_sibling(
+    const struct model *model, const struct model_node *node)
+{
+    for (size_t i = 0; i < model->node_count; i++) {
+        const struct model_node *other = model->nodes[i];
+        if (other != node && other->replica && !model_node_is_lost(other) &&
+            node_id_equal(&other->primary, &node->primary) && other->figures.json_used &&
+            other->figures.link_up && node->figures.link_up &&
+            model_missing_between(&other->figures, &node->figures) > 0)
+            return true;
+    }
+    return false;
+}
+
 bool replica_json_is_only_copy(const struct model *model, int replica)
 {
     const struct model_node *node = model->nodes[replica];
     int index = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
     if (index == MODEL_NOBODY || model_node_is_lost(node) ||
-        model_node_is_lost(model->nodes[index]))
+        model_node_is_lost(model->nodes[index]) || replica_json_has_better_sibling(model, node))
         return false;
     const struct model_figures *own = &node->figures, *its = &model->nodes[index]->figures;
     bool lacks = model_node_lacks_json(model->nodes[index], node);

@@ -269,6 +269,13 @@ Test(console_findings, the_replica_with_the_documents_replaces_a_primary_that_ne
     cr_expect_eq(recovery_find(model, primary, plain).copy, RECOVERY_FULL_COPY);
     own->has_rejected = true;
     cr_expect_eq(recovery_find(model, primary, plain).copy, RECOVERY_OLD_COPY);
+
+    own->has_rejected = false; /* a module that is merely loaded doesn't make up for lost writes */
+    run_json(7005, MODEL_JSON_VALKEY);
+    own->offset = its->offset + 100000;
+    own->keys = its->keys + 1000;
+    cr_expect_eq(model_best_replica(model, model->nodes[primary]), plain);
+    cr_expect_eq(recovery_find(model, primary, MODEL_NOBODY).replica, plain);
 }
 
 Test(console_findings, the_only_replica_with_the_documents_is_not_spare)
@@ -325,6 +332,12 @@ Test(console_findings, documents_are_kept_from_a_node_without_json)
     run_json(7001, MODEL_JSON_SLOTD); /* it has copied such a primary */
     cr_expect_null(fake_cluster_finding(model, "primary-without-json"));
     figures->keys = 9;
+    expect_only_copy(complete, plain);
+
+    run_json(7004, MODEL_JSON_SLOTD); /* the former primary, which has copied its successor */
+    run_json(7001, MODEL_JSON_NONE);
+    model->nodes[plain]->figures.json_used = true;
+    model->nodes[plain]->figures.keys = 9;
     expect_only_copy(complete, plain);
 }
 
