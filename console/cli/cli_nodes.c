@@ -16,8 +16,9 @@ struct cli_nodes_request {
 static void cli_nodes_add(struct cli_nodes *nodes, const struct model *model, int index)
 {
     struct cli_node *node = &nodes->items[nodes->count++];
-    *node =
-        (struct cli_node){ .id = model->nodes[index]->id, .address = model->nodes[index]->address };
+    *node = (struct cli_node){ .id = model->nodes[index]->id,
+        .address = model->nodes[index]->address,
+        .is_elsewhere = model->nodes[index]->contact == MODEL_OTHER_NODE };
     model_node_name(model, index, node->name, sizeof node->name);
 }
 
@@ -102,6 +103,12 @@ void cli_nodes_ask(struct cli *cli, struct cli_nodes *nodes, const struct bytes 
     for (size_t i = 0; i < nodes->count; i++) {
         struct cli_node *node = &nodes->items[i];
         cli_nodes_forget_answer(node);
+        if (node->is_elsewhere) {
+            text_print(node->error, sizeof node->error, "%s",
+                "another node answers at its address, so nothing was sent");
+            nodes->waiting--;
+            continue;
+        }
         requests[i] = (struct cli_nodes_request){ nodes, node };
         client_node_send(cli_connection(cli, &node->address), argv, argc, cli_request_ms(cli),
             cli_nodes_on_answer, &requests[i]);

@@ -14,6 +14,7 @@ struct cli_node {
     redisReply *reply; /* owned; NULL: none, or not asked yet */
     char error[320];   /* why there is no reply, or the node's own error; empty: none */
     bool lost;         /* the connection ended before the reply */
+    bool is_elsewhere; /* another node answers at this address: cli_nodes_ask sends nothing */
 };
 
 struct cli_nodes {

@@ -150,6 +150,22 @@ static void finds_a_wrong_announced_address(void)
 
 TEST_BOTH(console_findings, finds_a_wrong_announced_address)
 
+Test(console_findings, no_command_goes_to_another_node_at_an_announced_address)
+{
+    struct cluster *cluster = cluster_start(3, 0, "cluster-node-timeout 60000\n");
+    struct node *meant = cluster->nodes[0], *other = cluster_owner_of_key(cluster, "a");
+    struct node *entry = cluster->nodes[1];
+    cr_assert(other != meant && other != entry);
+    node_expect(other, "OK", "SET a 1");
+    node_expect(meant, "OK", "CONFIG SET cluster-announce-port %d", node_port(other));
+    const char *listed = scratch_printf("%s 127.0.0.1:%d@", node_id(meant), node_port(other));
+    wait_until(FINDING_LIMIT_MS, strstr(node_text(entry, "CLUSTER NODES"), listed) != NULL);
+    cr_expect_neq(slotctl("-p %d --yes call --at %s FLUSHALL", node_port(entry), node_id(meant)), 0,
+        "%s", slotctl_output);
+    cr_expect(slotctl_printed("another node answers"), "%s", slotctl_output);
+    node_expect(other, "1", "DBSIZE");
+}
+
 /* Here slotctl reaches the node, at the address that the user has given. */
 static void finds_a_wrong_address_of_the_first_node(void)
 {
