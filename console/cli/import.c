@@ -89,6 +89,16 @@ static void import_add_slotless(struct import *import, const struct model_view *
     }
 }
 
+/* If a primary announces the address of another, its keys would be left out unnoticed. */
+static void import_check_addresses(struct import *import, size_t count)
+{
+    for (size_t i = 0; i < count; i++)
+        for (size_t j = 0; j < i; j++)
+            if (address_equal(&import->sources[i], &import->sources[j]))
+                import_keep_failure(
+                    import, "two of its primaries announce the same address; see slotctl check");
+}
+
 /* If the source is a node of a cluster, all its primaries are sources. */
 void import_find_primaries(struct import *import)
 {
@@ -109,6 +119,7 @@ void import_find_primaries(struct import *import)
                 import->sources[count++] =
                     node->address.ip[0] != '\0' ? node->address : import->sources[0];
         }
+        import_check_addresses(import, count);
         import->source_count = import->owner_count = count > 0 ? count : 1;
         if (count > 0)
             import_add_slotless(import, &view);
