@@ -629,6 +629,14 @@ Test(operation, info_shows_the_keys_of_a_save_at_once)
     cr_expect(node_info_is(node, "current_save_keys_total", "10"));
 }
 
+/* The save stops in its first key, which may be one of these two. */
+static bool save_has_begun(struct node *node)
+{
+    node_text(node, "SETRANGE key:0 0 changed");
+    node_text(node, "SETRANGE key:1 0 changed");
+    return node_info_number(node, "current_cow_size") > 0;
+}
+
 /* As redis-server shows how much memory its child has cost. */
 Test(operation, info_shows_what_was_copied_for_a_save)
 {
@@ -637,7 +645,7 @@ Test(operation, info_shows_what_was_copied_for_a_save)
     node_expect(node, "OK", "CONFIG SET rdb-key-save-delay 2000000000");
     node_expect(node, "OK", "DEBUG POPULATE %d key %d", KEYS, SIZE);
     node_expect(node, "Background saving started", "BGSAVE");
-    wait_until(20000, node_info_number(node, "current_save_keys_total") > 0);
+    wait_until(20000, save_has_begun(node));
     cr_expect(node_info_is(node, "rdb_last_cow_size", "0"));
     for (int i = 0; i < KEYS; i++)
         node_text(node, "SETRANGE key:%d 0 changed", i);

@@ -356,7 +356,7 @@ Test(shutdown, fails_if_a_new_append_only_file_takes_too_long)
     node_expect(node, "OK", "DEBUG POPULATE %d", SAVED);
     node_expect(node, "OK", "CONFIG SET rdb-key-save-delay %d", MINUTE_US / SAVED);
     kill(node_pid(node), SIGTERM);
-    wait_until(10000, node_info_number(node, "current_save_keys_total") > 0);
+    wait_until(10000, node_info_number(node, "current_save_keys_processed") > 0);
     node_expect(node, "OK", "DEBUG POPULATE %d", KEYS);
     node_expect(node, "OK", "CONFIG SET appendonly yes");
     node_expect(node, "OK", "CONFIG SET rdb-key-save-delay %d", MINUTE_US / KEYS);
