@@ -89,7 +89,7 @@ Test(pause, another_primary_is_redis, LONG_TEST)
  * The new primary still has the list and the element. */
 Test(pause, replaced_primary_serves_no_waiter_and_ends_no_migrate)
 {
-    struct cluster *cluster = cluster_start(3, 1, "cluster-node-timeout 1000\n");
+    struct cluster *cluster = cluster_start(3, 1, "cluster-node-timeout 3000\n");
     struct node *primary = cluster->nodes[0], *replica = cluster->nodes[3];
     struct node *target = node_start("");
     struct client *waiter = client_open(node_port(primary));
