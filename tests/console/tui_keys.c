@@ -29,6 +29,7 @@ static const char *make_editor(void)
     file_write_text(editor, "#!/bin/sh\n"
                             "echo \"the editor has $(wc -c <\"$2\") bytes\"\n"
                             "read -r line\n"
+                            "printf '\\033[H\\033[2J'\n" /* or the next wait sees this prompt */
                             "touch \"$2~\"\n"
                             "[ \"$line\" != fail ] && echo \"$line\" >>\"$2\"\n");
     cr_assert_eq(shell_run(SHOW_MS, NULL, "chmod +x %s && mkdir tmp", editor), 0);
@@ -125,8 +126,9 @@ Test(tui_keys, json_documents_are_trees_and_only_changes_are_written)
     struct cluster *cluster = cluster_start(3, 0, "%s", "");
     struct node *node = cluster_owner_of_key(cluster, "doc");
     const char *editor = scratch_printf("%s/editor", scratch_folder());
-    file_write_text(
-        editor, "#!/bin/sh\necho 'the editor waits'; read -r line; sed -i \"$line\" \"$1\"\n");
+    file_write_text(editor,
+        "#!/bin/sh\necho 'the editor waits'; read -r line; printf '\\033[H\\033[2J'\n"
+        "sed -i \"$line\" \"$1\"\n");
     cr_assert_eq(shell_run(SHOW_MS, NULL, "chmod +x %s", editor), 0);
     node_expect(node, "OK", "JSON.SET doc $ %s", "{\"price\":1.10,\"a b\":{\"tags\":[\"old\",7]}}");
     struct terminal *terminal =
@@ -146,7 +148,9 @@ Test(tui_keys, json_documents_are_trees_and_only_changes_are_written)
     enter(terminal, scratch_printf("s/\"tags/\"%070d\":1,&/", 0), "0... 1");
     press_away(terminal, "Enter", "Change a key");
     node_expect(node, "1", "EXPIRE doc 100000");
-    press(terminal, "r", "expires in");
+    node_expect(node, "OK", "JSON.SET doc reread 1");
+    press(terminal, "r", "reread"); /* the expiry is shown before the text has been read */
+    terminal_wait(terminal, SHOW_MS, "expires in");
     press(terminal, "Home Enter", "+ $");
     node_expect(node, "OK", "JSON.SET doc new 1");
     press(terminal, "d", "a client has changed this document");
@@ -160,8 +164,9 @@ Test(tui_keys, unsaved_text_does_not_reopen_on_another_element_of_a_json_array)
     struct cluster *cluster = cluster_start(2, 0, "%s", "");
     struct node *node = cluster_owner_of_key(cluster, "doc");
     const char *editor = scratch_printf("%s/editor", scratch_folder());
-    file_write_text(
-        editor, "#!/bin/sh\necho 'the editor waits'; read -r line; sed -i \"$line\" \"$1\"\n");
+    file_write_text(editor,
+        "#!/bin/sh\necho 'the editor waits'; read -r line; printf '\\033[H\\033[2J'\n"
+        "sed -i \"$line\" \"$1\"\n");
     cr_assert_eq(shell_run(SHOW_MS, NULL, "chmod +x %s", editor), 0);
     node_expect(
         node, "OK", "JSON.SET doc $ %s", "[{\"r\":[1],\"n\":\"ann\"},{\"r\":[1],\"n\":\"bob\"}]");

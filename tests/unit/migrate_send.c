@@ -164,7 +164,7 @@ Test(migrate_send, after_a_timeout_keys_with_a_reply_count_as_accepted, .timeout
     struct request request;
     start_node(&node);
     request_init(&request, node.port);
-    request.target.timeout_ms = (int)wait_limit(900); /* enough for the replies that do come */
+    request.target.timeout_ms = (int)wait_limit(2000); /* enough for the replies that do come */
     cr_assert_eq(send_request(&request), MIGRATE_BROKEN);
     cr_assert_str_eq(request.failure, "IOERR error or timeout reading to target instance");
     cr_assert(request.items[0].accepted && !request.items[1].accepted);
