@@ -309,7 +309,7 @@ Test(console_findings, a_primary_without_nodes_conf_is_not_replaced_by_an_older_
     node_restart(replica);
     cluster_fill(cluster, "more:", MORE_KEYS);
     node_expect(primary, "OK", "DEBUG CHANGE-REPL-ID"); /* so it isn't known which copy is newer */
-    node_expect(primary, "OK", "SAVE");
+    wait_until(20000, strcmp(node_text(primary, "SAVE"), "OK") == 0);
     const char *id = restart_without_nodes_conf(primary);
     cr_assert_eq(
         add_again(port, "slots-not-served", "problem", id, primary), 1, "%s", slotctl_output);

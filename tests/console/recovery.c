@@ -41,7 +41,7 @@ static void save_data(struct shard *shard)
     struct node *primary = shard->primary;
     if (shard->saving == SAVES_RDB) {
         node_expect(primary, "OK", "CONFIG SET save %s", "3600 1000000");
-        node_expect(primary, "OK", "SAVE");
+        wait_until(20000, strcmp(node_text(primary, "SAVE"), "OK") == 0);
         node_expect(primary, "OK", "CONFIG REWRITE");
     } else if (shard->saving == SAVES_AOF) {
         node_expect(primary, "OK", "CONFIG SET appendonly yes");

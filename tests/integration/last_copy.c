@@ -200,7 +200,8 @@ Test(last_copy, redis_primary_without_its_data_is_replaced_by_slotd)
 static void restart_outdated_primary(struct cluster *cluster)
 {
     cluster_fill(cluster, "old", KEYS);
-    node_expect(cluster->nodes[0], "OK", "SAVE");
+    /* redis-server may not have noticed yet that the child of its full sync has ended. */
+    wait_until(20000, strcmp(node_text(cluster->nodes[0], "SAVE"), "OK") == 0);
     restart_empty_primary(cluster);
     cr_expect_eq(cluster_count_wrong(cluster, "old", KEYS), 0);
 }

@@ -78,7 +78,7 @@ Test(replication, the_file_of_a_redis_replica_is_continued_only_without_json)
     for (int has_json = 0; has_json < 2; has_json++) {
         node_expect(primary, "OK", has_json ? "JSON.SET doc $ 1" : "SET text 1");
         wait_until(20000, node_in_sync(old, primary));
-        node_expect(old, "OK", "SAVE");
+        wait_until(20000, strcmp(node_text(old, "SAVE"), "OK") == 0);
         int64_t full = node_info_number(primary, "sync_full");
         struct node *replica = node_start("%sdir %s\n", follow, node_folder(old));
         wait_until(20000, node_in_sync(replica, primary));
@@ -256,7 +256,7 @@ Test(replication, idempotent_ids_reach_replicas)
     /* Valkey's format has no place for them. */
     node_expect(primary, "OK", "CONFIG SET rdb-format valkey");
     node_expect(primary, "-ERR idempotent IDs need*", "XADD s IDMP p after * f v");
-    node_expect(primary, "OK", "SAVE");
+    wait_until(20000, strcmp(node_text(primary, "SAVE"), "OK") == 0);
     cr_expect(node_log_has(primary, "without their idempotent IDs"));
 }
 
