@@ -645,6 +645,8 @@ static void check_failovers(struct node *node, struct node *replica, bool is_clu
     mix_start(mix, 0);
     mix_disturb(mix);
     mix_join(mix);
+    node_try(node, "PING"); /* a player's last CLIENT KILL may have closed these connections */
+    node_try(replica, "PING");
     wait_until(30000, is_cluster || mix_settle_roles(mix));
     node_expect(node, "OK", "CONFIG SET maxmemory 0"); /* no key is evicted from now on */
     node_expect(replica, "OK", "CONFIG SET maxmemory 0");
