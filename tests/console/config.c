@@ -373,6 +373,16 @@ Test(console_config, the_dashboard_stays_until_a_change_has_ended)
     terminal_end(terminal);
 }
 
+/* The dialog keeps the value that the dashboard knew when it was opened. */
+static bool open_undo_with(struct terminal *terminal, const char *text)
+{
+    press(terminal, "u", "It is now");
+    if (terminal_shows(terminal, text))
+        return true;
+    press_away(terminal, "Escape", "It is now");
+    return false;
+}
+
 Test(console_config, the_dashboard_undoes_only_the_confirmed_change)
 {
     struct node *node = node_start_owner("");
@@ -391,7 +401,7 @@ Test(console_config, the_dashboard_undoes_only_the_confirmed_change)
     /* The list behind the dialog shows when the dashboard has seen the new value. */
     press(terminal, "/", "shows only rows that contain this");
     enter(terminal, "maxmemory", "104857600");
-    press(terminal, "u", "It is now 104857600");
+    wait_until(SHOW_MS, open_undo_with(terminal, "It is now 104857600"));
     node_expect(node, "OK", "CONFIG SET maxmemory 77777777");
     terminal_wait(terminal, SHOW_MS, "77777777");
     press(terminal, "Down Enter", "the value has changed in the meantime");
