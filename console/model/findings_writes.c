@@ -1,5 +1,5 @@
-/* Why a node that answers refuses writes. Without slots it gets none from clients, so that is no
- * problem yet. */
+/* Why a node that answers refuses writes. Clients don't write to a primary without slots, so its
+ * findings are less severe. */
 #include "console/model/findings.h"
 
 #include "console/model/format.h"

@@ -110,7 +110,7 @@ bool replica_json_is_only_copy(const struct model *model, int replica)
     bool lacks = model_node_lacks_json(model->nodes[index], node);
     if (lacks && own->json_used && its->json == MODEL_JSON_NONE)
         return true; /* writes in transit, or skipped deletions, can hide it in the key counts */
-    /* A primary that has JSON may have copied its data from one that hadn't. */
+    /* A primary that has JSON may have copied its data from a node without JSON. */
     return (lacks || (own->json_used && !its->json_used)) && own->link_up && !its->loading &&
            model_missing_between(own, its) > 0;
 }

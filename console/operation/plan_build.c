@@ -357,8 +357,8 @@ static void plan_build_note_json_of_emptied(
             model_node_lacks_json(model->nodes[n], model->nodes[to]))
             plan_note(plan,
                 "%s has no JSON module, and %s when its shard has no slots left. It then exits "
-                "during the full sync. To prevent that, first set cluster-allow-replica-migration "
-                "to no on all nodes without JSON",
+                "during the full sync. To prevent that, first turn off "
+                "cluster-allow-replica-migration on all nodes without JSON",
                 finding_node_name(model, n).text, risk);
 }
 

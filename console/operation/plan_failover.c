@@ -61,7 +61,8 @@ static struct finding_text plan_failover_risk(const struct model *model, int rep
         return risk;
     if (other->figures_at == 0 || (node->figures_at == 0 && model_node_may_have_json(other)))
         text_print(risk.text, sizeof risk.text,
-            "without INFO from %s, slotctl can't tell whether JSON documents would be lost",
+            "slotctl can't tell whether JSON documents would be lost, because it can't read INFO "
+            "on %s",
             finding_node_name(model, other->figures_at == 0 ? primary : replica).text);
     else if (node->figures.has_rejected && !model_node_is_slotd(node))
         text_print(risk.text, sizeof risk.text,

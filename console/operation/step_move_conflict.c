@@ -237,7 +237,7 @@ static void step_conflict_end_refused(struct moving_slot *slot)
     if (slot->conflicts > 0 && strstr(slot->failure, "Bad data format") != NULL)
         snprintf(text, sizeof text,
             "%s can't read the value of %.*s%s (Bad data format). The move can't be finished or "
-            "undone until that node can, for example with a module, or until you save such keys "
+            "undone until you load a module for these values on that node, or save such keys "
             "elsewhere and delete them",
             step_node_name(operation, operation->move->target), (int)slot->conflict.len,
             slot->conflict.data, more);
