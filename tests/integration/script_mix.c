@@ -650,10 +650,11 @@ static void check_failovers(struct node *node, struct node *replica, bool is_clu
     wait_until(30000, is_cluster || mix_settle_roles(mix));
     node_expect(node, "OK", "CONFIG SET maxmemory 0"); /* no key is evicted from now on */
     node_expect(replica, "OK", "CONFIG SET maxmemory 0");
-    wait_until(30000, node_in_sync(node, replica) || node_in_sync(replica, node));
-    cr_expect(node_same_data(node, replica));
     check_nothing_is_left(node, descriptors);
     check_nothing_is_left(replica, descriptors);
+    /* The last failover, or the script of a client that has gone, may still be under way. */
+    wait_until(30000, (node_in_sync(node, replica) || node_in_sync(replica, node)) &&
+                          node_same_data(node, replica));
 }
 
 Test(script_mix, failovers)

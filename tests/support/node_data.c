@@ -3,7 +3,6 @@
 #include "tests/support/scratch.h"
 #include "tests/support/value.h"
 #include <criterion/criterion.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -43,8 +42,8 @@ static bool node_data_compare_batch(
     for (size_t i = 0; i < 2 * count; i++) {
         redisReply *left = client_next_reply(a), *right = client_next_reply(b);
         if (!node_data_replies_equal(left, right) && same) {
-            fprintf(stderr, "key %s differs: %s and %s\n", keys[i / 2]->str, reply_text(left),
-                reply_text(right));
+            cr_log_warn(
+                "key %s differs: %s and %s", keys[i / 2]->str, reply_text(left), reply_text(right));
             same = false;
         }
         collections[i / 2] |= node_data_is_collection(left);
@@ -70,8 +69,8 @@ bool node_same_data(struct node *a, struct node *b)
     cr_assert_not_null(keys);
     bool same = (int64_t)keys->elements == count;
     if (!same)
-        fprintf(stderr, "%zu keys in %s, %lld in %s\n", keys->elements, node_address(a),
-            (long long)count, node_address(b));
+        cr_log_warn("%zu keys in %s, %lld in %s", keys->elements, node_address(a), (long long)count,
+            node_address(b));
     for (size_t at = 0; same && at < keys->elements; at += BATCH) {
         size_t left_over = keys->elements - at;
         same = node_data_compare_batch(

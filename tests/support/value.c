@@ -3,7 +3,6 @@
 #include "tests/support/value.h"
 
 #include <criterion/criterion.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -102,7 +101,7 @@ bool value_equal(struct client *a, const char *key, size_t len, struct client *b
     bool equal = bytes_equal(buffer_bytes(&left), buffer_bytes(&right));
     if (!equal) {
         enum { SHOWN = 300 };
-        fprintf(stderr, "%.*s: %.*s\n  and %.*s: %.*s\n", (int)len, key,
+        cr_log_warn("%.*s is %.*s, but %.*s is %.*s", (int)len, key,
             (int)(left.len < SHOWN ? left.len : SHOWN), left.data, (int)other_len, other,
             (int)(right.len < SHOWN ? right.len : SHOWN), right.data);
     }
