@@ -308,7 +308,14 @@ static void keys_that_expire_during_a_reshard_are_no_loss(void)
 TEST_BOTH(console_interrupted, keys_that_expire_during_a_reshard_are_no_loss)
 
 /* As when another tool moves slots to the source at the same time: the source claims a slot that
- * has gone, with a newer epoch. */
+ * has gone, with a newer epoch. False: the target still has the slot's keys. */
+static bool take_slot_away(struct node *source, struct node *target, unsigned slot)
+{
+    node_text(source, "CLUSTER BUMPEPOCH"); /* first, or the target's next message wins */
+    node_expect(source, "OK", "CLUSTER SETSLOT %u NODE %s", slot, node_id(source));
+    return node_integer(target, "CLUSTER COUNTKEYSINSLOT %u", slot) == 0;
+}
+
 static void lose_keys_in_a_reshard(const char *config, int database)
 {
     struct cluster *cluster = cluster_start(3, 0, "%s", config);
@@ -327,9 +334,7 @@ static void lose_keys_in_a_reshard(const char *config, int database)
         while (node_integer(target, "CLUSTER COUNTKEYSINSLOT %u", slot) == 0)
             slot++;
         first = lost == 0 ? slot : first;
-        node_expect(source, "OK", "CLUSTER SETSLOT %u NODE %s", slot, node_id(source));
-        node_text(source, "CLUSTER BUMPEPOCH");
-        wait_until(10000, node_integer(target, "CLUSTER COUNTKEYSINSLOT %u", slot) == 0);
+        wait_until(10000, take_slot_away(source, target, slot));
     }
     node_expect(target, "0", "DEL {a}"); /* one command doesn't explain losses in two slots */
     for (int i = 0; i < 100; i++)        /* nor do scripts that delete nothing */
