@@ -47,7 +47,7 @@ enum {
     FIRST_ACK_MS = 50,    /* the same until the first byte of the stream after a full sync, */
     FIRST_ACKS_MS = 2000, /* for at most this long */
     RETRY_MS = 1000,
-    RETRY_SOON_MS = 100, /* the same within SOON_MS after a connection was lost */
+    RETRY_SOON_MS = 100, /* the same within SOON_MS after `lost_ms` */
     SOON_MS = 5000,
     RETRY_MAX_MS = 60 * 1000,
     SLOT_BUSY_MS = 2,         /* retry interval while a script or MIGRATE is in the way */
@@ -87,7 +87,7 @@ struct primary_link {
     bool is_first_awaited;       /* no byte of the stream has come since the full sync */
     int64_t fsync_wanted;  /* offset that the primary waits for and that is not on disk yet; or 0 */
     int64_t connected_ms;  /* monotonic: when the stream began; 0: it has not */
-    int64_t lost_ms;       /* monotonic: when the last stream ended; 0: there was none */
+    int64_t lost_ms;       /* monotonic: when the last stream ended, or the primary was set */
     int64_t loading_ms;    /* monotonic: when the primary last answered with -LOADING; 0: never */
     int64_t doubted_ms;    /* monotonic: since when the primary lacks data; 0: it does not */
     int64_t stopped_ms;    /* Unix: until when the primary is known to have taken no more writes */
@@ -630,8 +630,7 @@ static int64_t primary_link_retry_delay(struct primary_link *link, enum end end)
     if (link->connected_ms && now - link->connected_ms >= RETRY_MS)
         return 0;
     bool is_loading = link->loading_ms && now - link->loading_ms < RETRY_MS;
-    return is_loading || (link->lost_ms && now - link->lost_ms < SOON_MS) ? RETRY_SOON_MS
-                                                                          : RETRY_MS;
+    return is_loading || now - link->lost_ms < SOON_MS ? RETRY_SOON_MS : RETRY_MS;
 }
 
 /* A failure that repeats is logged as a warning once only. */
@@ -669,7 +668,8 @@ static void *primary_link_run(void *arg)
     while (!primary_link_is_stopping()) {
         link.target = role_target();
         link.failed_loads = 0;
-        link.lost_ms = link.doubted_ms = link.loading_ms = link.stopped_ms = 0;
+        link.lost_ms = clock_monotonic_ms();
+        link.doubted_ms = link.loading_ms = link.stopped_ms = 0;
         link.has_followed = false;
         link.processes = (struct lost_data_processes){ "", "", "" };
         link.logged[0] = '\0';

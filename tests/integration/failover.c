@@ -134,12 +134,11 @@ static int64_t restart_failed_nodes(
     return now_ms() - start;
 }
 
-/* It takes half a second, and not two more node timeouts as with Redis. The primary also waits for
- * a restarted replica, which tries to connect once per second. On a busy machine it may take longer
- * once, but not three times. */
+/* What is promised is one second, and not two more node timeouts as with Redis. It normally takes
+ * half of it. On a busy machine it may take longer once, but not three times. */
 static void expect_back_at_once(struct cluster *cluster, struct node *primary, struct node *replica)
 {
-    int64_t limit = wait_limit(replica ? 2000 : 1000), took = limit;
+    int64_t limit = wait_limit(1000), took = limit;
     for (int i = 0; i < 3 && took >= limit; i++) {
         took = restart_failed_nodes(cluster, primary, replica);
         fprintf(stderr, "back after %lld ms\n", (long long)took);
