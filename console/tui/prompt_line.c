@@ -295,10 +295,12 @@ static void prompt_line_run_redis(struct tui *tui, const struct words *words)
     free(all);
 }
 
-/* A name may be shortened if only one command begins with it. */
+/* A name may be shortened if only one command begins with it. Until a node has listed its commands,
+ * which an ACL may forbid, any other name may be one of them. */
 static void prompt_line_run_short(struct tui *tui, struct prompt_line *line)
 {
     struct bytes name = line->words.items[0];
+    bool lacks_names = tui->live != NULL && redis_commands_name(tui->redis_commands, 0) == NULL;
     line->whole = 0;
     line->candidates.typed = name;
     prompt_line_offer(line);
@@ -312,6 +314,8 @@ static void prompt_line_run_short(struct tui *tui, struct prompt_line *line)
         buffer_terminate(&text);
         prompt_line_run(tui, text.data);
         buffer_free(&text);
+    } else if (line->candidates.count == 0 && lacks_names && tui->database == 0) {
+        prompt_line_run_redis(tui, &line->words);
     } else {
         tui_show_message(tui, MODEL_BAD, "%s \"%.*s\"; ? lists all commands",
             line->candidates.count > 1 ? "several commands begin with" : "there is no command",

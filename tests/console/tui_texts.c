@@ -69,7 +69,7 @@ Test(tui_texts, characters_are_typed_in_any_locale)
 Test(tui_texts, commands_have_the_options_of_the_dashboard)
 {
     struct node *node = node_start_owner("");
-    node_expect(node, "OK", "ACL SETUSER ann on >word ~* +@all");
+    node_expect(node, "OK", "ACL SETUSER ann on >word ~* +@all -command|list");
     struct terminal *terminal = terminal_start(
         100, 24, "", "%s -u redis://ann:word@127.0.0.1:%d", console_path(), node_port(node));
     terminal_wait(terminal, SHOW_MS, "16384");
