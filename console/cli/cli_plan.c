@@ -258,9 +258,12 @@ static bool cli_plan_check_eviction(struct cli *cli, const struct plan *plan)
     if (plan->eviction == PLAN_EVICTION_ACCEPTED || !(refused || cli->options.yes) ||
         !plan_would_evict(plan, cli->model, &why))
         return true;
-    cli_fail(cli, CLI_PROBLEM, "the plan was not run: %s. Raise its maxmemory, or %s", why.text,
-        refused ? "run fix with --accept-loss all"
-                : "confirm the plan without --yes; reshard and rebalance also take --accept-loss");
+    if (refused)
+        plan_repair_advise_on_eviction(plan, &why);
+    cli_fail(cli, CLI_PROBLEM, "the plan was not run: %s%s", why.text,
+        refused ? ""
+                : ". Raise its maxmemory, or confirm the plan without --yes; reshard and rebalance "
+                  "also take --accept-loss");
     return false;
 }
 

@@ -15,6 +15,7 @@ struct fix {
     struct cli *cli;
     const struct cli_arguments *arguments;
     struct slot_set lossy;
+    bool may_evict;   /* the user accepts evictions at the targets of moves */
     bool lost;        /* keys were lost: earlier, or by a repair, as the user had accepted */
     unsigned emptied; /* slots that were given an owner without any keys */
     json_t *repairs;  /* for the document */
@@ -79,16 +80,25 @@ static bool fix_needs_monitor(const struct cli_arguments *arguments)
 
 static bool fix_read_lossy(struct fix *fix, const char *value)
 {
+    static const char before_slots[] = "evictions,";
     struct error error;
     if (value == NULL)
         return true;
+    if (strcmp(value, "evictions") == 0) {
+        fix->may_evict = true;
+        return true;
+    }
+    if (strncmp(value, before_slots, strlen(before_slots)) == 0) {
+        fix->may_evict = true;
+        value += strlen(before_slots);
+    }
     if (strcmp(value, "all") == 0) {
         slot_set_add_range(&fix->lossy, 0, SLOT_COUNT - 1);
         return true;
     }
     if (slot_set_parse(bytes_of(value), &fix->lossy, &error))
         return true;
-    cli_fail(fix->cli, CLI_USAGE, "--accept-loss: %s, or \"all\"", error.text);
+    cli_fail(fix->cli, CLI_USAGE, "--accept-loss: %s, \"evictions\" or \"all\"", error.text);
     return false;
 }
 
@@ -197,7 +207,10 @@ static bool fix_repair(struct fix *fix, const struct finding *finding, int *code
     struct error error;
     if (fix_has_reported(fix, finding, "repaired"))
         return fix_leave(fix, finding, "it persists after the repair");
-    if (!plan_repair(cli->model, finding, &fix->lossy, &plan, &error))
+    bool planned = fix->may_evict
+                       ? plan_repair_evicting(cli->model, finding, &fix->lossy, &plan, &error)
+                       : plan_repair(cli->model, finding, &fix->lossy, &plan, &error);
+    if (!planned)
         return fix_leave_unplanned(fix, finding, error.text);
     if (fix_must_be_named(fix, &plan)) {
         plan_free(&plan);
@@ -367,13 +380,18 @@ const struct cli_command fix_command = {
         "A repair that could lose or overwrite keys is skipped, and fix explains why. To allow it, "
         "use --accept-loss with these slots or with \"all\"; --yes is not enough. Keys are listed "
         "before they are overwritten; after the first 200, they are only counted.\n"
+        "A move whose target would evict keys is skipped, too. --accept-loss evictions allows that "
+        "and "
+        "nothing else; slots may follow, as in evictions,0-99. \"all\" allows every loss, "
+        "including "
+        "evictions.\n"
         "Some repairs have side effects: a script is killed, connections are closed, or a node may "
         "use more memory. --yes applies them only if you name the finding. Notes, too, are "
         "repaired only if you name them. If you name hot-slot or hot-key, HOTKEYS or MONITOR runs "
         "for a second on each busy primary.\n"
         "fix can be interrupted and run again.",
     .options = { [FIX_ACCEPT_LOSS] = { "--accept-loss", "SLOTS|all",
-                     "slots whose keys may be lost: 0-99,200, or all" } },
+                     "slots whose keys may be lost: 0-99,200, all, or evictions" } },
     .examples = { { "slotctl -p 7001 fix --dry-run", "Shows what would be done." },
         { "slotctl -p 7001 fix slots-open --yes", "Finishes moves that were interrupted." } },
     .completion = "@findings",

@@ -215,6 +215,9 @@ bool plan_tls(const struct model *model, const struct plan_tls_node *nodes, size
  * counted everywhere before (key_count.h). */
 bool plan_repair(const struct model *model, const struct finding *finding,
     const struct slot_set *lossy, struct plan *plan, struct error *error);
+/* Does the same, but the targets of its moves may also evict keys, which can be of any slot. */
+bool plan_repair_evicting(const struct model *model, const struct finding *finding,
+    const struct slot_set *lossy, struct plan *plan, struct error *error);
 
 /* Whether there will be such a plan, as far as that is known before keys are counted. */
 bool plan_repair_is_possible(const struct model *model, const struct finding *finding,
@@ -229,6 +232,8 @@ void plan_update_figures(struct plan *plan, const struct model *model);
 /* Whether a node would evict keys, because the estimated size of those that it receives doesn't fit
  * below its maxmemory. If so, `why` names the node and the sizes. */
 bool plan_would_evict(const struct plan *plan, const struct model *model, struct error *why);
+/* Adds to that `why` how to avoid the evictions of a repair, or to accept them and nothing else. */
+void plan_repair_advise_on_eviction(const struct plan *plan, struct error *why);
 
 /* --- Showing plans --- */
 

@@ -41,7 +41,15 @@ static bool plan_repair_may_lose(const struct repair *repair, const char *why)
 /* A node may evict keys of any slot, not only of those that move. */
 static bool plan_repair_accepts_eviction(const struct repair *repair)
 {
-    return repair->lossy != NULL && slot_set_count(repair->lossy) == SLOT_COUNT;
+    return repair->may_evict ||
+           (repair->lossy != NULL && slot_set_count(repair->lossy) == SLOT_COUNT);
+}
+
+void plan_repair_advise_on_eviction(const struct plan *plan, struct error *why)
+{
+    struct error reason = *why;
+    error_set(why, "%.250s. Raise its maxmemory, or run slotctl fix %s --accept-loss evictions",
+        reason.text, plan->finding);
 }
 
 /* Whether the plan's moves evict no keys, or the user accepts that. */
@@ -55,11 +63,8 @@ static bool plan_repair_check_eviction(const struct repair *repair)
         return true;
     plan_note_memory(plan, repair->model);
     plan->loses_keys = true;
-    return accepted ||
-           error_set(repair->error,
-               "%.250s. Raise its maxmemory, or run slotctl fix %s --accept-loss all, which also "
-               "lets the arriving keys overwrite those that it has",
-               why.text, repair->finding->row->name);
+    plan_repair_advise_on_eviction(plan, &why);
+    return accepted || error_set(repair->error, "%s", why.text);
 }
 
 /* --- open slots --- */
@@ -580,11 +585,12 @@ static bool plan_repair_make(const struct repair *repair)
     const struct finding *finding = repair->finding;
     struct plan *plan = repair->plan;
     *plan = (struct plan){ .kind = PLAN_REPAIR, .seconds = -1 };
-    snprintf(plan->finding, sizeof plan->finding, "%s", finding->row->name);
     if (finding->repair == REPAIR_NONE)
         return error_set(repair->error, "%s",
             finding->advice[0] != '\0' ? finding->advice : "slotctl has no repair for this");
-    if (!plan_repairs[finding->repair].make(repair) || !plan_repair_check_eviction(repair)) {
+    bool made = plan_repairs[finding->repair].make(repair); /* may replace the whole plan */
+    snprintf(plan->finding, sizeof plan->finding, "%s", finding->row->name);
+    if (!made || !plan_repair_check_eviction(repair)) {
         plan_free(plan);
         return false;
     }
@@ -599,7 +605,14 @@ static bool plan_repair_make(const struct repair *repair)
 bool plan_repair(const struct model *model, const struct finding *finding,
     const struct slot_set *lossy, struct plan *plan, struct error *error)
 {
-    struct repair repair = { model, finding, lossy, false, plan, error };
+    struct repair repair = { model, finding, lossy, false, plan, error, false };
+    return plan_repair_make(&repair);
+}
+
+bool plan_repair_evicting(const struct model *model, const struct finding *finding,
+    const struct slot_set *lossy, struct plan *plan, struct error *error)
+{
+    struct repair repair = { model, finding, lossy, false, plan, error, true };
     return plan_repair_make(&repair);
 }
 
@@ -607,7 +620,7 @@ bool plan_repair_is_possible(const struct model *model, const struct finding *fi
     const struct slot_set *lossy, struct error *error)
 {
     struct plan plan;
-    struct repair repair = { model, finding, lossy, true, &plan, error };
+    struct repair repair = { model, finding, lossy, true, &plan, error, false };
     if (!plan_repair_make(&repair))
         return false;
     plan_free(&plan);

@@ -12,6 +12,7 @@ struct repair {
     bool uncounted; /* keys are counted only if the user wants the repair */
     struct plan *plan;
     struct error *error;
+    bool may_evict; /* although `lossy` doesn't have all slots */
 };
 
 /* --- commands to the finding's node --- */

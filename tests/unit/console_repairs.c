@@ -238,6 +238,37 @@ Test(console_repairs, slots_move_to_a_node_that_would_evict_only_if_that_is_acce
     }
 }
 
+/* Makes 7003 too small for any keys of 7001. */
+static void fill_target(void)
+{
+    struct model_node *source = model->nodes[fake_cluster_find(model, 7001)];
+    struct model_node *target = model->nodes[fake_cluster_find(model, 7003)];
+    source->figures.keys = 100000;
+    source->figures.dataset = 100 << 20;
+    target->figures.memory = target->figures.memory_max = 1 << 20;
+    setting_keep(&target->settings, BYTES("maxmemory-policy"), BYTES("allkeys-lru"));
+}
+
+Test(console_repairs, the_advice_to_accept_evictions_permits_no_overwriting)
+{
+    struct plan plan;
+    struct error error;
+    fake_cluster_create(model, scratch_printf("0-5460 [7->-%s]", fake_cluster_id(2)),
+        scratch_printf("10923-16383 [7-<-%s]", fake_cluster_id(0)));
+    const struct finding *open = fake_cluster_finding(model, "slots-open");
+    cr_assert_not_null(open);
+    fill_target();
+    expect_plan_refused(plan_repair(model, open, open->slots, &plan, &error), &error,
+        "slotctl fix slots-open --accept-loss evictions");
+    for (int overwrites = 0; overwrites < 2; overwrites++) {
+        cr_assert(plan_repair_evicting(model, open, overwrites ? open->slots : NULL, &plan, &error),
+            "%s", error.text);
+        expect_plan_command(&plan, "reshard --to %s --range 7%s --accept-loss", fake_cluster_id(2),
+            overwrites ? " --replace" : "");
+        plan_free(&plan);
+    }
+}
+
 /* SCRIPT KILL doesn't end a function. */
 Test(console_repairs, end_a_function_with_its_own_command)
 {
