@@ -220,7 +220,7 @@ static void status_write_summary(
 
     buffer_append_char(out, '\n');
     for (size_t i = 0; i < model->findings.count; i++)
-        if (model->findings.items[i]->row->in_status)
+        if (model->findings.items[i]->row->shown_by_status)
             buffer_printf(out, "%s\n", model->findings.items[i]->text);
     char totals[6][CELL];
     snprintf(totals[0], CELL, "%zu node%s", model->node_count, model->node_count == 1 ? "" : "s");

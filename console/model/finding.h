@@ -69,7 +69,7 @@ struct finding_row {
     enum finding_place place;
     bool limits_sight;  /* other findings may be missing because of it, so `status` shows it, too */
     bool needs_monitor; /* found only when the user has asked for hot keys, see load_sample.h */
-    bool in_status;     /* `status` shows it, although it is only a note */
+    bool shown_by_status; /* `status` shows it, although it is only a note */
 };
 
 struct finding {

@@ -392,7 +392,7 @@ const struct finding_row findings_of_limits[] = {
     { "slow-node", FINDING_WARNING, SLOW_MS, findings_find_slow_nodes, "high latency",
         FINDING_IN_SLOW_LOG },
     { "slow-ping", FINDING_NOTE, 0, findings_find_slow_pings, "high latency", FINDING_IN_SLOW_LOG,
-        .in_status = true },
+        .shown_by_status = true },
     { "old-save", FINDING_WARNING, 0, findings_find_old_saves,
         "nothing, but a crash now would lose these changes", FINDING_AT_NODE },
     { "evicting", FINDING_NOTE, 0, findings_find_evictions, "keys disappear before they expire",

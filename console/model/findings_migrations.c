@@ -35,8 +35,10 @@ static void findings_find_failed_migration(
 
 const struct finding_row findings_of_migrations[] = {
     { "slots-migrating", FINDING_NOTE, 0, findings_find_migrating,
-        "writes to these slots pause briefly at the end", FINDING_AT_NODE, .in_status = true },
+        "writes to these slots pause briefly at the end", FINDING_AT_NODE,
+        .shown_by_status = true },
     { "migration-failed", FINDING_NOTE, 0, findings_find_failed_migration,
-        "nothing: the slots have stayed where they were", FINDING_AT_NODE, .in_status = true },
+        "nothing: the slots have stayed where they were", FINDING_AT_NODE,
+        .shown_by_status = true },
     { NULL },
 };

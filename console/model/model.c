@@ -148,7 +148,7 @@ bool model_has_other_data(const struct model *model, const struct model_node *re
     return found;
 }
 
-bool model_has_skipped_less(const struct model_node *a, const struct model_node *b)
+bool model_has_more_keys_at_same_offset(const struct model_node *a, const struct model_node *b)
 {
     const struct model_figures *own = &a->figures, *its = &b->figures;
     return own->replid[0] != '\0' && strcmp(own->replid, its->replid) == 0 &&
@@ -173,7 +173,7 @@ static bool model_is_better_replica(
     /* A replica that has never been connected may have the data and offset of another shard. */
     if ((a->figures.link_down_for >= 0) != (b->figures.link_down_for >= 0))
         return a->figures.link_down_for >= 0;
-    if (model_has_skipped_less(a, b) || model_has_skipped_less(b, a))
+    if (model_has_more_keys_at_same_offset(a, b) || model_has_more_keys_at_same_offset(b, a))
         return a->figures.keys > b->figures.keys;
     enum replica_json a_json = replica_json_of(model, a), b_json = replica_json_of(model, b);
     return a_json != b_json ? a_json > b_json : a->figures.offset > b->figures.offset;

@@ -163,7 +163,7 @@ int64_t model_missing_between(
 bool model_has_other_data(const struct model *model, const struct model_node *replica);
 /* Whether `a` has more permanent keys than `b`, although both are at the same position of the same
  * replication stream: `b` has skipped writes. */
-bool model_has_skipped_less(const struct model_node *a, const struct model_node *b);
+bool model_has_more_keys_at_same_offset(const struct model_node *a, const struct model_node *b);
 /* The replica of this primary that should take over from it: one that answers, has data of the
  * primary, lacks no keys, is connected to it and has its JSON documents if any does, with the
  * highest replication offset. MODEL_NOBODY: none answers. */

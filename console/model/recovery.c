@@ -218,7 +218,8 @@ bool recovery_has_more(const struct model *model, int primary, int a, int b)
     const struct model_node *first = model->nodes[a], *second = model->nodes[b];
     enum recovery_copy copy = recovery_copy_of(model, model->nodes[primary], first),
                        other = recovery_copy_of(model, model->nodes[primary], second);
-    if (model_has_skipped_less(first, second) || model_has_skipped_less(second, first))
+    if (model_has_more_keys_at_same_offset(first, second) ||
+        model_has_more_keys_at_same_offset(second, first))
         return first->figures.keys > second->figures.keys;
     if (copy != RECOVERY_OLD_COPY || other != RECOVERY_OLD_COPY)
         return copy > other;

@@ -42,7 +42,7 @@ static enum replica_json replica_json_compare(
 
 /* Once the primary is lost, a module that may never have been used must not make a replica that
  * is behind look better than one with all writes. */
-static enum replica_json replica_json_compare_orphan(
+static enum replica_json replica_json_compare_if_used(
     const struct model_node *replica, const struct model_node *other)
 {
     bool was_used =
@@ -57,7 +57,7 @@ enum replica_json replica_json_of(const struct model *model, const struct model_
         return REPLICA_JSON_SAME;
     if (model->nodes[primary]->figures.version[0] != '\0')
         return model_node_is_lost(model->nodes[primary])
-                   ? replica_json_compare_orphan(replica, model->nodes[primary])
+                   ? replica_json_compare_if_used(replica, model->nodes[primary])
                    : replica_json_compare(replica, model->nodes[primary]);
     if (replica->figures.has_rejected && !model_node_is_slotd(replica))
         return REPLICA_JSON_LACKS;
@@ -66,8 +66,8 @@ enum replica_json replica_json_of(const struct model *model, const struct model_
         const struct model_node *other = model->nodes[i];
         if (other != replica && other->replica &&
             node_id_equal(&other->primary, &replica->primary) &&
-            replica_json_compare_orphan(replica, other) < least)
-            least = replica_json_compare_orphan(replica, other);
+            replica_json_compare_if_used(replica, other) < least)
+            least = replica_json_compare_if_used(replica, other);
     }
     return least;
 }
