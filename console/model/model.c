@@ -156,6 +156,16 @@ bool model_has_more_keys_at_same_offset(const struct model_node *a, const struct
            own->keys - own->expires > its->keys - its->expires;
 }
 
+int model_find_replica(
+    const struct model *model, int primary, bool (*matches)(const struct model *model, int replica))
+{
+    for (int i = 0; i < (int)model->node_count; i++)
+        if (node_id_equal(&model->nodes[i]->primary, &model->nodes[primary]->id) &&
+            matches(model, i))
+            return i;
+    return MODEL_NOBODY;
+}
+
 /* Whether replica a is a better candidate than b to take over from the primary. */
 static bool model_is_better_replica(
     const struct model *model, const struct model_node *a, const struct model_node *b)

@@ -164,6 +164,9 @@ bool model_has_other_data(const struct model *model, const struct model_node *re
 /* Whether `a` has more permanent keys than `b`, although both are at the same position of the same
  * replication stream: `b` has skipped writes. */
 bool model_has_more_keys_at_same_offset(const struct model_node *a, const struct model_node *b);
+/* The first replica of this primary for which `matches` is true; MODEL_NOBODY: there is none. */
+int model_find_replica(const struct model *model, int primary,
+    bool (*matches)(const struct model *model, int replica));
 /* The replica of this primary that should take over from it: one that answers, has data of the
  * primary, lacks no keys, is connected to it and has its JSON documents if any does, with the
  * highest replication offset. MODEL_NOBODY: none answers. */

@@ -183,11 +183,7 @@ bool recovery_is_last_copy(const struct model *model, int replica)
 
 int recovery_find_last_copy(const struct model *model, int primary)
 {
-    for (int i = 0; i < (int)model->node_count; i++)
-        if (node_id_equal(&model->nodes[i]->primary, &model->nodes[primary]->id) &&
-            recovery_is_last_copy(model, i))
-            return i;
-    return MODEL_NOBODY;
+    return model_find_replica(model, primary, recovery_is_last_copy);
 }
 
 struct finding_text recovery_describe_last_copy(const struct model *model, int replica)

@@ -119,11 +119,7 @@ int replica_json_find_only_copy(const struct model *model, int primary, int succ
 {
     if (successor != MODEL_NOBODY && replica_json_is_only_copy(model, successor))
         return MODEL_NOBODY;
-    for (int i = 0; i < (int)model->node_count; i++)
-        if (node_id_equal(&model->nodes[i]->primary, &model->nodes[primary]->id) &&
-            replica_json_is_only_copy(model, i))
-            return i;
-    return MODEL_NOBODY;
+    return model_find_replica(model, primary, replica_json_is_only_copy);
 }
 
 struct finding_text replica_json_describe_only_copy(const struct model *model, int replica)
