@@ -24,6 +24,8 @@ struct finding *finding_add(struct findings *findings, const struct finding_row 
     finding->setting = SETTING_COUNT;
     finding->order = (unsigned)findings->total++;
     if (node != MODEL_NOBODY) {
+        if (row->note_if_no_slots && model->nodes[node]->slot_count == 0)
+            finding->severity = FINDING_NOTE;
         finding->node = model->nodes[node]->id;
         model_node_name(model, node, finding->name, sizeof finding->name);
     }

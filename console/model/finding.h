@@ -69,7 +69,8 @@ struct finding_row {
     enum finding_place place;
     bool limits_sight;  /* other findings may be missing because of it, so `status` shows it, too */
     bool needs_monitor; /* found only when the user has asked for hot keys, see load_sample.h */
-    bool shown_by_status; /* `status` shows it, although it is only a note */
+    bool shown_by_status;  /* `status` shows it, although it is only a note */
+    bool note_if_no_slots; /* clients write nothing to a node without slots */
 };
 
 struct finding {

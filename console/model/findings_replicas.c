@@ -312,7 +312,7 @@ static void findings_add_refused_writes(
         : errors > 0 ? "has refused writes earlier, and may still do so,"
                      : "may refuse writes",
         (long long)good);
-    if (!refuses || node->slot_count == 0)
+    if (!refuses)
         finding->severity = FINDING_NOTE;
     finding->reason = findings_of_lagging_replica(model, findings, node);
     finding_advise(finding,
@@ -341,8 +341,6 @@ static void findings_find_few_replicas(
             finding_node_name(model, i).text, (long long)node->figures.good_replicas,
             (long long)least);
         finding_set_repair(finding, model, REPAIR_MIN_REPLICAS, MODEL_NOBODY);
-        if (node->slot_count == 0) /* no client writes to it yet */
-            finding->severity = FINDING_NOTE;
         finding->reason = reason;
         if (reason != NULL && reason->advice[0] != '\0') {
             char until_then[sizeof finding->advice];
@@ -425,7 +423,8 @@ const struct finding_row findings_of_replicas[] = {
     { "replica-behind", FINDING_WARNING, BEHIND_MS, findings_find_behind,
         "stale values, if they read from replicas", FINDING_AT_NODE },
     { "too-few-replicas", FINDING_PROBLEM, 0, findings_find_few_replicas,
-        "writes to this node fail with NOREPLICAS; reads work", FINDING_AT_NODE },
+        "writes to this node fail with NOREPLICAS; reads work", FINDING_AT_NODE,
+        .note_if_no_slots = true },
     { "full-syncs-repeat", FINDING_WARNING, 0, findings_find_resyncs,
         "higher latency during each sync", FINDING_IN_CONFIG },
     { "one-host", FINDING_WARNING, 0, findings_find_shared_hosts, "nothing, until that host fails",

@@ -32,8 +32,6 @@ static void findings_find_full_memory(
             finding_node_name(model, i).text, format_bytes(&used, counted),
             format_bytes(&most, figures->memory_max), why.text);
         finding_set_repair(finding, model, REPAIR_MAXMEMORY, MODEL_NOBODY);
-        if (node->slot_count == 0)
-            finding->severity = FINDING_NOTE;
     }
 }
 
@@ -84,17 +82,16 @@ static void findings_find_paused(
             "%s is blocking writes: its clients are paused (CLIENT PAUSE)",
             finding_node_name(model, i).text);
         finding_set_repair(finding, model, REPAIR_UNPAUSE, MODEL_NOBODY);
-        if (node->slot_count == 0)
-            finding->severity = FINDING_NOTE;
     }
 }
 
 const struct finding_row findings_of_writes[] = {
     { "memory-full", FINDING_PROBLEM, 0, findings_find_full_memory,
-        "writes to this node fail with OOM; reads work", FINDING_IN_KEYS },
+        "writes to this node fail with OOM; reads work", FINDING_IN_KEYS,
+        .note_if_no_slots = true },
     { "save-failed", FINDING_PROBLEM, 0, findings_find_failed_save,
         "writes to this node may fail with MISCONF; reads work", FINDING_AT_NODE },
     { "writes-paused", FINDING_PROBLEM, PAUSED_MS, findings_find_paused,
-        "writes block until the pause ends", FINDING_IN_CLIENTS },
+        "writes block until the pause ends", FINDING_IN_CLIENTS, .note_if_no_slots = true },
     { NULL },
 };
