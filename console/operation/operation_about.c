@@ -112,11 +112,12 @@ static void operation_about_add_work(json_t *about, const struct plan *plan)
 /* --- the commands --- */
 
 static json_t *operation_about_reshard(
-    const struct plan *plan, int to, const struct slot_set *slots)
+    const struct plan *plan, int to, const struct slot_set *slots, bool may_evict)
 {
     struct buffer line = { 0 };
     buffer_printf(&line, "reshard --to %s --range ", plan->nodes[to].id.text);
     format_ranges(slots, 0, &line);
+    buffer_append_text(&line, may_evict ? " --accept-loss" : "");
     return operation_about_buffer(&line);
 }
 
@@ -137,15 +138,17 @@ static json_t *operation_about_continue(const struct plan *plan)
 {
     json_t *lines = json_array();
     struct buffer line = { 0 };
+    bool may_evict = plan->eviction == PLAN_EVICTION_ACCEPTED;
     if (plan->by == PLAN_BY_LOAD) {
         for (size_t i = 0; i < plan->step_count; i++)
             if (plan->steps[i].kind == PLAN_MOVE)
-                json_array_append_new(lines,
-                    operation_about_reshard(plan, plan->steps[i].node, plan->steps[i].slots));
+                json_array_append_new(lines, operation_about_reshard(plan, plan->steps[i].node,
+                                                 plan->steps[i].slots, may_evict));
         return lines;
     }
     if (plan->kind == PLAN_REBALANCE)
-        json_array_append_new(lines, json_string("fix slots-open"));
+        json_array_append_new(lines,
+            json_string(may_evict ? "fix slots-open --accept-loss evictions" : "fix slots-open"));
     if (plan->kind == PLAN_REPAIR && plan->steps[0].kind == PLAN_RESET)
         json_array_append_new(lines, operation_about_return_replica(plan));
     plan_write_command(plan, &line);
@@ -165,7 +168,7 @@ static void operation_about_return_slots(const struct plan *plan, int source, js
             slots.bits[b] |= step->slots->bits[b];
     }
     if (!slot_set_is_empty(&slots))
-        json_array_append_new(lines, operation_about_reshard(plan, source, &slots));
+        json_array_append_new(lines, operation_about_reshard(plan, source, &slots, false));
 }
 
 /* The primary in whose shard a removed replica was. */
@@ -345,13 +348,32 @@ bool operation_about_collide(const json_t *one, const json_t *other, char *what,
     return true;
 }
 
+/* A repair is the same whatever loss it accepts. */
+static struct bytes operation_about_without_loss(const json_t *line)
+{
+    const char *text = json_string_value(line), *loss = strstr(text, " --accept-loss ");
+    return strncmp(text, "fix ", 4) == 0 && loss != NULL
+               ? (struct bytes){ text, (size_t)(loss - text) }
+               : bytes_of(text);
+}
+
+static bool operation_about_are_same_commands(const json_t *lines, const json_t *others)
+{
+    bool same = json_array_size(lines) == json_array_size(others);
+    for (size_t i = 0; same && i < json_array_size(lines); i++)
+        same = bytes_equal(operation_about_without_loss(json_array_get(lines, i)),
+            operation_about_without_loss(json_array_get(others, i)));
+    return same;
+}
+
 bool operation_about_repeats(const json_t *about, const json_t *earlier)
 {
     size_t i;
     json_t *id;
     const json_t *command = json_object_get(about, "for_each_node");
     if (command == NULL || !json_equal(command, json_object_get(earlier, "for_each_node")))
-        return json_equal(json_object_get(about, "continue"), json_object_get(earlier, "continue"));
+        return operation_about_are_same_commands(
+            json_object_get(about, "continue"), json_object_get(earlier, "continue"));
     json_array_foreach(json_object_get(earlier, "changes"), i, id)
     {
         if (!operation_about_has(json_object_get(about, "changes"), json_string_value(id)))

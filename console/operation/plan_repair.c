@@ -655,6 +655,24 @@ static void plan_repair_write_summary(const struct plan *plan, struct buffer *ou
         buffer_printf(out, ", and %zu more step%s", more - 1, more == 2 ? "" : "s");
 }
 
+/* Repeats what the user has accepted for the plan's moves, and no more. */
+static void plan_repair_write_loss(const struct plan *plan, struct buffer *out)
+{
+    struct slot_set slots = { { 0 } };
+    bool may_evict = plan->eviction == PLAN_EVICTION_ACCEPTED;
+    for (size_t i = 0; i < plan->step_count; i++)
+        for (unsigned b = 0; plan->steps[i].kind == PLAN_MOVE && b < SLOT_BITMAP_SIZE; b++)
+            slots.bits[b] |= plan->steps[i].slots->bits[b];
+    if (slot_set_is_empty(&slots) || !(may_evict || plan->replace))
+        return;
+    buffer_printf(out, " --accept-loss %s",
+        !may_evict      ? ""
+        : plan->replace ? "evictions,"
+                        : "evictions");
+    if (plan->replace)
+        format_ranges(&slots, 0, out);
+}
+
 static void plan_repair_write_command(const struct plan *plan, struct buffer *out)
 {
     bool gives_up = plan->step_count > 0 && plan->steps[0].kind == PLAN_GIVE_UP;
@@ -662,6 +680,7 @@ static void plan_repair_write_command(const struct plan *plan, struct buffer *ou
     if (gives_up ||
         strcmp(plan->finding, "keys-elsewhere") == 0) /* a slot whose keys move is open */
         buffer_append_text(out, " slots-open");
+    plan_repair_write_loss(plan, out);
 }
 
 const struct plan_texts plan_repair_texts = { "repair", plan_repair_write_summary,

@@ -6,6 +6,7 @@
 #include "console/model/build.h"
 #include "console/model/spare.h"
 #include "console/operation/last_seen.h"
+#include "console/operation/operation_about.h"
 #include "console/operation/plan.h"
 #include "tests/support/expect_plan.h"
 #include "tests/support/fake_cluster.h"
@@ -267,6 +268,57 @@ Test(console_repairs, the_advice_to_accept_evictions_permits_no_overwriting)
             overwrites ? " --replace" : "");
         plan_free(&plan);
     }
+}
+
+/* The first command with which `resume` finishes ("continue") or undoes ("back") the plan. */
+static const char *first_command(const struct plan *plan, const char *direction)
+{
+    json_t *about = operation_about_plan(plan);
+    const char *line = scratch_printf(
+        "%s", json_string_value(json_array_get(json_object_get(about, direction), 0)));
+    json_decref(about);
+    return line;
+}
+
+Test(console_repairs, a_resumed_repair_accepts_the_same_loss)
+{
+    struct plan plan;
+    struct error error;
+    fake_cluster_create(
+        model, "0-5460", scratch_printf("10923-16383 [7-<-%s]", fake_cluster_id(0)));
+    const struct finding *open = fake_cluster_finding(model, "slots-open");
+    cr_assert_not_null(open);
+    static const char *const commands[] = { "fix slots-open", "fix slots-open --accept-loss 7",
+        "fix slots-open --accept-loss evictions", "fix slots-open --accept-loss evictions,7" };
+    json_t *abouts[4];
+    for (int i = 0; i < 4; i++) {
+        const struct slot_set *lossy = i % 2 == 1 ? open->slots : NULL;
+        cr_assert((i < 2 ? plan_repair : plan_repair_evicting)(model, open, lossy, &plan, &error),
+            "%s", error.text);
+        cr_expect_str_eq(first_command(&plan, "continue"), commands[i]);
+        abouts[i] = operation_about_plan(&plan);
+        cr_expect(operation_about_repeats(abouts[i], abouts[0]), "%s", commands[i]);
+        plan_free(&plan);
+    }
+    for (int i = 0; i < 4; i++)
+        json_decref(abouts[i]);
+}
+
+Test(console_repairs, a_resumed_rebalance_accepts_the_same_loss)
+{
+    struct plan plan;
+    struct error error;
+    struct plan_rebalance_request request = { .by = PLAN_BY_SLOTS, .threshold = PLAN_THRESHOLD };
+    fake_cluster_create(model, "0-5460 10923-16000", "16001-16383");
+    cr_assert(plan_rebalance(model, &request, &plan, &error), "%s", error.text);
+    cr_expect_str_eq(first_command(&plan, "continue"), "fix slots-open");
+    plan.eviction = PLAN_EVICTION_ACCEPTED;
+    cr_expect_str_eq(first_command(&plan, "continue"), "fix slots-open --accept-loss evictions");
+    plan.by = PLAN_BY_LOAD;
+    cr_expect_not_null(strstr(first_command(&plan, "continue"), " --accept-loss"));
+    cr_expect_null(
+        strstr(first_command(&plan, "back"), "--accept-loss"), "other nodes would evict");
+    plan_free(&plan);
 }
 
 /* SCRIPT KILL doesn't end a function. */
