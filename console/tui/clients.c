@@ -343,9 +343,16 @@ static const struct list_column clients_columns[] = {
     { 0 },
 };
 
-const struct list_kind clients_kind = {
-    .columns = clients_columns, .id = clients_id, .marks = true, .keeps_top = true
-};
+static bool clients_is_from_host(const void *items, int item, const char *host)
+{
+    return bytes_equal(clients_host(clients_at(items, item)), bytes_of(host));
+}
+
+const struct list_kind clients_kind = { .columns = clients_columns,
+    .id = clients_id,
+    .is_in_group = clients_is_from_host,
+    .marks = true,
+    .keeps_top = true };
 
 /* --- The list of hosts --- */
 

@@ -91,6 +91,8 @@ static bool list_lets_through(const struct list *list, int item)
     struct list_cell cell;
     if (list->filter[0] == '\0')
         return true;
+    if (list->filter_is_group)
+        return list->kind->is_in_group(list->items, item, list->filter);
     for (int i = 0; i < list_column_count(list); i++) {
         list_write(list, i, item, &cell);
         if (strcasestr(cell.text, list->filter) != NULL)
@@ -262,6 +264,14 @@ bool list_go_to(struct list *list, uint64_t id)
 void list_filter(struct list *list, const char *text)
 {
     snprintf(list->filter, sizeof list->filter, "%s", text);
+    list->filter_is_group = false;
+    list_make_rows(list, true);
+}
+
+void list_filter_group(struct list *list, const char *name)
+{
+    snprintf(list->filter, sizeof list->filter, "%s", name);
+    list->filter_is_group = true;
     list_make_rows(list, true);
 }
 

@@ -52,6 +52,8 @@ struct list_kind {
     const struct list_column *columns; /* ends with one without a title */
     /* A number that is unique to this item for as long as it exists. */
     uint64_t (*id)(const void *items, int item);
+    /* Whether the item belongs to the group of this name; needed only for list_filter_group. */
+    bool (*is_in_group)(const void *items, int item, const char *name);
     bool untitled; /* the columns' titles aren't drawn */
     bool marks;    /* rows can be marked with Space */
     /* The first rows are the newest or the most important. A cursor on the first row stays there
@@ -71,7 +73,8 @@ struct list {
     bool passive; /* another list of the view has the cursor, so this one shows none */
     int sort;     /* index of a column, or LIST_GIVEN_ORDER */
     char filter[LIST_FILTER_MAX];
-    struct area place; /* of the rows, when last drawn; the titles are above */
+    bool filter_is_group; /* see list_filter_group */
+    struct area place;    /* of the rows, when last drawn; the titles are above */
 
     const void *items; /* the view's; see list_update */
     int item_count;
@@ -115,6 +118,8 @@ bool list_key(struct list *list, int key);
 void list_mouse(struct list *list, const struct mouse *mouse);
 /* Shows only rows with this text in one of their cells; "": all. */
 void list_filter(struct list *list, const char *text);
+/* Shows only the items of this group (list_kind.is_in_group), until the next list_filter. */
+void list_filter_group(struct list *list, const char *name);
 /* Appends the texts of the row under the cursor, with tabs between them. */
 void list_copy(const struct list *list, struct buffer *out);
 

@@ -102,7 +102,7 @@ static void view_clients_open_host(struct tui *tui, void *state)
     if (item < 0)
         return;
     snprintf(host, sizeof host, "%.*s", BYTES_SHOWN(view->hosts.items[item].host, sizeof host - 1));
-    list_filter(&view->list, host);
+    list_filter_group(&view->list, host);
     view->by_host = false;
 }
 

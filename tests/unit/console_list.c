@@ -1,5 +1,6 @@
 /* The list of the dashboard's views: its order, its filter, and where the cursor stays when rows
  * change. */
+#include "console/tui/clients.h"
 #include "console/tui/list.h"
 #include <criterion/criterion.h>
 #include <ncurses.h>
@@ -114,4 +115,20 @@ Test(console_list, marks_stay_on_their_items)
     cr_expect_not(list_is_marked(&list, 'b'));
     cr_expect(list_key(&list, 27));
     cr_expect_not(list_is_marked(&list, 'a'));
+}
+
+Test(console_list, the_clients_of_a_host_include_none_of_similar_hosts)
+{
+    static const struct node_answer node = { .name = "10.0.0.1:7001" };
+    struct client_row rows[] = { { &node, .key = 'a', .address = BYTES("10.0.0.1:50000") },
+        { &node, .key = 'b', .address = BYTES("10.0.0.12:50000") },
+        { &node, .key = 'c', .address = BYTES("110.0.0.1:50000") },
+        { &node, .key = 'd', .address = BYTES("10.0.0.2:50000") } };
+    struct clients clients = { .items = rows, .count = 4 };
+    list_init(&list, &clients_kind);
+    list_update(&list, &clients, clients.count);
+    list_filter_group(&list, "10.0.0.1");
+    expect_rows("a");
+    list_filter(&list, "10.0.0.1");
+    expect_rows("abcd");
 }
