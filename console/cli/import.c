@@ -99,6 +99,26 @@ static void import_check_addresses(struct import *import, size_t count)
                     import, "two of its primaries announce the same address; see slotctl check");
 }
 
+/* The same holds for two addresses that lead to one server. */
+static void import_check_run_ids(struct import *import)
+{
+    struct bytes argv[] = { BYTES("INFO"), BYTES("server") }, info, id;
+    json_t *seen = json_object();
+    for (size_t i = 0; i < import->owner_count && import->failure[0] == '\0'; i++) {
+        import_open_source(import, &import->sources[i], 0);
+        redisReply *reply = import_ask_optional(import, argv, 2);
+        if (reply_text(reply, &info) && reply_field(info, "run_id", &id) && id.len > 0) {
+            if (json_object_getn(seen, id.data, id.len) != NULL)
+                import_keep_failure(import, "two of its primaries announce addresses of the same "
+                                            "server; see slotctl check");
+            json_object_setn_new(seen, id.data, id.len, json_true());
+        }
+        if (reply != NULL)
+            freeReplyObject(reply);
+    }
+    json_decref(seen);
+}
+
 /* If the source is a node of a cluster, all its primaries are sources. */
 void import_find_primaries(struct import *import)
 {
@@ -265,6 +285,8 @@ static int import_connect(struct import *import)
         import_check_single(import);
     import_check_version(import);
     import_read_functions(import);
+    if (import->owner_count > 1)
+        import_check_run_ids(import);
     return import->failure[0] == '\0' && import_count_keys(import)
                ? CLI_DONE
                : cli_fail(import->cli, CLI_NO_CONNECTION, "the source: %s", import->failure);

@@ -569,3 +569,23 @@ Test(console_nodes, import_reads_primaries_without_slots)
     node_expect(cluster_owner_of_key(to, "a"), "moved", "GET {a}1");
     node_expect(cluster_owner_of_key(to, "a"), "stayed", "GET {a}2");
 }
+
+/* The keys of the second primary would be missing. */
+Test(console_nodes, import_refuses_two_primaries_that_lead_to_one_server)
+{
+    static const char *const rows[][2] = { { "127.0.0.1", "announce the same address" },
+        { "127.0.0.2", "announce addresses of the same server" } };
+    struct cluster *from =
+        cluster_start(2, 0, "bind 127.0.0.1 127.0.0.2\ncluster-announce-ip 127.0.0.1\n");
+    struct node *to = node_start_owner(""), *second = from->nodes[1];
+    int port = node_port(from->nodes[0]);
+    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+        node_expect(second, "OK", "CONFIG SET cluster-announce-ip %s cluster-announce-port %d",
+            rows[i][0], port);
+        const char *own = scratch_printf("%s %s:%d@", node_id(second), rows[i][0], port);
+        wait_until(20000, strstr(node_text(second, "CLUSTER NODES"), own) != NULL);
+        cr_expect_neq(slotctl("-p %d --yes import %s", node_port(to), node_address(second)), 0,
+            "%s", slotctl_output);
+        cr_expect(slotctl_printed(rows[i][1]), "%s", slotctl_output);
+    }
+}
