@@ -104,21 +104,24 @@ struct move_roles {
 
 /* Keys that were sent, and that have arrived, see step_move_count.c. */
 struct move_count {
-    uint32_t *sent;        /* owned; by slot. NULL: none yet */
-    bool all_databases;    /* they were counted with SLOT-STATS */
-    bool begun, done;      /* the count at the end */
-    bool is_given_up;      /* the target doesn't answer, so no more slots are counted */
-    bool any_sent;         /* that count has found a slot whose keys were sent */
-    unsigned next;         /* slot */
-    unsigned waiting;      /* for answers */
-    int64_t missing;       /* keys */
-    bool are_lost;         /* their absence is unexplained, or the target evicted unexpectedly */
-    struct slot_set fewer; /* slots that lack keys */
-    int64_t vanished;      /* keys that can have expired or gone one by one, at both nodes */
-    int64_t emptied;       /* slots in which a command can have deleted any number of keys */
-    int64_t evicted[2];    /* keys, by target and source during the move */
-    int64_t commands[2];   /* total_commands_processed of target and source */
-    bool is_unknown;       /* their statistics are missing, or were reset */
+    uint32_t *sent;         /* owned; by slot. NULL: none yet */
+    bool all_databases;     /* they were counted with SLOT-STATS */
+    bool begun, done;       /* the count at the end */
+    bool is_given_up;       /* the target doesn't answer, so no more slots are counted */
+    bool any_sent;          /* that count has found a slot whose keys were sent */
+    unsigned next;          /* slot */
+    unsigned waiting;       /* for answers */
+    int64_t missing;        /* keys */
+    bool are_lost;          /* their absence is unexplained, or the target evicted unexpectedly */
+    struct slot_set fewer;  /* slots that lack keys */
+    int64_t vanished;       /* keys that can have expired or gone one by one, at both nodes */
+    int64_t emptied;        /* slots in which a command can have deleted any number of keys */
+    int64_t evicted[2];     /* keys, by target and source during the move */
+    int64_t evicted_before; /* evicted_keys of the target when the move began */
+    bool evictions_pending; /* that is known, and the evictions since then aren't reported yet */
+    void (*after_evictions)(struct operation *whole); /* see step_count_ask_evictions */
+    int64_t commands[2]; /* total_commands_processed of target and source */
+    bool is_unknown;     /* their statistics are missing, or were reset */
 };
 
 /* Where a batch has failed, if it has. */
@@ -263,6 +266,10 @@ void step_count_set(struct move_count *count, unsigned slot, int64_t keys);
 /* Compares both, when all slots have moved. False: it isn't done yet, and calls step_move_begin
  * later. If keys are lost, the step fails. */
 bool step_count_is_done(struct operation *operation);
+/* For a part that has failed or was cancelled: asks its target for the keys that it has evicted,
+ * logs them and adds them to the whole, and then calls `next` with the whole. False: there is
+ * nothing to ask, and `next` isn't called. Asks at most once for each part. */
+bool step_count_ask_evictions(struct operation *part, void (*next)(struct operation *whole));
 void step_count_free(struct move_count *count);
 
 /* --- step_move_databases.c --- */

@@ -9,11 +9,13 @@
  * for all slots together: on a node where clients delete many keys, a loss can hide behind them.
  *
  * A target that evicts may drop keys of any slot, so its evicted_keys is compared even if all keys
- * have arrived. Unless the plan has announced evictions, they make the operation fail, too. */
+ * have arrived. Unless the plan has announced evictions, they make the operation fail, too. A
+ * move that has failed or was cancelled reports them as well, if its target still answers. */
 #include "common/memory.h"
 #include "common/text.h"
 #include "console/client/reply.h"
 #include "console/model/format.h"
+#include "console/model/model.h"
 #include "console/operation/step_move.h"
 #include <stdint.h>
 #include <stdio.h>
@@ -102,6 +104,7 @@ static void step_count_report_evictions(struct operation *operation)
     if (move->count.is_unknown || evicted <= 0 || move->failing)
         return;
     const char *target = step_node_name(operation, move->target);
+    move->count.evictions_pending = false;
     operation->whole->keys_evicted += evicted;
     format_keys(&keys, evicted);
     if (operation->plan.evicts || operation->plan.eviction == PLAN_EVICTION_ACCEPTED) {
@@ -159,6 +162,10 @@ static void step_count_on_info(
         int times = node == operation->move->source ? 2 : 1;
         int64_t evicted = step_count_field(info.data, "\nevicted_keys:");
         count->evicted[node == operation->move->source] += sign * evicted;
+        if (sign < 0 && node == operation->move->target) {
+            count->evicted_before = evicted;
+            count->evictions_pending = true;
+        }
         count->vanished += sign * (times * step_count_field(info.data, "\nexpired_keys:") +
                                       step_count_field(info.data, "\nexpired_subkeys:") +
                                       step_count_field(info.data, "\nexpired_fields:") + evicted);
@@ -191,6 +198,41 @@ static void step_count_ask_info(struct operation *operation, bool after)
 void step_count_begin(struct operation *operation)
 {
     step_count_ask_info(operation, false);
+}
+
+/* --- evictions during a move that has stopped --- */
+
+static void step_count_on_evictions(
+    struct operation *whole, int node, redisReply *reply, const char *error, void *context)
+{
+    const struct move_count *count = context;
+    struct bytes info;
+    struct format keys;
+    int64_t evicted = error == NULL && reply_text(reply, &info)
+                          ? step_count_field(info.data, "\nevicted_keys:") - count->evicted_before
+                          : 0;
+    if (evicted > 0) {
+        whole->keys_evicted += evicted;
+        step_log(whole, "%s evicted %s during the move", step_node_name(whole, node),
+            format_keys(&keys, evicted));
+    }
+    count->after_evictions(whole);
+}
+
+bool step_count_ask_evictions(struct operation *part, void (*next)(struct operation *whole))
+{
+    static const struct bytes argv[] = { { "INFO", 4 }, { "stats", 5 } };
+    struct step_move *move = part->move;
+    const struct model *model = part->options.model;
+    int target = model_find_id(model, &part->plan.nodes[move->target].id);
+    if (!move->count.evictions_pending || target == MODEL_NOBODY ||
+        model->nodes[target]->figures.memory_max <= 0 || model_node_is_lost(model->nodes[target]))
+        return false;
+    move->count.evictions_pending = false;
+    move->count.after_evictions = next;
+    step_ask(part->whole, move->target, 1, part->options.request_ms, step_count_on_evictions,
+        &move->count, argv, 2);
+    return true;
 }
 
 /* --- what the target has --- */

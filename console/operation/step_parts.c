@@ -8,6 +8,7 @@
  * When a part fails, the others are cancelled. The operation ends when they all have. */
 #include "common/memory.h"
 #include "common/text.h"
+#include "console/model/finding.h"
 #include "console/model/format.h"
 #include "console/operation/step_move.h"
 #include <stdlib.h>
@@ -80,6 +81,17 @@ static void step_parts_write_state(struct operation *operation)
     buffer_free(&half);
 }
 
+/* The end of the report's text; empty if no keys were evicted. */
+static struct finding_text step_parts_describe_evictions(const struct operation *operation)
+{
+    struct finding_text text = { "" };
+    struct format keys;
+    if (operation->keys_evicted > 0)
+        text_print(text.text, sizeof text.text, "; in total, %s lost to eviction",
+            format_keys(&keys, operation->keys_evicted));
+    return text;
+}
+
 static void step_parts_end_failed(struct operation *operation, const struct operation *part)
 {
     const struct step_move *move = part->move;
@@ -91,7 +103,8 @@ static void step_parts_end_failed(struct operation *operation, const struct oper
             step_command_line(operation, entry).text); /* nothing is left to resume */
     else
         step_write_resume(operation, entry);
-    step_end(operation, OPERATION_FAILED, "%s", part->report.text);
+    step_end(operation, OPERATION_FAILED, "%s%s", part->report.text,
+        step_parts_describe_evictions(operation).text);
 }
 
 static void step_parts_end_cancelled(struct operation *operation)
@@ -113,9 +126,10 @@ static void step_parts_end_cancelled(struct operation *operation)
         text_print(back_text, sizeof back_text, "%s rolled back %s", any_finished ? "," : ";",
             format_slots(&rolled_back).text);
     step_write_resume(operation, step_current(parts->count > 0 ? parts->list[0] : operation)->node);
-    step_end(operation, OPERATION_CANCELLED, "cancelled after %u of %u slots%s%s%s",
+    step_end(operation, OPERATION_CANCELLED, "cancelled after %u of %u slots%s%s%s%s",
         operation->slots_done, operation->slots_total, finished_text, back_text,
-        any_finished || any_back ? "" : "; no slot is open");
+        any_finished || any_back ? "" : "; no slot is open",
+        step_parts_describe_evictions(operation).text);
 }
 
 /* --- which moves run together --- */
@@ -195,6 +209,9 @@ static void step_parts_continue(struct operation *operation)
     }
     if (parts->running > 0)
         return;
+    for (size_t i = 0; i < parts->count; i++)
+        if (step_count_ask_evictions(parts->list[i], step_parts_continue))
+            return;
     if (parts->failed != NULL) {
         step_parts_end_failed(operation, parts->failed);
     } else if (any_waits || parts->count > 0) {

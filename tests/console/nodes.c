@@ -462,6 +462,32 @@ static void reshard_warns_of_a_target_that_would_evict(void)
 
 TEST_BOTH(console_nodes, reshard_warns_of_a_target_that_would_evict)
 
+/* The target evicts its only key with an expiry, and then refuses the rest of the slot. */
+Test(console_nodes, a_failed_reshard_reports_evictions)
+{
+    struct cluster *cluster = cluster_start(2, 0, "");
+    struct node *source = cluster_owner_of_key(cluster, "a"),
+                *target = cluster_owner_of_key(cluster, "b");
+    int port = node_port(target);
+    node_expect(target, "OK", "SET b value EX 10000");
+    for (int i = 0; i < 20; i++)
+        node_expect(source, "*", "SETRANGE {a}%d 1000000 x", i);
+    node_expect(target, "OK", "CONFIG SET maxmemory-policy volatile-lru maxmemory %lld",
+        (long long)node_info_number(target, "used_memory") + (8 << 20));
+    cr_expect_eq(slotctl("-p %d --yes reshard --to %d --range 15495 --accept-loss", port, port), 1,
+        "%s", slotctl_output);
+    cr_expect(
+        slotctl_printed("OOM") && slotctl_printed("1 key lost to eviction"), "%s", slotctl_output);
+
+    node_expect(target, "OK", "CONFIG SET maxmemory-policy allkeys-lru");
+    cr_expect_eq(slotctl("-p %d -n fix slots-open", port), 1, "%s", slotctl_output);
+    cr_expect(slotctl_printed("fix slots-open --accept-loss evictions"), "%s", slotctl_output);
+    for (int i = 0; i < 2; i++)
+        cr_expect_eq(
+            slotctl("-p %d -n fix slots-open --accept-loss evictions%s", port, i == 0 ? "" : ",7"),
+            0, "%s", slotctl_output);
+}
+
 /* From a single redis-server, and from a cluster of the server under test. */
 static void import_copies_all_keys(void)
 {
