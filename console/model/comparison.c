@@ -442,6 +442,14 @@ bool comparison_of_recording(struct client *client, struct recording *recording,
     return complete;
 }
 
+/* strptime accepts 31 days in every month. */
+static bool comparison_is_real_date(const struct tm *time)
+{
+    struct tm date = { .tm_year = time->tm_year, .tm_mon = time->tm_mon, .tm_mday = time->tm_mday };
+    timegm(&date);
+    return date.tm_mday == time->tm_mday;
+}
+
 bool comparison_read_time(const char *text, int64_t latest, int64_t *wall, struct error *error)
 {
     static const struct {
@@ -457,6 +465,9 @@ bool comparison_read_time(const char *text, int64_t latest, int64_t *wall, struc
         const char *end = strptime(text, forms[i].format, &time);
         if (end == NULL || *end != '\0')
             continue;
+        if (!comparison_is_real_date(&time))
+            return error_set(
+                error, "\"%.40s\" is not a valid date: the month has fewer days", text);
         time.tm_isdst = -1;
         *wall = (int64_t)mktime(&time) * 1000;
         if (!forms[i].date && *wall > latest) {

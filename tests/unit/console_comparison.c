@@ -192,6 +192,9 @@ Test(console_comparison, reads_times)
     cr_assert(comparison_read_time("2023-11-14 11:00", noon, &wall, &error));
     cr_expect_eq(wall, noon - 25 * HOUR_MS);
     cr_expect_not(comparison_read_time("02:00 or so", noon, &wall, &error));
+    cr_expect_not(comparison_read_time("2023-02-30 11:00", noon, &wall, &error));
+    cr_expect_not(comparison_read_time("2023-02-29 11:00:00", noon, &wall, &error));
+    cr_expect(comparison_read_time("2020-02-29 11:00", noon, &wall, &error));
     cr_expect_not(comparison_read_time("", noon, &wall, &error));
 }
 
