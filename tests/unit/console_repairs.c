@@ -321,6 +321,25 @@ Test(console_repairs, a_resumed_rebalance_accepts_the_same_loss)
     plan_free(&plan);
 }
 
+Test(console_repairs, a_new_estimate_replaces_the_note_about_evictions)
+{
+    struct plan plan;
+    struct error error;
+    struct plan_rebalance_request request = { .by = PLAN_BY_SLOTS, .threshold = PLAN_THRESHOLD };
+    fake_cluster_create(model, "0-5460 10923-16000", "16001-16383");
+    fill_target();
+    cr_assert(plan_rebalance(model, &request, &plan, &error), "%s", error.text);
+    model->nodes[fake_cluster_find(model, 7001)]->figures.dataset *= 2;
+    plan_update_figures(&plan, model);
+    const char *note = strstr(plan.notes, "will evict");
+    cr_assert(note != NULL && plan.evicts, "%s", plan.notes);
+    cr_expect_null(strstr(note + 1, "will evict"), "%s", plan.notes);
+    model->nodes[fake_cluster_find(model, 7003)]->figures.memory_max = 0;
+    plan_update_figures(&plan, model);
+    cr_expect(strstr(plan.notes, "will evict") == NULL && !plan.evicts, "%s", plan.notes);
+    plan_free(&plan);
+}
+
 /* SCRIPT KILL doesn't end a function. */
 Test(console_repairs, end_a_function_with_its_own_command)
 {
