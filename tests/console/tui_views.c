@@ -150,7 +150,8 @@ static void elements_are_added(void)
     press(terminal, "g Enter", "stream of 150 entries");
     terminal_wait(terminal, SHOW_MS, "150-0  number 150");
     press(terminal, "G", " 51-0 "); /* the last of the first hundred */
-    press(terminal, "G", " 1-0    number 1\n");
+    wait_until(
+        SHOW_MS, (terminal_press(terminal, "G"), terminal_shows(terminal, " 1-0    number 1\n")));
     press(terminal, "d", "entry 1-0 of a will be deleted");
     node_expect(stream, "151-0", "XADD a 151-0 number 151");
     press(terminal, "Down Enter", "deleted entry 1-0 of a");
