@@ -251,10 +251,11 @@ static void view_keys_draw_place(const struct view_keys *view, struct area line)
     char found[100], measured[100];
     size_t all = key_names_count(view->names) + key_names_unsorted(view->names);
     bool scans = key_scan_is_running(view->scan);
-    snprintf(found, sizeof found, "  %s%s%s found",
+    snprintf(found, sizeof found, "  %s%s%s %s",
         view->tree.prefix.len > 0 ? format_count(&part, (int64_t)key_tree_count_keys(&view->tree))
                                   : "",
-        view->tree.prefix.len > 0 ? " of " : "", format_count(&count, (int64_t)all));
+        view->tree.prefix.len > 0 ? " of " : "", format_count(&count, (int64_t)all),
+        scans ? "so far" : "found");
     if (scans)
         snprintf(measured, sizeof measured, "  %u%%", key_scan_percent(view->scan));
     else
