@@ -134,8 +134,7 @@ static void debug_replicate(struct call *call)
 /* DEBUG CHANGE-REPL-ID: after this, no replica can continue from the old ID. */
 static void debug_change_repl_id(struct call *call)
 {
-    journal_history_shift(call->executor->journal);
-    journal_history_clear_second(call->executor->journal);
+    journal_history_renew(call->executor->journal);
     reply_ok(call->reply);
 }
 

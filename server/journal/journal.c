@@ -40,8 +40,7 @@ struct journal *journal_create(size_t backlog_size)
     journal->last_db = JOURNAL_NO_DB;
     journal->backlog_size = backlog_size < JOURNAL_BACKLOG_MIN ? JOURNAL_BACKLOG_MIN : backlog_size;
     journal_restart(journal, NULL, 0);
-    journal_history_shift(journal);
-    journal_history_clear_second(journal);
+    journal_history_renew(journal);
     return journal;
 }
 

@@ -123,8 +123,9 @@ void journal_history_shift(struct journal *journal);
 /* A partial resync under a new ID (+CONTINUE <id>): the old ID becomes the second one, valid up to
  * the current offset. `id` has JOURNAL_ID_LEN bytes. */
 void journal_history_continue(struct journal *journal, const char *id);
-/* Removes the second ID. */
-void journal_history_clear_second(struct journal *journal);
+/* Chooses a new random ID and removes the second one, so that no replica can continue with PSYNC.
+ * Open readers go on. */
+void journal_history_renew(struct journal *journal);
 /* A full sync: takes over ID and offset of the primary, which may be lower or higher than before.
  * Nothing older is kept. Open readers are cut off: they get no more bytes (journal_reader_is_cut),
  * and their owners must close them. id NULL keeps the ID (at a start from files). */

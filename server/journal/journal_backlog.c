@@ -87,10 +87,12 @@ void journal_history_continue(struct journal *journal, const char *id)
     journal_unlock(journal);
 }
 
-void journal_history_clear_second(struct journal *journal)
+void journal_history_renew(struct journal *journal)
 {
     journal_lock(journal);
+    journal_history_set_random_id(journal);
     journal_history_reset_second(journal);
+    journal->last_db = JOURNAL_NO_DB;
     journal_unlock(journal);
 }
 

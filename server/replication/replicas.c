@@ -193,8 +193,7 @@ bool replicas_attach(struct replica *replica, struct error *error)
         /* Offsets count only while there is a backlog. The period before the backlog needs a
          * different replication ID, so that no replica tries to continue from there. */
         if (!journal_backlog(journal).active) {
-            journal_history_shift(journal);
-            journal_history_clear_second(journal);
+            journal_history_renew(journal);
             journal_backlog_start(journal);
         }
         replica->state = REPLICA_WAITING;

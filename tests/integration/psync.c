@@ -150,6 +150,17 @@ Test(psync, writes_are_sent_to_replicas_before_their_replies)
     raw_close(replica);
 }
 
+Test(psync, the_stream_goes_on_after_debug_change_repl_id)
+{
+    struct node *primary = start_primary("enable-debug-command yes\n");
+    struct raw *raw = open_replica(primary);
+    full_sync(primary, raw);
+    node_expect(primary, "OK", "DEBUG CHANGE-REPL-ID");
+    node_expect(primary, "1", "INCR a");
+    expect_stream(raw, SELECT_0 "*2\r\n$4\r\nINCR\r\n$1\r\na\r\n");
+    raw_close(raw);
+}
+
 Test(psync, lazyfree_lazy_expire_sends_expired_keys_as_unlink)
 {
     struct node *primary = start_primary("lazyfree-lazy-expire yes\n");
