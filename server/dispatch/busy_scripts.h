@@ -13,7 +13,7 @@
 enum { BUSY_SLOW_US = 1000 };
 
 /* Goes from SCRIPT_RUNNING to one of the others and stays there: a script that has written cannot
- * be killed. */
+ * be killed. Only a restart overrides a kill that comes while it is being decided. */
 enum script_state {
     SCRIPT_RUNNING,
     SCRIPT_WRITING,   /* it has begun a write command */

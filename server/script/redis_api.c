@@ -64,13 +64,6 @@ static struct bytes *redis_api_read_arguments(
     return words;
 }
 
-static int redis_api_end_script(lua_State *L, const struct script_run *run)
-{
-    return redis_api_raise(L, script_state(run) == SCRIPT_KILLED
-                                  ? SCRIPT_KILLED_TEXT
-                                  : "starts over"); /* never sent to a client */
-}
-
 static int redis_api_call_command(lua_State *L, bool raises)
 {
     struct vm *vm = vm_of(L);
@@ -85,7 +78,7 @@ static int redis_api_call_command(lua_State *L, bool raises)
     if (!error) {
         struct reply *reply = run->host->call(run, words, argc, &error, &counted);
         if (script_must_end(run))
-            return redis_api_end_script(L, run);
+            return vm_end_script(L, SCRIPT_KILLED_TEXT); /* no client sees it after a restart */
         lua_settop(L, 0); /* there may be as many arguments as the stack can hold */
         if (reply) {
             script_reply_push(L, reply);

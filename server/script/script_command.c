@@ -150,6 +150,9 @@ struct reply *script_command_run(
     struct call *outer = script->call;
     struct session *session = &script->context->commands.session;
     const struct command_entry *container;
+    /* One that restarts may have joined a queue, and would lose its place if it waited here. */
+    if (script_must_end(run))
+        return NULL;
     session->reply.protocol = (uint8_t)run->protocol;
     struct call nested = { .executor = outer->executor,
         .session = session,

@@ -13,7 +13,7 @@ struct script_run;
 struct script_host {
     /* Runs a command. The reply is valid until the next call. NULL: the command was refused, and
      * *error has the reason: "-CODE text", or a text without a code. *counted: the error is already
-     * counted in the statistics. */
+     * counted in the statistics. Once the script must end, nothing is run and no reason is given. */
     struct reply *(*call)(struct script_run *run, const struct bytes *argv, int argc,
         const char **error, bool *counted);
     /* Returns 1 if the script's user may run the command, 0 if not, and -1 if there is no such

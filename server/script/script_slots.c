@@ -103,8 +103,8 @@ bool script_is_untouched(const struct script *script)
 
 bool script_restart(struct script *script)
 {
-    unsigned running = SCRIPT_RUNNING;
-    atomic_compare_exchange_strong(&script->run.script.state, &running, SCRIPT_RESTARTING);
+    /* Even if it has just been killed: the caller has already arranged for the next attempt. */
+    atomic_store(&script->run.script.state, SCRIPT_RESTARTING);
     return false;
 }
 

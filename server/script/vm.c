@@ -189,17 +189,21 @@ const char *vm_find_end(lua_State *L)
     return vm->load_deadline_us && now > vm->load_deadline_us ? "FUNCTION LOAD timeout" : NULL;
 }
 
+int vm_end_script(lua_State *L, const char *reason)
+{
+    vm_of(L)->ending = true;
+    /* From now on the hook runs at every instruction: if the script catches the error, it is raised
+     * again at once. */
+    lua_sethook(L, vm_hook, LUA_MASKCOUNT, 1);
+    script_reply_push_error(L, bytes_of(reason), false);
+    return lua_error(L);
+}
+
 void vm_look_at_clock(lua_State *L)
 {
     const char *reason = vm_find_end(L);
-    if (!reason)
-        return;
-    vm_of(L)->ending = true;
-    /* From now on the hook runs at every line: if the script catches the error, it is raised again
-     * at once. */
-    lua_sethook(L, vm_hook, LUA_MASKLINE | LUA_MASKCOUNT, 1000);
-    script_reply_push_error(L, bytes_of(reason), false);
-    lua_error(L);
+    if (reason)
+        vm_end_script(L, reason);
 }
 
 static int vm_hook_count(const struct vm *vm)

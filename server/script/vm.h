@@ -37,7 +37,7 @@ struct vm {
     size_t work;              /* steps since then; see vm_work */
     ptrdiff_t uncounted;      /* bytes allocated, or freed, that vm_memory doesn't include yet */
     bool reloads; /* a library is loaded for its function, and the script must not be killed */
-    bool ending;  /* the script has been killed, or loading has timed out */
+    bool ending;  /* the script has been killed or restarts, or loading has timed out */
     bool collector_is_changed; /* by the running script */
     uint64_t generation;       /* of the script cache or the libraries that this state has loaded */
     struct buffer json_text;   /* belongs to the library cjson, and all its instances */
@@ -63,6 +63,9 @@ enum {
      * strings can have the same one, and then each new string takes up to milliseconds. */
     VM_NEW_STRINGS = 64, /* that are created between two clock checks */
 };
+
+/* Raises an error that the script cannot catch. For a reason that vm_find_end reports, too. */
+int vm_end_script(lua_State *L, const char *reason);
 
 /* Counts steps of a few nanoseconds each in a C function that can take long. Lets other clients be
  * served from time to time, and raises an error when the script has to end. For functions that are

@@ -64,6 +64,9 @@ static const struct row rows[] = {
       "KEYS[2], ARGV[3]) return 1|2|{$t}l|{$o}m|$n|$e|$e",
         SCRIPT | ALONE },
     { "EVAL|" WAIT "wait(ARGV[1]) return #redis.call('keys', '*')|0|$n", SCRIPT },
+    { "EVAL|" WAIT "wait(ARGV[1]) for i = 1, 2 do pcall(redis.call, 'llen', '{$t}l') end "
+      "return 1|0|$n",
+        SCRIPT },
     { "EVAL_RO|" WAIT "wait(ARGV[1]) return redis.call('llen', KEYS[1])|1|{$t}l|$n", SCRIPT },
     { "EVAL|return redis.call('llen', KEYS[1])|1|{$t}l", 0 },
     { "EVAL|for i = 1, 400000 do end return redis.call('lpop', KEYS[1])|1|{$t}m", POPS },

@@ -79,6 +79,34 @@ Test(script_order, a_waiting_function_flush_comes_before_the_next_script_with_un
     check_waiter_goes_first("redis.call('get', 'k')" HOLD, "FUNCTION FLUSH", "OK");
 }
 
+/* The scripts restart behind GET. Nothing that they do after the error may have an effect. */
+Test(script_order, a_script_cannot_catch_its_restart)
+{
+    static const char *const scripts[] = {
+        "pcall(redis.call, 'get', 'k') pcall(redis.call, 'get', 'k')",
+        "xpcall(function() redis.call('get', 'k') end, function() redis.call('get', 'k') end)",
+        "pcall(redis.pcall, 'get', 'k')",
+    };
+    enum { COUNT = sizeof(scripts) / sizeof(*scripts) };
+    struct node *node = node_start("%s", config);
+    for (int i = 0; i < COUNT; i++) {
+        struct client *holder = open_client(node), *waiter = open_client(node);
+        struct client *client = open_client(node);
+        const char *name = scratch_printf("holder%d", i);
+        send(holder, "EVAL %s 1 k %s", HOLD, name);
+        await_script(node, name);
+        send(waiter, "GET k");
+        await_requests(node);
+        send(client, "EVAL %s 0",
+            scratch_printf("%s redis.log(redis.LOG_WARNING, 'passed %d') return 1", scripts[i], i));
+        await_requests(node);
+        cr_expect_not(node_log_has(node, scratch_printf("passed %d", i)), "%s", scripts[i]);
+        end_script(node, name);
+        client_expect_next(waiter, "(nil)");
+        client_expect_next(client, "1");
+    }
+}
+
 Test(script_order, a_blocked_client_is_unblocked_before_the_next_script)
 {
     struct node *node = node_start("%s", config);
