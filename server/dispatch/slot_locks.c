@@ -83,6 +83,28 @@ void slot_locks_release(struct executor *executor, struct slot_locks *locks)
         free(locks->slots);
 }
 
+static size_t slot_locks_bit_of(const struct store *store, const struct slot *slot)
+{
+    return (size_t)store_slot_database(store, slot) * SLOT_COUNT + store_slot_number(store, slot);
+}
+
+void slot_locks_add_extra(struct executor *executor, struct slot *slot)
+{
+    enum { FEW = 64 }; /* a search of so many is cheaper than clearing the bits */
+    struct command_run *run = &executor->run;
+    MEMORY_RESERVE(run->extra, run->extra_capacity, run->extra_count + 1);
+    run->extra[run->extra_count++] = slot;
+    if (run->extra_count <= FEW)
+        return;
+    size_t first = run->extra_bits ? run->extra_count - 1 : 0;
+    if (!run->extra_bits)
+        run->extra_bits = memory_alloc_zeroed(store_databases(executor->store), SLOT_COUNT / 8);
+    for (size_t i = first; i < run->extra_count; i++) {
+        size_t bit = slot_locks_bit_of(executor->store, run->extra[i]);
+        run->extra_bits[bit / 64] |= UINT64_C(1) << bit % 64;
+    }
+}
+
 void slot_locks_release_extra(struct executor *executor)
 {
     struct command_run *run = &executor->run;
@@ -91,6 +113,8 @@ void slot_locks_release_extra(struct executor *executor)
     slot_locks_finish(executor, run->extra, run->extra_count);
     store_unlock_many(run->extra, run->extra_count);
     run->extra_count = 0;
+    free(run->extra_bits);
+    run->extra_bits = NULL;
     if (run->extra_is_all)
         run->extra_is_all = run->holds_all_slots = false;
 }
@@ -159,6 +183,10 @@ bool slot_locks_is_held(const struct executor *executor, const struct slot *slot
     if (executor->run.holds_all_slots ||
         slot_locks_include(executor->run.held, executor->run.held_count, slot))
         return true;
+    if (executor->run.extra_bits) {
+        size_t bit = slot_locks_bit_of(executor->store, slot);
+        return executor->run.extra_bits[bit / 64] >> bit % 64 & 1;
+    }
     for (size_t i = 0; i < executor->run.extra_count; i++)
         if (executor->run.extra[i] == slot)
             return true;

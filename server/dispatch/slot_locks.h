@@ -30,6 +30,8 @@ static inline void slot_locks_finish(struct executor *executor, struct slot **sl
     push_enqueue_deferred(executor);
 }
 
+/* Notes a slot that a script has just locked beyond those of its keys. */
+void slot_locks_add_extra(struct executor *executor, struct slot *slot);
 /* Finishes and unlocks the slots, at least one, that a script has locked beyond those of its keys.
  * Its effects are journaled. */
 void slot_locks_release_extra(struct executor *executor);

@@ -108,6 +108,7 @@ struct command_run {
     size_t held_count;
     struct slot **extra; /* locked by a script beyond these; owned */
     size_t extra_count, extra_capacity;
+    uint64_t *extra_bits; /* `extra`, a bit per slot of the store; NULL if they are few; owned */
     bool extra_is_all;    /* with `extra`, every slot is locked */
     bool uses_undeclared; /* see slot_locks_begin_undeclared */
 

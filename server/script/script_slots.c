@@ -86,10 +86,7 @@ void script_slots_ask_for_more(const struct script *script)
 
 static void script_slots_add(struct script *script, struct slot *slot)
 {
-    struct executor *executor = script->call->executor;
-    MEMORY_RESERVE(
-        executor->run.extra, executor->run.extra_capacity, executor->run.extra_count + 1);
-    executor->run.extra[executor->run.extra_count++] = slot;
+    slot_locks_add_extra(script->call->executor, slot);
     if (script->slow)
         slot_lock_hold_long(&slot->lock);
 }
@@ -370,17 +367,11 @@ static bool script_slots_lock_all(struct script *script, const char **error)
         script->call->wants = ALL_SLOTS;
         return script_restart(script);
     }
-    size_t before = executor->run.extra_count, taken = before;
     for (unsigned database = 0; database < store_databases(executor->store); database++) {
         for (unsigned number = 0; number < SLOT_COUNT; number++) {
             struct slot *slot = store_slot(executor->store, database, number);
-            executor->run.extra_count =
-                before; /* do not search the slots that were locked by this loop */
-            bool held = slot_locks_is_held(executor, slot);
-            executor->run.extra_count = taken;
-            if (!held && !script_slots_lock(script, slot, error))
+            if (!slot_locks_is_held(executor, slot) && !script_slots_lock(script, slot, error))
                 return false;
-            taken = executor->run.extra_count;
         }
     }
     executor->run.holds_all_slots = executor->run.extra_is_all = true;

@@ -110,6 +110,13 @@ Test(growth, pfmerge_of_a_sparse_hyperloglog)
         "for i = 1, 4 do redis.call('PFMERGE', i, 'from') end" });
 }
 
+Test(growth, script_with_many_undeclared_slots)
+{
+    expect_linear((struct work){ NULL, "",
+        "for database = 0, 15 do redis.call('SELECT', database) "
+        "for i = 1, 2 * n do redis.call('EXISTS', i) end end" });
+}
+
 static void write_users(const char *path, int count)
 {
     FILE *file = fopen(path, "w");
