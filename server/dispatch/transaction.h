@@ -22,7 +22,9 @@ struct transaction {
     unsigned database; /* the one selected after the last queued command */
     bool broken;       /* a command was refused: EXEC will reply EXECABORT */
     bool uses_scripts; /* one of the commands runs or changes scripts or functions */
-    bool all_slots_are_long; /* while EXEC runs: a script has marked all slots as held for long */
+    /* While EXEC runs: what its scripts have marked as held for long. */
+    bool slots_are_long;             /* those that EXEC has locked */
+    size_t long_extra_count;         /* the first so many of `extra` in struct command_run */
     const struct acl_rights *rights; /* while EXEC runs: what its commands and scripts may do */
 };
 

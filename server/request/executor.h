@@ -87,6 +87,7 @@ struct command_run {
     bool must_finish; /* a script has changed data or sent a message, or is in a transaction:
                                  it can't be ended and run again later */
     int64_t scripts_since_us; /* monotonic time when its first script began; 0: none has */
+    int64_t resumed_us;       /* monotonic time when a script last continued after giving way */
     bool in_transaction;      /* effects are gathered until EXEC or the script has ended */
     /* Only valid in EXEC: condition_all() at its start. What its scripts could do then they can do
      * until its end: a transaction is all or nothing. */

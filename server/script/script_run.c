@@ -190,17 +190,11 @@ static const char *script_run_refuse(
 
 /* ---- Long-running scripts ---- */
 
-static void script_run_mark_slots(const struct call *call)
+/* Marks the slots that were locked before the script, or its transaction, began. */
+static void script_run_mark_declared_slots(struct executor *executor)
 {
-    struct executor *executor = call->executor;
-    struct transaction *transaction = call->in_exec ? call->session->transaction : NULL;
     const struct command_run *run = &executor->run;
-    slot_locks_hold_undeclared_long(executor);
-    if (transaction && transaction->all_slots_are_long)
-        return;
-    if (run->holds_all_slots) {
-        if (transaction)
-            transaction->all_slots_are_long = true;
+    if (run->holds_all_slots && !run->extra_is_all) {
         for (unsigned database = 0; database < store_databases(executor->store); database++)
             for (unsigned number = 0; number < SLOT_COUNT; number++)
                 slot_lock_hold_long(&store_slot(executor->store, database, number)->lock);
@@ -208,8 +202,23 @@ static void script_run_mark_slots(const struct call *call)
     }
     for (size_t i = 0; i < run->held_count; i++)
         slot_lock_hold_long(&run->held[i]->lock);
-    for (size_t i = 0; i < run->extra_count; i++)
+}
+
+/* The scripts of a transaction mark each slot only once. */
+static void script_run_mark_slots(const struct call *call)
+{
+    struct executor *executor = call->executor;
+    struct transaction *transaction = call->in_exec ? call->session->transaction : NULL;
+    const struct command_run *run = &executor->run;
+    slot_locks_hold_undeclared_long(executor);
+    if (!transaction || !transaction->slots_are_long)
+        script_run_mark_declared_slots(executor);
+    for (size_t i = transaction ? transaction->long_extra_count : 0; i < run->extra_count; i++)
         slot_lock_hold_long(&run->extra[i]->lock);
+    if (transaction) {
+        transaction->slots_are_long = true;
+        transaction->long_extra_count = run->extra_count;
+    }
 }
 
 void script_become_slow(struct script *script)
@@ -247,10 +256,12 @@ static void script_run_tick(struct script_run *run)
     atomic_store(&run->script.run_us, now - run->script.start_us - script->yielded_us);
     if (!script->reported && busy_script_is_over_threshold(&run->script))
         script_run_report_busy(script);
-    if (!suspension_is_possible(executor))
+    /* Each script of a transaction comes here, however short it is. */
+    if (!suspension_is_possible(executor) || now - executor->run.resumed_us < BUSY_SLOW_US)
         return;
     suspension_give_way(executor);
-    script->yielded_us += clock_monotonic_us() - now;
+    executor->run.resumed_us = clock_monotonic_us();
+    script->yielded_us += executor->run.resumed_us - now;
 }
 
 static void script_run_set_protocol(struct script_run *run, int protocol)

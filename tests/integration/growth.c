@@ -117,6 +117,24 @@ Test(growth, script_with_many_undeclared_slots)
         "for i = 1, 2 * n do redis.call('EXISTS', i) end end" });
 }
 
+static double measure_transaction(struct node *node, const void *script, int size)
+{
+    struct client *client = node_client(node);
+    cr_assert(client_queue(client, "MULTI"));
+    for (int i = 0; i < size; i++)
+        cr_assert(client_queue(client, "EVAL %s 1 %d", (const char *)script, i));
+    client_expect_success(client, 1 + size);
+    double before = cpu_ns(node);
+    cr_assert(client_queue(client, "EXEC"));
+    client_expect_success(client, 1);
+    return cpu_ns(node) - before;
+}
+
+Test(growth, transaction_of_scripts_in_many_slots)
+{
+    expect_linear_time(node_start("io-threads 1\n"), measure_transaction, "return 1");
+}
+
 static void write_users(const char *path, int count)
 {
     FILE *file = fopen(path, "w");

@@ -216,6 +216,27 @@ Test(script_interference, a_script_is_suspended_between_slow_calls)
     }
 }
 
+/* A busy machine adds milliseconds, and at most one turn for each. */
+Test(script_interference, a_transaction_of_short_scripts_gives_way_once_per_millisecond)
+{
+    enum { SCRIPTS = 3000 };
+    struct node *node = node_start("%s", config);
+    struct client *client = node_client(node);
+    const char *note = "local t = redis.call('time') redis.call('rpush', KEYS[1], "
+                       "redis.call('info', 'stats'):match('eventloop_cycles:(%d+)'), "
+                       "t[1] * 1000 + math.floor(t[2] / 1000))";
+    cr_assert(client_queue(client, "MULTI"));
+    for (int i = 0; i <= SCRIPTS; i++)
+        cr_assert(client_queue(client, "EVAL %s 1 k", i % SCRIPTS == 0 ? note : "return 1"));
+    cr_assert(client_queue(client, "EXEC"));
+    client_expect_success(client, SCRIPTS + 3);
+    const char *change = "local t = redis.call('lrange', KEYS[1], 0, 3) "
+                         "return t[ARGV[1] + 2] - t[ARGV[1] + 0]";
+    int64_t turns = node_integer(node, "EVAL %s 1 k 1", change);
+    int64_t ms = node_integer(node, "EVAL %s 1 k 2", change);
+    cr_assert_leq(turns, 2 * ms + 10);
+}
+
 Test(script_interference, cjson_encodes_and_decodes_long_texts)
 {
     struct node *node = node_start("%s", config);
