@@ -14,6 +14,7 @@ int lib_cjson_open(lua_State *L);    /* JSON */
 int lib_os_open(lua_State *L);       /* the clock */
 
 /* Replace functions in Lua's own table, which is on top of the stack. */
+void lib_coroutine_register(lua_State *L);
 void lib_string_register(lua_State *L);
 void lib_table_register(lua_State *L);
 void lib_table_push_unpack(lua_State *L); /* the global function */

@@ -389,24 +389,10 @@ static void sandbox_open_table(lua_State *L, int globals)
     lua_setfield(L, globals, LUA_TABLIBNAME);
 }
 
-/* Each coroutine counts its own instructions until the hook is due, so a script that consists of
- * short ones would never be suspended. Upvalue 1: Lua's own function. */
-static int sandbox_create_coroutine(lua_State *L)
-{
-    enum { STEPS = 1024 };
-    vm_work(L, STEPS);
-    return lua_tocfunction(L, lua_upvalueindex(1))(L);
-}
-
 static void sandbox_open_coroutine(lua_State *L, int globals)
 {
-    static const char *const creators[] = { "create", "wrap" };
     lua_getglobal(L, LUA_COLIBNAME);
-    for (size_t i = 0; i < sizeof(creators) / sizeof(*creators); i++) {
-        lua_getfield(L, -1, creators[i]);
-        lua_pushcclosure(L, sandbox_create_coroutine, 1);
-        lua_setfield(L, -2, creators[i]);
-    }
+    lib_coroutine_register(L);
     sandbox_make_readonly(L);
     lua_setfield(L, globals, LUA_COLIBNAME);
 }

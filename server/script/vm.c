@@ -49,7 +49,7 @@ static void *vm_resize_large(struct vm *vm, void *old, size_t old_size, size_t s
     }
     memory_usage_exempt(-bytes);
     if (now && vm->run && !vm->ending)
-        lua_sethook(vm->L, vm_hook, LUA_MASKCOUNT, 1);
+        lua_sethook(vm->running, vm_hook, LUA_MASKCOUNT, 1);
     return now;
 }
 
@@ -390,7 +390,7 @@ struct vm *vm_create(enum vm_kind kind)
 {
     struct vm *vm = memory_alloc_zeroed(1, sizeof(*vm));
     vm->kind = kind;
-    vm->L = lua_newstate(vm_allocate, vm);
+    vm->L = vm->running = lua_newstate(vm_allocate, vm);
     if (!vm->L)
         memory_exhausted(sizeof(*vm));
     lua_State *L = vm->L;

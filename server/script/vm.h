@@ -23,6 +23,7 @@ struct vm_recent_script {
 
 struct vm {
     lua_State *L;
+    lua_State *running; /* L, or the coroutine that runs now */
     enum vm_kind kind;
     /* References in Lua's registry. */
     int ref_handler;         /* the error handler */

@@ -216,6 +216,18 @@ Test(script_interference, a_script_is_suspended_between_slow_calls)
     }
 }
 
+/* As above, but a coroutine has a hook of its own. */
+Test(script_interference, a_coroutine_is_suspended_between_large_allocations)
+{
+    const char *script =
+        "local function turns() "
+        "return redis.call('info', 'stats'):match('eventloop_cycles:(%d+)') end "
+        "return coroutine.wrap(function() local text = string.rep('x', 2e7) for i = 1, 1e5 do end "
+        "local before = turns() for i = 1, 10 do local joined = text .. i end "
+        "return turns() - before end)()";
+    cr_assert_geq(node_integer(node_start("%s", config), "EVAL %s 0", script), 5);
+}
+
 /* A busy machine adds milliseconds, and at most one turn for each. */
 Test(script_interference, a_transaction_of_short_scripts_gives_way_once_per_millisecond)
 {

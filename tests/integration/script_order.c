@@ -86,6 +86,7 @@ Test(script_order, a_script_cannot_catch_its_restart)
         "pcall(redis.call, 'get', 'k') pcall(redis.call, 'get', 'k')",
         "xpcall(function() redis.call('get', 'k') end, function() redis.call('get', 'k') end)",
         "pcall(redis.pcall, 'get', 'k')",
+        "coroutine.resume(coroutine.create(function() redis.call('get', 'k') end))",
     };
     enum { COUNT = sizeof(scripts) / sizeof(*scripts) };
     struct node *node = node_start("%s", config);
