@@ -42,6 +42,14 @@ uint64_t slot_scan_piece(const struct store *store, const struct slot *slot, uin
     return position;
 }
 
+uint64_t slot_scan_halve(
+    const struct store *store, uint64_t from, uint64_t to, struct slot_scan *scan)
+{
+    uint64_t middle = from + (to - from) / 2;
+    slot_scan_keep_between(store, scan, 0, from, middle);
+    return middle;
+}
+
 void slot_scan_free(struct slot_scan *scan)
 {
     free(scan->entries);

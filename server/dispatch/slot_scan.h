@@ -19,6 +19,10 @@ enum { SLOT_SCAN_PIECE = 256 }; /* entries to look at while a lock is held */
  * entries are valid as long as it is. Expired ones are included, hidden ones are not. */
 uint64_t slot_scan_piece(const struct store *store, const struct slot *slot, uint64_t position,
     size_t enough, struct slot_scan *scan);
+/* Shortens the piece that was found from position `from` to `to`, to the first half of that range.
+ * Returns its new end. `to` exceeds `from` by at least 2, and the slot is still locked. */
+uint64_t slot_scan_halve(
+    const struct store *store, uint64_t from, uint64_t to, struct slot_scan *scan);
 void slot_scan_free(struct slot_scan *scan);
 
 #endif

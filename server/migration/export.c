@@ -20,10 +20,11 @@
 #include <stdlib.h>
 
 enum {
-    PIECE = 128,           /* entries that are looked at while a slot is locked */
-    POLL_MS = 1,           /* between two polls of the write queue */
-    CAUGHT_UP = 64 * 1024, /* slots are frozen once one poll finds this few bytes */
-    CATCH_UP_MS = 1000,    /* after this time they are frozen anyway */
+    PIECE = 128,               /* entries that are looked at while a slot is locked */
+    PIECE_BYTES = 1024 * 1024, /* of large values in a piece, unless it has only one */
+    POLL_MS = 1,               /* between two polls of the write queue */
+    CAUGHT_UP = 64 * 1024,     /* slots are frozen once one poll finds this few bytes */
+    CATCH_UP_MS = 1000,        /* after this time they are frozen anyway */
     ANNOUNCED_KEYS_MIN = 32,
     RESOLVE_EVERY_MAX_MS = 50,
     THAW_EVERY_MS = 5,
@@ -104,13 +105,29 @@ static void export_announce_keys(struct exporter *exporter, const struct slot *s
         resp_write_command(&exporter->link.output.bytes, argv, sizeof(argv) / sizeof(*argv));
 }
 
+/* The values of a piece count toward maxmemory until they are sent, even if clients replace them. */
+static bool export_piece_is_too_large(const struct slot_scan *scan)
+{
+    size_t count = 0, bytes = 0;
+    for (size_t i = 0; i < scan->count; i++) {
+        if (export_value_is_small(scan->entries[i]))
+            continue;
+        bytes += entry_memory(scan->entries[i]);
+        if (++count > 1 && bytes > PIECE_BYTES)
+            return true;
+    }
+    return false;
+}
+
 /* Writes or copies the next entries of the locked slot. Returns the position after them. */
-static uint64_t export_read_piece(struct exporter *exporter, struct slot *slot, uint64_t position)
+static uint64_t export_read_piece(struct exporter *exporter, struct slot *slot, uint64_t from)
 {
     size_t small = 0;
-    if (position == 0)
+    if (from == 0)
         export_announce_keys(exporter, slot);
-    position = slot_scan_piece(slot_job_store(), slot, position, PIECE, &exporter->scan);
+    uint64_t position = slot_scan_piece(slot_job_store(), slot, from, PIECE, &exporter->scan);
+    while (position - from > 1 && export_piece_is_too_large(&exporter->scan))
+        position = slot_scan_halve(slot_job_store(), from, position, &exporter->scan);
     for (size_t i = 0; i < exporter->scan.count; i++) {
         struct entry *entry = exporter->scan.entries[i];
         if (!slot_export_is_unchanged(exporter->capture, slot, entry))

@@ -17,6 +17,7 @@
 
 enum {
     PIECE = 64,                  /* entries copied or marked each time a slot's lock is taken */
+    PIECE_BYTES = 1024 * 1024,   /* a piece ends early once its entries hold this much */
     BATCH_KEEP_MAX = 256 * 1024, /* bytes */
     ALIGNMENT = 8,
 };
@@ -202,12 +203,19 @@ static void walk_write_all_preserved(struct walk *walk, struct rdb_writer *write
 
 /* --- Copying, under a slot's lock. --- */
 
-/* Marks an entry and copies it to the batch. The copy shares an out-of-line value. */
+struct walk_piece {
+    struct walk *walk;
+    size_t bytes; /* of the copied entries, with their values */
+};
+
+/* Marks an entry and copies it to the batch. The copy shares an out-of-line value, which counts
+ * toward maxmemory even if a client replaces it. So a full piece takes no further entries. */
 static void walk_copy_cell(void *arg, table_cell *cell)
 {
-    struct walk *walk = arg;
+    struct walk_piece *piece = arg;
+    struct walk *walk = piece->walk;
     struct entry *entry = table_cell_entry(cell);
-    if (entry->generation == walk->generation)
+    if (entry->generation == walk->generation || piece->bytes >= PIECE_BYTES)
         return;
     entry->generation = walk->generation;
     if (!walk_is_writing(walk))
@@ -219,6 +227,16 @@ static void walk_copy_cell(void *arg, table_cell *cell)
     if (entry->flags & ENTRY_OUT_OF_LINE)
         entry_set_value(copy, type_of(entry->type)->share(entry_value(entry), entry->encoding));
     walk->batch.len += room;
+    piece->bytes += entry->flags & ENTRY_OUT_OF_LINE ? entry_memory(entry) : size;
+}
+
+/* Returns the position to continue with. After a full piece that is the same one: the marks show
+ * which entries have been left out. */
+static uint64_t walk_copy_piece(struct walk *walk, const struct slot *slot, uint64_t position)
+{
+    struct walk_piece piece = { .walk = walk };
+    uint64_t next = store_scan(slot, position, PIECE, walk_copy_cell, &piece);
+    return piece.bytes >= PIECE_BYTES ? position : next;
 }
 
 static void walk_write_batch(struct walk *walk, struct rdb_writer *writer, unsigned database)
@@ -255,7 +273,7 @@ static void walk_slot(
             position = 0;
         }
         bool rest = slot->table.used && slot->walked != walk->generation;
-        position = rest ? store_scan(slot, position, PIECE, walk_copy_cell, walk) : TABLE_SCAN_END;
+        position = rest ? walk_copy_piece(walk, slot, position) : TABLE_SCAN_END;
         if (position == TABLE_SCAN_END)
             slot->walked = walk->generation;
         unsigned origin = store_snapshot_origin(walk->store, database);

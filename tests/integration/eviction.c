@@ -463,6 +463,28 @@ Test(eviction, a_stalled_snapshot_evicts_nothing)
     wait_until(30000, not_counted(node) < before + 128 * 1024); /* the journal is active now */
 }
 
+/* The values that the snapshot has picked count once they are replaced, so they must be few. */
+Test(eviction, a_snapshot_holds_few_large_values_of_a_slot)
+{
+    enum { MB = 1024 * 1024, VALUES = 24 };
+    struct node *node = node_start("enable-debug-command yes\nrdb-key-save-delay 100000\n"
+                                   "maxmemory-policy allkeys-lru\n");
+    node_expect(node, "OK", "DEBUG POPULATE %d {tag} %d", VALUES, MB);
+    int64_t used = node_info_number(node, "used_memory");
+    node_expect(node, "OK", "CONFIG SET maxmemory %lld", (long long)used + 10 * MB);
+    node_expect(node, "Background saving started", "BGSAVE");
+    wait_until(30000, node_info_number(node, "current_save_keys_processed") > 0 ||
+                          node_info_number(node, "rdb_bgsave_in_progress") == 0);
+    for (int i = 0; i < VALUES; i++)
+        node_expect(node, "0", "SETBIT {tag}:%d 0 1", i);
+    node_expect(node, "OK", "CONFIG SET rdb-key-save-delay 0");
+    wait_until(30000, node_info_number(node, "rdb_bgsave_in_progress") == 0);
+    cr_expect_eq(node_info_number(node, "evicted_keys"), 0);
+    node_expect(node, "OK", "CONFIG SET maxmemory 0");
+    node_expect(node, "OK", "DEBUG RELOAD NOSAVE");
+    cr_expect_eq(node_integer(node, "DBSIZE"), VALUES);
+}
+
 Test(eviction, commands_leave_no_memory_exempted)
 {
     static const char *const commands[] = { "JSON.GET j $[*]", "JSON.NUMINCRBY j $[*][0] 1",
