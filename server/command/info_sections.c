@@ -257,7 +257,9 @@ static void info_write_memory(struct buffer *out)
     info_write_bytes(out, "maxmemory", (size_t)config_number(CONFIG_MAXMEMORY));
     buffer_append_text(out, "maxmemory_policy:");
     config_show(CONFIG_MAXMEMORY_POLICY, out);
-    buffer_printf(out, "\r\nmem_not_counted_for_evict:%zu\r\n", evict_not_counted());
+    size_t not_counted = evict_not_counted(); /* old values that share memory count in full */
+    buffer_printf(out, "\r\nmem_not_counted_for_evict:%zu\r\n",
+        not_counted < usage.used ? not_counted : usage.used);
     info_write_ratio(out, "allocator_frag_ratio", "allocator_frag_bytes", usage.active, usage.used);
     info_write_ratio(
         out, "allocator_rss_ratio", "allocator_rss_bytes", usage.resident, usage.active);
