@@ -3,10 +3,13 @@
  * abort(), not exit(), so that a crash handler runs (slotctl's restores the terminal). */
 #include "common/memory.h"
 
+#include <stdatomic.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+
+_Thread_local _Atomic size_t memory_requested;
 
 void memory_exhausted(size_t size)
 {
@@ -14,8 +17,16 @@ void memory_exhausted(size_t size)
     abort();
 }
 
+/* Returns the size to ask for. memory_check must follow. */
+static size_t memory_request(size_t size)
+{
+    atomic_store_explicit(&memory_requested, size, memory_order_relaxed);
+    return size != 0 ? size : 1;
+}
+
 static void *memory_check(void *memory, size_t size)
 {
+    atomic_store_explicit(&memory_requested, 0, memory_order_release);
     if (memory == NULL)
         memory_exhausted(size);
     return memory;
@@ -23,7 +34,7 @@ static void *memory_check(void *memory, size_t size)
 
 void *memory_alloc(size_t size)
 {
-    return memory_check(malloc(size != 0 ? size : 1), size);
+    return memory_check(malloc(memory_request(size)), size);
 }
 
 void *memory_alloc_zeroed(size_t count, size_t size)
@@ -31,12 +42,12 @@ void *memory_alloc_zeroed(size_t count, size_t size)
     if (size != 0 && count > SIZE_MAX / size)
         memory_exhausted(SIZE_MAX);
     size_t total = count * size;
-    return memory_check(calloc(1, total != 0 ? total : 1), total);
+    return memory_check(calloc(1, memory_request(total)), total);
 }
 
 void *memory_resize(void *old, size_t size)
 {
-    return memory_check(realloc(old, size != 0 ? size : 1), size);
+    return memory_check(realloc(old, memory_request(size)), size);
 }
 
 size_t memory_larger_capacity(size_t capacity, size_t count, size_t size)

@@ -32,6 +32,7 @@
 #include "server/sys/clock.h"
 #include "server/sys/log.h"
 #include "server/sys/mailbox.h"
+#include "server/sys/memory_usage.h"
 #include "server/sys/periodic.h"
 #include "server/sys/thread.h"
 #include <pthread.h>
@@ -114,6 +115,7 @@ static void worker_run_turn(struct worker *worker)
     worker_send_replies(worker);
     worker_free_closed(worker);
     client_memory_evict(worker->executor);
+    memory_usage_note(); /* the requests and replies that have been freed since the turn */
     if (__builtin_expect(worker->ready.count > 0, 0))
         worker_post(worker, worker_do_nothing, NULL);
 }

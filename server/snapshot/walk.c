@@ -43,7 +43,7 @@ struct walk_database {
  * keys that the walk has not reached would be evicted. */
 static void walk_push_preserved(struct walk *walk, struct walk_preserved *preserved)
 {
-    memory_usage_exempt((ptrdiff_t)preserved->bytes);
+    memory_usage_exempt_old(preserved->bytes);
     atomic_fetch_add_explicit(&walk->copied, preserved->bytes, memory_order_relaxed);
     preserved->next = atomic_load_explicit(&walk->preserved, memory_order_relaxed);
     while (!atomic_compare_exchange_weak_explicit(

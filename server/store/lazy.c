@@ -62,7 +62,7 @@ static void lazy_queue_job(struct entry *entry, struct table table, struct tempo
     *chore = (struct lazy_job){ .entry = entry, .table = table, .memory = memory };
     if (entry)
         chore->exempt = (ptrdiff_t)memory_usage_of_allocation(entry_memory(entry));
-    memory_usage_exempt(chore->exempt);
+    memory_usage_exempt_old((size_t)chore->exempt);
     pthread_mutex_lock(&mutex);
     if (!started) {
         pthread_t thread;

@@ -3,6 +3,7 @@
 #include "common/memory.h"
 #include "server/store/slot_lock.h"
 #include "server/sys/clock.h"
+#include "server/sys/memory_usage.h"
 #include <pthread.h>
 #include <unistd.h>
 
@@ -57,6 +58,7 @@ void turn_begin(struct turn_runner *runner)
     }
     slot_lock_acquire(&runner->lock);
     current = runner;
+    memory_usage_begin_turn();
     uint64_t number = atomic_load_explicit(&runner->number, memory_order_relaxed);
     atomic_store_explicit(&runner->number, number + 1, memory_order_relaxed);
 }
@@ -66,6 +68,7 @@ void turn_end(struct turn_runner *runner)
     if (--runner->depth > 0)
         return;
     current = NULL;
+    memory_usage_end_turn();
     slot_lock_release(&runner->lock);
 }
 

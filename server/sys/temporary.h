@@ -1,7 +1,10 @@
 /* Exempts large temporary memory from maxmemory, so that other threads don't evict keys to make
  * room for it. A `struct temporary` records what its owner has declared. Declare memory before it
  * is allocated, lower the amount after it has been freed, and end with 0 on every path. Amounts
- * below TEMPORARY_MIN are not exempted, and cost only a comparison. */
+ * below TEMPORARY_MIN are not exempted, and cost only a comparison.
+ *
+ * Memory that a command allocates and frees again needs no declaration (sys/memory_usage.h). This
+ * is for background threads, and for memory that outlives a command. */
 #ifndef SERVER_SYS_TEMPORARY_H
 #define SERVER_SYS_TEMPORARY_H
 

@@ -8,6 +8,7 @@
 #include "tests/support/wait.h"
 #include <criterion/criterion.h>
 #include <math.h>
+#include <poll.h>
 #include <stdlib.h>
 
 TestSuite(eviction, .init = nodes_begin, .fini = nodes_end, .timeout = 120);
@@ -483,6 +484,40 @@ Test(eviction, a_snapshot_holds_few_large_values_of_a_slot)
     node_expect(node, "OK", "CONFIG SET maxmemory 0");
     node_expect(node, "OK", "DEBUG RELOAD NOSAVE");
     cr_expect_eq(node_integer(node, "DBSIZE"), VALUES);
+}
+
+/* Sends writes to the node until the other client, which has another worker, has a reply. INFO makes
+ * the node ask the allocator. */
+static void write_until_reply(struct node *node, struct raw *other)
+{
+    do {
+        node_info_number(node, "used_memory");
+        node_expect(node, "OK", "SET small v");
+    } while (poll(&(struct pollfd){ raw_fd(other), POLLIN }, 1, 0) == 0);
+}
+
+/* JSON.SET holds 12 MB of old values until it ends, so that it can be undone. */
+Test(eviction, memory_counts_when_the_command_of_another_worker_has_ended)
+{
+    struct node *node = node_start("io-threads 2\n");
+    if (node_info_is(node, "mem_allocator", "sanitizer"))
+        cr_skip_test("a sanitizer doesn't count the memory of each thread");
+    const char *value = scratch_printf("[\"%0*d\"]", 600, 0);
+    node_expect(node, "OK", "JSON.SET big $ %s", json_array_of("{\"v\":0}", 20000));
+    node_expect(node, "OK", "JSON.SET big $[*].v %s", value);
+    set_limit(node, "allkeys-lru");
+    struct raw *other = raw_open(node_port(node));
+    for (int i = 0; i < 3; i++) {
+        cr_assert(
+            raw_send_command(other, 4, (const char *[]){ "JSON.SET", "big", "$[*].v", value }));
+        write_until_reply(node, other);
+        raw_expect_next(other, "+OK\r\n");
+    }
+    cr_expect_eq(node_info_number(node, "evicted_keys"), 0);
+    node_expect(node, "OK", "CONFIG SET maxmemory-policy noeviction");
+    raw_expect(other, ":9000001\r\n", "SETRANGE lasting 9000000 x");
+    wait_until(10000, strncmp(client_text(node_client(node), "SET small v"), "-OOM", 4) == 0);
+    raw_close(other);
 }
 
 Test(eviction, commands_leave_no_memory_exempted)
