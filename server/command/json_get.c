@@ -16,7 +16,6 @@ static struct json json_select(struct json_search *search, const struct json_pat
     *failed = *failed || !json_search_charge_size(search);
     if (*failed || !all)
         return *failed || search->count == 0 ? JSON_NONE : json_hold(search->matches[0].value);
-    temporary_add(&search->memory, search->count * sizeof(struct json));
     struct json array = json_make_array(search->count);
     for (size_t i = 0; i < search->count; i++)
         json_splice(&array, i, 0, (struct json[]){ json_hold(search->matches[i].value) }, 1);
@@ -114,10 +113,10 @@ static void json_command_get(struct call *call)
     struct json value = count > 1 ? json_get_paths(call, &search, json_of_key(&key), first)
                                   : json_get_path(call, &search, path, json_of_key(&key),
                                         !json_path_is_legacy(path));
+    json_search_free(&search);
     if (!json_is(value, JSON_NONE))
         json_reply_formatted(call->reply, value, &format);
     json_release(value);
-    json_search_free(&search);
 }
 
 /* JSON.MGET key [key ...] path */

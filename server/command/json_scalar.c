@@ -41,7 +41,7 @@ static bool json_calculate(struct json_edit *edit, struct json *value, struct js
 static void json_reply_numbers(struct json_call *json, const struct json_match *last)
 {
     struct reply *reply = json->call->reply;
-    struct json_search *search = &json->search;
+    const struct json_search *search = &json->search;
     if (reply->protocol == 3) {
         reply_array(reply, search->count);
         for (size_t i = 0; i < search->count; i++)
@@ -52,7 +52,6 @@ static void json_reply_numbers(struct json_call *json, const struct json_match *
     } else if (last) {
         json_reply_text(reply, last->result, NULL);
     } else {
-        temporary_add(&search->memory, search->count * sizeof(struct json));
         struct json array = json_make_array(search->count);
         for (size_t i = 0; i < search->count; i++) {
             struct json result = search->matches[i].result;

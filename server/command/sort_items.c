@@ -6,7 +6,6 @@
 #include "server/command/list_key.h"
 #include "server/command/set_key.h"
 #include "server/command/zset_key.h"
-#include "server/sys/memory_usage.h"
 #include <stdlib.h>
 
 enum { BLOCK = 32 * 1024 }; /* bytes of text in a block; longer texts get a block of their own */
@@ -24,7 +23,6 @@ struct bytes sort_items_keep(struct sort_items *items, struct bytes text)
     struct sort_block *block = items->blocks;
     if (!block || block->size - block->used < text.len + 1) {
         size_t size = text.len + 1 > BLOCK ? text.len + 1 : BLOCK;
-        temporary_add(&items->memory, memory_usage_of_allocation(sizeof(*block) + size));
         block = memory_alloc(sizeof(*block) + size);
         *block = (struct sort_block){ items->blocks, 0, size };
         items->blocks = block;
@@ -39,9 +37,6 @@ struct bytes sort_items_keep(struct sort_items *items, struct bytes text)
 
 static void sort_items_add(struct sort_items *items, struct bytes text)
 {
-    /* The array doubles. As much again is needed while it is moved, and later to sort it. */
-    if (items->count == items->capacity)
-        temporary_add(&items->memory, 2 * items->capacity * sizeof(*items->items));
     MEMORY_RESERVE(items->items, items->capacity, items->count + 1);
     items->items[items->count++] = (struct sort_item){ .text = sort_items_keep(items, text) };
 }
@@ -54,7 +49,6 @@ void sort_items_free(struct sort_items *items)
         free(block);
     }
     free(items->items);
-    temporary_set(&items->memory, 0);
 }
 
 /* ---- Elements ---- */

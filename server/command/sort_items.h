@@ -4,7 +4,6 @@
 
 #include "common/buffer.h"
 #include "server/command/sort_args.h"
-#include "server/sys/temporary.h"
 
 struct sort_item {
     struct bytes text; /* the element; a zero byte follows */
@@ -17,7 +16,6 @@ struct sort_items {
     struct sort_item *items; /* owned, with all texts */
     size_t count, capacity;
     struct sort_block *blocks;
-    struct temporary memory;
 };
 
 /* Whether an entry of this type has elements to sort. */

@@ -56,25 +56,11 @@ static bool json_edit_visit_children(struct json_edit *edit, struct json *contai
     return ok;
 }
 
-/* About the memory of a copy of the value that shares its children. */
-static size_t json_edit_copy_size(struct json value)
-{
-    enum { HEADER = 48 };
-    if (!json_is_container(value))
-        return json_tag(value) >= JSON_TAG_STRING ? HEADER + json_size(value) : 0;
-    if (json_is_packed(value))
-        return json_packed_bytes(value);
-    size_t words = json_tag(value) == JSON_TAG_OBJECT ? 3 : 1; /* with name and index */
-    return HEADER + json_count(value) * words * sizeof(struct json);
-}
-
 /* The matches are the value itself or inside it. */
 static bool json_edit_visit(struct json_edit *edit, struct json *value, unsigned depth,
     bool is_member, struct json_match **matches, size_t count)
 {
     size_t here = 0;
-    if (edit->undoes)
-        temporary_add(&edit->memory, json_edit_copy_size(*value));
     while (here < count && matches[here]->depth == depth)
         here++;
     if (here < count && !(here > 0 && edit->outermost) &&
@@ -114,23 +100,20 @@ bool json_edit_run(struct json_edit *edit, struct json_search *search, struct js
 {
     struct json_match *one, **matches = &one;
     size_t count = 0;
-    edit->memory = (struct temporary){ 0 };
-    if (search->count > 1) {
-        temporary_add(&edit->memory, 2 * search->count * sizeof(*matches)); /* qsort has a copy */
+    if (search->count > 1)
         matches = memory_alloc(search->count * sizeof(*matches));
-    }
     for (size_t i = 0; i < search->count; i++)
         if (json_kind(search->matches[i].value) & edit->kinds)
             matches[count++] = &search->matches[i];
     if (count > 1)
         qsort_r(matches, count, sizeof(*matches), json_edit_compare_places, search->positions);
-    edit->undoes = count > 1 && !search->is_draft;
-    struct json old = edit->undoes ? json_hold(*root) : JSON_NONE;
+    bool undoes = count > 1 && !search->is_draft;
+    struct json old = undoes ? json_hold(*root) : JSON_NONE;
     edit->search = search;
     edit->room = JSON_SIZE_MAX - (int64_t)json_size(*root);
     bool ok = (count <= 1 || json_edit_charge_copies(edit, count - 1)) &&
               json_edit_visit(edit, root, 0, false, matches, count);
-    if (!ok && edit->undoes) {
+    if (!ok && undoes) {
         json_release(*root);
         *root = old;
     } else {
@@ -139,7 +122,6 @@ bool json_edit_run(struct json_edit *edit, struct json_search *search, struct js
     }
     if (matches != &one)
         free(matches);
-    temporary_set(&edit->memory, 0);
     return ok;
 }
 

@@ -18,11 +18,9 @@ struct json_edit {
     size_t changes; /* `change` adds 1 if it has changed something */
     /* Set by json_edit_run, for `change`. */
     struct json_search *search;
-    unsigned depth;          /* containers around the value */
-    bool is_member;          /* the innermost of them is an object */
-    int64_t room;            /* bytes by which the document may still grow */
-    bool undoes;             /* the old document is held, so what changes is copied */
-    struct temporary memory; /* those copies, and the sorted matches */
+    unsigned depth; /* containers around the value */
+    bool is_member; /* the innermost of them is an object */
+    int64_t room;   /* bytes by which the document may still grow */
 };
 
 /* Calls `change` for the matches of a search with places in *root: once for each value, however

@@ -7,7 +7,6 @@
 #include "common/memory.h"
 #include "server/json/regex.h"
 #include "server/json/text.h"
-#include "server/sys/memory_usage.h"
 #include <stdlib.h>
 
 /* A match costs more than a step, which limits their memory to about 60 MB. */
@@ -39,7 +38,6 @@ void json_search_init(struct json_search *search, int64_t steps, struct error *e
     search->position_capacity = sizeof(search->few_positions) / sizeof(*search->few_positions);
     search->count = search->position_count = 0;
     search->regex = NULL;
-    search->memory = (struct temporary){ 0 };
     search->error = error;
 }
 
@@ -59,7 +57,6 @@ void json_search_free(struct json_search *search)
         free(search->positions);
     if (search->regex)
         json_regex_free(search->regex);
-    temporary_set(&search->memory, 0);
 }
 
 bool json_search_charge(struct json_search *search, size_t steps)
@@ -81,17 +78,12 @@ bool json_search_charge_size(struct json_search *search)
 }
 
 /* Returns a larger array in place of one that may still be `few`. */
-static void *json_search_grow(
-    struct json_search *search, void *items, void *few, size_t *capacity, size_t count, size_t size)
+static void *json_search_grow(void *items, void *few, size_t *capacity, size_t count, size_t size)
 {
     size_t old = *capacity;
     *capacity = memory_larger_capacity(old, count, size);
-    temporary_add(&search->memory, memory_usage_of_allocation(*capacity * size));
-    if (items == few)
-        return memcpy(memory_alloc(*capacity * size), few, old * size);
-    void *larger = memory_resize(items, *capacity * size);
-    temporary_set(&search->memory, search->memory.bytes - memory_usage_of_allocation(old * size));
-    return larger;
+    void *larger = memory_resize(items == few ? NULL : items, *capacity * size);
+    return items == few ? memcpy(larger, few, old * size) : larger;
 }
 
 static bool json_walk_add_match(
@@ -102,12 +94,12 @@ static bool json_walk_add_match(
     if (!json_search_charge(search, STEPS_PER_MATCH + depth))
         return false;
     if (search->count == search->capacity)
-        search->matches = json_search_grow(search, search->matches, search->few_matches,
-            &search->capacity, search->count + 1, sizeof(*search->matches));
+        search->matches = json_search_grow(search->matches, search->few_matches, &search->capacity,
+            search->count + 1, sizeof(*search->matches));
     size_t start = search->position_count;
     search->position_count += depth;
     if (search->position_count > search->position_capacity)
-        search->positions = json_search_grow(search, search->positions, search->few_positions,
+        search->positions = json_search_grow(search->positions, search->few_positions,
             &search->position_capacity, search->position_count, sizeof(*search->positions));
     for (uint32_t level = depth; level > 0; level--, trail = trail->parent)
         search->positions[start + level - 1] = trail->position;

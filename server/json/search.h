@@ -4,7 +4,6 @@
 #define SERVER_JSON_SEARCH_H
 
 #include "server/json/path.h"
-#include "server/sys/temporary.h"
 
 /* The steps that one command of a client may take. A step is about one value that is looked at. */
 #define JSON_STEPS_MAX INT64_C(20000000)
@@ -36,8 +35,6 @@ struct json_search {
     size_t position_count, position_capacity;
     struct json_regex *regex; /* owned; NULL until one is used */
     struct error *error;      /* the caller's; gets the reason of each failure */
-    /* The arrays above, and what callers add for values that they free before the search. */
-    struct temporary memory;
     struct json_match few_matches[4];
     uint32_t few_positions[16];
 };

@@ -5,7 +5,6 @@
 #include "server/type/lcs.h"
 
 #include "common/memory.h"
-#include "server/sys/temporary.h"
 #include <stdlib.h>
 
 struct lcs_table {
@@ -86,14 +85,10 @@ void lcs_find(struct bytes a, struct bytes b, bool only_length, struct lcs *lcs)
 {
     *lcs = (struct lcs){ 0 };
     struct lcs_table table = { .a = a, .b = b, .stride = (b.len + 7) / 8 };
-    struct temporary memory = { 0 };
-    temporary_add(&memory, 2 * (b.len + 1) * sizeof(*table.row));
     table.row = memory_alloc_zeroed(b.len + 1, sizeof(*table.row));
     table.above = memory_alloc_zeroed(b.len + 1, sizeof(*table.above));
-    if (!only_length) {
-        temporary_add(&memory, (a.len + 1) * (table.stride + 1));
+    if (!only_length)
         table.ups = memory_alloc_zeroed(a.len + 1, table.stride + 1);
-    }
     lcs_fill_table(&table);
     lcs->len = table.above[b.len];
     if (!only_length) {
@@ -103,7 +98,6 @@ void lcs_find(struct bytes a, struct bytes b, bool only_length, struct lcs *lcs)
     free(table.row);
     free(table.above);
     free(table.ups);
-    temporary_set(&memory, 0);
 }
 
 void lcs_free(struct lcs *lcs)

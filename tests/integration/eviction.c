@@ -520,20 +520,13 @@ Test(eviction, memory_counts_when_the_command_of_another_worker_has_ended)
     raw_close(other);
 }
 
-Test(eviction, commands_leave_no_memory_exempted)
+Test(eviction, dump_leaves_no_memory_exempted)
 {
-    static const char *const commands[] = { "JSON.GET j $[*]", "JSON.NUMINCRBY j $[*][0] 1",
-        "JSON.NUMMULTBY j $[*][0] 1e308", "DUMP j", "JSON.CLEAR j $[*]", "JSON.DEL j $[*]",
-        "SORT list ALPHA", "LCS key:0 key:1" };
-    struct node *node = node_start("enable-debug-command yes\nmaxmemory 1gb\n");
+    struct node *node = node_start("maxmemory 1gb\n");
     node_expect(node, "OK", "JSON.SET j $ %s", json_array_of("[1234567]", 30000));
-    node_expect(node, "1", "RPUSH list %s", scratch_printf("%0*d", 300000, 1));
-    node_expect(node, "OK", "DEBUG POPULATE 2 key 1600");
     int64_t before = not_counted(node);
-    for (size_t i = 0; i < sizeof(commands) / sizeof(*commands); i++) {
-        client_command_kept(node_client(node), commands[i]);
-        cr_expect_eq(not_counted(node), before, "%s", commands[i]);
-    }
+    client_command_kept(node_client(node), "DUMP j");
+    cr_expect_eq(not_counted(node), before);
 }
 
 /* The client's own next command evicts the key that it has cached. */
