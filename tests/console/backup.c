@@ -351,7 +351,8 @@ Test(console_backup, begins_anew_when_slots_move)
     node_expect(cluster->nodes[2], "OK", "CONFIG SET repl-diskless-sync-delay 4");
     pid_t pid =
         slotctl_start(folder("backup.out"), scratch_printf("-p %d backup %s", port, folder("b")));
-    wait_until(20000, file_exists(folder("b/shard-C.rdb.part")));
+    for (int i = 0; i < 3; i++) /* the handshakes have time limits, which SIGSTOP would exceed */
+        wait_until(20000, node_info_number(cluster->nodes[i], "sync_full") > 0);
     kill(pid, SIGSTOP); /* the slots may need longer than the delay */
     cr_expect_eq(
         slotctl("-p %d reshard --to %d --range 0-99 --yes", port, node_port(cluster->nodes[1])), 0,

@@ -618,7 +618,9 @@ Test(console_findings, finds_a_script_that_blocks_redis, LONG_TEST)
 
 static void finds_refused_writes(void)
 {
-    struct cluster *cluster = cluster_start(3, 1, "maxmemory-policy noeviction\n");
+    /* If a primary of slotd cannot save for two node timeouts, its replica takes over. */
+    struct cluster *cluster =
+        cluster_start(3, 1, "maxmemory-policy noeviction\ncluster-node-timeout 20000\n");
     struct node *node = cluster->nodes[0];
     int port = node_port(cluster->nodes[1]);
 
