@@ -29,7 +29,8 @@ struct client_node {
     bool port_closed;           /* it ended with ECONNREFUSED */
     int64_t certificate_end;    /* seconds since 1970; 0: none */
     struct event *timer;
-    int64_t timer_at; /* when the timer fires; 0: not set */
+    int64_t timer_at;  /* when the timer fires; 0: not set */
+    bool was_extended; /* the time limits, when the timer last fired */
     int64_t pause_until, connect_until;
     unsigned failures;            /* of connections, since the last READY */
     struct request_list queue;    /* in order: first those that were sent */

@@ -4,13 +4,19 @@
 #include <event2/event.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
+
+enum {
+    LATE_MS = 250,   /* a timer that fires this late shows that slotctl itself was not running */
+    GRACE_MS = 1000, /* that requests get afterwards, at most */
+};
 
 void node_set_timer(struct client_node *node, int64_t at)
 {
     if (node->timer_at != 0 && node->timer_at <= at)
         return;
-    node->timer_at = at;
-    int64_t left = at - client_now();
+    int64_t now = client_now(), left = at - now;
+    node->timer_at = MAX(at, now);
     struct timeval wait = { 0, 0 };
     if (left > 0)
         wait = (struct timeval){ left / 1000, left % 1000 * 1000 };
@@ -107,11 +113,27 @@ static void node_schedule_deadlines(struct client_node *node)
     node_schedule(node);
 }
 
+/* After Ctrl-Z, for example, a request may not have been written yet, or its answer not read. The
+ * limits are not extended twice in a row, so that they still hold on an overloaded machine. */
+static void node_extend_limits_if_late(struct client_node *node, int64_t now)
+{
+    struct client_request *request;
+    node->was_extended = !node->was_extended && now - node->timer_at >= LATE_MS;
+    if (!node->was_extended)
+        return;
+    node->connect_until = MAX(node->connect_until, now + GRACE_MS);
+    TAILQ_FOREACH(request, &node->queue, link)
+    {
+        request->deadline = MAX(request->deadline, now + MIN(request->limit_ms, GRACE_MS));
+    }
+}
+
 void node_on_timer(evutil_socket_t fd, short what, void *context)
 {
     struct client_node *node = context;
     int64_t now = client_now();
     node_enter(node);
+    node_extend_limits_if_late(node, now);
     node->timer_at = 0;
     node_refuse_overflow(node);
     if (!node->dying && node->state == PAUSING && node->pause_until <= now)

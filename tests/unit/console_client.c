@@ -162,6 +162,19 @@ Test(console_client, fields_of_info_are_found)
     cr_assert_not(reply_field((struct bytes){ NULL, 0 }, "a", &value));
 }
 
+/* Listens on a free port, and sets `address` to it. */
+static int open_listener(void)
+{
+    int listener = socket(AF_INET, SOCK_STREAM, 0);
+    struct sockaddr_in to = { .sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK) };
+    socklen_t len = sizeof to;
+    cr_assert_eq(bind(listener, (struct sockaddr *)&to, len), 0);
+    cr_assert_eq(listen(listener, 1), 0);
+    cr_assert_eq(getsockname(listener, (struct sockaddr *)&to, &len), 0);
+    address = (struct address){ .ip = "127.0.0.1", .port = ntohs(to.sin_port) };
+    return listener;
+}
+
 /* A server that needs SLOW_US for each request but PING, and keeps what it has read at once. */
 enum { SLOW_US = 100000, READS_MAX = 8 };
 
@@ -216,19 +229,13 @@ static bool all_are_answered(void *context)
 
 Test(console_client, latency_has_no_other_requests)
 {
-    struct slow_server server = { .listener = socket(AF_INET, SOCK_STREAM, 0) };
-    struct sockaddr_in to = { .sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK) };
-    socklen_t len = sizeof to;
+    struct slow_server server = { .listener = open_listener() };
     struct measuring measuring = { 0 };
     pthread_t thread;
-    cr_assert_eq(bind(server.listener, (struct sockaddr *)&to, len), 0);
-    cr_assert_eq(listen(server.listener, 1), 0);
-    cr_assert_eq(getsockname(server.listener, (struct sockaddr *)&to, &len), 0);
     cr_assert_eq(pthread_create(&thread, NULL, run_slow_server, &server), 0);
 
     options = (struct client_options){ .request_ms = 60000, .connect_ms = 60000 };
     struct client *client = client_new(&options, &error);
-    address = (struct address){ .ip = "127.0.0.1", .port = ntohs(to.sin_port) };
     struct client_node *node = client_node_new(client, &address);
     int64_t started = client_now();
     for (int i = 0; i < 2; i++)
@@ -274,18 +281,12 @@ static bool has_result(void *context)
  * slow, the client may already be connecting; then the next try counts. */
 Test(console_client, a_refused_login_is_no_timeout)
 {
-    int listener = socket(AF_INET, SOCK_STREAM, 0);
-    struct sockaddr_in to = { .sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK) };
-    socklen_t len = sizeof to;
+    int listener = open_listener();
     pthread_t thread;
-    cr_assert_eq(bind(listener, (struct sockaddr *)&to, len), 0);
-    cr_assert_eq(listen(listener, 1), 0);
-    cr_assert_eq(getsockname(listener, (struct sockaddr *)&to, &len), 0);
     cr_assert_eq(pthread_create(&thread, NULL, refuse_logins, &listener), 0);
 
     options = (struct client_options){ .connect_ms = 60000, .password = "wrong" };
     struct client *client = client_new(&options, &error);
-    address = (struct address){ .ip = "127.0.0.1", .port = ntohs(to.sin_port) };
     struct client_node *node = client_node_new(client, &address);
     enum { TRIES = 20 };
     int first, second = -1;
@@ -302,5 +303,24 @@ Test(console_client, a_refused_login_is_no_timeout)
     client_free(client);
     shutdown(listener, SHUT_RDWR);
     pthread_join(thread, NULL);
+    close(listener);
+}
+
+/* As after Ctrl-Z. Nothing answers, so the request times out in the end. */
+Test(console_client, time_without_the_event_loop_is_not_blamed_on_the_node)
+{
+    enum { LIMIT_MS = 100, STOPPED_MS = 400 };
+    int listener = open_listener(), result = -1;
+    options = (struct client_options){ .connect_ms = 60000 };
+    struct client *client = client_new(&options, &error);
+    struct client_node *node = client_node_new(client, &address);
+    client_node_send_words(node, LIMIT_MS, take_result, &result, "PING", NULL);
+    usleep(STOPPED_MS * 1000);
+    int64_t resumed = client_now();
+    cr_assert(client_run_until(client, has_result, &result, 60000));
+    cr_expect_eq(result, CLIENT_TIMEOUT);
+    cr_expect_geq(client_now() - resumed, LIMIT_MS);
+    client_node_free(node);
+    client_free(client);
     close(listener);
 }
