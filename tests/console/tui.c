@@ -390,7 +390,7 @@ Test(tui, runs_other_commands)
     press(terminal, "q", "A command is running");
     press(terminal, "Enter :", "Tab completes");
     terminal_type(terminal, "output");
-    press(terminal, "Enter", "running");
+    press(terminal, "Enter", "watching 6 nodes");
     press(terminal, "x", "cancelled");
     command(terminal, "nonsense");
     terminal_wait(terminal, SHOW_MS, "there is no command \"nonsense\"");

@@ -191,7 +191,7 @@ static bool edit(struct bytes text)
             terminal_paste(terminal, text.data, text.len);
         press(terminal, "Enter", question);
     }
-    press(terminal, "Down Enter", "changed");
+    press(terminal, "Down Enter", " changed "); /* the question may say "unchanged" */
     return true;
 }
 

@@ -88,7 +88,8 @@ Test(tui_keys, nothing_is_changed_after_the_connection_was_closed)
     enter(terminal, "one", "instead of 2,000");
     node_text(node, "CLIENT KILL TYPE normal");
     node_expect(node, "OK", "SET text theirs");
-    press(terminal, "Down Enter", "e reopens your text");
+    press_away(terminal, "Down Enter", "Change a key");
+    terminal_wait(terminal, SHOW_MS, "e reopens your text");
     node_expect(node, "theirs", "GET text");
     terminal_end(terminal);
 }
