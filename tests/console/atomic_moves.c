@@ -210,10 +210,11 @@ Test(atomic_moves, redis_moves_atomically_on_request)
 Test(atomic_moves, import_of_redis_that_keeps_failing_is_cancelled, LONG_TEST)
 {
     setenv("SERVER", node_find_peer("redis-8.6"), 1);
-    struct cluster *cluster = cluster_start(2, 0, config);
+    struct cluster *cluster = cluster_start(3, 0, config);
     struct node *source = cluster->nodes[0], *target = cluster->nodes[1];
     const char *options = scratch_printf("-p %d", cluster_first_port(cluster));
-    node_expect(source, "OK", "CLUSTER SETSLOT 5000 MIGRATING %s", node_id(target));
+    /* To a third node, so that the reshard leaves the slot open and no retry can succeed. */
+    node_expect(source, "OK", "CLUSTER SETSLOT 5000 MIGRATING %s", node_id(cluster->nodes[2]));
     node_text(target, "CLUSTER MIGRATION IMPORT 0 9");
     wait_until(LIMIT, slotctl_finds(options, "migration-failed", "note", "it repeats the import"));
     cr_expect_eq(slotctl("%s --move-method native reshard --to %d --range 0-9 --yes", options,

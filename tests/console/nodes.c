@@ -455,7 +455,7 @@ static void reshard_warns_of_a_target_that_would_evict(void)
     cluster_fill(cluster, "key:", 1000);
     cr_expect_eq(slotctl("%s", plan), 0, "%s", slotctl_output);
     cr_expect_not(slotctl_printed("maxmemory"), "%s", slotctl_output);
-    node_expect(target, "OK", "CONFIG SET maxmemory-policy allkeys-lru maxmemory 1mb");
+    node_expect(target, "OK", "CONFIG SET maxmemory-policy allkeys-lru maxmemory 100kb");
     cr_expect_eq(slotctl("%s", plan), 0, "%s", slotctl_output);
     cr_expect(slotctl_printed("it will evict keys, which are lost"), "%s", slotctl_output);
 }
