@@ -89,34 +89,43 @@ static void import_add_slotless(struct import *import, const struct model_view *
     }
 }
 
-/* If a primary announces the address of another, its keys would be left out unnoticed. */
-static void import_check_addresses(struct import *import, size_t count)
+/* If a primary announces the address of another server, its keys would be left out unnoticed. The
+ * ID comes from CLUSTER NODES, because some services deny CLUSTER MYID. */
+static void import_check_owner(struct import *import, size_t owner)
 {
-    for (size_t i = 0; i < count; i++)
-        for (size_t j = 0; j < i; j++)
-            if (address_equal(&import->sources[i], &import->sources[j]))
-                import_keep_failure(
-                    import, "two of its primaries announce the same address; see slotctl check");
+    struct bytes argv[] = { BYTES("CLUSTER"), BYTES("NODES") }, text;
+    struct model_view view;
+    struct error error;
+    char address[ADDRESS_TEXT_MAX];
+    bool same = false;
+    import_open_source(import, &import->sources[owner], 0);
+    redisReply *reply = client_node_ask(import->source, argv, 2, 0, &error);
+    if (reply == NULL) {
+        import_keep_failure(import, error.text);
+        return;
+    }
+    bool refused = reply_is_error(reply);
+    if (!refused && reply_text(reply, &text) && model_view_parse(text, &view, &error)) {
+        same = node_id_equal(&model_view_own(&view)->id, &import->owner_ids[owner]);
+        model_view_free(&view);
+    }
+    if (!same) {
+        address_format(address, &import->sources[owner]);
+        error_set(&error,
+            "its primary %.8s announces the address %s, but the server there %s%.200s",
+            import->owner_ids[owner].text, address,
+            refused ? "refuses CLUSTER NODES: " : "is not that node; see slotctl check",
+            refused ? reply->str : "");
+        import_keep_failure(import, error.text);
+    }
+    freeReplyObject(reply);
 }
 
-/* The same holds for two addresses that lead to one server. */
-static void import_check_run_ids(struct import *import)
+static void import_check_owners(struct import *import)
 {
-    struct bytes argv[] = { BYTES("INFO"), BYTES("server") }, info, id;
-    json_t *seen = json_object();
-    for (size_t i = 0; i < import->owner_count && import->failure[0] == '\0'; i++) {
-        import_open_source(import, &import->sources[i], 0);
-        redisReply *reply = import_ask_optional(import, argv, 2);
-        if (reply_text(reply, &info) && reply_field(info, "run_id", &id) && id.len > 0) {
-            if (json_object_getn(seen, id.data, id.len) != NULL)
-                import_keep_failure(import, "two of its primaries announce addresses of the same "
-                                            "server; see slotctl check");
-            json_object_setn_new(seen, id.data, id.len, json_true());
-        }
-        if (reply != NULL)
-            freeReplyObject(reply);
-    }
-    json_decref(seen);
+    bool is_cluster = import->owners.len > 0;
+    for (size_t i = 0; is_cluster && i < import->owner_count && import->failure[0] == '\0'; i++)
+        import_check_owner(import, i);
 }
 
 /* If the source is a node of a cluster, all its primaries are sources. */
@@ -135,11 +144,12 @@ void import_find_primaries(struct import *import)
             for (size_t r = 0; r < node->range_count; r++)
                 buffer_printf(&import->owners, "%s %u-%u\n", node->id.text, node->ranges[r].first,
                     node->ranges[r].last);
-            if (node->range_count > 0)
-                import->sources[count++] =
-                    node->address.ip[0] != '\0' ? node->address : import->sources[0];
+            if (node->range_count == 0)
+                continue;
+            import->owner_ids[count] = node->id;
+            import->sources[count++] =
+                node->address.ip[0] != '\0' ? node->address : import->sources[0];
         }
-        import_check_addresses(import, count);
         import->source_count = import->owner_count = count > 0 ? count : 1;
         if (count > 0)
             import_add_slotless(import, &view);
@@ -285,8 +295,7 @@ static int import_connect(struct import *import)
         import_check_single(import);
     import_check_version(import);
     import_read_functions(import);
-    if (import->owner_count > 1)
-        import_check_run_ids(import);
+    import_check_owners(import);
     return import->failure[0] == '\0' && import_count_keys(import)
                ? CLI_DONE
                : cli_fail(import->cli, CLI_NO_CONNECTION, "the source: %s", import->failure);
@@ -517,6 +526,8 @@ static bool import_has_moved(struct import *import)
     import_look_at_owners(import);
     bool moved = import->moving || import->outdated;
     import->moving = import->outdated = false;
+    if (moved)
+        import_check_owners(import);
     return moved;
 }
 

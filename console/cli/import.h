@@ -28,7 +28,8 @@ struct import {
     struct cli *cli;
     struct client *client; /* of the source */
     struct address sources[IMPORT_SOURCES_MAX];
-    size_t owner_count; /* the first sources, which have slots */
+    size_t owner_count;                           /* the first sources, which have slots */
+    struct node_id owner_ids[IMPORT_SOURCES_MAX]; /* of those, if the source is a cluster */
     size_t source_count;
     struct buffer owners; /* owned; text: which of them has which slots */
     struct cli reader;    /* its client is that of the source, for redirects */

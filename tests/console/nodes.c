@@ -597,21 +597,24 @@ Test(console_nodes, import_reads_primaries_without_slots)
 }
 
 /* The keys of the second primary would be missing. */
-Test(console_nodes, import_refuses_two_primaries_that_lead_to_one_server)
+Test(console_nodes, import_refuses_a_primary_whose_address_leads_to_another_server)
 {
-    static const char *const rows[][2] = { { "127.0.0.1", "announce the same address" },
-        { "127.0.0.2", "announce addresses of the same server" } };
     struct cluster *from =
         cluster_start(2, 0, "bind 127.0.0.1 127.0.0.2\ncluster-announce-ip 127.0.0.1\n");
     struct node *to = node_start_owner(""), *second = from->nodes[1];
-    int port = node_port(from->nodes[0]);
+    const struct {
+        const char *ip;
+        struct node *node;
+    } rows[] = { { "127.0.0.1", from->nodes[0] }, { "127.0.0.2", from->nodes[0] },
+        { "127.0.0.1", to } };
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+        int port = node_port(rows[i].node);
         node_expect(second, "OK", "CONFIG SET cluster-announce-ip %s cluster-announce-port %d",
-            rows[i][0], port);
-        const char *own = scratch_printf("%s %s:%d@", node_id(second), rows[i][0], port);
+            rows[i].ip, port);
+        const char *own = scratch_printf("%s %s:%d@", node_id(second), rows[i].ip, port);
         wait_until(20000, strstr(node_text(second, "CLUSTER NODES"), own) != NULL);
         cr_expect_neq(slotctl("-p %d --yes import %s", node_port(to), node_address(second)), 0,
             "%s", slotctl_output);
-        cr_expect(slotctl_printed(rows[i][1]), "%s", slotctl_output);
+        cr_expect(slotctl_printed("is not that node"), "%s", slotctl_output);
     }
 }
