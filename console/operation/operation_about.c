@@ -133,7 +133,8 @@ static json_t *operation_about_return_replica(const struct plan *plan)
 }
 
 /* A rebalance is refused while slots are open. One by load would measure again and choose other
- * slots, so its moves are repeated instead. */
+ * slots, so its moves are repeated instead. `fix` also finishes the moves of others, so it accepts
+ * no loss. */
 static json_t *operation_about_continue(const struct plan *plan)
 {
     json_t *lines = json_array();
@@ -147,8 +148,7 @@ static json_t *operation_about_continue(const struct plan *plan)
         return lines;
     }
     if (plan->kind == PLAN_REBALANCE)
-        json_array_append_new(lines,
-            json_string(may_evict ? "fix slots-open --accept-loss evictions" : "fix slots-open"));
+        json_array_append_new(lines, json_string("fix slots-open"));
     if (plan->kind == PLAN_REPAIR && plan->steps[0].kind == PLAN_RESET)
         json_array_append_new(lines, operation_about_return_replica(plan));
     plan_write_command(plan, &line);

@@ -304,7 +304,7 @@ Test(console_repairs, a_resumed_repair_accepts_the_same_loss)
         json_decref(abouts[i]);
 }
 
-Test(console_repairs, a_resumed_rebalance_accepts_the_same_loss)
+Test(console_repairs, a_resumed_rebalance_accepts_a_loss_only_for_its_own_moves)
 {
     struct plan plan;
     struct error error;
@@ -313,7 +313,7 @@ Test(console_repairs, a_resumed_rebalance_accepts_the_same_loss)
     cr_assert(plan_rebalance(model, &request, &plan, &error), "%s", error.text);
     cr_expect_str_eq(first_command(&plan, "continue"), "fix slots-open");
     plan.eviction = PLAN_EVICTION_ACCEPTED;
-    cr_expect_str_eq(first_command(&plan, "continue"), "fix slots-open --accept-loss evictions");
+    cr_expect_str_eq(first_command(&plan, "continue"), "fix slots-open");
     plan.by = PLAN_BY_LOAD;
     cr_expect_not_null(strstr(first_command(&plan, "continue"), " --accept-loss"));
     cr_expect_null(
