@@ -179,12 +179,19 @@ static void view_clients_ask_to_close(struct tui *tui, void *state)
         memory_alloc(sizeof *closing + (size_t)view->clients.count * sizeof *closing->items);
     struct bytes address = { 0 };
     closing->count = 0;
-    for (int i = 0; i < view->clients.count; i++) {
+    int count = view->by_host ? view->clients.count : view->list.scroll.count;
+    for (int row = 0; row < count; row++) {
+        int i = view->by_host ? row : view->list.rows[row].item; /* never one that is hidden */
         if (!view_clients_is_chosen(view, i, current))
             continue;
         closing->items[closing->count].node = view->clients.items[i].node->id;
         closing->items[closing->count++].client = view->clients.items[i].id;
         address = view->clients.items[i].address;
+    }
+    if (closing->count == 0) {
+        free(closing);
+        tui_show_message(tui, MODEL_BAD, "nothing was done: no marked connection is in the list");
+        return;
     }
     struct choice_dialog *dialog = choice_dialog_new("Close connections");
     if (closing->count == 1)

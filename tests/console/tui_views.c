@@ -323,7 +323,9 @@ Test(tui_views, clients_can_be_closed)
 {
     struct cluster *cluster = cluster_start(3, 0, "%s", "");
     struct client *client = client_open(node_port(cluster->nodes[1]));
+    struct client *hidden = client_open(node_port(cluster->nodes[1]));
     client_expect(client, "OK", "CLIENT SETNAME worker-7");
+    client_expect(hidden, "OK", "CLIENT SETNAME worker-8");
     struct terminal *terminal = open_view(cluster, "6", "worker-7");
     terminal_wait(terminal, SHOW_MS, "(slotctl)");
     cr_expect_null(strstr(terminal_screen(terminal), "client|list"), "it is a slotctl itself");
@@ -333,11 +335,19 @@ Test(tui_views, clients_can_be_closed)
     terminal_press(terminal, "Escape /");
     terminal_type(terminal, "worker-7");
     press(terminal, "Enter K", "Leave them open");
+    terminal_press(terminal, "Enter Escape /");
+    terminal_type(terminal, "worker-8");
+    terminal_press(terminal, "Enter Space Escape /");
+    terminal_type(terminal, "worker-7");
+    press(terminal, "Enter K", "no marked connection is in the list");
+    press(terminal, "Space K", "Leave them open");
     press(terminal, "Down Enter", "1 connection closed");
     terminal_wait_gone(terminal, SHOW_MS, "worker-7  ");
     quit(terminal);
     cr_expect_null(client_try(client, "PING"));
+    client_expect(hidden, "PONG", "PING");
     client_close(client);
+    client_close(hidden);
 }
 
 Test(tui_views, directives_change_and_change_back)
