@@ -45,11 +45,29 @@ static bool plan_repair_accepts_eviction(const struct repair *repair)
            (repair->lossy != NULL && slot_set_count(repair->lossy) == SLOT_COUNT);
 }
 
+static struct slot_set plan_repair_moved_slots(const struct plan *plan)
+{
+    struct slot_set slots = { { 0 } };
+    for (size_t i = 0; i < plan->step_count; i++)
+        for (unsigned b = 0; plan->steps[i].kind == PLAN_MOVE && b < SLOT_BITMAP_SIZE; b++)
+            slots.bits[b] |= plan->steps[i].slots->bits[b];
+    return slots;
+}
+
 void plan_repair_advise_on_eviction(const struct plan *plan, struct error *why)
 {
+    enum { LIST_MAX = 150 }; /* a list that is cut off would name other slots */
     struct error reason = *why;
-    error_set(why, "%.250s. Raise its maxmemory, or run slotctl fix %s --accept-loss evictions",
-        reason.text, plan->finding);
+    struct slot_set slots = plan_repair_moved_slots(plan);
+    struct buffer accepted = { 0 };
+    if (plan->replace) {
+        buffer_append_char(&accepted, ',');
+        format_ranges(&slots, 0, &accepted);
+    }
+    buffer_terminate(&accepted);
+    error_set(why, "%.250s. Raise its maxmemory, or run slotctl fix %s --accept-loss evictions%s",
+        reason.text, plan->finding, accepted.len > LIST_MAX ? ",SLOTS" : accepted.data);
+    buffer_free(&accepted);
 }
 
 /* Whether the plan's moves evict no keys, or the user accepts that. */
@@ -590,12 +608,14 @@ static bool plan_repair_make(const struct repair *repair)
             finding->advice[0] != '\0' ? finding->advice : "slotctl has no repair for this");
     bool made = plan_repairs[finding->repair].make(repair); /* may replace the whole plan */
     snprintf(plan->finding, sizeof plan->finding, "%s", finding->row->name);
+    bool agrees = made && plan->kind == PLAN_REPAIR && plan_repairs[finding->repair].agrees;
+    if (agrees)
+        plan->replace = plan_repair_accepts_all(repair);
     if (!made || !plan_repair_check_eviction(repair)) {
         plan_free(plan);
         return false;
     }
-    if (plan->kind == PLAN_REPAIR && plan_repairs[finding->repair].agrees) {
-        plan->replace = plan_repair_accepts_all(repair);
+    if (agrees) {
         plan_add_step(plan, PLAN_AGREE, PLAN_NO_NODE, PLAN_NO_NODE);
         plan_add_members(plan, repair->model, false); /* all must agree at the end */
     }
@@ -658,11 +678,8 @@ static void plan_repair_write_summary(const struct plan *plan, struct buffer *ou
 /* Repeats what the user has accepted for the plan's moves, and no more. */
 static void plan_repair_write_loss(const struct plan *plan, struct buffer *out)
 {
-    struct slot_set slots = { { 0 } };
+    struct slot_set slots = plan_repair_moved_slots(plan);
     bool may_evict = plan->eviction == PLAN_EVICTION_ACCEPTED;
-    for (size_t i = 0; i < plan->step_count; i++)
-        for (unsigned b = 0; plan->steps[i].kind == PLAN_MOVE && b < SLOT_BITMAP_SIZE; b++)
-            slots.bits[b] |= plan->steps[i].slots->bits[b];
     if (slot_set_is_empty(&slots) || !(may_evict || plan->replace))
         return;
     buffer_printf(out, " --accept-loss %s",

@@ -77,17 +77,24 @@ void step_move_log_conflicts(struct operation *operation)
             step_node_name(operation, move->target), move->conflicts, NAMES_LOGGED);
 }
 
+/* The plan of a repair may be a reshard, but `fix` has no --replace. */
+static const char *step_conflict_option(const struct plan *plan)
+{
+    if (plan->finding[0] == '\0')
+        return "--replace";
+    return plan->eviction == PLAN_EVICTION_ACCEPTED ? "--accept-loss evictions,SLOTS"
+                                                    : "--accept-loss SLOTS";
+}
+
 static void step_conflict_end(struct moving_slot *slot)
 {
     const struct operation *operation = slot->operation;
     char text[300], more[40] = "";
     if (slot->conflicts > NAMES_SHOWN)
         snprintf(more, sizeof more, " and %u more", slot->conflicts - NAMES_SHOWN);
-    snprintf(text, sizeof text, "%s has different values for %.*s%s; %s",
+    snprintf(text, sizeof text, "%s has different values for %.*s%s; %s overwrites them",
         step_node_name(operation, operation->move->target), (int)slot->conflict.len,
-        slot->conflict.data, more,
-        operation->plan.kind == PLAN_REPAIR ? "--accept-loss SLOTS overwrites them"
-                                            : "--replace overwrites them");
+        slot->conflict.data, more, step_conflict_option(&operation->plan));
     step_move_slot_give_up(slot, text);
 }
 

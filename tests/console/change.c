@@ -288,6 +288,8 @@ Test(console_change, existing_keys_are_overwritten_only_with_replace)
     cr_expect_eq(slotctl("-p %d check", cluster_first_port(cluster)), 5);
     cr_expect(slotctl_printed("open"), "%s", slotctl_output);
     cr_expect(slotctl_printed("fix slots-open"), "%s", slotctl_output);
+    cr_expect_eq(slotctl("-p %d fix slots-open --yes", cluster_first_port(cluster)), 1);
+    cr_expect(slotctl_printed("--accept-loss SLOTS overwrites them"), "%s", slotctl_output);
     node_expect(source, "source", "GET {x}:key");
     cr_expect_eq(slotctl("-p %d reshard --to %s --range %u --replace --yes",
                      cluster_first_port(cluster), node_id(target), slot),

@@ -259,8 +259,11 @@ Test(console_repairs, the_advice_to_accept_evictions_permits_no_overwriting)
     const struct finding *open = fake_cluster_finding(model, "slots-open");
     cr_assert_not_null(open);
     fill_target();
-    expect_plan_refused(plan_repair(model, open, open->slots, &plan, &error), &error,
+    expect_plan_refused(plan_repair(model, open, NULL, &plan, &error), &error,
         "slotctl fix slots-open --accept-loss evictions");
+    cr_expect_null(strstr(error.text, "evictions,"), "%s", error.text);
+    expect_plan_refused(plan_repair(model, open, open->slots, &plan, &error), &error,
+        "slotctl fix slots-open --accept-loss evictions,7");
     for (int overwrites = 0; overwrites < 2; overwrites++) {
         cr_assert(plan_repair_evicting(model, open, overwrites ? open->slots : NULL, &plan, &error),
             "%s", error.text);
