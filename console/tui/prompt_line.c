@@ -76,7 +76,7 @@ static void prompt_line_find_owner(struct prompt_line *line)
     const struct tui *tui = line->tui;
     struct bytes first = line->words.count > 0 ? line->words.items[0] : BYTES("");
     char *name = memory_copy_as_text(first.data, first.len);
-    bool capital = prompt_line_is_capital(first);
+    bool capital = prompt_line_is_capital(first) && !bytes_start_with(first, BYTES("-"));
     bool known = !capital && tui->commands != NULL && tui->commands->usage(name) != NULL;
     free(name);
     line->command = capital ? NULL : prompt_line_command(first);
@@ -296,7 +296,8 @@ static void prompt_line_run_redis(struct tui *tui, const struct words *words)
 }
 
 /* A name may be shortened if only one command begins with it. Until a node has listed its commands,
- * which an ACL may forbid, any other name may be one of them. */
+ * which an ACL may forbid, any other name may be one of them, except an option, which `exec`
+ * would take for its own. */
 static void prompt_line_run_short(struct tui *tui, struct prompt_line *line)
 {
     struct bytes name = line->words.items[0];
@@ -314,7 +315,8 @@ static void prompt_line_run_short(struct tui *tui, struct prompt_line *line)
         buffer_terminate(&text);
         prompt_line_run(tui, text.data);
         buffer_free(&text);
-    } else if (line->candidates.count == 0 && lacks_names && tui->database == 0) {
+    } else if (line->candidates.count == 0 && lacks_names && tui->database == 0 &&
+               !bytes_start_with(name, BYTES("-"))) {
         prompt_line_run_redis(tui, &line->words);
     } else {
         tui_show_message(tui, MODEL_BAD, "%s \"%.*s\"; ? lists all commands",

@@ -74,6 +74,10 @@ Test(tui_texts, commands_have_the_options_of_the_dashboard)
         100, 24, "", "%s -u redis://ann:word@127.0.0.1:%d", console_path(), node_port(node));
     terminal_wait(terminal, SHOW_MS, "16384");
     press(terminal, ":", ":");
+    enter(terminal, "--json ping", "there is no command \"--json\"");
+    terminal_press(terminal, ":");
+    enter(terminal, "-X ping", "there is no command \"-X\"");
+    terminal_press(terminal, ":");
     enter(terminal, "acl whoami", "done");
     terminal_wait(terminal, SHOW_MS, "\"ann\"");
     press(terminal, "Escape :", ":");
