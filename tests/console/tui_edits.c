@@ -191,7 +191,8 @@ static bool edit(struct bytes text)
             terminal_paste(terminal, text.data, text.len);
         press(terminal, "Enter", question);
     }
-    press(terminal, "Down Enter", " changed "); /* the question may say "unchanged" */
+    press_away(terminal, "Down Enter", question); /* which may say "unchanged" */
+    terminal_wait(terminal, SHOW_MS, "changed");
     return true;
 }
 
