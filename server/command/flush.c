@@ -183,6 +183,7 @@ static void flush_finish(struct call *call, struct flush *flush, bool lazily)
     flush->is_lazy = lazily;
     if (lazily)
         lazy_add_pending(flush->keys);
+    memory_usage_note(); /* the keys may have been allocated in this turn */
     thread_pool_run(0, flush_free_in_background, flush);
 }
 

@@ -63,6 +63,7 @@ static void lazy_queue_job(struct entry *entry, struct table table, struct tempo
     if (entry)
         chore->exempt = (ptrdiff_t)memory_usage_of_allocation(entry_memory(entry));
     memory_usage_exempt_old((size_t)chore->exempt);
+    memory_usage_note(); /* the value may have been allocated in this turn */
     pthread_mutex_lock(&mutex);
     if (!started) {
         pthread_t thread;

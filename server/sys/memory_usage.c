@@ -2,7 +2,10 @@
  *
  * A thread in a turn reports only between commands, so its temporary memory never gets into the
  * estimate that way. But the allocator's figure includes it. So whoever asks the allocator also
- * reads the counters of the threads that are in a turn, and subtracts what they have not reported. */
+ * reads the counters of the threads that are in a turn, and subtracts what they have not reported.
+ *
+ * The exception is a turn that hands values to another thread to be freed. It reports first, or the
+ * estimate would fall by memory that it has never included. */
 #include "server/sys/memory_usage.h"
 
 #include "common/memory.h"

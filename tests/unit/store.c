@@ -2,9 +2,11 @@
  * locks of several slots. */
 #include "server/store/store.h"
 
+#include "common/memory.h"
 #include "common/number.h"
 #include "server/store/lazy.h"
 #include "server/store/turn.h"
+#include "server/sys/memory_usage.h"
 #include "tests/support/wait.h"
 #include <pthread.h>
 #include <stdio.h>
@@ -157,6 +159,40 @@ Test(store, take_table_leaves_an_empty_slot)
     lazy_free_table(table);
     wait_until(10000, lazy_freed() == before + MANY && lazy_pending() == 0);
     remove_key(5);
+}
+
+static void *read_estimate(void *estimate)
+{
+    *(size_t *)estimate = memory_usage_estimate(SIZE_MAX);
+    return NULL;
+}
+
+static size_t estimate_of_another_thread(void)
+{
+    size_t estimate;
+    pthread_t thread;
+    cr_assert_eq(pthread_create(&thread, NULL, read_estimate, &estimate), 0);
+    pthread_join(thread, NULL);
+    return estimate;
+}
+
+Test(store, keys_that_a_turn_creates_and_frees_lazily_do_not_lower_the_memory_estimate)
+{
+    enum { ROUNDS = 30, TOLERANCE = 512 * 1024 };
+    void *ballast = memory_alloc(8 * TOLERANCE); /* the estimate cannot fall below 0 */
+    memory_usage_begin_turn();
+    size_t before = estimate_of_another_thread();
+    cr_assert_gt(before, TOLERANCE);
+    for (int round = 0; round < ROUNDS; round++) {
+        for (int i = 0; i < MANY; i++)
+            insert_key(i, ENTRY_NO_EXPIRY);
+        lazy_free_table(store_take_table(store, slot));
+    }
+    wait_until(10000, lazy_pending() == 0);
+    size_t after = estimate_of_another_thread();
+    memory_usage_end_turn();
+    free(ballast);
+    cr_expect_gt(after, before - TOLERANCE, "%zu bytes before, %zu after", before, after);
 }
 
 /* ---- Snapshots ---- */
