@@ -430,7 +430,7 @@ static bool evict_until_within_limit(struct executor *executor, size_t over)
         memory_usage_update_peak();
     for (unsigned count = 1; evict_excess() > 0 && freed < over; count++) {
         if (!evict_has_candidates(executor->store, policy))
-            return lazy_pending() > 0; /* memory is being freed in the background */
+            return lazy_may_make_room(over - freed);
         if (!evict_one(&evictor, executor, policy, &freed))
             break; /* slots were locked, or keys were used since: the next command tries again */
         if (count % CLOCK_EVERY == 0 && clock_monotonic_us() - start > limit)

@@ -22,6 +22,7 @@ static pthread_cond_t wanted = PTHREAD_COND_INITIALIZER;
 static struct lazy_job *first, **last = &first;
 static bool started;
 static size_t pending, freed;
+static size_t pending_entries, pending_entry_bytes; /* of the jobs that have an entry */
 
 static size_t lazy_entry_effort(const struct entry *entry)
 {
@@ -42,16 +43,20 @@ static void *lazy_run_thread(void *arg)
         if (!first)
             last = &first;
         pthread_mutex_unlock(&mutex);
-        size_t count = chore->entry ? 1 : chore->table.used;
-        if (chore->entry)
+        bool is_entry = chore->entry != NULL;
+        size_t count = is_entry ? 1 : chore->table.used, exempt = (size_t)chore->exempt;
+        if (is_entry)
             entry_free(chore->entry);
         else
             table_free(&chore->table);
         memory_usage_exempt(-chore->exempt);
         temporary_set(&chore->memory, 0);
         free(chore);
-        lazy_add_freed(count);
         pthread_mutex_lock(&mutex);
+        pending -= count;
+        freed += count;
+        pending_entries -= is_entry;
+        pending_entry_bytes -= exempt;
     }
     return NULL;
 }
@@ -72,6 +77,8 @@ static void lazy_queue_job(struct entry *entry, struct table table, struct tempo
             pthread_detach(thread);
     }
     pending += entry ? 1 : table.used;
+    pending_entries += entry != NULL;
+    pending_entry_bytes += (size_t)chore->exempt;
     *last = chore;
     last = &chore->next;
     pthread_cond_signal(&wanted);
@@ -144,6 +151,14 @@ size_t lazy_pending(void)
     size_t count = pending;
     pthread_mutex_unlock(&mutex);
     return count;
+}
+
+bool lazy_may_make_room(size_t bytes)
+{
+    pthread_mutex_lock(&mutex);
+    bool may = pending > pending_entries || bytes <= pending_entry_bytes;
+    pthread_mutex_unlock(&mutex);
+    return may;
 }
 
 void lazy_reset_freed(void)

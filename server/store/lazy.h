@@ -23,4 +23,8 @@ size_t lazy_pending(void);
 size_t lazy_freed(void);
 void lazy_reset_freed(void); /* CONFIG RESETSTAT */
 
+/* Whether what is still to be freed may make up for this excess over maxmemory. The size of tables
+ * is unknown. Entries are exempted already, but may be twice as large as estimated. */
+bool lazy_may_make_room(size_t bytes);
+
 #endif

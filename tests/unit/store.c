@@ -7,6 +7,7 @@
 #include "server/store/lazy.h"
 #include "server/store/turn.h"
 #include "server/sys/memory_usage.h"
+#include "server/type/list.h"
 #include "tests/support/wait.h"
 #include <pthread.h>
 #include <stdio.h>
@@ -193,6 +194,21 @@ Test(store, keys_that_a_turn_creates_and_frees_lazily_do_not_lower_the_memory_es
     memory_usage_end_turn();
     free(ballast);
     cr_expect_gt(after, before - TOLERANCE, "%zu bytes before, %zu after", before, after);
+}
+
+Test(store, a_value_that_is_being_freed_does_not_make_up_for_any_excess)
+{
+    struct list *list = list_create(1, 0);
+    for (int i = 0; i < MANY; i++)
+        list_push(list, LIST_TAIL, BYTES("x"));
+    lazy_free_entry(
+        entry_create_value(key_of(1), TYPE_LIST, ENCODING_QUICKLIST, list, ENTRY_NO_EXPIRY));
+    cr_expect_not(lazy_may_make_room(SIZE_MAX));
+    wait_until(10000, lazy_freed() == 1);
+    cr_expect_not(lazy_may_make_room(1));
+    lazy_add_pending(1); /* the key of a table, whose size is unknown */
+    cr_expect(lazy_may_make_room(SIZE_MAX));
+    lazy_add_freed(1);
 }
 
 /* ---- Snapshots ---- */
