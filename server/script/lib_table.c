@@ -125,13 +125,34 @@ static int lib_table_foreach(lua_State *L)
     return 0;
 }
 
+static int lib_table_foreachi(lua_State *L)
+{
+    luaL_checktype(L, 1, LUA_TTABLE);
+    luaL_checktype(L, 2, LUA_TFUNCTION);
+    int end = (int)lua_objlen(L, 1);
+    for (int64_t i = 1; i <= end; i++) {
+        vm_work(L, 8);
+        lua_pushvalue(L, 2);
+        lua_pushinteger(L, i);
+        lua_rawgeti(L, 1, (int)i);
+        lua_call(L, 2, 1);
+        if (!lua_isnil(L, -1))
+            return 1;
+        lua_pop(L, 1);
+    }
+    return 0;
+}
+
 /* ---- sort: quicksort with the median of three, which compares the same pairs as Lua's, so that a
  * function that contradicts itself gives the same order or error, too ---- */
 
-/* Whether the value at index a of the stack is less than the one at b. Both are negative. */
-static bool lib_table_is_less(lua_State *L, int a, int b)
+/* Whether the value at index a of the stack is less than the one at b. Both are negative.
+ * by_function: the order function is at index 2. */
+static inline bool lib_table_is_less(lua_State *L, bool by_function, int a, int b, size_t work)
 {
-    if (lua_isnil(L, 2))
+    if (work > 0)
+        vm_work(L, work);
+    if (!by_function)
         return lua_lessthan(L, a, b);
     lua_pushvalue(L, 2);
     lua_pushvalue(L, a - 1);
@@ -142,12 +163,26 @@ static bool lib_table_is_less(lua_State *L, int a, int b)
     return less;
 }
 
+/* The steps of one comparison with the value on top of the stack. 0: it is so quick that the steps
+ * of its range cover it, or it runs Lua code, which the hook interrupts. */
+static size_t lib_table_comparison_steps(lua_State *L, bool by_function)
+{
+    enum { SHORT_STRING = 64, CALL_STEPS = VM_WORK_STEPS / 64 };
+    if (by_function)
+        return lua_iscfunction(L, 2) ? CALL_STEPS : 0;
+    int type = lua_type(L, -1);
+    if (type != LUA_TSTRING)
+        return type == LUA_TNUMBER ? 0 : CALL_STEPS; /* __lt may be a C function */
+    size_t len = lua_objlen(L, -1);
+    return len > SHORT_STRING ? len / 4 : 0;
+}
+
 /* Exchanges t[low] and t[high] if t[high] is less. */
-static void lib_table_order(lua_State *L, int low, int high)
+static void lib_table_order(lua_State *L, bool by_function, int low, int high)
 {
     lua_rawgeti(L, 1, low);
     lua_rawgeti(L, 1, high);
-    if (lib_table_is_less(L, -1, -2)) {
+    if (lib_table_is_less(L, by_function, -1, -2, lib_table_comparison_steps(L, by_function))) {
         lua_rawseti(L, 1, low);
         lua_rawseti(L, 1, high);
     } else {
@@ -156,14 +191,15 @@ static void lib_table_order(lua_State *L, int low, int high)
 }
 
 /* Goes from t[at] in steps of +1 or -1 to the first element that isn't on this side of the pivot,
- * which is at `pivot` on the stack. Pushes that element and returns its index. */
-static int lib_table_pass(lua_State *L, int pivot, int at, int step, int limit)
+ * which is at `pivot` on the stack. Pushes that element and returns its index. Each comparison counts as `work` steps. */
+static int lib_table_pass(
+    lua_State *L, bool by_function, int pivot, int at, int step, int limit, size_t work)
 {
     for (;; at += step) {
         lua_rawgeti(L, 1, at);
         int distance = pivot - lua_gettop(L) - 1;
-        bool passes =
-            step > 0 ? lib_table_is_less(L, -1, distance) : lib_table_is_less(L, distance, -1);
+        bool passes = step > 0 ? lib_table_is_less(L, by_function, -1, distance, work)
+                               : lib_table_is_less(L, by_function, distance, -1, work);
         if (!passes)
             return at;
         if (step > 0 ? at > limit : at < limit)
@@ -173,13 +209,14 @@ static int lib_table_pass(lua_State *L, int pivot, int at, int step, int limit)
 }
 
 /* Puts what is less than t[high - 1] before it and the rest after it. Returns its new index. */
-static int lib_table_partition(lua_State *L, int low, int high)
+static int lib_table_partition(lua_State *L, bool by_function, int low, int high)
 {
     int up = low, down = high - 1, pivot = lua_gettop(L) + 1;
     lua_rawgeti(L, 1, high - 1);
+    size_t work = lib_table_comparison_steps(L, by_function);
     for (;;) {
-        up = lib_table_pass(L, pivot, up + 1, 1, high);
-        down = lib_table_pass(L, pivot, down - 1, -1, low);
+        up = lib_table_pass(L, by_function, pivot, up + 1, 1, high, work);
+        down = lib_table_pass(L, by_function, pivot, down - 1, -1, low, work);
         if (down < up)
             break;
         lua_rawseti(L, 1, up);
@@ -194,22 +231,22 @@ static int lib_table_partition(lua_State *L, int low, int high)
 }
 
 /* Recurses into the smaller part only, so that the recursion stays shallow. */
-static void lib_table_sort_range(lua_State *L, int low, int high)
+static void lib_table_sort_range(lua_State *L, bool by_function, int low, int high)
 {
     while (low < high) {
         vm_work(L, (size_t)(high - low) * 16);
-        lib_table_order(L, low, high);
+        lib_table_order(L, by_function, low, high);
         if (high - low == 1)
             return;
         int middle = low + (high - low) / 2;
         lua_rawgeti(L, 1, middle);
         lua_rawgeti(L, 1, low);
-        if (lib_table_is_less(L, -2, -1)) {
+        if (lib_table_is_less(L, by_function, -2, -1, lib_table_comparison_steps(L, by_function))) {
             lua_rawseti(L, 1, middle);
             lua_rawseti(L, 1, low);
         } else {
             lua_pop(L, 2);
-            lib_table_order(L, middle, high);
+            lib_table_order(L, by_function, middle, high);
         }
         if (high - low == 2)
             return;
@@ -217,12 +254,12 @@ static void lib_table_sort_range(lua_State *L, int low, int high)
         lua_rawgeti(L, 1, high - 1);
         lua_rawseti(L, 1, middle);
         lua_rawseti(L, 1, high - 1);
-        middle = lib_table_partition(L, low, high);
+        middle = lib_table_partition(L, by_function, low, high);
         if (middle - low < high - middle) {
-            lib_table_sort_range(L, low, middle - 1);
+            lib_table_sort_range(L, by_function, low, middle - 1);
             low = middle + 1;
         } else {
-            lib_table_sort_range(L, middle + 1, high);
+            lib_table_sort_range(L, by_function, middle + 1, high);
             high = middle - 1;
         }
     }
@@ -235,13 +272,14 @@ static int lib_table_sort(lua_State *L)
     if (!lua_isnoneornil(L, 2))
         luaL_checktype(L, 2, LUA_TFUNCTION);
     lua_settop(L, 2);
-    lib_table_sort_range(L, 1, (int)lua_objlen(L, 1));
+    lib_table_sort_range(L, !lua_isnil(L, 2), 1, (int)lua_objlen(L, 1));
     return 0;
 }
 
 static const luaL_Reg functions[] = { { "insert", lib_table_insert },
     { "remove", lib_table_remove }, { "concat", lib_table_concat }, { "maxn", lib_table_maxn },
-    { "foreach", lib_table_foreach }, { "sort", lib_table_sort }, { NULL, NULL } };
+    { "foreach", lib_table_foreach }, { "foreachi", lib_table_foreachi },
+    { "sort", lib_table_sort }, { NULL, NULL } };
 
 void lib_table_register(lua_State *L)
 {

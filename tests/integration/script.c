@@ -700,6 +700,9 @@ Test(script, long_library_calls_can_be_killed)
         "string.gsub(string.rep('a', 1000000), '[^b]*[^c]*[^d]*[^e]*f', '')",
         "for x in string.gmatch(string.rep('(', 1000000), '%b()') do end",
         "table.insert({}, -2^31, 'x')", "load(math.random)",
+        "local s = '' for i = 0, 29 do s = s .. '[' .. 2^i .. '] = 1,' end "
+        "table.foreachi(loadstring('return {' .. s .. '}')(), redis.debug)",
+        "local t, s = {}, string.rep('\\0', 200000) for i = 1, 50000 do t[i] = s end table.sort(t)",
         "loadstring(string.rep('x = 1 ', 10000000))",
         "xpcall(function() while true do end end, function() while true do end end)",
         "coroutine.wrap(function() while true do pcall(string.rep, 'x', 1000000) end end)()",

@@ -171,6 +171,7 @@ Test(lua_functions, tables, SHORTENED_TEST)
 {
     static const char *const calls[] = { "return unpack(t, %d, %d)", "return unpack(t, %d)",
         "return table.concat(t, ',', %d, %d)", "return table.concat(t, ',', %d)",
+        "return table.foreachi(t, function(i, v) if i == %d then return v end end)",
         "return table.remove(t, %d), t", "table.insert(t, %d, 'new') return t",
         "table.insert(t, %d) return t", "table.insert(t, %d, %d, 1)", "return table.remove(t), t",
         "return table.maxn(t)", "return string.rep(t[1], %d)",
