@@ -6,6 +6,7 @@
 #include "server/type/dict.h"
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 _Static_assert(sizeof(void *) == sizeof(struct json), "an entry stores the word as a pointer");
 
@@ -241,6 +242,22 @@ void json_release(struct json value)
     free(json_node(value));
 }
 
+/* The memory of the children whose text is longer than `large`. Each gets a part of the budget in
+ * proportion to its text, which is subtracted from *rest. */
+static size_t json_memory_of_large(struct json container, size_t large, size_t budget, size_t *rest)
+{
+    size_t bytes = 0;
+    for (size_t i = 0; i < json_count(container); i++) {
+        struct json child = *json_child(container, i);
+        size_t size = json_size(child);
+        if (size > large) {
+            bytes += json_memory(child, budget * size / json_size(container));
+            *rest -= size;
+        }
+    }
+    return bytes;
+}
+
 size_t json_memory(struct json value, size_t budget)
 {
     if (!json_refs(value))
@@ -253,22 +270,35 @@ size_t json_memory(struct json value, size_t budget)
     if (count == 0 || budget == 0)
         return own + (count ? size : 0);
     /* A few children that are measured well say more than many that are estimated. */
-    size_t samples = size / 2 <= budget || count <= 16 ? count : 16, bytes = 0, covered = 1;
-    samples = samples < budget ? samples : budget;
+    bool is_exact = size / 2 <= budget;
+    size_t samples = is_exact ? count : MIN(MIN(count, 16), budget);
+    size_t large = SIZE_MAX, rest = size, bytes = 0, covered = 1;
+    if (!is_exact && count <= budget) {
+        /* Samples would miss the few children that hold much of the text. Reading a size costs
+         * less than measuring a value. */
+        large = size / MAX(16, count / 4);
+        budget -= MAX(samples, count / 2);
+        own += json_memory_of_large(value, large, budget, &rest);
+        budget = budget * rest / size / samples;
+    } else if (!is_exact) {
+        budget = (budget - samples) / samples;
+    }
     for (size_t i = 0; i < samples; i++) {
         size_t position = i * count / samples;
         struct json child = *json_child(value, position);
-        bytes += json_memory(child, size / 2 <= budget ? budget : (budget - samples) / samples);
-        covered += json_size(child) + 1;
+        covered++;
+        if (json_size(child) <= large) {
+            bytes += json_memory(child, budget);
+            covered += json_size(child);
+        }
         if (json_tag(value) == JSON_TAG_OBJECT) {
             bytes += json_memory(*json_name(value, position), 0);
             covered += json_size(*json_name(value, position)) + 1;
         }
     }
     /* If the samples explain only a small part of the text, they have missed a large child. */
-    size_t explained = 2 * covered * count / samples;
-    explained = explained < size ? explained : size;
-    return own + bytes * explained / covered + (size - explained);
+    size_t explained = MIN(2 * covered * count / samples, rest);
+    return own + bytes * explained / covered + (rest - explained);
 }
 
 /* ---- The row of JSON in the table of types ---- */

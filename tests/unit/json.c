@@ -229,11 +229,18 @@ Test(json, frequent_names_are_shared_and_memory_is_estimated)
 
 Test(json, the_memory_estimate_includes_a_large_child_that_is_not_sampled)
 {
-    struct json array =
-        parse(repeat("[1,2,3,4,5,6,7,8,9,10,11,12,13,14,15,16,\"", "x", 100000, "\"]"));
-    size_t exact = json_memory(array, SIZE_MAX), estimate = json_memory(array, 1024);
-    cr_expect(estimate > exact * 9 / 10 && estimate < exact * 11 / 10, "%zu", estimate);
-    json_release(array);
+    const char *pairs = repeat("[", "[1],", 20000, "[1]]");
+    const char *texts[] = { repeat("[", "1,", 2000, repeat("\"", "x", 100000, "\"]")),
+        repeat("[", "1,", 17, scratch_printf("%s]", pairs)),
+        repeat("[", "\"a string of some length\",", 900, scratch_printf("%s]", pairs)),
+        repeat("", "[1,2,", 10, repeat(pairs, "]", 10, "")) };
+    for (size_t i = 0; i < sizeof(texts) / sizeof(*texts); i++) {
+        struct json array = parse(texts[i]);
+        size_t exact = json_memory(array, SIZE_MAX), estimate = json_memory(array, 1024);
+        cr_expect(estimate > exact * 9 / 10 && estimate < exact * 11 / 10, "%zu: %zu for %zu", i,
+            estimate, exact);
+        json_release(array);
+    }
 }
 
 Test(json, small_containers_stay_packed_until_they_grow)
