@@ -191,7 +191,8 @@ static void lib_table_order(lua_State *L, bool by_function, int low, int high)
 }
 
 /* Goes from t[at] in steps of +1 or -1 to the first element that isn't on this side of the pivot,
- * which is at `pivot` on the stack. Pushes that element and returns its index. Each comparison counts as `work` steps. */
+ * which is at `pivot` on the stack. Pushes that element and returns its index. Each comparison
+ * counts as `work` steps. */
 static int lib_table_pass(
     lua_State *L, bool by_function, int pivot, int at, int step, int limit, size_t work)
 {
