@@ -258,6 +258,21 @@ static size_t json_memory_of_large(struct json container, size_t large, size_t b
     return bytes;
 }
 
+/* With too small a budget, the largest of a few children stands for all. So the estimate reaches
+ * the leaves, which need much more memory than their text. */
+static size_t json_memory_by_one_child(struct json container)
+{
+    size_t count = json_count(container), size = json_size(container), samples = MIN(count, 4);
+    struct json largest = *json_child(container, count - 1);
+    for (size_t i = 0; i < samples; i++) {
+        struct json child = *json_child(container, i * count / samples);
+        if (json_size(child) > json_size(largest))
+            largest = child;
+    }
+    size_t covered = json_size(largest) + 1, explained = MIN(count * covered, size);
+    return json_memory(largest, 0) * explained / covered + (size - explained);
+}
+
 size_t json_memory(struct json value, size_t budget)
 {
     if (!json_refs(value))
@@ -267,11 +282,11 @@ size_t json_memory(struct json value, size_t budget)
     if (json_is_packed(value))
         return json_packed_bytes(value);
     size_t count = json_count(value), own = json_container_bytes(value), size = json_size(value);
-    if (count == 0 || budget == 0)
-        return own + (count ? size : 0);
+    if (count == 0 || budget < MIN(count, 16))
+        return own + (count ? json_memory_by_one_child(value) : 0);
     /* A few children that are measured well say more than many that are estimated. */
     bool is_exact = size / 2 <= budget;
-    size_t samples = is_exact ? count : MIN(MIN(count, 16), budget);
+    size_t samples = is_exact ? count : MIN(count, 16);
     size_t large = SIZE_MAX, rest = size, bytes = 0, covered = 1;
     if (!is_exact && count <= budget) {
         /* Samples would miss the few children that hold much of the text. Reading a size costs

@@ -243,6 +243,19 @@ Test(json, the_memory_estimate_includes_a_large_child_that_is_not_sampled)
     }
 }
 
+Test(json, the_memory_estimate_reaches_the_leaves_of_a_deep_tree)
+{
+    const char *text = "{\"id\":1}";
+    for (int level = 0; level < 7; level++)
+        text = repeat("{\"id\":1,\"children\":[", scratch_printf("%s,", text), 3,
+            scratch_printf("%s]}", text));
+    struct json tree = parse(text);
+    size_t exact = json_memory(tree, SIZE_MAX), estimate = json_memory(tree, 1024);
+    cr_expect(
+        estimate > exact * 8 / 10 && estimate < exact * 12 / 10, "%zu for %zu", estimate, exact);
+    json_release(tree);
+}
+
 Test(json, small_containers_stay_packed_until_they_grow)
 {
     const char *text = "{\"id\":1,\"description\":\"some long text\",\"tags\":[\"a\",\"b\"]}";
