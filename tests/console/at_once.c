@@ -100,10 +100,12 @@ static void run_at_once(struct cluster *cluster, const struct at_once *test, int
     setenv("C_ID", node_id(cluster->nodes[2]), 1);
     cr_expect_eq(shell_run(LIMIT_MS, &slotctl_output, "%s wait; cat at_once.*", line), 0);
     const char *report = slotctl_output;
-    if (test->may_refuse)
+    if (test->may_refuse) {
         slotctl("-p %d fix --yes", cluster_first_port(cluster));
-    else
+        report = scratch_printf("%s%s", report, slotctl_output);
+    } else {
         cr_expect_null(strstr(report, "exit 1"), "%s: %s", test->name, report);
+    }
     cr_expect_eq(cluster_count_wrong(cluster, "key:", KEYS), 0, "%s: %s", test->name, report);
     cr_expect_eq(cluster_count_keys(cluster), KEYS, "%s: %s", test->name, report);
     slotctl("-p %d check", cluster_first_port(cluster)); /* it may warn of a new primary */
