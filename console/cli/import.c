@@ -84,48 +84,110 @@ static void import_add_slotless(struct import *import, const struct model_view *
     for (size_t i = 0; i < view->line_count && import->source_count < IMPORT_SOURCES_MAX; i++) {
         const struct model_view_node *node = view->lines[i].node;
         if (node->range_count == 0 && node->address.ip[0] != '\0' &&
-            (node->flags & (NODE_PRIMARY | ABSENT)) == NODE_PRIMARY)
+            (node->flags & (NODE_PRIMARY | ABSENT)) == NODE_PRIMARY) {
+            import->ids[import->source_count] = node->id;
             import->sources[import->source_count++] = node->address;
+        }
     }
 }
 
-/* If a primary announces the address of another server, its keys would be left out unnoticed. The
- * ID comes from CLUSTER NODES, because some services deny CLUSTER MYID. */
-static void import_check_owner(struct import *import, size_t owner)
+static void import_add_owned(const struct model_view *view, struct slot_set *owned)
+{
+    for (size_t i = 0; i < view->line_count; i++) {
+        const struct model_view_node *node = view->lines[i].node;
+        for (size_t r = 0; r < node->range_count; r++)
+            slot_set_add_range(owned, node->ranges[r].first, node->ranges[r].last);
+    }
+}
+
+/* If a primary announces the address of another server, the wrong keys would be copied unnoticed.
+ * The ID comes from CLUSTER NODES, because some services deny CLUSTER MYID. Returns whether the
+ * server is that node, and if so, adds the slots that have an owner in its view to `owned`. */
+static bool import_check_source(struct import *import, size_t index, struct slot_set *owned)
 {
     struct bytes argv[] = { BYTES("CLUSTER"), BYTES("NODES") }, text;
     struct model_view view;
     struct error error;
     char address[ADDRESS_TEXT_MAX];
     bool same = false;
-    import_open_source(import, &import->sources[owner], 0);
+    import_open_source(import, &import->sources[index], 0);
     redisReply *reply = client_node_ask(import->source, argv, 2, 0, &error);
     if (reply == NULL) {
         import_keep_failure(import, error.text);
-        return;
+        return false;
     }
-    bool refused = reply_is_error(reply);
-    if (!refused && reply_text(reply, &text) && model_view_parse(text, &view, &error)) {
-        same = node_id_equal(&model_view_own(&view)->id, &import->owner_ids[owner]);
+    /* A single server is certainly not that node. After any other error, it may be. */
+    bool refused = reply_is_error(reply) && strstr(reply->str, "cluster support disabled") == NULL;
+    if (!reply_is_error(reply) && reply_text(reply, &text) &&
+        model_view_parse(text, &view, &error)) {
+        same = node_id_equal(&model_view_own(&view)->id, &import->ids[index]);
+        if (same)
+            import_add_owned(&view, owned);
         model_view_free(&view);
     }
     if (!same) {
-        address_format(address, &import->sources[owner]);
+        address_format(address, &import->sources[index]);
         error_set(&error,
             "its primary %.8s announces the address %s, but the server there %s%.200s",
-            import->owner_ids[owner].text, address,
+            import->ids[index].text, address,
             refused ? "refuses CLUSTER NODES: " : "is not that node; see slotctl check",
             refused ? reply->str : "");
-        import_keep_failure(import, error.text);
+        if (refused || index < import->owner_count)
+            import_keep_failure(import, error.text);
+        else
+            cli_announce(
+                import->cli, "skip a node of the source that has no slots: %s", error.text);
     }
     freeReplyObject(reply);
+    return same;
 }
 
-static void import_check_owners(struct import *import)
+/* `owned`: the slots that have an owner in the view of any primary. Who it is doesn't matter,
+ * because views differ for a moment after each move and failover. */
+static void import_check_coverage(struct import *import, const struct slot_set *owned)
 {
-    bool is_cluster = import->owners.len > 0;
-    for (size_t i = 0; is_cluster && i < import->owner_count && import->failure[0] == '\0'; i++)
-        import_check_owner(import, i);
+    struct slot_set missed = { 0 }, unowned = { 0 };
+    struct error error;
+    for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
+        if (!slot_set_has(&import->owned, slot))
+            slot_set_add(slot_set_has(owned, slot) ? &missed : &unowned, slot);
+    bool refuse = !slot_set_is_empty(&missed);
+    if (!refuse && slot_set_is_empty(&unowned))
+        return;
+    struct buffer ranges = { 0 };
+    format_ranges(refuse ? &missed : &unowned, 10, &ranges);
+    buffer_terminate(&ranges);
+    if (refuse) {
+        error_set(&error,
+            "its nodes disagree on whether these slots have an owner, so keys could be left out: "
+            "%.150s; see slotctl check",
+            ranges.data);
+        import_keep_failure(import, error.text);
+    } else {
+        cli_announce(import->cli,
+            "these slots have no owner in the source, so their keys may be missing: %s",
+            ranges.data);
+    }
+    buffer_free(&ranges);
+}
+
+void import_check_sources(struct import *import)
+{
+    struct slot_set owned = { 0 };
+    size_t kept = 0;
+    if (import->owners.len == 0) /* a single server */
+        return;
+    for (size_t i = 0; i < import->source_count; i++) {
+        if (import->failure[0] == '\0' && !import_check_source(import, i, &owned) &&
+            i >= import->owner_count)
+            continue;
+        import->ids[kept] = import->ids[i];
+        import->sources[kept++] = import->sources[i];
+    }
+    import->source_count = kept;
+    import_open_source(import, &import->sources[0], 0); /* not one that was skipped */
+    if (import->failure[0] == '\0')
+        import_check_coverage(import, &owned);
 }
 
 /* If the source is a node of a cluster, all its primaries are sources. */
@@ -138,6 +200,8 @@ void import_find_primaries(struct import *import)
     import->owners.len = 0;
     if (reply != NULL && reply_text(reply, &text) && model_view_parse(text, &view, &error)) {
         size_t count = 0;
+        import->owned = (struct slot_set){ 0 };
+        import_add_owned(&view, &import->owned);
         for (size_t i = 0; i < view.line_count && count < IMPORT_SOURCES_MAX; i++) {
             const struct model_view_node *node = view.lines[i].node;
             import->own |= model_find_id(import->cli->model, &node->id) != MODEL_NOBODY;
@@ -146,7 +210,7 @@ void import_find_primaries(struct import *import)
                     node->ranges[r].last);
             if (node->range_count == 0)
                 continue;
-            import->owner_ids[count] = node->id;
+            import->ids[count] = node->id;
             import->sources[count++] =
                 node->address.ip[0] != '\0' ? node->address : import->sources[0];
         }
@@ -295,7 +359,7 @@ static int import_connect(struct import *import)
         import_check_single(import);
     import_check_version(import);
     import_read_functions(import);
-    import_check_owners(import);
+    import_check_sources(import);
     return import->failure[0] == '\0' && import_count_keys(import)
                ? CLI_DONE
                : cli_fail(import->cli, CLI_NO_CONNECTION, "the source: %s", import->failure);
@@ -527,7 +591,7 @@ static bool import_has_moved(struct import *import)
     bool moved = import->moving || import->outdated;
     import->moving = import->outdated = false;
     if (moved)
-        import_check_owners(import);
+        import_check_sources(import);
     return moved;
 }
 

@@ -28,14 +28,15 @@ struct import {
     struct cli *cli;
     struct client *client; /* of the source */
     struct address sources[IMPORT_SOURCES_MAX];
-    size_t owner_count;                           /* the first sources, which have slots */
-    struct node_id owner_ids[IMPORT_SOURCES_MAX]; /* of those, if the source is a cluster */
+    size_t owner_count;                     /* the first sources, which have slots */
+    struct node_id ids[IMPORT_SOURCES_MAX]; /* of all sources, if the source is a cluster */
     size_t source_count;
-    struct buffer owners; /* owned; text: which of them has which slots */
-    struct cli reader;    /* its client is that of the source, for redirects */
-    bool moving;          /* keys have moved from the node that named them */
-    unsigned elsewhere;   /* how many keys another node had */
-    bool outdated;        /* the owners have changed since the start: copy everything again */
+    struct buffer owners;  /* owned; text: which of them has which slots */
+    struct slot_set owned; /* the slots that any of them has */
+    struct cli reader;     /* its client is that of the source, for redirects */
+    bool moving;           /* keys have moved from the node that named them */
+    unsigned elsewhere;    /* how many keys another node had */
+    bool outdated;         /* the owners have changed since the start: copy everything again */
     struct cli_databases databases;
     struct cli_database from;   /* that is being read */
     struct client_node *source; /* that is being read; belongs to `reader` */
@@ -63,6 +64,10 @@ struct import {
 void import_keep_failure(struct import *import, const char *failure);
 /* Asks the source which of its nodes have slots now, and updates import->sources. */
 void import_find_primaries(struct import *import);
+/* Call this between import_find_primaries and a scan. It removes the sources without slots whose
+ * address leads to another server. It fails if that of a source with slots does, or if a primary
+ * knows an owner for a slot that is not in import->owned. */
+void import_check_sources(struct import *import);
 /* Chooses the node of the source, and its database, from which the next keys are read. */
 void import_open_source(struct import *import, const struct address *address, unsigned database);
 /* Replaces import->codes by the function libraries that the source has now. */

@@ -283,6 +283,7 @@ static void follow_repeat_slots(struct import_follow *follow, struct cli_keys *k
         if (slot_set_has(keys->only, slot) && slot_set_has(&follow->deleted, slot))
             import_keep_failure(import, "a replica has taken over in this cluster, and may still "
                                         "have keys that were deleted");
+    import_check_sources(import);
     import_copy_sources(import, keys);
     if (import->outdated)
         import_keep_failure(import, "slots of the source are moving: some keys may be missing");

@@ -618,3 +618,44 @@ Test(console_nodes, import_refuses_a_primary_whose_address_leads_to_another_serv
         cr_expect(slotctl_printed("is not that node"), "%s", slotctl_output);
     }
 }
+
+Test(console_nodes, import_skips_a_primary_without_slots_whose_address_leads_to_another_server)
+{
+    struct cluster *from = cluster_start(1, 0, "cluster-announce-ip 127.0.0.1\n");
+    struct node *to = node_start_owner(""), *added = cluster_add_node(from, NULL);
+    struct node *others[] = { node_start_owner(""), node_start_program("redis-server", "") };
+    cluster_meet_node(from, added);
+    cluster_wait_ok(from, 30000);
+    node_expect(from->nodes[0], "OK", "SET own x");
+    for (size_t i = 0; i < sizeof others / sizeof *others; i++) {
+        int port = node_port(others[i]);
+        node_expect(others[i], "OK", "SET foreign x");
+        node_expect(added, "OK", "CONFIG SET cluster-announce-port %d", port);
+        const char *own = scratch_printf("%s 127.0.0.1:%d@", node_id(added), port);
+        wait_until(20000, strstr(node_text(added, "CLUSTER NODES"), own) != NULL);
+        cr_expect_eq(slotctl("-p %d --yes import %s", node_port(to), node_address(added)), 0, "%s",
+            slotctl_output);
+        cr_expect(slotctl_printed("is not that node"), "%s", slotctl_output);
+        cr_expect_eq(node_integer(to, "EXISTS own"), 1);
+        cr_expect_eq(node_integer(to, "EXISTS foreign"), 0);
+    }
+}
+
+/* CLUSTER DELSLOTS changes only the view of the node that executes it. */
+Test(console_nodes, import_notices_slots_without_an_owner)
+{
+    struct cluster *from = cluster_start(2, 0, "cluster-require-full-coverage no\n");
+    struct node *to = node_start_owner(""), *first = from->nodes[0];
+    const char *import =
+        scratch_printf("-p %d --yes import %s", node_port(to), node_address(first));
+    node_expect(first, "OK", "CLUSTER DELSLOTS 5 6");
+    cr_expect_eq(slotctl("%s", import), 3, "%s", slotctl_output);
+    cr_expect(slotctl_printed("keys could be left out: 5-6"), "%s", slotctl_output);
+
+    node_expect(to, "OK", "CONFIG SET cluster-require-full-coverage no");
+    node_expect(to, "OK", "CLUSTER DELSLOTS 5 6");
+    cr_expect_eq(
+        slotctl("-p %d --yes import %s", node_port(node_start_owner("")), node_address(to)), 0,
+        "%s", slotctl_output);
+    cr_expect(slotctl_printed("their keys may be missing: 5-6"), "%s", slotctl_output);
+}
