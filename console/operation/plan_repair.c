@@ -100,12 +100,29 @@ static struct plan_step *plan_repair_add_keys(
     return step;
 }
 
-/* A node imports slots that no node is migrating: the keys that it has go back to the owner. */
+/* Tells a node that the finding's slots belong to `owner`. It keeps their keys. */
+static struct plan_step *plan_repair_add_give_up(const struct repair *repair, int from, int owner)
+{
+    struct plan *plan = repair->plan;
+    int node = plan_add_node(plan, repair->model, from);
+    struct plan_step *step =
+        plan_add_step(plan, PLAN_GIVE_UP, node, plan_add_node(plan, repair->model, owner));
+    step->slots = memory_copy(repair->finding->slots, sizeof *repair->finding->slots);
+    step->keys = model_node_count_strays(repair->model->nodes[from], step->slots);
+    step->bytes = -1;
+    return step;
+}
+
+/* A node imports slots that no node is migrating: the keys that it has go back to the owner. If
+ * Redis has missed a failover of the owner, it refuses MIGRATE until it knows the new owner of all
+ * these slots. */
 static bool plan_repair_return_keys(const struct repair *repair, int from, int owner)
 {
     if (model_node_is_lost(repair->model->nodes[from]))
         return error_set(
             repair->error, "%s doesn't answer", finding_node_name(repair->model, from).text);
+    if (!repair->model->nodes[from]->says_ok)
+        plan_repair_add_give_up(repair, from, owner);
     plan_repair_add_keys(repair, owner, from, repair->finding->slots);
     return true;
 }
@@ -454,12 +471,7 @@ static bool plan_repair_second_owner(const struct repair *repair)
         return error_set(repair->error, "one of the two nodes is gone");
     if (model_node_is_lost(model->nodes[to]))
         return error_set(repair->error, "%s doesn't answer", finding_node_name(model, to).text);
-    int node = plan_add_node(plan, model, from);
-    struct plan_step *step =
-        plan_add_step(plan, PLAN_GIVE_UP, node, plan_add_node(plan, model, to));
-    step->slots = memory_copy(finding->slots, sizeof *finding->slots);
-    int64_t keys = step->keys = model_node_count_strays(model->nodes[from], finding->slots);
-    step->bytes = -1;
+    int64_t keys = plan_repair_add_give_up(repair, from, to)->keys;
     plan->replace = plan_repair_accepts_all(repair);
     if (!plan_repair_can_move_keys(model->nodes[from], model->nodes[to])) {
         plan_note(plan,
@@ -469,7 +481,7 @@ static bool plan_repair_second_owner(const struct repair *repair)
             finding->name);
         return true;
     }
-    step = plan_repair_add_keys(repair, to, from, finding->slots);
+    struct plan_step *step = plan_repair_add_keys(repair, to, from, finding->slots);
     step->keys = keys;
     step->bytes = -1;
     struct error why;
@@ -694,8 +706,8 @@ static void plan_repair_write_command(const struct plan *plan, struct buffer *ou
 {
     bool gives_up = plan->step_count > 0 && plan->steps[0].kind == PLAN_GIVE_UP;
     buffer_printf(out, "fix %s%s", plan->finding, gives_up ? " keys-elsewhere" : "");
-    if (gives_up ||
-        strcmp(plan->finding, "keys-elsewhere") == 0) /* a slot whose keys move is open */
+    bool moves_keys = gives_up || strcmp(plan->finding, "keys-elsewhere") == 0;
+    if (moves_keys && strcmp(plan->finding, "slots-open") != 0) /* their slots are open */
         buffer_append_text(out, " slots-open");
     plan_repair_write_loss(plan, out);
 }

@@ -299,14 +299,18 @@ Test(console_fix, unknown_findings_are_refused)
  * sees a slot that nobody serves, and refuses all commands. */
 static void importing_node_hears_of_a_takeover(void)
 {
-    enum { SLOT = 16000 };
+    enum { SLOT = 15495 }; /* of the key a */
     struct cluster *cluster = cluster_start(3, 1, "");
     struct node *importer = cluster->nodes[0], *owner = cluster->nodes[2];
     struct node *heir = cluster_replica_of(cluster, owner);
     int port = node_port(importer);
     slotctl_wait_clean(cluster);
-    node_expect(importer, "OK", "CLUSTER SETSLOT %d IMPORTING %s", SLOT, node_id(owner));
-    node_expect(owner, "OK", "CLUSTER SETSLOT %d MIGRATING %s", SLOT, node_id(importer));
+    for (int slot = SLOT; slot < SLOT + 20; slot++) { /* more than are moved at once */
+        node_expect(importer, "OK", "CLUSTER SETSLOT %d IMPORTING %s", slot, node_id(owner));
+        node_expect(owner, "OK", "CLUSTER SETSLOT %d MIGRATING %s", slot, node_id(importer));
+    }
+    node_expect(importer, "OK", "ASKING");
+    node_expect(importer, "OK", "SET a moved");
     node_kill(owner);
     wait_until(30000, node_has_role(heir, "master"));
     wait_until(20000, strstr(node_text(cluster->nodes[1], "CLUSTER INFO"), "cluster_state:ok"));
@@ -320,6 +324,7 @@ static void importing_node_hears_of_a_takeover(void)
     slotctl("-p %d fix --yes", port); /* a node is down, and stays down */
     cr_expect_eq(slotctl("-p %d wait ok --timeout 20", port), 0, "%s", slotctl_output);
     node_expect(importer, "cluster_state:ok*", "CLUSTER INFO");
+    node_expect(cluster_owner_of_key(cluster, "a"), "moved", "GET a");
 }
 
 TEST_BOTH(console_fix, importing_node_hears_of_a_takeover)
