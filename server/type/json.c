@@ -258,19 +258,30 @@ static size_t json_memory_of_large(struct json container, size_t large, size_t b
     return bytes;
 }
 
-/* With too small a budget, the largest of a few children stands for all. So the estimate reaches
- * the leaves, which need much more memory than their text. */
+/* With too small a budget, the largest array or object among the samples stands for the others. So
+ * the estimate reaches the leaves, which need much more memory than their text. */
 static size_t json_memory_by_one_child(struct json container)
 {
-    size_t count = json_count(container), size = json_size(container), samples = MIN(count, 4);
-    struct json largest = *json_child(container, count - 1);
+    size_t count = json_count(container), size = json_size(container), samples = MIN(count, 16);
+    size_t bytes = 0, covered = 0, nested = 0, largest_size = 0;
+    struct json largest = container;
     for (size_t i = 0; i < samples; i++) {
         struct json child = *json_child(container, i * count / samples);
-        if (json_size(child) > json_size(largest))
+        covered += json_size(child) + 1;
+        if (!json_is_container(child)) {
+            bytes += json_memory(child, 0);
+            continue;
+        }
+        nested += json_size(child);
+        if (json_size(child) > largest_size) {
             largest = child;
+            largest_size = json_size(child);
+        }
     }
-    size_t covered = json_size(largest) + 1, explained = MIN(count * covered, size);
-    return json_memory(largest, 0) * explained / covered + (size - explained);
+    if (largest_size > 0)
+        bytes += json_memory(largest, 0) * nested / largest_size;
+    size_t explained = MIN(covered * count / samples, size);
+    return bytes * explained / covered + (size - explained);
 }
 
 size_t json_memory(struct json value, size_t budget)

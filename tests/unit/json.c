@@ -256,6 +256,19 @@ Test(json, the_memory_estimate_reaches_the_leaves_of_a_deep_tree)
     json_release(tree);
 }
 
+Test(json, the_memory_estimate_tells_strings_from_arrays_beside_them)
+{
+    const char *text = scratch_printf("[0,0,0,%s,%s0]", repeat("[", "[1,2],", 100, "0]"),
+        repeat("", repeat("\"", "x", 500, "\","), 5, ""));
+    for (int level = 0; level < 2; level++)
+        text = repeat("[", scratch_printf("%s,", text), 20, "0]");
+    struct json rows = parse(text);
+    size_t exact = json_memory(rows, SIZE_MAX), estimate = json_memory(rows, 1024);
+    cr_expect(
+        estimate > exact * 8 / 10 && estimate < exact * 12 / 10, "%zu for %zu", estimate, exact);
+    json_release(rows);
+}
+
 Test(json, small_containers_stay_packed_until_they_grow)
 {
     const char *text = "{\"id\":1,\"description\":\"some long text\",\"tags\":[\"a\",\"b\"]}";
