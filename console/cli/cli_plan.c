@@ -262,8 +262,8 @@ static bool cli_plan_check_eviction(struct cli *cli, const struct plan *plan)
         plan_repair_advise_on_eviction(plan, &why);
     cli_fail(cli, CLI_PROBLEM, "the plan was not run: %s%s", why.text,
         refused ? ""
-                : ". Raise its maxmemory, or confirm the plan without --yes; reshard and rebalance "
-                  "also take --accept-loss");
+                : ". Raise its maxmemory, or omit --yes and confirm the plan at the prompt; reshard "
+                  "and rebalance also have --accept-loss");
     return false;
 }
 

@@ -389,7 +389,7 @@ const struct cli_command fix_command = {
         "for a second on each busy primary.\n"
         "fix can be interrupted and run again.",
     .options = { [FIX_ACCEPT_LOSS] = { "--accept-loss", "SLOTS|all",
-                     "slots whose keys may be lost: 0-99,200, all, or evictions" } },
+                     "allow key loss in these slots (0-99,200), in all, or only by eviction (evictions)" } },
     .examples = { { "slotctl -p 7001 fix --dry-run", "Shows what would be done." },
         { "slotctl -p 7001 fix slots-open --yes", "Finishes moves that were interrupted." } },
     .completion = "@findings",

@@ -30,7 +30,7 @@ struct client_node {
     int64_t certificate_end;    /* seconds since 1970; 0: none */
     struct event *timer;
     int64_t timer_at;  /* when the timer fires; 0: not set */
-    bool was_extended; /* the time limits, when the timer last fired */
+    bool was_extended; /* the timer's last run was late, and extended the time limits */
     int64_t pause_until, connect_until;
     unsigned failures;            /* of connections, since the last READY */
     struct request_list queue;    /* in order: first those that were sent */

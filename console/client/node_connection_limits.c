@@ -8,7 +8,7 @@
 
 enum {
     LATE_MS = 250,   /* a timer that fires this late shows that slotctl itself was not running */
-    GRACE_MS = 1000, /* that requests get afterwards, at most */
+    GRACE_MS = 1000, /* the most extra time that a request gets after that */
 };
 
 void node_set_timer(struct client_node *node, int64_t at)

@@ -232,7 +232,7 @@ void plan_update_figures(struct plan *plan, const struct model *model);
 /* Whether a node would evict keys, because the estimated size of those that it receives doesn't fit
  * below its maxmemory. If so, `why` names the node and the sizes. */
 bool plan_would_evict(const struct plan *plan, const struct model *model, struct error *why);
-/* Adds to that `why` how to avoid the evictions of a repair, or to accept them and nothing else. */
+/* Appends advice to the `why` of plan_would_evict: how to avoid or accept a repair's evictions. */
 void plan_repair_advise_on_eviction(const struct plan *plan, struct error *why);
 
 /* --- Showing plans --- */
