@@ -30,6 +30,22 @@ static void save_cancel(struct call *call)
         reply_error(call->reply, "Background saving is currently not in progress or scheduled");
 }
 
+static void save_started(void *async_reply)
+{
+    struct buffer resp = { 0 };
+    buffer_append_text(&resp, "+Background saving started\r\n");
+    async_reply_send(async_reply, resp);
+}
+
+/* The reply waits for the moment of the snapshot, so that the file has no later write. */
+static void save_start(struct call *call)
+{
+    struct error error;
+    struct async_reply *async_reply = async_reply_begin(call);
+    if (!rdb_save_begin_background(save_started, async_reply, &error))
+        async_reply_send_result(async_reply, &error);
+}
+
 static void save_bgsave(struct call *call)
 {
     struct error error;
@@ -38,10 +54,12 @@ static void save_bgsave(struct call *call)
         save_cancel(call);
     else if (call->argc > 1 && !schedule)
         call_error_syntax(call);
+    else if (!call->in_exec && async_reply_is_possible(call) && !rdb_save_must_wait())
+        save_start(call);
     else if (!rdb_save_begin(schedule, NULL, NULL, &error))
         reply_error(call->reply, "%s", error.text);
     else
-        reply_simple(call->reply, "Background saving started");
+        reply_simple(call->reply, "Background saving scheduled");
 }
 
 static void save_lastsave(struct call *call)

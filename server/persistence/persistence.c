@@ -334,9 +334,7 @@ static void persistence_info(struct buffer *out)
     buffer_printf(out, "current_save_keys_processed:%llu\r\n",
         progress.running ? (unsigned long long)progress.keys_done : 0ULL);
     buffer_printf(out, "current_save_keys_total:%llu\r\n",
-        (unsigned long long)(progress.running ? progress.keys_total
-                             : saves.saving   ? progress.keys_now
-                                              : 0));
+        progress.running ? (unsigned long long)progress.keys_total : 0ULL);
     buffer_printf(out, "rdb_changes_since_last_save:%llu\r\n", (unsigned long long)saves.changes);
     buffer_printf(out, "rdb_bgsave_in_progress:%d\r\n",
         saves.saving || (progress.running && !progress.aof_base)); /* also for a replica */

@@ -18,6 +18,8 @@
 
 enum { RETRY_SECONDS = 5 /* after a save that failed */ };
 
+#define ALREADY_SAVING "ERR Background save already in progress"
+
 static struct snapshotter *snapshotter; /* set by rdb_save_open, constant afterwards */
 
 /* The functions to call with the result of a save. */
@@ -35,6 +37,8 @@ static struct {
     const struct snapshot_target *target; /* of the running save */
     bool cancelled;                       /* the running save was cancelled: not a failure */
     bool is_awaited;                      /* a caller is waiting for the running save */
+    void (*begun)(void *context);         /* to call when its snapshot begins, or NULL */
+    void *begun_context;
     bool last_cancelled, last_ok;
     int64_t last_save, last_try, started; /* Unix seconds */
     int64_t last_seconds;                 /* -1: none yet */
@@ -94,12 +98,21 @@ struct rdb_save_figures rdb_save_figures(void)
 
 /* ---- A save ---- */
 
+/* mutex is held. */
+static void rdb_save_report_begin(void)
+{
+    if (state.begun)
+        state.begun(state.begun_context);
+    state.begun = NULL;
+}
+
 static bool rdb_save_begins(void *context, struct error *error)
 {
     bool loading = condition_all() & CONDITION_LOADING;
     pthread_mutex_lock(&mutex);
     state.started_changes = rdb_save_count_changes();
     state.cancelled = state.cancelled || loading;
+    rdb_save_report_begin();
     pthread_mutex_unlock(&mutex);
     return !loading || error_set(error, "the data is being loaded");
 }
@@ -164,6 +177,7 @@ static void rdb_save_record_result(const struct error *error, bool is_awaited)
     state.saving = again;
     state.is_awaited = waiting != NULL;
     rdb_save_update_condition();
+    rdb_save_report_begin();
     pthread_mutex_unlock(&mutex);
     rdb_save_log_result(error, is_awaited);
     if (again)
@@ -221,9 +235,31 @@ bool rdb_save_begin(bool schedule, rdb_save_done_fn *done, void *context, struct
     state.saving = true;
     pthread_mutex_unlock(&mutex);
     if (busy)
-        return schedule || error_set(error, "ERR Background save already in progress");
+        return schedule || error_set(error, ALREADY_SAVING);
     rdb_save_start(save);
     return true;
+}
+
+bool rdb_save_begin_background(void (*begun)(void *context), void *context, struct error *error)
+{
+    pthread_mutex_lock(&mutex);
+    bool busy = state.saving;
+    if (!busy) {
+        state.saving = true;
+        state.is_awaited = false;
+        state.begun = begun;
+        state.begun_context = context;
+    }
+    pthread_mutex_unlock(&mutex);
+    if (busy)
+        return error_set(error, ALREADY_SAVING);
+    rdb_save_start(NULL);
+    return true;
+}
+
+bool rdb_save_must_wait(void)
+{
+    return rdb_save_figures().saving || snapshotter_is_running(snapshotter);
 }
 
 bool rdb_save_after_flush(rdb_save_done_fn *done, void *context)

@@ -22,6 +22,12 @@ typedef void rdb_save_done_fn(void *context, const struct error *error);
  * Redis's error. A failure makes the server refuse writes only if done is NULL; otherwise it is
  * reported to done. */
 bool rdb_save_begin(bool schedule, rdb_save_done_fn *done, void *context, struct error *error);
+/* BGSAVE: the same without `schedule` and `done`. Unless it returns false, begun is called once, in
+ * any thread: when later writes can no longer get into the file, or the save has failed before
+ * that. It must not block. */
+bool rdb_save_begin_background(void (*begun)(void *context), void *context, struct error *error);
+/* Whether a new save would have to wait for the end of another snapshot. */
+bool rdb_save_must_wait(void);
 /* After FLUSHALL: cancels a running save. Where save points are set, it writes a new file, so that
  * the keys do not come back at the next start, and calls done. False: none are set. */
 bool rdb_save_after_flush(rdb_save_done_fn *done, void *context);

@@ -360,14 +360,6 @@ bool snapshotter_is_running(const struct snapshotter *snapshotter)
     return atomic_load(&snapshotter->running);
 }
 
-static uint64_t snapshotter_count_keys(const struct store *store)
-{
-    uint64_t total = 0;
-    for (unsigned i = 0; i < store_databases(store); i++)
-        total += (uint64_t)store_key_count(store, i);
-    return total;
-}
-
 struct snapshot_progress snapshotter_progress(struct snapshotter *snapshotter)
 {
     struct walk *walk = &snapshotter->walk;
@@ -383,7 +375,6 @@ struct snapshot_progress snapshotter_progress(struct snapshotter *snapshotter)
         .stopped_us = atomic_load(&snapshotter->stopped_us),
         .keys_total = atomic_load(&walk->keys_total),
         .keys_done = atomic_load(&walk->keys_done),
-        .keys_now = snapshotter_count_keys(walk->store),
         .copied = atomic_load(&walk->copied),
     };
 }

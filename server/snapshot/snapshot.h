@@ -89,7 +89,6 @@ struct snapshot_progress {
     int64_t stopped_us;  /* how long all turns were stopped for the last one */
     uint64_t keys_total; /* keys in the snapshot */
     uint64_t keys_done;  /* of these, written so far */
-    uint64_t keys_now;   /* keys in the store: those of a snapshot that is about to begin */
     uint64_t copied;     /* bytes of old values that writers had to copy for it */
 };
 struct snapshot_progress snapshotter_progress(struct snapshotter *snapshotter);

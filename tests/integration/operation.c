@@ -588,7 +588,21 @@ Test(operation, the_log_tells_how_saves_end)
     wait_until(20000, node_log_has(node, lines[3]));
 }
 
-/* Programs look once after BGSAVE to learn how much there is to save. */
+/* Operators save just before a risky change. */
+Test(operation, bgsave_saves_no_write_that_follows_it)
+{
+    struct node *node = node_start("save \"\"\n");
+    struct client *client = node_client(node);
+    client_expect(client, "OK", "SET key v");
+    cr_assert(client_queue(client, "BGSAVE") && client_queue(client, "DEL key"));
+    client_expect_next(client, "Background saving started");
+    client_expect_next(client, "1");
+    wait_until(10000, node_info_is(node, "rdb_bgsave_in_progress", "0"));
+    node_kill(node);
+    node_restart(node);
+    node_expect(node, "v", "GET key");
+}
+
 Test(operation, bgsave_cancel_keeps_the_old_file_and_is_no_failure)
 {
     const char *none = "-ERR Background saving is currently not in progress or scheduled";
@@ -598,13 +612,15 @@ Test(operation, bgsave_cancel_keeps_the_old_file_and_is_no_failure)
     node_expect(node, "(nil)", "EVAL %s 0", "for i = 1, 10000 do redis.call('set', i, i) end");
     node_expect(node, "OK", "CONFIG SET rdb-key-save-delay 20000");
     struct client *client = node_client(node);
+    client_expect(client, "Background saving started", "BGSAVE");
+    client_expect(client, "Background saving scheduled", "BGSAVE SCHEDULE");
+    client_expect(client, "Background saving cancelled", "BGSAVE CANCEL");
+    wait_until(10000, node_info_is(node, "rdb_bgsave_in_progress", "0"));
     /* In one turn, so that the save is cancelled while its snapshot waits to begin. */
-    cr_assert(client_queue(client, "BGSAVE") && client_queue(client, "BGSAVE SCHEDULE") &&
-              client_queue(client, "DEBUG SLEEP 0.02") && client_queue(client, "BGSAVE CANCEL"));
-    client_expect_next(client, "Background saving started");
-    client_expect_next(client, "Background saving started");
-    client_expect_next(client, "OK");
-    client_expect_next(client, "Background saving cancelled");
+    client_expect(client, "OK", "MULTI");
+    client_expect(client, "QUEUED", "BGSAVE");
+    client_expect(client, "QUEUED", "BGSAVE CANCEL");
+    client_expect(client, "[Background saving scheduled, Background saving cancelled]", "EXEC");
     wait_until(10000, node_info_is(node, "rdb_bgsave_in_progress", "0"));
     cr_expect(node_info_is(node, "rdb_last_bgsave_status", "ok"));
     cr_expect_eq(node_info_number(node, "rdb_saves"), 1);
@@ -619,6 +635,7 @@ Test(operation, bgsave_cancel_keeps_the_old_file_and_is_no_failure)
     node_expect(node, "0", "DBSIZE");
 }
 
+/* Programs look once after BGSAVE to learn how much there is to save. */
 Test(operation, info_shows_the_keys_of_a_save_at_once)
 {
     struct node *node = node_start("cluster-enabled no\nenable-debug-command yes\n");

@@ -312,13 +312,15 @@ Test(script, snapshot_waits_for_a_script_that_has_written)
     struct client *busy = send_script(
         node, "redis.call('incr',KEYS[1]) " UNTIL_GO "return redis.call('incr',KEYS[1])", "key");
     wait_until(10000, is_busy(node, "key"));
-    node_expect(node, "Background saving started", "BGSAVE");
-    struct client *clients[CONNECTIONS];
+    struct client *saver = client_open(node_port(node)), *clients[CONNECTIONS];
+    cr_assert(client_queue(saver, "BGSAVE") && client_flush(saver));
+    wait_until(10000, node_info_is(node, "rdb_bgsave_in_progress", "1"));
     open_clients(node, clients);
     for (int i = 0; i < CONNECTIONS; i++)
         client_expect(clients[i], "OK", "SET other v");
     let_go(node);
     check_reply(busy, "2");
+    check_reply(saver, "Background saving started");
     wait_until(20000, node_info_is(node, "rdb_bgsave_in_progress", "0"));
     node_kill(node);
     node_restart(node);

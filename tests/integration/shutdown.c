@@ -107,9 +107,9 @@ Test(shutdown, does_not_wait_for_a_script_that_begins_in_the_last_turn)
     struct client *first = begin_script(node, ""), *next = client_open(node_port(node));
     cr_assert(client_queue(next, "EVAL_RO %s 1 k", "while true do end") && client_flush(next));
     node_wait_blocked(node, 1);
-    node_expect(node, "Background saving started", "BGSAVE");
-    wait_until(10000, node_info_number(node, "current_save_keys_total") > 0);
-    struct client *killer = client_open(node_port(node));
+    struct client *saver = client_open(node_port(node)), *killer = client_open(node_port(node));
+    cr_assert(client_queue(saver, "BGSAVE") && client_flush(saver));
+    wait_until(10000, node_info_is(node, "rdb_bgsave_in_progress", "1"));
     kill(node_pid(node), SIGTERM);
     wait_until(10000, node_log_has(node, "Shutting down"));
     client_queue(killer, "SCRIPT KILL");
@@ -118,6 +118,7 @@ Test(shutdown, does_not_wait_for_a_script_that_begins_in_the_last_turn)
     client_flush(killer);
     node_wait_exit(node, 20000);
     client_close(killer);
+    client_close(saver);
     client_close(next);
     client_close(first);
 }
