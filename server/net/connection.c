@@ -18,6 +18,7 @@
 #include "server/request/suspension.h"
 #include "server/stats/client_memory.h"
 #include "server/sys/clock.h"
+#include <poll.h>
 #include <stdlib.h>
 
 static void connection_on_readable(evutil_socket_t fd, short what, void *arg);
@@ -31,6 +32,31 @@ static void connection_list_add(
     *listed = true;
     MEMORY_RESERVE(list->items, list->capacity, list->count + 1);
     list->items[list->count++] = connection;
+}
+
+static void connection_on_probe(evutil_socket_t fd, short what, void *arg)
+{
+    struct connection *connection = arg;
+    if (poll(&(struct pollfd){ .fd = connection->transport.fd, .events = POLLRDHUP }, 1, 0) > 0)
+        connection_close(connection);
+}
+
+/* A connection that is not read is probed for a disconnect instead. libevent's EV_CLOSED can't do
+ * that: it is not triggered by a reset. */
+static void connection_watch_input(struct connection *connection, bool reading)
+{
+    enum { PROBE_US = 20 * 1000 };
+    struct event *event = &connection->readable;
+    struct event_base *base = connection->worker->base;
+    connection->reading = reading;
+    if (reading) {
+        event_assign(event, base, connection->transport.fd, EV_READ | EV_PERSIST,
+            connection_on_readable, connection);
+        event_add(event, NULL);
+    } else {
+        event_assign(event, base, -1, EV_PERSIST, connection_on_probe, connection);
+        event_add(event, &(struct timeval){ 0, PROBE_US });
+    }
 }
 
 /* tls-auth-clients-user. Of several URIs, the first one that names an enabled user counts. A client
@@ -75,11 +101,9 @@ struct connection *connection_create(struct worker *worker, struct transport tra
     snprintf(session->peer, sizeof(session->peer), "%s", peer);
     snprintf(session->local, sizeof(session->local), "%s", local);
 
-    event_assign(&connection->readable, worker->base, transport.fd, EV_READ | EV_PERSIST,
-        connection_on_readable, connection);
     event_assign(&connection->writable, worker->base, transport.fd, EV_WRITE,
         connection_on_writable, connection);
-    connection_set_reading(connection, true);
+    connection_watch_input(connection, true);
 
     connection->next = worker->connections;
     connection->previous = &worker->connections;
@@ -100,11 +124,8 @@ void connection_set_reading(struct connection *connection, bool on)
 {
     if (connection->reading == on)
         return;
-    connection->reading = on;
-    if (on)
-        event_add(&connection->readable, NULL);
-    else
-        event_del(&connection->readable);
+    event_del(&connection->readable);
+    connection_watch_input(connection, on);
 }
 
 /* ---- The worker's lists ---- */
@@ -196,7 +217,7 @@ void connection_close(struct connection *connection)
     if (connection->closing)
         return;
     connection->closing = true;
-    connection_set_reading(connection, false);
+    event_del(&connection->readable);
     if (connection->writing)
         event_del(&connection->writable);
     struct worker *worker = connection->worker;

@@ -34,7 +34,7 @@ struct connection {
     struct session session;
     struct worker *worker;
     struct transport transport;
-    bool reading;        /* the readable event is on */
+    bool reading;        /* `readable` waits for input; otherwise it is a timer */
     bool writing;        /* the writable event is on: the socket was full */
     bool waiting;        /* its next request could not run yet and will be tried again */
     bool waits_to_block; /* while `waiting`: that request is a blocking command, such as BLPOP */
@@ -65,6 +65,7 @@ struct connection *connection_create(struct worker *worker, struct transport tra
 /* Stops using the connection; it is closed and freed at the end of the worker's turn. */
 void connection_close(struct connection *connection);
 
+/* Stops or resumes reading from an open connection. A disconnect is noticed in either case. */
 void connection_set_reading(struct connection *connection, bool on);
 /* Adds the connection to a list of its worker: it has requests to run, or replies to send. */
 void connection_want_run(struct connection *connection);

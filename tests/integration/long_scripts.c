@@ -152,6 +152,20 @@ Test(long_scripts, clients_leave_everything_at_once)
     client_close(own);
 }
 
+/* The node stops reading when 1 MB is waiting. */
+Test(long_scripts, a_client_leaves_although_it_is_not_read)
+{
+    struct node *node = node_start("busy-reply-threshold 60000\n");
+    struct client *holder = hold_key(node, "key"), *leaving = open_client(node);
+    cr_assert(client_queue(leaving, "SET key first"));
+    send(leaving, "SET key %s", scratch_printf("%0*d", 1024 * 1024 + 1024, 0));
+    node_wait_blocked(node, 1);
+    client_close(leaving);
+    wait_until(10000, node_info_number(node, "connected_clients") == 2);
+    let_go(node, holder);
+    node_expect(node, "0", "EXISTS key");
+}
+
 /* Half of them are served by the other worker, and some run scripts themselves. */
 Test(long_scripts, a_slot_is_given_in_the_order_of_asking)
 {
