@@ -19,6 +19,13 @@ enum {
     HOOK_MEMORY = 16 * 1024 * 1024,
 };
 
+/* Spare blocks of each size. They would hide errors from a sanitizer. */
+#ifdef SLOTD_SANITIZE
+static const size_t SPARE_MAX = 0;
+#else
+static const size_t SPARE_MAX = 512;
+#endif
+
 static atomic_size_t memory[VM_KINDS];
 
 size_t vm_memory(enum vm_kind kind)
@@ -53,13 +60,15 @@ static void *vm_resize_large(struct vm *vm, void *old, size_t old_size, size_t s
     return now;
 }
 
-static void *vm_allocate(void *arg, void *old, size_t old_size, size_t size)
+__attribute__((noinline)) static void *vm_resize(
+    struct vm *vm, void *old, size_t old_size, size_t size)
 {
-    struct vm *vm = arg;
     void *now = NULL;
     if (size > LARGE)
         return vm_resize_large(vm, old, old_size, size);
     if (size > 0) {
+        if (SPARE_MAX > 0) /* it may be reused for any size of its class */
+            size = memory_usage_of_allocation(size);
         now = old ? realloc(old, size) : malloc(size); /* jemalloc's malloc is much faster */
         if (!now)
             return NULL; /* Lua then raises "not enough memory" */
@@ -71,6 +80,40 @@ static void *vm_allocate(void *arg, void *old, size_t old_size, size_t size)
     if (vm->uncounted > UNCOUNTED_MAX || vm->uncounted < -UNCOUNTED_MAX)
         vm_count_memory(vm);
     return now;
+}
+
+/* Short scripts spend a tenth of their time on allocating their arguments and results. So small
+ * blocks that the collector frees are kept for reuse, and remain counted as Lua's memory. */
+static void *vm_allocate(void *arg, void *old, size_t old_size, size_t size)
+{
+    struct vm *vm = arg;
+    size_t index = ((old ? old_size : size) - 1) / VM_SPARE_STEP;
+    if (index >= VM_SPARE_CLASSES)
+        return old || size > 0 ? vm_resize(vm, old, old_size, size) : NULL;
+    struct vm_spare_blocks *spare = &vm->spare[index];
+    if (!old && spare->first) {
+        void **block = spare->first;
+        spare->first = *block;
+        spare->count--;
+        return block;
+    }
+    if (size == 0 && spare->count < SPARE_MAX) {
+        *(void **)old = spare->first;
+        spare->first = old;
+        spare->count++;
+        return NULL;
+    }
+    return vm_resize(vm, old, old_size, size);
+}
+
+static void vm_free_spare_blocks(struct vm *vm)
+{
+    for (size_t index = 0; index < VM_SPARE_CLASSES; index++) {
+        for (void **block = vm->spare[index].first, **next; block; block = next) {
+            next = *block;
+            vm_resize(vm, block, (index + 1) * VM_SPARE_STEP, 0);
+        }
+    }
 }
 
 /* ---- Errors ---- */
@@ -420,6 +463,7 @@ void vm_destroy(struct vm *vm)
 {
     lua_gc(vm->L, LUA_GCCOLLECT, 0); /* ends a collection that has begun: lua_close can't */
     lua_close(vm->L);
+    vm_free_spare_blocks(vm);
     vm_count_memory(vm);
     buffer_free(&vm->json_text);
     free(vm);

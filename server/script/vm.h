@@ -21,6 +21,13 @@ struct vm_recent_script {
     uint64_t note;
 };
 
+/* Free blocks of one size, linked through their first bytes. */
+struct vm_spare_blocks {
+    void *first;
+    size_t count;
+};
+enum { VM_SPARE_STEP = 16 /* bytes */, VM_SPARE_CLASSES = 6 };
+
 struct vm {
     lua_State *L;
     lua_State *running; /* L, or the coroutine that runs now */
@@ -43,6 +50,7 @@ struct vm {
     uint64_t generation;       /* of the script cache or the libraries that this state has loaded */
     struct buffer json_text;   /* belongs to the library cjson, and all its instances */
     void *libraries;           /* belongs to libraries.c */
+    struct vm_spare_blocks spare[VM_SPARE_CLASSES];
     struct vm_recent_script recent[16]; /* belongs to script_cache.c */
 };
 
