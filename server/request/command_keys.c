@@ -96,9 +96,31 @@ struct key_search {
     bool routed;                 /* also KEY_NOT_KEY */
 };
 
+/* Most commands have one specification, with a fixed beginning: MGET, MSET, EVAL. */
+static bool command_keys_are_simple(const struct key_spec *spec, int argc)
+{
+    return spec && spec->begin == KEY_BEGIN_INDEX && !spec[1].begin && spec->index < argc &&
+           !(spec->flags & KEY_NOT_KEY) && spec->limit <= 1;
+}
+
+static int command_keys_list_simple(
+    const struct key_spec *spec, const struct bytes *argv, int argc, int *positions, int max)
+{
+    int64_t first, last = command_keys_last(spec, argv, argc, spec->index, &first);
+    if (last < 0 || last >= argc)
+        return -1;
+    int count = 0, step = spec->step > 0 ? spec->step : 1;
+    for (int64_t i = first; i <= last; i += step, count++)
+        if (count < max)
+            positions[count] = (int)i;
+    return count;
+}
+
 static int command_keys_list_all(
     const struct key_search *search, const struct bytes *argv, int argc, int *positions, int max)
 {
+    if (command_keys_are_simple(search->command->keys, argc))
+        return command_keys_list_simple(search->command->keys, argv, argc, positions, max);
     int count = 0, option_begin = 0;
     const struct key_spec *option =
         command_keys_find_option(search->command, argv, argc, &option_begin);
