@@ -170,8 +170,8 @@ static bool fix_leave_unplanned(struct fix *fix, const struct finding *finding, 
 {
     struct plan plan;
     struct error ignored;
-    if (finding->slots == NULL ||
-        !plan_repair(fix->cli->model, finding, finding->slots, &plan, &ignored))
+    if (finding->slots == NULL || !plan_repair(fix->cli->model, finding,
+                                      &(struct plan_loss){ finding->slots }, &plan, &ignored))
         return fix_leave(fix, finding, why);
     plan_free(&plan);
     struct buffer text = { 0 };
@@ -207,10 +207,8 @@ static bool fix_repair(struct fix *fix, const struct finding *finding, int *code
     struct error error;
     if (fix_has_reported(fix, finding, "repaired"))
         return fix_leave(fix, finding, "it persists after the repair");
-    bool planned = fix->may_evict
-                       ? plan_repair_evicting(cli->model, finding, &fix->lossy, &plan, &error)
-                       : plan_repair(cli->model, finding, &fix->lossy, &plan, &error);
-    if (!planned)
+    struct plan_loss accepted = { &fix->lossy, fix->may_evict };
+    if (!plan_repair(cli->model, finding, &accepted, &plan, &error))
         return fix_leave_unplanned(fix, finding, error.text);
     if (fix_must_be_named(fix, &plan)) {
         plan_free(&plan);
@@ -389,7 +387,8 @@ const struct cli_command fix_command = {
         "for a second on each busy primary.\n"
         "fix can be interrupted and run again.",
     .options = { [FIX_ACCEPT_LOSS] = { "--accept-loss", "SLOTS|all",
-                     "allow key loss in these slots (0-99,200), in all, or only by eviction (evictions)" } },
+                     "allow key loss in these slots (0-99,200), in all, or only by eviction "
+                     "(evictions)" } },
     .examples = { { "slotctl -p 7001 fix --dry-run", "Shows what would be done." },
         { "slotctl -p 7001 fix slots-open --yes", "Finishes moves that were interrupted." } },
     .completion = "@findings",

@@ -210,18 +210,20 @@ enum { PLAN_PORT_OFFSET = 1000 }; /* where none is given */
 bool plan_tls(const struct model *model, const struct plan_tls_node *nodes, size_t count, bool on,
     int port_offset, struct plan *plan, struct error *error);
 
-/* Repairs what the finding says; `lossy` are slots whose keys may be lost in doing so, and NULL is
- * an empty set. Where keys of other slots could get lost, the error names them. Keys must have been
- * counted everywhere before (key_count.h). */
+/* The loss that the user accepts for a repair. */
+struct plan_loss {
+    const struct slot_set *slots; /* whose keys may be lost or overwritten; NULL: none */
+    /* The targets of moves may evict keys, which can be of any slot. Implied if `slots` has all. */
+    bool evictions;
+};
+/* Repairs what the finding says. accepted: NULL if no loss is. Where other keys could get lost, the
+ * error names them. Keys must have been counted everywhere before (key_count.h). */
 bool plan_repair(const struct model *model, const struct finding *finding,
-    const struct slot_set *lossy, struct plan *plan, struct error *error);
-/* Does the same, but the targets of its moves may also evict keys, which can be of any slot. */
-bool plan_repair_evicting(const struct model *model, const struct finding *finding,
-    const struct slot_set *lossy, struct plan *plan, struct error *error);
+    const struct plan_loss *accepted, struct plan *plan, struct error *error);
 
 /* Whether there will be such a plan, as far as that is known before keys are counted. */
 bool plan_repair_is_possible(const struct model *model, const struct finding *finding,
-    const struct slot_set *lossy, struct error *error);
+    const struct plan_loss *accepted, struct error *error);
 
 /* Whether the plan depends on which nodes have keys of slots that they don't own. */
 bool plan_repair_needs_keys(const struct finding *finding);

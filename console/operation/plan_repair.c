@@ -28,7 +28,7 @@ static bool plan_repair_has_all(const struct repair *repair, const struct slot_s
 /* Whether the user accepts that keys of all slots of the finding may be lost. */
 static bool plan_repair_accepts_all(const struct repair *repair)
 {
-    return plan_repair_has_all(repair, repair->lossy);
+    return plan_repair_has_all(repair, repair->accepted.slots);
 }
 
 /* The same. If not, the error says what would be lost: `why`. */
@@ -41,8 +41,8 @@ static bool plan_repair_may_lose(const struct repair *repair, const char *why)
 /* A node may evict keys of any slot, not only of those that move. */
 static bool plan_repair_accepts_eviction(const struct repair *repair)
 {
-    return repair->may_evict ||
-           (repair->lossy != NULL && slot_set_count(repair->lossy) == SLOT_COUNT);
+    return repair->accepted.evictions ||
+           (repair->accepted.slots != NULL && slot_set_count(repair->accepted.slots) == SLOT_COUNT);
 }
 
 static struct slot_set plan_repair_moved_slots(const struct plan *plan)
@@ -501,7 +501,7 @@ static bool plan_repair_has_second_owner(const struct repair *repair)
     const struct model *model = repair->model;
     for (unsigned s = 0; s < SLOT_COUNT; s++) {
         int second = model->slots[s].second_owner;
-        bool may_lose = repair->lossy != NULL && slot_set_has(repair->lossy, s);
+        bool may_lose = repair->accepted.slots != NULL && slot_set_has(repair->accepted.slots, s);
         if (second != MODEL_NOBODY && !may_lose) {
             error_set(repair->error,
                 "%s would delete its keys in slots that it claims but %s owns: repair "
@@ -634,25 +634,22 @@ static bool plan_repair_make(const struct repair *repair)
     return true;
 }
 
-bool plan_repair(const struct model *model, const struct finding *finding,
-    const struct slot_set *lossy, struct plan *plan, struct error *error)
-{
-    struct repair repair = { model, finding, lossy, false, plan, error, false };
-    return plan_repair_make(&repair);
-}
+static const struct plan_loss plan_repair_no_loss = { 0 };
 
-bool plan_repair_evicting(const struct model *model, const struct finding *finding,
-    const struct slot_set *lossy, struct plan *plan, struct error *error)
+bool plan_repair(const struct model *model, const struct finding *finding,
+    const struct plan_loss *accepted, struct plan *plan, struct error *error)
 {
-    struct repair repair = { model, finding, lossy, false, plan, error, true };
+    struct repair repair = { model, finding, accepted != NULL ? *accepted : plan_repair_no_loss,
+        false, plan, error };
     return plan_repair_make(&repair);
 }
 
 bool plan_repair_is_possible(const struct model *model, const struct finding *finding,
-    const struct slot_set *lossy, struct error *error)
+    const struct plan_loss *accepted, struct error *error)
 {
     struct plan plan;
-    struct repair repair = { model, finding, lossy, true, &plan, error, false };
+    struct repair repair = { model, finding, accepted != NULL ? *accepted : plan_repair_no_loss,
+        true, &plan, error };
     if (!plan_repair_make(&repair))
         return false;
     plan_free(&plan);

@@ -8,11 +8,10 @@
 struct repair {
     const struct model *model;
     const struct finding *finding;
-    const struct slot_set *lossy;
+    struct plan_loss accepted;
     bool uncounted; /* keys are counted only if the user wants the repair */
     struct plan *plan;
     struct error *error;
-    bool may_evict; /* although `lossy` doesn't have all slots */
 };
 
 /* --- commands to the finding's node --- */

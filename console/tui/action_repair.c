@@ -68,7 +68,8 @@ static bool action_plan_repair(
     const struct finding *finding = action_find_again(tui->model, request);
     if (finding == NULL)
         return error_set(error, "the problem has been resolved");
-    return plan_repair(tui->model, finding, request->lossy ? &request->slots : NULL, plan, error);
+    struct plan_loss accepted = { request->lossy ? &request->slots : NULL };
+    return plan_repair(tui->model, finding, &accepted, plan, error);
 }
 
 /* Opens the view that shows more about the problem: its slots, or the keys of its node. */
@@ -196,7 +197,7 @@ static void action_add_answers(struct choice_dialog *dialog, const struct model 
         action_add_places(dialog, model, finding);
     action_add_removal(dialog, model, finding);
     if (finding->repair != REPAIR_NONE && !safe &&
-        plan_repair_is_possible(model, finding, finding->slots, &ignored))
+        plan_repair_is_possible(model, finding, &(struct plan_loss){ finding->slots }, &ignored))
         choice_dialog_add_row(dialog, REPAIR_WITH_LOSS, -1, "Repair it and accept the loss");
 }
 

@@ -210,7 +210,8 @@ Test(console_recovery, a_replica_without_data_takes_over_only_if_the_loss_is_acc
     cr_expect(strstr(error.text, "7005 has 0 of 5,461 keys") != NULL, "%s", error.text);
     cr_expect_not(plan_repair(model, finding, NULL, &plan, &error));
     cr_expect(strstr(error.text, "7005 has 0 of 5,461 keys") != NULL, "%s", error.text);
-    cr_assert(plan_repair(model, finding, finding->slots, &plan, &error), "%s", error.text);
+    cr_assert(plan_repair(model, finding, &(struct plan_loss){ finding->slots }, &plan, &error),
+        "%s", error.text);
     cr_expect(plan.loses_keys);
     plan_free(&plan);
 }
@@ -500,7 +501,8 @@ Test(console_recovery, a_takeover_past_a_replica_with_more_keys_needs_consent)
             model, replica, PLAN_FAILOVER_TAKEOVER, RECOVERY_OLD_COPY, &plan, &error));
         cr_expect(plan.steps[0].accepts_loss);
         plan_free(&plan);
-        cr_assert(plan_repair(model, finding, finding->slots, &plan, &error), "%s", error.text);
+        cr_assert(plan_repair(model, finding, &(struct plan_loss){ finding->slots }, &plan, &error),
+            "%s", error.text);
         cr_expect(plan.steps[0].accepts_loss);
         plan_free(&plan);
     }

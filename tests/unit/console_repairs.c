@@ -231,9 +231,11 @@ Test(console_repairs, slots_move_to_a_node_that_would_evict_only_if_that_is_acce
     for (size_t r = 0; r < sizeof rows / sizeof *rows; r++) {
         setting_keep(&small->settings, BYTES("maxmemory-policy"), bytes_of(rows[r].policy));
         busy->figures.expires = rows[r].expires;
-        cr_expect_neq(plan_repair_is_possible(model, hot, &busy->slots, &error), rows[r].evicts,
-            "row %zu", r);
-        cr_assert(plan_repair(model, hot, &all, &plan, &error), "%s", error.text);
+        cr_expect_neq(
+            plan_repair_is_possible(model, hot, &(struct plan_loss){ &busy->slots }, &error),
+            rows[r].evicts, "row %zu", r);
+        cr_assert(
+            plan_repair(model, hot, &(struct plan_loss){ &all }, &plan, &error), "%s", error.text);
         cr_expect_eq(plan.loses_keys, rows[r].evicts, "row %zu", r);
         plan_free(&plan);
     }
@@ -262,11 +264,11 @@ Test(console_repairs, the_advice_to_accept_evictions_permits_no_overwriting)
     expect_plan_refused(plan_repair(model, open, NULL, &plan, &error), &error,
         "slotctl fix slots-open --accept-loss evictions");
     cr_expect_null(strstr(error.text, "evictions,"), "%s", error.text);
-    expect_plan_refused(plan_repair(model, open, open->slots, &plan, &error), &error,
-        "slotctl fix slots-open --accept-loss evictions,7");
+    expect_plan_refused(plan_repair(model, open, &(struct plan_loss){ open->slots }, &plan, &error),
+        &error, "slotctl fix slots-open --accept-loss evictions,7");
     for (int overwrites = 0; overwrites < 2; overwrites++) {
-        cr_assert(plan_repair_evicting(model, open, overwrites ? open->slots : NULL, &plan, &error),
-            "%s", error.text);
+        struct plan_loss accepted = { overwrites ? open->slots : NULL, .evictions = true };
+        cr_assert(plan_repair(model, open, &accepted, &plan, &error), "%s", error.text);
         expect_plan_command(&plan, "reshard --to %s --range 7%s --accept-loss", fake_cluster_id(2),
             overwrites ? " --replace" : "");
         plan_free(&plan);
@@ -295,9 +297,8 @@ Test(console_repairs, a_resumed_repair_accepts_the_same_loss)
         "fix slots-open --accept-loss evictions", "fix slots-open --accept-loss evictions,7" };
     json_t *abouts[4];
     for (int i = 0; i < 4; i++) {
-        const struct slot_set *lossy = i % 2 == 1 ? open->slots : NULL;
-        cr_assert((i < 2 ? plan_repair : plan_repair_evicting)(model, open, lossy, &plan, &error),
-            "%s", error.text);
+        struct plan_loss accepted = { i % 2 == 1 ? open->slots : NULL, .evictions = i >= 2 };
+        cr_assert(plan_repair(model, open, &accepted, &plan, &error), "%s", error.text);
         cr_expect_str_eq(first_command(&plan, "continue"), commands[i]);
         abouts[i] = operation_about_plan(&plan);
         cr_expect(operation_about_repeats(abouts[i], abouts[0]), "%s", commands[i]);
@@ -381,7 +382,8 @@ Test(console_repairs, give_up_the_slots_of_a_lost_primary_only_if_that_is_accept
                                    "append-only file): no other node has its keys");
     cr_assert_not(plan_repair(model, lost, NULL, &plan, &error));
     cr_expect(strstr(error.text, "start it again first") != NULL, "%s", error.text);
-    cr_assert(plan_repair(model, lost, lost->slots, &plan, &error), "%s", error.text);
+    cr_assert(plan_repair(model, lost, &(struct plan_loss){ lost->slots }, &plan, &error), "%s",
+        error.text);
     cr_expect_eq(plan.steps[0].kind, PLAN_CLAIM);
     plan_free(&plan);
 }
@@ -454,7 +456,8 @@ Test(console_repairs, nothing_is_done_that_lets_a_second_owner_delete_its_keys)
         other.repair = i == 0 ? REPAIR_EPOCH : REPAIR_MEET;
         cr_expect_not(plan_repair(model, &other, NULL, &plan, &error));
         cr_expect(strstr(error.text, "slots-claimed-twice first") != NULL, "%s", error.text);
-        cr_assert(plan_repair(model, &other, twice->slots, &plan, &error), "%s", error.text);
+        cr_assert(plan_repair(model, &other, &(struct plan_loss){ twice->slots }, &plan, &error),
+            "%s", error.text);
         plan_free(&plan);
     }
 }
