@@ -115,6 +115,9 @@ struct plan {
     int port_offset;  /* of PLAN_TLS: a new TLS port is this much higher than the plain one */
     int64_t seconds;  /* estimated duration; -1: not known */
     char notes[1024]; /* what one should know before confirming; lines that end with '\n' */
+    struct {
+        size_t start, end;
+    } memory_notes; /* the bytes of `notes` that are about nodes without room */
 };
 
 void plan_free(struct plan *plan); /* leaves it zeroed */

@@ -270,9 +270,6 @@ static int64_t plan_build_step_bytes(const struct plan_step *step, const struct 
     return known ? from->dataset / from->keys * step->keys : 1;
 }
 
-/* Every note about a node without room contains this, and no other note does. */
-static const char plan_build_no_room[] = "left below its maxmemory";
-
 enum plan_room { PLAN_HAS_ROOM, PLAN_REJECTS, PLAN_EVICTS };
 
 /* What a node of the plan does with the keys that it receives. Sets `why` unless it has room. */
@@ -302,8 +299,9 @@ static enum plan_room plan_build_find_room(
     bool evicts =
         finding_why_no_eviction(node).text[0] == '\0' ||
         (expiring && strcmp(node->settings.values[SETTING_MAXMEMORY_POLICY], "noeviction") != 0);
-    error_set(why, "%s will receive about %s, but has only %s %s: %s", plan->nodes[target].name,
-        format_bytes(&size, arriving), format_bytes(&room, left > 0 ? left : 0), plan_build_no_room,
+    error_set(why, "%s will receive about %s, but has only %s left below its maxmemory: %s",
+        plan->nodes[target].name, format_bytes(&size, arriving),
+        format_bytes(&room, left > 0 ? left : 0),
         evicts ? "it will evict keys, which are lost"
                : "it will reject keys, and the move will stop");
     return evicts ? PLAN_EVICTS : PLAN_REJECTS;
@@ -317,22 +315,12 @@ bool plan_would_evict(const struct plan *plan, const struct model *model, struct
     return false;
 }
 
-static void plan_build_remove_notes(struct plan *plan, const char *part)
-{
-    for (char *line = plan->notes; *line != '\0';) {
-        char *next = line + strcspn(line, "\n");
-        next += *next == '\n';
-        if (memmem(line, (size_t)(next - line), part, strlen(part)) != NULL)
-            memmove(line, next, strlen(next) + 1);
-        else
-            line = next;
-    }
-}
-
 void plan_note_memory(struct plan *plan, const struct model *model)
 {
     struct error why;
-    plan_build_remove_notes(plan, plan_build_no_room); /* those of an earlier estimate */
+    const char *later = plan->notes + plan->memory_notes.end; /* an earlier estimate is removed */
+    memmove(plan->notes + plan->memory_notes.start, later, strlen(later) + 1);
+    plan->memory_notes.start = strlen(plan->notes);
     plan->evicts = false;
     for (int n = 0; n < (int)plan->node_count; n++) {
         enum plan_room room = plan_build_find_room(plan, model, n, &why);
@@ -340,6 +328,7 @@ void plan_note_memory(struct plan *plan, const struct model *model)
         if (room != PLAN_HAS_ROOM)
             plan_note(plan, "%s", why.text);
     }
+    plan->memory_notes.end = strlen(plan->notes);
 }
 
 /* Warns if the node, which is the target of a move or one of its replicas, has no JSON. */

@@ -7,7 +7,7 @@
 #include "console/model/spare.h"
 #include "console/operation/last_seen.h"
 #include "console/operation/operation_about.h"
-#include "console/operation/plan.h"
+#include "console/operation/plan_build.h"
 #include "tests/support/expect_plan.h"
 #include "tests/support/fake_cluster.h"
 #include "tests/support/scratch.h"
@@ -338,9 +338,11 @@ Test(console_repairs, a_new_estimate_replaces_the_note_about_evictions)
     const char *note = strstr(plan.notes, "will evict");
     cr_assert(note != NULL && plan.evicts, "%s", plan.notes);
     cr_expect_null(strstr(note + 1, "will evict"), "%s", plan.notes);
+    plan_note(&plan, "a later note");
     model->nodes[fake_cluster_find(model, 7003)]->figures.memory_max = 0;
     plan_update_figures(&plan, model);
     cr_expect(strstr(plan.notes, "will evict") == NULL && !plan.evicts, "%s", plan.notes);
+    cr_expect_not_null(strstr(plan.notes, "a later note\n"), "%s", plan.notes);
     plan_free(&plan);
 }
 
