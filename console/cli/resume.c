@@ -72,6 +72,7 @@ static json_t *resume_entry_to_json(const struct operation_entry *entry)
     json_object_update(object, state);
     json_object_update(object, entry->about);
     json_object_del(object, "before");
+    json_object_del(object, "without_loss");
     json_decref(state);
     return object;
 }

@@ -223,6 +223,12 @@ json_t *operation_about_plan(const struct plan *plan)
         operation_about_continue(plan), "back", operation_about_back(plan), "steps",
         json_object_get(json, "steps"));
     json_decref(json);
+    if (plan->kind == PLAN_REPAIR) { /* a repair is the same whatever loss it accepts */
+        struct plan harmless = *plan;
+        harmless.eviction = PLAN_EVICTION_REFUSED;
+        harmless.replace = false;
+        json_object_set_new(about, "without_loss", operation_about_continue(&harmless));
+    }
     operation_about_add_work(about, plan);
     return about;
 }
@@ -348,22 +354,10 @@ bool operation_about_collide(const json_t *one, const json_t *other, char *what,
     return true;
 }
 
-/* A repair is the same whatever loss it accepts. */
-static struct bytes operation_about_without_loss(const json_t *line)
+static const json_t *operation_about_work(const json_t *about)
 {
-    const char *text = json_string_value(line), *loss = strstr(text, " --accept-loss ");
-    return strncmp(text, "fix ", 4) == 0 && loss != NULL
-               ? (struct bytes){ text, (size_t)(loss - text) }
-               : bytes_of(text);
-}
-
-static bool operation_about_are_same_commands(const json_t *lines, const json_t *others)
-{
-    bool same = json_array_size(lines) == json_array_size(others);
-    for (size_t i = 0; same && i < json_array_size(lines); i++)
-        same = bytes_equal(operation_about_without_loss(json_array_get(lines, i)),
-            operation_about_without_loss(json_array_get(others, i)));
-    return same;
+    const json_t *lines = json_object_get(about, "without_loss");
+    return lines != NULL ? lines : json_object_get(about, "continue");
 }
 
 bool operation_about_repeats(const json_t *about, const json_t *earlier)
@@ -372,8 +366,7 @@ bool operation_about_repeats(const json_t *about, const json_t *earlier)
     json_t *id;
     const json_t *command = json_object_get(about, "for_each_node");
     if (command == NULL || !json_equal(command, json_object_get(earlier, "for_each_node")))
-        return operation_about_are_same_commands(
-            json_object_get(about, "continue"), json_object_get(earlier, "continue"));
+        return json_equal(operation_about_work(about), operation_about_work(earlier));
     json_array_foreach(json_object_get(earlier, "changes"), i, id)
     {
         if (!operation_about_has(json_object_get(about, "changes"), json_string_value(id)))

@@ -8,7 +8,8 @@
  * Commands are lines as in a batch file. They name nodes by ID and slots by number, and they are
  * planned anew when they run, so it does no harm if the cluster has changed, or if they are given
  * twice. "changes" are nodes whose role or membership the operation changes, "uses" those whose
- * role or membership it relies on. */
+ * role or membership it relies on. A repair also has "without_loss": the commands of "continue" as
+ * they are if no loss is accepted. */
 #ifndef CONSOLE_OPERATION_OPERATION_ABOUT_H
 #define CONSOLE_OPERATION_OPERATION_ABOUT_H
 
