@@ -6,6 +6,7 @@
 
 enum {
     FIX_ACCEPT_LOSS,
+    FIX_RANGE,
     REPAIRS_MAX = 1000,
     LONG_MS = 5500, /* as long as cli_find_all waits */
     OVER_MS = 3000, /* some figures are measured once per second */
@@ -15,10 +16,11 @@ struct fix {
     struct cli *cli;
     const struct cli_arguments *arguments;
     struct slot_set lossy;
-    bool may_evict;   /* the user accepts evictions at the targets of moves */
-    bool lost;        /* keys were lost: earlier, or by a repair, as the user had accepted */
-    unsigned emptied; /* slots that were given an owner without any keys */
-    json_t *repairs;  /* for the document */
+    struct slot_set range; /* empty: not given */
+    bool may_evict;        /* the user accepts evictions at the targets of moves */
+    bool lost;             /* keys were lost: earlier, or by a repair, as the user had accepted */
+    unsigned emptied;      /* slots that were given an owner without any keys */
+    json_t *repairs;       /* for the document */
     unsigned done, failed;
 };
 
@@ -33,7 +35,9 @@ static bool fix_is_wanted(const struct fix *fix, const struct finding *finding)
 {
     const struct cli_arguments *arguments = fix->arguments;
     bool named = false, effect = finding->cause != NULL;
-    if (fix_is_loss(finding))
+    if (fix_is_loss(finding) ||
+        (!slot_set_is_empty(&fix->range) &&
+            (finding->slots == NULL || !slot_set_overlaps(finding->slots, &fix->range))))
         return false;
     for (int i = 0; i < arguments->count; i++)
         named |= strcmp(arguments->words[i], finding->row->name) == 0;
@@ -100,6 +104,25 @@ static bool fix_read_lossy(struct fix *fix, const char *value)
         return true;
     cli_fail(fix->cli, CLI_USAGE, "--accept-loss: %s, \"evictions\" or \"all\"", error.text);
     return false;
+}
+
+static bool fix_read_options(struct fix *fix, const struct cli_arguments *arguments)
+{
+    const char *range = arguments->values[FIX_RANGE];
+    struct error error;
+    if (range == NULL || slot_set_parse(bytes_of(range), &fix->range, &error))
+        return fix_read_lossy(fix, arguments->values[FIX_ACCEPT_LOSS]);
+    cli_fail(fix->cli, CLI_USAGE, "--range: %s", error.text);
+    return false;
+}
+
+/* With --range, evictions are accepted only for a finding that has no other slots. */
+static bool fix_may_evict(const struct fix *fix, const struct finding *finding)
+{
+    bool within = true;
+    for (unsigned b = 0; finding->slots != NULL && b < SLOT_BITMAP_SIZE; b++)
+        within &= (finding->slots->bits[b] & ~fix->range.bits[b]) == 0;
+    return fix->may_evict && (within || slot_set_is_empty(&fix->range));
 }
 
 static void fix_report(
@@ -207,7 +230,7 @@ static bool fix_repair(struct fix *fix, const struct finding *finding, int *code
     struct error error;
     if (fix_has_reported(fix, finding, "repaired"))
         return fix_leave(fix, finding, "it persists after the repair");
-    struct plan_loss accepted = { &fix->lossy, fix->may_evict };
+    struct plan_loss accepted = { &fix->lossy, fix_may_evict(fix, finding) };
     if (!plan_repair(cli->model, finding, &accepted, &plan, &error))
         return fix_leave_unplanned(fix, finding, error.text);
     if (fix_must_be_named(fix, &plan)) {
@@ -332,16 +355,14 @@ static void fix_print_end(const struct fix *fix)
 static int fix_check(struct cli *cli, const struct cli_arguments *arguments)
 {
     struct fix fix = { .cli = cli };
-    return fix_check_names(cli, arguments) &&
-                   fix_read_lossy(&fix, arguments->values[FIX_ACCEPT_LOSS])
-               ? CLI_DONE
-               : CLI_USAGE;
+    return fix_check_names(cli, arguments) && fix_read_options(&fix, arguments) ? CLI_DONE
+                                                                                : CLI_USAGE;
 }
 
 static int fix_run(struct cli *cli, const struct cli_arguments *arguments)
 {
     struct fix fix = { .cli = cli, .arguments = arguments };
-    if (!fix_read_lossy(&fix, arguments->values[FIX_ACCEPT_LOSS]))
+    if (!fix_read_options(&fix, arguments))
         return CLI_USAGE;
     if (cli_find_all(cli, fix_needs_monitor(arguments), false) == NULL)
         return CLI_NO_CONNECTION;
@@ -367,7 +388,7 @@ static const struct cli_field fix_fields[] = {
 
 const struct cli_command fix_command = {
     .name = "fix",
-    .usage = "[--accept-loss SLOTS] [FINDING ...]",
+    .usage = "[--accept-loss SLOTS] [--range SLOTS] [FINDING ...]",
     .summary = "repair what check finds",
     .description =
         "Repairs everything that check finds, or only the named findings. Each repair is shown "
@@ -380,7 +401,8 @@ const struct cli_command fix_command = {
         "before they are overwritten; after the first 200, they are only counted.\n"
         "A move whose target would evict keys is skipped, too. --accept-loss evictions allows that "
         "and nothing else; slots may follow, as in evictions,0-99. \"all\" allows every loss, "
-        "including evictions.\n"
+        "including evictions. With --range, \"evictions\" applies only to findings whose slots are "
+        "all in that range.\n"
         "Some repairs have side effects: a script is killed, connections are closed, or a node may "
         "use more memory. --yes applies them only if you name the finding. Notes, too, are "
         "repaired only if you name them. If you name hot-slot or hot-key, HOTKEYS or MONITOR runs "
@@ -388,7 +410,8 @@ const struct cli_command fix_command = {
         "fix can be interrupted and run again.",
     .options = { [FIX_ACCEPT_LOSS] = { "--accept-loss", "SLOTS|all",
                      "allow key loss in these slots (0-99,200), in all, or only by eviction "
-                     "(evictions)" } },
+                     "(evictions)" },
+        [FIX_RANGE] = { "--range", "SLOTS", "repair only findings about these slots (0-99,200)" } },
     .examples = { { "slotctl -p 7001 fix --dry-run", "Shows what would be done." },
         { "slotctl -p 7001 fix slots-open --yes", "Finishes moves that were interrupted." } },
     .completion = "@findings",

@@ -697,6 +697,10 @@ static void plan_repair_write_loss(const struct plan *plan, struct buffer *out)
                         : "evictions");
     if (plan->replace)
         format_ranges(&slots, 0, out);
+    if (may_evict) { /* a later finding of the same kind may have another target */
+        buffer_append_text(out, " --range ");
+        format_ranges(&slots, 0, out);
+    }
 }
 
 static void plan_repair_write_command(const struct plan *plan, struct buffer *out)

@@ -483,9 +483,12 @@ Test(console_nodes, a_failed_reshard_reports_evictions)
     cr_expect_eq(slotctl("-p %d -n fix slots-open", port), 1, "%s", slotctl_output);
     cr_expect(slotctl_printed("fix slots-open --accept-loss evictions"), "%s", slotctl_output);
     for (int i = 0; i < 2; i++)
-        cr_expect_eq(
-            slotctl("-p %d -n fix slots-open --accept-loss evictions%s", port, i == 0 ? "" : ",7"),
+        cr_expect_eq(slotctl("-p %d -n fix slots-open --accept-loss evictions%s", port,
+                         i == 0 ? "" : ",7 --range 15495"),
             0, "%s", slotctl_output);
+    cr_expect(slotctl_printed("what fix would do"), "%s", slotctl_output);
+    slotctl("-p %d -n fix slots-open --accept-loss evictions --range 7", port);
+    cr_expect(slotctl_printed("there is nothing to repair"), "%s", slotctl_output);
 }
 
 /* From a single redis-server, and from a cluster of the server under test. */
