@@ -345,7 +345,8 @@ static bool rolling_may_remove(const struct model *model, int node)
     return true;
 }
 
-/* With a node that is down, the cluster would never be in sync. */
+/* With a node that is down, the cluster would never be in sync. A primary is named first: a replica
+ * that is started before it is recovered may lose the last copy. */
 static int rolling_check_all_answer(struct cli *cli)
 {
     const struct model *model = cli->model;
@@ -355,7 +356,7 @@ static int rolling_check_all_answer(struct cli *cli)
     for (int i = 0; i < (int)model->node_count; i++)
         if (!model_node_is_lost(model->nodes[i]))
             other = &model->nodes[i]->address;
-        else if (lost == MODEL_NOBODY)
+        else if (lost == MODEL_NOBODY || model->nodes[i]->slot_count > 0)
             lost = i;
     if (lost == MODEL_NOBODY)
         return CLI_DONE;
@@ -369,7 +370,7 @@ static int rolling_check_all_answer(struct cli *cli)
         cli_fail(cli, CLI_PROBLEM, "%s doesn't answer: %.200s\nrolling needs all nodes: %s%.*s",
             name, model->nodes[lost]->trouble,
             model->nodes[lost]->slot_count > 0 ? "slotctl check explains how to recover it"
-                                               : "start it again",
+                                               : recovery_advise_return(model, lost).text,
             (int)removal.len, removal.data);
     buffer_free(&removal);
     return code;

@@ -451,11 +451,11 @@ struct finding_text recovery_describe_loss(
     return text;
 }
 
-/* "start 7001 again". CONFIG SET may have enabled the append-only file after the node started, in
+/* CONFIG SET may have enabled the append-only file after the node started, in
  * which case it is loaded only if the configuration file is changed as well. The existence of such
  * a file proves nothing: one from before it was disabled stays on the disk, and would replace newer
  * data. */
-static struct finding_text recovery_describe_start(const struct model *model, int node)
+struct finding_text recovery_describe_start(const struct model *model, int node)
 {
     struct finding_text text;
     enum recovery_disk disk = recovery_disk_of(model->nodes[node]);

@@ -67,6 +67,8 @@ struct finding_text recovery_describe_copy(
 /* What is lost if the replica takes over now, in a sentence. */
 struct finding_text recovery_describe_loss(
     const struct model *model, int primary, const struct recovery *recovery);
+/* "start 7001 again", with the directive that it needs to load its newest data. */
+struct finding_text recovery_describe_start(const struct model *model, int node);
 /* The alternative to promoting the replica now: "it is safer to start 7001 again". */
 struct finding_text recovery_describe_alternative(
     const struct model *model, int primary, const struct recovery *recovery);

@@ -212,10 +212,15 @@ static bool plan_repair_knows_all_keys(const struct repair *repair)
     char why[480];
     for (int i = 0; i < (int)model->node_count; i++) {
         if (model_node_is_lost(model->nodes[i]) && !model->nodes[i]->replica) {
+            struct recovery recovery = recovery_find(model, i, MODEL_NOBODY);
+            bool is_alone =
+                recovery.replica == MODEL_NOBODY && recovery.lost_replica == MODEL_NOBODY;
             snprintf(why, sizeof why,
                 "%s may have the keys of these slots, and will delete them if another node owns "
-                "the slots when it comes back: start it again first",
-                finding_node_name(model, i).text);
+                "the slots when it comes back. First %.160s",
+                finding_node_name(model, i).text,
+                is_alone ? recovery_describe_start(model, i).text
+                         : "recover its shard, as slotctl check advises");
             return plan_repair_may_lose(repair, why);
         }
         if (unknown == MODEL_NOBODY && !plan_repair_knows_keys(repair, model->nodes[i]))

@@ -256,7 +256,8 @@ static void slots_of_a_dead_primary_are_given_up(void)
     node_kill(dead);
     wait_until(20000, cluster_sees(cluster->nodes[0], dead, "fail"));
     cr_expect_eq(slotctl("-p %d fix --yes", port), 1, "%s", slotctl_output);
-    cr_expect(slotctl_printed("start it again first"), "%s", slotctl_output);
+    cr_expect(slotctl_printed(scratch_printf("First start %d again", node_port(dead))), "%s",
+        slotctl_output);
     cr_expect(slotctl_printed("--accept-loss 10922-16383"), "%s", slotctl_output);
 
     interrupt_fix("--accept-loss all", SIGKILL);

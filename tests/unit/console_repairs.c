@@ -384,11 +384,24 @@ Test(console_repairs, give_up_the_slots_of_a_lost_primary_only_if_that_is_accept
     cr_assert_str_eq(lost->advice, "start 7002 again (with appendonly yes if it was writing an "
                                    "append-only file): no other node has its keys");
     cr_assert_not(plan_repair(model, lost, NULL, &plan, &error));
-    cr_expect(strstr(error.text, "start it again first") != NULL, "%s", error.text);
+    cr_expect(strstr(error.text, "First start 7002 again (with appendonly yes if") != NULL, "%s",
+        error.text);
     cr_assert(plan_repair(model, lost, &(struct plan_loss){ lost->slots }, &plan, &error), "%s",
         error.text);
     cr_expect_eq(plan.steps[0].kind, PLAN_CLAIM);
     plan_free(&plan);
+}
+
+/* If it came back empty, its replicas would copy that. */
+Test(console_repairs, slots_without_owner_are_no_reason_to_start_a_primary_that_has_replicas)
+{
+    struct plan plan;
+    struct error error;
+    fake_cluster_create(model, "0-5460", "10923-16000");
+    fake_cluster_silence(model, 7001);
+    expect_plan_refused(
+        plan_repair(model, fake_cluster_finding(model, "slots-without-owner"), NULL, &plan, &error),
+        &error, "First recover its shard, as slotctl check advises");
 }
 
 Test(console_repairs, slots_without_owner_wait_until_all_primaries_have_told_their_keys)
