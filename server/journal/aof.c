@@ -137,7 +137,7 @@ static void aof_begin_writing(struct aof *aof)
     (void)fstat(aof->writer.fd, &status); /* an open regular file: cannot fail */
     int64_t offset = atomic_load(&aof->written_offset);
     aof->writer.shift = offset - status.st_size;
-    aof_differences_forget(&aof->writer);
+    aof_differences_forget(aof);
     atomic_store(&aof->file_size, status.st_size);
     int64_t others = atomic_load(&aof->other_size) - status.st_size;
     atomic_store(&aof->other_size, others > 0 ? others : 0);

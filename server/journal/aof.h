@@ -66,13 +66,16 @@ struct aof_loader {
 };
 
 struct aof_load_result {
-    bool found;           /* false: there is no AOF; nothing was applied */
-    int64_t commands;     /* run, including those of a RESP base */
-    int64_t bytes;        /* of all files */
-    int64_t stream_bytes; /* of these, in increments: about what the replication stream had */
-    int64_t last_write;   /* its start within stream_bytes, counted from one; 0: none */
-    time_t modified;      /* when the files were last written to */
-    int64_t truncated;    /* bytes cut off the last file */
+    bool found;       /* false: there is no AOF; nothing was applied */
+    int64_t commands; /* run, including those of a RESP base */
+    int64_t bytes;    /* of all files */
+    /* The replication stream that the last increment names; empty: none does. Then the next two
+     * fields are estimates, and count from the end of the base. */
+    char stream_id[JOURNAL_ID_LEN + 1];
+    int64_t stream_end; /* the offset at which the files end */
+    int64_t last_write; /* the offset at which it ends; 0: none */
+    time_t modified;    /* when the files were last written to */
+    int64_t truncated;  /* bytes cut off the last file */
 };
 
 /* Whether there are files to load. Blocks. */

@@ -2,7 +2,13 @@
  * file but not in the journal; at a substitute, each has bytes that the other lacks. Such a
  * difference moves everything after it: the writer's shift decreases by the number of extra bytes
  * in the file. When the writer goes back to write bytes again, it also overwrites the differences
- * among them; therefore those after the keeper's offset are remembered. */
+ * among them; therefore those after the keeper's offset are remembered.
+ *
+ * "#REPL:ID:OFFSET" says that the commands after it are the replication stream with that ID from
+ * that offset on. After a restart, this shows whether another node has all writes of the file
+ * (replication/lost_data.c). Redis and Valkey skip the line. It comes before the first command of an increment or a process,
+ * wherever the ID changes, and after each substitute, but only once the node has used replication. It
+ * names the present ID even if the writer is behind: a stream includes all earlier writes. */
 #include "server/journal/aof_state.h"
 #include "server/journal/journal_substitutes.h"
 #include <errno.h>
@@ -10,8 +16,11 @@
 #include <time.h>
 #include <unistd.h>
 
-void aof_differences_forget(struct aof_writer *writer)
+void aof_differences_forget(struct aof *aof)
 {
+    struct aof_writer *writer = &aof->writer;
+    journal_take_id_change(aof->journal);
+    writer->next_position = journal_reader_offset(writer->reader);
     writer->difference_count = 0;
     writer->last_timestamp = 0;
 }
@@ -33,7 +42,10 @@ bool aof_differences_take_back(struct aof_writer *writer, int64_t offset)
     bool any = false;
     while (writer->difference_count > 0 &&
            writer->differences[writer->difference_count - 1].offset >= offset) {
-        writer->shift += writer->differences[--writer->difference_count].more;
+        const struct aof_difference *last = &writer->differences[--writer->difference_count];
+        writer->shift += last->more;
+        if (last->is_position)
+            writer->next_position = last->offset;
         any = true;
     }
     if (any)
@@ -75,7 +87,8 @@ static bool aof_differences_write(struct aof *aof, struct bytes text, int64_t re
         done += (size_t)written;
     }
     int64_t more = (int64_t)text.len - replaced;
-    writer->differences[writer->difference_count++] = (struct aof_difference){ offset, more };
+    writer->differences[writer->difference_count++] =
+        (struct aof_difference){ .offset = offset, .more = more };
     writer->shift -= more;
     return true;
 }
@@ -95,6 +108,34 @@ bool aof_differences_write_timestamp(struct aof *aof)
     return true;
 }
 
+int64_t aof_differences_next_position(struct aof *aof)
+{
+    int64_t change = journal_take_id_change(aof->journal);
+    if (change < aof->writer.next_position)
+        aof->writer.next_position = change;
+    return aof->writer.next_position;
+}
+
+bool aof_differences_write_position(struct aof *aof)
+{
+    struct aof_writer *writer = &aof->writer;
+    int64_t offset = journal_reader_offset(writer->reader);
+    if (offset != aof_differences_next_position(aof))
+        return true;
+    if (atomic_load(&aof->has_positions) || journal_backlog(aof->journal).active) {
+        char line[JOURNAL_ID_LEN + 32];
+        int len = snprintf(line, sizeof(line), "#REPL:%s:%lld\r\n",
+            journal_history(aof->journal).id, (long long)offset);
+        if (!aof_differences_write(aof, (struct bytes){ line, (size_t)len }, 0))
+            return false;
+        writer->differences[writer->difference_count - 1].is_position = true;
+        atomic_store(&aof->has_positions, true);
+        atomic_store(&aof->file_size, offset - writer->shift);
+    }
+    writer->next_position = INT64_MAX;
+    return true;
+}
+
 bool aof_differences_write_substitute(struct aof *aof, const struct journal_substitute *substitute)
 {
     int64_t replaced = substitute->end - substitute->start;
@@ -102,5 +143,7 @@ bool aof_differences_write_substitute(struct aof *aof, const struct journal_subs
     if (!aof_differences_write(aof, text, replaced))
         return false;
     aof_writer_advance(aof, (size_t)replaced);
+    aof->writer.next_position = substitute->end;
+    aof_differences_write_position(aof); /* or else before the next command */
     return true;
 }

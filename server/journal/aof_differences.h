@@ -1,5 +1,5 @@
 /* Where an increment differs from the bytes of the journal: it has lines like "#TS:1700000000" if
- * aof-timestamp-enabled is set, and other commands where a script has asked for that
+ * aof-timestamp-enabled is set, lines "#REPL:ID:OFFSET" with its position in the replication stream, and other commands where a script has asked for that
  * (journal_substitutes.h). All functions are called with writer_mutex held. */
 #ifndef SERVER_JOURNAL_AOF_DIFFERENCES_H
 #define SERVER_JOURNAL_AOF_DIFFERENCES_H
@@ -17,11 +17,17 @@ enum { AOF_DIFFERENCES_MAX = 64 };
 struct aof_difference {
     int64_t offset;
     int64_t more; /* extra bytes in the file compared with the journal; may be negative */
+    bool is_position;
 };
 
 /* Writes a timestamp if one is due and the reader is between two commands. False: writing failed
  * with errno, and the file is as before. */
 bool aof_differences_write_timestamp(struct aof *aof);
+/* The offset at which the next position has to be written; INT64_MAX: none. Call it after
+ * journal_reader_peek, and write no bytes beyond it before the position. */
+int64_t aof_differences_next_position(struct aof *aof);
+/* Writes the position if it is due at the reader. False: as above. */
+bool aof_differences_write_position(struct aof *aof);
 /* Writes the substitute, which begins at the reader, and moves the reader past the bytes that it
  * replaces. False: as above, and the reader stays. */
 bool aof_differences_write_substitute(struct aof *aof, const struct journal_substitute *substitute);
@@ -31,6 +37,6 @@ bool aof_differences_take_back(struct aof_writer *writer, int64_t offset);
 /* Forgets the differences before the offset: the writer will not go back that far any more. */
 void aof_differences_settle(struct aof *aof, int64_t offset);
 /* Forgets all: the writer begins another file. */
-void aof_differences_forget(struct aof_writer *writer);
+void aof_differences_forget(struct aof *aof);
 
 #endif

@@ -6,6 +6,7 @@
  *
  * A transaction is read twice: first to find its EXEC, then to run its commands. */
 #include "server/journal/aof_load.h"
+#include "common/number.h"
 #include "common/resp.h"
 #include "server/config/config.h"
 #include "server/journal/aof_damage.h"
@@ -122,6 +123,23 @@ static bool aof_load_has_line_ends(const struct resp_reader *reader)
     return true;
 }
 
+/* Takes the position from a line "#REPL:ID:OFFSET\r" that has just been consumed. While a file is
+ * read, stream_end is the offset in the stream that corresponds to the start of the file. */
+static void aof_load_note_position(struct input *in, struct bytes line)
+{
+    enum { ID_AT = sizeof("#REPL:") - 1, OFFSET_AT = ID_AT + JOURNAL_ID_LEN + 1 };
+    struct aof_load_result *result = in->result;
+    int64_t offset;
+    if (line.len <= OFFSET_AT || !bytes_start_with(line, BYTES("#REPL:")) ||
+        !number_parse((struct bytes){ line.data + OFFSET_AT, line.len - OFFSET_AT - 1 }, &offset) ||
+        offset < 0 || offset > INT64_MAX / 2)
+        return;
+    if (result->stream_id[0] == '\0' || result->last_write > offset)
+        result->last_write = offset;
+    result->stream_end = offset - in->offset;
+    memcpy(result->stream_id, line.data + ID_AT, JOURNAL_ID_LEN);
+}
+
 /* Skips a line like #TS:1700000000. RESP_MORE: its end has not been read yet. */
 static enum resp_status aof_load_skip_annotation(struct input *in, const char *data, size_t len)
 {
@@ -129,7 +147,8 @@ static enum resp_status aof_load_skip_annotation(struct input *in, const char *d
     if (end == NULL)
         return len > ANNOTATION_MAX ? RESP_ERROR : RESP_MORE;
     aof_load_consume(in, (size_t)(end - data) + 1);
-    in->result->stream_bytes -= end - data + 1; /* the replication stream has none */
+    in->result->stream_end -= end - data + 1; /* the replication stream has none */
+    aof_load_note_position(in, (struct bytes){ data, (size_t)(end - data) });
     return RESP_OK;
 }
 
@@ -203,7 +222,7 @@ static bool aof_load_apply_command(struct input *in, int64_t at, struct error *e
     }
     in->result->commands++;
     if (!bytes_is(in->reader.argv[0], "select"))
-        in->result->last_write = in->result->stream_bytes + at + 1;
+        in->result->last_write = in->result->stream_end + in->offset;
     key_delay(CONFIG_KEY_LOAD_DELAY, NULL);
     aof_load_report_progress(in, false);
     return true;
@@ -411,12 +430,15 @@ static bool aof_load_all_files(struct aof *aof, const struct aof_loader *loader,
             return false;
         if (file->type == AOF_BASE) {
             atomic_store(&aof->base_size, in.size);
-            result->last_write = 0;
+            result->last_write = result->stream_end = 0;
+            result->stream_id[0] = '\0';
         } else {
-            result->stream_bytes += in.size;
+            result->stream_end += in.size;
         }
     }
     atomic_store(&aof->other_size, result->bytes);
+    if (result->stream_id[0] != '\0')
+        atomic_store(&aof->has_positions, true);
     return true;
 }
 

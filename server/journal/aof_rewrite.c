@@ -160,7 +160,7 @@ static bool aof_rewrite_switch_files(struct aof *aof)
     writer->fd = fd;
     int64_t size = lseek(fd, 0, SEEK_CUR);
     writer->shift = offset - size;
-    aof_differences_forget(writer);
+    aof_differences_forget(aof);
     writer->boundary = offset;
     atomic_store(&aof->file_size, size);
     aof_rewrite_set_state(aof, AOF_REWRITE_SWITCHED);

@@ -26,6 +26,7 @@ struct aof {
     _Atomic int policy; /* enum config_fsync */
     _Atomic bool load_truncated, rdb_base, timestamps;
     _Atomic bool on;
+    _Atomic bool has_positions; /* an increment has a line "#REPL:", so all later ones need it */
     _Atomic bool first_rewrite; /* on, but the files lack the data until a rewrite has finished */
     /* How often the file may have lost bytes that memory does not hold any more; and how often that
      * had happened when the last rewrite began, since a rewrite repairs the loss. */

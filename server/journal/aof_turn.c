@@ -62,7 +62,8 @@ static void aof_turn_write(struct aof *aof)
     size_t count = journal_reader_peek(writer->reader, views, VIEWS), len = 0;
     if (count == 0 || count == VIEWS ||
         journal_next_substitute(aof->journal, journal_reader_offset(writer->reader)) ||
-        !aof_differences_write_timestamp(aof))
+        !aof_differences_write_timestamp(aof) || !aof_differences_write_position(aof) ||
+        writer->next_position != INT64_MAX)
         return;
     for (size_t i = 0; i < count; i++)
         len += views[i].iov_len;

@@ -334,7 +334,7 @@ static size_t aof_writer_limit_views(struct iovec *views, size_t count, int64_t 
     return count;
 }
 
-/* Writes one batch, which ends where a substitute begins, or one substitute. Returns the number of
+/* Writes one batch, which ends at a position or where a substitute begins, or one substitute. Returns the number of
  * journal bytes that this covered; 0: there was nothing to write, or it failed. */
 static size_t aof_writer_write_batch(struct aof *aof)
 {
@@ -347,6 +347,9 @@ static size_t aof_writer_write_batch(struct aof *aof)
     bool replaced = substitute && substitute->start == start, whole = count < VIEWS || replaced;
     if (substitute && !replaced && substitute->start < end)
         end = substitute->start;
+    int64_t position = aof_differences_next_position(aof);
+    if (position > start && position < end)
+        end = position;
     count = aof_writer_limit_views(views, count, end - start);
     if (count == 0) {
         /* The failure concerned the new increment of a rewrite that has since been aborted. */
@@ -358,8 +361,9 @@ static size_t aof_writer_write_batch(struct aof *aof)
     int delay = atomic_load(&aof->write_delay_us);
     if (delay > 0)
         usleep((useconds_t)delay);
-    if (replaced ? !aof_differences_write_substitute(aof, substitute)
-                 : !aof_differences_write_timestamp(aof)) {
+    if ((!replaced && !aof_differences_write_timestamp(aof)) ||
+        !aof_differences_write_position(aof) ||
+        (replaced && !aof_differences_write_substitute(aof, substitute))) {
         aof_writer_fail(aof, &writer->write_error, errno, "write");
         return 0;
     }

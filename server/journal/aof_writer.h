@@ -23,6 +23,7 @@ struct aof_writer {
     int64_t boundary;              /* offset of the last end of a command that was written */
     struct aof_difference differences[AOF_DIFFERENCES_MAX]; /* those after the keeper's offset */
     size_t difference_count;
+    int64_t next_position;       /* see aof_differences_next_position */
     int64_t last_timestamp;      /* Unix time of the last one; 0: the next may come at once */
     int64_t retry_at, tick_at;   /* monotonic ms; retry_at 0: nothing has failed */
     int write_error, sync_error; /* errno, or 0 */

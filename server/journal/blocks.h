@@ -62,6 +62,7 @@ struct journal {
     size_t backlog_size;            /* mutex */
     int64_t backlog_start;          /* mutex; the offset when it was started */
     struct journal_history history; /* mutex */
+    _Atomic int64_t id_change;      /* see journal_take_id_change; set under the mutex */
 
     /* See journal_substitutes.h. */
     bool keeps_substitutes;                                   /* mutex */

@@ -38,6 +38,7 @@ struct journal *journal_create(size_t backlog_size)
     pthread_mutexattr_destroy(&attributes);
     pthread_mutex_init(&journal->wake_mutex, NULL);
     journal->last_db = JOURNAL_NO_DB;
+    journal->id_change = INT64_MAX;
     journal->backlog_size = backlog_size < JOURNAL_BACKLOG_MIN ? JOURNAL_BACKLOG_MIN : backlog_size;
     journal_restart(journal, NULL, 0);
     journal_history_renew(journal);

@@ -21,10 +21,25 @@ static int64_t journal_current_offset(const struct journal *journal)
     return atomic_load_explicit(&journal->state.offset, memory_order_relaxed);
 }
 
+/* The mutex is held. */
+static void journal_history_note_change(struct journal *journal)
+{
+    int64_t none = INT64_MAX;
+    atomic_compare_exchange_strong(&journal->id_change, &none, journal_current_offset(journal));
+}
+
+int64_t journal_take_id_change(struct journal *journal)
+{
+    return atomic_load(&journal->id_change) == INT64_MAX
+               ? INT64_MAX
+               : atomic_exchange(&journal->id_change, INT64_MAX);
+}
+
 static void journal_history_set_random_id(struct journal *journal)
 {
     struct node_id id = node_id_random(); /* 40 random hexadecimal digits */
     memcpy(journal->history.id, id.text, JOURNAL_ID_LEN + 1);
+    journal_history_note_change(journal);
 }
 
 static void journal_history_reset_second(struct journal *journal)
@@ -50,6 +65,7 @@ static void journal_history_set_id(struct journal *journal, const char *id)
 {
     memcpy(journal->history.id, id, JOURNAL_ID_LEN);
     journal->history.id[JOURNAL_ID_LEN] = '\0';
+    journal_history_note_change(journal);
 }
 
 int journal_selected_db(const struct journal *journal)
@@ -134,6 +150,7 @@ void journal_backlog_start(struct journal *journal)
     journal_lock(journal);
     if (!journal->backlog) {
         journal->backlog = true;
+        journal_history_note_change(journal);
         journal->backlog_start = journal_current_offset(journal);
         (void)blocks_update_active(journal); /* can only become active */
     }

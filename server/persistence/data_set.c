@@ -35,8 +35,9 @@ static struct store *store;
 static struct journal *journal;
 static struct turn_runner *emptier; /* used by one thread at a time */
 
-static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER; /* guards last_read */
+static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER; /* guards the next two */
 static struct data_set_figures last_read;
+static struct data_set_stream aof_stream;
 
 void data_set_open(struct store *the_store, struct journal *the_journal)
 {
@@ -74,6 +75,7 @@ static _Atomic int64_t synced_offset = -1, aof_offset = -1, aof_last_write, curr
 static struct {
     char shard[NODE_ID_LEN + 1]; /* empty: not a shard's complete data */
     bool names_shard, has_offset;
+    struct data_set_stream stream;
     int64_t offset;
 } file_origin;
 
@@ -114,6 +116,21 @@ void data_set_set_serving(bool serves)
 int64_t data_set_aof_offset(void)
 {
     return atomic_load(&aof_offset);
+}
+
+struct data_set_stream data_set_aof_stream(void)
+{
+    pthread_mutex_lock(&mutex);
+    struct data_set_stream stream = aof_stream;
+    pthread_mutex_unlock(&mutex);
+    return stream;
+}
+
+static void data_set_set_aof_stream(struct data_set_stream stream)
+{
+    pthread_mutex_lock(&mutex);
+    aof_stream = stream;
+    pthread_mutex_unlock(&mutex);
 }
 
 int64_t data_set_aof_last_write(void)
@@ -212,6 +229,8 @@ static void data_set_note_aux(void *context, struct bytes name, struct bytes val
     else if (bytes_is(name, "repl-offset") && number_parse(value, &number) && number >= 0) {
         file_origin.offset = number;
         file_origin.has_offset = true;
+    } else if (bytes_is(name, "repl-id") && value.len == JOURNAL_ID_LEN) {
+        memcpy(file_origin.stream.id, value.data, value.len);
     } else if (bytes_is(name, "slotd-shard") && value.len <= NODE_ID_LEN) {
         file_origin.names_shard = true;
         memcpy(file_origin.shard, value.data, value.len);
@@ -353,6 +372,26 @@ static int64_t data_set_load_aof_base(void *context, int fd, const char *path, s
     return bytes;
 }
 
+/* The position is that of the increments. The base's counts only if no write follows it. */
+static void data_set_note_aof_origin(const struct aof_load_result *result)
+{
+    int64_t end = result->stream_end;
+    if (result->stream_id[0] != '\0') {
+        memcpy(file_origin.stream.id, result->stream_id, sizeof(file_origin.stream.id));
+        file_origin.offset = 0;
+        file_origin.has_offset = true;
+    } else if (result->last_write > 0) {
+        file_origin.stream.id[0] = '\0';
+    } else if (file_origin.stream.id[0] != '\0') {
+        end = 0; /* the SELECT at the start of an increment is not from the stream */
+    }
+    data_set_note_origin(end, result->modified);
+    data_set_set_aof_stream(file_origin.stream);
+    atomic_store(&aof_last_write, file_origin.offset + result->last_write);
+    if (file_origin.has_offset || data_set_last_read().keys == 0)
+        atomic_store(&aof_offset, file_origin.offset + end);
+}
+
 bool data_set_read_aof(struct aof *aof, bool *found, struct error *error)
 {
     static struct executor *executor; /* created once; used by one thread at a time */
@@ -372,14 +411,12 @@ bool data_set_read_aof(struct aof *aof, bool *found, struct error *error)
     struct aof_load_result result;
     int64_t start = clock_monotonic_ms();
     data_set_begin_progress(0);
+    memset(&file_origin, 0, sizeof(file_origin)); /* the base need not be an RDB file */
     bool ok = aof_load(aof, &functions, &result, error);
     reply_free(&loader.session.reply);
     *found = ok && result.found;
     if (*found) {
-        data_set_note_origin(result.stream_bytes, result.modified);
-        atomic_store(&aof_last_write, file_origin.offset + result.last_write);
-        if (file_origin.has_offset || data_set_last_read().keys == 0)
-            atomic_store(&aof_offset, file_origin.offset + result.stream_bytes);
+        data_set_note_aof_origin(&result);
         log_write(LOG_NOTICE, "DB loaded from append only file: %.3f seconds, %lld commands",
             (double)(clock_monotonic_ms() - start) / 1000, (long long)result.commands);
     }
@@ -433,6 +470,7 @@ void data_set_empty(void)
 {
     if (migrations)
         migrations->forget();
+    data_set_set_aof_stream((struct data_set_stream){ "" });
     for (unsigned database = 0; database < store_databases(store); database++) {
         bool any = store_key_count(store, database) > 0; /* otherwise its slots cost no memory */
         for (unsigned number = 0; (any || busy_script_any()) && number < SLOT_COUNT; number++) {

@@ -44,7 +44,13 @@ void data_set_set_synced_offset(int64_t offset);
 /* The replication offset at which the append-only file loaded at startup ends. -1: none was read,
  * or its base is from a server that doesn't record the offset. Any thread. */
 int64_t data_set_aof_offset(void);
-/* Where the last write of that file begins, counted from one; the offset of its base if there is no
+/* The replication ID of the stream that this offset belongs to. Empty: the file names none, or its
+ * data has been replaced since. Any thread. */
+struct data_set_stream {
+    char id[JOURNAL_ID_LEN + 1];
+};
+struct data_set_stream data_set_aof_stream(void);
+/* Where the last write of that file ends; the offset of its base if there is no
  * write after that. Any thread. */
 int64_t data_set_aof_last_write(void);
 /* Whether the data and its replication offset are from another server's RDB file, and this node has

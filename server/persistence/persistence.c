@@ -350,6 +350,7 @@ static void persistence_info(struct buffer *out)
     buffer_printf(out, "loaded_from:%s\r\nloaded_offset:%lld\r\nloaded_ms_ago:%lld\r\n",
         atomic_load(&loaded_from), (long long)data_set_aof_offset(),
         (long long)(clock_monotonic_ms() - atomic_load(&loaded_ms)));
+    buffer_printf(out, "loaded_replid:%s\r\n", data_set_aof_stream().id);
     buffer_printf(out, "aof_enabled:%d\r\n", info.on);
     buffer_printf(out, "aof_rewrite_in_progress:%d\r\n", atomic_load(&rewriting));
     buffer_printf(out, "aof_rewrite_scheduled:%d\r\n", info.rewrite_scheduled_first);

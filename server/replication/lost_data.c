@@ -15,8 +15,7 @@
  * are clearly less than what would be lost.) Otherwise both have data that the other one lacks: the
  * primary stays, and the replica saves a copy of its data.
  *
- * The replica also only saves a copy if it can't be sure. An append-only file has no replication
- * ID, so offsets prove something only if the primary can't have begun another stream unnoticed: the
+ * The replica also only saves a copy if it can't be sure. It takes over from a primary with a shorter append-only file only if that primary can't have begun another stream unnoticed: the
  * replica was connected, or found it stopped, until shortly before the start.
  *
  * An elected primary need not have all the data of the node that it replaces. It is only replaced
@@ -195,6 +194,8 @@ static int64_t lost_data_find_end(struct bytes info, const char *id)
         return lost_data_find_number(info, "\nmaster_repl_offset:");
     if (id[0] && bytes_is(lost_data_find(info, "\nmaster_replid2:"), id))
         return lost_data_find_number(info, "\nsecond_repl_offset:") - 1;
+    if (id[0] && bytes_is(lost_data_find(info, "\nloaded_replid:"), id))
+        return lost_data_find_number(info, "\nloaded_offset:");
     return -1;
 }
 
@@ -204,27 +205,18 @@ static bool lost_data_ends_by(const struct lost_data_question *question, int64_t
 }
 
 /* Whether the primary has every write that is here, because it has the same stream up to the last
- * one. An append-only file has no replication ID. If either node has started from one, the stream
- * counts as the same within a shard, as long as the primary has about as many keys. */
-static bool lost_data_is_contained(struct bytes info, const struct lost_data_question *question,
-    const struct lost_data_answer *answer)
+ * one. */
+static bool lost_data_is_contained(struct bytes info, const struct lost_data_question *question)
 {
     const struct journal_history *history = question->history;
     if (json_was_used() && lost_data_find(info, "\njson_used:").len == 0 &&
         !lost_data_has_json_module(info))
         return false; /* it has skipped the JSON commands in the stream */
     int64_t earlier = lost_data_find_end(info, history->second_id);
-    if (lost_data_ends_by(question, lost_data_find_end(info, question->have->id)) ||
-        (lost_data_ends_by(question, earlier) &&
-            lost_data_ends_by(question, history->second_offset - 1)))
-        return true;
-    if (data_set_synced_offset() < 0 || lost_data_is_less(answer->keys, CLEARLY_LESS))
-        return false;
-    bool has_id = question->have->id[0];
-    if (question->is_source) /* lost_data_judge_aof has compared the offsets */
-        return answer->has_restarted ? answer->loaded == LOADED_AOF : !has_id;
-    return question->is_elected && !has_id && data_set_aof_offset() >= 0 &&
-           lost_data_ends_by(question, lost_data_find_number(info, "\nsecond_repl_offset:") - 1);
+    return lost_data_ends_by(question, lost_data_find_end(info, question->have->id)) ||
+           lost_data_ends_by(question, lost_data_find_end(info, question->loaded_id)) ||
+           (lost_data_ends_by(question, earlier) &&
+               lost_data_ends_by(question, history->second_offset - 1));
 }
 
 /* Whether the primary's process has started without data that this node has. */
@@ -279,8 +271,8 @@ static enum lost_data lost_data_judge(struct bytes info, const struct lost_data_
     enum lack lack = was_shown ? LACK_YES : lost_data_find_lack(info, question, &answer);
     if (!has_keys || data_set_synced_offset() < 0 || process.len == 0 || lack == LACK_NO) {
         processes->lacking[0] = '\0';
-        return has_keys && !lost_data_is_contained(info, question, &answer) ? LOST_DATA_LATE
-                                                                            : LOST_DATA_NONE;
+        return has_keys && !lost_data_is_contained(info, question) ? LOST_DATA_LATE
+                                                                   : LOST_DATA_NONE;
     }
     if (lack == LACK_PERHAPS)
         return LOST_DATA_LATE;

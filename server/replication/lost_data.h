@@ -12,13 +12,14 @@ enum { LOST_DATA_RUN_ID = 40 };
 struct lost_data_question {
     const struct stream_position *have;    /* where this node can continue from */
     const struct journal_history *history; /* its earlier replication ID */
+    /* The stream that its append-only file names; empty: none, or there are writes since. */
+    const char *loaded_id;
     int64_t written_offset; /* at which the last write from the stream ended; 0: there was none */
     /* Up to here the data came from a file or from clients, so any byte may be the last write. */
     int64_t unseen_offset;
     int64_t current_ms; /* when this node is last known to have had all data, in Unix ms */
     bool was_loading;   /* the primary was still loading its data a moment ago */
     bool is_elected;    /* the primary was elected, so it need not have all of this data */
-    bool is_source;     /* the data here is from the node at this address, or from its files */
 };
 
 /* Processes of the primary, by their run_id. */

@@ -68,8 +68,6 @@ static struct journal *journal;
 static int first_database;
 static int wake = -1; /* an eventfd: there is a new target, or the thread has to end */
 
-static bool started_as_replica; /* set before the data is loaded, and so before there is a target */
-
 /* Guarded by mutex. */
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
 static bool started, stopping;
@@ -451,14 +449,6 @@ static void primary_link_note_unseen(struct primary_link *link)
     link->unseen_offset = offset == data_set_aof_offset() ? data_set_aof_last_write() : offset;
 }
 
-/* Whether the data here is from this target: there has been a stream, or this node was started as
- * its replica. */
-static bool primary_link_is_source(const struct primary_link *link)
-{
-    return link->has_followed || (started_as_replica && link->target.generation == 1 &&
-                                     link->target.data == PRIMARY_DATA_SAME);
-}
-
 static void primary_link_log_doubt(const struct error *why)
 {
     bool stands = !config_is(CONFIG_CLUSTER_REPLICA_NO_FAILOVER);
@@ -478,14 +468,15 @@ static bool primary_link_may_sync(
     int64_t now = clock_monotonic_ms();
     primary_link_note_unseen(link);
     struct journal_history history = journal_history(journal);
+    struct data_set_stream loaded = data_set_aof_stream();
     struct lost_data_question question = { .have = have,
         .history = &history,
+        .loaded_id = journal_offset(journal) == data_set_aof_offset() ? loaded.id : "",
         .written_offset = link->applier.written_offset,
         .unseen_offset = link->unseen_offset,
         .current_ms = primary_link_current_ms(link),
         .was_loading = link->loading_ms && now - link->loading_ms < JUST_NOW_MS,
-        .is_elected = link->target.data == PRIMARY_DATA_ELECTED && !link->has_followed,
-        .is_source = primary_link_is_source(link) };
+        .is_elected = link->target.data == PRIMARY_DATA_ELECTED && !link->has_followed };
     enum lost_data lost;
     char before[sizeof(link->processes.lacking)];
     memcpy(before, link->processes.lacking, sizeof(before));
@@ -696,11 +687,6 @@ void primary_link_open(struct store *the_store, struct journal *the_journal, int
     journal = the_journal;
     wake = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
     full_sync_open();
-}
-
-void primary_link_set_started_as_replica(void)
-{
-    started_as_replica = true;
 }
 
 static void primary_link_wake(void)

@@ -11,8 +11,6 @@
 /* Before any thread runs. database: the one that is selected in the replication stream at the
  * journal's offset, if the data that will be loaded continues a stream; else -1. */
 void primary_link_open(struct store *store, struct journal *journal, int database);
-/* The files that are about to be loaded are from the first target. Before there is a target. */
-void primary_link_set_started_as_replica(void);
 /* role.c has a new target. Starts the thread if it is needed for the first time, else wakes it.
  * replica: this node has a primary. Any thread. */
 void primary_link_retarget(uint64_t generation, bool replica);

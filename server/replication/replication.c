@@ -158,9 +158,7 @@ static bool replication_is_cluster_replica(void)
 bool replication_begin_load(void)
 {
     bool is_replica = config_text_is_set(CONFIG_REPLICAOF) || replication_is_cluster_replica();
-    if (is_replica)
-        primary_link_set_started_as_replica();
-    else if (journal_backlog(journal).active)
+    if (!is_replica && journal_backlog(journal).active)
         journal_history_shift(journal);
     return is_replica;
 }

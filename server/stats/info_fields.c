@@ -109,6 +109,7 @@ static const struct field persistence[] = {
     { "loaded_from", NULL },
     { "loaded_offset", NULL },
     { "loaded_ms_ago", NULL },
+    { "loaded_replid", NULL },
     { "aof_enabled", NULL },
     { "aof_rewrite_in_progress", NULL },
     { "aof_rewrite_scheduled", NULL },

@@ -445,6 +445,52 @@ Test(last_copy, restarted_replica_saves_a_write_that_its_primary_has_lost)
     }
 }
 
+/* The primary's file is longer than what the replica has, but of another history. Redis can load
+ * it. */
+Test(last_copy, replica_saves_a_write_that_its_primary_has_lost_two_restarts_ago)
+{
+    static const char config[] = "appendonly yes\nrepl-diskless-sync-delay 0\n";
+    struct node *primary = node_start(config), *replica = node_start_replica(primary, "");
+    wait_until(20000, node_in_sync(replica, primary));
+    lose_last_write(primary, replica);
+    node_expect(replica, "OK", "CONFIG SET masteruser nobody masterauth wrong");
+    node_restart(primary);
+    node_expect(primary, "OK", "SET other %s", scratch_printf("%0*d", 5000, 0));
+    node_kill(primary);
+    node_restart(primary);
+    node_expect(replica, "OK", "CONFIG SET masteruser %s masterauth %s", "", "");
+    wait_until(20000, node_in_sync(replica, primary));
+    cr_expect_eq(count_copies(replica), 1, "%s", node_log(replica));
+
+    node_stop(primary);
+    cr_assert_not_null(strstr(file_read(node_path(primary, increment), NULL), "#REPL:"));
+    struct node *redis = node_start_program("redis-server", "appendonly yes\n");
+    node_stop(redis);
+    cr_assert_eq(shell_run(5000, NULL, "cp -r %s %s", node_path(primary, "appendonlydir"),
+                     node_folder(redis)),
+        0);
+    node_restart(redis);
+    node_expect(redis, "2", "DBSIZE");
+}
+
+/* It is made a replica of its successor, but is restarted before it can synchronize. */
+Test(last_copy, former_primary_saves_its_writes_although_it_restarts_as_a_replica)
+{
+    static const char config[] = "appendonly yes\nrepl-diskless-sync-delay 0\n";
+    struct node *former = node_start(config), *successor = node_start_replica(former, "");
+    wait_until(20000, node_in_sync(successor, former));
+    node_expect(former, "OK", "SET key old");
+    wait_until(20000, node_in_sync(successor, former));
+    node_expect(successor, "OK", "REPLICAOF NO ONE");
+    node_expect(successor, "OK", "SET other %s", scratch_printf("%0*d", 5000, 0));
+    node_expect(former, "OK", "SET key new");
+    node_kill(former);
+    node_add_config(former, scratch_printf("replicaof 127.0.0.1 %d\n", node_port(successor)));
+    node_restart(former);
+    wait_until(20000, node_in_sync(former, successor));
+    cr_expect_eq(count_copies(former), 1, "%s", node_log(former));
+}
+
 /* Key counts show nothing: only the replication history does. */
 Test(last_copy, keys_are_saved_unless_the_new_primary_has_their_history)
 {

@@ -181,6 +181,17 @@ static int count_timestamps(const char *folder)
     return count;
 }
 
+/* Stops the AOF, whose files must then end at the journal's position. */
+static void stop_and_expect_position(struct test_aof *test, const char *folder)
+{
+    struct journal_history history = journal_history(test->journal);
+    int64_t offset = journal_offset(test->journal);
+    test_aof_stop(test);
+    struct aof_load_result result = test_aof_load_folder(folder).result;
+    cr_expect_str_eq(result.stream_id, history.id);
+    cr_expect_eq(result.stream_end, offset);
+}
+
 static void fail_fsync(enum config_fsync policy, bool timestamps, int substitute_every)
 {
     const char *folder = scratch_folder();
@@ -191,9 +202,11 @@ static void fail_fsync(enum config_fsync policy, bool timestamps, int substitute
     int64_t offset = test_aof_append(&test, 1000);
     wait_until(WAIT_MS, test_aof_is_synced(&test, offset));
     atomic_store(&sync_errno, EIO);
+    journal_backlog_start(test.journal);
     offset = test_aof_append(&test, 2000);
     wait_until(WAIT_MS, aof_errno(test.aof) == EIO);
     cr_expect_not(test_aof_is_synced(&test, offset));
+    journal_history_shift(test.journal);
     test_aof_append(&test, 3000);
     assert_for(100, aof_errno(test.aof) == EIO);
     atomic_store(&sync_errno, 0);
@@ -201,7 +214,7 @@ static void fail_fsync(enum config_fsync policy, bool timestamps, int substitute
     wait_until(WAIT_MS, test_aof_is_synced(&test, offset));
     wait_until(WAIT_MS, aof_errno(test.aof) == 0);
     cr_expect_not(aof_rewrite_is_due(test.aof, 0, 0), "everything was written again");
-    test_aof_stop(&test);
+    stop_and_expect_position(&test, folder);
     cr_expect(timestamps ? count_timestamps(folder) >= 2 : count_timestamps(folder) == 0);
     test_aof_expect(folder, 4000);
 }
@@ -233,7 +246,7 @@ Test(aof_writer, substitutes_are_written_again)
 
 Test(aof_writer, substitutes_and_timestamps_with_everysec_are_written_again)
 {
-    fail_fsync(CONFIG_FSYNC_EVERYSEC, true, 99); /* not more than the writer remembers */
+    fail_fsync(CONFIG_FSYNC_EVERYSEC, true, 199); /* not more than the writer remembers */
 }
 
 static void append_in_a_batch_of_its_own(struct test_aof *test)
@@ -252,6 +265,7 @@ static void fill_disk_with_differences(enum config_fsync policy)
     const char *folder = scratch_folder();
     struct test_aof test = test_aof_start(folder, policy);
     test.substitute_every = 7;
+    journal_backlog_start(test.journal);
     aof_set_timestamps(test.aof, true);
     atomic_store(&seconds, 1700000000);
     for (int i = 0; i < 150; i++)
@@ -267,7 +281,7 @@ static void fill_disk_with_differences(enum config_fsync policy)
     }
     cr_expect_geq(count_timestamps(folder), 150);
     int count = test.count;
-    test_aof_stop(&test);
+    stop_and_expect_position(&test, folder);
     test_aof_expect(folder, count);
 }
 
