@@ -42,6 +42,7 @@ static const struct {
     { "rdb_last_save_time", offsetof(struct model_figures, saved_at) },
     { "rdb_changes_since_last_save", offsetof(struct model_figures, unsaved_changes) },
     { "rdb_last_load_keys_loaded", offsetof(struct model_figures, loaded_keys) },
+    { "loaded_offset", offsetof(struct model_figures, loaded_offset) },
     { "aof_delayed_fsync", offsetof(struct model_figures, slow_fsyncs) },
     { "mem_clients_normal", offsetof(struct model_figures, client_memory) },
     { "mem_clients_slaves", offsetof(struct model_figures, replica_memory) },
@@ -80,9 +81,18 @@ static const char *const info_texts[] = {
     "run_id",
     "master_replid",
     "master_replid2",
+    "loaded_replid",
     "maxmemory_policy",
     "errorstat_NOREPLICAS",
 };
+
+static void build_read_replid(struct bytes info, const char *name, char id[41])
+{
+    struct bytes value;
+    id[0] = '\0';
+    if (reply_field(info, name, &value))
+        snprintf(id, 41, "%.*s", BYTES_SHOWN(value, 40));
+}
 
 /* Whether the name is this word and a number, as in "db0". */
 static bool build_is_numbered(struct bytes name, const char *word)
@@ -193,14 +203,10 @@ static void build_read_figures(struct bytes info, struct model_figures *figures)
     struct bytes value;
     figures->replica = reply_field(info, "role", &value) && bytes_is(value, "slave");
     figures->link_up = reply_field(info, "master_link_status", &value) && bytes_is(value, "up");
-    figures->link_failure[0] = figures->busy_script[0] = figures->replid[0] = '\0';
-    if (reply_field(info, "master_replid", &value))
-        snprintf(figures->replid, sizeof figures->replid, "%.*s",
-            BYTES_SHOWN(value, sizeof figures->replid - 1));
-    figures->replid2[0] = '\0';
-    if (reply_field(info, "master_replid2", &value))
-        snprintf(figures->replid2, sizeof figures->replid2, "%.*s",
-            BYTES_SHOWN(value, sizeof figures->replid2 - 1));
+    figures->link_failure[0] = figures->busy_script[0] = '\0';
+    build_read_replid(info, "master_replid", figures->replid);
+    build_read_replid(info, "master_replid2", figures->replid2);
+    build_read_replid(info, "loaded_replid", figures->loaded_replid);
     if (reply_field(info, "busy_script", &value) && !bytes_is(value, "none"))
         text_print(
             figures->busy_script, sizeof figures->busy_script, "%.*s", (int)value.len, value.data);

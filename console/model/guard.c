@@ -91,14 +91,16 @@ static bool guard_is_contained(const struct model_node *node, const struct model
            (own->replid[0] != '\0' && copied >= 0 && own->offset <= copied + PING_BYTES);
 }
 
-/* The same for slotd with an append-only file, which has an offset but no replication ID. The
- * holder is a replica of the node's old ID, or was one when it took over. */
+/* The same for slotd with an append-only file, which names its position in the stream. */
 static bool guard_is_aof_contained(const struct model_node *node, const struct model_node *holder)
 {
     const struct model_figures *own = &node->figures, *its = &holder->figures;
-    return model_node_is_slotd(node) && setting_saving(&node->settings) == MODEL_SAVES_AOF &&
-           own->second_offset <= 0 && own->offset > 0 &&
-           own->offset <= (holder->replica ? its->offset : its->second_offset - 1);
+    const char *id = own->loaded_replid;
+    int64_t offset = strcmp(id, its->replid) == 0          ? its->offset
+                     : strcmp(id, its->replid2) == 0       ? its->second_offset - 1
+                     : strcmp(id, its->loaded_replid) == 0 ? its->loaded_offset
+                                                           : -1;
+    return id[0] != '\0' && own->offset == own->loaded_offset && own->offset <= offset;
 }
 
 /* The node doesn't replicate the holder. Key counts can show that the holder lacks writes, but not

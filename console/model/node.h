@@ -103,9 +103,11 @@ struct model_figures {
     char busy_script[12];   /* "script" or "function": it keeps some slots busy; empty: none does */
     char link_failure[160]; /* the reason that a disconnected replica reports; empty: none */
     char version[MODEL_VERSION_MAX]; /* "slotd 0.1.0", "redis 7.0.15" */
-    char replid[41];       /* of the replication history to which the offset belongs; empty: none */
-    char replid2[41];      /* of its previous history, which it left at second_offset */
-    int64_t second_offset; /* of the first byte of that history that it lacks */
+    char replid[41];  /* of the replication history to which the offset belongs; empty: none */
+    char replid2[41]; /* of its previous history, which it left at second_offset */
+    char loaded_replid[41]; /* that the append-only file named which slotd has loaded; or empty */
+    int64_t loaded_offset;  /* at which that file ended */
+    int64_t second_offset;  /* of the first byte of that history that it lacks */
     /* The databases that have keys; a cluster can have several. The count is higher than
      * MODEL_DATABASES_MAX if not all of them are listed. */
     unsigned databases[MODEL_DATABASES_MAX], database_count;

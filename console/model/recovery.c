@@ -203,7 +203,7 @@ struct finding_text recovery_describe_last_copy(const struct model *model, int r
 
 /* --- what to do --- */
 
-/* A node that has loaded its append-only file no longer knows its replication ID and offset. */
+/* A node that has loaded its append-only file has a new replication ID. */
 static bool recovery_has_same_history(const struct model_node *a, const struct model_node *b)
 {
     return strcmp(a->figures.replid, b->figures.replid) == 0;

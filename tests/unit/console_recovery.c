@@ -312,10 +312,15 @@ Test(console_recovery, a_returning_node_is_emptied_only_if_the_shard_has_its_wri
     fake_cluster_add_empty(model, 5, "127.0.0.1", 7006);
     fake_cluster_update(model);
     set_saving(7006, "", "yes");
-    say(7006, "slotd_version:0.1.0\r\nmaster_repl_offset:500\r\ndb0:keys=5461,expires=0\r\n");
-    say(7001, "second_repl_offset:501\r\nmaster_repl_offset:900\r\ndb0:keys=5461,expires=0\r\n");
+    static const char *const promoted = "master_replid2:%s\r\nsecond_repl_offset:%d\r\n"
+                                        "master_repl_offset:900\r\ndb0:keys=5461,expires=0\r\n";
+    say(7006, "loaded_replid:old\r\nloaded_offset:500\r\nmaster_repl_offset:500\r\n"
+              "db0:keys=5461,expires=0\r\n");
+    say(7001, scratch_printf(promoted, "old", 501));
     expect_guard(request, NULL);
-    say(7001, "second_repl_offset:101\r\nmaster_repl_offset:900\r\ndb0:keys=5461,expires=0\r\n");
+    say(7001, scratch_printf(promoted, "other", 501));
+    expect_guard(request, "add --accept-loss");
+    say(7001, scratch_printf(promoted, "old", 101));
     expect_guard(request, "add --accept-loss");
     request.accepts_loss = true;
     expect_guard(request, NULL);
