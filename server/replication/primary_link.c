@@ -1,5 +1,5 @@
 /* The thread connects to the primary, does the handshake, gets the missing part of the stream or a
- * full sync, and then applies the stream until the connection breaks or there is another target
+ * full sync, and then applies the stream (primary_stream.h) until the connection breaks or there is another target
  * (role.h).
  *
  * When it retries:
@@ -14,20 +14,16 @@
  *   Any other failure.                               After a second. */
 #include "server/replication/primary_link.h"
 
-#include "common/number.h"
-#include "common/resp.h"
 #include "server/cluster/bus_thread.h"
 #include "server/cluster/current_view.h"
 #include "server/config/config.h"
-#include "server/dispatch/busy_scripts.h"
 #include "server/persistence/data_set.h"
-#include "server/persistence/persistence.h"
-#include "server/replication/applier.h"
 #include "server/replication/failover.h"
 #include "server/replication/full_sync.h"
 #include "server/replication/handshake.h"
 #include "server/replication/lost_data.h"
 #include "server/replication/primary_link_status.h"
+#include "server/replication/primary_stream.h"
 #include "server/replication/replicas.h"
 #include "server/replication/role.h"
 #include "server/request/condition.h"
@@ -35,7 +31,6 @@
 #include "server/sys/log.h"
 #include "server/sys/thread.h"
 #include <errno.h>
-#include <poll.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <sys/eventfd.h>
@@ -43,23 +38,13 @@
 
 enum {
     CONNECT_MS = 10 * 1000,
-    ACK_MS = 1000,
-    FIRST_ACK_MS = 50,    /* the same until the first byte of the stream after a full sync, */
-    FIRST_ACKS_MS = 2000, /* for at most this long */
     RETRY_MS = 1000,
     RETRY_SOON_MS = 100, /* the same within SOON_MS after `lost_ms` */
     SOON_MS = 5000,
     RETRY_MAX_MS = 60 * 1000,
-    SLOT_BUSY_MS = 2,         /* retry interval while a script or MIGRATE is in the way */
-    PAUSED_MS = 20,           /* the same while writes are paused */
     TAKE_OVER_MS = 60 * 1000, /* for a primary that has lost its data */
     JUST_NOW_MS = 2000,
     WATCH_GAP_MS = 30 * 1000, /* between two attempts that find the primary stopped, at most */
-    FSYNC_MS = 10,            /* between checks of the disk while the primary waits for an fsync */
-    RECEIVE = 256 * 1024,
-    RECEIVE_MAX = 16 * 1024 * 1024, /* for a large argument */
-    INPUT_KEPT = 4 * RECEIVE,
-    PAUSED_INPUT_MAX = 64 * 1024 * 1024, /* then the primary keeps the rest or scripts are killed */
 };
 
 /* Set by primary_link_open. */
@@ -77,15 +62,10 @@ static pthread_t thread;
 struct primary_link {
     struct primary_target target;
     struct primary_socket socket;
-    struct applier applier;
+    struct primary_stream stream;
     struct stream_position last; /* where the last connection ended; id empty: there was none */
-    struct buffer out;           /* acknowledgements that wait to be sent */
-    int64_t received_ms;         /* monotonic: the last byte from the primary; 0: none yet */
-    int64_t ack_ms;              /* monotonic: the last acknowledgement to it */
-    bool is_first_awaited;       /* no byte of the stream has come since the full sync */
-    int64_t fsync_wanted;  /* offset that the primary waits for and that is not on disk yet; or 0 */
-    int64_t connected_ms;  /* monotonic: when the stream began; 0: it has not */
-    int64_t lost_ms;       /* monotonic: when the last stream ended, or the primary was set */
+    int64_t connected_ms;        /* monotonic: when the stream began; 0: it has not */
+    int64_t lost_ms;             /* monotonic: when the last stream ended, or the primary was set */
     int64_t loading_ms;    /* monotonic: when the primary last answered with -LOADING; 0: never */
     int64_t doubted_ms;    /* monotonic: since when the primary lacks data; 0: it does not */
     int64_t stopped_ms;    /* Unix: until when the primary is known to have taken no more writes */
@@ -96,189 +76,6 @@ struct primary_link {
     int failed_loads;                     /* consecutive snapshots that could not be loaded */
     char logged[sizeof(((struct error *)0)->text)]; /* the last failure in the log */
 };
-
-/* ---- Applying the stream ---- */
-
-/* Sleeps until the target changes, but at most this long; -1: without a limit. */
-static void primary_link_sleep(uint64_t generation, int64_t ms)
-{
-    int64_t end = clock_monotonic_ms() + ms;
-    while (role_generation() == generation) {
-        int64_t left = end - clock_monotonic_ms();
-        if (ms >= 0 && left <= 0)
-            return;
-        struct pollfd fd = { wake, POLLIN, 0 };
-        uint64_t value;
-        if (poll(&fd, 1, ms >= 0 ? (int)left : -1) > 0 && read(wake, &value, sizeof(value)) < 0)
-            continue;
-    }
-}
-
-/* Whether to report how much is on this node's disk. The primary interprets an old offset as a
- * failed disk (replicas_can_write), so with `appendfsync no` an old offset is reported only after a
- * failure; and without an append-only file only if a save has failed, as 0. */
-static bool primary_link_tells_fsynced(int64_t applied, int64_t fsynced)
-{
-    const struct aof *aof = persistence_aof();
-    return aof_errno(aof) != 0 || aof_lacks_data(aof) || fsynced >= applied ||
-           condition_all() & CONDITION_RDB_FAILING ||
-           (fsynced >= 0 && config_number(CONFIG_APPENDFSYNC) != CONFIG_FSYNC_NO);
-}
-
-static void primary_link_queue_ack(struct primary_link *link)
-{
-    char digits[NUMBER_TEXT_MAX];
-    char fsynced_digits[NUMBER_TEXT_MAX];
-    int64_t applied = journal_offset(journal), fsynced = aof_synced_offset(persistence_aof());
-    struct bytes words[] = { BYTES("REPLCONF"), BYTES("ACK"),
-        { digits, number_format(digits, applied) }, BYTES("FACK"),
-        { fsynced_digits, number_format(fsynced_digits, fsynced > 0 ? fsynced : 0) } };
-    if (link->out.len == 0)
-        resp_write_command(&link->out, words, primary_link_tells_fsynced(applied, fsynced) ? 5 : 3);
-    if (link->applier.wants_ack)
-        link->fsync_wanted = applied;
-    if (fsynced < 0 || fsynced >= link->fsync_wanted)
-        link->fsync_wanted = 0;
-    link->ack_ms = clock_monotonic_ms();
-    link->applier.wants_ack = false;
-}
-
-/* Whether the offset that the primary waits for is on disk now. */
-static bool primary_link_has_fsynced(const struct primary_link *link)
-{
-    return link->fsync_wanted > 0 && aof_synced_offset(persistence_aof()) >= link->fsync_wanted;
-}
-
-/* If the primary has exited, nothing can be sent any more. But its last writes may still be in
- * this node's socket, so only reading tells when the stream ends. */
-static void primary_link_flush_acks(struct primary_link *link)
-{
-    if (link->out.len == 0)
-        return;
-    ssize_t sent = primary_socket_try_send(&link->socket, buffer_bytes(&link->out));
-    buffer_consume(&link->out, sent < 0 ? link->out.len : (size_t)sent);
-}
-
-static size_t primary_link_receive_size(struct primary_link *link)
-{
-    struct buffer *input = &link->socket.input;
-    size_t missing = resp_reader_missing(&link->applier.reader, input->len - link->applier.parsed);
-    missing = missing > RECEIVE_MAX ? RECEIVE_MAX : missing;
-    return missing > RECEIVE ? missing : RECEIVE;
-}
-
-/* A redis-server begins the stream when it gets an acknowledgement, but ignores those that come
- * before it has noticed the end of its snapshot process. So they are sent often until it begins. If
- * no client writes, that may be much later. */
-static int64_t primary_link_ack_due(const struct primary_link *link)
-{
-    bool often = link->is_first_awaited && link->ack_ms - link->connected_ms < FIRST_ACKS_MS;
-    return link->ack_ms + (often ? FIRST_ACK_MS : ACK_MS);
-}
-
-/* How long to wait for bytes: until the next acknowledgement is due, or there is something else to
- * do. */
-static int primary_link_receive_timeout(const struct primary_link *link, enum applier_result last)
-{
-    int64_t left = primary_link_ack_due(link) - clock_monotonic_ms();
-    if (last == APPLY_WAIT || applier_has_unserved_clients(&link->applier))
-        return SLOT_BUSY_MS;
-    if (last == APPLY_PAUSED)
-        return PAUSED_MS;
-    if (link->fsync_wanted > 0 && left > FSYNC_MS)
-        return FSYNC_MS;
-    return left > 0 ? (int)left : 0;
-}
-
-/* Waits for bytes of the stream. If a read returns the maximum size, the socket has more. */
-static enum primary_input primary_link_receive(
-    struct primary_link *link, int timeout_ms, bool *has_more, struct error *error)
-{
-    size_t before = link->socket.input.len, most = primary_link_receive_size(link);
-    enum primary_input result = primary_socket_receive(&link->socket, most, timeout_ms, error);
-    *has_more = primary_socket_has_more(&link->socket, link->socket.input.len - before, most);
-    if (result == PRIMARY_GOT) {
-        primary_link_set_behind(true);
-        link->received_ms = clock_monotonic_ms();
-        link->is_first_awaited = false;
-    }
-    return result;
-}
-
-/* Whether the cluster considers the primary failed, so that this node may have to replace it. */
-static bool primary_link_has_failed(void)
-{
-    const struct cluster_view *view = current_view_hold();
-    uint16_t primary = view ? view->nodes[view->myself].primary : CLUSTER_NO_NODE;
-    bool failed =
-        primary != CLUSTER_NO_NODE && view->nodes[primary].flags & (NODE_FAIL | NODE_PFAIL);
-    current_view_release(view);
-    return failed;
-}
-
-/* The connection has ended, and a client's script keeps the last writes of the primary from being
- * applied. They may never be sent again, so the script is killed. */
-static enum applier_result primary_link_apply_rest(struct primary_link *link, struct error *error)
-{
-    enum { LIMIT_MS = 5000, PAUSE_MS = 2 };
-    int64_t end = clock_monotonic_ms() + LIMIT_MS;
-    enum applier_result result = APPLY_WAIT;
-    while (result == APPLY_WAIT && clock_monotonic_ms() < end) {
-        busy_script_end_readers();
-        primary_link_sleep(link->target.generation, PAUSE_MS);
-        result = applier_run(&link->applier, &link->socket.input, link->target.generation, error);
-    }
-    return result;
-}
-
-/* Applies the stream until it ends, beginning with the bytes that are already in the input. */
-static enum applier_result primary_link_follow_stream(
-    struct primary_link *link, struct error *error)
-{
-    struct buffer *input = &link->socket.input;
-    bool has_more = false;
-    link->received_ms = clock_monotonic_ms();
-    link->out.len = 0;
-    link->fsync_wanted = 0;
-    primary_link_queue_ack(link);
-    for (;;) {
-        enum applier_result result =
-            applier_run(&link->applier, input, link->target.generation, error);
-        if (result != APPLY_OK && result != APPLY_WAIT && result != APPLY_PAUSED)
-            return result;
-        primary_link_set_unapplied((int64_t)input->len);
-        if (input->len == 0 && input->capacity > INPUT_KEPT)
-            buffer_free(input); /* it has grown for a large value */
-        if (result == APPLY_WAIT)
-            primary_link_set_held_up();
-        if (result == APPLY_OK && !has_more)
-            primary_link_set_behind(false);
-        if (link->applier.wants_ack || primary_link_has_fsynced(link) ||
-            clock_monotonic_ms() >= primary_link_ack_due(link))
-            primary_link_queue_ack(link);
-        primary_link_flush_acks(link);
-        if (result == APPLY_WAIT && (input->len > PAUSED_INPUT_MAX || primary_link_has_failed()))
-            busy_script_end_readers();
-        if (result == APPLY_PAUSED && input->len > PAUSED_INPUT_MAX) {
-            primary_link_sleep(link->target.generation, PAUSED_MS);
-            link->received_ms = clock_monotonic_ms();
-            continue;
-        }
-        int64_t timeout = config_number(CONFIG_REPL_TIMEOUT) * 1000;
-        switch (primary_link_receive(
-            link, primary_link_receive_timeout(link, result), &has_more, error)) {
-        case PRIMARY_BROKEN:
-            return result == APPLY_WAIT ? primary_link_apply_rest(link, error) : APPLY_OK;
-        case PRIMARY_GOT:
-            break;
-        case PRIMARY_NOTHING:
-            if (clock_monotonic_ms() - link->received_ms > timeout) {
-                error_set(error, "no data received from the primary within repl-timeout");
-                return result == APPLY_WAIT ? primary_link_apply_rest(link, error) : APPLY_OK;
-            }
-        }
-    }
-}
 
 /* ---- One connection ---- */
 
@@ -329,13 +126,13 @@ static void primary_link_set_connected(struct primary_link *link)
 static bool primary_link_continue(struct primary_link *link, const struct stream_position *have,
     const struct stream_position *answer)
 {
-    applier_reset(&link->applier, -1);
+    applier_reset(&link->stream.applier, -1);
     if (strcmp(have->id, answer->id) != 0) {
-        turn_begin(link->applier.executor->turn);
+        turn_begin(link->stream.applier.executor->turn);
         bool current = role_generation() == link->target.generation;
         if (current)
             journal_history_continue(journal, answer->id);
-        turn_end(link->applier.executor->turn);
+        turn_end(link->stream.applier.executor->turn);
         if (!current)
             return false;
         replicas_close_all("the replication ID has changed");
@@ -357,10 +154,10 @@ static enum end primary_link_full_sync(
     switch (full_sync_run(&link->socket, journal, answer, link->target.generation, link->must_save,
         (int)config_number(CONFIG_REPL_TIMEOUT) * 1000, &database, error)) {
     case FULL_SYNC_DONE:
-        link->applier.written_offset = 0;
+        link->stream.applier.written_offset = 0;
         link->unseen_offset = answer->offset;
-        applier_reset(&link->applier, database >= 0 ? database : 0);
-        link->is_first_awaited = link->socket.input.len == 0;
+        applier_reset(&link->stream.applier, database >= 0 ? database : 0);
+        link->stream.is_first_awaited = link->socket.input.len == 0;
         primary_link_set_connected(link);
         return END_RETRY;
     case FULL_SYNC_UNREADABLE:
@@ -384,8 +181,9 @@ static enum end primary_link_apply(struct primary_link *link, struct error *erro
     link->doubted_ms = 0;
     link->processes.lacking[0] = '\0';
     memcpy(link->processes.followed, link->processes.asked, sizeof link->processes.followed);
-    enum applier_result result = primary_link_follow_stream(link, error);
-    session_leave_queues(&link->applier.session, true); /* nothing tries its next command now */
+    enum applier_result result = primary_stream_follow(&link->stream, error);
+    session_leave_queues(
+        &link->stream.applier.session, true); /* nothing tries its next command now */
     primary_link_set_behind(false);
     primary_link_set_unapplied(0);
     switch (result) {
@@ -424,8 +222,8 @@ static bool primary_link_has_waited(struct primary_link *link, int64_t now)
 static int64_t primary_link_current_ms(const struct primary_link *link)
 {
     int64_t current = data_set_current_ms();
-    int64_t received = clock_unix_ms() - (clock_monotonic_ms() - link->received_ms);
-    if (link->received_ms && received > current)
+    int64_t received = clock_unix_ms() - (clock_monotonic_ms() - link->stream.received_ms);
+    if (link->stream.received_ms && received > current)
         current = received;
     return link->stopped_ms > current ? link->stopped_ms : current;
 }
@@ -445,7 +243,7 @@ static void primary_link_note_unseen(struct primary_link *link)
     int64_t offset = journal_offset(journal);
     if (offset == link->last.offset)
         return;
-    link->applier.written_offset = 0;
+    link->stream.applier.written_offset = 0;
     link->unseen_offset = offset == data_set_aof_offset() ? data_set_aof_last_write() : offset;
 }
 
@@ -472,7 +270,7 @@ static bool primary_link_may_sync(
     struct lost_data_question question = { .have = have,
         .history = &history,
         .loaded_id = journal_offset(journal) == data_set_aof_offset() ? loaded.id : "",
-        .written_offset = link->applier.written_offset,
+        .written_offset = link->stream.applier.written_offset,
         .unseen_offset = link->unseen_offset,
         .current_ms = primary_link_current_ms(link),
         .was_loading = link->loading_ms && now - link->loading_ms < JUST_NOW_MS,
@@ -576,7 +374,7 @@ static enum end primary_link_sync(struct primary_link *link, struct error *error
         return end;
     memcpy(link->last.id, answer.id, sizeof(link->last.id));
     end = primary_link_apply(link, error);
-    link->last.offset = link->applier.offset;
+    link->last.offset = link->stream.applier.offset;
     return end;
 }
 
@@ -585,7 +383,7 @@ static enum end primary_link_connect(struct primary_link *link, struct error *er
     const struct primary_target *target = &link->target;
     int timeout_ms = (int)config_number(CONFIG_REPL_TIMEOUT) * 1000;
     link->connected_ms = 0;
-    link->is_first_awaited = false;
+    link->stream.is_first_awaited = false;
     link->socket = (struct primary_socket){
         .transport.fd = -1, .wake = wake, .generation = target->generation
     };
@@ -652,10 +450,10 @@ static bool primary_link_is_stopping(void)
 
 static void *primary_link_run(void *arg)
 {
-    struct primary_link link = { .socket.transport.fd = -1 };
+    struct primary_link link = { .socket.transport.fd = -1, .stream.socket = &link.socket };
     thread_enter("replication", THREAD_SERVER);
-    applier_init(&link.applier, store, journal);
-    applier_reset(&link.applier, first_database);
+    applier_init(&link.stream.applier, store, journal);
+    applier_reset(&link.stream.applier, first_database);
     while (!primary_link_is_stopping()) {
         link.target = role_target();
         link.failed_loads = 0;
@@ -668,13 +466,14 @@ static void *primary_link_run(void *arg)
             struct error error = { "" };
             enum end end = primary_link_connect(&link, &error);
             primary_link_log_failure(&link, end, &error);
-            primary_link_sleep(link.target.generation, primary_link_retry_delay(&link, end));
+            primary_socket_sleep(
+                wake, link.target.generation, primary_link_retry_delay(&link, end));
         }
         if (!primary_link_is_stopping())
-            primary_link_sleep(link.target.generation, -1);
+            primary_socket_sleep(wake, link.target.generation, -1);
     }
-    applier_free(&link.applier);
-    buffer_free(&link.out);
+    applier_free(&link.stream.applier);
+    buffer_free(&link.stream.out);
     return NULL;
 }
 

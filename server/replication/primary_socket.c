@@ -27,6 +27,20 @@ static struct primary_connection described;
 
 static atomic_bool looks_up; /* see primary_socket_looks_up_name */
 
+void primary_socket_sleep(int wake, uint64_t generation, int64_t ms)
+{
+    int64_t end = clock_monotonic_ms() + ms;
+    while (role_generation() == generation) {
+        int64_t left = end - clock_monotonic_ms();
+        if (ms >= 0 && left <= 0)
+            return;
+        struct pollfd fd = { wake, POLLIN, 0 };
+        uint64_t value;
+        if (poll(&fd, 1, ms >= 0 ? (int)left : -1) > 0 && read(wake, &value, sizeof(value)) < 0)
+            continue;
+    }
+}
+
 bool primary_socket_looks_up_name(void)
 {
     return atomic_load(&looks_up);

@@ -23,6 +23,10 @@ enum primary_input {
     PRIMARY_BROKEN,  /* the connection is lost, or the target has changed; with an error */
 };
 
+/* Sleeps until the target of this generation changes, but at most this long; -1: without a limit.
+ * wake: the thread's eventfd. */
+void primary_socket_sleep(int wake, uint64_t generation, int64_t ms);
+
 /* Tries all addresses of the host, each for at most timeout_ms. With tls-replication, the handshake
  * follows, for as long again. */
 bool primary_socket_open(
