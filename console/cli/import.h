@@ -1,5 +1,6 @@
-/* What the two parts of `slotctl import` share: import.c copies the keys that the source has, and
- * import_follow.c copies those that change afterwards. */
+/* What the parts of `slotctl import` share: import_source.c finds and checks the nodes of the
+ * source, import.c copies the keys that they have, and import_follow.c copies those that change
+ * afterwards. Failures are kept in import->failure. */
 #ifndef CONSOLE_CLI_IMPORT_H
 #define CONSOLE_CLI_IMPORT_H
 
@@ -59,9 +60,20 @@ struct import {
     char failure[400]; /* the first; empty: none */
 };
 
-/* --- import.c. Failures are kept in import->failure. --- */
+/* --- import_source.c --- */
 
 void import_keep_failure(struct import *import, const char *failure);
+/* Connects to import->name, finds and checks its primaries, counts their keys and reads their
+ * functions. Returns an exit code. Call import_disconnect also after a failure. */
+int import_connect(struct import *import);
+void import_disconnect(struct import *import);
+/* Returns the reply, which the caller frees. NULL: there is none (error says why), or it is an
+ * error; the reason is kept. */
+redisReply *import_check_reply(struct import *import, redisReply *reply, const struct error *error);
+/* Sends a command to import->source. Returns as import_check_reply. */
+redisReply *import_ask(struct import *import, const struct bytes *argv, size_t argc);
+/* Asks again which node has which slots, and sets import->outdated if that has changed. */
+void import_look_at_owners(struct import *import);
 /* Asks the source which of its nodes have slots now, and updates import->sources. */
 void import_find_primaries(struct import *import);
 /* Call this between import_find_primaries and a scan. It removes the sources without slots whose
@@ -72,6 +84,9 @@ void import_check_sources(struct import *import);
 void import_open_source(struct import *import, const struct address *address, unsigned database);
 /* Replaces import->codes by the function libraries that the source has now. */
 void import_read_functions(struct import *import);
+
+/* --- import.c --- */
+
 /* Copies the first `count` of import->keys, whose names the caller has set, to import->written, and
  * waits for the answers. count is at most import->group. */
 void import_copy_group(struct import *import, size_t count);

@@ -1,0 +1,348 @@
+/* The source of an import: a single server, or all primaries of a cluster.
+ *
+ * A cluster names its primaries by the addresses that they announce, which may be wrong, and its
+ * nodes may disagree. So before any key is read, each primary is asked who it is and which slots
+ * have an owner. */
+#include "console/cli/import.h"
+
+#include "common/memory.h"
+#include "console/cli/cli_config.h"
+#include "console/client/client.h"
+#include "console/client/node.h"
+#include "console/client/reply.h"
+#include "console/client/resolve.h"
+#include "console/client/uri.h"
+#include "console/model/format.h"
+#include "console/model/view.h"
+#include <stdio.h>
+#include <stdlib.h>
+
+void import_keep_failure(struct import *import, const char *failure)
+{
+    if (import->failure[0] == '\0')
+        snprintf(import->failure, sizeof import->failure, "%.399s", failure);
+}
+
+redisReply *import_check_reply(struct import *import, redisReply *reply, const struct error *error)
+{
+    if (reply != NULL && !reply_is_error(reply))
+        return reply;
+    import_keep_failure(import, reply != NULL ? reply->str : error->text);
+    if (reply != NULL)
+        freeReplyObject(reply);
+    return NULL;
+}
+
+redisReply *import_ask(struct import *import, const struct bytes *argv, size_t argc)
+{
+    struct error error;
+    redisReply *reply = client_node_ask(import->source, argv, argc, 0, &error);
+    return import_check_reply(import, reply, &error);
+}
+
+/* Asks for something that not every source has, or not every user may see. NULL: the source has
+ * refused. */
+static redisReply *import_ask_optional(struct import *import, const struct bytes *argv, size_t argc)
+{
+    struct error error;
+    redisReply *reply = client_node_ask(import->source, argv, argc, 0, &error);
+    if (!reply_is_error(reply))
+        return import_check_reply(import, reply, &error);
+    freeReplyObject(reply);
+    return NULL;
+}
+
+/* A primary without slots has keys while its first slots are being moved to it. */
+static void import_add_slotless(struct import *import, const struct model_view *view)
+{
+    enum { ABSENT = NODE_PFAIL | NODE_FAIL | NODE_NO_ADDRESS | NODE_HANDSHAKE };
+    for (size_t i = 0; i < view->line_count && import->source_count < IMPORT_SOURCES_MAX; i++) {
+        const struct model_view_node *node = view->lines[i].node;
+        if (node->range_count == 0 && node->address.ip[0] != '\0' &&
+            (node->flags & (NODE_PRIMARY | ABSENT)) == NODE_PRIMARY) {
+            import->ids[import->source_count] = node->id;
+            import->sources[import->source_count++] = node->address;
+        }
+    }
+}
+
+static void import_add_owned(const struct model_view *view, struct slot_set *owned)
+{
+    for (size_t i = 0; i < view->line_count; i++) {
+        const struct model_view_node *node = view->lines[i].node;
+        for (size_t r = 0; r < node->range_count; r++)
+            slot_set_add_range(owned, node->ranges[r].first, node->ranges[r].last);
+    }
+}
+
+/* If a primary announces the address of another server, the wrong keys would be copied unnoticed.
+ * The ID comes from CLUSTER NODES, because some services deny CLUSTER MYID. Returns whether the
+ * server is that node, and if so, adds the slots that have an owner in its view to `owned`. */
+static bool import_check_source(struct import *import, size_t index, struct slot_set *owned)
+{
+    struct bytes argv[] = { BYTES("CLUSTER"), BYTES("NODES") }, text;
+    struct model_view view;
+    struct error error;
+    char address[ADDRESS_TEXT_MAX];
+    bool same = false;
+    import_open_source(import, &import->sources[index], 0);
+    redisReply *reply = client_node_ask(import->source, argv, 2, 0, &error);
+    if (reply == NULL) {
+        import_keep_failure(import, error.text);
+        return false;
+    }
+    /* A single server is certainly not that node. After any other error, it may be. */
+    bool refused = reply_is_error(reply) && strstr(reply->str, "cluster support disabled") == NULL;
+    if (!reply_is_error(reply) && reply_text(reply, &text) &&
+        model_view_parse(text, &view, &error)) {
+        same = node_id_equal(&model_view_own(&view)->id, &import->ids[index]);
+        if (same)
+            import_add_owned(&view, owned);
+        model_view_free(&view);
+    }
+    if (!same) {
+        address_format(address, &import->sources[index]);
+        error_set(&error,
+            "its primary %.8s announces the address %s, but the server there %s%.200s",
+            import->ids[index].text, address,
+            refused ? "refuses CLUSTER NODES: " : "is not that node; see slotctl check",
+            refused ? reply->str : "");
+        if (refused || index < import->owner_count)
+            import_keep_failure(import, error.text);
+        else
+            cli_announce(
+                import->cli, "skip a node of the source that has no slots: %s", error.text);
+    }
+    freeReplyObject(reply);
+    return same;
+}
+
+/* `owned`: the slots that have an owner in the view of any primary. Who it is doesn't matter,
+ * because views differ for a moment after each move and failover. */
+static void import_check_coverage(struct import *import, const struct slot_set *owned)
+{
+    struct slot_set missed = { 0 }, unowned = { 0 };
+    struct error error;
+    for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
+        if (!slot_set_has(&import->owned, slot))
+            slot_set_add(slot_set_has(owned, slot) ? &missed : &unowned, slot);
+    bool refuse = !slot_set_is_empty(&missed);
+    if (!refuse && slot_set_is_empty(&unowned))
+        return;
+    struct buffer ranges = { 0 };
+    format_ranges(refuse ? &missed : &unowned, 10, &ranges);
+    buffer_terminate(&ranges);
+    if (refuse) {
+        error_set(&error,
+            "its nodes disagree on whether these slots have an owner, so keys could be left out: "
+            "%.150s; see slotctl check",
+            ranges.data);
+        import_keep_failure(import, error.text);
+    } else {
+        cli_announce(import->cli,
+            "these slots have no owner in the source, so their keys may be missing: %s",
+            ranges.data);
+    }
+    buffer_free(&ranges);
+}
+
+void import_check_sources(struct import *import)
+{
+    struct slot_set owned = { 0 };
+    size_t kept = 0;
+    if (import->owners.len == 0) /* a single server */
+        return;
+    for (size_t i = 0; i < import->source_count; i++) {
+        if (import->failure[0] == '\0' && !import_check_source(import, i, &owned) &&
+            i >= import->owner_count)
+            continue;
+        import->ids[kept] = import->ids[i];
+        import->sources[kept++] = import->sources[i];
+    }
+    import->source_count = kept;
+    import_open_source(import, &import->sources[0], 0); /* not one that was skipped */
+    if (import->failure[0] == '\0')
+        import_check_coverage(import, &owned);
+}
+
+/* If the source is a node of a cluster, all its primaries are sources. */
+void import_find_primaries(struct import *import)
+{
+    struct bytes argv[] = { BYTES("CLUSTER"), BYTES("NODES") }, text;
+    struct model_view view;
+    struct error error;
+    redisReply *reply = import_ask_optional(import, argv, 2);
+    import->owners.len = 0;
+    if (reply != NULL && reply_text(reply, &text) && model_view_parse(text, &view, &error)) {
+        size_t count = 0;
+        import->owned = (struct slot_set){ 0 };
+        import_add_owned(&view, &import->owned);
+        for (size_t i = 0; i < view.line_count && count < IMPORT_SOURCES_MAX; i++) {
+            const struct model_view_node *node = view.lines[i].node;
+            import->own |= model_find_id(import->cli->model, &node->id) != MODEL_NOBODY;
+            for (size_t r = 0; r < node->range_count; r++)
+                buffer_printf(&import->owners, "%s %u-%u\n", node->id.text, node->ranges[r].first,
+                    node->ranges[r].last);
+            if (node->range_count == 0)
+                continue;
+            import->ids[count] = node->id;
+            import->sources[count++] =
+                node->address.ip[0] != '\0' ? node->address : import->sources[0];
+        }
+        import->source_count = import->owner_count = count > 0 ? count : 1;
+        if (count > 0)
+            import_add_slotless(import, &view);
+        model_view_free(&view);
+    }
+    if (reply != NULL)
+        freeReplyObject(reply);
+}
+
+/* A node of a cluster that doesn't name the others must not be taken for a single server. */
+static void import_check_single(struct import *import)
+{
+    struct bytes argv[] = { BYTES("INFO"), BYTES("cluster") }, info;
+    redisReply *reply = import_ask(import, argv, 2);
+    if (reply_text(reply, &info) && reply_field_number(info, "cluster_enabled", 0) == 1)
+        import_keep_failure(
+            import, "it is a node of a cluster, but CLUSTER NODES fails or shows no slots");
+    if (reply != NULL)
+        freeReplyObject(reply);
+}
+
+void import_look_at_owners(struct import *import)
+{
+    struct buffer before = import->owners;
+    import->owners = (struct buffer){ 0 };
+    import_find_primaries(import);
+    import->outdated |= !bytes_equal(buffer_bytes(&before), buffer_bytes(&import->owners));
+    buffer_free(&before);
+}
+
+void import_open_source(struct import *import, const struct address *address, unsigned database)
+{
+    import->source = cli_connection_database(&import->reader, address, database);
+}
+
+/* Counts the keys in the lines of INFO keyspace: dbN:keys=... */
+static void import_read_keyspace(struct import *import, const char *info)
+{
+    unsigned database;
+    long long keys;
+    for (const char *at = info; (at = strstr(at, "\ndb")) != NULL; at++)
+        if (sscanf(at + 1, "db%u:keys=%lld", &database, &keys) == 2)
+            cli_databases_find(&import->databases, import->cli, database)->keys += keys;
+}
+
+static bool import_count_keys(struct import *import)
+{
+    struct bytes argv[] = { BYTES("INFO"), BYTES("keyspace") }, text;
+    cli_databases_find(&import->databases, import->cli, 0); /* perhaps it gets keys later */
+    for (size_t i = 0; i < import->source_count; i++) {
+        import_open_source(import, &import->sources[i], 0);
+        redisReply *reply = import_ask(import, argv, 2);
+        if (reply == NULL)
+            return false;
+        if (reply_text(reply, &text))
+            import_read_keyspace(import, text.data);
+        freeReplyObject(reply);
+    }
+    import->total = cli_databases_sum(&import->databases, true);
+    return true;
+}
+
+/* Redis has functions and PEXPIRETIME since 7.0. */
+static void import_check_version(struct import *import)
+{
+    struct bytes argv[] = { BYTES("PEXPIRETIME"), BYTES("") };
+    struct error error;
+    redisReply *reply = client_node_ask(import->source, argv, 2, 0, &error);
+    import->old = reply_is_error(reply) && strstr(reply->str, "unknown command") != NULL;
+    if (reply != NULL)
+        freeReplyObject(reply);
+}
+
+static void import_free_functions(struct import *import)
+{
+    while (import->code_count > 0)
+        buffer_free(&import->codes[--import->code_count]);
+    free(import->codes);
+    import->codes = NULL;
+}
+
+void import_read_functions(struct import *import)
+{
+    struct bytes argv[] = { BYTES("FUNCTION"), BYTES("LIST"), BYTES("WITHCODE") }, text;
+    struct error error;
+    import_free_functions(import);
+    if (import->match != NULL || import->old)
+        return;
+    redisReply *reply = client_node_ask(import->source, argv, 3, 0, &error);
+    if (reply_is_error(reply)) { /* a user who may not read them can still copy keys */
+        if (!import->functions_refused)
+            cli_announce(import->cli, "the source's functions were not copied: %.200s", reply->str);
+        import->functions_refused = true;
+        freeReplyObject(reply);
+        return;
+    }
+    reply = import_check_reply(import, reply, &error);
+    if (reply == NULL)
+        return;
+    import->codes = memory_alloc_zeroed(reply->elements + 1, sizeof *import->codes);
+    for (size_t i = 0; i < reply->elements; i++) {
+        const redisReply *library = reply->element[i];
+        for (size_t j = 0; j + 1 < library->elements; j += 2)
+            if (reply_text(library->element[j], &text) && bytes_is(text, "library_code") &&
+                reply_text(library->element[j + 1], &text))
+                buffer_append(&import->codes[import->code_count++], text.data, text.len);
+    }
+    freeReplyObject(reply);
+}
+
+/* Reads HOST:PORT,..., redis://... or @NAME of the user's file. */
+static bool import_read_name(const char *name, struct cli_options *source, struct error *error)
+{
+    struct bytes nodes = bytes_of(name);
+    if (name[0] == '@')
+        return cli_config_take(source, NULL, error) && cli_config_take(source, name + 1, error) &&
+               (source->seeds.count > 0 ||
+                   error_set(error, "%.60s has no setting \"nodes\"", name));
+    return (strstr(name, "://") == NULL || uri_parse(name, &nodes, &source->client, error)) &&
+           seeds_parse(nodes, &source->seeds, error);
+}
+
+int import_connect(struct import *import)
+{
+    struct cli_options source = { 0 };
+    struct error error;
+    if (!import_read_name(import->name, &source, &error) || !cli_options_finish(&source, &error))
+        return cli_fail(import->cli, CLI_USAGE, "the source: %s", error.text);
+    source.client.answer_max = (size_t)1 << 30;
+    import->client = client_new(&source.client, &error);
+    if (import->client == NULL || !client_resolve(&source.seeds.nodes[0], &error) ||
+        (source.seeds.count > 1 && !seeds_choose(import->client, &source.seeds, &error)))
+        return cli_fail(import->cli, CLI_NO_CONNECTION, "the source: %s", error.text);
+    import->reader.client = import->client;
+    import->sources[0] = source.seeds.nodes[0];
+    import->source_count = import->owner_count = 1;
+    import_open_source(import, &import->sources[0], 0);
+    import_find_primaries(import);
+    if (import->own)
+        return cli_fail(import->cli, CLI_USAGE, "the source is a node of the target cluster");
+    if (import->owners.len == 0)
+        import_check_single(import);
+    import_check_version(import);
+    import_read_functions(import);
+    import_check_sources(import);
+    return import->failure[0] == '\0' && import_count_keys(import)
+               ? CLI_DONE
+               : cli_fail(import->cli, CLI_NO_CONNECTION, "the source: %s", import->failure);
+}
+
+void import_disconnect(struct import *import)
+{
+    connections_close(&import->reader.connections);
+    client_free(import->client);
+    buffer_free(&import->owners);
+    import_free_functions(import);
+}
