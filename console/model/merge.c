@@ -23,8 +23,9 @@
 #include <stdlib.h>
 
 /* A node that has died may have sent its last pongs shortly before, so only pongs that are this
- * much newer than those known when it stopped answering us show that it is alive. */
-enum { HIDDEN_MS = 3000, TOLD_LAG_MS = 3000 };
+ * much newer than those known when it stopped answering us show that it is alive. A pong may also
+ * be read up to PONG_DELAY_MS after it was sent. */
+enum { HIDDEN_MS = 3000, PONG_DELAY_MS = 1000, TOLD_LAG_MS = 3000 };
 
 /* The node knows no other, and no other knows it. */
 static bool merge_is_alone(const struct model *model, int index)
@@ -209,6 +210,20 @@ static int64_t merge_newest_pong(const struct model *model, int index)
     return newest;
 }
 
+/* Whether another node has had a pong from this one after `wall`, by our clock. */
+static bool merge_has_pong_after(const struct model *model, int index, int64_t wall)
+{
+    for (int i = 0; i < (int)model->node_count; i++) {
+        const struct model_node *viewer = model->nodes[i];
+        if (i == index || !viewer->has_view || viewer->trouble[0] != '\0')
+            continue;
+        const struct model_view_line *line = model_find_line(model, i, index);
+        if (line != NULL && line->pong_received - viewer->clock_ahead > wall)
+            return true;
+    }
+    return false;
+}
+
 /* Whether the node has replicas that answer, and none of them is connected to it. *ms: for at least
  * how long; 0: not known. */
 static bool merge_has_lost_replicas(const struct model *model, int index, int64_t *ms)
@@ -243,16 +258,20 @@ static bool merge_has_wrong_port(const struct model *model, const struct model_n
 }
 
 /* Whether other nodes still get pongs from a node that has stopped answering us, or that has lost
- * its replicas. */
-static bool merge_is_hidden(const struct model *model, int index, int64_t wall)
+ * its replicas. Views that arrive late can have much newer pongs of a node that has died, and its
+ * replicas may have been disconnected before. So one pong must also be later than its silence. */
+static bool merge_is_hidden(const struct model *model, int index, int64_t now, int64_t wall)
 {
     struct model_node *node = model->nodes[index];
     int64_t newest = merge_newest_pong(model, index), ms;
     bool lost_replicas = merge_has_lost_replicas(model, index, &ms);
     if (node->last_pong == 0)
         node->last_pong = newest;
+    int64_t silent_since = wall - (now - node->contact_since);
     bool hidden =
         node->address.port != 0 && /* else the pongs were from the process that has it now */
+        (node->health == MODEL_HIDDEN ||
+            merge_has_pong_after(model, index, silent_since + PONG_DELAY_MS)) &&
         (newest - node->last_pong > HIDDEN_MS || (ms > 0 && newest - (wall - ms) > HIDDEN_MS));
     node->misplaced = hidden && node->contact >= MODEL_NO_CONNECTION &&
                       (lost_replicas || merge_has_wrong_port(model, node));
@@ -311,7 +330,7 @@ static bool merge_is_told_lag(const struct model_node *replica, int64_t now)
 }
 
 static enum model_health merge_node_health(
-    const struct model *model, int index, struct opinions opinions, int64_t wall)
+    const struct model *model, int index, struct opinions opinions, int64_t now, int64_t wall)
 {
     struct model_node *node = model->nodes[index];
     bool silent = node->contact >= MODEL_NO_ANSWER || node->address.port == 0;
@@ -330,8 +349,8 @@ static enum model_health merge_node_health(
         return MODEL_HIDDEN;
     }
     if (silent)
-        return opinions.pfail == 0 && merge_is_hidden(model, index, wall) ? MODEL_HIDDEN
-                                                                          : MODEL_SILENT;
+        return opinions.pfail == 0 && merge_is_hidden(model, index, now, wall) ? MODEL_HIDDEN
+                                                                               : MODEL_SILENT;
     if (node->contact == MODEL_NOT_ASKED)
         return MODEL_UNKNOWN;
     if (opinions.fail + opinions.pfail > 0)
@@ -376,7 +395,7 @@ static void merge_health(struct model *model, int64_t now, int64_t wall, int64_t
         node->syncs = node->replica && (node->figures.syncing ||
                                            (merge_is_told_lag(node, now) && node->told_lag < 0));
         enum model_health health = merge_node_health(
-            model, (int)i, merge_count_opinions(model, (int)i, now, fresh_ms), wall);
+            model, (int)i, merge_count_opinions(model, (int)i, now, fresh_ms), now, wall);
         if (health != node->health) {
             node->health = health;
             node->health_since = now;

@@ -381,6 +381,29 @@ Test(console_findings, a_node_that_only_we_cannot_reach_is_not_down)
     cr_assert_not_null(fake_cluster_finding(model, "node-hidden"));
 }
 
+/* 7001 dies at 10 s. The views that are read after that have pongs from 5 s, by clocks that are a
+ * minute ahead. Its replicas were disconnected long before. */
+Test(console_findings, pongs_from_before_its_death_show_no_node_as_running)
+{
+    fake_cluster_create(model, "0-5460", "10923-16383");
+    int dead = fake_cluster_find(model, 7001);
+    for (int port = 7004; port <= 7005; port++)
+        model_build_info(model, fake_cluster_find(model, port),
+            BYTES("role:slave\r\nmaster_link_down_since_seconds:900\r\n"), 1000);
+    model_build_trouble(model, dead, MODEL_PORT_CLOSED, "Connection refused", 11000);
+    static const int64_t pongs[] = { 0, 5000, 15000 };
+    for (size_t p = 0; p < sizeof pongs / sizeof *pongs; p++) {
+        for (size_t i = 0; i < model->node_count; i++) {
+            model->nodes[i]->clock_ahead = 60000;
+            for (size_t l = 0; l < model->nodes[i]->view.line_count; l++)
+                model->nodes[i]->view.lines[l].pong_received = 1700000060000 + pongs[p];
+        }
+        model_merge(model, 21000, 1700000020000, 60000, NULL);
+        cr_expect_eq(strstr(finding_node_state(model->nodes[dead]).text, "is running") != NULL,
+            pongs[p] > 10000, "pong %zu", p);
+    }
+}
+
 /* The node timeout isn't known, so the missing pongs prove nothing. */
 Test(console_findings, waiting_is_no_advice_if_no_node_ever_suspects_the_primary)
 {
