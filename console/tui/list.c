@@ -434,7 +434,8 @@ void list_draw(struct list *list, struct area area)
         list_draw_row(list, spans, count, area_rows(list->place, i, 1), list->scroll.top + i);
     if (list->scroll.count == 0 && list->filter[0] != '\0')
         draw_format(list->place, 0, 0, theme_style(ROLE_DIM),
-            "none of %d rows contains \"%s\"; Esc shows all", list->item_count, list->filter);
+            "none of %d rows %s \"%s\"; Esc shows all", list->item_count,
+            list->filter_is_group ? "belongs to" : "contains", list->filter);
     scroll_draw_arrows(&list->scroll, list->place);
 }
 

@@ -146,4 +146,13 @@ static const struct list_column slow_log_columns[] = {
     { 0 },
 };
 
-const struct list_kind slow_log_kind = { slow_log_columns, slow_log_id, .keeps_top = true };
+static bool slow_log_is_command(const void *items, int item, const char *name)
+{
+    const redisReply *word = slow_log_at(items, item)->words->element[0];
+    return strcmp(slow_log_command_name((struct bytes){ word->str, word->len }).text, name) == 0;
+}
+
+const struct list_kind slow_log_kind = { .columns = slow_log_columns,
+    .id = slow_log_id,
+    .is_in_group = slow_log_is_command,
+    .keeps_top = true };

@@ -21,9 +21,17 @@ struct slow_log {
     int count, capacity;
 };
 
+struct slow_log_name {
+    char text[32];
+};
+
+/* The name under which a command is summed up, in lower case. A subcommand ("config|get") counts
+ * toward its command. These names are the groups of slow_log_kind. */
+struct slow_log_name slow_log_command_name(struct bytes name);
+
 /* All commands with one name. */
 struct slow_log_command {
-    char name[32];
+    struct slow_log_name name;
     int64_t slow, total_us, worst_us; /* from the slow logs */
     const char *node;                 /* that ran the slowest; NULL: none was slow */
     /* p50, p99 and p99.9 of all calls in microseconds, from the node where they are highest; 0: not

@@ -11,24 +11,25 @@
 
 enum { P50, P99, P999 };
 
-/* Finds the command, or adds it. A subcommand ("config|get") counts toward its command. */
+struct slow_log_name slow_log_command_name(struct bytes name)
+{
+    struct slow_log_name lower = { "" };
+    for (size_t i = 0; i < name.len && i < sizeof lower.text - 1 && name.data[i] != '|'; i++)
+        lower.text[i] = (char)tolower((unsigned char)name.data[i]);
+    return lower;
+}
+
+/* Finds the command, or adds it. */
 static struct slow_log_command *slow_log_find_command(
     struct slow_log_commands *commands, struct bytes name)
 {
-    char lower[sizeof commands->items->name];
-    size_t len = 0;
-    while (len < name.len && len < sizeof lower - 1 && name.data[len] != '|') {
-        lower[len] = (char)tolower((unsigned char)name.data[len]);
-        len++;
-    }
-    lower[len] = '\0';
+    struct slow_log_name lower = slow_log_command_name(name);
     for (int i = 0; i < commands->count; i++)
-        if (strcmp(commands->items[i].name, lower) == 0)
+        if (strcmp(commands->items[i].name.text, lower.text) == 0)
             return &commands->items[i];
     MEMORY_RESERVE(commands->items, commands->capacity, commands->count + 1);
     struct slow_log_command *command = &commands->items[commands->count++];
-    *command = (struct slow_log_command){ 0 };
-    memcpy(command->name, lower, len + 1);
+    *command = (struct slow_log_command){ .name = lower };
     return command;
 }
 
@@ -98,12 +99,12 @@ static const struct slow_log_command *slow_log_command_at(const void *items, int
 
 static uint64_t slow_log_command_id(const void *items, int item)
 {
-    return list_id_add_text(0, slow_log_command_at(items, item)->name);
+    return list_id_add_text(0, slow_log_command_at(items, item)->name.text);
 }
 
 static void slow_log_write_name(const void *items, int item, struct list_cell *cell)
 {
-    snprintf(cell->text, sizeof cell->text, "%s", slow_log_command_at(items, item)->name);
+    snprintf(cell->text, sizeof cell->text, "%s", slow_log_command_at(items, item)->name.text);
 }
 
 static void slow_log_write_count(const void *items, int item, struct list_cell *cell)

@@ -107,7 +107,7 @@ static void view_slow_log_open_item(struct tui *tui, void *state)
     if (item < 0 || view->page == PAGE_EVENTS)
         return;
     if (view->page == PAGE_SUMS) {
-        list_filter(&view->lists[PAGE_COMMANDS], view->commands.items[item].name);
+        list_filter_group(&view->lists[PAGE_COMMANDS], view->commands.items[item].name.text);
         view->page = PAGE_COMMANDS;
         return;
     }

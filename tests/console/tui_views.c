@@ -243,9 +243,12 @@ Test(tui_views, slow_log_is_of_all_nodes)
     struct cluster *cluster = cluster_start(3, 0, "slowlog-log-slower-than -1\n");
     struct terminal *terminal = open_view(cluster, "5", "The slow log is empty");
     for (int i = 0; i < 2; i++) {
-        node_expect(cluster->nodes[i], "OK", "CONFIG SET slowlog-log-slower-than 0");
-        node_expect(cluster->nodes[i], "0", "PUBLISH from%d \033]0;title\007", i);
-        node_expect(cluster->nodes[i], "OK", "CONFIG SET slowlog-log-slower-than -1");
+        struct client *client = node_client(cluster->nodes[i]);
+        client_queue(client, "CONFIG SET slowlog-log-slower-than 0");
+        client_queue(client, "PUBLISH from%d \033]0;title\007", i);
+        client_queue(client, "ECHO republished");
+        client_queue(client, "CONFIG SET slowlog-log-slower-than -1");
+        client_expect_success(client, 4);
     }
     terminal_wait(terminal, SHOW_MS, "PUBLISH from0 \"\\x1b]0;title\\a\"");
     terminal_wait(terminal, SHOW_MS, "PUBLISH from1");
@@ -254,6 +257,8 @@ Test(tui_views, slow_log_is_of_all_nodes)
     terminal_type(terminal, "publish");
     terminal_press(terminal, "Enter");
     press(terminal, "Enter", "PUBLISH from0");
+    terminal_wait_gone(terminal, SHOW_MS, "slowest");
+    cr_expect_not(terminal_shows(terminal, "republished"), "%s", terminal_screen(terminal));
     press(terminal, "Enter", "Slow command");
     press(terminal, "Escape Tab Tab", "latency-monitor-threshold");
     quit(terminal);
