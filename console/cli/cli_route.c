@@ -1,7 +1,10 @@
 /* A node's redirect names the address of the next one to ask. Only members of the cluster are
  * asked: they get the password, and any script can answer with a redirect. Their host names may
  * resolve only inside the cluster (cluster-preferred-endpoint-type hostname); then their IP
- * addresses are used, as in the model. */
+ * addresses are used, as in the model.
+ *
+ * A member may announce the address of another server. So the server at a new address is asked for
+ * its ID, on a connection of its own: the pool of connections only leads to members. */
 #include "console/cli/cli_route.h"
 
 #include "common/topology.h"
@@ -52,33 +55,73 @@ static bool cli_route_find_member(
     return found;
 }
 
-/* Asks the node that has sent the redirect. */
-static bool cli_route_ask_member(struct client_node *node, const struct reply_redirect *redirect,
-    int64_t limit_ms, struct address *address, struct error *error)
+/* Reads the view of a node, which the caller frees. On failure, *refused tells whether `error` is
+ * the node's own. */
+static bool cli_route_read_view(struct client_node *node, int64_t limit_ms,
+    struct topology *topology, bool *refused, struct error *error)
 {
     static const struct bytes argv[] = { BYTES("CLUSTER"), BYTES("NODES") };
-    struct topology topology = { 0 };
     struct bytes text;
     redisReply *reply = client_node_ask(node, argv, 2, limit_ms, error);
+    *refused = reply_is_error(reply);
     if (reply == NULL)
         return false;
-    bool parsed = !reply_is_error(reply) &&
+    bool parsed = !*refused &&
                   (reply_text(reply, &text) || error_set(error, "it is not a string")) &&
-                  topology_parse(text, &topology, error);
-    bool found = parsed && cli_route_find_member(&topology, redirect, address);
-    topology_free(&topology);
-    if (reply_is_error(reply))
-        error_set(error,
-            "redirected to %.100s:%u; connect to that node, or allow CLUSTER NODES, with which "
-            "slotctl checks that it is a member: %.150s",
-            redirect->host, redirect->port, reply->str);
+                  topology_parse(text, topology, error);
+    if (*refused)
+        error_set(error, "%.150s", reply->str);
     else if (!parsed)
         error_prefix(error, "redirected, but the node's reply to CLUSTER NODES is invalid");
-    else if (!found)
-        error_set(error, "redirected to %.255s:%u, which is not a member of the cluster",
-            redirect->host, redirect->port);
     freeReplyObject(reply);
-    return found;
+    return parsed;
+}
+
+/* Asks the node that has sent the redirect. The caller frees `members`, also after a failure. */
+static bool cli_route_ask_member(struct client_node *node, const struct reply_redirect *redirect,
+    int64_t limit_ms, struct topology *members, struct address *address, struct error *error)
+{
+    bool refused;
+    if (cli_route_read_view(node, limit_ms, members, &refused, error))
+        return cli_route_find_member(members, redirect, address) ||
+               error_set(error, "redirected to %.255s:%u, which is not a member of the cluster",
+                   redirect->host, redirect->port);
+    return refused &&
+           error_prefix(error,
+               "redirected to %.100s:%u; connect to that node, or allow CLUSTER NODES, with which "
+               "slotctl checks that it is a member",
+               redirect->host, redirect->port);
+}
+
+static bool cli_route_is_view_of_member(const struct topology *view, const struct topology *members)
+{
+    for (size_t i = 0; i < view->count; i++)
+        for (size_t m = 0; (view->nodes[i].flags & NODE_MYSELF) != 0 && m < members->count; m++)
+            if (node_id_equal(&view->nodes[i].id, &members->nodes[m].id))
+                return true;
+    return false;
+}
+
+/* Any member will do: one that doesn't have the key redirects again. */
+static bool cli_route_check_server(struct cli *cli, const struct address *address,
+    const struct topology *members, int64_t limit_ms, struct error *error)
+{
+    struct client_node *node = client_node_new(cli->client, address);
+    struct topology view = { 0 };
+    char text[ADDRESS_TEXT_MAX];
+    bool refused, read = cli_route_read_view(node, limit_ms, &view, &refused, error);
+    bool is_member = read && cli_route_is_view_of_member(&view, members);
+    address_format(text, address);
+    if (refused)
+        error_prefix(error, "redirected to %s, but the server there refuses CLUSTER NODES", text);
+    else if (read && !is_member)
+        error_set(error,
+            "redirected to %s, but the server there is not the node that announces this address; "
+            "see slotctl check",
+            text);
+    topology_free(&view);
+    client_node_free(node);
+    return is_member;
 }
 
 static bool cli_route_is_connected(const struct cli *cli, const struct address *address)
@@ -106,15 +149,19 @@ static bool cli_route_follow(struct cli *cli, struct client_node *node,
     next.port = redirect->port;
     if (redirect->host[0] != '\0')
         snprintf(next.ip, sizeof next.ip, "%.*s", ADDRESS_IP_MAX - 1, redirect->host);
-    if (!cli_route_is_connected(cli, &next)) {
-        if (!cli_route_ask_member(node, redirect, limit_ms, &own, error))
-            return false;
+    struct topology members = { 0 };
+    bool found = cli_route_is_connected(cli, &next);
+    if (!found && cli_route_ask_member(node, redirect, limit_ms, &members, &own, error)) {
         bool is_whole = strlen(redirect->host) < sizeof next.ip;
         if (own.ip[0] != '\0' && (!is_whole || !cli_route_knows(cli, &next)))
             next = own;
+        found = cli_route_is_connected(cli, &next) ||
+                cli_route_check_server(cli, &next, &members, limit_ms, error);
     }
-    *address = next;
-    return true;
+    topology_free(&members);
+    if (found)
+        *address = next;
+    return found;
 }
 
 redisReply *cli_route(struct cli *cli, const struct bytes *argv, size_t argc, int64_t limit_ms,

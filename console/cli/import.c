@@ -257,8 +257,10 @@ static bool import_has_moved(struct import *import)
     import_look_at_owners(import);
     bool moved = import->moving || import->outdated;
     import->moving = import->outdated = false;
-    if (moved)
+    if (moved) {
+        import_find_primaries(import);
         import_check_sources(import);
+    }
     return moved;
 }
 

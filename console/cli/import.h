@@ -72,7 +72,8 @@ void import_disconnect(struct import *import);
 redisReply *import_check_reply(struct import *import, redisReply *reply, const struct error *error);
 /* Sends a command to import->source. Returns as import_check_reply. */
 redisReply *import_ask(struct import *import, const struct bytes *argv, size_t argc);
-/* Asks again which node has which slots, and sets import->outdated if that has changed. */
+/* Asks again which node has which slots, and sets import->outdated if that has changed. The
+ * sources stay as they were checked. */
 void import_look_at_owners(struct import *import);
 /* Asks the source which of its nodes have slots now, and updates import->sources. */
 void import_find_primaries(struct import *import);

@@ -85,8 +85,10 @@ static bool import_check_source(struct import *import, size_t index, struct slot
     struct error error;
     char address[ADDRESS_TEXT_MAX];
     bool same = false;
-    import_open_source(import, &import->sources[index], 0);
-    redisReply *reply = client_node_ask(import->source, argv, 2, 0, &error);
+    /* Not a connection of the pool, to which redirects are followed without a check. */
+    struct client_node *node = client_node_new(import->client, &import->sources[index]);
+    redisReply *reply = client_node_ask(node, argv, 2, 0, &error);
+    client_node_free(node);
     if (reply == NULL) {
         import_keep_failure(import, error.text);
         return false;
@@ -160,42 +162,55 @@ void import_check_sources(struct import *import)
         import->sources[kept++] = import->sources[i];
     }
     import->source_count = kept;
-    import_open_source(import, &import->sources[0], 0); /* not one that was skipped */
     if (import->failure[0] == '\0')
         import_check_coverage(import, &owned);
+}
+
+/* Reads the view of import->source, which the caller frees. False: it has none. */
+static bool import_read_view(struct import *import, struct model_view *view)
+{
+    struct bytes argv[] = { BYTES("CLUSTER"), BYTES("NODES") }, text;
+    struct error error;
+    redisReply *reply = import_ask_optional(import, argv, 2);
+    bool read = reply != NULL && reply_text(reply, &text) && model_view_parse(text, view, &error);
+    if (reply != NULL)
+        freeReplyObject(reply);
+    return read;
+}
+
+static void import_write_owners(const struct model_view *view, struct buffer *out)
+{
+    for (size_t i = 0; i < view->line_count; i++) {
+        const struct model_view_node *node = view->lines[i].node;
+        for (size_t r = 0; r < node->range_count; r++)
+            buffer_printf(
+                out, "%s %u-%u\n", node->id.text, node->ranges[r].first, node->ranges[r].last);
+    }
 }
 
 /* If the source is a node of a cluster, all its primaries are sources. */
 void import_find_primaries(struct import *import)
 {
-    struct bytes argv[] = { BYTES("CLUSTER"), BYTES("NODES") }, text;
     struct model_view view;
-    struct error error;
-    redisReply *reply = import_ask_optional(import, argv, 2);
+    size_t count = 0;
     import->owners.len = 0;
-    if (reply != NULL && reply_text(reply, &text) && model_view_parse(text, &view, &error)) {
-        size_t count = 0;
-        import->owned = (struct slot_set){ 0 };
-        import_add_owned(&view, &import->owned);
-        for (size_t i = 0; i < view.line_count && count < IMPORT_SOURCES_MAX; i++) {
-            const struct model_view_node *node = view.lines[i].node;
-            import->own |= model_find_id(import->cli->model, &node->id) != MODEL_NOBODY;
-            for (size_t r = 0; r < node->range_count; r++)
-                buffer_printf(&import->owners, "%s %u-%u\n", node->id.text, node->ranges[r].first,
-                    node->ranges[r].last);
-            if (node->range_count == 0)
-                continue;
-            import->ids[count] = node->id;
-            import->sources[count++] =
-                node->address.ip[0] != '\0' ? node->address : import->sources[0];
-        }
-        import->source_count = import->owner_count = count > 0 ? count : 1;
-        if (count > 0)
-            import_add_slotless(import, &view);
-        model_view_free(&view);
+    if (!import_read_view(import, &view))
+        return;
+    import->owned = (struct slot_set){ 0 };
+    import_add_owned(&view, &import->owned);
+    import_write_owners(&view, &import->owners);
+    for (size_t i = 0; i < view.line_count && count < IMPORT_SOURCES_MAX; i++) {
+        const struct model_view_node *node = view.lines[i].node;
+        import->own |= model_find_id(import->cli->model, &node->id) != MODEL_NOBODY;
+        if (node->range_count == 0)
+            continue;
+        import->ids[count] = node->id;
+        import->sources[count++] = node->address.ip[0] != '\0' ? node->address : import->sources[0];
     }
-    if (reply != NULL)
-        freeReplyObject(reply);
+    import->source_count = import->owner_count = count > 0 ? count : 1;
+    if (count > 0)
+        import_add_slotless(import, &view);
+    model_view_free(&view);
 }
 
 /* A node of a cluster that doesn't name the others must not be taken for a single server. */
@@ -212,11 +227,14 @@ static void import_check_single(struct import *import)
 
 void import_look_at_owners(struct import *import)
 {
-    struct buffer before = import->owners;
-    import->owners = (struct buffer){ 0 };
-    import_find_primaries(import);
-    import->outdated |= !bytes_equal(buffer_bytes(&before), buffer_bytes(&import->owners));
-    buffer_free(&before);
+    struct buffer owners = { 0 };
+    struct model_view view;
+    if (import_read_view(import, &view)) {
+        import_write_owners(&view, &owners);
+        model_view_free(&view);
+    }
+    import->outdated |= !bytes_equal(buffer_bytes(&owners), buffer_bytes(&import->owners));
+    buffer_free(&owners);
 }
 
 void import_open_source(struct import *import, const struct address *address, unsigned database)

@@ -645,6 +645,32 @@ Test(console_nodes, import_skips_a_primary_without_slots_whose_address_leads_to_
     }
 }
 
+/* A key that was left behind is redirected to its owner, and from there to the added node. */
+Test(console_nodes, redirects_to_the_address_of_another_server_are_not_followed)
+{
+    struct cluster *from = cluster_start(2, 0, "cluster-announce-ip 127.0.0.1\n");
+    struct node *to = node_start_owner(""), *other = node_start_owner("");
+    struct node *owner = from->nodes[0], *added = cluster_add_node(from, NULL);
+    const char *key = cluster_find_key(from, owner);
+    cluster_meet_node(from, added);
+    cluster_wait_ok(from, 30000);
+    leave_key(from->nodes[1], owner, key, "own");
+    node_expect(other, "OK", "SET %s foreign", key);
+    node_expect(added, "OK", "CONFIG SET cluster-announce-port %d", node_port(other));
+    const char *wrong = scratch_printf("%s 127.0.0.1:%d@", node_id(added), node_port(other));
+    wait_until(20000, strstr(node_text(owner, "CLUSTER NODES"), wrong) != NULL);
+    node_expect(owner, "OK", "CLUSTER SETSLOT %d MIGRATING %s",
+        (int)node_integer(owner, "CLUSTER KEYSLOT %s", key), node_id(added));
+
+    cr_expect_eq(slotctl("-p %d exec DEL %s", node_port(owner), key), 3, "%s", slotctl_output);
+    cr_expect(slotctl_printed("is not the node that announces"), "%s", slotctl_output);
+    node_expect(other, "foreign", "GET %s", key);
+    cr_expect_eq(slotctl("-p %d --yes import %s", node_port(to), node_address(owner)), 1, "%s",
+        slotctl_output);
+    cr_expect(slotctl_printed("is not the node that announces"), "%s", slotctl_output);
+    cr_expect_eq(node_integer(to, "DBSIZE"), 0);
+}
+
 /* CLUSTER DELSLOTS changes only the view of the node that executes it. */
 Test(console_nodes, import_notices_slots_without_an_owner)
 {
