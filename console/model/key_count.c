@@ -3,7 +3,8 @@
  * are estimated: MEMORY USAGE of some keys of the slot, times their number.
  *
  * SLOT-STATS counts the keys of all databases, COUNTKEYSINSLOT only those of the selected one. So
- * it is sent once for each database that has keys.
+ * it is sent once for each database that has keys. A sample likewise has a part for each database,
+ * which is weighted by its number of keys.
  *
  * At most WINDOW requests are in flight at a time, so that counting 16384 slots delays neither the
  * nodes' other clients nor the polls on the same connections. */
@@ -32,8 +33,12 @@ enum {
 
 /* The keys of one slot whose sizes are being measured. */
 struct key_sample {
-    unsigned slot, waiting, measured;
-    int64_t bytes;
+    unsigned waiting, part_count;
+    struct key_sample_part {
+        unsigned database, measured;
+        int64_t bytes;  /* of the measured keys */
+        int64_t weight; /* its number of keys, or 1 if there are no other parts */
+    } parts[MODEL_DATABASES_MAX + 1];
 };
 
 /* The number of keys in one slot on one node, summed over its databases. */
@@ -51,9 +56,10 @@ struct counting {
     /* Handles the answer; NULL: there was none, or it is an error. */
     void (*take)(struct counting *counting, const redisReply *reply);
     unsigned slot;
-    struct slot_set *span;     /* for SLOT-STATS: the slots requested; owned */
-    struct key_sample *sample; /* of MEMORY USAGE; freed with the last of its requests */
-    struct key_sum *sum;       /* of COUNTKEYSINSLOT; the same */
+    struct slot_set *span;        /* for SLOT-STATS: the slots requested; owned */
+    struct key_sample *sample;    /* of a sample; freed with the last of its requests */
+    struct key_sample_part *part; /* in `sample` */
+    struct key_sum *sum;          /* of COUNTKEYSINSLOT; the same */
 };
 
 /* A node that is asked for slots that it doesn't own. */
@@ -159,26 +165,58 @@ static struct bytes key_count_number(char text[16], unsigned number)
 
 /* --- bytes, from a sample of keys --- */
 
-static void key_count_take_usage(struct counting *counting, const redisReply *reply)
+/* Sends a request for one part of a sample. */
+static void key_count_ask_part(struct model_key_count *count, int node, unsigned slot,
+    struct key_sample *sample, struct key_sample_part *part,
+    void (*take)(struct counting *, const redisReply *), const struct bytes *argv, size_t argc)
 {
-    struct key_sample *sample = counting->sample;
+    struct counting *counting = key_count_send(count, node, part->database, slot, take, argv, argc);
+    counting->sample = sample;
+    counting->part = part;
+    sample->waiting++;
+}
+
+/* Keeps the estimate if this was the last answer of its sample. */
+static void key_count_end_sample(const struct counting *counting)
+{
+    const struct key_sample *sample = counting->sample;
     struct model *model = counting->count->model;
-    if (reply != NULL && reply->type == REDIS_REPLY_INTEGER && reply->integer >= 0) {
-        sample->bytes += reply->integer;
-        sample->measured++;
-    }
-    if (sample->waiting > 1) /* others are still to come */
+    double bytes = 0, weight = 0;
+    int64_t keys = model->slot_keys[counting->slot], measured = 0;
+    if (sample->waiting > 1)
         return;
     counting->count->sampling--;
-    int64_t keys = model->slot_keys[sample->slot];
-    if (sample->measured > 0 && keys >= 0) {
-        model->slot_bytes[sample->slot] =
-            (int64_t)((double)sample->bytes / sample->measured * (double)keys);
-        if (keys > sample->measured)
-            slot_set_add(&model->slots_sampled, sample->slot);
-        else
-            slot_set_remove(&model->slots_sampled, sample->slot);
+    for (unsigned i = 0; i < sample->part_count; i++) {
+        const struct key_sample_part *part = &sample->parts[i];
+        if (part->measured == 0)
+            continue;
+        bytes += (double)part->bytes / part->measured * (double)part->weight;
+        weight += (double)part->weight;
+        measured += part->measured;
     }
+    if (measured == 0 || keys < 0)
+        return;
+    model->slot_bytes[counting->slot] = (int64_t)(bytes / weight * (double)keys);
+    if (keys > measured)
+        slot_set_add(&model->slots_sampled, counting->slot);
+    else
+        slot_set_remove(&model->slots_sampled, counting->slot);
+}
+
+static void key_count_take_usage(struct counting *counting, const redisReply *reply)
+{
+    if (reply != NULL && reply->type == REDIS_REPLY_INTEGER && reply->integer >= 0) {
+        counting->part->bytes += reply->integer;
+        counting->part->measured++;
+    }
+    key_count_end_sample(counting);
+}
+
+static void key_count_take_weight(struct counting *counting, const redisReply *reply)
+{
+    if (reply != NULL && reply->type == REDIS_REPLY_INTEGER && reply->integer > 0)
+        counting->part->weight = reply->integer;
+    key_count_end_sample(counting);
 }
 
 static void key_count_take_names(struct counting *counting, const redisReply *reply)
@@ -186,32 +224,38 @@ static void key_count_take_names(struct counting *counting, const redisReply *re
     struct model_key_count *count = counting->count;
     int node = model_find_id(count->model, &counting->node);
     size_t keys = reply != NULL && reply->type == REDIS_REPLY_ARRAY ? reply->elements : 0;
-    struct key_sample *sample = memory_alloc_zeroed(1, sizeof *sample);
-    sample->slot = counting->slot;
     for (size_t i = 0; i < keys && i < SAMPLE && node != MODEL_NOBODY; i++) {
         struct bytes argv[] = { BYTES("MEMORY"), BYTES("USAGE"), { NULL, 0 } };
-        if (!reply_text(reply->element[i], &argv[2]) || !key_count_can_ask(count, node))
-            continue;
-        sample->waiting++;
-        key_count_send(count, node, 0, counting->slot, key_count_take_usage, argv, 3)->sample =
-            sample;
+        if (reply_text(reply->element[i], &argv[2]) && key_count_can_ask(count, node))
+            key_count_ask_part(count, node, counting->slot, counting->sample, counting->part,
+                key_count_take_usage, argv, 3);
     }
-    if (sample->waiting == 0) {
-        count->sampling--;
-        free(sample);
-    }
+    key_count_end_sample(counting);
 }
 
 static void key_count_ask_names(struct model_key_count *count, unsigned slot)
 {
     char number[16], most[16];
     int owner = count->model->slots[slot].owner;
-    struct bytes argv[] = { BYTES("CLUSTER"), BYTES("GETKEYSINSLOT"),
+    struct bytes names[] = { BYTES("CLUSTER"), BYTES("GETKEYSINSLOT"),
         key_count_number(number, slot), key_count_number(most, SAMPLE) };
+    struct bytes weight[] = { BYTES("CLUSTER"), BYTES("COUNTKEYSINSLOT"), names[2] };
     if (!key_count_can_ask(count, owner))
         return;
+    const struct model_figures *figures = &count->model->nodes[owner]->figures;
+    struct key_sample *sample = memory_alloc_zeroed(1, sizeof *sample);
+    sample->part_count = 1; /* database 0 */
+    for (unsigned i = 0; i < figures->database_count && i < MODEL_DATABASES_MAX; i++)
+        if (figures->databases[i] != 0)
+            sample->parts[sample->part_count++].database = figures->databases[i];
     count->sampling++;
-    key_count_send(count, owner, 0, slot, key_count_take_names, argv, 4);
+    for (unsigned i = 0; i < sample->part_count; i++) {
+        struct key_sample_part *part = &sample->parts[i];
+        part->weight = 1;
+        key_count_ask_part(count, owner, slot, sample, part, key_count_take_names, names, 4);
+        if (sample->part_count > 1)
+            key_count_ask_part(count, owner, slot, sample, part, key_count_take_weight, weight, 3);
+    }
 }
 
 /* --- keys --- */

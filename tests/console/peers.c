@@ -300,6 +300,26 @@ static void all_databases_are_counted_repaired_and_shown(void)
 
 TEST_WITH_VALKEY(all_databases_are_counted_repaired_and_shown)
 
+/* Slot 0 has one small key in database 0, and 40 of 10 KB in database 3. */
+static void all_databases_count_toward_the_size_of_a_slot(void)
+{
+    cluster = cluster_start(2, 0, "cluster-databases 4\n");
+    struct node *owner = cluster->nodes[0];
+    node_expect(owner, "OK", "SET {06S}small x");
+    node_expect(owner, "OK", "SELECT 3");
+    for (int key = 0; key < 40; key++)
+        node_expect(owner, "OK", "SET {06S}%d %s", key, scratch_printf("%010000d", key));
+    node_expect(owner, "OK", "ACL SETUSER default -cluster|slot-stats"); /* it may tell sizes */
+    json_t *result = slotctl_json(
+        0, "-p %d -n rebalance --by bytes --weight %d=0", node_port(owner), node_port(owner));
+    json_t *step = json_array_get(json_object_get(json_object_get(result, "plan"), "steps"), 0);
+    json_int_t bytes = json_integer_value(json_object_get(step, "bytes"));
+    cr_expect(bytes >= 400000 && bytes < 600000, "%s", slotctl_output);
+    json_decref(result);
+}
+
+TEST_WITH_VALKEY(all_databases_count_toward_the_size_of_a_slot)
+
 /* Sets the same keys in databases 0 and 3, with different values. */
 static void fill_two_databases(struct node *node)
 {
