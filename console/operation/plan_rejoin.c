@@ -244,6 +244,36 @@ static bool plan_rejoin_refuse_loss(const struct rejoin *rejoin, const struct re
         finding_node_name(model, rejoin->old).text, copy.text);
 }
 
+/* Whether the node has at least as many keys as an outdated replica, and offsets don't show that
+ * the replica has all its writes. Then either may be newer, but usually the node is. */
+static bool plan_rejoin_may_be_newest(const struct rejoin *rejoin, const struct recovery *recovery)
+{
+    const struct model_node *node = rejoin->model->nodes[rejoin->node],
+                            *replica = rejoin->model->nodes[recovery->replica];
+    const struct model_figures *own = &node->figures, *its = &replica->figures;
+    struct guard_request request = { .action = GUARD_OVERWRITE, rejoin->node, recovery->replica };
+    struct error error;
+    return recovery->copy == RECOVERY_OLD_COPY && finding_has_figures(replica) && !its->loading &&
+           own->keys >= its->keys && own->keys - own->expires >= its->keys - its->expires &&
+           !model_node_lacks_json(node, replica) && !guard_permits(rejoin->model, &request, &error);
+}
+
+static bool plan_rejoin_refuse_guess(const struct rejoin *rejoin, int replica)
+{
+    const struct model *model = rejoin->model;
+    struct finding_text name = finding_node_name(model, rejoin->node),
+                        other = finding_node_name(model, replica);
+    struct format keys, others;
+    return error_set(rejoin->error,
+        "%s has %s, which may be newer than the %s of the outdated replica %s, but no offset shows "
+        "that. To keep the keys of %s, run SAVE on the replica, copy its RDB file, and repeat this "
+        "command with --accept-loss. To keep those of the replica, run slotctl failover %s --force "
+        "first",
+        name.text, format_keys(&keys, model->nodes[rejoin->node]->figures.keys),
+        format_count(&others, model->nodes[replica]->figures.keys), other.text, name.text,
+        other.text);
+}
+
 /* The old ID still has its slots. They go to the node that has the newest keys. */
 static bool plan_rejoin_with_slots(const struct rejoin *rejoin)
 {
@@ -259,9 +289,13 @@ static bool plan_rejoin_with_slots(const struct rejoin *rejoin)
     bool lacks = plan_rejoin_may_have_other_files(rejoin, &recovery);
     if (lacks && !rejoin->accepts_loss)
         return plan_rejoin_refuse_loss(rejoin, &recovery);
-    if (has_copy && !is_newest &&
-        !(has_all && node->figures.keys >= model->nodes[recovery.replica]->figures.keys))
+    bool in_doubt =
+        has_copy && !is_newest &&
+        !(has_all && node->figures.keys >= model->nodes[recovery.replica]->figures.keys);
+    if (in_doubt && (lacks || may_lose || !plan_rejoin_may_be_newest(rejoin, &recovery)))
         return plan_rejoin_fail_over(rejoin, &recovery);
+    if (in_doubt && !rejoin->accepts_loss)
+        return plan_rejoin_refuse_guess(rejoin, recovery.replica);
     if (may_lose && !rejoin->accepts_loss)
         return error_set(rejoin->error,
             "replica %s doesn't answer, and may have newer keys than %s: start it first. If it is "
@@ -277,9 +311,9 @@ static bool plan_rejoin_with_slots(const struct rejoin *rejoin)
             "all other keys of %s are lost. If its old files turn up, don't start a node from "
             "them, which would delete them: use slotctl restore FILE --missing",
             finding_node_name(model, rejoin->old).text);
-    if (may_lose)
+    if (may_lose || in_doubt)
         plan_note(rejoin->plan, "writes that only replica %s has are lost",
-            finding_node_name(model, recovery.lost_replica).text);
+            finding_node_name(model, in_doubt ? recovery.replica : recovery.lost_replica).text);
     return true;
 }
 

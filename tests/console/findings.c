@@ -479,30 +479,38 @@ static void an_old_replica_replaces_no_newer_keys(void)
 TEST_BOTH(console_findings, an_old_replica_replaces_no_newer_keys)
 
 /* The replica of a shard is restarted and can't synchronize, and then its primary loses nodes.conf.
- * Each has a file with the same key. The newer value must remain. */
-static void expect_newer_copy_to_remain(struct cluster *cluster, int shard, bool primary_is_newer)
+ * Each has a file with the same key. The newer value must remain. If no offset shows which that is,
+ * the user accepts that it is the primary's. */
+static void expect_newer_copy_to_remain(
+    struct cluster *cluster, int shard, bool primary_is_newer, bool has_offset)
 {
     struct node *primary = cluster->nodes[shard], *replica = cluster_replica_of(cluster, primary);
     struct node *newer = primary_is_newer ? primary : replica;
     const char *key = cluster_find_key(cluster, primary);
     const char *output = scratch_printf("%s/replace-%d.out", scratch_folder(), shard);
-    int port = node_port(cluster->nodes[2]), status;
+    struct node *entry = cluster->nodes[shard == 2 ? 0 : 2];
+    int port = node_port(entry), status;
     node_expect(primary, "OK", "SET %s old", key);
     wait_until(FINDING_LIMIT_MS, node_in_sync(replica, primary));
     save(primary_is_newer ? replica : primary);
     node_expect(primary, "OK", "SET %s new", key);
     wait_until(FINDING_LIMIT_MS, node_in_sync(replica, primary));
-    save(newer);
+    if (!primary_is_newer)
+        save(replica);
     node_kill(replica);
+    if (!has_offset)
+        node_expect(primary, "OK", "DEBUG CHANGE-REPL-ID");
+    if (primary_is_newer)
+        save(primary);
     const char *id = restart_without_nodes_conf(primary);
     node_add_config(replica, "masteruser nobody\nmasterauth wrong\n");
     node_launch(replica);
     expect_found(port, "replica-not-connected", "warning", node_port_text(replica));
-    pid_t pid = slotctl_start(
-        output, scratch_printf("-p %d --yes replace %s %s", port, id, node_address(primary)));
+    pid_t pid =
+        slotctl_start(output, scratch_printf("-p %d --yes replace %s %s%s", port, id,
+                                  node_address(primary), has_offset ? "" : " --accept-loss"));
     wait_until(FINDING_LIMIT_MS,
-        slotctl_has_ended(pid) ||
-            strstr(cluster_nodes_line(cluster->nodes[2], primary), " connected") != NULL);
+        slotctl_has_ended(pid) || strstr(cluster_nodes_line(entry, primary), " connected") != NULL);
     node_expect(replica, "OK", "CONFIG SET masteruser %s masterauth %s", "", "");
     waitpid(pid, &status, 0);
     cr_assert_eq(status, 0, "%s", file_read(output, NULL));
@@ -513,10 +521,12 @@ static void expect_newer_copy_to_remain(struct cluster *cluster, int shard, bool
 
 static void the_newer_of_two_files_remains(void)
 {
-    struct cluster *cluster =
-        cluster_start(3, 1, "repl-diskless-sync-delay 0\ncluster-replica-no-failover yes\n");
-    expect_newer_copy_to_remain(cluster, 0, true);
-    expect_newer_copy_to_remain(cluster, 1, false);
+    struct cluster *cluster = cluster_start(3, 1,
+        "repl-diskless-sync-delay 0\ncluster-replica-no-failover yes\n"
+        "enable-debug-command yes\n");
+    expect_newer_copy_to_remain(cluster, 0, true, true);
+    expect_newer_copy_to_remain(cluster, 1, false, true);
+    expect_newer_copy_to_remain(cluster, 2, true, false);
 }
 
 TEST_BOTH(console_findings, the_newer_of_two_files_remains)
