@@ -425,6 +425,7 @@ static void cli_options_note_given(
     struct error error;
     option->take(&alone, value, &error);
     options->given.nodes |= alone.seeds.count > 0;
+    options->given.map |= alone.client.map.count > 0;
     options->given.tls |= alone.client.tls.on;
     options->given.insecure |= alone.client.tls.insecure;
     options->given.read_only |= alone.client.read_only;

@@ -25,6 +25,7 @@ struct cli_options {
     struct {
         bool tls, insecure, read_only, no_mouse;
         bool nodes; /* the seeds are from -h or -u */
+        bool map;   /* --map, which also applies to the source of an import */
         bool port;  /* -p has yet to be compared with the seeds */
     } given;
 };

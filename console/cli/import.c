@@ -305,6 +305,9 @@ static int import_copy_all(void *context)
     else
         import_keep_failure(import, total.failure);
     cli_progress_end(cli);
+    if (import->failure[0] == '\0')
+        import_check_link(import); /* it may have been lost meanwhile */
+    cli_set(cli, "stale", json_boolean(import->stale));
     cli_set(cli, "copied", json_integer(total.written));
     cli_set(cli, "existing", json_integer(total.existing.count));
     cli_print(cli, "%s copied (%s)", format_keys(&count, total.written),
@@ -425,6 +428,7 @@ static const struct cli_field import_fields[] = {
     { "copied", "number of keys copied" },
     { "existing", "keys that already existed and were not copied" },
     { "refused", "keys that this cluster rejected" },
+    { "stale", "true if the source is a replica that isn't connected to its primary" },
     { "functions", "function libraries" },
     { "changes", "with --follow: how many times a changed key was copied again, or deleted" },
     { "other_databases",
@@ -439,7 +443,8 @@ const struct cli_command import_command = {
     .description =
         "SOURCE is a single server or any node of a cluster, given as HOST:PORT or "
         "redis://USER:PASSWORD@HOST:PORT. @NAME takes the address, password and certificates from "
-        "~/.config/slotctl/config. The source keeps its keys. Stop its clients first, or use "
+        "~/.config/slotctl/config. --map applies to the source, too. The source keeps its keys. "
+        "Stop its clients first, or use "
         "--follow. To continue after an "
         "interruption, run the same command again: keys that already exist are skipped. slotctl "
         "resume also continues an import, unless a password was given on the command "

@@ -54,6 +54,7 @@ struct import {
     struct buffer *codes; /* owned: of its function libraries */
     size_t code_count;
     bool functions_refused; /* the source has refused to list them, and that was reported */
+    bool stale;             /* the source has lost its primary, and that was reported */
     bool own;               /* the source is the cluster into which the keys are copied */
     int64_t total;          /* keys to be copied, when it began */
     struct cli_progress progress;
@@ -72,6 +73,8 @@ void import_disconnect(struct import *import);
 redisReply *import_check_reply(struct import *import, redisReply *reply, const struct error *error);
 /* Sends a command to import->source. Returns as import_check_reply. */
 redisReply *import_ask(struct import *import, const struct bytes *argv, size_t argc);
+/* Warns, once, if the source is a single replica that isn't connected to its primary. */
+void import_check_link(struct import *import);
 /* Asks again which node has which slots, and sets import->outdated if that has changed. The
  * sources stay as they were checked. */
 void import_look_at_owners(struct import *import);

@@ -225,6 +225,28 @@ static void import_check_single(struct import *import)
         freeReplyObject(reply);
 }
 
+/* Such a replica is not refused, because it may have the last copy. */
+void import_check_link(struct import *import)
+{
+    struct bytes argv[] = { BYTES("INFO"), BYTES("replication") }, info, link;
+    struct format duration;
+    if (import->owners.len > 0 || import->stale) /* of a cluster, only primaries are read */
+        return;
+    redisReply *reply = import_ask_optional(import, argv, 2);
+    import->stale = reply_text(reply, &info) && reply_field(info, "master_link_status", &link) &&
+                    !bytes_is(link, "up");
+    if (import->stale) {
+        int64_t seconds = reply_field_number(info, "master_link_down_since_seconds", -1);
+        cli_announce(import->cli,
+            "the source is a replica that %s connected to its primary%s%s, so its keys may be "
+            "outdated or missing",
+            seconds > 0 ? "has not been" : "is not", seconds > 0 ? " for " : "",
+            seconds > 0 ? format_duration(&duration, seconds * 1000) : "");
+    }
+    if (reply != NULL)
+        freeReplyObject(reply);
+}
+
 void import_look_at_owners(struct import *import)
 {
     struct buffer owners = { 0 };
@@ -333,6 +355,8 @@ int import_connect(struct import *import)
 {
     struct cli_options source = { 0 };
     struct error error;
+    if (import->cli->options.given.map) /* the rows of a saved source follow, and so prevail */
+        source.client.map = import->cli->options.client.map;
     if (!import_read_name(import->name, &source, &error) || !cli_options_finish(&source, &error))
         return cli_fail(import->cli, CLI_USAGE, "the source: %s", error.text);
     source.client.answer_max = (size_t)1 << 30;
@@ -349,6 +373,7 @@ int import_connect(struct import *import)
         return cli_fail(import->cli, CLI_USAGE, "the source is a node of the target cluster");
     if (import->owners.len == 0)
         import_check_single(import);
+    import_check_link(import);
     import_check_version(import);
     import_read_functions(import);
     import_check_sources(import);

@@ -582,6 +582,25 @@ Test(console_nodes, import_makes_no_key_permanent)
     wait_until(20000, node_integer(node, "DBSIZE") == 1);
 }
 
+/* The source is only reachable at a mapped address, too. */
+Test(console_nodes, import_warns_of_a_replica_without_its_primary)
+{
+    struct node *old = node_start_program("redis-server", ""), *node = node_start_owner("");
+    int closed = port_reserve();
+    const char *import = scratch_printf("-p %d --yes --map 127.0.0.1:%d=%s import 127.0.0.1:%d",
+        node_port(node), closed, node_address(old), closed);
+    node_expect(old, "OK", "SET key old");
+    cr_expect_eq(slotctl("-n %s", import), 0, "%s", slotctl_output);
+    cr_expect_not(slotctl_printed("outdated"), "%s", slotctl_output);
+    node_expect(old, "OK", "REPLICAOF 127.0.0.1 %d", closed);
+    cr_expect_eq(slotctl("-n %s", import), 0, "%s", slotctl_output);
+    cr_expect(slotctl_printed("its keys may be outdated"), "%s", slotctl_output);
+    json_t *result = slotctl_json(0, "%s", import);
+    cr_expect(json_is_true(json_object_get(result, "stale")), "%s", slotctl_output);
+    json_decref(result);
+    node_expect(node, "old", "GET key");
+}
+
 /* The first slot of a new primary of the source is still being moved. */
 Test(console_nodes, import_reads_primaries_without_slots)
 {
