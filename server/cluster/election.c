@@ -33,8 +33,8 @@
  * A node that has not heard of the FAIL yet refuses its vote. Without a second chance that could
  * cost the whole election, and the next one may start only after four node timeouts. So nodes that
  * have not voted are asked again in the same epoch; no node votes twice in one epoch. If another
- * node takes the epoch of the election without being elected (see epoch.c), the election begins
- * again with a new one. */
+ * node claims slots with the epoch of the election or a higher one (see epoch.c), the election
+ * begins again with a new one. */
 #include "server/cluster/election.h"
 
 #include "server/cluster/cluster_state.h"

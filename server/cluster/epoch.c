@@ -12,6 +12,11 @@
  * epochs and nodes that do not ask use odd ones. (Redis always uses the next epoch. With Redis
  * nodes in the cluster this can happen as it can among Redis nodes.)
  *
+ * A primary votes once in an epoch. Replicas of different shards that used the same one would split
+ * the votes, so the shards take turns: each has every P-th even epoch, with P primaries. Of
+ * simultaneous elections, the one with the highest epoch then gets all votes, and the others begin
+ * again when it is won.
+ *
  * Two nodes that did not ask may still have the same epoch. When they hear of each other, the one
  * with the smaller ID takes a new one. If one of them is gone by then, other nodes tell the
  * remaining one of it with an UPDATE, as its claim is not newer than what they know; and it takes a
@@ -65,7 +70,16 @@ static uint64_t epoch_highest(const struct cluster *cluster)
 
 uint64_t epoch_for_election(const struct cluster *cluster)
 {
-    return (epoch_highest(cluster) | 1) + 1;
+    const struct cluster_node *primary = cluster->myself->primary;
+    uint64_t shards = 1, turn = 0, next = epoch_highest(cluster) / 2 + 1;
+    for (size_t i = 0; i < cluster->nodes.count; i++) {
+        const struct cluster_node *node = cluster->nodes.items[i];
+        if (node == primary || !node_votes(node))
+            continue;
+        shards++;
+        turn += memcmp(node->id.text, primary->id.text, NODE_ID_LEN) < 0;
+    }
+    return 2 * (next + (turn + shards - next % shards) % shards);
 }
 
 static uint64_t epoch_for_claim(const struct cluster *cluster)

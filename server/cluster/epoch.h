@@ -14,7 +14,7 @@ void epoch_received(struct cluster *cluster, const struct message *message);
 void epoch_claim_received(
     struct cluster *cluster, struct cluster_node *sender, const struct message *message);
 uint64_t epoch_highest_claim(const struct cluster *cluster); /* the highest known config epoch */
-uint64_t epoch_for_election(const struct cluster *cluster);  /* the next one for an election */
+uint64_t epoch_for_election(const struct cluster *cluster);  /* the next one for this replica */
 
 /* This node gets a new config epoch without asking the others. */
 void epoch_take_new(struct cluster *cluster);

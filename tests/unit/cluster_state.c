@@ -411,6 +411,38 @@ Test(cluster_state, a_primary_that_returns_without_its_data_is_replaced_at_once,
     }
 }
 
+static bool first_four_are_replaced(struct sim *sim, void *context)
+{
+    for (unsigned node = 0; node < 4; node++)
+        if (!sim_owns_slots(sim, 10 + node))
+            return false;
+    return true;
+}
+
+/* After a split vote, the next election would begin only after four node timeouts. */
+Test(cluster_state, replicas_of_different_primaries_do_not_split_the_votes, SHORTENED_TEST)
+{
+    for (uint64_t seed = (uint64_t)test_amount(20, 6); seed > 0; seed--) {
+        struct sim *sim = sim_create(&(struct sim_options){ .seed = seed,
+            .nodes = 20,
+            .primaries = 10,
+            .node_timeout = TIMEOUT,
+            .delay_max = 20,
+            .migration_barrier = 1 });
+        sim_form(sim);
+        sim_run(sim, 2000);
+        for (unsigned node = 0; node < 4; node++)
+            sim_kill(sim, node);
+        for (unsigned node = 0; node < 4 && seed % 2 == 0; node++) {
+            sim_lose_data(sim, node);
+            sim_start(sim, node);
+        }
+        cr_assert(
+            sim_run_until(sim, first_four_are_replaced, NULL, TIMEOUT), "seed %" PRIu64, seed);
+        sim_free(sim);
+    }
+}
+
 /* With a validity factor of 0 no data is too old. */
 Test(cluster_state, a_replica_that_was_never_in_sync_is_not_elected)
 {
