@@ -6,6 +6,7 @@
 #include "server/config/config.h"
 #include "server/request/condition.h"
 #include "server/request/executor.h"
+#include "server/snapshot/rdb_file.h"
 #include "server/snapshot/snapshot_file.h"
 #include "server/sys/clock.h"
 #include "server/sys/log.h"
@@ -70,6 +71,16 @@ void rdb_save_data_loaded(void)
     state.last_save = clock_unix_ms() / 1000;
     state.saved_changes = rdb_save_count_changes();
     pthread_mutex_unlock(&mutex);
+}
+
+bool rdb_save_adopt(const char *path, struct error *error)
+{
+    char *name = config_text(CONFIG_DBFILENAME);
+    bool ok = rdb_file_rename(path, name, error);
+    free(name);
+    if (ok)
+        rdb_save_data_loaded();
+    return ok;
 }
 
 void rdb_save_reset_stats(void)

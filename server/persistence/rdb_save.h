@@ -12,6 +12,9 @@ struct snapshotter;
 void rdb_save_open(struct snapshotter *snapshotter); /* call this first */
 /* The data set has just been loaded from a file: changes count from here. */
 void rdb_save_data_loaded(void);
+/* Makes the file from which the data set has just been loaded the RDB file. Blocks for the disk.
+ * False, with an error: the RDB file may still be the old one. */
+bool rdb_save_adopt(const char *path, struct error *error);
 /* `save` or stop-writes-on-bgsave-error has changed. */
 void rdb_save_config_changed(void);
 

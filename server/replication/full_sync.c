@@ -11,6 +11,7 @@
 #include "server/persistence/aof_switch.h"
 #include "server/persistence/data_set.h"
 #include "server/persistence/persistence.h"
+#include "server/persistence/rdb_save.h"
 #include "server/replication/origin.h"
 #include "server/replication/primary_link_status.h"
 #include "server/replication/replicas.h"
@@ -161,7 +162,7 @@ static enum full_sync_result full_sync_receive_file(
     struct primary_socket *socket, int timeout_ms, uint64_t *keys, struct error *error)
 {
     struct transfer transfer = { .socket = socket, .timeout_ms = timeout_ms, .error = error };
-    transfer.file = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+    transfer.file = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0644);
     if (transfer.file < 0) {
         error_set(error, "cannot create the file %s for the snapshot of the primary: %s", path,
             strerror(errno));
@@ -223,11 +224,22 @@ static bool full_sync_load(struct journal *journal, const struct stream_position
     return true;
 }
 
+/* Loading changes no key, so no save point would be reached. Without a file, a restart would lose
+ * the data, or bring back the old. */
+static void full_sync_keep_file(void)
+{
+    struct error error;
+    if (config_text_is_set(CONFIG_SAVE) && !rdb_save_adopt(path, &error)) {
+        log_write(LOG_WARNING, "Cannot keep the snapshot of the primary: %s", error.text);
+        rdb_save_begin(true, NULL, NULL, NULL);
+    }
+}
+
 static bool full_sync_keep_data(uint64_t keys, struct error *error)
 {
     char name[PERSISTENCE_NAME_MAX];
     if (!persistence_save_copy(name, error))
-        return error_prefix(error, "cannot save the data of this replica before replacing it");
+        return false;
     log_write(LOG_WARNING,
         "The primary has %llu keys, but may lack data that this replica has. The %llu keys of this "
         "replica were saved as %s before the full resynchronization",
@@ -243,7 +255,7 @@ enum full_sync_result full_sync_run(struct primary_socket *socket, struct journa
     enum full_sync_result result = full_sync_receive_file(socket, timeout_ms, &keys, error);
     full_sync_set_loading(&socket->transport);
     if (result == FULL_SYNC_DONE && must_save && !full_sync_keep_data(keys, error))
-        result = FULL_SYNC_BROKEN;
+        result = FULL_SYNC_UNSAVED;
     if (result == FULL_SYNC_DONE) {
         struct origin origin;
         result = FULL_SYNC_STOPPED;
@@ -256,6 +268,8 @@ enum full_sync_result full_sync_run(struct primary_socket *socket, struct journa
             role_end_load();
         }
     }
+    if (result == FULL_SYNC_DONE)
+        full_sync_keep_file();
     full_sync_set_loading(NULL);
     unlink(path);
     return result;

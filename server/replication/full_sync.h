@@ -13,6 +13,7 @@ enum full_sync_result {
     FULL_SYNC_DONE,
     FULL_SYNC_BROKEN,     /* the snapshot is not complete; the old data is still there */
     FULL_SYNC_UNREADABLE, /* this server can't read the snapshot; the old data is still there */
+    FULL_SYNC_UNSAVED,    /* no copy of the old data could be saved; it is still there */
     FULL_SYNC_UNLOADED,   /* the snapshot cannot be loaded; the store is empty */
     FULL_SYNC_STOPPED,    /* the target has changed; the old data is still there */
 };

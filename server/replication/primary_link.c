@@ -42,7 +42,7 @@ enum {
     RETRY_SOON_MS = 100, /* the same within SOON_MS after `lost_ms` */
     SOON_MS = 5000,
     RETRY_MAX_MS = 60 * 1000,
-    TAKE_OVER_MS = 60 * 1000, /* for a primary that has lost its data */
+    TAKE_OVER_MS = 60 * 1000, /* for a primary that has lost its data, at least */
     JUST_NOW_MS = 2000,
     WATCH_GAP_MS = 30 * 1000, /* between two attempts that find the primary stopped, at most */
 };
@@ -82,7 +82,7 @@ struct primary_link {
 /* How a connection ended. It decides when the next attempt is made. */
 enum end {
     END_RETRY,
-    END_UNLOADED, /* a snapshot could not be loaded */
+    END_UNLOADED, /* a snapshot was received, but not loaded */
     END_GIVEN_UP, /* another attempt would end the same way */
 };
 
@@ -168,6 +168,9 @@ static enum end primary_link_full_sync(
         error_prefix(
             error, "cannot load the snapshot of the primary. This replica has no data now");
         return END_UNLOADED;
+    case FULL_SYNC_UNSAVED:
+        error_prefix(error, "cannot save the data of this replica before replacing it");
+        return END_UNLOADED;
     case FULL_SYNC_BROKEN:
     case FULL_SYNC_STOPPED:
         break;
@@ -209,13 +212,20 @@ static void primary_link_check_election(struct cluster *cluster, int64_t now, vo
     cluster_tick(cluster, now);
 }
 
+/* Long enough for a second election, which begins four node timeouts after the first. */
+static int64_t primary_link_take_over_ms(void)
+{
+    int64_t two_elections = 6 * config_number(CONFIG_CLUSTER_NODE_TIMEOUT);
+    return two_elections > TAKE_OVER_MS ? two_elections : TAKE_OVER_MS;
+}
+
 /* Whether the replica has waited long enough to take the primary's place. While there is no
  * majority, it could not have been elected. */
 static bool primary_link_has_waited(struct primary_link *link, int64_t now)
 {
     if (condition_all() & CONDITION_CLUSTER_DOWN)
         link->doubted_ms = now;
-    return now - link->doubted_ms >= TAKE_OVER_MS;
+    return now - link->doubted_ms >= primary_link_take_over_ms();
 }
 
 /* When this node is last known to have had all data, in Unix ms. */
@@ -253,7 +263,8 @@ static void primary_link_log_doubt(const struct error *why)
     log_write(LOG_WARNING,
         "To keep its data, this replica delays synchronization for %d seconds%s: %s. %s, run "
         "CLUSTER FAILOVER TAKEOVER on this replica",
-        TAKE_OVER_MS / 1000, stands ? " and tries to take over" : "", why->text,
+        (int)(primary_link_take_over_ms() / 1000), stands ? " and tries to take over" : "",
+        why->text,
         stands ? "If the majority of the primaries cannot vote"
                : "cluster-replica-no-failover keeps it from taking over. To promote it");
 }

@@ -14,8 +14,6 @@
 
 enum { SYNC_STEP = 32 * 1024 * 1024, FILE_MODE = 0644 };
 
-static const char suffix[] = ".part";
-
 static void rdb_file_close(struct rdb_file *file)
 {
     if (file->fd >= 0)
@@ -27,9 +25,9 @@ static void rdb_file_close(struct rdb_file *file)
 
 static char *rdb_file_temporary_name(const char *path)
 {
-    size_t size = strlen(path) + sizeof(suffix);
+    size_t size = strlen(path) + sizeof(RDB_FILE_SUFFIX);
     char *name = memory_alloc(size);
-    snprintf(name, size, "%s%s", path, suffix);
+    snprintf(name, size, "%s%s", path, RDB_FILE_SUFFIX);
     return name;
 }
 
@@ -99,6 +97,17 @@ bool rdb_file_commit(struct rdb_file *file, struct error *error)
     ok = rdb_file_sync_folder(file->path, error);
     rdb_file_close(file);
     return ok;
+}
+
+bool rdb_file_rename(const char *temporary, const char *path, struct error *error)
+{
+    int fd = open(temporary, O_RDONLY | O_CLOEXEC);
+    if (fd < 0)
+        return error_set(error, "cannot open %s: %s", temporary, strerror(errno));
+    struct rdb_file file = {
+        .fd = fd, .path = memory_copy_text(path), .temporary = memory_copy_text(temporary)
+    };
+    return rdb_file_commit(&file, error);
 }
 
 void rdb_file_abandon(struct rdb_file *file)

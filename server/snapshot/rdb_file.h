@@ -6,6 +6,8 @@
 #include "common/rdb_read.h"
 #include "server/snapshot/rdb_write.h"
 
+#define RDB_FILE_SUFFIX ".part" /* of the temporary file */
+
 /* A file that is being written under a temporary name, in the same folder. */
 struct rdb_file {
     char *path;        /* owned: the final name */
@@ -20,6 +22,8 @@ struct rdb_sink rdb_file_sink(struct rdb_file *file);
 /* Syncs the file, renames it and syncs the folder. Always frees what the struct holds. On failure
  * the temporary file is removed, and a file that had the name before is unchanged. */
 bool rdb_file_commit(struct rdb_file *file, struct error *error);
+/* The same for a complete file that was written otherwise. */
+bool rdb_file_rename(const char *temporary, const char *path, struct error *error);
 /* Removes the temporary file and frees what the struct holds. */
 void rdb_file_abandon(struct rdb_file *file);
 /* Removes the temporary file left by a process that was killed while writing. */
