@@ -22,10 +22,12 @@
 #include "server/sys/periodic.h"
 
 #include "common/memory.h"
+#include <errno.h>
 #include <glob.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 enum {
@@ -134,12 +136,33 @@ static void persistence_tick(struct executor *executor, unsigned worker, unsigne
 
 /* ---- Loading ---- */
 
+/* The files of persistence_save_copy whose names end with this glob pattern, oldest first. The
+ * caller frees them with globfree. */
+static glob_t persistence_find_copies(const char *end)
+{
+    struct buffer pattern = { 0 };
+    glob_t copies = { 0 };
+    char *path = config_text(CONFIG_DBFILENAME);
+    for (const char *at = path; *at; at++)
+        buffer_printf(&pattern, "\\%c", *at);
+    buffer_printf(&pattern, ".replaced-%s", end);
+    buffer_terminate(&pattern);
+    glob(pattern.data, 0, NULL, &copies);
+    buffer_free(&pattern);
+    free(path);
+    return copies;
+}
+
 /* The file left by a killed save may be large, and the disk may be full. */
 static void persistence_remove_rests(void)
 {
     char *path = config_text(CONFIG_DBFILENAME);
     rdb_file_remove_rest(path);
     rdb_file_remove_rest(aof_rewrite_path(aof));
+    glob_t copies = persistence_find_copies("*[0-9]" RDB_FILE_SUFFIX);
+    for (size_t i = 0; i < copies.gl_pathc; i++)
+        unlink(copies.gl_pathv[i]);
+    globfree(&copies);
     free(path);
 }
 
@@ -147,7 +170,7 @@ static void persistence_remove_rests(void)
 static bool persistence_load_dump(bool is_replica, bool *found, struct error *error)
 {
     char *path = config_text(CONFIG_DBFILENAME);
-    *found = access(path, F_OK) == 0;
+    *found = access(path, F_OK) == 0 || errno != ENOENT;
     bool ok = !*found ||
               data_set_read_rdb(path, is_replica ? EXPIRED_KEPT : EXPIRED_DELETED, false, error);
     if (!ok)
@@ -241,25 +264,34 @@ static void persistence_copy_ended(void *context, const struct error *error)
     pthread_mutex_unlock(&copy->mutex);
 }
 
-/* The oldest copy stays, too: if a primary keeps crashing, it is the one with the data from before
- * the crashes. */
+static size_t persistence_find_largest(const glob_t *files)
+{
+    size_t largest = 0;
+    off_t most = 0;
+    for (size_t i = 0; i < files->gl_pathc; i++) {
+        struct stat status;
+        if (stat(files->gl_pathv[i], &status) == 0 && status.st_size > most) {
+            most = status.st_size;
+            largest = i;
+        }
+    }
+    return largest;
+}
+
+/* The oldest and the largest copy stay, too: if a primary keeps crashing, one of them has the data
+ * from before the crashes. */
 static void persistence_remove_old_copies(const char *newest)
 {
-    struct buffer pattern = { 0 };
-    glob_t copies = { 0 };
-    for (const char *at = newest, *end = strrchr(newest, '-'); at <= end; at++)
-        buffer_printf(&pattern, "\\%c", *at);
-    buffer_printf(&pattern, "*[0-9]");
-    buffer_terminate(&pattern);
-    if (glob(pattern.data, 0, NULL, &copies) == 0) {
-        for (size_t i = 1; i + NEWEST_COPIES < copies.gl_pathc; i++)
-            if (strcmp(copies.gl_pathv[i], newest) != 0 && unlink(copies.gl_pathv[i]) == 0)
-                log_write(LOG_WARNING,
-                    "Deleted %s: only the oldest copy and the %d newest ones are kept",
-                    copies.gl_pathv[i], NEWEST_COPIES);
+    glob_t copies = persistence_find_copies("*[0-9]");
+    size_t largest = persistence_find_largest(&copies);
+    for (size_t i = 1; i + NEWEST_COPIES < copies.gl_pathc; i++) {
+        const char *name = copies.gl_pathv[i];
+        if (i != largest && strcmp(name, newest) != 0 && unlink(name) == 0)
+            log_write(LOG_WARNING,
+                "Deleted %s: only the oldest copy, the largest and the %d newest ones are kept",
+                name, NEWEST_COPIES);
     }
     globfree(&copies);
-    buffer_free(&pattern);
 }
 
 bool persistence_save_copy(char name[PERSISTENCE_NAME_MAX], struct error *error)

@@ -159,8 +159,7 @@ static enum lack lost_data_judge_rdb(struct bytes info, const struct lost_data_q
     enum lack lack = lost_data_compare(question, offset - 1);
     if (is_present || is_past)
         return lack;
-    bool is_older =
-        (offset > 0 && lack == LACK_YES) || lost_data_is_less(answer->keys, CLEARLY_LESS);
+    bool is_older = offset > 0 ? lack == LACK_YES : lost_data_is_less(answer->keys, CLEARLY_LESS);
     return is_recent && is_older ? LACK_YES : LACK_PERHAPS;
 }
 
@@ -178,6 +177,8 @@ static bool lost_data_has_restarted(struct bytes info, const struct lost_data_qu
 {
     if (processes->followed[0])
         return strcmp(processes->asked, processes->followed) != 0;
+    if (answer->loaded == LOADED_NOTHING && answer->is_untouched && answer->keys == 0)
+        return true; /* this process has never had any data, whatever the files' times say */
     /* This node may have stayed a primary until long after the restart of its successor. A process
      * without an earlier replication ID is not the one that was promoted. */
     if (question->is_elected && answer->loaded == LOADED_NOTHING &&

@@ -286,6 +286,19 @@ Test(last_copy, replica_with_a_file_replaces_an_empty_primary_after_a_power_cut)
     cr_expect_eq(node_integer(replica, "DBSIZE"), keys);
 }
 
+/* No save point is reached, because loading is not a change. */
+Test(last_copy, snapshot_of_the_primary_becomes_the_rdb_file)
+{
+    struct node *primary = node_start("repl-diskless-sync-delay 0\n");
+    node_expect(primary, "OK", "SET key v");
+    struct node *replica = node_start("save 3600 1\n");
+    node_expect(replica, "OK", "REPLICAOF 127.0.0.1 %d", node_port(primary));
+    wait_until(20000, node_in_sync(replica, primary));
+    node_kill(replica);
+    node_restart(replica);
+    node_expect(replica, "v", "GET key");
+}
+
 /* The best of several replicas takes over, and the others follow it. */
 Test(last_copy, one_of_several_replicas_replaces_an_empty_primary)
 {
@@ -352,6 +365,32 @@ Test(last_copy, replica_that_was_away_does_not_replace_a_restarted_primary)
     node_restart(replica);
     wait_until(20000, node_in_sync(replica, primary) && node_integer(replica, "DBSIZE") == keys);
     cr_expect(node_has_role(primary, "master"));
+}
+
+/* The replica's file is the newest, because it saves when it stops. */
+static void restart_with_a_new_file(struct node *replica)
+{
+    node_expect(replica, "OK", "SAVE");
+    node_kill(replica);
+    time_t later = time(NULL) + 2;
+    cr_assert_eq(utime(node_path(replica, "dump.rdb"), &(struct utimbuf){ later, later }), 0);
+    node_restart(replica);
+}
+
+Test(last_copy, restarted_replica_replaces_a_primary_that_has_come_back_empty_before)
+{
+    struct cluster *cluster = cluster_start(3, 1, "%s", long_timeout);
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[3];
+    cluster_fill(cluster, "k", KEYS);
+    wait_until(20000, node_in_sync(replica, primary));
+    int64_t keys = node_integer(primary, "DBSIZE");
+    node_expect(replica, "OK", "CONFIG SET cluster-replica-no-failover yes");
+    node_kill(primary);
+    node_restart(primary);
+    wait_until(20000, node_log_has(replica, "delays synchronization"));
+    restart_with_a_new_file(replica);
+    wait_until(20000, node_has_role(replica, "master"));
+    cr_expect_eq(node_integer(replica, "DBSIZE"), keys);
 }
 
 /* The host has lost power before the end of the file was on the disk. */
@@ -548,13 +587,14 @@ Test(last_copy, replica_saves_values_that_are_newer_than_an_unknown_rdb_file)
     struct node *replica = node_start_replica(primary, "");
     wait_until(20000, node_in_sync(replica, primary));
     const char *first = NULL;
-    for (size_t round = 1; round <= 5; round++) {
-        node_expect(primary, "OK", "SET key new");
+    for (size_t round = 1; round <= 6; round++) {
+        node_expect(
+            primary, "OK", "SET key %s", round == 2 ? "the-largest-of-all-the-new-values" : "new");
         wait_until(20000, node_in_sync(replica, primary));
         node_kill(primary);
         node_restart(primary);
         wait_until(20000, strcmp(node_text(replica, "GET key"), "old") == 0);
-        cr_assert_eq(count_copies(replica), round < 4 ? round : 4, "%s", node_log(replica));
+        cr_assert_eq(count_copies(replica), round < 5 ? round : 5, "%s", node_log(replica));
         first = strstr(node_log(replica), "dump.rdb.replaced-");
     }
     cr_expect(
