@@ -48,12 +48,19 @@ static void flush_add_database(struct call *call, unsigned database, struct flus
         flush->slots[flush->slot_count++] = store_slot(call->store, database, slot);
 }
 
+/* The count alone would miss a key that a running transaction has deleted and will add again. */
+static bool flush_may_have_keys(const struct store *store, unsigned database)
+{
+    return store_key_count(store, database) > 0 ||
+           store_next_filled(store, database, 0) < SLOT_COUNT;
+}
+
 /* FLUSHALL empties the databases that have keys, and always the client's own database: replicas may
  * have keys there that this node does not have. */
 static void flush_choose_databases(struct call *call, bool all, struct flush *flush)
 {
     for (unsigned database = 0; database < store_databases(call->store); database++)
-        if (database == call->database || (all && store_key_count(call->store, database) > 0))
+        if (database == call->database || (all && flush_may_have_keys(call->store, database)))
             flush_add_database(call, database, flush);
 }
 
@@ -99,6 +106,8 @@ static void flush_empty_slots(
     struct call *call, struct flush *flush, unsigned database, struct bytes name)
 {
     flush_take_tables(call, flush);
+    for (size_t i = 0; i < flush->slot_count; i++)
+        store_note_if_empty(call->store, flush->slots[i]);
     flush_append_to_journal(call, database, name);
     slot_locks_finish(call->executor, flush->slots, flush->slot_count);
     store_unlock_many(flush->slots, flush->slot_count);
@@ -197,7 +206,7 @@ static bool flush_has_database(struct call *call, const struct flush *flush, uns
 
 static bool flush_lacks_database(struct call *call, const struct flush *flush, unsigned database)
 {
-    return store_key_count(call->store, database) > 0 && !flush_has_database(call, flush, database);
+    return flush_may_have_keys(call->store, database) && !flush_has_database(call, flush, database);
 }
 
 /* Locks the chosen databases. That can take as long as other commands do, so it starts

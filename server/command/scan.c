@@ -49,6 +49,12 @@ static bool scan_matches(const struct filter *filter, const struct entry *entry)
     return filter->all || glob_matches(filter->pattern, entry_key(entry), false);
 }
 
+static void scan_note_if_empty(const struct call *call, const struct slot *slot)
+{
+    if (!call->in_exec)
+        store_note_if_empty(call->store, slot);
+}
+
 /* Scans a piece of a locked slot from *position on, at least `enough` entries if there are that
  * many, and moves *position. Replies with the keys that match and counts them in *found. Returns
  * how many entries were scanned. */
@@ -56,6 +62,7 @@ static size_t scan_reply_piece(struct call *call, struct slot *slot, uint64_t *p
     size_t enough, const struct filter *filter, struct slot_scan *scan, struct reply *reply,
     size_t *found)
 {
+    scan_note_if_empty(call, slot);
     *position = slot_scan_piece(call->store, slot, *position, enough, scan);
     for (size_t i = 0; i < scan->count; i++) {
         if (scan_matches(filter, scan->entries[i]) &&
@@ -72,7 +79,7 @@ static bool scan_matches_all(struct bytes pattern)
     return pattern.len == 1 && pattern.data[0] == '*';
 }
 
-/* The next slot with keys, from this one on; SLOT_COUNT: none. */
+/* The next slot that may have keys, from this one on; SLOT_COUNT: none. */
 static unsigned scan_next_slot(const struct call *call, unsigned slot)
 {
     return store_next_filled(call->store, call->database, slot);
@@ -335,6 +342,7 @@ static uint32_t scan_count_keys(struct call *call, unsigned number)
     struct slot *slot = store_slot(call->store, call->database, number);
     call_lock_slot(call, slot);
     uint32_t count = store_visible_keys(slot);
+    scan_note_if_empty(call, slot);
     call_unlock_slot(call, slot);
     return count;
 }

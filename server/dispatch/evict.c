@@ -219,6 +219,7 @@ static void evict_visit_slot(struct sample *sample, uint64_t mean, size_t wanted
         evictor->slot++;
         return;
     }
+    store_note_if_empty(sample->store, slot);
     uint64_t weight =
         slot->migrating_keys > 0 || slot->hidden ? 0 : evict_slot_weight(slot, sample->policy);
     if (evictor->skip < weight) {

@@ -34,9 +34,9 @@ struct store {
     _Atomic int64_t *expiries; /* for each slot, see store_next_expiry */
     uint32_t *timed_hashes;    /* for each slot, under its lock: entries with ENTRY_COUNTED_TIMED */
     struct store_tally *tallies; /* databases * TALLIES */
-    /* A bit for each slot, which is set while the slot has keys. Written under the slot's lock. */
+    /* A bit for each slot, see store_next_filled. Written under the slot's lock. */
     _Atomic uint64_t *filled;   /* databases * FILLED_WORDS */
-    _Atomic uint64_t *expiring; /* the same for keys with an expiry, also hidden ones */
+    _Atomic uint64_t *expiring; /* set while it has keys with an expiry, also hidden ones */
     /* For each database, see store_snapshot_origin. Guarded by the locks of its slots: a writer
      * holds all of them. Reset while all turns are stopped. */
     unsigned *origins;
@@ -88,7 +88,17 @@ static void store_set_bit(_Atomic uint64_t *bits, size_t number, bool value)
 
 static void store_set_filled(struct store *store, const struct slot *slot, bool filled)
 {
-    store_set_bit(store->filled, (size_t)(slot - store->slots), filled && !slot->hidden);
+    size_t number = (size_t)(slot - store->slots);
+    uint64_t word = atomic_load_explicit(&store->filled[number / 64], memory_order_relaxed);
+    filled = filled && !slot->hidden;
+    if ((word >> number % 64 & 1) != filled)
+        store_set_bit(store->filled, number, filled);
+}
+
+void store_note_if_empty(struct store *store, const struct slot *slot)
+{
+    if (slot->table.used == 0)
+        store_set_filled(store, slot, false);
 }
 
 static inline void store_change_expires(struct store *store, struct slot *slot, int64_t change)
@@ -538,8 +548,6 @@ void store_remove(struct store *store, struct slot *slot, uint64_t hash, table_c
     store_uncount_hash(store, slot, old);
     store_change_expires(store, slot, -store_entry_expires(old));
     store_count_change(store, slot, -1, -store_entry_expires(old));
-    if (slot->table.used == 0)
-        store_set_filled(store, slot, false);
     lazy_free_entry(old);
 }
 
@@ -567,8 +575,6 @@ struct table store_take_table(struct store *store, struct slot *slot)
         slot_export_flushed(store, slot);
     struct table table = slot->table;
     store_count_change(store, slot, -(int64_t)table.used, -(int64_t)slot->expires);
-    if (table.used > 0)
-        store_set_filled(store, slot, false);
     memset(&slot->table, 0, sizeof(slot->table));
     store_change_expires(store, slot, -(int64_t)slot->expires);
     if (table.used > 0 && store->timed_hashes[slot - store->slots] > 0)

@@ -161,12 +161,16 @@ static inline uint32_t store_visible_keys(const struct slot *slot)
 {
     return slot->hidden ? 0 : slot->table.used;
 }
-/* The first slot from this one on that has visible keys; SLOT_COUNT: none. Needs no lock; a slot
- * that is non-empty throughout is never skipped. */
+/* The first slot from this one on that may have visible keys; SLOT_COUNT: none. Needs no lock. A
+ * slot still counts after its last key was removed, because a transaction may be about to add that
+ * key again. */
 unsigned store_next_filled(const struct store *store, unsigned database, unsigned slot);
-/* The same for keys with an expiry, which may be hidden. */
+/* Lets store_next_filled skip the slot if it is empty. Under its lock, and not in a transaction or
+ * a script. */
+void store_note_if_empty(struct store *store, const struct slot *slot);
+/* The first slot from this one on that has keys with an expiry, which may be hidden. No lock. */
 unsigned store_next_expiring(const struct store *store, unsigned database, unsigned slot);
-/* Whether the slot has visible keys. Needs no lock. */
+/* Whether the slot may have visible keys. Needs no lock. */
 bool store_is_filled(const struct store *store, unsigned database, unsigned slot);
 
 /* --- Snapshots: the state at one moment, while writes continue. ---

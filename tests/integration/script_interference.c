@@ -499,6 +499,27 @@ Test(script_interference, dbsize_does_not_see_the_later_commands_of_its_transact
     }
 }
 
+/* The key is the only one of its slot, and is missing in the middle of the transaction. */
+Test(script_interference, keys_finds_a_key_that_a_transaction_replaces)
+{
+    enum { SCRIPTS = 2000 };
+    struct node *node = node_start("%s", config);
+    struct client *writer = client_open(node_port(node));
+    node_expect(node, "OK", "SET k old");
+    cr_assert(client_queue(writer, "MULTI") && client_queue(writer, "DEL k"));
+    for (int i = 0; i < SCRIPTS; i++)
+        cr_assert(client_queue(writer, "EVAL %s 0", "for i = 1, 1000 do end"));
+    cr_assert(client_queue(writer, "SET k new") && client_queue(writer, "SET {k}done 1"));
+    client_expect_success(writer, SCRIPTS + 4);
+    cr_assert(client_queue(writer, "EXEC") && client_flush(writer));
+    const char *keys;
+    do
+        keys = node_text(node, "KEYS *");
+    while (strcmp(keys, "[k]") == 0);
+    cr_expect(strstr(keys, "done"), "%s", keys);
+    client_close(writer);
+}
+
 Test(script_interference, a_script_reads_no_data_that_is_being_loaded)
 {
     struct node *primary = node_start("%srepl-diskless-sync-delay 0\n", config);

@@ -64,6 +64,7 @@ static void expect_counts(int64_t keys, int64_t expires)
     cr_assert_eq(store_expires_count(store, 1), expires);
     cr_assert_eq(slot->table.used, (uint32_t)keys);
     cr_assert_eq(slot->expires, (uint32_t)expires);
+    store_note_if_empty(store, slot);
     cr_assert_eq(store_next_filled(store, 1, 0), keys > 0 ? SLOT : SLOT_COUNT);
     cr_assert_eq(store_key_count(store, 0), 0);
     cr_assert_eq(store_key_count(store, 2), 0);
