@@ -125,6 +125,7 @@ static void block_try_again(struct executor *executor, struct block_waiter *wait
     struct session *session = &waiter->stand_in;
     session->executor = executor;
     session->reply.bytes.len = 0;
+    session->lease_losses = write_lease_losses();
     struct call call = { .executor = executor,
         .session = session,
         .entry = waiter->entry,

@@ -207,8 +207,11 @@ static void block_waiter_write_reply(struct session *session, struct block_waite
     switch (waiter->outcome) {
     case BLOCK_SERVED:
         reply_join(&session->reply, &waiter->stand_in.reply);
-        if (waiter->stand_in.write_offset > session->write_offset)
+        if (waiter->stand_in.write_offset > session->write_offset) {
             session->write_offset = waiter->stand_in.write_offset;
+            session->lease_losses = waiter->stand_in.lease_losses;
+            session->flags |= SESSION_SERVED;
+        }
         session->flags |= waiter->stand_in.flags & SESSION_CLOSE_AFTER_REPLY;
         break;
     case BLOCK_TIMED_OUT:

@@ -402,6 +402,15 @@ static bool output_send(
     return true;
 }
 
+/* A blocked client's command has run in an earlier turn, perhaps of another worker. */
+static void output_check_served(struct connection *connection)
+{
+    struct session *session = &connection->session;
+    session->flags &= ~(unsigned)SESSION_SERVED;
+    if (write_lease_is_broken(session->lease_losses))
+        output_close_writer(connection, 0);
+}
+
 void output_flush(struct worker *worker)
 {
     struct connection_list *flush = &worker->flush;
@@ -415,6 +424,8 @@ void output_flush(struct worker *worker)
     for (size_t i = 0; i < flush->count; i++) {
         struct connection *connection = flush->items[i];
         connection->on_flush = false;
+        if (__builtin_expect(connection->session.flags & SESSION_SERVED, 0))
+            output_check_served(connection);
         if (!output_send(worker, &batch, connection, safe)) {
             connection->on_flush = true;
             flush->items[kept++] = connection;

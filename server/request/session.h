@@ -45,6 +45,7 @@ enum session_flag {
     SESSION_REPLYING = 1 << 18,
     SESSION_GONE = 1 << 19, /* its client has disconnected, but a suspended request still uses it */
     SESSION_REDIRECTS = 1 << 20, /* CLIENT CAPA redirect: it follows -REDIRECT, see redirect.h */
+    SESSION_SERVED = 1 << 21,    /* its unsent replies include a write of a blocking command */
     SESSION_IMPORT = 1 << 24,    /* the source of a slot migration: see import_access.h */
 };
 
@@ -69,6 +70,7 @@ struct session {
     struct block_waiter *waiter;   /* while it waits for keys: see block.h */
     struct suspension *suspension; /* of its suspended request: see suspension.h; NULL: none */
     struct queued_session *queued; /* while it waits for slots that scripts hold: see below */
+    unsigned lease_losses;         /* with SESSION_SERVED: write_lease_losses() before that write */
     uint64_t write_offset;         /* journal offset after its last write */
     /* The journal's offset when the last reply was made, which may show writes of other clients.
      * Replies are sent when everything up to it is safe in the append-only file, and WAIT waits for

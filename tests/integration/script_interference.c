@@ -440,6 +440,27 @@ Test(script_interference, a_replaced_primary_hides_what_its_script_has_written)
     client_expect_next(waiter, "-MOVED *");
 }
 
+/* The process is stopped in the turn of the push, before its replica has got the move. */
+Test(script_interference, a_stopped_primary_acknowledges_no_move_that_its_successor_lacks)
+{
+    struct cluster *cluster = cluster_start(3, 1, "%scluster-node-timeout 1000\n", config);
+    struct node *primary = cluster_owner_of_key(cluster, "k");
+    struct node *replica = cluster_replica_of(cluster, primary);
+    struct client *waiter = client_open(node_port(primary));
+    struct client *pusher = client_open(node_port(primary));
+    cr_assert(client_queue(waiter, "BLMOVE k {k}done LEFT LEFT 0") && client_flush(waiter));
+    wait_until(20000, node_info_is(primary, "blocked_clients", "1"));
+    cr_assert(client_queue(pusher, "RPUSH k job") && client_queue(pusher, "DEBUG LOG pushed") &&
+              client_queue(pusher, "DEBUG SLEEP 0.5") && client_flush(pusher));
+    wait_until(20000, node_log_has(primary, "pushed"));
+    node_pause(primary);
+    wait_until(20000, node_has_role(replica, "master"));
+    node_resume(primary);
+    const redisReply *reply = client_next_reply(waiter);
+    if (reply && reply->type == REDIS_REPLY_STRING)
+        wait_until(20000, strcmp(node_text(replica, "LLEN {k}done"), "1") == 0);
+}
+
 /* The slot's state can't be updated while the script holds it. */
 Test(script_interference, a_waiter_is_served_first_although_its_slot_has_begun_to_migrate)
 {
