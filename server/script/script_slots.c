@@ -41,6 +41,7 @@ enum {
     TRIES = 200,           /* a normal command needs a slot for about a microsecond */
     WAIT_US = 1000 * 1000, /* until a script that waits looks for a deadlock */
     POLL_US = 50,
+    SLOTS_PER_TICK = 1024, /* that are locked between two looks at the clock */
     EAGER_US = 2000,   /* how long a script that waits tries again in every turn */
     SLEEP_MS = 1,      /* how often a script tries again after that */
     POLITE_TURNS = 20, /* how many such sleeps a script takes to let others have a free slot */
@@ -372,6 +373,8 @@ static bool script_slots_lock_all(struct script *script, const char **error)
             struct slot *slot = store_slot(executor->store, database, number);
             if (!slot_locks_is_held(executor, slot) && !script_slots_lock(script, slot, error))
                 return false;
+            if (number % SLOTS_PER_TICK == 0)
+                script->run.host->tick(&script->run);
         }
     }
     executor->run.holds_all_slots = executor->run.extra_is_all = true;
