@@ -524,6 +524,8 @@ Test(last_copy, former_primary_saves_its_writes_although_it_restarts_as_a_replic
     node_expect(successor, "OK", "SET other %s", scratch_printf("%0*d", 5000, 0));
     node_expect(former, "OK", "SET key new");
     node_kill(former);
+    struct utimbuf later = { time(NULL) + 5, time(NULL) + 5 }; /* than the successor's start */
+    cr_assert_eq(utime(node_path(former, increment), &later), 0);
     node_add_config(former, scratch_printf("replicaof 127.0.0.1 %d\n", node_port(successor)));
     node_restart(former);
     wait_until(20000, node_in_sync(former, successor));
@@ -562,6 +564,7 @@ Test(last_copy, replaced_primary_saves_writes_that_its_successor_lacks, LONG_TES
         struct node *primary = cluster->nodes[lost],
                     *replica = cluster_replica_of(cluster, primary);
         const char *key = cluster_find_key(cluster, primary);
+        wait_until(20000, node_in_sync(replica, primary)); /* so that the file names the stream */
         node_expect(primary, "OK", "SET %s old", key);
         wait_until(20000, node_in_sync(replica, primary));
         if (lost) {
