@@ -248,6 +248,21 @@ Test(last_copy, primary_that_has_lost_its_append_only_file_is_replaced)
     cr_expect_eq(cluster_count_wrong(cluster, "k", KEYS), 0);
 }
 
+/* Without its nodes.conf, it is another node, and the old one is never considered failed. */
+Test(last_copy, primary_that_has_lost_its_whole_disk_is_replaced)
+{
+    struct cluster *cluster = cluster_start(3, 1, "%s", long_timeout);
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[3];
+    cluster_fill(cluster, "k", KEYS);
+    wait_until(20000, node_in_sync(replica, primary));
+    int64_t keys = node_integer(primary, "DBSIZE");
+    node_kill(primary);
+    cr_assert_eq(unlink(node_path(primary, "nodes.conf")), 0);
+    node_launch(primary);
+    wait_until(40000, node_has_role(replica, "master"));
+    cr_expect_eq(node_integer(replica, "DBSIZE"), keys);
+}
+
 /* Without a majority no replica can take over. When the primaries are back, there is one. */
 Test(last_copy, most_primaries_may_come_back_without_their_data)
 {
