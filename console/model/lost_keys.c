@@ -142,11 +142,22 @@ static const struct model_node *lost_keys_find_last_owner(
     return owner;
 }
 
+/* The most keys that a primary can still have of those that were seen. If it was restarted with none
+ * and has not been a replica since, all its keys are new. */
+static int64_t lost_keys_count_left(
+    const struct model_last_seen *seen, const struct model_node *node)
+{
+    bool is_refilled = seen == &node->last_seen && strcmp(seen->run_id, node->run_id) != 0 &&
+                       recovery_started_empty(node) && node->figures.second_offset <= 0;
+    return is_refilled ? 0 : node->figures.keys;
+}
+
 /* Whether a primary lacks most of the keys without an expiry that were seen. */
 static bool lost_keys_has_shrunk(const struct model_last_seen *seen, const struct model_node *node)
 {
     int64_t lasting = seen->keys - seen->expires;
-    return lost_keys_has_answered(node) && lasting > FEW && node->figures.keys < lasting / 2;
+    return lost_keys_has_answered(node) && lasting > FEW &&
+           lost_keys_count_left(seen, node) < lasting / 2;
 }
 
 /* The offset up to which the node has the replication history that was seen; -1: not known. */
@@ -190,7 +201,10 @@ static bool lost_keys_is_pending(
     const struct model_shard *shard = &model->shards[primary->shard];
     for (unsigned m = 0; m < shard->member_count; m++) {
         const struct model_node *member = model->nodes[shard->members[m]];
-        if (finding_has_figures(member) && member->figures.keys >= seen->keys / 2)
+        bool follows =
+            member == primary || (member->figures.link_up &&
+                                     strcmp(member->figures.replid, primary->figures.replid) == 0);
+        if (!follows && finding_has_figures(member) && member->figures.keys >= seen->keys / 2)
             return true;
     }
     return shard->number < model->shard_keys_count &&
@@ -243,9 +257,9 @@ enum lost_keys_result lost_keys_compare(const struct model *model, int index,
     *loss = lost_keys_event(model->merged_wall, certain);
     text_print(loss->text, sizeof loss->text,
         "%shas lost %s of %s%s: %s %s without them within %s after they were last seen", shard,
-        format_count(&lost, seen->keys - node->figures.keys), format_keys(&keys, seen->keys),
-        certain ? "" : ", unless clients had deleted them", finding_node_name(model, index).text,
-        owner == node ? "was restarted" : "took over",
+        format_count(&lost, seen->keys - lost_keys_count_left(seen, node)),
+        format_keys(&keys, seen->keys), certain ? "" : ", unless clients had deleted them",
+        finding_node_name(model, index).text, owner == node ? "was restarted" : "took over",
         format_duration(&age, unseen > 1000 ? unseen : 1000));
     return LOST_KEYS_LOST;
 }

@@ -687,6 +687,10 @@ Test(console_recovery, between_two_runs_a_restart_without_data_is_a_loss)
     come_back("run_id:b\r\nmaster_replid2:old\r\nsecond_repl_offset:50\r\ndb0:keys=9,expires=0");
     cr_expect_eq(compare(&loss), LOST_KEYS_LOST, "an old RDB file");
     cr_expect_eq(loss.severity, MODEL_BAD, "%s", loss.text);
+    come_back(scratch_printf("%s\r\ndb0:keys=9000,expires=0", restarted));
+    say(7005, "role:slave\r\nmaster_link_status:up\r\ndb0:keys=9000,expires=0\r\n");
+    cr_expect_eq(compare(&loss), LOST_KEYS_LOST, "clients have written new keys");
+    cr_expect_not_null(strstr(loss.text, "has lost 5,461 of 5,461 keys"), "%s", loss.text);
     come_back(restarted)->last_seen.expires = ALL;
     cr_expect_eq(compare(&loss), LOST_KEYS_NONE, "expiry");
     come_back(restarted)->last_seen.slots++;
