@@ -267,7 +267,7 @@ static void json_command_memory(struct call *call)
         if (!json.path.is_legacy)
             reply_array(call->reply, json.search.count);
         for (size_t i = 0; i < (json.path.is_legacy ? 1 : json.search.count); i++) {
-            size_t bytes = json_memory(json.search.matches[i].value, SIZE_MAX);
+            size_t bytes = json_memory(json.search.matches[i].value);
             reply_integer(call->reply, (int64_t)(sizeof(struct json) + bytes));
         }
     }

@@ -86,7 +86,7 @@ static bool json_edit_charge_copies(struct json_edit *edit, size_t copies)
 {
     size_t words = 0, size = 0;
     for (size_t i = 0; i < edit->added_count; i++) {
-        words += json_memory(edit->added[i], SIZE_MAX) / sizeof(struct json);
+        words += json_memory(edit->added[i]) / sizeof(struct json);
         size += json_size(edit->added[i]);
     }
     if (json_search_charge(edit->search, copies * words))

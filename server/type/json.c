@@ -6,7 +6,6 @@
 #include "server/type/dict.h"
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/param.h>
 
 _Static_assert(sizeof(void *) == sizeof(struct json), "an entry stores the word as a pointer");
 
@@ -242,89 +241,13 @@ void json_release(struct json value)
     free(json_node(value));
 }
 
-/* The memory of the children whose text is longer than `large`. Each gets a part of the budget in
- * proportion to its text, which is subtracted from *rest. */
-static size_t json_memory_of_large(struct json container, size_t large, size_t budget, size_t *rest)
-{
-    size_t bytes = 0;
-    for (size_t i = 0; i < json_count(container); i++) {
-        struct json child = *json_child(container, i);
-        size_t size = json_size(child);
-        if (size > large) {
-            bytes += json_memory(child, budget * size / json_size(container));
-            *rest -= size;
-        }
-    }
-    return bytes;
-}
-
-/* With too small a budget, the largest array or object among the samples stands for the others. So
- * the estimate reaches the leaves, which need much more memory than their text. */
-static size_t json_memory_by_one_child(struct json container)
-{
-    size_t count = json_count(container), size = json_size(container), samples = MIN(count, 16);
-    size_t bytes = 0, covered = 0, nested = 0, largest_size = 0;
-    struct json largest = container;
-    for (size_t i = 0; i < samples; i++) {
-        struct json child = *json_child(container, i * count / samples);
-        covered += json_size(child) + 1;
-        if (!json_is_container(child)) {
-            bytes += json_memory(child, 0);
-            continue;
-        }
-        nested += json_size(child);
-        if (json_size(child) > largest_size) {
-            largest = child;
-            largest_size = json_size(child);
-        }
-    }
-    if (largest_size > 0)
-        bytes += json_memory(largest, 0) * nested / largest_size;
-    size_t explained = MIN(covered * count / samples, size);
-    return bytes * explained / covered + (size - explained);
-}
-
-size_t json_memory(struct json value, size_t budget)
+size_t json_memory(struct json value)
 {
     if (!json_refs(value))
         return 0;
     if (!json_is_container(value))
         return sizeof(struct json_text) + json_text(&value).len;
-    if (json_is_packed(value))
-        return json_packed_bytes(value);
-    size_t count = json_count(value), own = json_container_bytes(value), size = json_size(value);
-    if (count == 0 || budget < MIN(count, 16))
-        return own + (count ? json_memory_by_one_child(value) : 0);
-    /* A few children that are measured well say more than many that are estimated. */
-    bool is_exact = size / 2 <= budget;
-    size_t samples = is_exact ? count : MIN(count, 16);
-    size_t large = SIZE_MAX, rest = size, bytes = 0, covered = 1;
-    if (!is_exact && count <= budget) {
-        /* Samples would miss the few children that hold much of the text. Reading a size costs
-         * less than measuring a value. */
-        large = size / MAX(16, count / 4);
-        budget -= MAX(samples, count / 2);
-        own += json_memory_of_large(value, large, budget, &rest);
-        budget = budget * rest / size / samples;
-    } else if (!is_exact) {
-        budget = (budget - samples) / samples;
-    }
-    for (size_t i = 0; i < samples; i++) {
-        size_t position = i * count / samples;
-        struct json child = *json_child(value, position);
-        covered++;
-        if (json_size(child) <= large) {
-            bytes += json_memory(child, budget);
-            covered += json_size(child);
-        }
-        if (json_tag(value) == JSON_TAG_OBJECT) {
-            bytes += json_memory(*json_name(value, position), 0);
-            covered += json_size(*json_name(value, position)) + 1;
-        }
-    }
-    /* If the samples explain only a small part of the text, they have missed a large child. */
-    size_t explained = MIN(2 * covered * count / samples, rest);
-    return own + bytes * explained / covered + (rest - explained);
+    return json_is_packed(value) ? json_packed_bytes(value) : json_container_bytes(value);
 }
 
 /* ---- The row of JSON in the table of types ---- */
@@ -349,7 +272,7 @@ static void json_value_release(void *value, enum encoding encoding)
 
 static size_t json_value_memory(const void *value, enum encoding encoding)
 {
-    return json_memory(json_from_pointer(value), 1024);
+    return json_memory(json_from_pointer(value));
 }
 
 static void *json_value_share(void *value, enum encoding encoding)

@@ -68,6 +68,7 @@ struct json_container {
     _Atomic uint32_t refs;
     uint32_t size;            /* see json_size; always below JSON_PACKED */
     uint32_t count, capacity; /* elements or members */
+    size_t inner_bytes;       /* the sum of json_memory for its names and children */
     /* An array's elements, or an object's names and values in turn. A large object's hash index
      * follows them. */
     struct json items[];
@@ -217,8 +218,9 @@ int64_t json_find(struct json object, struct bytes name);
 
 /* The bytes of the value as text without spaces; 0 for JSON_NONE. Takes constant time. */
 size_t json_size(struct json value);
-/* The allocated bytes. About `budget` values are measured, and the rest is estimated from them. */
-size_t json_memory(struct json value, size_t budget);
+/* The bytes that were allocated for the value and everything in it, without shared names and
+ * shapes. Takes constant time. */
+size_t json_memory(struct json value);
 /* "object", "array", "string", "integer", "number", "boolean" or "null". */
 const char *json_kind_name(struct json value);
 
@@ -286,7 +288,7 @@ static inline _Atomic uint32_t *json_refs(struct json value)
 
 /* The copy is not packed. take: json_hold or json_copy, for each name and child. */
 struct json json_container_copy(struct json container, struct json (*take)(struct json));
-size_t json_container_bytes(struct json container); /* of its own allocation; it is not packed */
+size_t json_container_bytes(struct json container); /* with everything in it; it is not packed */
 struct json json_packed_copy(struct json packed);
 size_t json_packed_bytes(struct json packed); /* with everything in it */
 

@@ -115,7 +115,7 @@ static size_t json_bytes_for(enum json_tag tag, size_t capacity)
 size_t json_container_bytes(struct json container)
 {
     const struct json_container *node = json_node(container);
-    return json_bytes_for(json_tag(container), node->capacity);
+    return json_bytes_for(json_tag(container), node->capacity) + node->inner_bytes;
 }
 
 static struct json json_make_container(enum json_tag tag, size_t capacity)
@@ -150,6 +150,11 @@ struct json json_container_copy(struct json container, struct json (*take)(struc
             *item++ = take(children.names[i * children.step]);
         *item++ = take(children.values[i * children.step]);
     }
+    if (json_is_packed(container))
+        while (item > node->items)
+            node->inner_bytes += json_memory(*--item);
+    else
+        node->inner_bytes = old->inner_bytes;
     struct json copy = { (uintptr_t)node | json_tag(container) };
     struct json_index index = json_index_of(container);
     if (index.cells)
@@ -190,6 +195,19 @@ static struct json_container *json_fit(struct json *container, size_t count)
 
 /* ---- Changes ---- */
 
+/* Includes a name or a child in the container's size and memory. */
+static void json_add_to_totals(struct json_container *node, struct json item)
+{
+    node->size += (uint32_t)json_size(item);
+    node->inner_bytes += json_memory(item);
+}
+
+static void json_subtract_from_totals(struct json_container *node, struct json item)
+{
+    node->size -= (uint32_t)json_size(item);
+    node->inner_bytes -= json_memory(item);
+}
+
 /* Sets the number of children, and corrects the size for the commas between them. */
 static void json_set_count(struct json_container *node, size_t count)
 {
@@ -206,12 +224,12 @@ void json_splice(
         node = json_fit(array, total);
     struct json *at = node->items + position;
     for (size_t i = 0; i < removed; i++) {
-        node->size -= (uint32_t)json_size(at[i]);
+        json_subtract_from_totals(node, at[i]);
         json_release(at[i]);
     }
     memmove(at + count, at + removed, (node->count - position - removed) * sizeof(*at));
     for (size_t i = 0; i < count; i++) {
-        node->size += (uint32_t)json_size(values[i]);
+        json_add_to_totals(node, values[i]);
         at[i] = values[i];
     }
     json_set_count(node, total);
@@ -236,7 +254,9 @@ void json_put(struct json *object, struct json name, struct json value)
         node = json_fit(object, position + 1);
     node->items[2 * position] = name;
     node->items[2 * position + 1] = value;
-    node->size += (uint32_t)(json_size(name) + 1 + json_size(value));
+    json_add_to_totals(node, name);
+    json_add_to_totals(node, value);
+    node->size++; /* the colon */
     json_set_count(node, position + 1);
     struct json_index index = json_index_of(*object);
     if (index.cells)
@@ -254,7 +274,7 @@ struct json *json_open_child(struct json *container, size_t position)
 {
     struct json_container *node = json_own(container);
     struct json *child = json_own_child(*container, position);
-    node->size -= (uint32_t)json_size(*child);
+    json_subtract_from_totals(node, *child);
     return child;
 }
 
@@ -263,7 +283,7 @@ void json_close_child(struct json container, size_t position)
     struct json_container *node = json_node(container);
     struct json *child = json_own_child(container, position);
     json_pack(child);
-    node->size += (uint32_t)json_size(*child);
+    json_add_to_totals(node, *child);
 }
 
 /* The last member takes the place of a removed one. RedisJSON does the same, and tests of its
@@ -283,7 +303,8 @@ static void json_sweep_object(struct json object, size_t position, size_t end)
             json_index_remove(index, object, position);
         if (index.cells && position != last)
             index.cells[json_index_cell(index, object, last)] = (uint32_t)position + 1;
-        node->size -= (uint32_t)json_size(member[0]) + 1;
+        json_subtract_from_totals(node, member[0]);
+        node->size--; /* the colon */
         json_release(member[0]);
         memmove(member, node->items + 2 * last, 2 * sizeof(*member));
         json_set_count(node, last);

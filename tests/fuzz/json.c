@@ -16,6 +16,19 @@ static void check_indexes(struct json value)
     }
 }
 
+static void check_memory(struct json value)
+{
+    if (!json_is_container(value) || json_is_packed(value))
+        return;
+    size_t bytes = 0;
+    for (uint32_t i = 0; i < json_count(value); i++) {
+        check_memory(*json_child(value, i));
+        bytes += json_memory(*json_child(value, i));
+        bytes += json_tag(value) == JSON_TAG_OBJECT ? json_memory(*json_name(value, i)) : 0;
+    }
+    fuzz_require(bytes == ((struct json_container *)json_node(value))->inner_bytes);
+}
+
 /* The formatted text doesn't depend on the stored sizes of containers; the compact one does. */
 static void check_document(struct json root)
 {
@@ -27,7 +40,7 @@ static void check_document(struct json root)
     struct json again = json_parse(buffer_bytes(&compact), NULL, &error);
     fuzz_require(json_is_equal(root, again, true) && json_size(again) == compact.len);
     check_indexes(root);
-    fuzz_require(json_memory(root, 8) < 1000 * compact.len);
+    check_memory(root);
     json_release(again);
     buffer_free(&compact);
     buffer_free(&formatted);

@@ -217,56 +217,52 @@ Test(json, edits_of_a_draft_copy_nothing)
     json_release(root);
 }
 
-Test(json, frequent_names_are_shared_and_memory_is_estimated)
+Test(json, frequent_names_are_shared)
 {
     struct json array = parse(repeat("[", "{\"a long name\":\"a long value\"},", 3000, "{}]"));
     cr_expect(json_is(*json_name(*json_child(array, 5), 0), *json_name(*json_child(array, 6), 0)));
-    size_t exact = json_memory(array, SIZE_MAX), estimate = json_memory(array, 1024);
-    cr_expect(exact > 3000 * 48 && exact < 3000 * 49, "%zu", exact);
-    cr_expect(estimate > exact * 9 / 10 && estimate < exact * 11 / 10, "%zu", estimate);
+    size_t bytes = json_memory(array);
+    cr_expect(bytes > 3000 * 48 && bytes < 3000 * 49, "%zu", bytes);
     json_release(array);
 }
 
-Test(json, the_memory_estimate_includes_a_large_child_that_is_not_sampled)
+/* Visits every value. Each container must know the memory of what is in it. */
+static void check_memory(struct json value)
 {
-    const char *pairs = repeat("[", "[1],", 20000, "[1]]");
-    const char *texts[] = { repeat("[", "1,", 2000, repeat("\"", "x", 100000, "\"]")),
-        repeat("[", "1,", 17, scratch_printf("%s]", pairs)),
-        repeat("[", "\"a string of some length\",", 900, scratch_printf("%s]", pairs)),
-        repeat("", "[1,2,", 10, repeat(pairs, "]", 10, "")) };
-    for (size_t i = 0; i < sizeof(texts) / sizeof(*texts); i++) {
-        struct json array = parse(texts[i]);
-        size_t exact = json_memory(array, SIZE_MAX), estimate = json_memory(array, 1024);
-        cr_expect(estimate > exact * 9 / 10 && estimate < exact * 11 / 10, "%zu: %zu for %zu", i,
-            estimate, exact);
-        json_release(array);
+    if (!json_is_container(value) || json_is_packed(value))
+        return;
+    size_t bytes = 0;
+    for (uint32_t i = 0; i < json_count(value); i++) {
+        check_memory(*json_child(value, i));
+        bytes += json_memory(*json_child(value, i));
+        bytes += json_tag(value) == JSON_TAG_OBJECT ? json_memory(*json_name(value, i)) : 0;
     }
+    cr_assert_eq(((struct json_container *)json_node(value))->inner_bytes, bytes);
 }
 
-Test(json, the_memory_estimate_reaches_the_leaves_of_a_deep_tree)
+Test(json, memory_is_exact_after_every_kind_of_change)
 {
-    const char *text = "{\"id\":1}";
-    for (int level = 0; level < 7; level++)
-        text = repeat("{\"id\":1,\"children\":[", scratch_printf("%s,", text), 3,
-            scratch_printf("%s]}", text));
-    struct json tree = parse(text);
-    size_t exact = json_memory(tree, SIZE_MAX), estimate = json_memory(tree, 1024);
-    cr_expect(
-        estimate > exact * 8 / 10 && estimate < exact * 12 / 10, "%zu for %zu", estimate, exact);
-    json_release(tree);
-}
-
-Test(json, the_memory_estimate_tells_strings_from_arrays_beside_them)
-{
-    const char *text = scratch_printf("[0,0,0,%s,%s0]", repeat("[", "[1,2],", 100, "0]"),
-        repeat("", repeat("\"", "x", 500, "\","), 5, ""));
-    for (int level = 0; level < 2; level++)
-        text = repeat("[", scratch_printf("%s,", text), 20, "0]");
-    struct json rows = parse(text);
-    size_t exact = json_memory(rows, SIZE_MAX), estimate = json_memory(rows, 1024);
-    cr_expect(
-        estimate > exact * 8 / 10 && estimate < exact * 12 / 10, "%zu for %zu", estimate, exact);
-    json_release(rows);
+    const char *pairs = repeat("[", "[1],", 20000, "[1]]"), *name = repeat("", "n", 100, "");
+    struct json root = parse(repeat("[", "\"a long string\",", 2000, scratch_printf("%s]", pairs)));
+    cr_expect_gt(json_memory(root), 2000 * (8 + 21) + 20001 * (8 + 16));
+    const char *patches[] = { "{\"a\":{\"b\":\"a long string\",\"c\":[[1]]}}",
+        scratch_printf("{\"a\":{\"%s\":%s}}", name, pairs), "{\"a\":{\"c\":1,\"d\":[]}}",
+        scratch_printf("{\"a\":{\"b\":\"%01000d\",\"%s\":null}}", 0, name) };
+    for (size_t i = 0; i < sizeof(patches) / sizeof(*patches); i++) {
+        struct json patch = parse(patches[i]), snapshot = i % 2 ? json_hold(root) : JSON_NONE;
+        json_merge(json_open_child(&root, 0), patch);
+        json_close_child(root, 0);
+        json_append_text(json_open_child(&root, 1), bytes_of(name));
+        json_close_child(root, 1);
+        json_splice(&root, 2, 450, &patch, 1);
+        check_memory(root);
+        check_memory(snapshot);
+        json_release(snapshot);
+    }
+    struct json copy = json_copy(root);
+    check_memory(copy);
+    json_release(copy);
+    json_release(root);
 }
 
 Test(json, small_containers_stay_packed_until_they_grow)
@@ -275,7 +271,7 @@ Test(json, small_containers_stay_packed_until_they_grow)
     for (int i = 0; i < 2; i++)
         json_release(parse(text)); /* names and shapes are shared once they have been seen again */
     struct json root = parse(text);
-    cr_expect_eq(json_memory(root, SIZE_MAX), (8 + 3 * 8) + (8 + 16) + (8 + 2 * 8));
+    cr_expect_eq(json_memory(root), (8 + 3 * 8) + (8 + 16) + (8 + 2 * 8));
     struct json description = json_hold(*json_child(root, 1)),
                 tags = json_hold(*json_child(root, 2));
     for (int count = 3; count < 100; count++) {
