@@ -112,10 +112,10 @@ static void cli_keys_refuse(struct cli_keys_request *request, struct bytes why)
     if (keys->refusal[0] != '\0')
         return;
     address_format(where, &request->owner);
-    error_set(&error,
-        "%.60s rejects the value of %.70s (%s), which may need a newer server or a module: %.*s",
-        where, keys->refused.names, rdb_type_name((uint8_t)request->payload.data[0]),
-        BYTES_SHOWN(why, 120));
+    bool has_reason = bytes_start_with(why, BYTES("ERR Bad data format: "));
+    error_set(&error, "%.60s rejects the value of %.70s (%s)%s: %.*s", where, keys->refused.names,
+        rdb_type_name((uint8_t)request->payload.data[0]),
+        has_reason ? "" : ", which may need a newer server or a module", BYTES_SHOWN(why, 120));
     snprintf(keys->refusal, sizeof keys->refusal, "%.299s", error.text);
 }
 

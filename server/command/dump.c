@@ -113,7 +113,10 @@ static struct entry *dump_read_payload(struct call *call, int64_t expiry)
         if (!entry) {
             log_write(LOG_WARNING, "RESTORE: %s integrity check failed: %s",
                 opened ? dump_form_name(key.type) : "Payload", error.text);
-            reply_error(call->reply, "ERR %s", RDB_PAYLOAD_BAD_VALUE);
+            if (opened && key.type == RDB_TYPE_MODULE) /* it may be intact, but exceed a limit */
+                reply_error(call->reply, "ERR %s: %s", RDB_PAYLOAD_BAD_VALUE, error.text);
+            else
+                reply_error(call->reply, "ERR %s", RDB_PAYLOAD_BAD_VALUE);
         }
     }
     rdb_reader_free(&reader);
