@@ -3,6 +3,7 @@
 #include "server/command/json_key.h"
 
 #include "common/memory.h"
+#include "server/json/precision.h"
 #include <stdlib.h>
 
 /* ---- Assigning a value at a path ---- */
@@ -11,7 +12,8 @@ struct json_assignment {
     struct json value;
     unsigned depth;
     bool merges, only_new, only_existing;
-    struct json name; /* of the member that is added */
+    const struct json_precision *precision; /* of FPHA; NULL: it was not given */
+    struct json name;                       /* of the member that is added */
 };
 
 enum json_outcome { JSON_ASSIGNED, JSON_NOT_ASSIGNED, JSON_FAILED };
@@ -170,23 +172,38 @@ static void json_command_assign(struct call *call, struct json_assignment *assig
     if (wrong || !json_argument_path(call, call->argv[2], &path))
         return;
     assignment->value = json_argument_value(call, 3, &assignment->depth);
-    if (!json_is(assignment->value, JSON_NONE))
+    struct error error;
+    if (assignment->precision &&
+        !json_precision_apply(assignment->precision, &assignment->value, json_steps(call), &error))
+        reply_error(call->reply, "%s", error.text);
+    else if (!json_is(assignment->value, JSON_NONE))
         json_assign_key(call, assignment, &path, &key);
     json_release(assignment->value);
     json_path_free(&path);
 }
 
-/* JSON.SET key path value [NX | XX] */
+/* JSON.SET key path value [NX | XX] [FPHA FP16 | BF16 | FP32 | FP64] */
 static void json_command_set(struct call *call)
 {
-    struct json_assignment assignment = {
-        .only_new = call->argc == 5 && bytes_is(call->argv[4], "NX"),
-        .only_existing = call->argc == 5 && bytes_is(call->argv[4], "XX"),
-    };
-    if (call->argc > 4 && !assignment.only_new && !assignment.only_existing)
-        call_error_syntax(call);
-    else
+    struct json_assignment assignment = { 0 };
+    bool ok = true;
+    for (int i = 4; ok && i < call->argc; i++) {
+        bool has_condition = assignment.only_new || assignment.only_existing;
+        if (!has_condition && bytes_is(call->argv[i], "NX")) {
+            assignment.only_new = true;
+        } else if (!has_condition && bytes_is(call->argv[i], "XX")) {
+            assignment.only_existing = true;
+        } else if (!assignment.precision && bytes_is(call->argv[i], "FPHA") && i + 1 < call->argc) {
+            assignment.precision = json_precision_find(call->argv[++i]);
+            ok = assignment.precision != NULL;
+        } else {
+            ok = false;
+        }
+    }
+    if (ok)
         json_command_assign(call, &assignment);
+    else
+        call_error_syntax(call);
 }
 
 /* JSON.MERGE key path value */
@@ -353,7 +370,9 @@ const struct command json_set_commands[] = {
         "Creates a JSON document, or sets the values at a path",
         .keys = KEYS(ONE_KEY(KEY_RW | KEY_ACCESS | KEY_UPDATE)),
         .args = ARGS(ASSIGNMENT_ARGS,
-            CHOICE("condition", ARG_OPTIONAL, ARGS(TOKEN("nx", "NX"), TOKEN("xx", "XX"))))),
+            CHOICE("condition", ARG_OPTIONAL, ARGS(TOKEN("nx", "NX"), TOKEN("xx", "XX"))),
+            { "fpha-type", ARG_ONEOF, ARG_OPTIONAL, "FPHA", .args = ARGS(TOKEN("fp16", "FP16"),
+                TOKEN("bf16", "BF16"), TOKEN("fp32", "FP32"), TOKEN("fp64", "FP64")) })),
     JSON_ROW("json.mset", json_command_mset, -4, CMD_WRITE | CMD_DENYOOM, "2.6.0", JSON_COST_VALUES,
         "Sets values in several JSON documents, all or none",
         .keys = KEYS({ KEY_BEGIN_INDEX, KEY_RW | KEY_ACCESS | KEY_UPDATE, 1, NULL, KEY_FIND_RANGE, -1, 3 }),
