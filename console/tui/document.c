@@ -6,8 +6,12 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
-enum { DEPTH_MAX = 128 };
+enum {
+    DEPTH_MAX = 128,
+    LOOKAHEAD = 64, /* elements that are searched for the next one that two arrays share */
+};
 
 /* --- Reading --- */
 
@@ -136,20 +140,6 @@ static struct document_children document_list_children(struct bytes value)
     return children;
 }
 
-/* The children in which two containers differ, and the last of them. An empty text stands for a
- * child that doesn't exist. */
-struct document_difference {
-    size_t count, index;
-    struct bytes name, old, new;
-};
-
-static void document_compare_children(struct document_difference *difference, struct bytes name,
-    size_t index, struct bytes old, struct bytes new)
-{
-    if (!bytes_equal(old, new))
-        *difference = (struct document_difference){ difference->count + 1, index, name, old, new };
-}
-
 static int document_order_names(const void *a, const void *b)
 {
     return bytes_compare(
@@ -183,38 +173,6 @@ static bool document_keeps_order(
     return true;
 }
 
-/* False: members were reordered, and `difference` is not set. */
-static bool document_compare_objects(struct document_difference *difference,
-    struct document_children *old, struct document_children *new)
-{
-    if (old->count > 0)
-        qsort(old->items, old->count, sizeof *old->items, document_order_names);
-    if (!document_keeps_order(old, new))
-        return false;
-    if (new->count > 0)
-        qsort(new->items, new->count, sizeof *new->items, document_order_names);
-    for (size_t i = 0; i < old->count; i++)
-        if (document_find_member(new, &old->items[i]).len == 0)
-            document_compare_children(
-                difference, old->items[i].name, 0, old->items[i].value, BYTES(""));
-    for (size_t i = 0; i < new->count; i++)
-        document_compare_children(difference, new->items[i].name, 0,
-            document_find_member(old, &new->items[i]), new->items[i].value);
-    return true;
-}
-
-/* Equal elements at the end are kept. The others are compared by position. */
-static void document_compare_arrays(struct document_difference *difference,
-    const struct document_children *old, const struct document_children *new)
-{
-    size_t had = old->count, has = new->count;
-    while (had > 0 && has > 0 && bytes_equal(old->items[had - 1].value, new->items[has - 1].value))
-        had--, has--;
-    for (size_t i = 0; i < had || i < has; i++)
-        document_compare_children(difference, BYTES(""), i,
-            i < had ? old->items[i].value : BYTES(""), i < has ? new->items[i].value : BYTES(""));
-}
-
 /* Whether valkey-json finds the right member by this name. It mishandles some escape sequences, and
  * reads the name of a new member as a JSON Pointer (RFC 6901): adding "a/b" would overwrite "a". */
 static bool document_is_safe_step(struct bytes name, bool is_new)
@@ -225,43 +183,172 @@ static bool document_is_safe_step(struct bytes name, bool is_new)
     return true;
 }
 
-/* The change has the path of the values. */
-static void document_compare_values(
-    struct document_change *change, struct bytes old, struct bytes new, int depth)
+/* Two containers of the same kind that are being compared. */
+struct document_pair {
+    struct document_changes *changes;
+    size_t first; /* the changes from here on are inside these containers */
+    struct bytes path;
+    int depth;
+    struct document_children old, new;
+};
+
+static struct document_change *document_add_change(struct document_changes *changes,
+    enum document_change_kind kind, const char *command, struct bytes path, struct bytes value)
 {
-    change->command = new.len > 0 ? "JSON.SET" : "JSON.DEL";
-    change->value = new;
-    if (!document_is_container(old) || !document_is_container(new) || old.data[0] != new.data[0] ||
-        depth > DEPTH_MAX)
-        return;
-    struct document_children before = document_list_children(old);
-    struct document_children after = document_list_children(new);
-    struct document_difference child = { 0 };
-    bool in_order = true;
-    if (old.data[0] == '{')
-        in_order = document_compare_objects(&child, &before, &after);
-    else
-        document_compare_arrays(&child, &before, &after);
-    free(before.items);
-    free(after.items);
-    if (!in_order || child.count != 1)
-        return;
-    if (old.data[0] == '[' && child.old.len == 0) {
-        change->command = child.index == before.count ? "JSON.ARRAPPEND" : "JSON.ARRINSERT";
-        change->value = child.new;
-        if (child.index < before.count)
-            snprintf(change->index, sizeof change->index, "%zu", child.index);
-    } else if (document_is_safe_step(child.name, child.old.len == 0)) {
-        document_append_step(&change->path, child.name, child.index);
-        document_compare_values(change, child.old, child.new, depth + 1);
-    }
+    MEMORY_RESERVE(changes->items, changes->capacity, changes->count + 1);
+    struct document_change *change = &changes->items[changes->count++];
+    *change = (struct document_change){ kind, command, .value = value };
+    buffer_append(&change->path, path.data, path.len);
+    return change;
 }
 
-struct document_change document_compare(struct bytes path, struct bytes old, struct bytes new)
+static void document_drop_changes(struct document_changes *changes, size_t first)
 {
-    struct document_change change = { 0 };
-    buffer_append(&change.path, path.data, path.len);
+    while (changes->count > first)
+        buffer_free(&changes->items[--changes->count].path);
+}
+
+static void document_compare_values(struct document_changes *changes, struct bytes path,
+    struct bytes old, struct bytes new, int depth);
+
+/* An empty text stands for a child that doesn't exist. Like the following functions, this returns
+ * false if the container has to be replaced as a whole. */
+static bool document_compare_child(
+    struct document_pair *pair, struct bytes name, size_t index, struct bytes old, struct bytes new)
+{
+    if (bytes_equal(old, new))
+        return true;
+    if (!document_is_safe_step(name, old.len == 0))
+        return false;
+    struct buffer path = { 0 };
+    buffer_append(&path, pair->path.data, pair->path.len);
+    document_append_step(&path, name, index);
+    document_compare_values(pair->changes, buffer_bytes(&path), old, new, pair->depth + 1);
+    buffer_free(&path);
+    return pair->changes->count - pair->first <= DOCUMENT_CHANGES_MAX;
+}
+
+static bool document_compare_objects(struct document_pair *pair)
+{
+    struct document_children *old = &pair->old, *new = &pair->new;
+    if (old->count > 0)
+        qsort(old->items, old->count, sizeof *old->items, document_order_names);
+    bool ok = document_keeps_order(old, new);
+    for (size_t i = 0; ok && i < new->count; i++)
+        ok = document_compare_child(pair, new->items[i].name, 0,
+            document_find_member(old, &new->items[i]), new->items[i].value);
+    if (new->count > 0)
+        qsort(new->items, new->count, sizeof *new->items, document_order_names);
+    for (size_t i = 0; ok && i < old->count; i++)
+        if (document_find_member(new, &old->items[i]).len == 0)
+            ok =
+                document_compare_child(pair, old->items[i].name, 0, old->items[i].value, BYTES(""));
+    return ok;
+}
+
+/* A position in the old array and one in the new array, or a number of elements in each. */
+struct document_span {
+    size_t old, new;
+};
+
+/* The elements from `at` on that come before the nearest pair of equal ones, or before `end`. */
+static struct document_span document_find_gap(
+    const struct document_pair *pair, struct document_span at, struct document_span end)
+{
+    struct document_span left = { end.old - at.old, end.new - at.new };
+    if (left.old == 0 || left.new == 0)
+        return left;
+    for (size_t most = 0; most < LOOKAHEAD; most++) {
+        for (size_t less = most + 1; less-- > 0;) {
+            struct document_span gaps[] = { { most, less }, { less, most } };
+            for (const struct document_span *gap = gaps; gap < gaps + 2; gap++)
+                if (gap->old < left.old &&
+                    gap->new < left.new &&bytes_equal(pair->old.items[at.old + gap->old].value,
+                                   pair->new.items[at.new + gap->new].value))
+                    return *gap;
+        }
+    }
+    size_t paired = MIN(left.old, left.new);
+    return (struct document_span){ MIN(paired, LOOKAHEAD), MIN(paired, LOOKAHEAD) };
+}
+
+static bool document_insert(
+    struct document_pair *pair, size_t index, bool is_last, struct bytes value)
+{
+    struct document_change *change = document_add_change(pair->changes, DOCUMENT_INSERT,
+        is_last ? "JSON.ARRAPPEND" : "JSON.ARRINSERT", pair->path, value);
+    if (!is_last)
+        snprintf(change->index, sizeof change->index, "%zu", index);
+    return pair->changes->count - pair->first <= DOCUMENT_CHANGES_MAX;
+}
+
+/* Equal elements are kept, and those between them are compared by position. An index counts both
+ * the inserted and the deleted elements before it, since insertions run first and deletions last. */
+static bool document_compare_arrays(struct document_pair *pair)
+{
+    const struct document_child *old = pair->old.items, *new = pair->new.items;
+    struct document_span at = { 0 }, end = { pair->old.count, pair->new.count };
+    while (
+        end.old > 0 && end.new > 0 && bytes_equal(old[end.old - 1].value, new[end.new - 1].value))
+        end.old--, end.new --;
+    size_t index = 0;
+    bool ok = true;
+    while (ok && (at.old < end.old || at.new < end.new)) {
+        struct document_span gap = document_find_gap(pair, at, end);
+        if (gap.old == 0 && gap.new == 0)
+            gap.old = gap.new = 1;
+        for (size_t i = 0; ok && (i < gap.old || i < gap.new); i++, index++) {
+            struct bytes value = i < gap.new ? new[at.new ++].value : BYTES("");
+            ok = i < gap.old
+                     ? document_compare_child(pair, BYTES(""), index, old[at.old++].value, value)
+                     : document_insert(pair, index, at.old == pair->old.count, value);
+        }
+    }
+    return ok;
+}
+
+static void document_compare_values(struct document_changes *changes, struct bytes path,
+    struct bytes old, struct bytes new, int depth)
+{
+    if (document_is_container(old) && document_is_container(new) && old.data[0] == new.data[0] &&
+        depth <= DEPTH_MAX) {
+        struct document_pair pair = { changes, changes->count, path, depth,
+            document_list_children(old), document_list_children(new) };
+        bool ok =
+            old.data[0] == '{' ? document_compare_objects(&pair) : document_compare_arrays(&pair);
+        free(pair.old.items);
+        free(pair.new.items);
+        if (ok && changes->count > pair.first)
+            return;
+        document_drop_changes(changes, pair.first);
+    }
+    if (new.len > 0)
+        document_add_change(changes, DOCUMENT_SET, "JSON.SET", path, new);
+    else
+        document_add_change(changes, DOCUMENT_DELETE, "JSON.DEL", path, new);
+}
+
+struct document_changes document_compare(struct bytes path, struct bytes old, struct bytes new)
+{
+    struct document_changes found = { 0 }, ordered = { 0 };
     if (!bytes_equal(old, new))
-        document_compare_values(&change, old, new, 0);
-    return change;
+        document_compare_values(&found, path, old, new, 0);
+    MEMORY_RESERVE(ordered.items, ordered.capacity, found.count);
+    /* Deletions run backwards, so that none of them moves the element of another. */
+    for (enum document_change_kind kind = DOCUMENT_INSERT; kind <= DOCUMENT_DELETE; kind++) {
+        for (size_t i = 0; i < found.count; i++) {
+            size_t at = kind == DOCUMENT_DELETE ? found.count - 1 - i : i;
+            if (found.items[at].kind == kind)
+                ordered.items[ordered.count++] = found.items[at];
+        }
+    }
+    free(found.items);
+    return ordered;
+}
+
+void document_changes_free(struct document_changes *changes)
+{
+    document_drop_changes(changes, 0);
+    free(changes->items);
+    *changes = (struct document_changes){ 0 };
 }

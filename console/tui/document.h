@@ -27,19 +27,30 @@ void document_indent(struct bytes value, struct buffer *out);
 /* Appends the compact form of a text. False: it isn't valid JSON; the error says where. */
 bool document_compact(struct bytes text, struct buffer *out, struct error *error);
 
-/* One command, without its key: "JSON.SET", "JSON.DEL", "JSON.ARRAPPEND" or "JSON.ARRINSERT". */
+enum { DOCUMENT_CHANGES_MAX = 1000 };
+
+/* In the order in which they are made. So nothing is removed before everything has been added. */
+enum document_change_kind { DOCUMENT_INSERT, DOCUMENT_SET, DOCUMENT_DELETE };
+
+/* One command, without its key. */
 struct document_change {
-    const char *command; /* NULL: there is no difference */
+    enum document_change_kind kind;
+    const char *command; /* "JSON.ARRAPPEND", "JSON.ARRINSERT", "JSON.SET" or "JSON.DEL" */
     struct buffer path;  /* owned */
     char index[24];      /* "": it has none */
     struct bytes value;  /* a view into the new text; empty: it has none */
 };
 
-/* Finds the one command that turns the value at a path from one compact text into another. With
- * several commands, a later one could fail after an earlier one has removed something. If there are
- * several differences, it replaces the smallest container that has them all. An object whose
- * members were reordered is replaced, too; the position of a new member doesn't count. The caller
- * frees the path of the result. */
-struct document_change document_compare(struct bytes path, struct bytes old, struct bytes new);
+struct document_changes {
+    struct document_change *items; /* owned */
+    size_t count, capacity;
+};
+
+/* Finds the commands that turn the value at a path from one compact text into another, in the order
+ * in which they must run; none if the texts are equal. A container is replaced as a whole if it
+ * would need more than DOCUMENT_CHANGES_MAX commands, if its members were reordered, or if a name
+ * is unsafe in a path. The position of a new member doesn't count. */
+struct document_changes document_compare(struct bytes path, struct bytes old, struct bytes new);
+void document_changes_free(struct document_changes *changes); /* leaves it empty */
 
 #endif

@@ -38,7 +38,7 @@ void key_change_free(struct key_change *change)
     buffer_free(&change->expiry);
     buffer_free(&change->compact);
     buffer_free(&change->outer);
-    buffer_free(&change->json.path);
+    document_changes_free(&change->json);
     free(change->key);
     free(change->element);
     free(change->shown);
@@ -153,13 +153,13 @@ static void key_change_on_taken(void *context, struct client_answer *answer)
     key_change_end(tui);
 }
 
-/* Finds the command for an edited JSON value. False: the text is invalid, and an error has been
+/* Finds the commands for an edited JSON value. False: the text is invalid, and an error has been
  * shown. */
 static bool key_change_compare_json(struct key_change *change)
 {
     struct error error;
     change->compact.len = 0;
-    buffer_free(&change->json.path);
+    document_changes_free(&change->json);
     if (!document_compact(buffer_bytes(&change->text), &change->compact, &error)) {
         tui_show_message(change->tui, MODEL_BAD, "%s%s", error.text, key_change_reopening(change));
         return false;
@@ -179,7 +179,7 @@ static void key_change_take(struct key_change *change)
     if (is_json && !key_change_compare_json(change)) {
         key_change_end(tui);
     } else if (change->kind == KEY_EDIT &&
-               (is_json ? change->json.command == NULL
+               (is_json ? change->json.count == 0
                         : bytes_equal(text, buffer_bytes(&change->before)))) {
         tui_show_message(tui, MODEL_NEUTRAL, "nothing was changed");
         change->written = false;

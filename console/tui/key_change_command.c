@@ -1,10 +1,12 @@
 #include "console/tui/key_change_command.h"
 
+#include "common/memory.h"
 #include "common/text.h"
 #include "common/words.h"
 #include "console/client/node.h"
 #include "console/client/reply.h"
 #include "console/tui/app.h"
+#include <stdlib.h>
 
 /* Why EXEC has not done what was asked; NULL: it has. */
 static const char *key_change_find_error(
@@ -89,16 +91,53 @@ void key_change_send(struct key_change *change, const struct key_command *comman
     words_free(&added);
 }
 
-static void key_change_send_json(struct key_change *change, const struct document_change *command)
+/* A transaction continues after an error, and would then delete a value that the user has moved to
+ * a place where it couldn't be stored. A script stops. In its arguments, which are names of commands, paths and JSON texts, "KEY" stands for the key and "END" ends a command. */
+static const char key_change_json_script[] =
+    "local words = {} for _, word in ipairs(ARGV) do "
+    "if word == 'END' then redis.call(unpack(words)) words = {} "
+    "else words[#words + 1] = word == 'KEY' and KEYS[1] or word end end return 1";
+
+/* Appends the arguments that follow the key, and returns the new count. */
+static size_t key_change_add_json_arguments(
+    const struct document_change *command, struct bytes *argv, size_t argc)
 {
-    struct bytes argv[5] = { bytes_of(command->command), key_change_key(change),
-        buffer_bytes(&command->path) };
-    size_t argc = 3;
+    argv[argc++] = buffer_bytes(&command->path);
     if (command->index[0] != '\0')
         argv[argc++] = bytes_of(command->index);
     if (command->value.len > 0)
         argv[argc++] = command->value;
+    return argc;
+}
+
+/* Several values are set with one JSON.MSET, which sets all or none. If other commands are needed,
+ * a script runs them. */
+static void key_change_send_json(struct key_change *change)
+{
+    const struct document_change *first = change->json.items, *end = first + change->json.count;
+    struct bytes key = key_change_key(change);
+    struct bytes *argv = memory_alloc_zeroed(4 + 6 * change->json.count, sizeof *argv);
+    size_t argc = 0;
+    bool is_script =
+        first + 1 < end && (first->kind != DOCUMENT_SET || end[-1].kind != DOCUMENT_SET);
+    if (is_script) {
+        argv[argc++] = BYTES("EVAL");
+        argv[argc++] = bytes_of(key_change_json_script);
+        argv[argc++] = BYTES("1");
+        argv[argc++] = key;
+    }
+    for (const struct document_change *at = first; at < end; at++) {
+        bool continues = at->kind == DOCUMENT_SET && at > first && at[-1].kind == DOCUMENT_SET;
+        bool goes_on = at->kind == DOCUMENT_SET && at + 1 < end && at[1].kind == DOCUMENT_SET;
+        if (!continues)
+            argv[argc++] = bytes_of(goes_on ? "JSON.MSET" : at->command);
+        argv[argc++] = is_script ? BYTES("KEY") : key;
+        argc = key_change_add_json_arguments(at, argv, argc);
+        if (is_script && !goes_on)
+            argv[argc++] = BYTES("END");
+    }
     client_node_send(change->node, argv, argc, 0, key_change_on_queued, change);
+    free(argv);
 }
 
 static void key_change_commit(struct key_change *change)
@@ -117,8 +156,8 @@ static void key_change_commit(struct key_change *change)
         key_change_send(change, never ? &persist : &commands[change->kind], key_change_on_queued);
     if (change->kind == KEY_ADD)
         key_change_send(change, &type->add, key_change_on_queued);
-    if (change->json.command != NULL)
-        key_change_send_json(change, &change->json);
+    if (change->json.count > 0)
+        key_change_send_json(change);
     for (int i = 0; type != NULL && change->kind != KEY_ADD && i < KEY_COMMANDS; i++)
         key_change_send(change, change->kind == KEY_DELETE ? &type->remove[i] : &type->change[i],
             key_change_on_queued);

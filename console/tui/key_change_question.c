@@ -49,15 +49,19 @@ static void key_change_describe_added(const struct key_change *change, struct ch
 
 static void key_change_describe_json(const struct key_change *change, struct choice_dialog *dialog)
 {
-    enum { PART = 60 };
-    const struct document_change *command = &change->json;
+    enum { PART = 60, LISTED_MAX = 6 };
     char line[4 * PART];
     choice_dialog_add_text(dialog, "%s will be changed with:", change->name);
-    text_print(line, sizeof line, "%s %.*s%s %s%s%.*s%s", command->command,
-        BYTES_SHOWN(buffer_bytes(&command->path), PART), command->path.len > PART ? "..." : "",
-        command->index, command->index[0] != '\0' ? " " : "", BYTES_SHOWN(command->value, PART),
-        command->value.len > PART ? "..." : "");
-    choice_dialog_add_text(dialog, "%s", line);
+    for (size_t i = 0; i < change->json.count && i < LISTED_MAX; i++) {
+        const struct document_change *command = &change->json.items[i];
+        text_print(line, sizeof line, "%s %.*s%s %s%s%.*s%s", command->command,
+            BYTES_SHOWN(buffer_bytes(&command->path), PART), command->path.len > PART ? "..." : "",
+            command->index, command->index[0] != '\0' ? " " : "", BYTES_SHOWN(command->value, PART),
+            command->value.len > PART ? "..." : "");
+        choice_dialog_add_text(dialog, "%s", line);
+    }
+    if (change->json.count > LISTED_MAX)
+        choice_dialog_add_text(dialog, "and %zu more", change->json.count - LISTED_MAX);
 }
 
 static void key_change_describe_text(const struct key_change *change, struct choice_dialog *dialog,

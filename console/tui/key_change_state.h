@@ -27,9 +27,9 @@ struct key_change {
     bool quoted;              /* the text is typed in quotes, because the original was binary */
     struct key_change *last;  /* owned; an earlier change that is kept for its text; may be NULL */
     char refused[200];        /* why a command failed before EXEC; "": none did */
-    /* Of a JSON value: `text` without spaces, and the command, which refers to that. */
+    /* Of a JSON value: `text` without spaces, and the commands, which refer to that. */
     struct buffer compact;
-    struct document_change json;
+    struct document_changes json;
     /* What the user has seen of the array element around it, or of the document to be deleted. */
     struct buffer outer;
     key_change_done *done;

@@ -41,7 +41,7 @@ static const struct key_type key_types[] = {
         .remove = { { { "XDEL", "KEY", "ELEMENT" } } },
         .add = { { "XADD", "KEY", "NOMKSTREAM", "*", "ADDED" } },
         .added = "field value [field value ...]", .added_words = 2 },
-    /* ELEMENT is a path. The command for a change comes from document_compare; if it replaces the
+    /* ELEMENT is a path. The commands for a change come from document_compare; if one replaces the
      * root, a module may drop the expiry. */
     { DOCUMENT_TYPE, "value", "values", "JSON", .present = { { "JSON.GET", "KEY", "ELEMENT" } },
         .expiry = { { "PEXPIRETIME", "KEY" } }, .change = { { { "PEXPIREAT", "KEY", "EXPIRY" } } },

@@ -160,6 +160,38 @@ Test(tui_keys, json_documents_are_trees_and_only_changes_are_written)
     quit(terminal);
 }
 
+Test(tui_keys, several_json_changes_are_written_and_a_refused_one_deletes_nothing)
+{
+    struct cluster *cluster = cluster_start(3, 0, "%s", "");
+    struct node *node = cluster_owner_of_key(cluster, "doc");
+    const char *editor = scratch_printf("%s/editor", scratch_folder()), *deep = "1";
+    const char *edited = scratch_printf("%s/edited", scratch_folder());
+    file_write_text(editor, scratch_printf("#!/bin/sh\ncp %s \"$1\"\n", edited));
+    cr_assert_eq(shell_run(SHOW_MS, NULL, "chmod +x %s", editor), 0);
+    node_expect(node, "OK", "JSON.SET doc $ %s", "{\"a\":1,\"l\":[1,2,3],\"z\":\"first\"}");
+    struct terminal *terminal =
+        open_keys(cluster, scratch_printf("VISUAL= EDITOR=%s", editor), "", "1 found");
+    press(terminal, "Enter", "first");
+    const char *const steps[][3] = {
+        { "{\"a\":2,\"l\":[1,2,3],\"z\":\"second\"}", "JSON.SET .a 2", "second" },
+        { "{\"a\":3,\"l\":[0,1,2],\"y\":\"third\"}", "JSON.DEL .l[3]", "third" },
+    };
+    for (int i = 0; i < 2; i++) {
+        file_write_text(edited, steps[i][0]);
+        press(terminal, "e", steps[i][1]);
+        press_away(terminal, "Down Enter", "Change a key");
+        terminal_wait(terminal, SHOW_MS, steps[i][2]);
+        node_expect(node, steps[i][0], "JSON.GET doc");
+    }
+    cr_expect_not_null(strstr(node_text(node, "INFO commandstats"), "json.set:calls=1,"));
+    for (int i = 0; i < 128; i++)
+        deep = scratch_printf("[%s]", deep);
+    file_write_text(edited, scratch_printf("{\"a\":4,\"l\":[0,1,2],\"moved\":%s}", deep));
+    press(terminal, "e", "JSON.DEL .y");
+    press(terminal, "Down Enter", "more than 128 levels");
+    node_expect(node, steps[1][0], "JSON.GET doc");
+}
+
 Test(tui_keys, unsaved_text_does_not_reopen_on_another_element_of_a_json_array)
 {
     struct cluster *cluster = cluster_start(2, 0, "%s", "");

@@ -1,4 +1,4 @@
-/* JSON documents as text in the dashboard: indentation, and the command for an edit. */
+/* JSON documents as text in the dashboard: indentation, and the commands for an edit. */
 #include "console/tui/document.h"
 #include "tests/support/scratch.h"
 #include <criterion/criterion.h>
@@ -13,11 +13,14 @@ static const char *take_text(struct buffer *text)
 static const char *commands_for(const char *old, const char *new)
 {
     struct buffer text = { 0 };
-    struct document_change change = document_compare(BYTES("."), bytes_of(old), bytes_of(new));
-    if (change.command != NULL)
-        buffer_printf(&text, "%s %.*s %s:%.*s;", change.command + strlen("JSON."),
-            (int)change.path.len, change.path.data, change.index, BYTES_SHOWN(change.value, 20));
-    buffer_free(&change.path);
+    struct document_changes changes = document_compare(BYTES("."), bytes_of(old), bytes_of(new));
+    for (size_t i = 0; i < changes.count; i++) {
+        const struct document_change *change = &changes.items[i];
+        buffer_printf(&text, "%s %.*s %s:%.*s;", change->command + strlen("JSON."),
+            (int)change->path.len, change->path.data, change->index,
+            BYTES_SHOWN(change->value, 20));
+    }
+    document_changes_free(&changes);
     return take_text(&text);
 }
 
@@ -57,11 +60,27 @@ Test(console_document, only_differences_become_commands)
         { "[1,4]", "[1,2,4]", "ARRINSERT . 1:2;" },
         { "[1,2,4]", "[1,4]", "DEL [1] :;" },
         { "[[0],2]", "[[1],2]", "SET [0][0] :1;" },
-        /* Several differences: a second command could fail after the first has run. */
-        { "{\"a\":{\"old\":1},\"b\":2}", "{\"a\":{\"new\":1},\"b\":2}", "SET .a :{\"new\":1};" },
-        { "[[0],2,3,4]", "[[1],4]", "SET . :[[1],4];" },
+        { "{\"a\":{\"old\":1},\"b\":2}", "{\"a\":{\"new\":1},\"b\":2}",
+            "SET .a.new :1;DEL .a.old :;" },
+        { "{\"a\":1,\"b\":2,\"c\":3}", "{\"a\":0,\"b\":2,\"c\":4}", "SET .a :0;SET .c :4;" },
+        { "[[0],2,3,4]", "[[1],4]", "SET [0][0] :1;DEL [2] :;DEL [1] :;" },
+        { "[1,2,3,[4]]", "[2,9,3,[4,5],6]",
+            "ARRINSERT . 2:9;ARRAPPEND [4] :5;ARRAPPEND . :6;DEL [0] :;" },
+        { "[1,[2,3],4,5]", "[0,1,[3],4]", "ARRINSERT . 0:0;DEL [4] :;DEL [2][0] :;" },
+        { "[0,0,0,0,0]", "[1,0,0,0,1]", "SET [0] :1;SET [4] :1;" },
         { "{}", "{\"\":[]}", "SET [\"\"] :[];" },
     };
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++)
         cr_expect_str_eq(commands_for(rows[i][0], rows[i][1]), rows[i][2]);
+}
+
+Test(console_document, a_container_with_very_many_changes_is_replaced)
+{
+    const char *old = "0", *new = "1";
+    for (int i = 0; i < DOCUMENT_CHANGES_MAX; i++) {
+        old = scratch_printf("%s,0", old);
+        new = scratch_printf("%s,1", new);
+    }
+    cr_expect_str_eq(commands_for(scratch_printf("[[%s],2]", old), scratch_printf("[[%s],3]", new)),
+        "SET [0] :[1,1,1,1,1,1,1,1,1,1;SET [1] :3;");
 }
