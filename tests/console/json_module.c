@@ -1,6 +1,9 @@
 /* JSON documents between slotd and Valkey with valkey-json, in both directions: files, replicas,
  * slot moves, and slotctl's import, backup and restore. JSON_MODULE is the path of the module,
- * which has no package. */
+ * which has no package. The tests at the end need no module: they build its files themselves. */
+#include "common/buffer.h"
+#include "common/crc64.h"
+#include "tests/support/file.h"
 #include "tests/support/scratch.h"
 #include "tests/support/slotctl.h"
 #include "tests/support/wait.h"
@@ -182,4 +185,161 @@ Test(json_module, slotctl_imports_and_restores, LONG_TEST)
             slotctl("-p %d restore %s --yes", node_port(to), backup), 0, "%s", slotctl_output);
         expect_documents(to);
     }
+}
+
+/* ---- Files and payloads as the modules write them ---- */
+
+static void append_length(struct buffer *out, uint64_t length)
+{
+    int bytes = length < 64 ? 1 : length <= UINT32_MAX ? 4 : 8;
+    if (bytes > 1)
+        buffer_append_char(out, (char)(bytes == 4 ? 0x80 : 0x81));
+    while (bytes-- > 0)
+        buffer_append_char(out, (char)(length >> 8 * bytes));
+}
+
+static void append_text(struct buffer *out, const char *text)
+{
+    append_length(out, strlen(text));
+    buffer_append(out, text, strlen(text));
+}
+
+static void append_checksum(struct buffer *out)
+{
+    uint64_t sum = crc64(0, out->data, out->len);
+    for (int i = 0; i < 8; i++)
+        buffer_append_char(out, (char)(sum >> 8 * i));
+}
+
+/* The items of a value are followed by an end mark. */
+static void append_value(struct buffer *out, int version, struct bytes items)
+{
+    append_length(out, UINT64_C(0x45e25238df912c00) + (uint64_t)version);
+    buffer_append(out, items.data, items.len);
+    buffer_append_char(out, 0);
+}
+
+/* As RedisJSON 1 writes it. Each item begins with 2 (an integer), 4 (a double) or 5 (a string). */
+/* clang-format off */
+#define MEMBER(name) "\2\x40\x80\5\1" name
+static const char tree[] =
+    "\2\x20\2\3"                                               /* an object with three members */
+    MEMBER("s") "\2\2\5\4\"\n\0/"                              /* a string */
+    MEMBER("o") "\2\x20\2\0"                                   /* an empty object */
+    MEMBER("l") "\2\x40\x40\2\6"                               /* an array with six elements */
+                "\2\1"                                         /* null */
+                "\2\x10\5\xc0\1\2\x10\5\1" "0"                 /* true and false */
+                "\2\x08\2\x81\xff\xff\xff\xff\xff\xff\xff\xfe" /* an integer */
+                "\2\4\4\0\0\0\0\0\0\xf8\x3f"                   /* a double */
+                "\2\2\5\xc0\7";                                /* a string of digits */
+/* clang-format on */
+static const char tree_text[] =
+    "{\"s\":\"\\\"\\n\\u0000/\",\"o\":{},\"l\":[null,true,false,-2,1.5,\"7\"]}";
+
+/* The file has the usual documents as text, and `extra` as the key "extra". */
+static void write_module_file(const char *path, int version, struct bytes extra)
+{
+    struct buffer file = { 0 };
+    buffer_printf(&file, "REDIS0009\xfe%c", 0);
+    for (int i = 0; i < DOCUMENTS; i++) {
+        struct buffer items = { 0 };
+        for (int byte = -1; i == 0 && byte < 8; byte++)
+            buffer_append_char(&file, (char)(byte < 0 ? 0xfc : EXPIRY >> 8 * byte));
+        buffer_append_char(&file, 7);
+        append_text(&file, scratch_printf("{d}%d", i));
+        buffer_append_char(&items, 5);
+        append_text(&items, document(i));
+        append_value(&file, 3, buffer_bytes(&items));
+        buffer_free(&items);
+    }
+    buffer_append_char(&file, 7);
+    append_text(&file, "extra");
+    append_value(&file, version, extra);
+    buffer_append_char(&file, (char)0xff);
+    append_checksum(&file);
+    file_write(path, file.data, file.len);
+    buffer_free(&file);
+}
+
+static void expect_module_file(struct node *node)
+{
+    node_expect(node, tree_text, "JSON.GET extra");
+    node_expect(node, "1", "DEL extra");
+    expect_documents(node);
+}
+
+Test(json_module, files_of_both_formats_are_loaded_restored_and_imported)
+{
+    const char *path = scratch_printf("%s/dump.rdb", scratch_folder());
+    write_module_file(path, 0, (struct bytes){ tree, sizeof(tree) - 1 });
+    struct node *loaded = node_start("dir %s\n", scratch_folder());
+    struct node *node = node_start_owner("%s", "");
+    int port = node_port(node);
+    cr_assert_eq(slotctl("-p %d restore %s --yes", port, path), 0, "%s", slotctl_output);
+    expect_module_file(node);
+    node_expect(node, "OK", "FLUSHALL");
+    cr_assert_eq(
+        slotctl("-p %d import %s --yes", port, node_address(loaded)), 0, "%s", slotctl_output);
+    expect_module_file(node);
+
+    node_expect(node, "OK", "FLUSHALL");
+    write_module_file(path, 3,
+        bytes_of(scratch_printf("\5\x41\x02%.129s%.129s",
+            (char *)memset(scratch_printf("%129s", ""), '[', 129),
+            (char *)memset(scratch_printf("%129s", ""), ']', 129))));
+    cr_expect_eq(slotctl("-p %d restore %s --yes", port, path), 1, "%s", slotctl_output);
+    cr_expect(slotctl_printed("at most 128 levels of nesting"), "%s", slotctl_output);
+    cr_expect(!slotctl_printed("or a module"), "%s", slotctl_output);
+}
+
+static void expect_restore(struct node *node, const char *expected, int version, struct bytes items)
+{
+    struct buffer payload = { 0 };
+    buffer_append_char(&payload, 7);
+    append_value(&payload, version, items);
+    buffer_append(&payload, "\x09\0", 2);
+    append_checksum(&payload);
+    node_expect(node, expected, "RESTORE d 0 %b REPLACE", payload.data, payload.len);
+    buffer_free(&payload);
+}
+
+Test(json_module, payloads_of_each_version_are_restored_or_refused_with_a_reason)
+{
+    const char *invalid = "-ERR Bad data format: invalid JSON document: ";
+    const char *any = scratch_printf("%s*", invalid);
+    struct node *node = node_start("%s", "");
+    for (size_t len = 0; len < sizeof(tree) - 4; len++)
+        expect_restore(node, any, 0, (struct bytes){ tree, len });
+    expect_restore(
+        node, any, 0, BYTES("\2\x40\x40\2\x80\xff\xff\xff\xff"));      /* no elements follow */
+    expect_restore(node, any, 0, BYTES("\2\4\4\0\0\0\0\0\0\xf0\x7f")); /* infinity */
+    expect_restore(node, any, 0, BYTES("\2\x10\5\1x"));                /* not a boolean */
+    expect_restore(node, any, 0, BYTES("\2\x20\2\1\2\1"));             /* not a member */
+    struct buffer deep = { 0 };
+    for (int i = 0; i < 100000; i++)
+        buffer_append(&deep, "\2\x40\x40\2\1", 5);
+    expect_restore(node, scratch_printf("%sexpected at most 128 levels of nesting", invalid), 0,
+        buffer_bytes(&deep));
+    buffer_free(&deep);
+    for (int version = 1; version <= 4; version += version == 2 ? 2 : 1)
+        expect_restore(node, scratch_printf("%sits format has version %d*", invalid, version),
+            version, BYTES("\5\2[]"));
+    cr_expect(node_info_is(node, "json_used", "0"));
+    expect_restore(node, "OK", 0, (struct bytes){ tree, sizeof(tree) - 1 });
+    node_expect(node, tree_text, "JSON.GET d");
+    expect_restore(node, "OK", 3, BYTES("\5\xc0\7")); /* digits are stored as an integer */
+    node_expect(node, "7", "JSON.GET d");
+    expect_restore(node, "OK", 3, BYTES("\5\xc3\x09\x0d\2[1,\xe0\0\1\0]")); /* compressed */
+    node_expect(node, "[1,1,1,1,1,1]", "JSON.GET d");
+}
+
+Test(json_module, a_node_without_documents_leaves_no_trace_of_json)
+{
+    struct node *node = node_start("%s", "");
+    node_expect(node, "OK", "SET k v");
+    node_expect(node, "(nil)", "JSON.GET none");
+    node_expect(node, "(nil)", "JSON.SET none $ {} XX");
+    node_expect(node, "OK", "SAVE");
+    cr_expect(node_info_is(node, "json_used", "0"));
+    node_expect(node_start_program("redis-server", "dir %s\n", node_folder(node)), "v", "GET k");
 }

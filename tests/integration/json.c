@@ -143,26 +143,25 @@ Test(json, commands_reach_the_replica_and_the_append_only_file)
     cr_expect_str_neq(node_text(node, "DEBUG DIGEST-VALUE d e"), digest);
 }
 
-Test(json, limits_events_and_payloads)
+Test(json, limits_and_payloads)
 {
     /* As valkey-json writes it, without a checksum. */
     static const char payload[] =
         "\x07\x81\x45\xe2\x52\x38\xdf\x91\x2c\x03\x05\x07{\"a\":1}\0\x0a\0"
         "\0\0\0\0\0\0\0\0";
-    struct node *node = node_start("notify-keyspace-events Kd\nenable-debug-command yes\n");
+    struct node *node = node_start("enable-debug-command yes\n");
     node_expect(node, "OK", "DEBUG SET-SKIP-CHECKSUM-VALIDATION 1");
+    char damaged[sizeof(payload)];
+    *strchr(memcpy(damaged, payload, sizeof(payload)), '}') = ']';
+    node_expect(node, "-ERR Bad data format: invalid JSON document: expected ',' or '}'*",
+        "RESTORE d 0 %b", damaged, sizeof(payload) - 1);
+    cr_expect(node_info_is(node, "json_used", "0"));
     node_expect(node, "OK", "RESTORE d 0 %b", payload, sizeof(payload) - 1);
     cr_expect(node_info_is(node, "json_used", "1"));
     const redisReply *dump = client_command_kept(node_client(node), "DUMP d");
     cr_expect(dump->len == sizeof(payload) - 1 && memcmp(dump->str, payload, dump->len - 8) == 0);
 
-    struct client *subscriber = client_open(node_port(node));
-    client_expect(subscriber, "[subscribe*", "SUBSCRIBE __keyspace@0__:d");
-    node_expect(node, "[]", "JSON.NUMINCRBY d $.none 1");
     node_expect(node, "OK", "JSON.SET d $ [0]");
-    client_expect_next(subscriber, "[message, __keyspace@0__:d, json.set]");
-    client_close(subscriber);
-
     /* The size is checked before the value is copied for each of 100,000 matches. */
     const char *wide = "[0,0,0,0,0,0,0,0,0,0]";
     for (const char *path = "$[*]"; strlen(path) < 14; path = scratch_printf("%s[*]", path))
@@ -179,6 +178,51 @@ Test(json, limits_events_and_payloads)
     node_expect(node, deep, "JSON.GET d [0]");
 }
 
+Test(json, each_change_sends_one_event)
+{
+    static const char *const rows[][2] = { { "JSON.SET d $ {'n':1,'s':'','t':true,'l':[]}", "set" },
+        { "JSON.GET d" }, { "JSON.SET d $.n 2 NX" }, { "JSON.NUMINCRBY d $.none 1" },
+        { "JSON.DEL d $.none" }, { "JSON.ARRPOP d $.l" }, { "JSON.TOGGLE d n" },
+        { "JSON.SET d $.n 2", "set" }, { "JSON.MSET d $.n 3 d $.m 4", "mset" },
+        { "JSON.MERGE d $ {'k':1}", "merge" }, { "JSON.NUMINCRBY d $.* 1", "numincrby" },
+        { "JSON.NUMMULTBY d n 2", "nummultby" }, { "JSON.STRAPPEND d s 'x'", "strappend" },
+        { "JSON.TOGGLE d t", "toggle" }, { "JSON.ARRAPPEND d l 1 2 3", "arrappend" },
+        { "JSON.ARRINSERT d l 0 0", "arrinsert" }, { "JSON.ARRPOP d l", "arrpop" },
+        { "JSON.ARRTRIM d l 0 1", "arrtrim" }, { "JSON.CLEAR d l", "clear" },
+        { "JSON.FORGET d $.n", "del" }, { "JSON.DEL d", "del" }, { "JSON.MSET d $ 1", "mset" } };
+    struct node *node = node_start("notify-keyspace-events Kd\n");
+    struct client *subscriber = client_open(node_port(node));
+    client_expect(subscriber, "[subscribe*", "SUBSCRIBE __keyspace@0__:d");
+    for (size_t i = 0; i < sizeof(rows) / sizeof(*rows); i++) {
+        node_text(node, quote(rows[i][0]));
+        if (rows[i][1])
+            client_expect_next(
+                subscriber, scratch_printf("[message, __keyspace@0__:d, json.%s]", rows[i][1]));
+    }
+    client_close(subscriber);
+}
+
+Test(json, a_document_expires_on_the_primary_and_the_replica)
+{
+    struct node *node = node_start("notify-keyspace-events Kx\n");
+    struct node *replica = node_start_replica(node, "");
+    struct client *subscriber = client_open(node_port(node));
+    client_expect(subscriber, "[subscribe*", "SUBSCRIBE __keyspace@0__:d");
+    node_expect(node, "OK", "JSON.SET d $ [1]");
+    node_expect(node, "1", "PEXPIREAT d 99999999999999");
+    node_expect(node, "2", "JSON.ARRAPPEND d . 2");
+    node_expect(node, "OK", "JSON.MSET d [0] 3");
+    wait_until(20000, node_in_sync(replica, node));
+    node_expect(replica, "99999999999999", "PEXPIRETIME d");
+    node_expect(node, "1", "PEXPIRE d 20");
+    client_expect_next(subscriber, "[message, __keyspace@0__:d, expired]");
+    node_expect(node, "(nil)", "JSON.GET d");
+    wait_until(20000, node_integer(replica, "DBSIZE") == 0);
+    node_expect(node, "OK", "JSON.SET d $ [] NX");
+    node_expect(node, "-1", "PTTL d");
+    client_close(subscriber);
+}
+
 /* An array of this many zeros. */
 static const char *zeros(int count)
 {
@@ -186,6 +230,20 @@ static const char *zeros(int count)
     for (int i = 1; i < count; i++)
         text[2 * i] = ',';
     return text;
+}
+
+Test(json, memory_usage_follows_each_change_of_a_large_document)
+{
+    struct node *node = node_start("");
+    node_expect(node, "OK", "JSON.SET d $ %s", zeros(5000));
+    int64_t before = node_integer(node, "MEMORY USAGE d");
+    cr_expect(before > 5000 * 8 && before < 5000 * 9, "%lld", (long long)before);
+    node_expect(node, "OK", "JSON.SET d $[1234] %s", zeros(3000));
+    int64_t inner = node_integer(node, "JSON.DEBUG MEMORY d [1234]");
+    cr_expect_gt(inner, 3000 * 8);
+    cr_expect_eq(node_integer(node, "MEMORY USAGE d"), before + inner - 8); /* without its word */
+    node_expect(node, "OK", "JSON.SET d $[1234] 0");
+    cr_expect_eq(node_integer(node, "MEMORY USAGE d"), before);
 }
 
 Test(json, the_limit_on_work_is_for_a_whole_request_of_a_client)
