@@ -559,6 +559,22 @@ static void rdb_module_name(uint64_t id, char name[MODULE_NAME_LEN + 1])
     name[MODULE_NAME_LEN] = '\0';
 }
 
+/* RediSearch, which is usually loaded together with RedisJSON, writes these records even if there
+ * is no index. After the number that says where in the file they are, they then have only zeros.
+ * False: it is another record, of which a part may have been read. */
+static bool rdb_skip_empty_search_data(struct rdb_reader *reader, const char *module)
+{
+    enum { ITEM_END = 0, ITEM_UNSIGNED = 2 };
+    uint64_t kind, number;
+    if (strcmp(module, "scdtype00") != 0 && strcmp(module, "ft_index0") != 0)
+        return false;
+    for (bool is_first = true; rdb_read_length(reader, &kind, NULL); is_first = false)
+        if (kind != ITEM_UNSIGNED || !rdb_read_length(reader, &number, NULL) ||
+            (number != 0 && !is_first))
+            return kind == ITEM_END;
+    return false;
+}
+
 static bool rdb_read_module(
     struct rdb_reader *reader, struct rdb_record *record, struct error *error)
 {
@@ -567,12 +583,13 @@ static bool rdb_read_module(
     if (!rdb_read_length(reader, &id, error))
         return false;
     rdb_module_name(id, name);
-    if (reader->options.any_version) {
-        reader->name.len = 0;
-        buffer_append(&reader->name, name, MODULE_NAME_LEN);
-        record->name = buffer_bytes(&reader->name);
+    reader->name.len = 0;
+    buffer_append(&reader->name, name, MODULE_NAME_LEN);
+    record->name = buffer_bytes(&reader->name);
+    if (reader->options.any_version)
         return rdb_skip_module(reader, error);
-    }
+    if (rdb_skip_empty_search_data(reader, name))
+        return true;
     error_set(
         error, "the file contains data of the module %s, but modules are not supported", name);
     return rdb_reader_fail_at(start, error);

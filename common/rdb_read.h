@@ -82,9 +82,11 @@ enum rdb_record_kind {
      * source is known. */
     RDB_RECORD_SIZES,
     RDB_RECORD_FUNCTION, /* value: the code of a library of functions */
-    RDB_RECORD_MODULE,   /* only with any_version. name: a module that has data outside of keys */
-    RDB_RECORD_KEY,      /* key; its value must be read next */
-    RDB_RECORD_END,      /* the checksum was read and, with `verify`, is right */
+    /* name: a module that has data outside of keys. Without any_version, only empty records of
+     * RediSearch are accepted. */
+    RDB_RECORD_MODULE,
+    RDB_RECORD_KEY, /* key; its value must be read next */
+    RDB_RECORD_END, /* the checksum was read and, with `verify`, is right */
 };
 
 struct rdb_record {

@@ -236,11 +236,17 @@ static const char tree[] =
 static const char tree_text[] =
     "{\"s\":\"\\\"\\n\\u0000/\",\"o\":{},\"l\":[null,true,false,-2,1.5,\"7\"]}";
 
+/* What RediSearch adds before the keys: no dictionaries, and no indexes. */
+static const char search_data[] = "\xf7\x81\xb1\xc7\x6d\xca\x97\xb4\xd0\1\2\1\0"
+                                  "\xf7\x81\x7e\xdf\xe2\x9d\xd7\xb1\xd0\x12\2\1\2\0";
+
 /* The file has the usual documents as text, and `extra` as the key "extra". */
 static void write_module_file(const char *path, int version, struct bytes extra)
 {
     struct buffer file = { 0 };
-    buffer_printf(&file, "REDIS0009\xfe%c", 0);
+    buffer_append(&file, "REDIS0009", 9);
+    buffer_append(&file, search_data, sizeof(search_data)); /* with its NUL, the end mark */
+    buffer_append(&file, "\xfe\0", 2);
     for (int i = 0; i < DOCUMENTS; i++) {
         struct buffer items = { 0 };
         for (int byte = -1; i == 0 && byte < 8; byte++)

@@ -154,6 +154,8 @@ Test(rdb_read, types_that_this_server_does_not_have_are_refused)
 {
     EXPECT_REFUSED("REDIS0010\xf6\x05#!lua", "at byte 9: unsupported function library");
     EXPECT_REFUSED("REDIS0010\xf7\x81\x81\xac\x3d\xa1\x0d\x65\x02\x04\x02", "data of the module ");
+    EXPECT_REFUSED("REDIS0010\xf7\x81\x7e\xdf\xe2\x9d\xd7\xb1\xd0\x12\x02\x01\x02\x01\x00",
+        "data of the module ft_index0"); /* it has one search index */
     EXPECT_REFUSED("REDIS0010\xf7\xc0", "at byte 10: found a string encoding");
     EXPECT_REFUSED("REDIS0010\x01\x05"
                    "alist\x01",
