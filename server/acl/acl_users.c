@@ -16,14 +16,14 @@
 #include "server/store/turn.h"
 #include "server/sys/log.h"
 #include "server/sys/thread_pool.h"
+#include "server/type/name_map.h"
 #include <openssl/crypto.h>
 #include <pthread.h>
 #include <stdlib.h>
 
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
-/* Guarded by mutex: the accounts, sorted by name, and the users that were replaced. */
-static struct acl_account **accounts;
-static size_t account_count;
+/* Guarded by mutex: the accounts, and the users that were replaced. */
+static struct name_map accounts;
 static struct acl_user **retired;
 static size_t retired_count;
 static bool freeing; /* a task that frees them is queued */
@@ -86,52 +86,19 @@ static void acl_account_release(struct acl_account *account)
     free(account);
 }
 
-static int acl_account_compare_name(struct bytes name, const struct acl_account *account)
-{
-    size_t len = strlen(account->name);
-    int order = memcmp(name.data, account->name, name.len < len ? name.len : len);
-    return order ? order : (name.len > len) - (name.len < len);
-}
-
-/* Returns the index of the name, or where it would have to be inserted. */
-static size_t acl_users_search(struct bytes name, bool *found)
-{
-    size_t low = 0, high = account_count;
-    *found = false;
-    while (low < high && !*found) {
-        size_t middle = (low + high) / 2;
-        int order = acl_account_compare_name(name, accounts[middle]);
-        *found = order == 0;
-        if (order <= 0)
-            high = middle;
-        else
-            low = middle + 1;
-    }
-    return high;
-}
-
 static struct acl_account *acl_users_find(struct bytes name)
 {
-    bool found;
-    size_t at = acl_users_search(name, &found);
-    return found ? accounts[at] : NULL;
+    return name_map_find(&accounts, name);
 }
 
 static void acl_users_insert(struct acl_account *account)
 {
-    bool found;
-    size_t at = acl_users_search(bytes_of(account->name), &found);
-    accounts = memory_resize(accounts, (account_count + 1) * sizeof(struct acl_account *));
-    memmove(&accounts[at + 1], &accounts[at], (account_count - at) * sizeof(*accounts));
-    accounts[at] = account;
-    account_count++;
+    name_map_add(&accounts, bytes_of(account->name), account);
 }
 
-static void acl_users_remove_at(size_t at)
+static void acl_users_remove(struct acl_account *account)
 {
-    struct acl_account *account = accounts[at];
-    account_count--;
-    memmove(&accounts[at], &accounts[at + 1], (account_count - at) * sizeof(*accounts));
+    name_map_remove(&accounts, bytes_of(account->name));
     atomic_store(&account->deleted, true);
     atomic_store(&account->unrestricted, false);
     acl_account_release(account);
@@ -197,12 +164,11 @@ bool acl_users_set(struct bytes name, const struct bytes *words, size_t count, b
 
 bool acl_users_delete(struct bytes name)
 {
-    bool found;
     pthread_mutex_lock(&mutex);
-    size_t at = acl_users_search(name, &found);
-    found = found && accounts[at] != default_account;
+    struct acl_account *account = acl_users_find(name);
+    bool found = account && account != default_account;
     if (found)
-        acl_users_remove_at(at);
+        acl_users_remove(account);
     pthread_mutex_unlock(&mutex);
     return found;
 }
@@ -211,8 +177,10 @@ void acl_users_each(
     void (*visit)(void *arg, const char *name, const struct acl_user *user), void *arg)
 {
     pthread_mutex_lock(&mutex);
-    for (size_t i = 0; i < account_count; i++)
-        visit(arg, accounts[i]->name, atomic_load(&accounts[i]->user));
+    for (size_t i = 0; i < name_map_count(&accounts); i++) {
+        const struct acl_account *account = name_map_at(&accounts, i);
+        visit(arg, account->name, atomic_load(&account->user));
+    }
     pthread_mutex_unlock(&mutex);
 }
 
@@ -294,9 +262,11 @@ static bool acl_users_keep(const struct acl_account *account, struct acl_loaded 
 void acl_users_replace(struct acl_loaded *loaded)
 {
     pthread_mutex_lock(&mutex);
-    for (size_t i = account_count; i > 0; i--)
-        if (accounts[i - 1] != default_account && !acl_users_keep(accounts[i - 1], loaded))
-            acl_users_remove_at(i - 1);
+    for (size_t i = name_map_count(&accounts); i-- > 0;) {
+        struct acl_account *account = name_map_at(&accounts, i);
+        if (account != default_account && !acl_users_keep(account, loaded))
+            acl_users_remove(account);
+    }
     struct acl_user *user = NULL;
     for (size_t i = 0; i < loaded->count; i++) {
         struct acl_loaded_user *item = &loaded->items[i];

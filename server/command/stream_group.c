@@ -212,12 +212,12 @@ static void stream_xpending_reply_summary(struct call *call, const struct stream
     stream_reply_id(call, first);
     stream_reply_id(call, last);
     struct reply_mark mark = reply_deferred(call->reply);
-    for (size_t i = 0; i < group->consumer_count; i++) {
-        const struct stream_consumer *consumer = group->consumers[i];
+    for (size_t i = 0; i < stream_consumer_count(group); i++) {
+        const struct stream_consumer *consumer = stream_consumer_at(group, i);
         if (consumer->pending.count == 0)
             continue;
         reply_array(call->reply, 2);
-        reply_bulk(call->reply, stream_consumer_name(consumer));
+        reply_bulk(call->reply, consumer->name);
         reply_bulk_integer(call->reply, (int64_t)consumer->pending.count);
         consumers++;
     }
@@ -278,7 +278,7 @@ static void stream_xpending_reply_entries(
             continue;
         reply_array(call->reply, 4);
         stream_reply_id(call, id);
-        reply_bulk(call->reply, stream_consumer_name(stream_consumer_of(group, pending)));
+        reply_bulk(call->reply, stream_consumer_of(group, pending)->name);
         reply_integer(call->reply, idle < 0 ? 0 : idle);
         reply_integer(call->reply, (int64_t)pending->deliveries);
         count++;

@@ -164,7 +164,7 @@ static void stream_info_reply_pending(
         const struct stream_pending *pending = value;
         reply_array(call->reply, 4);
         stream_reply_id(call, id);
-        reply_bulk(call->reply, stream_consumer_name(stream_consumer_of(group, pending)));
+        reply_bulk(call->reply, stream_consumer_of(group, pending)->name);
         reply_integer(call->reply, pending->delivered_ms);
         reply_integer(call->reply, (int64_t)pending->deliveries);
     }
@@ -178,7 +178,7 @@ static void stream_info_reply_consumer(struct call *call, const struct stream_gr
     size_t count = stream_info_limit(consumer->pending.count, limit);
     reply_map(call->reply, 5);
     stream_info_field(call, "name");
-    reply_bulk(call->reply, stream_consumer_name(consumer));
+    reply_bulk(call->reply, consumer->name);
     stream_info_integer_field(call, "seen-time", (uint64_t)consumer->seen_ms);
     stream_info_field(call, "active-time");
     reply_integer(call->reply, consumer->active_ms);
@@ -199,16 +199,16 @@ static void stream_info_reply_group(struct call *call, const struct stream *stre
 {
     reply_map(call->reply, 7);
     stream_info_field(call, "name");
-    reply_bulk(call->reply, stream_group_name(group));
+    reply_bulk(call->reply, group->name);
     stream_info_id_field(call, "last-delivered-id", group->last_id);
     stream_info_read_field(call, group->entries_read);
     stream_info_lag_field(call, stream, group);
     stream_info_integer_field(call, "pel-count", group->pending.count);
     stream_info_reply_pending(call, group, limit);
     stream_info_field(call, "consumers");
-    reply_array(call->reply, group->consumer_count);
-    for (size_t i = 0; i < group->consumer_count; i++)
-        stream_info_reply_consumer(call, group, group->consumers[i], limit);
+    reply_array(call->reply, stream_consumer_count(group));
+    for (size_t i = 0; i < stream_consumer_count(group); i++)
+        stream_info_reply_consumer(call, group, stream_consumer_at(group, i), limit);
 }
 
 static void stream_info_reply_full(struct call *call, const struct stream *stream, uint64_t limit)
@@ -217,9 +217,9 @@ static void stream_info_reply_full(struct call *call, const struct stream *strea
     stream_info_field(call, "entries");
     stream_reply_range(call, stream, STREAM_ID_MIN, STREAM_ID_MAX, false, limit);
     stream_info_field(call, "groups");
-    reply_array(call->reply, stream->group_count);
-    for (uint32_t i = 0; i < stream->group_count; i++)
-        stream_info_reply_group(call, stream, stream->groups[i], limit);
+    reply_array(call->reply, stream_group_count(stream));
+    for (size_t i = 0; i < stream_group_count(stream); i++)
+        stream_info_reply_group(call, stream, stream_group_at(stream, i), limit);
 }
 
 static void stream_xinfo_stream(struct call *call)
@@ -242,7 +242,7 @@ static void stream_xinfo_stream(struct call *call)
         return;
     }
     stream_info_common_fields(call, stream, 3);
-    stream_info_integer_field(call, "groups", stream->group_count);
+    stream_info_integer_field(call, "groups", stream_group_count(stream));
     stream_info_edge_field(call, "first-entry", stream, true);
     stream_info_edge_field(call, "last-entry", stream, false);
 }
@@ -255,13 +255,13 @@ static void stream_xinfo_groups(struct call *call)
     if (!stream_info_find_stream(call, &key))
         return;
     const struct stream *stream = stream_from_entry(key.entry);
-    reply_array(call->reply, stream->group_count);
-    for (uint32_t i = 0; i < stream->group_count; i++) {
-        const struct stream_group *group = stream->groups[i];
+    reply_array(call->reply, stream_group_count(stream));
+    for (size_t i = 0; i < stream_group_count(stream); i++) {
+        const struct stream_group *group = stream_group_at(stream, i);
         reply_map(call->reply, 6);
         stream_info_field(call, "name");
-        reply_bulk(call->reply, stream_group_name(group));
-        stream_info_integer_field(call, "consumers", group->consumer_count);
+        reply_bulk(call->reply, group->name);
+        stream_info_integer_field(call, "consumers", stream_consumer_count(group));
         stream_info_integer_field(call, "pending", group->pending.count);
         stream_info_id_field(call, "last-delivered-id", group->last_id);
         stream_info_read_field(call, group->entries_read);
@@ -287,12 +287,12 @@ static void stream_xinfo_consumers(struct call *call)
         stream_error_no_group(call, &key, call->argv[3]);
         return;
     }
-    reply_array(call->reply, group->consumer_count);
-    for (size_t i = 0; i < group->consumer_count; i++) {
-        const struct stream_consumer *consumer = group->consumers[i];
+    reply_array(call->reply, stream_consumer_count(group));
+    for (size_t i = 0; i < stream_consumer_count(group); i++) {
+        const struct stream_consumer *consumer = stream_consumer_at(group, i);
         reply_map(call->reply, 4);
         stream_info_field(call, "name");
-        reply_bulk(call->reply, stream_consumer_name(consumer));
+        reply_bulk(call->reply, consumer->name);
         stream_info_integer_field(call, "pending", consumer->pending.count);
         stream_info_integer_field(
             call, "idle", (uint64_t)stream_info_since(call, consumer->seen_ms));

@@ -153,8 +153,8 @@ struct stream_consumer *stream_ensure_consumer(
         call_changed(call);
         key_notify(call, key, NOTIFY_STREAM, "xgroup-createconsumer");
         call_effect(call,
-            (struct bytes[]){ BYTES("XGROUP"), BYTES("CREATECONSUMER"), key->name,
-                stream_group_name(group), name },
+            (struct bytes[]){
+                BYTES("XGROUP"), BYTES("CREATECONSUMER"), key->name, group->name, name },
             5);
     }
     consumer->seen_ms = call->now;
@@ -168,8 +168,8 @@ void stream_effect_claim(struct call *call, const struct key *key, const struct 
     char time_text[NUMBER_TEXT_MAX], count_text[NUMBER_TEXT_MAX];
     struct bytes time = { time_text, number_format(time_text, pending->delivered_ms) };
     struct bytes count = { count_text, number_format_unsigned(count_text, pending->deliveries) };
-    struct bytes argv[] = { BYTES("XCLAIM"), key->name, stream_group_name(group), consumer,
-        BYTES("0"), stream_id_format(id, id_text), BYTES("TIME"), time, BYTES("RETRYCOUNT"), count,
+    struct bytes argv[] = { BYTES("XCLAIM"), key->name, group->name, consumer, BYTES("0"),
+        stream_id_format(id, id_text), BYTES("TIME"), time, BYTES("RETRYCOUNT"), count,
         BYTES("FORCE"), BYTES("JUSTID"), BYTES("LASTID"),
         stream_id_format(group->last_id, last_text) };
     call_effect(call, argv, sizeof(argv) / sizeof(*argv));
@@ -180,7 +180,7 @@ void stream_effect_position(
 {
     char id_text[STREAM_ID_TEXT_MAX], read_text[NUMBER_TEXT_MAX];
     struct bytes read = { read_text, number_format(read_text, group->entries_read) };
-    struct bytes argv[] = { BYTES("XGROUP"), BYTES("SETID"), key->name, stream_group_name(group),
+    struct bytes argv[] = { BYTES("XGROUP"), BYTES("SETID"), key->name, group->name,
         stream_id_format(group->last_id, id_text), BYTES("ENTRIESREAD"), read };
     call_effect(call, argv, sizeof(argv) / sizeof(*argv));
 }
@@ -211,17 +211,15 @@ bool stream_acknowledge(
         return false;
     call_changed(call);
     call_effect(call,
-        (struct bytes[]){
-            BYTES("XACK"), key->name, stream_group_name(group), stream_id_format(id, text) },
-        4);
+        (struct bytes[]){ BYTES("XACK"), key->name, group->name, stream_id_format(id, text) }, 4);
     return true;
 }
 
 void stream_acknowledge_everywhere(struct call *call, const struct key *key, struct stream_id id)
 {
     struct stream *stream = stream_from_entry(key->entry);
-    for (uint32_t i = 0; i < stream->group_count; i++)
-        stream_acknowledge(call, key, stream->groups[i], id);
+    for (size_t i = 0; i < stream_group_count(stream); i++)
+        stream_acknowledge(call, key, stream_group_at(stream, i), id);
 }
 
 void stream_effect_delete(struct call *call, const struct key *key, struct stream_id id)

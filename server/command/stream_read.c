@@ -225,7 +225,7 @@ static void stream_read_deliver(struct call *call, const struct key *key, struct
     stream_pending_set_time(group, pending, call->now);
     pending->deliveries = 1;
     consumer->active_ms = call->now;
-    stream_effect_claim(call, key, group, id, stream_consumer_name(consumer), pending);
+    stream_effect_claim(call, key, group, id, consumer->name, pending);
 }
 
 /* An entry as CLAIM returns it: with the ms since its last delivery and the number of deliveries,
@@ -253,7 +253,7 @@ static void stream_read_claim(struct call *call, const struct key *key, struct s
         idle_ms = INT64_MAX; /* RESTORE accepts any time */
     stream_read_reply_counted(call, &entry, idle_ms, pending->deliveries++);
     stream_pending_set_time(group, pending, call->now);
-    stream_effect_claim(call, key, group, id, stream_consumer_name(consumer), pending);
+    stream_effect_claim(call, key, group, id, consumer->name, pending);
     call_changed(call);
 }
 

@@ -42,7 +42,7 @@ static void rdb_stream_write_consumer(
 {
     struct idmap_cursor cursor = idmap_seek(&consumer->pending, STREAM_ID_MIN);
     struct stream_id id;
-    rdb_write_string(writer, stream_consumer_name(consumer));
+    rdb_write_string(writer, consumer->name);
     rdb_stream_write_ms(writer, consumer->seen_ms);
     if (fourth_form)
         rdb_stream_write_ms(writer, consumer->active_ms);
@@ -57,7 +57,7 @@ static void rdb_stream_write_group(
     struct idmap_cursor cursor = idmap_seek(&group->pending, STREAM_ID_MIN);
     struct stream_id id;
     const void *value;
-    rdb_write_string(writer, stream_group_name(group));
+    rdb_write_string(writer, group->name);
     rdb_stream_write_id(writer, group->last_id);
     rdb_write_length(writer, (uint64_t)group->entries_read);
     rdb_write_length(writer, group->pending.count);
@@ -67,9 +67,9 @@ static void rdb_stream_write_group(
         rdb_stream_write_ms(writer, pending->delivered_ms);
         rdb_write_length(writer, pending->deliveries);
     }
-    rdb_write_length(writer, group->consumer_count);
-    for (size_t i = 0; i < group->consumer_count; i++)
-        rdb_stream_write_consumer(writer, group->consumers[i], fourth_form);
+    rdb_write_length(writer, stream_consumer_count(group));
+    for (size_t i = 0; i < stream_consumer_count(group); i++)
+        rdb_stream_write_consumer(writer, stream_consumer_at(group, i), fourth_form);
 }
 
 static void rdb_stream_write_parts(
@@ -87,9 +87,9 @@ static void rdb_stream_write_parts(
     rdb_stream_write_id(writer, stream->first_id);
     rdb_stream_write_id(writer, stream->max_deleted_id);
     rdb_write_length(writer, stream->entries_added);
-    rdb_write_length(writer, stream->group_count);
-    for (uint32_t i = 0; i < stream->group_count; i++)
-        rdb_stream_write_group(writer, stream->groups[i], fourth_form);
+    rdb_write_length(writer, stream_group_count(stream));
+    for (size_t i = 0; i < stream_group_count(stream); i++)
+        rdb_stream_write_group(writer, stream_group_at(stream, i), fourth_form);
 }
 
 static void rdb_stream_write(struct rdb_writer *writer, const struct entry *entry)
@@ -104,10 +104,10 @@ static void rdb_stream_write_with_idmp(struct rdb_writer *writer, const struct e
     rdb_stream_write_parts(writer, stream, true);
     rdb_write_length(writer, idmp->limits.duration);
     rdb_write_length(writer, idmp->limits.size);
-    rdb_write_length(writer, idmp->producer_count);
-    for (size_t i = 0; i < idmp->producer_count; i++) {
-        const struct stream_producer *producer = idmp->producers[i];
-        rdb_write_string(writer, (struct bytes){ producer->name, producer->name_len });
+    rdb_write_length(writer, name_map_count(&idmp->producers));
+    for (size_t i = 0; i < name_map_count(&idmp->producers); i++) {
+        const struct stream_producer *producer = name_map_at(&idmp->producers, i);
+        rdb_write_string(writer, producer->name);
         rdb_write_length(writer, producer->records.count);
         for (size_t at = 0; at < producer->records.count; at++) {
             struct bytes iid;
@@ -257,8 +257,8 @@ static bool rdb_stream_read_consumer(
 static bool rdb_stream_all_have_consumers(const struct stream_group *group)
 {
     size_t count = 0;
-    for (size_t i = 0; i < group->consumer_count; i++)
-        count += group->consumers[i]->pending.count;
+    for (size_t i = 0; i < stream_consumer_count(group); i++)
+        count += stream_consumer_at(group, i)->pending.count;
     return count == group->pending.count;
 }
 
@@ -374,7 +374,7 @@ static bool rdb_stream_read_idmp(
     if (!rdb_read_length(reader, &idmp->added, error) ||
         !rdb_read_length(reader, &idmp->duplicates, error))
         return false;
-    if (idmp->producer_count == 0 && idmp->added == 0 && idmp->duplicates == 0 &&
+    if (name_map_count(&idmp->producers) == 0 && idmp->added == 0 && idmp->duplicates == 0 &&
         (int64_t)duration == config_number(CONFIG_STREAM_IDMP_DURATION) &&
         (int64_t)size == config_number(CONFIG_STREAM_IDMP_MAXSIZE)) {
         stream_idmp_free(idmp);

@@ -121,12 +121,12 @@ void stream_release(struct stream *stream)
         return;
     for (size_t i = 0; i < stream->node_count; i++)
         stream_node_release(stream_nodes(stream)[i]);
-    for (uint32_t i = 0; i < stream->group_count; i++)
-        stream_group_free(stream->groups[i]);
+    for (size_t i = 0; i < stream_group_count(stream); i++)
+        stream_group_free(stream_group_at(stream, i));
     if (stream->idmp)
         stream_idmp_free(stream->idmp);
     free(stream->nodes);
-    free(stream->groups);
+    name_map_free(&stream->groups);
     free(stream);
 }
 
@@ -136,7 +136,7 @@ struct stream *stream_own(struct stream *stream)
         return stream;
     struct stream *mine = stream_create();
     size_t behind_refs =
-        offsetof(struct stream, group_count); /* other threads may change refs meanwhile */
+        offsetof(struct stream, groups); /* other threads may change refs meanwhile */
     memcpy((char *)mine + behind_refs, (const char *)stream + behind_refs,
         sizeof(*mine) - behind_refs);
     mine->node_first = 0;
@@ -146,11 +146,9 @@ struct stream *stream_own(struct stream *stream)
                                      : NULL;
     for (size_t i = 0; i < mine->node_count; i++)
         refs_add(&mine->nodes[i]->refs);
-    mine->groups = NULL;
-    if (mine->group_count > 0)
-        mine->groups = memory_alloc(mine->group_count * sizeof(struct stream_group *));
-    for (uint32_t i = 0; i < mine->group_count; i++)
-        mine->groups[i] = stream_group_clone(stream->groups[i]);
+    mine->groups = (struct name_map){ 0 };
+    for (size_t i = 0; i < stream_group_count(stream); i++)
+        stream_group_add_clone(mine, stream_group_at(stream, i));
     if (stream->idmp)
         mine->idmp = stream_idmp_clone(stream->idmp);
     stream_release(stream);
@@ -161,9 +159,9 @@ size_t stream_memory(const struct stream *stream)
 {
     size_t size = sizeof(*stream) + stream->node_capacity * sizeof(*stream->nodes) +
                   stream->node_count * sizeof(struct stream_node) + stream->pack_memory +
-                  stream->group_count * sizeof(*stream->groups);
-    for (uint32_t i = 0; i < stream->group_count; i++)
-        size += stream_group_memory(stream->groups[i]);
+                  name_map_memory(&stream->groups);
+    for (size_t i = 0; i < stream_group_count(stream); i++)
+        size += stream_group_memory(stream_group_at(stream, i));
     return size + (stream->idmp ? stream_idmp_memory(stream->idmp) : 0);
 }
 
@@ -193,8 +191,8 @@ static size_t stream_value_effort(const void *value, enum encoding encoding)
     if (refs_are_shared(&stream->refs))
         return 1;
     size_t effort = 1 + stream->node_count * 2;
-    for (uint32_t i = 0; i < stream->group_count; i++)
-        effort += stream_group_effort(stream->groups[i]);
+    for (size_t i = 0; i < stream_group_count(stream); i++)
+        effort += stream_group_effort(stream_group_at(stream, i));
     return effort + (stream->idmp ? stream_idmp_effort(stream->idmp) : 0);
 }
 

@@ -20,6 +20,7 @@
 
 #include "common/error.h"
 #include "server/type/listpack.h"
+#include "server/type/name_map.h"
 #include "server/type/stream_id.h"
 #include "server/type/type.h"
 
@@ -28,10 +29,9 @@ struct stream_group;
 struct stream_idmp;
 
 struct stream {
-    _Atomic uint32_t refs; /* of the whole stream; only this is used by several threads */
-    uint32_t group_count;
-    struct stream_group **groups; /* owned; sorted by name: see stream_group.h */
-    struct stream_node **nodes;   /* owned; node_count are in use, from node_first on */
+    _Atomic uint32_t refs;      /* of the whole stream; only this is used by several threads */
+    struct name_map groups;     /* of struct stream_group, owned: see stream_group.h */
+    struct stream_node **nodes; /* owned; node_count are in use, from node_first on */
     size_t node_first, node_count, node_capacity;
     uint64_t length;          /* number of entries, without deleted ones */
     uint64_t entries_added;   /* entries that were ever added */

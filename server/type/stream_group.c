@@ -6,186 +6,134 @@
 #include "server/type/stream.h"
 #include <stdlib.h>
 
-struct bytes stream_group_name(const struct stream_group *group)
-{
-    return (struct bytes){ group->name, group->name_len };
-}
-
-struct bytes stream_consumer_name(const struct stream_consumer *consumer)
-{
-    return (struct bytes){ consumer->name, consumer->name_len };
-}
-
-static char *stream_group_copy_name(struct bytes name)
-{
-    return name.len ? memory_copy(name.data, name.len) : NULL;
-}
-
 /* ---- Groups ---- */
 
-/* Binary search in `count` sorted names, which name_at returns: the index of the name, or where it
- * belongs. */
-static size_t stream_group_find_place(const void *holder, size_t count,
-    struct bytes (*name_at)(const void *holder, size_t at), struct bytes name, bool *there)
+size_t stream_group_count(const struct stream *stream)
 {
-    size_t low = 0, high = count;
-    *there = false;
-    while (low < high && !*there) {
-        size_t middle = (low + high) / 2;
-        int order = bytes_compare(name_at(holder, middle), name);
-        *there = order == 0;
-        if (order < 0)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return *there ? high : low;
+    return name_map_count(&stream->groups);
 }
 
-static struct bytes stream_group_name_at(const void *stream, size_t at)
+struct stream_group *stream_group_at(const struct stream *stream, size_t index)
 {
-    return stream_group_name(((const struct stream *)stream)->groups[at]);
-}
-
-static size_t stream_group_place(const struct stream *stream, struct bytes name, bool *there)
-{
-    return stream_group_find_place(stream, stream->group_count, stream_group_name_at, name, there);
+    return name_map_at(&stream->groups, index);
 }
 
 struct stream_group *stream_group_find(const struct stream *stream, struct bytes name)
 {
-    bool there;
-    size_t at = stream_group_place(stream, name, &there);
-    return there ? stream->groups[at] : NULL;
+    return name_map_find(&stream->groups, name);
 }
 
 struct stream_group *stream_group_add(
     struct stream *stream, struct bytes name, struct stream_id last_id, int64_t entries_read)
 {
-    bool there;
-    size_t at = stream_group_place(stream, name, &there);
-    if (there || stream->group_count == UINT32_MAX)
+    if (stream_group_find(stream, name))
         return NULL;
     struct stream_group *group = memory_alloc_zeroed(1, sizeof(*group));
-    group->name = stream_group_copy_name(name);
-    group->name_len = name.len;
+    group->name = name_map_add(&stream->groups, name, group);
     group->last_id = last_id;
     group->entries_read = entries_read;
     group->oldest_ms = INT64_MIN;
     idmap_init(&group->pending, sizeof(struct stream_pending));
-    stream->groups =
-        memory_resize(stream->groups, (stream->group_count + 1) * sizeof(*stream->groups));
-    memmove(&stream->groups[at + 1], &stream->groups[at],
-        (stream->group_count - at) * sizeof(*stream->groups));
-    stream->groups[at] = group;
-    stream->group_count++;
     return group;
 }
 
 bool stream_group_remove(struct stream *stream, struct bytes name)
 {
-    bool there;
-    size_t at = stream_group_place(stream, name, &there);
-    if (!there)
+    struct stream_group *group = stream_group_find(stream, name);
+    if (!group)
         return false;
-    stream_group_free(stream->groups[at]);
-    stream->group_count--;
-    memmove(&stream->groups[at], &stream->groups[at + 1],
-        (stream->group_count - at) * sizeof(*stream->groups));
+    name_map_remove(&stream->groups, name);
+    stream_group_free(group);
     return true;
 }
 
-static struct stream_consumer *stream_consumer_create(struct bytes name, uint64_t number)
+static struct stream_consumer *stream_consumer_create(
+    struct stream_group *group, struct bytes name, uint64_t number)
 {
     struct stream_consumer *consumer = memory_alloc_zeroed(1, sizeof(*consumer));
-    consumer->name = stream_group_copy_name(name);
-    consumer->name_len = name.len;
+    consumer->name = name_map_add(&group->consumers, name, consumer);
     consumer->number = number;
     consumer->active_ms = -1;
     idmap_init(&consumer->pending, 0);
-    return consumer;
+    return group->by_number[number].consumer = consumer;
 }
 
 static void stream_consumer_free(struct stream_consumer *consumer)
 {
     idmap_free(&consumer->pending);
-    free(consumer->name);
     free(consumer);
 }
 
-struct stream_group *stream_group_clone(const struct stream_group *group)
+void stream_group_add_clone(struct stream *stream, const struct stream_group *group)
 {
     struct stream_group *clone = memory_copy(group, sizeof(*group));
-    clone->name = stream_group_copy_name(stream_group_name(group));
+    clone->name = name_map_add(&stream->groups, group->name, clone);
     idmap_clone(&clone->pending, &group->pending);
-    clone->consumers = memory_alloc_zeroed(group->consumer_count + 1, sizeof(*clone->consumers));
-    clone->by_number = memory_alloc_zeroed(group->number_count + 1, sizeof(*clone->by_number));
-    for (size_t i = 0; i < group->consumer_count; i++) {
-        const struct stream_consumer *from = group->consumers[i];
-        struct stream_consumer *to =
-            stream_consumer_create(stream_consumer_name(from), from->number);
+    clone->consumers = (struct name_map){ 0 };
+    if (group->number_count > 0)
+        clone->by_number =
+            memory_copy(group->by_number, group->number_count * sizeof(*group->by_number));
+    for (size_t i = 0; i < stream_consumer_count(group); i++) {
+        const struct stream_consumer *from = stream_consumer_at(group, i);
+        struct stream_consumer *to = stream_consumer_create(clone, from->name, from->number);
         to->seen_ms = from->seen_ms;
         to->active_ms = from->active_ms;
         idmap_clone(&to->pending, &from->pending);
-        clone->consumers[i] = clone->by_number[to->number] = to;
     }
-    return clone;
 }
 
 void stream_group_free(struct stream_group *group)
 {
-    for (size_t i = 0; i < group->consumer_count; i++)
-        stream_consumer_free(group->consumers[i]);
+    for (size_t i = 0; i < stream_consumer_count(group); i++)
+        stream_consumer_free(stream_consumer_at(group, i));
     idmap_free(&group->pending);
-    free(group->consumers);
+    name_map_free(&group->consumers);
     free(group->by_number);
-    free(group->name);
     free(group);
 }
 
 size_t stream_group_memory(const struct stream_group *group)
 {
-    size_t size = sizeof(*group) + group->name_len + idmap_memory(&group->pending) +
-                  (group->consumer_count + group->number_count) * sizeof(void *);
-    for (size_t i = 0; i < group->consumer_count; i++) {
-        const struct stream_consumer *consumer = group->consumers[i];
-        size += sizeof(*consumer) + consumer->name_len + idmap_memory(&consumer->pending);
+    size_t size = sizeof(*group) + group->name.len + idmap_memory(&group->pending) +
+                  name_map_memory(&group->consumers) +
+                  group->number_count * sizeof(*group->by_number);
+    for (size_t i = 0; i < stream_consumer_count(group); i++) {
+        const struct stream_consumer *consumer = stream_consumer_at(group, i);
+        size += sizeof(*consumer) + consumer->name.len + idmap_memory(&consumer->pending);
     }
     return size;
 }
 
 size_t stream_group_effort(const struct stream_group *group)
 {
-    return 4 + group->pending.chunk_count * 2 + group->consumer_count * 3;
+    return 4 + group->pending.chunk_count * 2 + stream_consumer_count(group) * 3;
 }
 
 /* ---- Consumers ---- */
 
-static struct bytes stream_consumer_name_at(const void *group, size_t at)
+size_t stream_consumer_count(const struct stream_group *group)
 {
-    return stream_consumer_name(((const struct stream_group *)group)->consumers[at]);
+    return name_map_count(&group->consumers);
 }
 
-static size_t stream_consumer_place(
-    const struct stream_group *group, struct bytes name, bool *there)
+struct stream_consumer *stream_consumer_at(const struct stream_group *group, size_t index)
 {
-    return stream_group_find_place(
-        group, group->consumer_count, stream_consumer_name_at, name, there);
+    return name_map_at(&group->consumers, index);
 }
 
 struct stream_consumer *stream_consumer_find(const struct stream_group *group, struct bytes name)
 {
-    bool there;
-    size_t at = stream_consumer_place(group, name, &there);
-    return there ? group->consumers[at] : NULL;
+    return name_map_find(&group->consumers, name);
 }
 
 /* Returns an unused number. */
 static size_t stream_consumer_choose_number(struct stream_group *group)
 {
-    for (size_t i = 0; group->consumer_count < group->number_count && i < group->number_count; i++)
-        if (!group->by_number[i])
-            return i;
+    if (stream_consumer_count(group) < group->number_count) {
+        size_t number = group->first_unused;
+        group->first_unused = group->by_number[number].next_unused;
+        return number;
+    }
     group->by_number =
         memory_resize(group->by_number, (group->number_count + 1) * sizeof(*group->by_number));
     return group->number_count++;
@@ -193,33 +141,19 @@ static size_t stream_consumer_choose_number(struct stream_group *group)
 
 struct stream_consumer *stream_consumer_add(struct stream_group *group, struct bytes name)
 {
-    bool there;
-    size_t at = stream_consumer_place(group, name, &there),
-           number = stream_consumer_choose_number(group);
-    struct stream_consumer *consumer = stream_consumer_create(name, number);
-    group->by_number[number] = consumer;
-    group->consumers =
-        memory_resize(group->consumers, (group->consumer_count + 1) * sizeof(*group->consumers));
-    memmove(&group->consumers[at + 1], &group->consumers[at],
-        (group->consumer_count - at) * sizeof(*group->consumers));
-    group->consumers[at] = consumer;
-    group->consumer_count++;
-    return consumer;
+    return stream_consumer_create(group, name, stream_consumer_choose_number(group));
 }
 
 uint64_t stream_consumer_remove(struct stream_group *group, struct stream_consumer *consumer)
 {
-    bool there;
-    size_t at = stream_consumer_place(group, stream_consumer_name(consumer), &there);
     uint64_t count = consumer->pending.count;
     struct idmap_cursor cursor = idmap_seek(&consumer->pending, STREAM_ID_MIN);
     struct stream_id id;
     while (idmap_next(&cursor, &id, NULL))
         idmap_remove(&group->pending, id);
-    group->by_number[consumer->number] = NULL;
-    group->consumer_count--;
-    memmove(&group->consumers[at], &group->consumers[at + 1],
-        (group->consumer_count - at) * sizeof(*group->consumers));
+    group->by_number[consumer->number].next_unused = group->first_unused;
+    group->first_unused = consumer->number;
+    name_map_remove(&group->consumers, consumer->name);
     stream_consumer_free(consumer);
     return count;
 }
@@ -227,7 +161,7 @@ uint64_t stream_consumer_remove(struct stream_group *group, struct stream_consum
 struct stream_consumer *stream_consumer_of(
     const struct stream_group *group, const struct stream_pending *pending)
 {
-    return group->by_number[pending->consumer];
+    return group->by_number[pending->consumer].consumer;
 }
 
 /* ---- Pending entries ---- */
@@ -238,7 +172,7 @@ struct stream_pending *stream_pending_give(
     bool added;
     struct stream_pending *pending = idmap_change(&group->pending, id, true, &added);
     if (!added && pending->consumer != consumer->number)
-        idmap_remove(&group->by_number[pending->consumer]->pending, id);
+        idmap_remove(&stream_consumer_of(group, pending)->pending, id);
     if (added || pending->consumer != consumer->number)
         idmap_change(&consumer->pending, id, true, NULL);
     pending->consumer = consumer->number;
@@ -250,7 +184,7 @@ bool stream_pending_remove(struct stream_group *group, struct stream_id id)
     const struct stream_pending *pending = idmap_find(&group->pending, id);
     if (!pending)
         return false;
-    idmap_remove(&group->by_number[pending->consumer]->pending, id);
+    idmap_remove(&stream_consumer_of(group, pending)->pending, id);
     return idmap_remove(&group->pending, id);
 }
 
@@ -312,16 +246,16 @@ struct stream_idle *stream_pending_find_idle(const struct stream *stream,
 
 bool stream_group_any_unread(const struct stream *stream, struct stream_id id)
 {
-    for (uint32_t i = 0; i < stream->group_count; i++)
-        if (stream_id_compare(stream->groups[i]->last_id, id) < 0)
+    for (size_t i = 0; i < stream_group_count(stream); i++)
+        if (stream_id_compare(stream_group_at(stream, i)->last_id, id) < 0)
             return true;
     return false;
 }
 
 bool stream_group_any_pending(const struct stream *stream, struct stream_id id)
 {
-    for (uint32_t i = 0; i < stream->group_count; i++)
-        if (idmap_find(&stream->groups[i]->pending, id))
+    for (size_t i = 0; i < stream_group_count(stream); i++)
+        if (idmap_find(&stream_group_at(stream, i)->pending, id))
             return true;
     return false;
 }

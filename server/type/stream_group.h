@@ -4,6 +4,7 @@
 #define SERVER_TYPE_STREAM_GROUP_H
 
 #include "server/type/idmap.h"
+#include "server/type/name_map.h"
 
 struct stream;
 
@@ -17,41 +18,50 @@ struct stream_pending {
 };
 
 struct stream_consumer {
-    char *name; /* owned */
-    size_t name_len;
+    struct bytes name;    /* belongs to the group's map */
     int64_t seen_ms;      /* Unix time of the consumer's last command */
     int64_t active_ms;    /* Unix time when an entry last became pending for it; -1: never */
     uint64_t number;      /* index in by_number */
     struct idmap pending; /* IDs only */
 };
 
-struct stream_group {
-    char *name; /* owned */
-    size_t name_len;
-    struct stream_id last_id; /* of the last delivered entry */
-    int64_t entries_read;     /* or STREAM_ENTRIES_READ_UNKNOWN */
-    struct idmap pending;     /* struct stream_pending */
-    int64_t oldest_ms;        /* nothing that can be claimed was delivered before this Unix time */
-    struct stream_consumer **consumers; /* owned; sorted by name */
-    size_t consumer_count;
-    struct stream_consumer **by_number; /* NULL for a number that is not used */
-    size_t number_count;
+/* What a group knows of a consumer's number. The numbers that are not used form a list. */
+union stream_number {
+    struct stream_consumer *consumer;
+    size_t next_unused;
 };
 
-struct bytes stream_group_name(const struct stream_group *group);
-struct bytes stream_consumer_name(const struct stream_consumer *consumer);
+struct stream_group {
+    struct bytes name;         /* belongs to the stream's map */
+    struct stream_id last_id;  /* of the last delivered entry */
+    int64_t entries_read;      /* or STREAM_ENTRIES_READ_UNKNOWN */
+    struct idmap pending;      /* struct stream_pending */
+    int64_t oldest_ms;         /* nothing that can be claimed was delivered before this Unix time */
+    struct name_map consumers; /* of struct stream_consumer, owned */
+    union stream_number *by_number; /* owned */
+    size_t number_count;
+    size_t first_unused; /* only if there are more numbers than consumers */
+};
 
+size_t stream_group_count(const struct stream *stream);
+/* The group at an index below the count, in the order of the names. */
+struct stream_group *stream_group_at(const struct stream *stream, size_t index);
 struct stream_group *stream_group_find(const struct stream *stream, struct bytes name);
 /* NULL: the name already exists. */
 struct stream_group *stream_group_add(
     struct stream *stream, struct bytes name, struct stream_id last_id, int64_t entries_read);
 bool stream_group_remove(struct stream *stream, struct bytes name);
-struct stream_group *stream_group_clone(const struct stream_group *group);
+/* Adds a copy of another stream's group, whose name must not be there yet. */
+void stream_group_add_clone(struct stream *stream, const struct stream_group *group);
 void stream_group_free(struct stream_group *group);
 size_t stream_group_memory(const struct stream_group *group); /* bytes */
 size_t stream_group_effort(const struct stream_group *group); /* about the allocations to free */
 
+size_t stream_consumer_count(const struct stream_group *group);
+/* The consumer at an index below the count, in the order of the names. */
+struct stream_consumer *stream_consumer_at(const struct stream_group *group, size_t index);
 struct stream_consumer *stream_consumer_find(const struct stream_group *group, struct bytes name);
+/* The name must not be there yet. */
 struct stream_consumer *stream_consumer_add(struct stream_group *group, struct bytes name);
 /* Removes a consumer with its pending entries; returns their number. */
 uint64_t stream_consumer_remove(struct stream_group *group, struct stream_consumer *consumer);

@@ -58,45 +58,24 @@ static void stream_idmp_free_producer(struct stream_producer *producer)
 
 /* ---- Producers ---- */
 
-/* The index of the producer with this name, or where it belongs. */
-static size_t stream_idmp_place(const struct stream_idmp *idmp, struct bytes name, bool *there)
-{
-    size_t low = 0, high = idmp->producer_count;
-    for (*there = false; low < high && !*there;) {
-        size_t middle = (low + high) / 2;
-        const struct stream_producer *producer = idmp->producers[middle];
-        int order = bytes_compare((struct bytes){ producer->name, producer->name_len }, name);
-        *there = order == 0;
-        if (order < 0)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return high;
-}
-
 static struct stream_producer *stream_idmp_ensure_producer(
     struct stream_idmp *idmp, struct bytes name)
 {
-    bool there;
-    size_t at = stream_idmp_place(idmp, name, &there);
-    if (there)
-        return idmp->producers[at];
-    struct stream_producer *producer = memory_alloc_zeroed(1, sizeof(*producer) + name.len);
+    struct stream_producer *producer = name_map_find(&idmp->producers, name);
+    if (producer)
+        return producer;
+    producer = memory_alloc_zeroed(1, sizeof(*producer));
     dict_init(&producer->records, STREAM_ID_BYTES);
-    producer->name_len = name.len;
-    memcpy(producer->name, name.data, name.len);
-    MEMORY_RESERVE(idmp->producers, idmp->producer_capacity, idmp->producer_count + 1);
-    memmove(idmp->producers + at + 1, idmp->producers + at,
-        (idmp->producer_count++ - at) * sizeof(*idmp->producers));
-    return idmp->producers[at] = producer;
+    producer->name = name_map_add(&idmp->producers, name, producer);
+    return producer;
 }
 
 /* Frees the expired records of the next producer, and the producer if it has no others. */
 static void stream_idmp_sweep(struct stream_idmp *idmp, int64_t now)
 {
-    size_t at = idmp->swept = (idmp->swept + idmp->producer_count - 1) % idmp->producer_count;
-    struct stream_producer *producer = idmp->producers[at];
+    size_t count = name_map_count(&idmp->producers);
+    idmp->swept = (idmp->swept + count - 1) % count;
+    struct stream_producer *producer = name_map_at(&idmp->producers, idmp->swept);
     size_t expired = 0;
     while (expired < producer->records.count &&
            stream_idmp_has_expired(idmp, producer->order[expired], now))
@@ -105,9 +84,8 @@ static void stream_idmp_sweep(struct stream_idmp *idmp, int64_t now)
         stream_idmp_remove_records(producer, 0, expired);
         return;
     }
+    name_map_remove(&idmp->producers, producer->name);
     stream_idmp_free_producer(producer);
-    memmove(idmp->producers + at, idmp->producers + at + 1,
-        (--idmp->producer_count - at) * sizeof(*idmp->producers));
 }
 
 /* ---- Creating and freeing ---- */
@@ -123,15 +101,14 @@ struct stream_idmp *stream_idmp_create(struct stream_idmp_limits limits)
 struct stream_idmp *stream_idmp_clone(const struct stream_idmp *idmp)
 {
     struct stream_idmp *clone = memory_copy(idmp, sizeof(*idmp));
-    clone->producer_capacity = idmp->producer_count + 1;
-    clone->producers = memory_alloc(clone->producer_capacity * sizeof(*clone->producers));
-    for (size_t i = 0; i < idmp->producer_count; i++) {
-        const struct stream_producer *from = idmp->producers[i];
-        struct stream_producer *to = memory_copy(from, sizeof(*from) + from->name_len);
+    clone->producers = (struct name_map){ 0 };
+    for (size_t i = 0; i < name_map_count(&idmp->producers); i++) {
+        const struct stream_producer *from = name_map_at(&idmp->producers, i);
+        struct stream_producer *to = memory_copy(from, sizeof(*from));
         dict_clone(&to->records, &from->records);
         to->capacity = from->records.count;
         to->order = memory_copy(from->order, to->capacity * sizeof(*to->order));
-        clone->producers[i] = to;
+        to->name = name_map_add(&clone->producers, from->name, to);
     }
     stream_idmp_instances++;
     return clone;
@@ -139,14 +116,14 @@ struct stream_idmp *stream_idmp_clone(const struct stream_idmp *idmp)
 
 void stream_idmp_clear(struct stream_idmp *idmp)
 {
-    while (idmp->producer_count > 0)
-        stream_idmp_free_producer(idmp->producers[--idmp->producer_count]);
+    for (size_t i = 0; i < name_map_count(&idmp->producers); i++)
+        stream_idmp_free_producer(name_map_at(&idmp->producers, i));
+    name_map_free(&idmp->producers);
 }
 
 void stream_idmp_free(struct stream_idmp *idmp)
 {
     stream_idmp_clear(idmp);
-    free(idmp->producers);
     free(idmp);
     stream_idmp_instances--;
 }
@@ -158,10 +135,10 @@ bool stream_idmp_any(void)
 
 size_t stream_idmp_memory(const struct stream_idmp *idmp)
 {
-    size_t size = sizeof(*idmp) + idmp->producer_capacity * sizeof(*idmp->producers);
-    for (size_t i = 0; i < idmp->producer_count; i++) {
-        const struct stream_producer *producer = idmp->producers[i];
-        size += sizeof(*producer) + producer->name_len + dict_memory(&producer->records) +
+    size_t size = sizeof(*idmp) + name_map_memory(&idmp->producers);
+    for (size_t i = 0; i < name_map_count(&idmp->producers); i++) {
+        const struct stream_producer *producer = name_map_at(&idmp->producers, i);
+        size += sizeof(*producer) + producer->name.len + dict_memory(&producer->records) +
                 producer->capacity * sizeof(*producer->order);
     }
     return size;
@@ -170,8 +147,10 @@ size_t stream_idmp_memory(const struct stream_idmp *idmp)
 size_t stream_idmp_effort(const struct stream_idmp *idmp)
 {
     size_t effort = 2;
-    for (size_t i = 0; i < idmp->producer_count; i++)
-        effort += 3 + idmp->producers[i]->records.count;
+    for (size_t i = 0; i < name_map_count(&idmp->producers); i++) {
+        const struct stream_producer *producer = name_map_at(&idmp->producers, i);
+        effort += 4 + producer->records.count;
+    }
     return effort;
 }
 
@@ -180,10 +159,8 @@ size_t stream_idmp_effort(const struct stream_idmp *idmp)
 bool stream_idmp_find(const struct stream_idmp *idmp, struct bytes producer, struct bytes iid,
     int64_t now, struct stream_id *id)
 {
-    bool there;
-    size_t at = stream_idmp_place(idmp, producer, &there);
-    const struct dict_item *item =
-        there ? dict_find(&idmp->producers[at]->records, dict_hash(iid), iid) : NULL;
+    const struct stream_producer *owner = name_map_find(&idmp->producers, producer);
+    const struct dict_item *item = owner ? dict_find(&owner->records, dict_hash(iid), iid) : NULL;
     if (!item || stream_idmp_has_expired(idmp, item, now))
         return false;
     *id = stream_id_decode(item->data);
@@ -193,7 +170,7 @@ bool stream_idmp_find(const struct stream_idmp *idmp, struct bytes producer, str
 void stream_idmp_add(struct stream_idmp *idmp, struct bytes producer, struct bytes iid,
     struct stream_id id, int64_t now)
 {
-    for (int i = 0; i < SWEPT_PER_ADD && idmp->producer_count > 0; i++)
+    for (int i = 0; i < SWEPT_PER_ADD && name_map_count(&idmp->producers) > 0; i++)
         stream_idmp_sweep(idmp, now);
     struct stream_producer *owner = stream_idmp_ensure_producer(idmp, producer);
     uint64_t hash = dict_hash(iid);
@@ -215,8 +192,8 @@ void stream_idmp_count(
     const struct stream_idmp *idmp, int64_t now, uint64_t *producers, uint64_t *records)
 {
     *producers = *records = 0;
-    for (size_t i = 0; i < idmp->producer_count; i++) {
-        const struct stream_producer *producer = idmp->producers[i];
+    for (size_t i = 0; i < name_map_count(&idmp->producers); i++) {
+        const struct stream_producer *producer = name_map_at(&idmp->producers, i);
         uint64_t before = *records;
         for (size_t at = 0; at < producer->records.count; at++)
             *records += !stream_idmp_has_expired(idmp, producer->order[at], now);

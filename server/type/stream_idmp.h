@@ -6,6 +6,7 @@
 #define SERVER_TYPE_STREAM_IDMP_H
 
 #include "server/type/dict.h"
+#include "server/type/name_map.h"
 #include "server/type/stream_id.h"
 
 enum { STREAM_IDMP_DURATION_MAX = 86400, STREAM_IDMP_SIZE_MAX = 10000, STREAM_IDMP_AUTO_LEN = 16 };
@@ -19,17 +20,15 @@ struct stream_producer {
     struct dict records;      /* by idempotent ID; the prefix of an item is the ID of the entry */
     struct dict_item **order; /* owned; the items of `records`, the oldest first */
     size_t capacity;          /* of `order` */
-    size_t name_len;
-    char name[];
+    struct bytes name;        /* belongs to the map of producers */
 };
 
 struct stream_idmp {
     struct stream_idmp_limits limits;
-    struct stream_producer **producers; /* owned; sorted by name; each has records */
-    size_t producer_count, producer_capacity;
-    size_t swept;        /* the producer that was last searched for expired records */
-    uint64_t added;      /* records that were ever added */
-    uint64_t duplicates; /* requests that added nothing */
+    struct name_map producers; /* of struct stream_producer, owned; each has records */
+    size_t swept;              /* the producer that was last searched for expired records */
+    uint64_t added;            /* records that were ever added */
+    uint64_t duplicates;       /* requests that added nothing */
 };
 
 struct stream_idmp *stream_idmp_create(struct stream_idmp_limits limits);

@@ -185,6 +185,30 @@ static void expect_pending(const struct stream_group *group, const int *owner)
     }
 }
 
+/* Also by a clone, which is made while some numbers are unused. */
+Test(stream, numbers_of_removed_consumers_are_used_again)
+{
+    struct stream *stream = stream_create();
+    struct stream_group *group = stream_group_add(stream, BYTES("group"), STREAM_ID_MIN, 0);
+    for (int i = 0; i < 5; i++)
+        stream_consumer_add(group, (struct bytes){ &"abcde"[i], 1 });
+    for (int i = 0; i < 3; i++)
+        stream_consumer_remove(group, stream_consumer_find(group, (struct bytes){ &"cae"[i], 1 }));
+    struct stream *clone = stream_own(stream_share(stream));
+    stream_release(stream);
+    group = stream_group_find(clone, BYTES("group"));
+    for (int i = 0; i < 4; i++)
+        stream_consumer_add(group, (struct bytes){ &"wxyz"[i], 1 });
+    cr_assert_eq(group->number_count, 6);
+    for (size_t i = 0; i < 6; i++) {
+        struct stream_consumer *consumer = stream_consumer_at(group, i);
+        struct stream_id id = { i, 0 };
+        cr_expect_eq(consumer->name.data[0], "bdwxyz"[i]);
+        cr_expect_eq(stream_consumer_of(group, stream_pending_give(group, id, consumer)), consumer);
+    }
+    stream_release(clone);
+}
+
 Test(stream, pending_entries_are_those_of_a_plain_array)
 {
     static int owner[PENDING_MAX], clone_owner[PENDING_MAX];
@@ -192,13 +216,13 @@ Test(stream, pending_entries_are_those_of_a_plain_array)
     unsigned seed = 9;
     stream_group_add(stream, BYTES("group"), STREAM_ID_MIN, 0);
     for (int i = 0; i < 3; i++)
-        stream_consumer_add(stream->groups[0], (struct bytes){ &"abc"[i], 1 });
+        stream_consumer_add(stream_group_at(stream, 0), (struct bytes){ &"abc"[i], 1 });
     memset(owner, -1, sizeof(owner));
     for (int step = 0; step < STEPS; step++) {
         int i = rand_r(&seed) % PENDING_MAX;
         struct stream_id id = { (uint64_t)i, 0 };
         stream = stream_own(stream);
-        struct stream_group *group = stream->groups[0];
+        struct stream_group *group = stream_group_at(stream, 0);
         if (rand_r(&seed) % 2) {
             owner[i] = rand_r(&seed) % 3;
             struct stream_pending *pending = stream_pending_give(
@@ -210,7 +234,7 @@ Test(stream, pending_entries_are_those_of_a_plain_array)
         }
         if (step % 3000 == 1500) {
             if (clone) {
-                expect_pending(clone->groups[0], clone_owner);
+                expect_pending(stream_group_at(clone, 0), clone_owner);
                 stream_release(clone);
             }
             clone = stream_share(stream);
@@ -218,8 +242,8 @@ Test(stream, pending_entries_are_those_of_a_plain_array)
             expect_pending(group, owner);
         }
     }
-    expect_pending(stream->groups[0], owner);
-    expect_pending(clone->groups[0], clone_owner);
+    expect_pending(stream_group_at(stream, 0), owner);
+    expect_pending(stream_group_at(clone, 0), clone_owner);
     stream_release(stream);
     stream_release(clone);
 }
@@ -239,7 +263,7 @@ Test(stream, idempotent_ids_expire_and_are_freed)
         char name[NUMBER_TEXT_MAX];
         stream_idmp_add(idmp, (struct bytes){ name, number_format(name, now * 7919 % 100003) },
             BYTES("a"), (struct stream_id){ (uint64_t)now, 0 }, now);
-        cr_assert_lt(idmp->producer_count, 400);
+        cr_assert_lt(name_map_count(&idmp->producers), 400);
     }
     uint64_t producers, records;
     stream_idmp_count(idmp, 55990, &producers, &records);
