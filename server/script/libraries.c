@@ -1,40 +1,107 @@
-/* The list is copied for each change, and the copy replaces it. So a Lua state can load and unload
- * libraries from its own copy, without the lock. */
+/* Libraries and functions are found by name in an index. One index has the current libraries. Each
+ * Lua state has another for those that it has loaded, which it uses without the lock until a
+ * library is removed. */
 #include "server/script/libraries.h"
 
 #include "common/memory.h"
+#include "server/type/name_map.h"
+#include <ctype.h>
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdlib.h>
 
-static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER; /* guards the list */
-static struct libraries libraries_current;
-static _Atomic uint64_t generation = 1; /* grows with each change */
+/* All zeroes is an empty index. */
+struct library_index {
+    struct name_map libraries; /* of struct library, each with a reference */
+    struct name_map functions; /* of their struct library_function, by names in lower case */
+    size_t memory;             /* bytes of the libraries */
+};
+
+static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER; /* guards libraries_current */
+static struct library_index libraries_current;
+/* Written while the mutex is held. */
+static _Atomic uint64_t generation = 1; /* grows whenever a library is removed */
 static atomic_size_t library_count, function_count, memory;
 
-static struct library *libraries_find(const struct libraries *list, struct bytes name)
+/* ---- An index ---- */
+
+/* Returns the name in lower case, in the buffer. */
+static struct bytes libraries_lower_name(struct buffer *lower, struct bytes name)
 {
-    for (size_t i = 0; i < list->count; i++)
-        if (bytes_equal(bytes_of(list->items[i]->name), name))
-            return list->items[i];
-    return NULL;
+    lower->len = 0;
+    buffer_append(lower, name.data, name.len);
+    for (size_t i = 0; i < lower->len; i++)
+        lower->data[i] = (char)tolower((unsigned char)lower->data[i]);
+    return buffer_bytes(lower);
 }
 
-static void libraries_append(struct libraries *list, struct library *library)
+static struct library *libraries_index_find(const struct library_index *index, const char *name)
 {
-    list->items = memory_resize(list->items, (list->count + 1) * sizeof(struct library *));
-    list->items[list->count++] = library_hold(library);
+    return name_map_find(&index->libraries, bytes_of(name));
 }
 
-static void libraries_remove(struct libraries *list, struct library *library)
+static const struct library_function *libraries_index_find_function(
+    const struct library_index *index, struct bytes name)
 {
-    size_t i = 0;
-    while (list->items[i] != library)
-        i++;
-    memmove(&list->items[i], &list->items[i + 1], (list->count - i - 1) * sizeof(struct library *));
-    list->count--;
+    struct buffer lower = { 0 };
+    const struct library_function *function =
+        name_map_find(&index->functions, libraries_lower_name(&lower, name));
+    buffer_free(&lower);
+    return function;
+}
+
+/* None of the library's names may be in the index yet. */
+static void libraries_index_add(struct library_index *index, struct library *library)
+{
+    struct buffer lower = { 0 };
+    name_map_add(&index->libraries, bytes_of(library->name), library_hold(library));
+    for (size_t i = 0; i < library->count; i++) {
+        struct library_function *function = &library->functions[i];
+        name_map_add(
+            &index->functions, libraries_lower_name(&lower, bytes_of(function->name)), function);
+    }
+    buffer_free(&lower);
+    index->memory += library_memory(library);
+}
+
+static void libraries_index_remove(struct library_index *index, struct library *library)
+{
+    struct buffer lower = { 0 };
+    name_map_remove(&index->libraries, bytes_of(library->name));
+    for (size_t i = 0; i < library->count; i++)
+        name_map_remove(
+            &index->functions, libraries_lower_name(&lower, bytes_of(library->functions[i].name)));
+    buffer_free(&lower);
+    index->memory -= library_memory(library);
     library_release(library);
 }
+
+static void libraries_index_clear(struct library_index *index)
+{
+    for (size_t i = 0; i < name_map_count(&index->libraries); i++)
+        library_release(name_map_at(&index->libraries, i));
+    name_map_free(&index->libraries);
+    name_map_free(&index->functions);
+    index->memory = 0;
+}
+
+/* Whether the library can be added to the index, once the libraries that are named in `replacing`
+ * have been removed from it. replacing may be NULL. */
+static bool libraries_index_admits(const struct library_index *index, const struct library *library,
+    const struct library_index *replacing, struct error *error)
+{
+    if (!replacing && libraries_index_find(index, library->name))
+        return error_set(error, "Library %s already exists", library->name);
+    for (size_t i = 0; i < library->count; i++) {
+        const char *name = library->functions[i].name;
+        const struct library_function *old = libraries_index_find_function(index, bytes_of(name));
+        if (old && !(replacing && libraries_index_find(replacing, old->library->name)))
+            return error_set(error, "Function %s already exists", name);
+    }
+    return true;
+}
+
+/* ---- The current libraries ---- */
 
 void libraries_free(struct libraries *list)
 {
@@ -44,71 +111,74 @@ void libraries_free(struct libraries *list)
     *list = (struct libraries){ 0 };
 }
 
-static void libraries_copy_current(struct libraries *to)
-{
-    to->count = libraries_current.count;
-    to->items = memory_alloc((to->count + 1) * sizeof(struct library *));
-    for (size_t i = 0; i < to->count; i++)
-        to->items[i] = library_hold(libraries_current.items[i]);
-}
-
 void libraries_copy(struct libraries *list)
 {
     pthread_mutex_lock(&mutex);
-    libraries_copy_current(list);
+    list->count = name_map_count(&libraries_current.libraries);
+    list->items = memory_alloc((list->count + 1) * sizeof(struct library *));
+    for (size_t i = 0; i < list->count; i++)
+        list->items[i] = library_hold(name_map_at(&libraries_current.libraries, i));
     pthread_mutex_unlock(&mutex);
 }
 
-/* Replaces the current list. The mutex is held. */
-static void libraries_publish(struct libraries list)
+/* This and the next two functions need the mutex. False: there is no such library. */
+static bool libraries_remove(struct bytes name)
 {
-    struct libraries old = libraries_current;
-    libraries_current = list;
-    size_t functions = 0, bytes = 0;
-    for (size_t i = 0; i < list.count; i++) {
-        functions += list.items[i]->count;
-        bytes += library_memory(list.items[i]);
-    }
-    atomic_store(&library_count, list.count);
-    atomic_store(&function_count, functions);
-    atomic_store(&memory, bytes);
-    atomic_fetch_add_explicit(&generation, 1, memory_order_release);
-    libraries_free(&old);
+    struct library *library = name_map_find(&libraries_current.libraries, name);
+    if (!library)
+        return false;
+    libraries_index_remove(&libraries_current, library);
+    atomic_fetch_add(&generation, 1);
+    return true;
 }
 
-static bool libraries_merge(
-    struct libraries *list, struct library *library, bool replace, struct error *error)
+static void libraries_remove_all(void)
 {
-    struct library *old = libraries_find(list, bytes_of(library->name));
-    if (old && !replace)
-        return error_set(error, "Library %s already exists", library->name);
-    if (old)
-        libraries_remove(list, old);
-    for (size_t i = 0; i < list->count; i++) {
-        for (size_t k = 0; k < library->count; k++)
-            if (library_find_function(list->items[i], bytes_of(library->functions[k].name)))
-                return error_set(error, "Function %s already exists", library->functions[k].name);
+    libraries_index_clear(&libraries_current);
+    atomic_fetch_add(&generation, 1);
+}
+
+static void libraries_end_change(void (*done)(void *arg), void *arg)
+{
+    atomic_store(&library_count, name_map_count(&libraries_current.libraries));
+    atomic_store(&function_count, name_map_count(&libraries_current.functions));
+    atomic_store(&memory, libraries_current.memory);
+    if (done)
+        done(arg);
+}
+
+/* Whether the libraries agree with each other, and with the current ones that stay. The mutex is
+ * held. */
+static bool libraries_may_add(struct library *const *libraries, size_t count,
+    enum libraries_policy policy, struct error *error)
+{
+    struct library_index added = { 0 };
+    bool ok = true;
+    for (size_t i = 0; i < count && ok; i++) {
+        ok = libraries_index_admits(&added, libraries[i], NULL, error);
+        if (ok)
+            libraries_index_add(&added, libraries[i]);
     }
-    libraries_append(list, library);
-    return true;
+    for (size_t i = 0; i < count && ok && policy != LIBRARIES_FLUSH; i++)
+        ok = libraries_index_admits(
+            &libraries_current, libraries[i], policy == LIBRARIES_REPLACE ? &added : NULL, error);
+    libraries_index_clear(&added);
+    return ok;
 }
 
 bool libraries_add(struct library *const *libraries, size_t count, enum libraries_policy policy,
     void (*done)(void *arg), void *arg, struct error *error)
 {
-    struct libraries list = { 0 };
-    bool ok = true;
     pthread_mutex_lock(&mutex);
-    if (policy != LIBRARIES_FLUSH)
-        libraries_copy_current(&list);
-    for (size_t i = 0; i < count && ok; i++)
-        ok = libraries_merge(&list, libraries[i], policy == LIBRARIES_REPLACE, error);
+    bool ok = libraries_may_add(libraries, count, policy, error);
     if (ok) {
-        libraries_publish(list);
-        if (done)
-            done(arg);
-    } else {
-        libraries_free(&list);
+        if (policy == LIBRARIES_FLUSH)
+            libraries_remove_all();
+        for (size_t i = 0; i < count; i++)
+            libraries_remove(bytes_of(libraries[i]->name));
+        for (size_t i = 0; i < count; i++)
+            libraries_index_add(&libraries_current, libraries[i]);
+        libraries_end_change(done, arg);
     }
     pthread_mutex_unlock(&mutex);
     return ok;
@@ -117,53 +187,45 @@ bool libraries_add(struct library *const *libraries, size_t count, enum librarie
 bool libraries_delete(struct bytes name, void (*done)(void *arg), void *arg)
 {
     pthread_mutex_lock(&mutex);
-    struct library *library = libraries_find(&libraries_current, name);
-    if (library) {
-        struct libraries list;
-        libraries_copy_current(&list);
-        libraries_remove(&list, library);
-        libraries_publish(list);
-        done(arg);
-    }
+    bool there = libraries_remove(name);
+    if (there)
+        libraries_end_change(done, arg);
     pthread_mutex_unlock(&mutex);
-    return library != NULL;
+    return there;
 }
 
 void libraries_flush(void (*done)(void *arg), void *arg)
 {
     pthread_mutex_lock(&mutex);
-    libraries_publish((struct libraries){ 0 });
-    if (done)
-        done(arg);
+    libraries_remove_all();
+    libraries_end_change(done, arg);
     pthread_mutex_unlock(&mutex);
 }
 
 bool libraries_has(struct bytes name)
 {
     pthread_mutex_lock(&mutex);
-    bool there = libraries_find(&libraries_current, name) != NULL;
+    bool there = name_map_find(&libraries_current.libraries, name) != NULL;
     pthread_mutex_unlock(&mutex);
     return there;
 }
 
-/* Looks in all libraries of the list. NULL: none has the function. */
-static struct library *libraries_find_owner(
-    const struct libraries *list, struct bytes name, const struct library_function **function)
+/* libraries_find_function, which also returns the generation at that moment. */
+static struct library *libraries_hold_owner(
+    struct bytes name, const struct library_function **function, uint64_t *now)
 {
-    for (size_t i = 0; i < list->count; i++)
-        if ((*function = library_find_function(list->items[i], name)))
-            return list->items[i];
-    return NULL;
+    pthread_mutex_lock(&mutex);
+    *function = libraries_index_find_function(&libraries_current, name);
+    struct library *library = *function ? library_hold((*function)->library) : NULL;
+    *now = atomic_load(&generation);
+    pthread_mutex_unlock(&mutex);
+    return library;
 }
 
 struct library *libraries_find_function(struct bytes name, const struct library_function **function)
 {
-    pthread_mutex_lock(&mutex);
-    struct library *library = libraries_find_owner(&libraries_current, name, function);
-    if (library)
-        library_hold(library);
-    pthread_mutex_unlock(&mutex);
-    return library;
+    uint64_t now;
+    return libraries_hold_owner(name, function, &now);
 }
 
 size_t libraries_count(void)
@@ -181,71 +243,68 @@ size_t libraries_memory(void)
     return atomic_load(&memory);
 }
 
-/* ---- Libraries in a Lua state ---- */
-
-/* What struct vm has in `libraries`. A library is loaded when one of its functions is first called,
- * so no call waits for more than one. */
-struct vm_libraries {
-    struct libraries current; /* as of the generation of the state */
-    struct libraries loaded;  /* some of them */
-};
+/* ---- Libraries in a Lua state ----
+ *
+ * A library is loaded when one of its functions is first called, so no call waits for more than
+ * one. */
 
 void libraries_unload(struct vm *vm)
 {
-    struct vm_libraries *own = vm->libraries;
-    if (own) {
-        libraries_free(&own->current);
-        libraries_free(&own->loaded);
-        free(own);
-    }
+    if (vm->libraries)
+        libraries_index_clear(vm->libraries);
+    free(vm->libraries);
     vm->libraries = NULL;
 }
 
-static bool libraries_contain(const struct libraries *list, const struct library *library)
+static bool libraries_is_current(const struct library *library)
 {
-    for (size_t i = 0; i < list->count; i++)
-        if (list->items[i] == library)
-            return true;
-    return false;
+    pthread_mutex_lock(&mutex);
+    bool is_current = libraries_index_find(&libraries_current, library->name) == library;
+    pthread_mutex_unlock(&mutex);
+    return is_current;
 }
 
-/* Takes over the current list, and unloads what is no longer in it. */
-static struct vm_libraries *libraries_update_vm(struct vm *vm)
+/* Unloads the libraries that had been removed by the generation `now`. */
+static void libraries_update_vm(struct vm *vm, uint64_t now)
 {
-    struct vm_libraries *own = vm->libraries;
-    uint64_t now = atomic_load_explicit(&generation, memory_order_acquire);
+    struct library_index *loaded = vm->libraries;
     if (vm->generation == now)
-        return own;
-    if (!own) {
-        vm->libraries = own = memory_alloc_zeroed(1, sizeof(*own));
-        library_begin_loading(vm);
-    }
-    libraries_free(&own->current);
-    pthread_mutex_lock(&mutex);
-    libraries_copy_current(&own->current);
-    vm->generation = atomic_load_explicit(&generation, memory_order_relaxed);
-    pthread_mutex_unlock(&mutex);
-    for (size_t i = own->loaded.count; i-- > 0;) {
-        struct library *library = own->loaded.items[i];
-        if (!libraries_contain(&own->current, library)) {
+        return;
+    vm->generation = now;
+    for (size_t i = name_map_count(&loaded->libraries); i-- > 0;) {
+        struct library *library = name_map_at(&loaded->libraries, i);
+        if (!libraries_is_current(library)) {
             library_unload(vm, library);
-            libraries_remove(&own->loaded, library);
+            libraries_index_remove(loaded, library);
         }
     }
-    return own;
+}
+
+/* Loads the library that has the function. NULL: there is none. */
+static const struct library_function *libraries_load_function(struct vm *vm, struct bytes name)
+{
+    const struct library_function *function;
+    uint64_t now;
+    struct library *library = libraries_hold_owner(name, &function, &now);
+    if (!library)
+        return NULL;
+    libraries_update_vm(vm, now); /* it may have replaced a loaded one just now */
+    library_load(vm, library);
+    libraries_index_add(vm->libraries, library);
+    library_release(library);
+    return function;
 }
 
 bool libraries_push_function(struct vm *vm, struct bytes name, unsigned *flags)
 {
-    struct vm_libraries *own = libraries_update_vm(vm);
-    const struct library_function *function;
-    struct library *library = libraries_find_owner(&own->current, name, &function);
-    if (!library)
+    if (!vm->libraries) {
+        vm->libraries = memory_alloc_zeroed(1, sizeof(struct library_index));
+        library_begin_loading(vm);
+    }
+    libraries_update_vm(vm, atomic_load(&generation));
+    const struct library_function *function = libraries_index_find_function(vm->libraries, name);
+    if (!function && !(function = libraries_load_function(vm, name)))
         return false;
     *flags = function->flags;
-    if (!libraries_contain(&own->loaded, library)) {
-        library_load(vm, library);
-        libraries_append(&own->loaded, library);
-    }
     return library_push_function(vm, name);
 }

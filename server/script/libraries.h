@@ -10,7 +10,7 @@ struct libraries {
     struct library **items;
     size_t count;
 };
-void libraries_copy(struct libraries *list); /* the current libraries; free the list */
+void libraries_copy(struct libraries *list); /* the current ones, by name; free the list */
 void libraries_free(struct libraries *list);
 
 enum libraries_policy { LIBRARIES_APPEND, LIBRARIES_REPLACE, LIBRARIES_FLUSH };

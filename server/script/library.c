@@ -56,15 +56,6 @@ static char *library_copy_text(struct bytes text)
     return copy;
 }
 
-const struct library_function *library_find_function(
-    const struct library *library, struct bytes name)
-{
-    for (size_t i = 0; i < library->count; i++)
-        if (bytes_is(name, library->functions[i].name))
-            return &library->functions[i];
-    return NULL;
-}
-
 /* ---- server.register_function ---- */
 
 /* Keys of two tables in Lua's registry, from names in lower case to functions: those of the library
@@ -197,17 +188,21 @@ int library_register_function(lua_State *L)
     struct bytes name = vm_text_at(L, arguments.name);
     if (!library_is_name(name))
         return library_raise(L, library_name_rule);
-    if (library_find_function(library, name))
-        return library_raise(L, "Function already exists in the library");
     library_push_table(L, &loading_key);
     library_push_lower(L, name);
+    lua_pushvalue(L, -1);
+    lua_rawget(L, -3);
+    if (!lua_isnil(L, -1))
+        return library_raise(L, "Function already exists in the library");
+    lua_pop(L, 1);
     lua_pushvalue(L, arguments.callback);
     lua_rawset(L, -3);
     library->functions =
         memory_resize(library->functions, (library->count + 1) * sizeof(*library->functions));
     struct library_function *function = &library->functions[library->count++];
-    *function =
-        (struct library_function){ .name = library_copy_text(name), .flags = arguments.flags };
+    *function = (struct library_function){
+        .library = library, .name = library_copy_text(name), .flags = arguments.flags
+    };
     if (arguments.description) {
         struct bytes description = vm_text_at(L, arguments.description);
         function->description = library_copy_text(description);

@@ -8,6 +8,7 @@
 #include <stdatomic.h>
 
 struct library_function {
+    struct library *library; /* that it is a part of */
     char *name;
     char *description; /* NULL: no description */
     size_t description_len;
@@ -35,9 +36,6 @@ struct library *library_create(struct bytes code, struct script_run *run, int64_
     bool replaces, struct error *error);
 
 size_t library_memory(const struct library *library); /* bytes */
-/* Finds a function by its name, in upper or lower case. NULL: there is none. */
-const struct library_function *library_find_function(
-    const struct library *library, struct bytes name);
 
 /* --- Functions in a Lua state of kind VM_FUNCTIONS; in its thread. --- */
 

@@ -32,6 +32,27 @@ Test(libraries, are_added_together_or_not_at_all)
     library_release(clash);
 }
 
+Test(libraries, replaced_libraries_may_exchange_their_functions)
+{
+    struct error error;
+    const struct bytes codes[] = { LIBRARY("a", "f"), LIBRARY("b", "g"), LIBRARY("a", "g"),
+        LIBRARY("b", "f") };
+    struct library *all[4];
+    for (size_t i = 0; i < 4; i++)
+        all[i] = library_create(codes[i], NULL, 0, true, &error);
+    cr_assert(libraries_add(all, 2, LIBRARIES_APPEND, NULL, NULL, &error));
+    cr_expect_not(libraries_add(all + 2, 1, LIBRARIES_REPLACE, NULL, NULL, &error));
+    cr_expect_str_eq(error.text, "Function g already exists");
+    cr_assert(libraries_add(all + 2, 2, LIBRARIES_REPLACE, NULL, NULL, &error));
+    cr_expect(libraries_count() == 2 && libraries_function_count() == 2);
+    const struct library_function *function;
+    cr_assert_eq(libraries_find_function(BYTES("F"), &function), all[3]);
+    library_release(all[3]);
+    libraries_flush(NULL, NULL);
+    for (size_t i = 0; i < 4; i++)
+        library_release(all[i]);
+}
+
 Test(libraries, lua_states_see_new_replaced_and_deleted_functions)
 {
     struct error error;
