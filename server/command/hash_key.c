@@ -15,9 +15,11 @@ struct hash hash_begin_change(struct call *call, struct key *key)
 
 void hash_end_change(struct call *call, struct key *key, const struct hash *hash)
 {
+    bool is_timed = hash_timed_count(hash) > 0;
     collection_end_change(call, key, TYPE_HASH, hash->encoding, hash->value);
-    store_recount_hash(call->store, key->slot, key->entry);
-    if (hash_timed_count(hash) > 0)
+    if (is_timed || key->entry->flags & ENTRY_COUNTED_TIMED)
+        store_recount_hash(call->store, key->slot, key->entry);
+    if (is_timed)
         store_expect_expiry(call->store, key->slot, hash_next_expiry(hash));
 }
 

@@ -148,13 +148,9 @@ static uint64_t dispatch_run_call(struct call *call)
     return ticks;
 }
 
-void dispatch_call(struct call *call)
+/* Not inlined, so that requests without meters need not save registers. */
+__attribute__((noinline)) static void dispatch_run_metered(struct call *call, unsigned meters)
 {
-    unsigned meters = stats_meters_on();
-    if (__builtin_expect(meters == 0, 1)) {
-        dispatch_run_call(call);
-        return;
-    }
     size_t before = reply_size(call->reply);
     uint64_t ticks = dispatch_run_call(call);
     if (call->wants != DECLARED_SLOTS)
@@ -164,6 +160,15 @@ void dispatch_call(struct call *call)
         slot_stats_note(call, ticks, reply_bytes);
     if (meters & METER_HOTKEYS)
         hotkeys_note(call, ticks, reply_bytes);
+}
+
+void dispatch_call(struct call *call)
+{
+    unsigned meters = stats_meters_on();
+    if (__builtin_expect(meters == 0, 1))
+        dispatch_run_call(call);
+    else
+        dispatch_run_metered(call, meters);
 }
 
 /* The command has not run, and its error is in the reply. entry: NULL if it is unknown. */

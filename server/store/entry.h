@@ -22,7 +22,7 @@ enum entry_flag {
     ENTRY_OUT_OF_LINE = 2,
     /* A client of this replica has set the expiry: the primary will not delete the key. */
     ENTRY_EXPIRES_HERE = 4,
-    /* The store counts it as a hash with fields that expire. Only store.c uses this. */
+    /* The store counts it as a hash with fields that expire. Only store.c sets this. */
     ENTRY_COUNTED_TIMED = 8,
 };
 

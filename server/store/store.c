@@ -430,14 +430,16 @@ struct entry *store_random(const struct slot *slot, uint64_t random)
     return slot->hidden ? NULL : table_random(&slot->table, random);
 }
 
-void store_will_change(struct store *store, struct slot *slot, struct entry *entry)
+/* Gives the entry to a slot move or a snapshot that still needs it. Not inlined, so that other
+ * writes need not save registers. */
+__attribute__((noinline)) static void store_preserve(
+    struct store *store, struct slot *slot, struct entry *entry)
 {
-    store_check_lock(slot);
-    if (__builtin_expect(slot->exported == SLOT_EXPORT_COPYING, 0))
+    if (slot->exported == SLOT_EXPORT_COPYING)
         slot_export_will_change(store, slot, entry);
     const struct store_snapshot *snapshot =
         atomic_load_explicit(&store->snapshot, memory_order_acquire);
-    if (__builtin_expect(!snapshot, 1))
+    if (!snapshot)
         return;
     uint8_t generation = store_generation(store);
     if (slot->walked == generation || entry->generation == generation)
@@ -445,6 +447,15 @@ void store_will_change(struct store *store, struct slot *slot, struct entry *ent
     snapshot->preserve(snapshot->arg, store->origins[store_slot_database(store, slot)],
         store_slot_number(store, slot), entry);
     entry->generation = generation;
+}
+
+void store_will_change(struct store *store, struct slot *slot, struct entry *entry)
+{
+    store_check_lock(slot);
+    if (__builtin_expect(slot->exported == SLOT_EXPORT_COPYING ||
+                             atomic_load_explicit(&store->snapshot, memory_order_acquire),
+            0))
+        store_preserve(store, slot, entry);
 }
 
 static inline int store_entry_expires(const struct entry *entry)

@@ -7,7 +7,6 @@
 #include "server/type/dict.h"
 
 #include "common/memory.h"
-#include <pthread.h>
 #include <stdlib.h>
 #include <sys/random.h>
 #include <time.h>
@@ -31,10 +30,9 @@ struct dict_segment {
 
 /* ---- Hashes ---- */
 
-static uint64_t seed;
-static pthread_once_t seeded = PTHREAD_ONCE_INIT;
+static uint64_t seed; /* set before main */
 
-static void dict_create_seed(void)
+__attribute__((constructor)) static void dict_create_seed(void)
 {
     if (getrandom(&seed, sizeof(seed), 0) != sizeof(seed))
         seed = (uint64_t)time(NULL) * 0x9e3779b97f4a7c15;
@@ -42,7 +40,6 @@ static void dict_create_seed(void)
 
 uint64_t dict_hash(struct bytes key)
 {
-    pthread_once(&seeded, dict_create_seed);
     return XXH3_64bits_withSeed(key.data, key.len, seed);
 }
 

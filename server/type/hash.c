@@ -201,7 +201,7 @@ static void hash_note_expiry(struct hash *hash, uint64_t number, int64_t before,
 }
 
 /* Gives an item, found for a change, another value or expiry. The value may be the item's own. */
-static void hash_change_item(
+static inline void hash_change_item(
     struct hash *hash, uint64_t number, struct dict_item *item, struct bytes value, int64_t expiry)
 {
     struct dict *dict = hash_dict(hash);
@@ -212,11 +212,13 @@ static void hash_change_item(
         int64_t growth = (int64_t)hash_item_size(changed) - (int64_t)hash_item_size(item);
         dict_replace(dict, number, changed, growth);
     } else {
-        hash_item_write(item, value.len, expiry);
+        if (expiry != old.expiry)
+            hash_item_write(item, value.len, expiry);
         if (value.len > 0)
             memmove(dict_extra(dict, item) + old.expiry_size, value.data, value.len);
     }
-    hash_note_expiry(hash, number, old.expiry, expiry);
+    if (expiry != EXPIRY_NEVER || old.expiry != EXPIRY_NEVER)
+        hash_note_expiry(hash, number, old.expiry, expiry);
 }
 
 static bool hash_set_in_table(
