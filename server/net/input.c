@@ -8,6 +8,7 @@
 #include "server/dispatch/transaction.h"
 #include "server/net/socket_batch.h"
 #include "server/net/worker.h"
+#include "server/stats/client_memory.h"
 #include "server/sys/log.h"
 #include "server/sys/new_memory.h"
 #include "server/transport/tls_acceptor.h"
@@ -53,13 +54,27 @@ void input_release_buffer(struct connection *connection)
     }
 }
 
+static void input_fit_buffer(struct buffer *input)
+{
+    input->data = memory_resize(input->data, input->len);
+    input->capacity = input->len;
+}
+
 void input_shrink_buffer(struct connection *connection)
 {
     struct buffer *input = &connection->input;
-    if (input->len == 0 || input->len > SHRUNK_MAX || input->capacity < INPUT_SIZE)
+    if (input->len > 0 && input->len <= SHRUNK_MAX && input->capacity >= INPUT_SIZE)
+        input_fit_buffer(input);
+}
+
+/* A large request is left alone: it would be copied each time. */
+void input_shrink_waiting(struct connection *connection)
+{
+    struct buffer *input = &connection->input;
+    if (input->len == 0 || input->len > INPUT_SIZE || input->capacity == input->len)
         return;
-    input->data = memory_resize(input->data, input->len);
-    input->capacity = input->len;
+    input_fit_buffer(input);
+    client_memory_update(&connection->session);
 }
 
 /* Begins a new input with what follows the first `end` bytes, and returns the memory of the old

@@ -16,6 +16,9 @@ void input_read(struct worker *worker);
 void input_release_buffer(struct connection *connection);
 /* If only a few bytes are left in the connection's buffer, frees the rest of it. They may move. */
 void input_shrink_buffer(struct connection *connection);
+/* The same for up to 16 KB, which is too slow for each turn. Call it from time to time, between
+ * turns. */
+void input_shrink_waiting(struct connection *connection);
 /* The running request is suspended, and keeps the memory of its arguments. What follows it in the
  * input, from `end` on, gets other memory. */
 void input_leave_to_request(

@@ -175,6 +175,7 @@ static void worker_check_idle(struct worker *worker, int64_t now)
         } else if (connection->writing) {
             output_enforce_limit(connection);
         } else {
+            input_shrink_waiting(connection);
             output_shrink_idle(connection, now);
         }
     }

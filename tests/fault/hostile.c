@@ -138,7 +138,9 @@ static int count_clients_with(struct node *node, const char *fields)
 Test(hostile, short_incomplete_requests_keep_no_input_buffer)
 {
     enum { CLIENTS = 20 };
-    static const char *const parts[] = { "*2\r\n$4\r\nECHO\r\n$100000\r\na", "b" };
+    /* After the last part, the buffers shrink only with the next check of idle clients. */
+    const char *const parts[] = { "*2\r\n$4\r\nECHO\r\n$100000\r\na", "b",
+        scratch_printf("%5000d", 0) };
     struct node *node = node_start("");
     struct raw *raws[CLIENTS];
     size_t sent = 0;
