@@ -13,6 +13,16 @@ void string_reply_value(struct call *call, const struct key *key)
     reply_bulk(call->reply, entry_string(key->entry, scratch));
 }
 
+/* A large value is not copied if it can stay in the memory in which the client's request arrived. */
+static struct entry *string_create_entry(
+    struct call *call, struct bytes name, struct bytes value, int64_t expiry)
+{
+    bool may_stay = value.len > ENTRY_INLINE_MAX && !call->in_exec && call->session->connection;
+    struct blob *blob = may_stay ? call->executor->take_argument(call->session, value) : NULL;
+    return blob ? entry_create_raw(name, value, blob, expiry)
+                : entry_create_string(name, value, expiry);
+}
+
 void string_put_value(struct call *call, struct key *key, struct bytes value, int64_t expiry)
 {
     /* If the new value fits, it is written over the old one. */
@@ -23,7 +33,7 @@ void string_put_value(struct call *call, struct key *key, struct bytes value, in
             return;
         }
     }
-    key_set(call, key, entry_create_string(key->name, value, expiry));
+    key_set(call, key, string_create_entry(call, key->name, value, expiry));
 }
 
 void string_effect_set(

@@ -45,6 +45,8 @@ struct connection {
     struct buffer input; /* capacity 0 while it is empty: the memory is shared (input.h) */
     size_t consumed;     /* bytes of input whose requests have run */
     size_t parsed;       /* bytes of input that have been parsed */
+    /* A reference to the former input, while the running request needs it: input_take_argument. */
+    struct blob *taken;
     struct resp_reader reader;
     const struct connection_stream *stream; /* NULL: an ordinary client */
     size_t sent;              /* bytes of the reply that have been sent, without blobs */

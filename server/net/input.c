@@ -10,6 +10,7 @@
 #include "server/net/worker.h"
 #include "server/stats/client_memory.h"
 #include "server/sys/log.h"
+#include "server/sys/memory_usage.h"
 #include "server/sys/new_memory.h"
 #include "server/transport/tls_acceptor.h"
 #include "server/transport/tls_failures.h"
@@ -26,6 +27,7 @@ enum {
      * multiple of what has arrived. */
     ANNOUNCED_MAX = 256 * 1024,
     ANNOUNCED_TIMES = 16,
+    OPTIONS_SIZE = 64, /* room for arguments that follow a large value, such as EX 60 */
     STRANGER_INPUT_MAX = 1024 * 1024, /* input of a client that has not authenticated */
 };
 
@@ -121,6 +123,28 @@ bool input_take_request(
     return true;
 }
 
+struct blob *input_take_argument(struct session *session, struct bytes argument)
+{
+    struct connection *connection = connection_of(session);
+    const struct buffer *input = &connection->input;
+    uintptr_t lead = (uintptr_t)argument.data - (uintptr_t)input->data;
+    size_t size = input->capacity;
+    /* The value must not take more memory than a copy of it would. */
+    if (argument.len < INPUT_TAKEN_MIN || lead >= input->len || lead > UINT32_MAX ||
+        memory_usage_of_allocation(size) >
+            memory_usage_of_allocation(sizeof(struct blob) + argument.len))
+        return NULL;
+    connection->taken = blob_adopt(input_split(connection, connection->parsed), size, argument);
+    return blob_hold(connection->taken);
+}
+
+void input_release_taken(struct connection *connection)
+{
+    if (connection->taken)
+        blob_release(connection->taken);
+    connection->taken = NULL;
+}
+
 /* Commands that a transaction has queued, or that wait for a key, also count as input. */
 static bool input_is_over_limit(const struct connection *connection)
 {
@@ -150,7 +174,7 @@ static struct iovec input_make_room(struct connection *connection)
     bool needs_more =
         (room < INPUT_SIZE / 4 && !is_last_part) || (room < wanted && room < READ_MAX);
     if (needs_more && wanted > INPUT_SIZE)
-        buffer_reserve_exactly(input, wanted);
+        buffer_reserve_exactly(input, wanted + OPTIONS_SIZE);
     else if (needs_more)
         buffer_reserve(input, INPUT_SIZE);
     room = input->capacity - input->len;

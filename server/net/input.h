@@ -8,6 +8,10 @@
 struct connection;
 struct worker;
 
+/* Bytes from which a command may take an argument together with the input. A request of this size
+ * must therefore be the last of its batch, and input_release_taken must follow it. */
+enum { INPUT_TAKEN_MIN = 64 * 1024 };
+
 /* Reads each connection on the worker's list `readable` once and empties the list. Connections that
  * have sent something are added to the list `ready`. Connections that the client has closed, or
  * whose input exceeds its limit, are closed. */
@@ -26,5 +30,9 @@ void input_leave_to_request(
 /* For executor->take_request. */
 bool input_take_request(
     struct session *session, const struct bytes *argv, struct request_memory *memory);
+/* For executor->take_argument. */
+struct blob *input_take_argument(struct session *session, struct bytes argument);
+/* After a request: releases the memory of its arguments, if its command has taken one of them. */
+void input_release_taken(struct connection *connection);
 
 #endif

@@ -201,7 +201,7 @@ static void pipeline_run_request(struct worker *worker, struct request *request,
     else if (!pipeline_run_long(request, end, &result))
         return;
     if (pipeline_end_request(connection, result)) {
-        /* `parsed` is lower if the command has taken the input: input_take_request. */
+        /* `parsed` is lower if the command has taken the input: see input.h. */
         connection->consumed = end < connection->parsed ? end : connection->parsed;
     } else {
         session->flags |= skip;
@@ -260,8 +260,11 @@ static void pipeline_add_request(struct worker *worker, struct pipeline *pipelin
      * Before a client has authenticated, each request runs at once: whether the next one may run
      * depends on it, and the replies must stay within a small limit. */
     bool stranger = admission_needs_password(request->session);
-    if (pipeline->count == PIPELINE_MAX || request->argv == reader->argv || stranger)
+    if (pipeline->count == PIPELINE_MAX || request->argv == reader->argv || stranger ||
+        request->raw.len >= INPUT_TAKEN_MIN) {
         pipeline_run(worker, pipeline);
+        input_release_taken(connection);
+    }
     if (stranger)
         pipeline_end_group(pipeline); /* during a group, session->reply is only a part */
     if (stranger && !connection->closing)

@@ -487,6 +487,7 @@ static bool worker_init(struct worker *worker, unsigned number, struct error *er
     executor->scan_sessions = worker_scan_all_sessions;
     executor->measure = worker_measure_session;
     executor->take_request = input_take_request;
+    executor->take_argument = input_take_argument;
     executor->close = worker_close_session;
     executor->set_alarm = worker_set_alarm;
     worker->alarm = event_new(worker->base, -1, 0, worker_on_alarm, worker);

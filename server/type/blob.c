@@ -9,8 +9,20 @@ struct blob *blob_create(size_t len, size_t capacity)
         capacity = len;
     struct blob *blob = memory_alloc(sizeof(*blob) + capacity);
     atomic_init(&blob->refs, 1);
+    blob->lead = 0;
     blob->len = len;
     blob->capacity = capacity;
+    blob->data = (char *)(blob + 1);
+    return blob;
+}
+
+struct blob *blob_adopt(char *memory, size_t size, struct bytes value)
+{
+    struct blob *blob = blob_create(0, 0);
+    blob->lead = (uint32_t)(value.data - memory);
+    blob->len = value.len;
+    blob->capacity = size - blob->lead;
+    blob->data = memory + blob->lead;
     return blob;
 }
 
@@ -22,8 +34,11 @@ struct blob *blob_hold(struct blob *blob)
 
 void blob_release(struct blob *blob)
 {
-    if (refs_drop(&blob->refs))
-        free(blob);
+    if (!refs_drop(&blob->refs))
+        return;
+    if (blob->lead)
+        free(blob->data - blob->lead);
+    free(blob);
 }
 
 struct blob *blob_make_writable(struct blob *blob, size_t capacity)
@@ -36,7 +51,13 @@ struct blob *blob_make_writable(struct blob *blob, size_t capacity)
     }
     if (blob->capacity >= capacity)
         return blob;
-    blob = memory_resize(blob, sizeof(*blob) + capacity);
+    if (blob->lead) {
+        char *memory = memory_resize(blob->data - blob->lead, blob->lead + capacity);
+        blob->data = memory + blob->lead;
+    } else {
+        blob = memory_resize(blob, sizeof(*blob) + capacity);
+        blob->data = (char *)(blob + 1);
+    }
     blob->capacity = capacity;
     return blob;
 }
@@ -51,7 +72,7 @@ static void blob_value_release(void *value, enum encoding encoding)
 static size_t blob_value_memory(const void *value, enum encoding encoding)
 {
     const struct blob *blob = value;
-    return sizeof(*blob) + blob->capacity;
+    return sizeof(*blob) + blob->lead + blob->capacity;
 }
 
 static void *blob_value_share(void *value, enum encoding encoding)

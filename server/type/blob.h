@@ -9,15 +9,19 @@
 
 struct blob {
     _Atomic uint32_t refs;
+    uint32_t lead; /* 0: data follows this header; otherwise its offset in another allocation */
     size_t len;
     size_t capacity;
-    char data[];
+    char *data;
 };
 
 /* Strings: a blob is their out-of-line value. */
 extern const struct type string_type;
 
 struct blob *blob_create(size_t len, size_t capacity); /* with one reference; data is not set */
+/* A blob with one reference, whose bytes stay where they are. It takes over `memory`, an allocation
+ * of `size` bytes. value: a part of it that begins at an offset from 1 to UINT32_MAX. */
+struct blob *blob_adopt(char *memory, size_t size, struct bytes value);
 struct blob *blob_hold(struct blob *blob);
 void blob_release(struct blob *blob);
 

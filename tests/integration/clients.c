@@ -243,6 +243,33 @@ Test(clients, large_requests_need_little_more_memory_than_their_length)
     raw_close(raw);
 }
 
+/* Such a value stays in the memory in which it has arrived. The other arguments of its request, and
+ * the requests around it, are in that memory, too. */
+Test(clients, large_values_are_stored_amid_other_requests)
+{
+    enum { SIZE = 200000 };
+    struct node *node = node_start("appendonly yes\nenable-debug-command yes\n");
+    struct client *client = node_client(node);
+    const char *value = scratch_printf("a%0*dz", SIZE - 2, 0);
+    cr_assert(client_queue(client, "SET before 1"));
+    cr_assert(client_queue(client, "SET first %s EX 9999", value));
+    cr_assert(client_queue(client, "MSET second %s second 2 third 3", value));
+    cr_assert(client_queue(client, "SET fourth %s", value));
+    cr_assert(client_queue(client, "APPEND fourth +"));
+    cr_assert(client_queue(client, "COPY fourth fifth"));
+    cr_assert(client_queue(client, "SETRANGE fourth 0 b"));
+    cr_assert(client_queue(client, "APPEND first %s", value));
+    client_expect_success(client, 8);
+    for (int round = 0; round < 2; round++) {
+        node_expect(node, "[1, 2, 3]", "MGET before second third");
+        node_expect(node, "0za0", "GETRANGE first %d %d", SIZE - 2, SIZE + 1);
+        node_expect(node, "0z+", "GETRANGE fourth -3 -1");
+        node_expect(node, "b0", "GETRANGE fourth 0 1");
+        node_expect(node, "a0", "GETRANGE fifth 0 1");
+        node_expect(node, "OK", "DEBUG LOADAOF");
+    }
+}
+
 Test(clients, client_kill_closes_the_named_clients)
 {
     struct node *node = node_start_owner("");
