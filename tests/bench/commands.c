@@ -55,6 +55,10 @@ static const struct fixture {
     { "stream", "EVAL for\ti=1,ARGV[1]\tdo\tredis.call('xadd',KEYS[1],i,'f','v')end 1 stream $n ; "
                 "XGROUP CREATE stream new 0 ; XGROUP CREATE stream read 0 ; "
                 "XREADGROUP GROUP read c STREAMS stream >" },
+    { "groups",
+        "EVAL for\ti=1,ARGV[1]\tdo\tredis.call('xgroup','create',KEYS[1],'g'..i,0,"
+        "'mkstream')redis.call('xgroup','createconsumer',KEYS[1],'g1','c'..i)end 1 groups $n" },
+    { "last", "FUNCTION LOAD REPLACE $library" },
     { "keys", "MSET $pairs" },
 };
 
@@ -115,7 +119,7 @@ static void bench_add_filler(struct command_words *words, size_t len)
 static void bench_expand(
     struct command_words *words, struct node *node, const char *word, int size, int serial)
 {
-    char text[64];
+    char text[128];
     for (size_t i = 0; i < sizeof(all_series) / sizeof(*all_series); i++)
         if (strcmp(word, all_series[i].name) == 0)
             return bench_add_series(words, all_series[i].format, size);
@@ -132,6 +136,11 @@ static void bench_expand(
     }
     if (word[0] == '!')
         snprintf(text, sizeof(text), "%s:%d", word + 1, serial);
+    else if (strcmp(word, "$library") == 0)
+        snprintf(text, sizeof(text),
+            "#!lua name=l\nlocal add,f=redis.register_function,function()end "
+            "for i=2,%d do add('f'..i,f)end add('last',f)",
+            size);
     else if (strcmp(word, "$member") == 0)
         snprintf(text, sizeof(text), "m%d", size / 2);
     else if (strcmp(word, "$n") == 0 || strcmp(word, "$half") == 0)
