@@ -27,6 +27,7 @@ enum {
      * multiple of what has arrived. */
     ANNOUNCED_MAX = 256 * 1024,
     ANNOUNCED_TIMES = 16,
+    EARLY_PART = ANNOUNCED_TIMES / 2, /* until those allow all of it, at most this fraction */
     OPTIONS_SIZE = 64, /* room for arguments that follow a large value, such as EX 60 */
     STRANGER_INPUT_MAX = 1024 * 1024, /* input of a client that has not authenticated */
 };
@@ -162,12 +163,13 @@ static struct iovec input_make_room(struct connection *connection)
         input_take_buffer(connection);
     size_t wanted = resp_reader_missing(&connection->reader, input->len - connection->parsed);
     /* A client may announce a large request and never send it. So memory grows only with the bytes
-     * that have arrived; but in few steps, since each copies them, and new memory is slow. */
+     * that have arrived; but in few steps, since each copies them, and new memory is slow. The
+     * step before the last one is small for the same reason. */
     size_t believed = ANNOUNCED_TIMES * input->len;
     if (believed < ANNOUNCED_MAX)
         believed = ANNOUNCED_MAX;
     if (wanted > believed)
-        wanted = believed;
+        wanted = wanted / EARLY_PART < believed ? wanted / EARLY_PART : believed;
     size_t room = input->capacity - input->len;
     /* Twice the memory for the last bytes of a large request would be a waste. */
     bool is_last_part = input->len > 2 * INPUT_SIZE && wanted > 1 && room >= wanted;
