@@ -173,8 +173,9 @@ static struct iovec input_make_room(struct connection *connection)
     size_t room = input->capacity - input->len;
     /* Twice the memory for the last bytes of a large request would be a waste. */
     bool is_last_part = input->len > 2 * INPUT_SIZE && wanted > 1 && room >= wanted;
-    bool needs_more =
-        (room < INPUT_SIZE / 4 && !is_last_part) || (room < wanted && room < READ_MAX);
+    /* Otherwise a pipeline of requests of about 10 KB would be read one request at a time. */
+    size_t least = input->capacity == INPUT_SIZE ? INPUT_SIZE * 3 / 4 : INPUT_SIZE / 4;
+    bool needs_more = (room < least && !is_last_part) || (room < wanted && room < READ_MAX);
     if (needs_more && wanted > INPUT_SIZE)
         buffer_reserve_exactly(input, wanted + OPTIONS_SIZE);
     else if (needs_more)
