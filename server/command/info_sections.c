@@ -34,6 +34,7 @@
 static struct node_id run_id;
 static int64_t started_ms; /* monotonic */
 static size_t memory_at_start;
+static char executable[4096];
 
 /* CPU time of worker 0, in microseconds. Worker 0 writes it, any worker reads it. */
 static _Atomic int64_t main_sys_us, main_user_us;
@@ -62,6 +63,8 @@ void info_init(void)
     memory_at_start = usage.used;
     started_ms = clock_monotonic_ms();
     run_id = node_id_random();
+    if (readlink("/proc/self/exe", executable, sizeof(executable) - 1) < 0)
+        executable[0] = '\0';
     periodic_add(info_take_samples, false);
     client_memory_init();
 }
@@ -102,10 +105,7 @@ static void info_write_listeners(struct buffer *out)
 static void info_write_server(struct buffer *out)
 {
     struct utsname system = { 0 };
-    char executable[4096] = "";
     uname(&system);
-    if (readlink("/proc/self/exe", executable, sizeof(executable) - 1) < 0)
-        executable[0] = '\0';
     int64_t now = clock_unix_us(), up = (clock_monotonic_ms() - started_ms) / 1000;
     buffer_printf(out,
         "redis_version:" INFO_REDIS_VERSION "\r\nserver_name:slotd\r\nslotd_version:" SLOTD_VERSION
