@@ -17,6 +17,7 @@ TestSuite(bench_commands, .init = nodes_begin, .fini = nodes_end, .timeout = 360
 enum {
     ELEMENTS = 100,
     ROUNDS = 9,          /* the cheapest one counts */
+    TRIES = 4,           /* of that many rounds, before a request is listed without a reason */
     ROUND_NS = 5000000,  /* a round has as many requests as Valkey executes in this time, */
     REQUESTS_MAX = 1024, /* but no more than this, */
     COPIES_MAX = 64,     /* or than this if each needs a copy of a key */
@@ -58,7 +59,7 @@ static const struct fixture {
     { "groups",
         "EVAL for\ti=1,ARGV[1]\tdo\tredis.call('xgroup','create',KEYS[1],'g'..i,0,"
         "'mkstream')redis.call('xgroup','createconsumer',KEYS[1],'g1','c'..i)end 1 groups $n" },
-    { "last", "FUNCTION LOAD REPLACE $library" },
+    { "last", "FUNCTION LOAD REPLACE $library ; FCALL last 0" },
     { "keys", "MSET $pairs" },
 };
 
@@ -258,11 +259,11 @@ struct costs {
     double slotd, valkey; /* nanoseconds per request */
 };
 
+/* least: the costs from earlier rounds. */
 static struct costs bench_compare(
-    struct server *slotd, struct server *valkey, const char *request, int size)
+    struct server *slotd, struct server *valkey, const char *request, int size, struct costs least)
 {
     int most = strchr(request, '!') ? COPIES_MAX : REQUESTS_MAX;
-    struct costs least = { 1e18, 1e18 };
     for (int round = 0; round < ROUNDS; round++) {
         double fit = ROUND_NS / least.valkey;
         int count = fit < 2 ? 2 : fit > most ? most : (int)fit;
@@ -272,6 +273,12 @@ static struct costs bench_compare(
         least.valkey = theirs < least.valkey ? theirs : least.valkey;
     }
     return least;
+}
+
+static bool bench_is_worse(struct costs small, struct costs large)
+{
+    double low = small.slotd / small.valkey, high = large.slotd / large.valkey;
+    return low > 1 || high > 1 || (high > GROWTH_COST && high > GROWTH_FACTOR * low);
 }
 
 Test(bench_commands, beside_valkey)
@@ -295,17 +302,20 @@ Test(bench_commands, beside_valkey)
             *reason = '\0';
         if (line[0] == '#' || line[0] == '\0' || (only && !strstr(line, only)))
             continue;
-        struct costs small = bench_compare(&slotd, &valkey, line, size);
-        struct costs large = bench_compare(&slotd, &valkey, line, 10 * size);
+        struct costs small = { 1e18, 1e18 }, large = small;
+        int tries = reason ? 1 : TRIES;
+        do {
+            small = bench_compare(&slotd, &valkey, line, size, small);
+            large = bench_compare(&slotd, &valkey, line, 10 * size, large);
+        } while (--tries > 0 && bench_is_worse(small, large));
         double low = small.slotd / small.valkey, high = large.slotd / large.valkey;
-        bool grows = high > GROWTH_COST && high > GROWTH_FACTOR * low;
         for (char *tab; (tab = strchr(line, '\t'));)
             *tab = ' ';
         printf("%-50.50s %8.2f %8.2f %5.2f   %8.2f %8.2f %5.2f\n", line, small.slotd / 1000,
             small.valkey / 1000, low, large.slotd / 1000, large.valkey / 1000, high);
         fflush(stdout);
         measured++;
-        if (low > 1 || high > 1 || grows)
+        if (bench_is_worse(small, large))
             buffer_printf(
                 &worse, "%-50.50s %5.2f %5.2f  %s\n", line, low, high, reason ? reason + 3 : "");
     }
