@@ -524,7 +524,7 @@ Test(script_interference, dbsize_does_not_see_the_later_commands_of_its_transact
 Test(script_interference, keys_finds_a_key_that_a_transaction_replaces)
 {
     enum { SCRIPTS = 2000 };
-    struct node *node = node_start("%s", config);
+    struct node *node = node_start("%sio-threads 2\n", config);
     struct client *writer = client_open(node_port(node));
     node_expect(node, "OK", "SET k old");
     cr_assert(client_queue(writer, "MULTI") && client_queue(writer, "DEL k"));
