@@ -9,6 +9,9 @@ PREFIX ?= /usr/local
 
 VERSION = 0.1.0
 
+# Trying the built-in rules for each file would take most of the time of a build that has little to do.
+MAKEFLAGS += --no-builtin-rules
+
 OUT_release = build
 OUT_debug = build/debug
 OUT_asan = build/asan
@@ -87,7 +90,7 @@ $(OUT)/slotctl-static: $(CONSOLE_OBJ) $(COMMON_OBJ)
 # -O3 would take a third more time to compile the console, and make nothing in it noticeably faster.
 $(OUT)/obj/console/%.o: FLAGS_release += -O2
 # Compiling most tests takes longer than running them, so they aren't optimized.
-$(OUT)/obj/tests/%.o: FLAGS_$(VARIANT) += -O0
+$(OUT)/obj/tests/%.o: FLAGS_$(VARIANT) += -O0 -include tests/support/assertion.h
 $(OUT)/obj/tests/support/simul%.o $(OUT)/obj/tests/bench/%.o: FLAGS_$(VARIANT) += -O2
 
 # Without a library, the first error says how to install it.
@@ -142,24 +145,27 @@ $(OUT)/tests/libconsole.a: $(CONSOLE_LIB_OBJ)
 	@rm -f $@
 	$(Q)ar rcs $@ $^
 
-# The gold linker, where it is installed, takes half of the time for the hundreds of test programs.
+# The gold linker, where it is installed, takes half of the time for the hundreds of test programs. Half of the rest is for
+# copying debug information, so test programs have that only in the other variants.
 GOLD := $(shell $(CC) -fuse-ld=gold -Wl,--version >/dev/null 2>&1 && echo -fuse-ld=gold)
+TEST_LDFLAGS_release = -Wl,--strip-debug
+TEST_LDFLAGS = $(LDFLAGS) $(GOLD) $(TEST_LDFLAGS_$(VARIANT))
 
 RUNNER = $(OUT)/obj/tests/tool/forked.o
 
 $(OUT)/tests/unit/%: $(OUT)/obj/tests/unit/%.o $(RUNNER) $(OUT)/tests/libsupport.a $(OUT)/tests/libserver.a
 	@mkdir -p $(@D)
-	$(Q)$(CC) $(LDFLAGS) $(GOLD) -o $@ $^ -lcriterion -lhiredis $(SERVER_LIBS)
+	$(Q)$(CC) $(TEST_LDFLAGS) -o $@ $^ -lcriterion -lhiredis $(SERVER_LIBS)
 
 $(OUT)/tests/unit/console_%: $(OUT)/obj/tests/unit/console_%.o $(RUNNER) $(OUT)/tests/libsupport.a $(OUT)/tests/libconsole.a
 	@mkdir -p $(@D)
-	$(Q)$(CC) $(LDFLAGS) $(GOLD) -o $@ $^ -lcriterion $(CONSOLE_LIBS)
+	$(Q)$(CC) $(TEST_LDFLAGS) -o $@ $^ -lcriterion $(CONSOLE_LIBS)
 
 define process_test
 $(OUT_release)/tests/$(1)/%: $(OUT_release)/obj/tests/$(1)/%.o $(OUT_release)/obj/tests/tool/forked.o \
 		$(OUT_release)/tests/libsupport.a
 	@mkdir -p $$(@D)
-	$$(Q)$$(CC) $$(LDFLAGS) $$(GOLD) -o $$@ $$^ -lcriterion -lhiredis $$(LIBS_$(1)) -lssl -lcrypto $$(COMMON_LIBS)
+	$$(Q)$$(CC) $$(TEST_LDFLAGS) -o $$@ $$^ -lcriterion -lhiredis $$(LIBS_$(1)) -lssl -lcrypto $$(COMMON_LIBS)
 endef
 LIBS_console = -ljansson
 LIBS_bench = -levent_core -lutil
@@ -167,7 +173,7 @@ LIBS_bench = -levent_core -lutil
 # Has a main function of its own.
 $(OUT_release)/tests/bench/console: $(OUT_release)/obj/tests/bench/console.o $(OUT_release)/tests/libsupport.a
 	@mkdir -p $(@D)
-	$(Q)$(CC) $(LDFLAGS) $(GOLD) -o $@ $^ -lcriterion -lhiredis $(LIBS_bench) $(COMMON_LIBS)
+	$(Q)$(CC) $(TEST_LDFLAGS) -o $@ $^ -lcriterion -lhiredis $(LIBS_bench) $(COMMON_LIBS)
 
 # Are loaded into servers by tests.
 $(OUT_release)/tests/%.so: tests/tool/%.c
@@ -310,7 +316,7 @@ $(OUT)/obj/lua/%.o: $(LUA_SOURCE)/%.c
 $(OUT)/tests/fuzz/%: $(OUT)/obj/tests/fuzz/%.o $(OUT)/obj/tests/fuzz/corpus_main.o \
 		$(OUT)/tests/libsupport.a $(OUT)/tests/libserver.a $(LUA_OBJ)
 	@mkdir -p $(@D)
-	$(Q)$(CC) $(LDFLAGS) $(GOLD) -o $@ $^ $(FUZZ_LIBS)
+	$(Q)$(CC) $(TEST_LDFLAGS) -o $@ $^ $(FUZZ_LIBS)
 
 .PHONY: fuzz-programs
 fuzz-programs: $(FUZZ_BIN)

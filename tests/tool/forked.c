@@ -33,9 +33,9 @@ extern struct criterion_suite *__start_cr_sts[] __attribute__((weak)),
 extern f_report_hook __start_cr_pof[] __attribute__((weak)), __stop_cr_pof[] __attribute__((weak));
 extern f_report_hook __start_cr_poa[] __attribute__((weak)), __stop_cr_poa[] __attribute__((weak));
 
-/* Variables of the library. Its headers declare them as constants, so they get other names here. */
-extern const struct criterion_test *current_test __asm__("criterion_current_test");
-extern const struct criterion_suite *current_suite __asm__("criterion_current_suite");
+/* In place of the library's. Its headers declare them as constants, so they have other names. */
+const struct criterion_test *current_test __asm__("criterion_current_test");
+const struct criterion_suite *current_suite __asm__("criterion_current_suite");
 
 static _Atomic int result;
 static jmp_buf test_ends;
