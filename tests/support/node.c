@@ -217,10 +217,11 @@ static void node_exec(const struct node *node, const char *args, pid_t parent)
     dup2(log, 2);
     if (node->files > 0)
         setrlimit(RLIMIT_NOFILE, &(struct rlimit){ (rlim_t)node->files, (rlim_t)node->files });
-    /* The shell splits the arguments, and then becomes the server. */
     const char *line =
-        scratch_printf("exec '%s' ./redis.conf %s", node->program, args != NULL ? args : "");
-    execl("/bin/sh", "sh", "-c", line, (char *)NULL);
+        scratch_printf("'%s' ./redis.conf %s", node->program, args != NULL ? args : "");
+    shell_exec_if_plain(line);
+    /* The shell splits the arguments, and then becomes the server. */
+    execl("/bin/sh", "sh", "-c", scratch_printf("exec %s", line), (char *)NULL);
     _exit(127);
 }
 

@@ -3,6 +3,7 @@
 #include "common/buffer.h"
 #include "tests/support/scratch.h"
 #include "tests/support/wait.h"
+#include <ctype.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -52,6 +53,36 @@ bool server_is_slotd(void)
     return strcmp(strrchr(server_path(), '/'), "/slotd") == 0;
 }
 
+/* Cuts the next word off a line, in place, and removes its single quotes. Returns NULL if the word
+ * has anything else that means something to a shell. */
+static char *shell_cut_word(char **rest)
+{
+    char *word = *rest, *to = word, *at = word;
+    bool quoted = false;
+    for (; *at != '\0' && (quoted || *at != ' '); at++)
+        if (*at == '\'')
+            quoted = !quoted;
+        else if (quoted || isalnum((unsigned char)*at) || strchr("%+,-./:=@_", *at) != NULL)
+            *to++ = *at;
+        else
+            return NULL;
+    *rest = at + strspn(at, " ");
+    *to = '\0';
+    return quoted ? NULL : word;
+}
+
+void shell_exec_if_plain(const char *line)
+{
+    char *words[64] = { 0 }, *rest = strdupa(line); /* no lock, which another thread may hold */
+    size_t count = 0;
+    while (*rest != '\0')
+        if (count == sizeof(words) / sizeof(*words) - 1 ||
+            (words[count++] = shell_cut_word(&rest)) == NULL)
+            return;
+    if (count > 0 && words[0][0] == '/')
+        execv(words[0], words);
+}
+
 static pid_t shell_start(const char *line, int output)
 {
     pid_t parent = getpid(), pid = fork();
@@ -67,8 +98,10 @@ static pid_t shell_start(const char *line, int output)
     dup2(open("/dev/null", O_RDONLY), 0);
     dup2(output, 1);
     dup2(output, 2);
-    if (chdir(scratch_folder()) == 0)
-        execl("/bin/bash", "bash", "-o", "pipefail", "-c", line, (char *)NULL);
+    if (chdir(scratch_folder()) != 0)
+        _exit(127);
+    shell_exec_if_plain(line);
+    execl("/bin/bash", "bash", "-o", "pipefail", "-c", line, (char *)NULL);
     _exit(127);
 }
 

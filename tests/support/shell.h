@@ -16,4 +16,8 @@ bool server_is_slotd(void); /* whether the server under test is slotd, not for e
 int shell_run(int limit_ms, const char **output, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 
+/* Replaces this process, a child, with the program, if the line is only its absolute path and plain
+ * or single-quoted arguments. Otherwise returns. A shell costs as much as most programs it runs. */
+void shell_exec_if_plain(const char *line);
+
 #endif

@@ -22,16 +22,17 @@ enum { CLIENT_MS = 10000, START_MS = 10000 };
 
 struct terminal {
     pid_t server;
-    char *socket; /* scratch */
-    char *base;   /* the path of its script; its other files add an ending to it; scratch */
+    const char *tmux; /* the program's path; scratch */
+    char *socket;     /* scratch */
+    char *base;       /* the path of its script; its other files add an ending to it; scratch */
 };
 
 #define tmux(terminal, output, format, ...)                                                        \
-    shell_run(CLIENT_MS, output, "tmux -u -S '%s' " format, (terminal)->socket, ##__VA_ARGS__)
+    shell_run(CLIENT_MS, output, "'%s' -u -S '%s' " format, (terminal)->tmux, (terminal)->socket,  \
+        ##__VA_ARGS__)
 
-static pid_t terminal_start_tmux(const char *socket)
+static pid_t terminal_start_tmux(const char *program, const char *socket)
 {
-    const char *program = program_path("tmux");
     pid_t pid = fork();
     cr_assert(pid >= 0, "fork failed");
     if (pid == 0) {
@@ -72,7 +73,8 @@ struct terminal *terminal_start(
         scratch_printf("%s/tmux-%d-%d", folder != NULL ? folder : "/tmp", (int)getpid(), count);
     unlink(terminal->socket); /* of a test that was killed, and had this process ID */
     terminal_write_script(terminal, environment, line);
-    terminal->server = terminal_start_tmux(terminal->socket);
+    terminal->tmux = program_path("tmux");
+    terminal->server = terminal_start_tmux(terminal->tmux, terminal->socket);
     wait_until(START_MS, access(terminal->socket, F_OK) == 0);
     wait_until(START_MS, tmux(terminal, NULL,
                              "new-session -d -x %d -y %d 'exec sh %s' \\; set -g status off \\; "
