@@ -89,8 +89,11 @@ $(OUT)/slotctl-static: $(CONSOLE_OBJ) $(COMMON_OBJ)
 
 # -O3 would take a third more time to compile the console, and make nothing in it noticeably faster.
 $(OUT)/obj/console/%.o: FLAGS_release += -O2
-# Compiling most tests takes longer than running them, so they aren't optimized.
-$(OUT)/obj/tests/%.o: FLAGS_$(VARIANT) += -O0 -include tests/support/assertion.h
+# Compiling most tests takes longer than running them, so they aren't optimized. Debug information would double the time to
+# link them, so they have it only in the other variants, or with TEST_DEBUG=1.
+TEST_FLAGS_release = $(if $(TEST_DEBUG),,-g0)
+TEST_LDFLAGS_release = $(if $(TEST_DEBUG),,-Xlinker --strip-debug)
+$(OUT)/obj/tests/%.o: FLAGS_$(VARIANT) += -O0 -include tests/support/assertion.h $(TEST_FLAGS_$(VARIANT))
 $(OUT)/obj/tests/support/simul%.o $(OUT)/obj/tests/bench/%.o: FLAGS_$(VARIANT) += -O2
 
 # Without a library, the first error says how to install it.
@@ -145,10 +148,8 @@ $(OUT)/tests/libconsole.a: $(CONSOLE_LIB_OBJ)
 	@rm -f $@
 	$(Q)ar rcs $@ $^
 
-# The gold linker, where it is installed, takes half of the time for the hundreds of test programs. Half of the rest is for
-# copying debug information, so test programs have that only in the other variants.
+# The gold linker, where it is installed, takes half of the time for the hundreds of test programs.
 GOLD := $(shell $(CC) -fuse-ld=gold -Wl,--version >/dev/null 2>&1 && echo -fuse-ld=gold)
-TEST_LDFLAGS_release = -Wl,--strip-debug
 TEST_LDFLAGS = $(LDFLAGS) $(GOLD) $(TEST_LDFLAGS_$(VARIANT))
 
 RUNNER = $(OUT)/obj/tests/tool/forked.o
@@ -241,8 +242,9 @@ compilers: ## check the sources with each gcc-N and clang-N that is installed; C
 test-programs: $(UNIT_BIN) $(INTEGRATION_BIN) $(FAULT_BIN) $(INTEROP_BIN) $(CONSOLE_BIN)
 
 .PHONY: test
-test: deps ## install what is missing, build, run all tests but the long ones; ends with "N passed, N failed"
-	$(BUILT) all test-programs fuzz-programs
+test: ## install what is missing, build, run all tests but the long ones; ends with "N passed, N failed"
+	@tests/tool/deps test
+	$(MAKE) --no-print-directory -j$$(($$(nproc) + 1)) downloads all test-programs fuzz-programs
 	$(RUN) \
 		-g console -s -e TESTS=quick $(CONSOLE_BIN) \
 		-g interop -s -e TESTS=quick $(INTEROP_BIN) \
@@ -421,6 +423,11 @@ screenshots: all ## pictures of the dashboard, from a real terminal on a real cl
 .PHONY: deps
 deps: ## install what the build and the tests need (Debian packages; root or sudo)
 	@tests/tool/deps test
+	@$(MAKE) --no-print-directory downloads
+
+# These mostly wait for the network, so `make test` builds in the meantime.
+.PHONY: downloads
+downloads:
 	@tests/tool/lua-source build/lua5.1 || echo "make deps: no source of Lua: its fuzzer runs with Lua's own library"
 	@tests/tool/client-packages build/clients || echo "make deps: no npm, or no packages: the tests of ioredis and node-redis are skipped"
 	@tests/tool/peers build/peers || echo "make deps: not all other servers are there: tests with Redis 8 and Valkey 9 may be skipped, and those with redis-server need 7.0"
