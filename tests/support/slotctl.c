@@ -85,8 +85,11 @@ static bool slotctl_tells_load(const struct cluster *cluster, struct node *repli
     bool right = true;
     pid_t pid =
         slotctl_start(output, scratch_printf("-p %d --json status", node_port(cluster->nodes[0])));
-    while (!slotctl_has_ended(pid))
-        node_expect(replica, "PONG", "PING");
+    while (!slotctl_has_ended(pid)) {
+        for (int n = 0; n < 5; n++)
+            node_expect(replica, "PONG", "PING");
+        usleep(5000); /* paces the load; not a wait for a condition */
+    }
     waitpid(pid, NULL, 0);
     slotctl_output = file_read(output, NULL);
     json_t *status = json_loads(slotctl_output, 0, NULL);

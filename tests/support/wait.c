@@ -12,7 +12,7 @@ enum { SHORTEST_PAUSE_MS = 10, LONGEST_PAUSE_MS = 100, PAUSE_FACTOR = 4 };
 enum { LONGEST_BACKOFF_MS = 250, BACKOFF_DIVISOR = 16 };
 static _Thread_local int64_t evaluation_start;
 
-enum { DEFAULT_LIMIT_S = 60 };
+enum { DEFAULT_LIMIT_S = 60, LOAD_INTERVAL_MS = 100 };
 /* So that a test can still say what it waited for: tests/tool/run-tests kills it after 900 s. */
 enum { LONGEST_WAIT_MS = 300000 };
 
@@ -51,7 +51,13 @@ static double machine_load(void)
 /* How much longer everything may take than a release build takes on a machine without load. */
 static double time_factor(void)
 {
-    double load = machine_load();
+    /* Reading the load costs more than a request to a server. */
+    static _Thread_local double load;
+    static _Thread_local int64_t next_reading;
+    if (now_ms() >= next_reading) {
+        load = machine_load();
+        next_reading = now_ms() + LOAD_INTERVAL_MS;
+    }
     return test_slowness() * (load > 1 ? load : 1);
 }
 
