@@ -201,7 +201,7 @@ Test(atomic_moves, valkey_moves_atomically_on_request)
     move_between_peers("valkey", false, "CLUSTER MIGRATESLOTS SLOTSRANGE 3168 3168 NODE %s");
 }
 
-Test(atomic_moves, redis_moves_atomically_on_request)
+Test(atomic_moves, redis_moves_atomically_on_request, LONG_TEST)
 {
     move_between_peers("redis-8.6", true, "CLUSTER MIGRATION IMPORT 3168 3168");
 }

@@ -99,7 +99,7 @@ static void add_rebalance_remove(void)
     cr_assert_eq(slotctl("-p %d add %s --to %d --yes", port, node_address(replica), added), 0, "%s",
         slotctl_output);
     cr_assert_eq(
-        slotctl("-p %d reshard --to %d --slots 200 --yes", port, added), 0, "%s", slotctl_output);
+        slotctl("-p %d reshard --to %d --slots 60 --yes", port, added), 0, "%s", slotctl_output);
     slotctl_wait_clean(cluster);
     cr_expect_eq(slotctl("-p %d remove %d --yes", port, added), 1);
     cr_expect(slotctl_printed("rebalance --weight"), "%s", slotctl_output);

@@ -1,5 +1,6 @@
 /* An acknowledged write is in the append-only file when its reply arrives, whatever appendfsync
  * says: kill -9 at any moment undoes none. */
+#include "tests/support/choice.h"
 #include "tests/support/pushers.h"
 #include "tests/support/small_disk.h"
 #include "tests/support/wait.h"
@@ -44,7 +45,7 @@ Test(acknowledged, kill_undoes_none_with_everysec)
     lose_nothing("appendfsync everysec\n");
 }
 
-Test(acknowledged, kill_undoes_none_without_fsync)
+Test(acknowledged, kill_undoes_none_without_fsync, VARIANT_TEST)
 {
     lose_nothing("appendfsync no\n");
 }
@@ -55,7 +56,7 @@ Test(acknowledged, kill_undoes_none_with_several_threads)
     lose_nothing("appendfsync everysec\nio-threads 4\n");
 }
 
-Test(acknowledged, kill_undoes_none_with_timestamps)
+Test(acknowledged, kill_undoes_none_with_timestamps, VARIANT_TEST)
 {
     lose_nothing("appendfsync everysec\naof-timestamp-enabled yes\n");
 }

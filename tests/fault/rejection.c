@@ -93,12 +93,12 @@ Test(rejection, both_sides_reject)
     expect_one_primary(NULL, NULL, true, true);
 }
 
-Test(rejection, the_side_of_the_majority_rejects)
+Test(rejection, the_side_of_the_majority_rejects, VARIANT_TEST)
 {
     expect_one_primary(NULL, NULL, false, true);
 }
 
-Test(rejection, the_side_of_the_old_primary_rejects)
+Test(rejection, the_side_of_the_old_primary_rejects, VARIANT_TEST)
 {
     expect_one_primary(NULL, NULL, true, false);
 }

@@ -579,7 +579,7 @@ static void restart_all(struct cluster *cluster)
 }
 
 /* All containers were started again, and each has got a new address: here another port. */
-Test(cluster, nodes_with_new_ports_come_together_after_meet)
+Test(cluster, nodes_with_new_ports_come_together_after_meet, VARIANT_TEST)
 {
     struct cluster *cluster = cluster_start(3, 1, LONG_TIMEOUT);
     kill_all(cluster);

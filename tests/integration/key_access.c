@@ -377,7 +377,7 @@ static void check_answers_beside_a_script(int workers)
     client_close(busy);
 }
 
-Test(key_access, every_command_is_answered_beside_a_busy_script_on_one_worker)
+Test(key_access, every_command_is_answered_beside_a_busy_script_on_one_worker, VARIANT_TEST)
 {
     check_answers_beside_a_script(1);
 }

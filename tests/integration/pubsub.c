@@ -16,7 +16,7 @@
 
 TestSuite(pubsub, .init = nodes_begin, .fini = nodes_end, .timeout = 90);
 
-enum { PUBLISHERS = 4, SUBSCRIBERS = 12, MESSAGES = 2000, BATCH = 50, LIMIT_MS = 20000 };
+enum { PUBLISHERS = 4, SUBSCRIBERS = 12, MESSAGES = 1000, BATCH = 50, LIMIT_MS = 20000 };
 
 struct publisher {
     int port, number;

@@ -9,6 +9,7 @@
  * Each run prints how many elements were delivered and left, and the longest wait of each kind of
  * request. A failure prints the seed. RANDOM_SEED=N repeats the requests, though not their timing,
  * and MIX_SECONDS=N makes each part take longer. */
+#include "tests/support/choice.h"
 #include "tests/support/client.h"
 #include "tests/support/cluster.h"
 #include "tests/support/node.h"
@@ -620,7 +621,7 @@ static void check_mix(struct node *node, bool is_cluster)
     mix_check_elements(mix);
 }
 
-Test(script_mix, one_worker)
+Test(script_mix, one_worker, VARIANT_TEST)
 {
     check_mix(node_start("io-threads 1\nappendonly yes\nenable-debug-command yes\n"), false);
 }
@@ -630,7 +631,7 @@ Test(script_mix, four_workers)
     check_mix(node_start("io-threads 4\nappendonly yes\nenable-debug-command yes\n"), false);
 }
 
-Test(script_mix, cluster)
+Test(script_mix, cluster, VARIANT_TEST)
 {
     check_mix(node_start_owner("io-threads 2\nappendonly yes\nenable-debug-command yes\n"), true);
 }
@@ -657,7 +658,7 @@ static void check_failovers(struct node *node, struct node *replica, bool is_clu
                           node_same_data(node, replica));
 }
 
-Test(script_mix, failovers)
+Test(script_mix, failovers, VARIANT_TEST)
 {
     struct node *node = node_start("io-threads 2\nenable-debug-command yes\n");
     struct node *replica = node_start_replica(node, "io-threads 2\nenable-debug-command yes\n");

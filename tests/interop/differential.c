@@ -1,6 +1,7 @@
 /* Sends the scripts in tests/interop/scripts to redis-server and to the server under test, in RESP2
  * and in RESP3. All replies must be equal. tests/support/script.h describes how a script can allow
  * differences in one line; tests/interop/differences.txt lists the intentional differences. */
+#include "tests/support/choice.h"
 #include "tests/support/node.h"
 #include "tests/support/scratch.h"
 #include "tests/support/script.h"
@@ -19,19 +20,23 @@ static void run_script(const char *name, int protocol)
 
 static const char *const scripts[] = {
 #define SCRIPT(name) #name,
+#define SCRIPT_OF_RESP3 SCRIPT
 #include "tests/interop/scripts.inc"
 #undef SCRIPT
+#undef SCRIPT_OF_RESP3
 };
 
-#define SCRIPT(name)                                                                               \
+#define SCRIPT_TESTS(name, ...)                                                                    \
     Test(differential, name##_resp2)                                                               \
     {                                                                                              \
         run_script(#name, 2);                                                                      \
     }                                                                                              \
-    Test(differential, name##_resp3)                                                               \
+    Test(differential, name##_resp3, ##__VA_ARGS__)                                                \
     {                                                                                              \
         run_script(#name, 3);                                                                      \
     }
+#define SCRIPT(name) SCRIPT_TESTS(name, LONG_TEST)
+#define SCRIPT_OF_RESP3(name) SCRIPT_TESTS(name)
 #include "tests/interop/scripts.inc"
 
 /* A script that is not in scripts.inc would never run. */

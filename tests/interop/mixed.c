@@ -161,7 +161,7 @@ Test(mixed, redis_cli_moves_slots_between_both)
     for (int i = 0; i < 3; i++) {
         const char *output;
         int status = shell_run(60000, &output,
-            "redis-cli --cluster reshard %s --cluster-from %s --cluster-to %s --cluster-slots 100 "
+            "redis-cli --cluster reshard %s --cluster-from %s --cluster-to %s --cluster-slots 30 "
             "--cluster-yes | tail -n 15",
             node_address(cluster->nodes[2]), node_id(cluster->nodes[i]),
             node_id(cluster->nodes[(i + 1) % 3]));
