@@ -401,7 +401,8 @@ static: ## build slotctl as one file for any Linux of this architecture: build/s
 	@tests/tool/deps $(or $(ARCH),release) $(CROSS_ROOT)
 	@$(BUILT) $(OUT)/slotctl-static
 
-# The version of the packages is that of the programs.
+# The version of the packages is that of the programs. DEB_PROGRAMS names programs that are packaged as they are, instead of
+# being compiled again with Debian's hardening flags.
 .PHONY: deb
 deb: ## build the Debian packages slotctl and slotd into build/deb/
 	@tests/tool/deps release
@@ -410,7 +411,15 @@ deb: ## build the Debian packages slotctl and slotd into build/deb/
 	cp -r Makefile common server console conf build/deb/source
 	mv build/deb/source/conf/debian build/deb/source
 	sed -i '1s/(.*)/($(VERSION))/' build/deb/source/debian/changelog
-	cd build/deb/source && dpkg-buildpackage --build=binary --no-sign
+	$(if $(DEB_PROGRAMS),install --strip -D -t build/deb/source/build $(DEB_PROGRAMS))
+	cd build/deb/source && dpkg-buildpackage --build=binary --no-sign $(if $(DEB_PROGRAMS),--no-pre-clean)
+
+.PHONY: check-install
+check-install: ## package the programs in build/, and install, upgrade and purge them in an overlay of this system (root)
+	@tests/tool/deps install
+	@$(BUILT) all $(OUT)/slotctl-static
+	DEB_BUILD_OPTIONS=noautodbgsym $(MAKE) --no-print-directory deb DEB_PROGRAMS="$(OUT)/slotd $(OUT)/slotctl"
+	tests/tool/check-install
 
 .PHONY: check-packages
 check-packages: ## run the demo, and build and use the packages and the static slotctl, in a bare Debian 12 and 13 (root; debootstrap, systemd-container)
