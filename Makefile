@@ -252,7 +252,7 @@ test: ## install what is missing, build, run all tests but the long ones; ends w
 		-g fault -s -e TESTS=quick $(FAULT_BIN) \
 		-g unit -e TESTS=quick $(UNIT_BIN) \
 		-g fuzz $(call FUZZ_RUNS,$(OUT)) \
-		-g sources tests/tool/check-layers tests/tool/check-names tests/tool/command-table
+		-g sources tests/tool/check-layers tests/tool/check-names tests/tool/check-texts tests/tool/command-table
 
 # The thread sanitizer runs only unit tests that can start threads; slotctl has none.
 UNIT_release = $(patsubst tests/unit/%.c,$(OUT_release)/tests/unit/%,$(UNIT_SRC))
