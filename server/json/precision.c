@@ -8,6 +8,8 @@
 
 enum { STEPS_PER_NUMBER = 100 };
 
+#define TOO_MANY "too many numbers for FPHA: set the value in several parts"
+
 struct json_precision {
     const char *name;
     int bits;                       /* of the significand */
@@ -41,14 +43,17 @@ static double json_precision_round(const struct json_precision *precision, doubl
     return exponent > precision->max_exponent ? INFINITY : rounded;
 }
 
-static bool json_precision_round_element(
-    const struct json_precision *precision, struct json *element, struct error *error)
+static bool json_precision_round_element(const struct json_precision *precision,
+    struct json *element, int64_t *steps, struct error *error)
 {
     double rounded = json_precision_round(precision, json_get_double(*element)), shortest;
     if (!isfinite(rounded))
         return error_set(error, "value out of range for %s", precision->name);
     bool is_normal = fabs(rounded) >= ldexp(0.5, precision->min_exponent);
     int digits = is_normal ? precision->digits : 1;
+    /* Each digit is tried, and a subnormal double is slow to convert. */
+    if (!is_normal && rounded != 0 && (*steps -= STEPS_PER_NUMBER * (precision->digits / 2)) < 0)
+        return error_set(error, TOO_MANY);
     do {
         char text[40];
         snprintf(text, sizeof(text), "%.*g", digits++, rounded);
@@ -59,14 +64,25 @@ static bool json_precision_round_element(
     return true;
 }
 
+/* Whether the number is written with a fraction or an exponent. */
+static bool json_precision_is_float(const struct json *number)
+{
+    if (json_tag(*number) == JSON_TAG_INTEGER)
+        return false;
+    struct bytes text = json_text(number);
+    for (size_t i = 0; i < text.len; i++)
+        if (strchr(".eE", text.data[i]))
+            return true;
+    return false;
+}
+
 static bool json_precision_applies(struct json container)
 {
     bool has_float = false;
-    int64_t unused;
     for (uint32_t i = 0; json_tag(container) == JSON_TAG_ARRAY && i < json_count(container); i++) {
         if (json_kind(*json_child(container, i)) != JSON_KIND_NUMBER)
             return false;
-        has_float = has_float || !json_get_integer(*json_child(container, i), &unused);
+        has_float = has_float || json_precision_is_float(json_child(container, i));
     }
     return has_float;
 }
@@ -76,12 +92,12 @@ static bool json_precision_visit(const struct json_precision *precision, struct 
 {
     bool applies = json_precision_applies(*container), ok = true;
     if (applies && (*steps -= (int64_t)json_count(*container) * STEPS_PER_NUMBER) < 0)
-        return error_set(error, "too many numbers for FPHA: set the value in several parts");
+        return error_set(error, TOO_MANY);
     for (uint32_t i = 0; ok && i < json_count(*container); i++) {
         if (!applies && !json_is_container(*json_child(*container, i)))
             continue;
         struct json *child = json_open_child(container, i);
-        ok = applies ? json_precision_round_element(precision, child, error)
+        ok = applies ? json_precision_round_element(precision, child, steps, error)
                      : json_precision_visit(precision, child, steps, error);
         json_close_child(*container, i);
     }

@@ -17,6 +17,7 @@ struct json json_parse_literal(struct bytes text, size_t *at, struct error *erro
 
 /* The string with these bytes. */
 struct json json_escape(struct bytes plain);
+size_t json_escaped_size(struct bytes plain); /* of its stored text, in bytes */
 /* The bytes of a string. They are in *string, or in `scratch`, which is overwritten. */
 struct bytes json_unescape(const struct json *string, struct buffer *scratch);
 size_t json_unescaped_len(struct json string);

@@ -51,7 +51,8 @@ static void json_store_byte(struct buffer *out, char c)
     if (escaped)
         buffer_append(out, (char[]){ '\\', json_escape_letters[escaped - json_escaped_bytes] }, 2);
     else if ((uint8_t)c < ' ')
-        buffer_printf(out, "\\u%04x", c);
+        buffer_append(
+            out, (char[]){ '\\', 'u', '0', '0', "01"[c >> 4], "0123456789abcdef"[c & 15] }, 6);
     else
         buffer_append_char(out, c);
 }
@@ -138,6 +139,17 @@ static struct json json_parser_read_string(struct json_parser *parser, char quot
         text = buffer_bytes(&parser->scratch);
     }
     return shared ? json_make_name(text) : json_make_string(text);
+}
+
+size_t json_escaped_size(struct bytes plain)
+{
+    size_t size = plain.len;
+    for (size_t i = 0; i < plain.len; i++) {
+        char c = plain.data[i];
+        if ((uint8_t)c < ' ' || c == '"' || c == '\\')
+            size += c && strchr(json_escaped_bytes, c) ? 1 : 5;
+    }
+    return size;
 }
 
 struct json json_escape(struct bytes plain)

@@ -72,7 +72,7 @@ static struct json rdb_json_read_leaf(struct rdb_reader *reader, uint64_t type, 
     case NODE_STRING:
         if (!rdb_json_read_string(reader, &text, error))
             return JSON_NONE;
-        if (text.len <= JSON_SIZE_MAX)
+        if (text.len <= JSON_SIZE_MAX && json_escaped_size(text) <= JSON_SIZE_MAX)
             return json_escape(text);
         break;
     case NODE_INTEGER:

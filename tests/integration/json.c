@@ -95,6 +95,8 @@ static const char *const commands[][2] = {
     { "JSON.MSET e $ 1 s $ 1", "-WRONGTYPE*" },
     { "JSON.SET e $ [[3.14159,2049,1e-9,65519],[2049],[0.12345,''],0.12345] FPHA fp16", "OK" },
     { "JSON.GET e", "[[3.14,2048.0,0.0,65500.0],[2049],[0.12345,''],0.12345]" },
+    { "JSON.SET i $ [18446744073709551615,-0,65520] FPHA FP16", "OK" },
+    { "DEL i", "1" },
     { "JSON.SET e $[0] [0.5,65520] FPHA FP16", "-ERR value out of range for FP16" },
     { "JSON.SET e $ {'v':[1.10,3.14159265358979,16777217]} FPHA FP32 XX", "OK" },
     { "JSON.SET e $.b [1.2345,-257,1e38] NX FPHA BF16", "OK" },
