@@ -43,6 +43,7 @@ struct plan_node {
     bool primary;
     bool keeps_unclaimed_slots;                 /* see model_node_keeps_unclaimed_slots */
     struct node_id replicas[PLAN_REPLICAS_MAX]; /* may take over; empty: end of list */
+    struct node_id acquaintance;                /* another node that it knew; empty: it was alone */
     unsigned slots_before, slots_after;
     int64_t load_before, load_after; /* of a rebalance by keys or bytes: how many */
     double weight;                   /* of a rebalance */

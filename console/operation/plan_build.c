@@ -33,6 +33,9 @@ int plan_add_node(struct plan *plan, const struct model *model, int index)
     if (from->shard >= 0)
         snprintf(node->letter, sizeof node->letter, "%s", model->shards[from->shard].letter);
     node->slots_before = node->slots_after = from->slot_count;
+    for (size_t i = 0; i < from->view.line_count && !node_id_is_set(&node->acquaintance); i++)
+        if (i != from->view.self && !(from->view.lines[i].node->flags & NODE_HANDSHAKE))
+            node->acquaintance = from->view.lines[i].node->id;
     for (size_t i = 0, count = 0; i < model->node_count && count < PLAN_REPLICAS_MAX; i++)
         if (model->nodes[i]->replica && node_id_equal(&model->nodes[i]->primary, &from->id))
             node->replicas[count++] = model->nodes[i]->id;

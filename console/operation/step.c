@@ -158,6 +158,7 @@ void step_later(struct operation *operation, int64_t ms, void (*next)(struct ope
 
 static void step_report_end(struct operation *operation)
 {
+    step_join_release(operation);
     step_report(operation, OPERATION_DONE, operation->report.text);
 }
 
@@ -298,6 +299,7 @@ void step_begin(struct operation *operation)
 {
     if (operation->report.outcome != OPERATION_RUNNING)
         return;
+    step_join_release(operation);
     if (operation->step == operation->plan.step_count) {
         step_end_succeeded(operation);
         return;

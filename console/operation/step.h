@@ -10,6 +10,7 @@
 
 struct client_node;
 struct event;
+struct model_view;
 struct step_request;
 struct step_config;
 struct step_move;
@@ -17,7 +18,8 @@ struct step_parts;
 
 enum { STEP_SAMPLES = 16, STEP_TRIES = 4, STEP_RETRY_MS = 500 };
 /* Connections to one node. A node answers the requests of one connection in order, so requests that
- * must not wait for each other use different ones. The last is for step_move_others.c. */
+ * must not wait for each other use different ones. The last is for step_move_others.c and
+ * step_join.c. */
 enum { STEP_CONNECTIONS = 9, STEP_NAMED_CONNECTION = STEP_CONNECTIONS - 1 };
 
 /* What was done at one time, for the rates. */
@@ -72,6 +74,7 @@ struct operation {
         unsigned polls;   /* so far */
         int64_t asked_at; /* when the last one began */
         uint64_t rounds;  /* of the model, when it is complete */
+        bool is_named;    /* a connection has the name of step_join.c */
     } guard;
 
     struct step_parts *parts;   /* owned; see step_parts.c */
@@ -128,7 +131,18 @@ void step_later(struct operation *operation, int64_t ms, void (*next)(struct ope
 void step_begin(struct operation *operation);
 /* Calls step_run, unless the step would now lose keys: then it ends the operation. */
 void step_guard(struct operation *operation);
-/* Runs the step that has begun. For step_guard only. */
+/* Ends the operation before the step that has begun. */
+void step_guard_refuse(struct operation *operation, const char *why);
+/* Calls step_run, unless the step's node or peer is in another cluster by now. For step_guard
+ * only. */
+void step_join(struct operation *operation);
+/* Lets other consoles add the node of the last step_join. Not from inside an answer. */
+void step_join_release(struct operation *operation);
+/* Whether this view of a node of the plan shows that it is in another cluster. */
+bool step_join_is_foreign(const struct plan *plan, int node, const struct model_view *view);
+/* Ends the operation because of such a node. */
+void step_join_refuse(struct operation *operation, int node);
+/* Runs the step that has begun. For step_guard and step_join only. */
 void step_run(struct operation *operation);
 /* The running step is done: the next one begins. */
 void step_done(struct operation *operation);
@@ -171,6 +185,7 @@ struct bytes *step_copy_arguments(const struct bytes *argv, size_t argc);
 /* --- the functions that run a step, a file each --- */
 
 void step_setup(struct operation *operation); /* all steps that are one command for each node */
+void step_setup_fail(struct operation *operation, int node, const char *error);
 void step_setup_undo(struct operation *operation); /* ends a cancelled create */
 /* Makes one node of the plan meet another. */
 void step_setup_introduce(

@@ -74,7 +74,7 @@ static bool step_guard_permits(const struct operation *operation, struct error *
     return guard_permits(operation->options.model, &request, error);
 }
 
-static void step_guard_refuse(struct operation *operation, const char *why)
+void step_guard_refuse(struct operation *operation, const char *why)
 {
     struct buffer step = { 0 };
     plan_write_step(&operation->plan, operation->step, &step);
@@ -84,6 +84,19 @@ static void step_guard_refuse(struct operation *operation, const char *why)
     buffer_free(&step);
     step_write_resume(operation, (int)operation->plan.node_count - 1);
     step_end(operation, OPERATION_FAILED, "%s", why);
+}
+
+/* Runs the step, after step_join if it lets a node join, or prepares one for that. */
+static void step_guard_pass(struct operation *operation)
+{
+    enum plan_step_kind kind = step_current(operation)->kind;
+    enum plan_kind plan = operation->plan.kind;
+    if (kind == PLAN_MEET || (kind == PLAN_RESET && plan == PLAN_CREATE) ||
+        ((kind == PLAN_ADD_SLOTS || kind == PLAN_SET_EPOCH) &&
+            (plan == PLAN_CREATE || plan == PLAN_ADD)))
+        step_join(operation);
+    else
+        step_run(operation);
 }
 
 static void step_guard_poll(struct operation *operation);
@@ -98,7 +111,7 @@ static void step_guard_decide(struct operation *operation)
              step_guard_find(operation, step->node) == MODEL_NOBODY)
         step_done(operation); /* it has left, and may belong to another cluster by now */
     else if (step_guard_permits(operation, &error))
-        step_run(operation);
+        step_guard_pass(operation);
     else if (operation->guard.polls < STEP_TRIES && !operation->cancelling)
         step_later(operation, STEP_RETRY_MS, step_guard_poll);
     else
@@ -119,5 +132,5 @@ void step_guard(struct operation *operation)
     if (step_guard_is_needed(operation))
         step_guard_poll(operation);
     else
-        step_run(operation);
+        step_guard_pass(operation);
 }

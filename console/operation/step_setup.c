@@ -12,7 +12,7 @@
 /* Reports the state that is left, and the command that continues from it. A create then starts
  * over, with nodes that have no keys. The user is never told to reset nodes: clients may have
  * written since. */
-static void step_setup_fail(struct operation *operation, int node, const char *error)
+void step_setup_fail(struct operation *operation, int node, const char *error)
 {
     const struct plan *plan = &operation->plan;
     struct buffer step = { 0 };

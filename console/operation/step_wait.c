@@ -205,8 +205,15 @@ static void step_wait_on_view(
     struct model_view view;
     struct error why;
     if (error == NULL && reply_text(reply, &text) && model_view_parse(text, &view, &why)) {
-        step_wait_compare_view(operation, node, &view);
+        bool is_foreign = step_current(operation)->kind == PLAN_AGREE &&
+                          step_join_is_foreign(&operation->plan, node, &view);
+        if (!is_foreign)
+            step_wait_compare_view(operation, node, &view);
         model_view_free(&view);
+        if (is_foreign && operation->plan.kind != PLAN_FAILOVER) { /* it would be introduced */
+            step_join_refuse(operation, node);
+            return;
+        }
     } else if (operation->plan.kind == PLAN_FAILOVER) {
         operation->old_silent |= node == operation->plan.steps[0].peer;
     } else {

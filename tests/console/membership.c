@@ -1,0 +1,60 @@
+/* Nodes that join a cluster or leave it, and what they must not lose by that. */
+#include "common/slot.h"
+#include "tests/support/scratch.h"
+#include "tests/support/slotctl.h"
+#include "tests/support/terminal.h"
+#include "tests/support/wait.h"
+
+TestSuite(console_membership, .init = nodes_begin, .fini = nodes_end, .timeout = 120);
+
+static struct cluster *start_cluster(void)
+{
+    return cluster_start(1, 0, "cluster-announce-ip 127.0.0.1\nrepl-diskless-sync-delay 0\n");
+}
+
+/* Returns when slotctl asks for confirmation. */
+static struct terminal *ask(struct cluster *cluster, const char *command)
+{
+    struct terminal *terminal = terminal_start(
+        200, 30, "", "%s -p %d %s", console_path(), cluster_first_port(cluster), command);
+    terminal_wait(terminal, SLOTCTL_LIMIT_MS, "[y/N]");
+    return terminal;
+}
+
+static void expect_no_merge(struct terminal *terminal)
+{
+    terminal_press(terminal, "y Enter");
+    terminal_wait(terminal, SLOTCTL_LIMIT_MS, "ended: ");
+    cr_expect(terminal_shows(terminal, "ended: 1") &&
+                  terminal_shows(terminal, "has joined another cluster"),
+        "%s", terminal_screen(terminal));
+    terminal_end(terminal);
+}
+
+Test(console_membership, a_node_that_has_joined_another_cluster_is_not_added)
+{
+    struct cluster *ours = start_cluster(), *theirs = start_cluster();
+    struct node *node = cluster_add_node(theirs, NULL);
+    struct terminal *terminal = ask(ours, scratch_printf("add 127.0.0.1:%d", node_port(node)));
+    cluster_meet_node(theirs, node);
+    expect_no_merge(terminal);
+    cr_expect_str_empty(cluster_nodes_line(ours->nodes[0], node));
+}
+
+/* The test's own connection stands for the other console. */
+Test(console_membership, add_waits_for_another_console_that_adds_the_node)
+{
+    struct cluster *ours = start_cluster(), *theirs = start_cluster();
+    struct node *node = cluster_add_node(theirs, NULL);
+    struct terminal *terminal = ask(ours, scratch_printf("add 127.0.0.1:%d", node_port(node)));
+    node_expect(node, "OK", "CLIENT SETNAME slotctl-joins");
+    node_expect(node, "OK", "CONFIG RESETSTAT");
+    terminal_press(terminal, "y Enter");
+    wait_until(
+        SLOTCTL_LIMIT_MS, strstr(node_text(node, "INFO commandstats"), "client|list") != NULL);
+    cluster_meet_node(theirs, node);
+    node_expect(node, "OK", "CLIENT SETNAME done");
+    terminal_wait(terminal, SLOTCTL_LIMIT_MS, "ended: 1");
+    terminal_end(terminal);
+    cr_expect_str_empty(cluster_nodes_line(ours->nodes[0], node));
+}
