@@ -7,6 +7,7 @@
 #include "console/cli/cli_plan.h"
 #include "console/cli/wait.h"
 #include "console/client/client.h"
+#include "console/model/capacity.h"
 #include "console/model/changes.h"
 #include "console/model/poll.h"
 #include "console/model/replica_json.h"
@@ -139,6 +140,23 @@ static int replace_check_json(const struct replacement *replacement)
         replica_json_describe(model, new_node, old).text);
 }
 
+/* The new node must be able to hold all keys of the shard. */
+static int replace_check_data(const struct replacement *replacement)
+{
+    const struct model *model = replacement->cli->model;
+    struct error error;
+    int new_node = model_find_address(model, &replacement->address);
+    int primary = model_find_id(model, &replacement->old);
+    if (primary != MODEL_NOBODY && model->nodes[primary]->replica)
+        primary = model_find_id(model, &model->nodes[primary]->primary);
+    if (new_node == MODEL_NOBODY || primary == MODEL_NOBODY || new_node == primary ||
+        model->nodes[new_node]->slot_count > 0 ||
+        !capacity_loses_keys(model->nodes[new_node], model->nodes[primary]))
+        return replace_check_json(replacement);
+    capacity_fail(model, new_node, primary, &error);
+    return cli_fail(replacement->cli, CLI_PROBLEM, "%s", error.text);
+}
+
 /* Finds out whether the new node can join, unless it has already joined. */
 static int replace_check(struct replacement *replacement)
 {
@@ -150,7 +168,7 @@ static int replace_check(struct replacement *replacement)
         struct finding_text risk =
             replica_json_describe(model, model_find_address(model, &replacement->address),
                 model_find_id(model, &replacement->old));
-        int code = replace_check_json(replacement);
+        int code = replace_check_data(replacement);
         if (code == CLI_DONE && risk.text[0] != '\0')
             cli_print(replacement->cli, "note: %s\n", risk.text);
         return code;
@@ -158,7 +176,7 @@ static int replace_check(struct replacement *replacement)
     int code =
         add_plan_nodes(replacement->cli, &replacement->address, 1, replacement->old.text, &plan);
     if (code == CLI_DONE) {
-        code = replace_check_json(replacement);
+        code = replace_check_data(replacement);
         if (code == CLI_DONE)
             cli_print(replacement->cli, "%s", plan.notes);
         plan_free(&plan);
@@ -323,6 +341,8 @@ const struct cli_command replace_command = {
         "The new node becomes a replica, receives all data, and takes over if NODE is a primary. "
         "Then NODE leaves the cluster. Nothing is lost, and clients can read and write all keys "
         "throughout. To continue after an interruption, run the same command again. "
+        "A new node is refused if it lacks a database that the shard uses, or would evict keys "
+        "because of its maxmemory. "
         "If NODE may have JSON documents, a new node without JSON is refused, and with another "
         "implementation of JSON the documents may differ.\n"
         "This command also lets a node rejoin after it was restarted without its nodes.conf: NODE "

@@ -1,4 +1,5 @@
 /* What can be wrong with replication. */
+#include "console/model/capacity.h"
 #include "console/model/findings.h"
 
 #include "console/model/format.h"
@@ -267,7 +268,8 @@ static void findings_find_incomplete(
         if (count == 0)
             continue;
         int primary = model_find_id(model, &node->primary);
-        if (replica_json_of(model, node) == REPLICA_JSON_LACKS)
+        if (replica_json_of(model, node) == REPLICA_JSON_LACKS ||
+            capacity_lacks_database(node, model->nodes[primary]))
             continue; /* has its own finding; it couldn't load the copy that this repair makes */
         finding_set_repair(finding_add(findings, row, model, i,
                                "replica %s is missing %s of the %s of its primary %s: if it takes "
@@ -276,6 +278,22 @@ static void findings_find_incomplete(
                                format_keys(&all, model->nodes[primary]->figures.keys),
                                finding_node_name(model, primary).text),
             model, REPAIR_COPY, MODEL_NOBODY);
+    }
+}
+
+static void findings_find_too_small(
+    const struct finding_row *row, const struct model *model, struct findings *findings)
+{
+    for (int i = 0; i < (int)model->node_count; i++) {
+        const struct model_node *node = model->nodes[i];
+        int primary = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
+        if (primary == MODEL_NOBODY || !finding_has_figures(node) ||
+            !capacity_loses_keys(node, model->nodes[primary]))
+            continue;
+        struct finding *finding =
+            finding_add(findings, row, model, i, "a failover to replica %s would lose keys: %s",
+                finding_node_name(model, i).text, capacity_describe(model, i, primary).text);
+        finding_advise(finding, "%s", capacity_advise(model, i, primary).text);
     }
 }
 
@@ -416,6 +434,8 @@ const struct finding_row findings_of_replicas[] = {
         "stale values, if they read from replicas", FINDING_AT_NODE },
     { "replica-incomplete", FINDING_WARNING, INCOMPLETE_MS, findings_find_incomplete,
         "missing keys, if they read from replicas", FINDING_AT_NODE },
+    { "replica-too-small", FINDING_WARNING, 0, findings_find_too_small,
+        "missing keys after a failover", FINDING_AT_NODE },
     { "replica-without-json", FINDING_WARNING, 0, findings_find_without_json,
         "nothing, until a failover loses the documents", FINDING_AT_NODE },
     { "primary-without-json", FINDING_PROBLEM, 0, findings_find_json_only_on_replica,

@@ -1,5 +1,6 @@
 #include "console/model/guard.h"
 
+#include "console/model/capacity.h"
 #include "console/model/format.h"
 #include "console/model/replica_json.h"
 #include <string.h>
@@ -204,19 +205,35 @@ static bool guard_check_hand_over(
         return error_set(error,
             "%s, and they aren't connected: slotctl check shows how to keep the keys",
             recovery_describe_last_copy(model, keeper).text);
-    if (node->figures_at != 0 && !node->figures.link_up)
+    if (node->figures_at != 0 && !node->figures.link_up &&
+        !capacity_lacks_database(node, model->nodes[primary]))
         return error_set(error,
             "%s is not connected to its primary %s, so the primary can't hand over: wait until it "
             "reconnects; slotctl check may show the cause",
             name.text, finding_node_name(model, primary).text);
     if (!guard_check_json(model, replica, primary, error))
         return false;
+    if (capacity_loses_keys(node, model->nodes[primary]))
+        return capacity_fail(model, replica, primary, error);
     int64_t missing = model_missing_keys(model, node);
     return missing == 0 ||
            error_set(error,
                "%s would be lost: %s is missing them, although it has received all writes. Run "
                "slotctl fix replica-incomplete first to copy them",
                format_keys(&keys, missing), name.text);
+}
+
+/* Evictions can always be prevented first. A missing database can't be copied from a primary that
+ * is lost, and then counts as an outdated copy. */
+static bool guard_check_capacity(
+    const struct model *model, const struct guard_request *request, struct error *error)
+{
+    const struct model_node *node = model->nodes[request->node],
+                            *primary = model->nodes[request->peer];
+    bool loses = capacity_find_room_as_primary(node, primary) == CAPACITY_EVICTS ||
+                 (capacity_lacks_database(node, primary) && !model_node_is_lost(primary) &&
+                     !recovery_is_last_copy(model, request->node));
+    return !loses || capacity_fail(model, request->node, request->peer, error);
 }
 
 /* Without its primary, a replica takes over with what it has. */
@@ -234,6 +251,8 @@ static bool guard_check_take_over(
             "is still needed",
             finding_node_name(model, primary).text, finding_node_name(model, request->node).text);
     if (!guard_check_json(model, request->node, primary, error))
+        return false;
+    if (!guard_check_capacity(model, request, error))
         return false;
     if (best.replica != MODEL_NOBODY &&
         recovery_has_more(model, primary, best.replica, request->node))

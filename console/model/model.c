@@ -2,6 +2,7 @@
 #include "console/model/model.h"
 
 #include "console/model/build.h"
+#include "console/model/capacity.h"
 #include "console/model/poll.h"
 #include "console/model/replica_json.h"
 
@@ -166,6 +167,14 @@ int model_find_replica(
     return MODEL_NOBODY;
 }
 
+/* Whether a replica that is connected would lose keys of its primary if it took over. */
+static bool model_is_too_small(const struct model *model, const struct model_node *replica)
+{
+    int primary = model_find_id(model, &replica->primary);
+    return replica->figures.link_up && primary != MODEL_NOBODY &&
+           capacity_loses_keys(replica, model->nodes[primary]);
+}
+
 /* Whether replica a is a better candidate than b to take over from the primary. */
 static bool model_is_better_replica(
     const struct model *model, const struct model_node *a, const struct model_node *b)
@@ -186,7 +195,10 @@ static bool model_is_better_replica(
     if (model_has_more_keys_at_same_offset(a, b) || model_has_more_keys_at_same_offset(b, a))
         return a->figures.keys > b->figures.keys;
     enum replica_json a_json = replica_json_of(model, a), b_json = replica_json_of(model, b);
-    return a_json != b_json ? a_json > b_json : a->figures.offset > b->figures.offset;
+    if (a_json != b_json)
+        return a_json > b_json;
+    bool a_is_small = model_is_too_small(model, a), b_is_small = model_is_too_small(model, b);
+    return a_is_small != b_is_small ? b_is_small : a->figures.offset > b->figures.offset;
 }
 
 int model_best_replica(const struct model *model, const struct model_node *primary)

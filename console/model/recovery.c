@@ -1,6 +1,7 @@
 #include "console/model/recovery.h"
 
 #include "common/text.h"
+#include "console/model/capacity.h"
 #include "console/model/format.h"
 #include "console/model/replica_json.h"
 #include "console/model/takeover.h"
@@ -121,6 +122,7 @@ static enum recovery_copy recovery_copy_of(
         return RECOVERY_NO_COPY;
     bool lacks = primary->figures_at != 0 && model_missing_between(&primary->figures, figures) > 0;
     lacks |= replica_json_of(model, replica) == REPLICA_JSON_LACKS;
+    lacks |= capacity_lacks_database(replica, primary);
     return to_the_end && !lacks ? RECOVERY_FULL_COPY : RECOVERY_OLD_COPY;
 }
 

@@ -25,6 +25,7 @@ static const char *const setting_names[] = {
     [SETTING_READS_WHEN_DOWN] = "cluster-allow-reads-when-down",
     [SETTING_TIMEOUT] = "timeout",
     [SETTING_ENDPOINT_TYPE] = "cluster-preferred-endpoint-type",
+    [SETTING_DATABASES] = "cluster-databases",
     [SETTING_PASSWORD] = "requirepass",
     [SETTING_PRIMARY_PASSWORD] = "masterauth",
     [SETTING_PRIMARY_USER] = "masteruser",

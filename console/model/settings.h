@@ -20,6 +20,7 @@ enum setting {
     SETTING_READS_WHEN_DOWN,
     SETTING_TIMEOUT,
     SETTING_ENDPOINT_TYPE,
+    SETTING_DATABASES,
     /* Of the values from here on, only checksums are kept. */
     SETTING_PASSWORD,         /* that the node requires */
     SETTING_PRIMARY_PASSWORD, /* that it sends to its primary */

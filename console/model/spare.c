@@ -1,5 +1,6 @@
 #include "console/model/spare.h"
 
+#include "console/model/capacity.h"
 #include "console/model/replica_json.h"
 #include <string.h>
 
@@ -19,7 +20,8 @@ static bool spare_can_follow(
     int present = model_find_id(model, &node->primary);
     if (node->figures.json_used && model_node_lacks_json(primary, node))
         return false; /* it would appear to have the only copy of documents */
-    return model_node_reads(node, primary) && present != MODEL_NOBODY &&
+    return model_node_reads(node, primary) && !capacity_loses_keys(node, primary) &&
+           present != MODEL_NOBODY &&
            strcmp(model->nodes[present]->settings.values[SETTING_PASSWORD],
                primary->settings.values[SETTING_PASSWORD]) == 0;
 }

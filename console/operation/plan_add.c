@@ -1,5 +1,6 @@
 /* Plans for adding nodes. A new node meets one member of the cluster; the others learn of it by
  * gossip. */
+#include "console/model/capacity.h"
 #include "console/model/model.h"
 #include "console/model/replica_json.h"
 #include "console/operation/plan_build.h"
@@ -110,12 +111,24 @@ static bool plan_add_check_json(
                replica_json_describe(model, node, primary).text);
 }
 
-static void plan_add_note_versions(
+static bool plan_add_check_databases(
+    const struct model *model, const struct address *address, int primary, struct error *error)
+{
+    int node = model_find_address(model, address);
+    return node == MODEL_NOBODY ||
+           !capacity_lacks_database(model->nodes[node], model->nodes[primary]) ||
+           capacity_fail(model, node, primary, error);
+}
+
+static void plan_add_note_risks(
     struct plan *plan, const struct model *model, size_t count, int primary)
 {
     const char *other = model->nodes[primary]->figures.version;
     for (size_t i = 0; i < count; i++) {
         int node = model_find_id(model, &plan->nodes[i].id);
+        struct finding_text lack = capacity_describe(model, node, primary);
+        if (lack.text[0] != '\0')
+            plan_note(plan, "note: %s", lack.text);
         if (replica_json_is_at_risk(model->nodes[node], model->nodes[primary]))
             plan_note(plan, "note: %s", replica_json_describe(model, node, primary).text);
         else if (!model_node_reads(model->nodes[node], model->nodes[primary]))
@@ -135,7 +148,8 @@ bool plan_add(const struct model *model, const struct address *nodes, size_t cou
     if (!plan_add_check_primary(model, primary, error))
         return false;
     for (size_t i = 0; to != MODEL_NOBODY && i < count; i++)
-        if (!plan_add_check_json(model, &nodes[i], primary, error))
+        if (!plan_add_check_json(model, &nodes[i], primary, error) ||
+            !plan_add_check_databases(model, &nodes[i], primary, error))
             return false;
     for (size_t i = 0; i < count; i++) {
         bool foreign = plan_add_is_foreign(model, &nodes[i], primary);
@@ -159,7 +173,7 @@ bool plan_add(const struct model *model, const struct address *nodes, size_t cou
         plan_add_step(plan, PLAN_AGREE, PLAN_NO_NODE, PLAN_NO_NODE);
         for (size_t i = 0; i < count; i++)
             plan_add_step(plan, PLAN_SYNC, (int)i, peer);
-        plan_add_note_versions(plan, model, count, primary);
+        plan_add_note_risks(plan, model, count, primary);
     } else {
         plan_note(plan, "a new primary has no slots; slotctl rebalance gives it its share");
     }

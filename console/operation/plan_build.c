@@ -2,6 +2,7 @@
 #include "console/operation/plan_build.h"
 #include "common/memory.h"
 #include "console/client/client.h"
+#include "console/model/capacity.h"
 #include "console/model/finding.h"
 #include "console/model/format.h"
 #include "console/model/key_count.h"
@@ -273,10 +274,8 @@ static int64_t plan_build_step_bytes(const struct plan_step *step, const struct 
     return known ? from->dataset / from->keys * step->keys : 1;
 }
 
-enum plan_room { PLAN_HAS_ROOM, PLAN_REJECTS, PLAN_EVICTS };
-
 /* What a node of the plan does with the keys that it receives. Sets `why` unless it has room. */
-static enum plan_room plan_build_find_room(
+static enum capacity_room plan_build_find_room(
     const struct plan *plan, const struct model *model, int target, struct error *why)
 {
     int index = model_find_id(model, &plan->nodes[target].id);
@@ -293,27 +292,25 @@ static enum plan_room plan_build_find_room(
         expiring |= model->nodes[from]->figures.expires > 0;
     }
     if (index == MODEL_NOBODY || arriving == 0)
-        return PLAN_HAS_ROOM;
+        return CAPACITY_HAS_ROOM;
     const struct model_node *node = model->nodes[index];
+    enum capacity_room found = capacity_find_room(node, arriving, expiring);
+    if (found == CAPACITY_HAS_ROOM)
+        return found;
     int64_t left = node->figures.memory_max - finding_counted_memory(node);
-    if (node->figures.memory_max <= 0 || left >= arriving)
-        return PLAN_HAS_ROOM;
     struct format size, room;
-    bool evicts =
-        finding_why_no_eviction(node).text[0] == '\0' ||
-        (expiring && strcmp(node->settings.values[SETTING_MAXMEMORY_POLICY], "noeviction") != 0);
     error_set(why, "%s will receive about %s, but has only %s left below its maxmemory: %s",
         plan->nodes[target].name, format_bytes(&size, arriving),
         format_bytes(&room, left > 0 ? left : 0),
-        evicts ? "it will evict keys, which are lost"
-               : "it will reject keys, and the move will stop");
-    return evicts ? PLAN_EVICTS : PLAN_REJECTS;
+        found == CAPACITY_EVICTS ? "it will evict keys, which are lost"
+                                 : "it will reject keys, and the move will stop");
+    return found;
 }
 
 bool plan_would_evict(const struct plan *plan, const struct model *model, struct error *why)
 {
     for (int n = 0; n < (int)plan->node_count; n++)
-        if (plan_build_find_room(plan, model, n, why) == PLAN_EVICTS)
+        if (plan_build_find_room(plan, model, n, why) == CAPACITY_EVICTS)
             return true;
     return false;
 }
@@ -326,9 +323,9 @@ void plan_note_memory(struct plan *plan, const struct model *model)
     plan->memory_notes.start = strlen(plan->notes);
     plan->evicts = false;
     for (int n = 0; n < (int)plan->node_count; n++) {
-        enum plan_room room = plan_build_find_room(plan, model, n, &why);
-        plan->evicts |= room == PLAN_EVICTS;
-        if (room != PLAN_HAS_ROOM)
+        enum capacity_room room = plan_build_find_room(plan, model, n, &why);
+        plan->evicts |= room == CAPACITY_EVICTS;
+        if (room != CAPACITY_HAS_ROOM)
             plan_note(plan, "%s", why.text);
     }
     plan->memory_notes.end = strlen(plan->notes);
@@ -409,6 +406,25 @@ void plan_update_figures(struct plan *plan, const struct model *model)
     if (plan_key_count(plan) > 0 && model_key_count_sum(model, &moved) < 0)
         plan_note(plan,
             "keys and bytes are averages: the nodes didn't report the number of keys per slot");
+}
+
+bool plan_check_databases(struct plan *plan, const struct model *model, struct error *error)
+{
+    for (size_t i = 0; i < plan->step_count; i++) {
+        const struct plan_step *step = &plan->steps[i];
+        if (step->kind != PLAN_MOVE || step->resumed)
+            continue;
+        int to = model_find_id(model, &plan->nodes[step->node].id);
+        int from = model_find_id(model, &plan->nodes[step->peer].id);
+        for (int n = 0; n < (int)model->node_count; n++) {
+            if (plan_primary_of(model, n) == to &&
+                capacity_lacks_database(model->nodes[n], model->nodes[from])) {
+                plan_free(plan);
+                return capacity_fail(model, n, from, error);
+            }
+        }
+    }
+    return true;
 }
 
 void plan_finish_moves(struct plan *plan, const struct model *model)

@@ -2,6 +2,7 @@
 #include "console/operation/plan_failover.h"
 
 #include "common/text.h"
+#include "console/model/capacity.h"
 #include "console/model/format.h"
 #include "console/model/guard.h"
 #include "console/model/replica_json.h"
@@ -121,6 +122,9 @@ static bool plan_failover_make(const struct model *model, int node, enum plan_fa
             plan_note(plan, "%s is reachable: without --%s nothing would be lost",
                 plan->nodes[from].name, mode == PLAN_FAILOVER_TAKEOVER ? "takeover" : "force");
     }
+    struct finding_text lack = capacity_describe(model, replica, primary);
+    if (lack.text[0] != '\0')
+        plan_note(plan, "%s", lack.text);
     if (!model_node_reads(model->nodes[primary], model->nodes[replica]))
         plan_note(plan,
             "%s is %s, and may be unable to read data from %s: in that case it can't work as a "

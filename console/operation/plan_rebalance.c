@@ -261,7 +261,7 @@ bool plan_rebalance(const struct model *model, const struct plan_rebalance_reque
     free(loads);
     free(owners);
     free(balance.nodes);
-    return good;
+    return good && plan_check_databases(plan, model, error);
 }
 
 /* --- texts --- */

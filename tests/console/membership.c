@@ -58,3 +58,24 @@ Test(console_membership, add_waits_for_another_console_that_adds_the_node)
     terminal_end(terminal);
     cr_expect_str_empty(cluster_nodes_line(ours->nodes[0], node));
 }
+
+Test(console_membership, a_node_that_would_evict_keys_does_not_take_over)
+{
+    struct cluster *cluster = start_cluster();
+    struct node *old = cluster->nodes[0], *small = cluster_add_node(cluster, NULL);
+    node_expect(old, "*", "SETRANGE large 20000000 x");
+    node_expect(small, "OK", "CONFIG SET maxmemory 10mb");
+    cr_expect_eq(slotctl("-p %d --yes replace %d 127.0.0.1:%d", node_port(old), node_port(old),
+                     node_port(small)),
+        1, "%s", slotctl_output);
+    cr_expect(slotctl_printed("it would evict keys"), "%s", slotctl_output);
+    cr_expect_str_empty(cluster_nodes_line(old, small));
+
+    const char *entry = scratch_printf("-p %d", node_port(old));
+    cr_assert_eq(
+        slotctl("%s --yes add 127.0.0.1:%d --to %d", entry, node_port(small), node_port(old)), 0,
+        "%s", slotctl_output);
+    cr_expect(slotctl_finds(entry, "replica-too-small", "warning", "it would evict keys"));
+    cr_expect_eq(slotctl("%s --yes failover %d", entry, node_port(small)), 1, "%s", slotctl_output);
+    cr_expect(slotctl_printed("raise the maxmemory"), "%s", slotctl_output);
+}

@@ -287,6 +287,54 @@ static void expect_guard(struct guard_request request, const char *refusal)
     cr_expect(refusal == NULL || strstr(error.text, refusal) != NULL, "%s", error.text);
 }
 
+/* 7001 has 5,461 keys in 5 MB, and 7005 is in sync with it. */
+static void set_limit(int port, int megabytes, const char *policy)
+{
+    struct model_node *node = model->nodes[fake_cluster_find(model, port)];
+    node->figures.memory = 5461000;
+    node->figures.memory_max = megabytes * 1000000;
+    setting_keep(&node->settings, BYTES("maxmemory-policy"), bytes_of(policy));
+    fake_cluster_update(model);
+}
+
+Test(console_recovery, a_replica_that_would_evict_keys_is_not_promoted)
+{
+    struct guard_request hand_over = { GUARD_HAND_OVER, 7005, 7001 },
+                         take_over = { GUARD_TAKE_OVER, 7005, 7001 };
+    const struct model_node *primary = model->nodes[fake_cluster_find(model, 7001)];
+    set_limit(7005, 5, "allkeys-lru");
+    expect_guard(hand_over, "as a primary it would evict keys; raise the maxmemory of 7005");
+    expect_guard(take_over, "would evict keys");
+    cr_expect_not_null(fake_cluster_finding(model, "replica-too-small"));
+    cr_expect_eq(model_best_replica(model, primary), fake_cluster_find(model, 7004));
+    set_limit(7005, 5, "noeviction");
+    expect_guard(hand_over, NULL);
+    set_limit(7005, 6, "allkeys-lru");
+    expect_guard(hand_over, NULL);
+    set_limit(7005, 5, "allkeys-lru");
+    set_limit(7001, 5, "allkeys-lru");
+    expect_guard(hand_over, NULL); /* a full cache */
+    cr_expect_null(fake_cluster_finding(model, "replica-too-small"));
+}
+
+Test(console_recovery, keys_go_only_to_nodes_that_have_their_database)
+{
+    struct plan plan;
+    struct error error;
+    struct plan_reshard_request reshard = { .to = fake_cluster_find(model, 7002), .slots = 100 };
+    say(7001, "master_repl_offset:100\r\ndb0:keys=5460,expires=0\r\ndb3:keys=1,expires=0\r\n");
+    say(7002, "redis_version:7.0.15\r\n");
+    expect_plan_refused(plan_reshard(model, &reshard, &plan, &error), &error,
+        "7001 has keys in database 3, which 7002 doesn't have");
+    struct model_settings *settings = &model->nodes[fake_cluster_find(model, 7005)]->settings;
+    setting_keep(settings, BYTES("cluster-databases"), BYTES("3"));
+    fake_cluster_update(model);
+    cr_expect_not_null(fake_cluster_finding(model, "replica-too-small"));
+    expect_guard((struct guard_request){ GUARD_HAND_OVER, 7005, 7001 }, "of at least 4");
+    setting_keep(settings, BYTES("cluster-databases"), BYTES("4"));
+    expect_guard((struct guard_request){ GUARD_HAND_OVER, 7005, 7001 }, NULL);
+}
+
 Test(console_recovery, a_replica_keeps_its_keys_unless_its_primary_has_them)
 {
     for (enum guard_action action = GUARD_DISCARD; action <= GUARD_OVERWRITE; action++) {

@@ -1,0 +1,127 @@
+#include "console/model/capacity.h"
+
+#include "common/text.h"
+#include "console/model/format.h"
+#include <string.h>
+
+/* --- memory --- */
+
+static bool capacity_evicts(const struct model_node *node, bool expiring)
+{
+    return finding_why_no_eviction(node).text[0] == '\0' ||
+           (expiring && strcmp(node->settings.values[SETTING_MAXMEMORY_POLICY], "noeviction") != 0);
+}
+
+enum capacity_room capacity_find_room(const struct model_node *node, int64_t bytes, bool expiring)
+{
+    int64_t limit = node->figures.memory_max;
+    if (limit <= 0 || finding_counted_memory(node) + bytes <= limit)
+        return CAPACITY_HAS_ROOM;
+    return capacity_evicts(node, expiring) ? CAPACITY_EVICTS : CAPACITY_REJECTS;
+}
+
+/* The bytes that the node has yet to copy. */
+static int64_t capacity_to_copy(const struct model_node *node, const struct model_node *source)
+{
+    bool has_copy =
+        node->replica && node_id_equal(&node->primary, &source->id) && node->figures.keys > 0;
+    int64_t own = node->figures.keys > 0 && node->figures.dataset > 0 ? node->figures.dataset : 0;
+    return has_copy || source->figures.dataset <= 0 ? 0 : source->figures.dataset - own;
+}
+
+/* The replica of a full cache is slightly above the same maxmemory, and evicts no more than its
+ * primary does all the time. A source that has never answered may be such a cache. */
+static int64_t capacity_tolerance(const struct model_node *node, const struct model_node *source)
+{
+    const struct model_figures *own = &node->figures, *its = &source->figures;
+    bool is_alike = its->memory_max > 0 && its->memory_max <= own->memory_max &&
+                    capacity_evicts(source, false) == capacity_evicts(node, its->expires > 0);
+    if (source->figures_at != 0 && !is_alike)
+        return 0;
+    return own->memory_max / 10 + (own->backlog_size > 0 ? own->backlog_size : 0);
+}
+
+enum capacity_room capacity_find_room_as_primary(
+    const struct model_node *node, const struct model_node *source)
+{
+    if (node->figures.keys <= 0 && source->figures.keys <= 0)
+        return CAPACITY_HAS_ROOM;
+    return capacity_find_room(node,
+        capacity_to_copy(node, source) - capacity_tolerance(node, source),
+        source->figures.expires > 0);
+}
+
+/* --- databases --- */
+
+/* Servers without the directive have one database in a cluster. */
+static int64_t capacity_count_databases(const struct model_node *node)
+{
+    const char *version = node->figures.version;
+    bool has_one = strncmp(version, "redis ", 6) == 0 || strncmp(version, "valkey 7.", 9) == 0 ||
+                   strncmp(version, "valkey 8.", 9) == 0;
+    return setting_number(&node->settings, SETTING_DATABASES, has_one ? 1 : INT64_MAX);
+}
+
+/* If not all databases with keys are listed, this is a lower bound. */
+static unsigned capacity_highest_database(const struct model_figures *figures)
+{
+    unsigned highest = figures->database_count > 0 ? figures->database_count - 1 : 0;
+    for (unsigned i = 0; i < figures->database_count && i < MODEL_DATABASES_MAX; i++)
+        highest = figures->databases[i] > highest ? figures->databases[i] : highest;
+    return highest;
+}
+
+bool capacity_lacks_database(const struct model_node *node, const struct model_node *source)
+{
+    return capacity_highest_database(&source->figures) >= capacity_count_databases(node);
+}
+
+/* --- both --- */
+
+bool capacity_loses_keys(const struct model_node *node, const struct model_node *source)
+{
+    return capacity_lacks_database(node, source) ||
+           capacity_find_room_as_primary(node, source) == CAPACITY_EVICTS;
+}
+
+struct finding_text capacity_describe(const struct model *model, int node, int source)
+{
+    const struct model_node *own = model->nodes[node], *other = model->nodes[source];
+    enum capacity_room room = capacity_find_room_as_primary(own, other);
+    struct finding_text text = { "" };
+    struct format needed, limit;
+    if (capacity_lacks_database(own, other))
+        text_print(text.text, sizeof text.text, "%s has keys in database %u, which %s doesn't have",
+            finding_node_name(model, source).text, capacity_highest_database(&other->figures),
+            finding_node_name(model, node).text);
+    else if (room != CAPACITY_HAS_ROOM)
+        text_print(text.text, sizeof text.text,
+            "%s needs about %s for the keys of %s, but its maxmemory is %s: as a primary it would "
+            "%s",
+            finding_node_name(model, node).text,
+            format_bytes(&needed, finding_counted_memory(own) + capacity_to_copy(own, other)),
+            finding_node_name(model, source).text, format_bytes(&limit, own->figures.memory_max),
+            room == CAPACITY_EVICTS ? "evict keys" : "refuse writes");
+    return text;
+}
+
+struct finding_text capacity_advise(const struct model *model, int node, int source)
+{
+    const struct model_node *own = model->nodes[node], *other = model->nodes[source];
+    struct finding_text text = { "" }, name = finding_node_name(model, node);
+    if (capacity_lacks_database(own, other))
+        text_print(text.text, sizeof text.text,
+            "restart %s as slotd or Valkey 9 with a cluster-databases of at least %u%s", name.text,
+            capacity_highest_database(&other->figures) + 1,
+            own->replica ? ", and without its data files, so that it copies all keys again" : "");
+    else if (capacity_find_room_as_primary(own, other) != CAPACITY_HAS_ROOM)
+        text_print(text.text, sizeof text.text,
+            "raise the maxmemory of %s, or set its maxmemory-policy to noeviction", name.text);
+    return text;
+}
+
+bool capacity_fail(const struct model *model, int node, int source, struct error *error)
+{
+    return error_set(error, "%s; %s", capacity_describe(model, node, source).text,
+        capacity_advise(model, node, source).text);
+}

@@ -1,0 +1,30 @@
+/* Whether a node can hold the keys of another: it needs their databases, and room below its
+ * maxmemory. Whatever moves keys, assigns a replica or promotes one asks this. */
+#ifndef CONSOLE_MODEL_CAPACITY_H
+#define CONSOLE_MODEL_CAPACITY_H
+
+#include "console/model/model.h"
+
+/* What a primary does with the keys that it has or receives. */
+enum capacity_room { CAPACITY_HAS_ROOM, CAPACITY_REJECTS, CAPACITY_EVICTS };
+
+/* The room for this many additional bytes. expiring: some of those keys have an expiry. */
+enum capacity_room capacity_find_room(const struct model_node *node, int64_t bytes, bool expiring);
+/* The room that the node would have as the successor of `source`, whose data it has or will copy.
+ * A replica ignores its maxmemory until it is promoted. */
+enum capacity_room capacity_find_room_as_primary(
+    const struct model_node *node, const struct model_node *source);
+/* Whether `source` has keys in a database that the node is known to lack. As a replica, Valkey
+ * writes such keys to another database, and slotd stops replicating. */
+bool capacity_lacks_database(const struct model_node *node, const struct model_node *source);
+/* Whether keys of `source` would be lost in either way if the node took its place. */
+bool capacity_loses_keys(const struct model_node *node, const struct model_node *source);
+
+/* What the node lacks, in a sentence, and what to do about it. Both are empty if it lacks nothing.
+ * A missing database is named first. Both nodes are indexes in the model. */
+struct finding_text capacity_describe(const struct model *model, int node, int source);
+struct finding_text capacity_advise(const struct model *model, int node, int source);
+/* Sets the error to both texts. Returns false. */
+bool capacity_fail(const struct model *model, int node, int source, struct error *error);
+
+#endif
