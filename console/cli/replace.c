@@ -22,6 +22,7 @@ struct replacement {
     struct node_id old;
     struct address address; /* of the new node */
     bool accepts_loss;      /* see plan_rejoin */
+    bool is_idle;           /* the old node is a running primary without slots */
     bool keeps_keys;        /* the user has confirmed that a returning node serves its slots */
 };
 
@@ -58,7 +59,7 @@ static int replace_take_over(struct replacement *replacement)
         return CLI_NO_CONNECTION;
     int old = model_find_id(model, &replacement->old);
     int new_node = model_find_address(model, &replacement->address);
-    if (old == MODEL_NOBODY || new_node == MODEL_NOBODY || model->nodes[old]->replica)
+    if (old == MODEL_NOBODY || new_node == MODEL_NOBODY || model->nodes[old]->slot_count == 0)
         return CLI_DONE;
     return plan_failover(model, new_node, PLAN_FAILOVER_PLAIN, &plan, &error)
                ? cli_plan_run(cli, &plan)
@@ -101,6 +102,10 @@ static int replace_all_steps(void *context)
     int code = CLI_DONE;
     if (replace_has_reset(replacement))
         return replace_remove(replacement);
+    if (replacement->is_idle) {
+        code = add_nodes(cli, &replacement->address, 1, NULL);
+        return code == CLI_DONE ? replace_remove(replacement) : code;
+    }
     if (!replace_has_joined(replacement))
         code = add_nodes(cli, &replacement->address, 1, replacement->old.text);
     if (code == CLI_DONE) /* the model may show its new role a moment later */
@@ -157,12 +162,29 @@ static int replace_check_data(const struct replacement *replacement)
     return cli_fail(replacement->cli, CLI_PROBLEM, "%s", error.text);
 }
 
+/* No replica can take over from a primary without slots, so the new node joins as another one. */
+static int replace_check_idle(struct replacement *replacement)
+{
+    struct cli *cli = replacement->cli;
+    struct plan plan;
+    struct error error;
+    if (!plan_remove(cli->model, model_find_id(cli->model, &replacement->old), &plan, &error))
+        return cli_fail(cli, CLI_PROBLEM, "%s", error.text);
+    plan_free(&plan);
+    int code = add_plan_nodes(cli, &replacement->address, 1, NULL, &plan);
+    if (code == CLI_DONE)
+        plan_free(&plan);
+    return code;
+}
+
 /* Finds out whether the new node can join, unless it has already joined. */
 static int replace_check(struct replacement *replacement)
 {
     struct plan plan;
     if (replace_has_reset(replacement))
         return CLI_DONE;
+    if (replacement->is_idle)
+        return replace_check_idle(replacement);
     if (replace_has_joined(replacement)) {
         const struct model *model = replacement->cli->model;
         struct finding_text risk =
@@ -305,12 +327,19 @@ static int replace_run(struct cli *cli, const struct cli_arguments *arguments)
         return cli_fail(cli, CLI_USAGE, "%s can't replace itself", old_name);
     /* The checks ask all nodes again, after which `node` may be gone. */
     bool replica = node->replica, returns = node->address.port == 0;
+    int successor = model_find_address(cli->model, &replacement.address);
+    replacement.is_idle =
+        !replica && node->slot_count == 0 && !model_node_is_lost(node) &&
+        (successor == MODEL_NOBODY || cli->model->nodes[successor]->slot_count == 0);
     struct address changed[] = { replacement.address, node->address };
     code = returns ? replace_announce_return(&replacement, old_name, new_name)
                    : replace_check(&replacement);
     if (code != CLI_DONE)
         return code;
-    if (!returns)
+    if (replacement.is_idle)
+        cli_announce(cli, "%s joins as a primary without slots, and %s leaves the cluster",
+            new_name, old_name);
+    else if (!returns)
         cli_announce(cli,
             "%s %s a replica in the shard of %s, receives its data%s, and %s leaves the cluster",
             new_name, replace_has_joined(&replacement) ? "is already" : "becomes", old_name,

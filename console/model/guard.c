@@ -36,6 +36,28 @@ static bool guard_check_replica(const struct model *model, int node, struct erro
                     : "is still loading its data. Wait until it has finished");
 }
 
+/* A primary without slots has keys while a slot is moving to it, or after such a move has failed.
+ * Their owner has deleted them. */
+static bool guard_check_idle_primary(const struct model *model, int index, struct error *error)
+{
+    const struct model_node *node = model->nodes[index];
+    struct finding_text name = finding_node_name(model, index);
+    struct format keys;
+    if (model_node_is_lost(node) || node->view.line_count == 1)
+        return true;
+    if (node->figures.keys > 0 && !node->figures.replica)
+        return error_set(error,
+            "%s has no slots, but it may have the only copy of %s: wait for the reshard to end, or "
+            "run slotctl fix",
+            name.text, format_keys(&keys, node->figures.keys));
+    for (size_t i = 0; i < node->view.move_count; i++)
+        if (node->view.moves[i].importing)
+            return error_set(error,
+                "slot %u is being moved to %s: wait for the reshard to end, or run slotctl fix",
+                node->view.moves[i].slot, name.text);
+    return true;
+}
+
 static bool guard_check_discard(const struct model *model, int index, struct error *error)
 {
     const struct model_node *node = model->nodes[index];
@@ -45,7 +67,8 @@ static bool guard_check_discard(const struct model *model, int index, struct err
         model_node_is_lost(node))
         return true; /* it is only forgotten, and no slot needs its keys */
     if (node->slot_count == 0)
-        return guard_check_replica(model, index, error);
+        return node->replica ? guard_check_replica(model, index, error)
+                             : guard_check_idle_primary(model, index, error);
     return model_node_is_lost(node)
                ? error_set(error,
                      "%s has %u slots and is down; slotctl check shows how to repair this",
@@ -201,6 +224,9 @@ static bool guard_check_hand_over(
     struct finding_text name = finding_node_name(model, replica);
     struct format keys;
     int keeper = recovery_find_last_copy(model, primary);
+    if (model->nodes[primary]->slot_count == 0)
+        return error_set(error, "%s has no slots, so no replica can be elected in its place",
+            finding_node_name(model, primary).text);
     if (keeper != MODEL_NOBODY)
         return error_set(error,
             "%s, and they aren't connected: slotctl check shows how to keep the keys",

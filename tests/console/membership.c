@@ -79,3 +79,29 @@ Test(console_membership, a_node_that_would_evict_keys_does_not_take_over)
     cr_expect_eq(slotctl("%s --yes failover %d", entry, node_port(small)), 1, "%s", slotctl_output);
     cr_expect(slotctl_printed("raise the maxmemory"), "%s", slotctl_output);
 }
+
+Test(console_membership, a_primary_without_slots_leaves_only_without_keys)
+{
+    struct cluster *cluster = start_cluster();
+    struct node *owner = cluster->nodes[0], *idle = cluster_add_node(cluster, NULL);
+    unsigned slot = slot_of_key(BYTES("key"));
+    int port = node_port(owner);
+    cluster_meet_node(cluster, idle);
+    wait_until(20000, strstr(node_text(idle, "CLUSTER INFO"), "cluster_state:ok") != NULL);
+    node_expect(idle, "OK", "CLUSTER SETSLOT %u IMPORTING %s", slot, node_id(owner));
+    node_expect(idle, "OK", "ASKING");
+    node_expect(idle, "OK", "SET key value");
+    const char *replace = scratch_printf(
+        "replace %d 127.0.0.1:%d", node_port(idle), node_port(cluster_add_node(cluster, NULL)));
+    const char *commands[] = { scratch_printf("rolling --at %d true", node_port(idle)),
+        scratch_printf("remove %d", node_port(idle)), replace };
+    for (size_t i = 0; i < sizeof commands / sizeof *commands; i++) {
+        cr_expect_eq(slotctl("-p %d --yes %s", port, commands[i]), 1, "%s", slotctl_output);
+        cr_expect(slotctl_printed("may have the only copy of 1 key"), "%s", slotctl_output);
+    }
+    node_expect(idle, "OK", "FLUSHALL");
+    node_expect(idle, "OK", "CLUSTER SETSLOT %u STABLE", slot);
+    cr_expect_eq(slotctl("-p %d --yes %s", port, replace), 0, "%s", slotctl_output);
+    cr_expect_str_empty(cluster_nodes_line(owner, idle));
+    cr_expect(cluster_sees(owner, cluster->nodes[2], "master"));
+}
