@@ -21,6 +21,7 @@ static const struct {
     { "maxmemory", offsetof(struct model_figures, memory_max) },
     { "total_system_memory", offsetof(struct model_figures, host_memory) },
     { "mem_not_counted_for_evict", offsetof(struct model_figures, not_evictable) },
+    { "number_of_libraries", offsetof(struct model_figures, libraries) },
     { "connected_clients", offsetof(struct model_figures, clients) },
     { "maxclients", offsetof(struct model_figures, clients_max) },
     { "rejected_connections", offsetof(struct model_figures, connections_rejected) },

@@ -1,4 +1,4 @@
-/* Directives and versions that should be the same on all nodes, and are not. */
+/* Directives, versions and function libraries that should be the same on all nodes, and are not. */
 #include "console/model/findings.h"
 
 #include "console/model/model.h"
@@ -73,10 +73,37 @@ static void findings_find_other_versions(
             finding, "upgrade the older nodes; slotctl rolling restarts them one at a time");
 }
 
+static void findings_find_missing_libraries(
+    const struct finding_row *row, const struct model *model, struct findings *findings)
+{
+    int most = MODEL_NOBODY, fewest = MODEL_NOBODY;
+    for (int i = 0; i < (int)model->node_count; i++) {
+        const struct model_node *node = model->nodes[i];
+        int64_t count = node->figures.libraries;
+        if (!node->member || node->replica || !finding_has_figures(node) || node->figures.loading ||
+            count < 0)
+            continue;
+        if (most == MODEL_NOBODY || count > model->nodes[most]->figures.libraries)
+            most = i;
+        if (fewest == MODEL_NOBODY || count < model->nodes[fewest]->figures.libraries)
+            fewest = i;
+    }
+    if (most == fewest)
+        return;
+    struct finding *finding = finding_add(findings, row, model, fewest,
+        "the number of function libraries differs: %s has %lld, %s has %lld",
+        finding_node_name(model, most).text, (long long)model->nodes[most]->figures.libraries,
+        finding_node_name(model, fewest).text, (long long)model->nodes[fewest]->figures.libraries);
+    finding_advise(finding, "slotctl call --at primaries FUNCTION LIST shows them; load the "
+                            "missing ones with FUNCTION LOAD");
+}
+
 const struct finding_row findings_of_settings[] = {
     { "settings-differ", FINDING_NOTE, 0, findings_find_other_settings, "nodes behave differently",
         FINDING_IN_CONFIG },
     { "versions-differ", FINDING_NOTE, 0, findings_find_other_versions,
         "some commands work only on some nodes", FINDING_AT_NODE },
+    { "functions-differ", FINDING_NOTE, 0, findings_find_missing_libraries,
+        "FCALL fails for the keys of some shards", FINDING_AT_NODE },
     { NULL },
 };

@@ -36,6 +36,18 @@ static bool guard_check_replica(const struct model *model, int node, struct erro
                     : "is still loading its data. Wait until it has finished");
 }
 
+/* INFO has only the number of function libraries, not their names. */
+static bool guard_has_most_libraries(const struct model *model, const struct model_node *node)
+{
+    for (size_t i = 0; i < model->node_count; i++) {
+        const struct model_node *other = model->nodes[i];
+        if (other != node && other->member && !other->replica && finding_has_figures(other) &&
+            other->figures.libraries >= node->figures.libraries)
+            return false;
+    }
+    return node->figures.libraries > 0;
+}
+
 /* A primary without slots has keys while a slot is moving to it, or after such a move has failed.
  * Their owner has deleted them. */
 static bool guard_check_idle_primary(const struct model *model, int index, struct error *error)
@@ -55,7 +67,11 @@ static bool guard_check_idle_primary(const struct model *model, int index, struc
             return error_set(error,
                 "slot %u is being moved to %s: wait for the reshard to end, or run slotctl fix",
                 node->view.moves[i].slot, name.text);
-    return true;
+    return !guard_has_most_libraries(model, node) ||
+           error_set(error,
+               "%s has function libraries that no other primary has: copy them with FUNCTION DUMP "
+               "and FUNCTION RESTORE, or delete them with FUNCTION FLUSH",
+               name.text);
 }
 
 static bool guard_check_discard(const struct model *model, int index, struct error *error)

@@ -88,6 +88,7 @@ struct model_figures {
     bool save_failed, append_failed;       /* the last RDB file; the last write to the AOF */
     int64_t saved_at, unsaved_changes;     /* seconds since 1970; since the last RDB file */
     int64_t loaded_keys; /* from the last RDB file or full sync that it has read */
+    int64_t libraries;   /* of functions */
     int64_t slow_fsyncs; /* how often writes have waited for an fsync */
     /* For its atomic slot migrations to other nodes: their slots, the bytes of their
      * buffers (Valkey), and why the last one failed, if that was recent. */

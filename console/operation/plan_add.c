@@ -6,7 +6,13 @@
 #include "console/operation/plan_build.h"
 #include "console/operation/plan_text.h"
 
-/* Chooses the member that new nodes meet: a primary if one answers. */
+static bool plan_add_is_better_entry(const struct model_node *a, const struct model_node *b)
+{
+    return a->replica != b->replica ? b->replica : a->figures.libraries > b->figures.libraries;
+}
+
+/* Chooses the member that new nodes meet, and whose function libraries they get: a primary if one
+ * answers. */
 static int plan_add_choose_entry(
     const struct model *model, const struct address *nodes, size_t count)
 {
@@ -17,7 +23,7 @@ static int plan_add_choose_entry(
         for (size_t k = 0; k < count; k++)
             is_new |= model_find_address(model, &nodes[k]) == (int)i;
         if (!is_new && node_id_is_set(&node->id) && !model_node_is_lost(node) &&
-            (entry == MODEL_NOBODY || (model->nodes[entry]->replica && !node->replica)))
+            (entry == MODEL_NOBODY || plan_add_is_better_entry(node, model->nodes[entry])))
             entry = (int)i;
     }
     return entry;
@@ -175,6 +181,8 @@ bool plan_add(const struct model *model, const struct address *nodes, size_t cou
             plan_add_step(plan, PLAN_SYNC, (int)i, peer);
         plan_add_note_risks(plan, model, count, primary);
     } else {
+        if (model->nodes[primary]->figures.libraries > 0)
+            plan_note(plan, "the function libraries of %s are copied", plan->nodes[peer].name);
         plan_note(plan, "a new primary has no slots; slotctl rebalance gives it its share");
     }
     plan_add_members(plan, model, false);

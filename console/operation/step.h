@@ -77,6 +77,12 @@ struct operation {
         bool is_named;    /* a connection has the name of step_join.c */
     } guard;
 
+    struct {
+        json_t *codes;   /* owned; its keys are the libraries of the target; NULL: not asked yet */
+        bool has_loaded; /* the missing ones were sent */
+        void (*next)(struct operation *operation);
+    } libraries;
+
     struct step_parts *parts;   /* owned; see step_parts.c */
     struct step_move *move;     /* owned; of a part, see step_move.h */
     struct step_config *config; /* owned; see step_config.c */
@@ -190,6 +196,9 @@ void step_setup_undo(struct operation *operation); /* ends a cancelled create */
 /* Makes one node of the plan meet another. */
 void step_setup_introduce(
     struct operation *operation, int node, int other, step_on_reply *on_reply);
+/* Copies the function libraries that the step's node lacks from its peer, and then calls next. Ends
+ * the operation instead if that fails, and the peer is about to lose them. */
+void step_libraries_copy(struct operation *operation, void (*next)(struct operation *operation));
 void step_command(struct operation *operation);
 void step_tls(struct operation *operation);
 void step_login(struct operation *operation);

@@ -268,6 +268,18 @@ static bool step_move_follows_arrival(
     return false;
 }
 
+/* If Redis 7.0 gets a slot back while the bus messages about its departure are still in flight, it
+ * believes them, and deletes the keys. And two nodes that have received slots at the same time may
+ * have the same epoch, so that one is about to take a new one. TCP may hold bus messages back for
+ * up to 200 ms. */
+static void step_move_wait_for_gossip(struct operation *operation)
+{
+    if (step_move_follows_arrival(operation, step_current(operation)))
+        step_later(operation, GOSSIP_MS, step_move_look_for_others);
+    else
+        step_move_look_for_others(operation);
+}
+
 void step_move(struct operation *operation)
 {
     static const struct bytes select[] = { { "SELECT", 6 }, { "1", 1 } };
@@ -283,12 +295,5 @@ void step_move(struct operation *operation)
             evtimer_new(client_base(operation->client), step_move_on_timer, &move->slots[i]);
     step_ask_on(operation, move->source, STEP_NAMED_CONNECTION, STEP_TRIES, 0,
         step_move_on_selected, NULL, select, 2);
-    /* If Redis 7.0 gets a slot back while the bus messages about its departure are still in flight,
-     * it believes them, and deletes the keys. And two nodes that have received slots at the same
-     * time may have the same epoch, so that one is about to take a new one. TCP may hold bus
-     * messages back for up to 200 ms. */
-    if (step_move_follows_arrival(operation, step))
-        step_later(operation, GOSSIP_MS, step_move_look_for_others);
-    else
-        step_move_look_for_others(operation);
+    step_libraries_copy(operation, step_move_wait_for_gossip);
 }

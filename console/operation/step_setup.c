@@ -111,9 +111,20 @@ void step_setup_introduce(struct operation *operation, int node, int other, step
         peer->bus_port != 0 ? bus_port : NULL, NULL);
 }
 
+static void step_setup_send_meet(struct operation *operation)
+{
+    const struct plan_step *step = step_current(operation);
+    step_setup_introduce(operation, step->node, step->peer, step_setup_on_done);
+}
+
+/* A replica gets the function libraries with its primary's data. */
 static void step_setup_meet(struct operation *operation, const struct plan_step *step)
 {
-    step_setup_introduce(operation, step->node, step->peer, step_setup_on_done);
+    const struct plan_node *node = &operation->plan.nodes[step->node];
+    if (operation->plan.kind == PLAN_ADD && node->primary && node->slots_after == 0)
+        step_libraries_copy(operation, step_setup_send_meet);
+    else
+        step_setup_send_meet(operation);
 }
 
 static void step_setup_replicate(struct operation *operation, const struct plan_step *step)

@@ -105,3 +105,35 @@ Test(console_membership, a_primary_without_slots_leaves_only_without_keys)
     cr_expect_str_empty(cluster_nodes_line(owner, idle));
     cr_expect(cluster_sees(owner, cluster->nodes[2], "master"));
 }
+
+static void load_library(struct node *node, const char *name, int result)
+{
+    node_expect(node, name, "FUNCTION LOAD REPLACE %s",
+        scratch_printf("#!lua name=%s\nredis.register_function('%s', function() return %d end)",
+            name, name, result));
+}
+
+static void function_libraries_are_not_left_behind(void)
+{
+    struct cluster *cluster = start_cluster();
+    struct node *old = cluster->nodes[0], *new = cluster_add_node(cluster, NULL);
+    int port = node_port(old);
+    load_library(old, "first", 1);
+    cr_assert_eq(
+        slotctl("-p %d --yes add 127.0.0.1:%d", port, node_port(new)), 0, "%s", slotctl_output);
+    cr_expect(node_info_is(new, "number_of_libraries", "1"));
+
+    load_library(new, "second", 2);
+    cr_expect(slotctl_finds(scratch_printf("-p %d", port), "functions-differ", "note", "has 2"));
+    cr_expect_eq(slotctl("-p %d --yes remove %d", port, node_port(new)), 1, "%s", slotctl_output);
+    cr_expect(slotctl_printed("that no other primary has"), "%s", slotctl_output);
+
+    load_library(old, "second", 3);
+    load_library(old, "third", 4);
+    cr_expect_eq(
+        slotctl("-p %d --yes rebalance --weight %d=0", port, port), 1, "%s", slotctl_output);
+    cr_expect(slotctl_printed(": second (ERR Library"), "%s", slotctl_output);
+    cr_expect(node_info_is(new, "number_of_libraries", "3"));
+}
+
+TEST_BOTH(console_membership, function_libraries_are_not_left_behind)

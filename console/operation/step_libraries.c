@@ -1,0 +1,109 @@
+/* Function libraries belong to no slot, so they don't move with keys. They are copied to a new
+ * primary, and to the target of a move. No library is replaced. The target is asked again after the
+ * loads, because another part of the operation may have loaded the same ones. */
+#include "common/text.h"
+#include "console/client/reply.h"
+#include "console/model/model.h"
+#include "console/operation/step.h"
+
+/* The text that follows this name in a library's entry; empty if there is none. */
+static struct bytes step_libraries_field(const redisReply *library, const char *name)
+{
+    struct bytes text;
+    for (size_t i = 0; i + 1 < library->elements; i += 2)
+        if (reply_text(library->element[i], &text) && bytes_is(text, name) &&
+            reply_text(library->element[i + 1], &text))
+            return text;
+    return BYTES("");
+}
+
+static void step_libraries_list(struct operation *operation, int node, step_on_reply *on_reply)
+{
+    step_ask_words(operation, node, on_reply, NULL, "FUNCTION", "LIST", "WITHCODE", NULL);
+}
+
+/* why: NULL if the target has all libraries. */
+static void step_libraries_end(struct operation *operation, const char *why)
+{
+    const struct plan_step *step = step_current(operation);
+    const char *source = step_node_name(operation, step->peer);
+    /* Without slots, the source may become a replica of the target, and lose its libraries. */
+    bool loses = step->kind == PLAN_MOVE && operation->plan.kind != PLAN_REPAIR &&
+                 operation->plan.nodes[step->peer].slots_after == 0;
+    if (why != NULL && loses) {
+        step_end(operation, OPERATION_FAILED,
+            "%s would give up its last slots, but its function libraries can't be copied to %s: "
+            "%.250s. Load them there, or delete them with FUNCTION DELETE",
+            source, step_node_name(operation, step->node), why);
+        return;
+    }
+    if (why != NULL)
+        step_log(operation, "not all function libraries of %s were copied to %s: %s", source,
+            step_node_name(operation, step->node), why);
+    step_later(operation, 0, operation->libraries.next);
+}
+
+static void step_libraries_on_loaded(
+    struct operation *operation, int node, redisReply *reply, const char *error, void *context)
+{
+    if (error != NULL)
+        text_print(operation->disagreement, sizeof operation->disagreement, "%s", error);
+}
+
+static void step_libraries_on_target(
+    struct operation *operation, int node, redisReply *reply, const char *error, void *context);
+
+static void step_libraries_on_source(
+    struct operation *operation, int node, redisReply *reply, const char *error, void *context)
+{
+    int target = step_current(operation)->node;
+    bool loads = !operation->libraries.has_loaded;
+    char lack[320] = "";
+    for (size_t i = 0; error == NULL && i < reply->elements; i++) {
+        struct bytes code = step_libraries_field(reply->element[i], "library_code");
+        struct bytes argv[] = { BYTES("FUNCTION"), BYTES("LOAD"), code };
+        if (json_object_getn(operation->libraries.codes, code.data, code.len) != NULL)
+            continue;
+        struct bytes name = step_libraries_field(reply->element[i], "library_name");
+        text_print(lack, sizeof lack, "%.*s (%s)", BYTES_SHOWN(name, 60), operation->disagreement);
+        if (loads)
+            step_ask(operation, target, STEP_TRIES, operation->options.request_ms,
+                step_libraries_on_loaded, NULL, argv, 3);
+    }
+    operation->libraries.has_loaded = true;
+    if (lack[0] != '\0' && loads)
+        step_libraries_list(operation, target, step_libraries_on_target);
+    else
+        step_libraries_end(operation, lack[0] != '\0' ? lack : error);
+}
+
+static void step_libraries_on_target(
+    struct operation *operation, int node, redisReply *reply, const char *error, void *context)
+{
+    if (error != NULL) {
+        step_libraries_end(operation, error);
+        return;
+    }
+    json_decref(operation->libraries.codes);
+    operation->libraries.codes = json_object();
+    for (size_t i = 0; i < reply->elements; i++) {
+        struct bytes code = step_libraries_field(reply->element[i], "library_code");
+        json_object_setn_new_nocheck(operation->libraries.codes, code.data, code.len, json_null());
+    }
+    step_libraries_list(operation, step_current(operation)->peer, step_libraries_on_source);
+}
+
+void step_libraries_copy(struct operation *operation, void (*next)(struct operation *operation))
+{
+    const struct model *model = operation->options.model;
+    const struct plan_step *step = step_current(operation);
+    int source = model_find_id(model, &operation->plan.nodes[step->peer].id);
+    if (source == MODEL_NOBODY || model->nodes[source]->figures.libraries <= 0) {
+        next(operation);
+        return;
+    }
+    operation->libraries.next = next;
+    operation->libraries.has_loaded = false;
+    text_print(operation->disagreement, sizeof operation->disagreement, "it has just changed");
+    step_libraries_list(operation, step->node, step_libraries_on_target);
+}
