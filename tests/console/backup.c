@@ -149,6 +149,19 @@ Test(console_backup, a_primary_that_has_lost_its_data_is_no_source)
 }
 
 /* It is connected, has all keys, and is only a few bytes behind. */
+Test(console_backup, a_forgotten_primary_is_saved_too)
+{
+    struct cluster *cluster = cluster_start(3, 0, at_once);
+    int port = cluster_first_port(cluster);
+    cluster_fill(cluster, "key:", 30);
+    slotctl("-p %d status", port); /* it remembers the members */
+    for (int i = 0; i < 2; i++)
+        node_expect(cluster->nodes[i], "*", "CLUSTER FORGET %s", node_id(cluster->nodes[2]));
+    json_t *backup = slotctl_json(0, "-p %d backup %s", port, folder("all"));
+    cr_expect_eq(number(backup, "keys"), 30);
+    json_decref(backup);
+}
+
 Test(console_backup, a_stalled_replica_is_no_source)
 {
     struct cluster *cluster = cluster_start(3, 1, "%s", at_once);
