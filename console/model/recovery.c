@@ -188,6 +188,14 @@ int recovery_find_last_copy(const struct model *model, int primary)
     return model_find_replica(model, primary, recovery_is_last_copy);
 }
 
+/* A primary that was started a moment before the connection ended looks like one that was restarted
+ * a moment before the replica noticed. */
+bool recovery_is_restart_certain(const struct model_node *primary, const struct model_node *replica)
+{
+    return primary->figures.uptime <= replica->figures.link_down_for ||
+           recovery_has_gone_back(&primary->figures, &replica->figures);
+}
+
 struct finding_text recovery_describe_last_copy(const struct model *model, int replica)
 {
     int primary = model_find_id(model, &model->nodes[replica]->primary);
@@ -195,10 +203,12 @@ struct finding_text recovery_describe_last_copy(const struct model *model, int r
     struct format own, its;
     int64_t keys = model->nodes[replica]->figures.keys,
             others = model->nodes[primary]->figures.keys;
+    const char *loss = recovery_is_restart_certain(model->nodes[primary], model->nodes[replica])
+                           ? "has lost writes in a restart, although it now has"
+                           : "may have lost writes in a restart, although it now has";
     text_print(text.text, sizeof text.text, "replica %s has %s, but its primary %s %s %s",
         finding_node_name(model, replica).text, format_keys(&own, keys),
-        finding_node_name(model, primary).text,
-        others < keys ? "has only" : "has lost writes in a restart, although it now has",
+        finding_node_name(model, primary).text, others < keys ? "has only" : loss,
         format_count(&its, others));
     return text;
 }

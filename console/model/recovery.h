@@ -85,6 +85,10 @@ bool recovery_started_empty(const struct model_node *node);
 /* Whether the primary has been restarted without any data since the replica lost its connection.
  * All keys that it has are then newer than those of the replica. */
 bool recovery_came_back_empty(const struct model_node *primary, const struct model_node *replica);
+/* For such a replica: false if its primary may also have been started just before they last
+ * synchronized, and has been running since. */
+bool recovery_is_restart_certain(
+    const struct model_node *primary, const struct model_node *replica);
 /* A replica of this primary that is the last copy; MODEL_NOBODY: it has none. */
 int recovery_find_last_copy(const struct model *model, int primary);
 /* What such a replica has, and what its primary has, in a sentence. */

@@ -289,7 +289,7 @@ Test(console_recovery, the_last_copy_is_added_to_a_primary_with_new_keys, LONG_T
     wait_until(20000, strstr(node_text(primary, "CLUSTER INFO"), "cluster_state:ok") != NULL);
     cluster_fill(cluster, "new", KEYS);
     slotctl("-p %d --yes fix", port);
-    expect_found(port, "last-copy", "problem", "has lost writes in a restart");
+    expect_found(port, "last-copy", "problem", "lost writes in a restart");
     cr_assert(slotctl_printed("restore FILE --missing. Then restart"), "%s", slotctl_output);
     node_expect(replica, "OK", "SAVE");
     cr_expect_eq(slotctl("-p %d --yes restore %s --missing", port, node_path(replica, "dump.rdb")),

@@ -432,6 +432,8 @@ Test(console_recovery, expiry_times_and_new_keys_dont_hide_that_a_primary_came_b
     expect_guard(login, "has only 4,000");
     say(7001, scratch_printf(back, 15, 2 * ALL));
     expect_guard(login, "7001 has lost writes in a restart, although it now has 10,922");
+    say(7001, scratch_printf(back, 22, 2 * ALL));
+    expect_guard(login, "7001 may have lost writes in a restart");
     say(7001, scratch_printf(back, 900, 2 * ALL));
     expect_guard(login, NULL); /* it hasn't been restarted since they were connected */
     say(7001, scratch_printf(back, 15, FILE_KEYS));
