@@ -267,8 +267,8 @@ static bool plan_rejoin_refuse_guess(const struct rejoin *rejoin, int replica)
     return error_set(rejoin->error,
         "%s has %s, which may be newer than the %s of the outdated replica %s, but no offset shows "
         "that. To keep the keys of %s, run SAVE on the replica, copy its RDB file, and repeat this "
-        "command with --accept-loss. To keep those of the replica, run slotctl failover %s --force "
-        "first",
+        "command with --accept-loss; slotctl restore FILE --missing then adds the keys that only "
+        "the replica had. To keep those of the replica, run slotctl failover %s --force first",
         name.text, format_keys(&keys, model->nodes[rejoin->node]->figures.keys),
         format_count(&others, model->nodes[replica]->figures.keys), other.text, name.text,
         other.text);
