@@ -7,12 +7,10 @@
 #include "console/cli/import.h"
 
 #include "common/memory.h"
-#include "common/number.h"
 #include "common/rdb_skip.h"
 #include "common/words.h"
 #include "console/cli/cli_functions.h"
 #include "console/cli/cli_plan.h"
-#include "console/cli/cli_route.h"
 #include "console/client/client.h"
 #include "console/client/node.h"
 #include "console/client/reply.h"
@@ -29,122 +27,9 @@ enum {
     GROUP_BYTES = 16 * 1024 * 1024, /* a larger group makes the next one smaller */
     ATTEMPTS = 5,
     PAUSE_MS = 1000, /* between attempts */
-    LOOK_KEYS = 100,
 };
 
 /* --- one group of keys --- */
-
-static bool import_has_answers(void *context)
-{
-    return ((struct import *)context)->waiting == 0;
-}
-
-/* Returns whether there is a reply. An error is kept, unless it says that another node has the
- * key. */
-static bool import_take_answer(struct import_key *key, const struct client_answer *answer)
-{
-    struct import *import = key->import;
-    struct reply_redirect redirect;
-    import->waiting--;
-    if (answer->error == NULL)
-        return true;
-    if (answer->reply != NULL && reply_redirect_parse(answer->reply, &redirect)) {
-        key->elsewhere = true;
-        import->moving |= redirect.ask;
-    } else {
-        import_keep_failure(import, answer->error);
-    }
-    return false;
-}
-
-/* The answer to PEXPIRETIME; or to PTTL, which may be 0 for a key that is about to expire. */
-static int64_t import_read_expiry(const struct import *import, const redisReply *reply)
-{
-    return reply->integer < 0 ? 0 : reply->integer + (import->old ? import->clock : 0);
-}
-
-static void import_on_expiry(void *context, struct client_answer *answer)
-{
-    struct import_key *key = context;
-    if (import_take_answer(key, answer))
-        key->expiry = import_read_expiry(key->import, answer->reply);
-}
-
-static void import_on_value(void *context, struct client_answer *answer)
-{
-    struct import_key *key = context;
-    if (import_take_answer(key, answer) && answer->reply->type == REDIS_REPLY_STRING)
-        key->value = client_answer_take(answer);
-}
-
-/* Asks the node that has the key now. Returns as import_check_reply. */
-static redisReply *import_ask_owner(struct import *import, struct bytes command, struct bytes name)
-{
-    struct bytes argv[] = { command, name };
-    struct address address = *client_node_address(import->source);
-    struct error error;
-    redisReply *reply = cli_route_database(
-        &import->reader, (unsigned)import->from.number, argv, 2, 0, &address, &error);
-    return import_check_reply(import, reply, &error);
-}
-
-static struct bytes import_expiry_command(const struct import *import)
-{
-    return import->old ? BYTES("PTTL") : BYTES("PEXPIRETIME");
-}
-
-static void import_read_elsewhere(struct import *import, struct import_key *key)
-{
-    redisReply *ttl = import_ask_owner(import, import_expiry_command(import), key->name);
-    redisReply *value = ttl != NULL ? import_ask_owner(import, BYTES("DUMP"), key->name) : NULL;
-    key->expiry = ttl != NULL ? import_read_expiry(import, ttl) : 0;
-    if (key->value != NULL)
-        freeReplyObject(key->value);
-    key->value = value != NULL && value->type == REDIS_REPLY_STRING ? value : NULL;
-    if (ttl != NULL)
-        freeReplyObject(ttl);
-    if (value != NULL && key->value == NULL)
-        freeReplyObject(value);
-}
-
-/* Reads the clock of an old source. */
-static void import_read_clock(struct import *import)
-{
-    struct bytes argv[] = { BYTES("TIME") }, text;
-    int64_t seconds, us;
-    redisReply *reply = import_ask(import, argv, 1);
-    if (reply != NULL && reply->elements == 2 && reply_text(reply->element[0], &text) &&
-        number_parse(text, &seconds) && reply_text(reply->element[1], &text) &&
-        number_parse(text, &us))
-        import->clock = seconds * 1000 + us / 1000;
-    if (reply != NULL)
-        freeReplyObject(reply);
-}
-
-/* The expiry is read first: a key that expires in between is gone, and no key outlives its
- * expiry. */
-static void import_read_values(struct import *import, size_t count)
-{
-    if (import->old)
-        import_read_clock(import);
-    import->waiting = 2 * count;
-    for (size_t i = 0; i < count; i++) {
-        struct import_key *key = &import->keys[i];
-        struct bytes ttl[] = { import_expiry_command(import), key->name };
-        struct bytes dump[] = { BYTES("DUMP"), key->name };
-        client_node_send(import->source, ttl, 2, 0, import_on_expiry, key);
-        client_node_send(import->source, dump, 2, 0, import_on_value, key);
-    }
-    client_run_until(import->client, import_has_answers, import, -1);
-    for (size_t i = 0; i < count && import->failure[0] == '\0' && !import->outdated; i++) {
-        if (import->keys[i].elsewhere) {
-            import_read_elsewhere(import, &import->keys[i]);
-            if (!import->changed && ++import->elsewhere % LOOK_KEYS == 0 &&
-                import->failure[0] == '\0')
-                import_look_at_owners(import); /* after a failover it is quicker to start over */
-        }
-    }
-}
 
 static void import_write_value(struct import *import, const struct import_key *key)
 {

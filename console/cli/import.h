@@ -1,5 +1,5 @@
 /* What the parts of `slotctl import` share: import_source.c finds and checks the nodes of the
- * source, import.c copies the keys that they have, and import_follow.c copies those that change
+ * source, import_read.c reads their keys, import.c copies them, and import_follow.c copies those that change
  * afterwards. Failures are kept in import->failure. */
 #ifndef CONSOLE_CLI_IMPORT_H
 #define CONSOLE_CLI_IMPORT_H
@@ -21,7 +21,10 @@ struct import_key {
     struct bytes name; /* belongs to the caller of import_copy_group */
     redisReply *value; /* owned: the answer to DUMP; NULL: the key is gone */
     int64_t expiry;    /* milliseconds since 1970; 0: none */
+    bool read;         /* value and expiry are known, and of the same moment */
+    int64_t first_ttl; /* without a transaction: the reply that preceded the value */
     bool elsewhere;    /* another node has it */
+    bool redirected;   /* in the last attempt to read it */
     bool gone;         /* set by import_copy_group: the source doesn't have it */
 };
 
@@ -50,6 +53,7 @@ struct import {
     size_t group;         /* how many keys the next group may have */
     size_t waiting;       /* for answers */
     bool old;             /* the source is older than Redis 7.0, and has no PEXPIRETIME */
+    bool no_transactions; /* the source has refused one */
     int64_t clock;        /* of such a source, before it was asked for a group; ms since 1970 */
     struct buffer *codes; /* owned: of its function libraries */
     size_t code_count;
@@ -88,6 +92,12 @@ void import_check_sources(struct import *import);
 void import_open_source(struct import *import, const struct address *address, unsigned database);
 /* Replaces import->codes by the function libraries that the source has now. */
 void import_read_functions(struct import *import);
+
+/* --- import_read.c --- */
+
+/* Reads the values and expiries of the first `count` of import->keys from import->source, or from
+ * the node that has them now. Some stay unread after a failure, or if import->outdated is set. */
+void import_read_values(struct import *import, size_t count);
 
 /* --- import.c --- */
 

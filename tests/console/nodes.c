@@ -582,6 +582,29 @@ Test(console_nodes, import_makes_no_key_permanent)
     wait_until(20000, node_integer(node, "DBSIZE") == 1);
 }
 
+/* No client can get between the commands of a transaction, so the test counts those. A source
+ * refuses them if its memory is full, or to a user without permission. */
+Test(console_nodes, import_reads_value_and_expiry_together)
+{
+    struct node *old = node_start_program("redis-server", ""), *node = node_start_owner("");
+    const char *obstacles[] = { "PING", "CONFIG SET maxmemory 1", "ACL SETUSER default -multi" };
+    node_expect(old, "OK", "SET soon x EX 1000");
+    node_expect(old, "OK", "SET permanent x");
+    for (int i = 0; i < 3; i++) {
+        node_expect(old, "OK", "CONFIG SET maxmemory 0");
+        node_expect(old, "OK", "CONFIG RESETSTAT");
+        node_text(old, obstacles[i]);
+        node_expect(node, "OK", "FLUSHALL");
+        cr_assert_eq(slotctl("-p %d --yes import %s", node_port(node), node_address(old)), 0, "%s",
+            slotctl_output);
+        if (i == 0)
+            cr_expect_not_null(
+                strstr(node_text(old, "INFO commandstats"), "cmdstat_exec:calls=2,"));
+        cr_expect_eq(node_integer(node, "PEXPIRETIME soon"), node_integer(old, "PEXPIRETIME soon"));
+        node_expect(node, "-1", "PTTL permanent");
+    }
+}
+
 /* The source is only reachable at a mapped address, too. */
 Test(console_nodes, import_warns_of_a_replica_without_its_primary)
 {
