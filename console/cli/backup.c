@@ -6,6 +6,7 @@
 #include "common/memory.h"
 #include "console/cli/backup_folder.h"
 #include "console/cli/cli_interrupt.h"
+#include "console/cli/cli_migrations.h"
 #include "console/cli/cli_progress.h"
 #include "console/cli/cli_rdb.h"
 #include "console/client/client.h"
@@ -38,7 +39,8 @@ struct backup_shard {
     bool from_replica;
     uint64_t epoch; /* of the primary */
     struct slot_set slots;
-    int64_t expected; /* keys, as the primary says */
+    int64_t expected;   /* keys, as the primary says */
+    int64_t migrations; /* of the primary before the copy, see cli_migrations_count */
 
     struct full_sync *sync;
     int fd;
@@ -274,10 +276,18 @@ static bool backup_is_copied(void *context)
     return backup->waiting == 0 || backup->error.text[0] != '\0';
 }
 
+static int64_t backup_count_migrations(const struct backup_shard *shard)
+{
+    struct cli *cli = shard->backup->cli;
+    return cli_migrations_count(cli_connection(cli, &shard->primary_address), cli_request_ms(cli));
+}
+
 static bool backup_copy(struct backup *backup)
 {
     struct cli *cli = backup->cli;
     int64_t silence = cli_request_ms(cli) > 0 ? cli_request_ms(cli) : SILENCE_MS;
+    for (size_t i = 0; i < backup->count; i++)
+        backup->shards[i].migrations = backup_count_migrations(&backup->shards[i]);
     backup->waiting = backup->count;
     for (size_t i = 0; i < backup->count; i++) {
         struct backup_shard *shard = &backup->shards[i];
@@ -344,12 +354,14 @@ static bool backup_read_back(struct backup_shard *shard)
 
 /* --- slots that have moved --- */
 
-/* A slot that was moved away and back leaves a higher epoch. */
+/* A slot that was moved away and back leaves a higher epoch. A move that was rolled back shows only
+ * in the statistics. */
 static bool backup_shard_is_as_before(const struct backup_shard *shard, const struct model *model)
 {
     int index = model_find_id(model, &shard->primary);
     return index != MODEL_NOBODY && model->nodes[index]->config_epoch == shard->epoch &&
-           memcmp(&model->nodes[index]->slots, &shard->slots, sizeof shard->slots) == 0;
+           memcmp(&model->nodes[index]->slots, &shard->slots, sizeof shard->slots) == 0 &&
+           backup_count_migrations(shard) == shard->migrations;
 }
 
 static bool backup_slots_are_as_before(struct backup *backup)

@@ -137,6 +137,7 @@ static bool import_never(void *context)
 /* Whether some keys may have been missed, because slots have moved within the source. */
 static bool import_has_moved(struct import *import)
 {
+    import->moving |= import_look_at_moves(import);
     if (import->moving) /* gives the move time to finish */
         client_run_until(import->client, import_never, NULL, PAUSE_MS);
     import_look_at_owners(import);
@@ -145,6 +146,7 @@ static bool import_has_moved(struct import *import)
     if (moved) {
         import_find_primaries(import);
         import_check_sources(import);
+        import_look_at_moves(import);
     }
     return moved;
 }

@@ -35,12 +35,13 @@ struct import {
     size_t owner_count;                     /* the first sources, which have slots */
     struct node_id ids[IMPORT_SOURCES_MAX]; /* of all sources, if the source is a cluster */
     size_t source_count;
-    struct buffer owners;  /* owned; text: which of them has which slots */
-    struct slot_set owned; /* the slots that any of them has */
-    struct cli reader;     /* its client is that of the source, for redirects */
-    bool moving;           /* keys have moved from the node that named them */
-    unsigned elsewhere;    /* how many keys another node had */
-    bool outdated;         /* the owners have changed since the start: copy everything again */
+    struct buffer owners;    /* owned; text: which of them has which slots */
+    struct slot_set owned;   /* the slots that any of them has */
+    struct buffer primaries; /* owned; text: what they last said, see import_look_at_moves */
+    struct cli reader;       /* its client is that of the source, for redirects */
+    bool moving;             /* keys have moved from the node that named them */
+    unsigned elsewhere;      /* how many keys another node had */
+    bool outdated;           /* the owners have changed since the start: copy everything again */
     struct cli_databases databases;
     struct cli_database from;   /* that is being read */
     struct client_node *source; /* that is being read; belongs to `reader` */
@@ -92,6 +93,11 @@ void import_check_sources(struct import *import);
 void import_open_source(struct import *import, const struct address *address, unsigned database);
 /* Replaces import->codes by the function libraries that the source has now. */
 void import_read_functions(struct import *import);
+
+/* --- import_moves.c --- */
+
+/* Returns whether keys may have moved between the nodes of the source since the last call. */
+bool import_look_at_moves(struct import *import);
 
 /* --- import_read.c --- */
 

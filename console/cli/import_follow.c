@@ -284,8 +284,9 @@ static void follow_repeat_slots(struct import_follow *follow, struct cli_keys *k
             import_keep_failure(import, "a replica has taken over in this cluster, and may still "
                                         "have keys that were deleted");
     import_check_sources(import);
+    import_look_at_moves(import);
     import_copy_sources(import, keys);
-    if (import->outdated)
+    if (import->outdated || import_look_at_moves(import))
         import_keep_failure(import, "slots of the source are moving: some keys may be missing");
 }
 

@@ -377,6 +377,8 @@ int import_connect(struct import *import)
     import_check_version(import);
     import_read_functions(import);
     import_check_sources(import);
+    if (import->failure[0] == '\0')
+        import_look_at_moves(import);
     return import->failure[0] == '\0' && import_count_keys(import)
                ? CLI_DONE
                : cli_fail(import->cli, CLI_NO_CONNECTION, "the source: %s", import->failure);
@@ -387,5 +389,6 @@ void import_disconnect(struct import *import)
     connections_close(&import->reader.connections);
     client_free(import->client);
     buffer_free(&import->owners);
+    buffer_free(&import->primaries);
     import_free_functions(import);
 }

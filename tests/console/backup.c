@@ -381,6 +381,32 @@ Test(console_backup, begins_anew_when_slots_move)
     node_expect(one, "1000", "DBSIZE");
 }
 
+/* A key is on another node for a while, but no owner and no epoch changes. */
+Test(console_backup, begins_anew_after_a_move_that_was_rolled_back)
+{
+    struct cluster *cluster = cluster_start(2, 0, "repl-diskless-sync-delay 600\n");
+    struct node *owner = cluster->nodes[0], *other = cluster->nodes[1];
+    const char *key = cluster_find_key(cluster, owner);
+    int slot = (int)node_integer(owner, "CLUSTER KEYSLOT %s", key), status;
+    node_expect(owner, "OK", "SET %s x", key);
+    pid_t pid = slotctl_start(
+        folder("backup.out"), scratch_printf("-p %d backup %s", node_port(owner), folder("b")));
+    for (int i = 0; i < 2; i++)
+        wait_until(20000, node_info_number(cluster->nodes[i], "sync_full") > 0);
+    node_expect(other, "OK", "CLUSTER SETSLOT %d IMPORTING %s", slot, node_id(owner));
+    node_expect(owner, "OK", "CLUSTER SETSLOT %d MIGRATING %s", slot, node_id(other));
+    node_expect(owner, "OK", "MIGRATE 127.0.0.1 %d %s 0 30000", node_port(other), key);
+    node_expect(owner, "OK", "CLUSTER SETSLOT %d STABLE", slot);
+    node_expect(other, "OK", "MIGRATE 127.0.0.1 %d %s 0 30000", node_port(owner), key);
+    node_expect(other, "OK", "CLUSTER SETSLOT %d STABLE", slot);
+    for (int i = 0; i < 2; i++)
+        node_expect(cluster->nodes[i], "OK", "CONFIG SET repl-diskless-sync-delay 0");
+    waitpid(pid, &status, 0);
+    const char *output = file_read(folder("backup.out"), NULL);
+    cr_expect(WIFEXITED(status) && WEXITSTATUS(status) == 0, "%s", output);
+    cr_expect_not_null(strstr(output, "retrying"), "%s", output);
+}
+
 /* --- files --- */
 
 Test(console_backup, full_disk_leaves_nothing_behind)

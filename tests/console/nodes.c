@@ -642,6 +642,32 @@ Test(console_nodes, import_reads_primaries_without_slots)
     node_expect(cluster_owner_of_key(to, "a"), "stayed", "GET {a}2");
 }
 
+/* The primaries are scanned in the order of their IDs. While the keys of the first wait to be
+ * written, a key of the second moves to the first. */
+Test(console_nodes, import_notices_a_move_that_begins_meanwhile)
+{
+    struct cluster *from = cluster_start(2, 0, "%s", "");
+    bool in_order = strcmp(node_id(from->nodes[0]), node_id(from->nodes[1])) < 0;
+    struct node *first = from->nodes[!in_order], *second = from->nodes[in_order];
+    struct node *to = node_start_owner("");
+    const char *key = cluster_find_key(from, second);
+    const char *output = scratch_printf("%s/import.out", scratch_folder());
+    int slot = (int)node_integer(second, "CLUSTER KEYSLOT %s", key), status;
+    node_expect(first, "OK", "SET %s x", cluster_find_key(from, first));
+    node_expect(second, "OK", "SET %s moved", key);
+    node_expect(to, "OK", "CLIENT PAUSE 600000 WRITE");
+    pid_t pid = slotctl_start(
+        output, scratch_printf("-p %d --yes import %s", node_port(to), node_address(first)));
+    wait_until(30000, node_info_number(to, "blocked_clients") > 0);
+    node_expect(first, "OK", "CLUSTER SETSLOT %d IMPORTING %s", slot, node_id(second));
+    node_expect(second, "OK", "CLUSTER SETSLOT %d MIGRATING %s", slot, node_id(first));
+    node_expect(second, "OK", "MIGRATE 127.0.0.1 %d %s 0 30000", node_port(first), key);
+    node_expect(to, "OK", "CLIENT UNPAUSE");
+    waitpid(pid, &status, 0);
+    cr_expect(WIFEXITED(status) && WEXITSTATUS(status) == 0, "%s", file_read(output, NULL));
+    node_expect(to, "moved", "GET %s", key);
+}
+
 /* The keys of the second primary would be missing. */
 Test(console_nodes, import_refuses_a_primary_whose_address_leads_to_another_server)
 {

@@ -1,0 +1,59 @@
+/* Notices that keys have moved within the source while it was scanned. A key that moves from a node
+ * that hasn't been scanned yet to one that has is named by neither, and causes no redirect.
+ *
+ * So each primary is asked about itself before and after a scan. Its slots show a finished move of
+ * which the others haven't heard yet, its epoch shows a slot that has left and returned, and its
+ * statistics show keys that have moved in a slot that is still open or was rolled back. */
+#include "console/cli/import.h"
+
+#include "console/cli/cli_migrations.h"
+#include "console/client/reply.h"
+#include "console/model/view.h"
+
+static bool import_is_source(const struct import *import, const struct node_id *id)
+{
+    for (size_t i = 0; i < import->source_count; i++)
+        if (node_id_equal(&import->ids[i], id))
+            return true;
+    return false;
+}
+
+/* Appends what a move would change. Returns false if keys may be moving unnoticed. With --follow,
+ * the replication streams name the keys that MIGRATE moves. */
+static bool import_describe_primary(struct import *import, size_t index, struct buffer *out)
+{
+    struct client_node *node = cli_connection(&import->reader, &import->sources[index]);
+    struct bytes argv[] = { BYTES("CLUSTER"), BYTES("NODES") }, text;
+    struct model_view view;
+    struct error error;
+    int64_t migrations = import->follow ? 0 : cli_migrations_count(node, 0);
+    redisReply *reply = client_node_ask(node, argv, 2, 0, &error);
+    bool read =
+        !reply_is_error(reply) && reply_text(reply, &text) && model_view_parse(text, &view, &error);
+    freeReplyObject(reply);
+    if (!read)
+        return false;
+    const struct model_view_node *own = model_view_own(&view);
+    buffer_printf(out, "\n%s %llu %lld", own->id.text, (unsigned long long)own->config_epoch,
+        (long long)migrations);
+    for (size_t i = 0; i < own->range_count; i++)
+        buffer_printf(out, " %u-%u", own->ranges[i].first, own->ranges[i].last);
+    bool noticed = true;
+    for (size_t i = 0; i < view.move_count && !import->follow; i++)
+        noticed &= migrations >= 0 &&
+                   (view.moves[i].importing || import_is_source(import, &view.moves[i].peer));
+    model_view_free(&view);
+    return noticed;
+}
+
+bool import_look_at_moves(struct import *import)
+{
+    struct buffer now = { 0 };
+    bool noticed = true;
+    for (size_t i = 0; i < import->source_count && import->owners.len > 0; i++)
+        noticed &= import_describe_primary(import, i, &now);
+    bool same = bytes_equal(buffer_bytes(&now), buffer_bytes(&import->primaries));
+    buffer_free(&import->primaries);
+    import->primaries = now;
+    return !same || !noticed;
+}
