@@ -1,5 +1,6 @@
 #include "console/cli/cli_rdb.h"
 
+#include "common/number.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <openssl/evp.h>
@@ -65,6 +66,8 @@ bool cli_rdb_next(struct cli_rdb *file, struct rdb_record *record, struct error 
             return cli_rdb_fail(file, error);
         if (record->kind == RDB_RECORD_DATABASE)
             file->database = record->database;
+        if (record->kind == RDB_RECORD_AUX && bytes_is(record->name, "ctime"))
+            number_parse(record->value, &file->saved_at);
     } while (record->kind < RDB_RECORD_FUNCTION);
     return true;
 }

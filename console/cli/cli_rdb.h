@@ -14,6 +14,7 @@ struct cli_rdb {
     struct rdb_reader reader;     /* for rdb_skip_value and rdb_skip_to_payload */
     struct evp_md_ctx_st *digest; /* owned; of what has been read; NULL: not wanted */
     uint64_t database;            /* of the next keys */
+    int64_t saved_at;             /* seconds since 1970; 0: not known, or not read yet */
     char name[NAME_MAX + 1];      /* path without its folders, for messages */
 };
 

@@ -96,6 +96,8 @@ static int restore_look_for_obstacles(struct restore *restore)
             "read",
             BYTES_SHOWN(buffer_bytes(&restore->damage), 700));
     }
+    if (restore->duplicates > 0)
+        return restore_fail_duplicates(restore);
     int code = cli_databases_check(&restore->databases, cli);
     if (code == CLI_DONE && existing->count > 0 && !restore->replace && !restore->missing) {
         return cli_fail(cli, CLI_PROBLEM,
@@ -336,6 +338,7 @@ const struct cli_command restore_command = {
         "DIR is a directory written by slotctl backup or redis-cli --cluster backup, or any "
         "directory with RDB files (*.rdb); FILE is a single RDB file. The cluster may differ from "
         "the original in size and server software. All files are read before anything is written. "
+        "Files that have keys in common, like those of a primary and its replica, are refused. "
         "Functions are restored too, unless --match is given.\n"
         "If any keys of the backup already exist in the cluster, nothing is written unless "
         "--replace or --missing is given. To continue after an interruption, run the same command "

@@ -25,8 +25,11 @@ struct restore {
     int64_t expired, strays;
     struct cli_databases databases; /* with the keys that would be restored */
     struct cli_key_list too_large;
-    struct cli_keys there;    /* keys that the cluster already has */
-    struct buffer *functions; /* owned: the code of each library */
+    size_t slot_files[SLOT_COUNT]; /* 1 + the index of the last file with keys in it; 0: none */
+    struct slot_set shared;        /* slots in which several files have keys */
+    int64_t duplicates;            /* keys that are in several files */
+    struct cli_keys there;         /* keys that the cluster already has */
+    struct buffer *functions;      /* owned: the code of each library */
     size_t function_count;
     char modules[200];    /* that have data outside of keys, which can't be restored */
     struct buffer damage; /* a line for each damaged file */
@@ -47,8 +50,18 @@ bool restore_check(struct restore *restore);
 /* Whether the key is to be restored. *counter: what it counts as; NULL: it doesn't match. */
 bool restore_wants(struct restore *restore, const struct restore_file *file,
     const struct cli_rdb *input, const struct rdb_key *key, int64_t **counter);
+/* Whether the key is to be restored, or would be if it hadn't expired. */
+bool restore_selects(struct restore *restore, const struct restore_file *file,
+    const struct cli_rdb *input, const struct rdb_key *key);
 /* The database to which the next keys of the file go. */
 unsigned restore_database(struct restore *restore, const struct cli_rdb *input);
+
+/* --- restore_duplicates.c --- */
+
+/* Counts restore->duplicates in the shared slots. Sets there.failure if it is interrupted. */
+void restore_find_duplicates(struct restore *restore);
+/* Fails the command, and names the files that have keys in common. */
+int restore_fail_duplicates(const struct restore *restore);
 
 /* --- restore_interrupted.c --- */
 

@@ -37,6 +37,15 @@ bool restore_wants(struct restore *restore, const struct restore_file *file,
     return *counter == &database->keys && database->copied;
 }
 
+bool restore_selects(struct restore *restore, const struct restore_file *file,
+    const struct cli_rdb *input, const struct rdb_key *key)
+{
+    int64_t *counter;
+    return restore_wants(restore, file, input, key, &counter) ||
+           (counter == &restore->expired &&
+               cli_databases_find(&restore->databases, restore->cli, input->database)->copied);
+}
+
 unsigned restore_database(struct restore *restore, const struct cli_rdb *input)
 {
     return cli_databases_find(&restore->databases, restore->cli, input->database)->target;
@@ -65,6 +74,15 @@ static void restore_add_module(struct restore *restore, struct bytes name)
             len > 0 ? ", " : "", (int)name.len, name.data);
 }
 
+static void restore_note_slot(
+    struct restore *restore, const struct restore_file *file, unsigned slot)
+{
+    size_t number = (size_t)(file - restore->source.files) + 1;
+    if (restore->slot_files[slot] != 0 && restore->slot_files[slot] != number)
+        slot_set_add(&restore->shared, slot);
+    restore->slot_files[slot] = number;
+}
+
 /* Reads the value, too. */
 static bool restore_check_key(struct restore *restore, const struct restore_file *file,
     struct cli_rdb *input, const struct rdb_key *key, struct error *error)
@@ -78,6 +96,8 @@ static bool restore_check_key(struct restore *restore, const struct restore_file
     uint64_t len = cli_rdb_position(input) - start + 1 + RDB_PAYLOAD_TAIL;
     if (counter != NULL)
         ++*counter;
+    if (wanted || counter == &restore->expired)
+        restore_note_slot(restore, file, slot_of_key(key->name));
     if (!wanted)
         return true;
     if (len > restore->largest)
@@ -142,5 +162,7 @@ bool restore_check(struct restore *restore)
     for (size_t i = 0; i < restore->source.count && restore->there.failure[0] == '\0'; i++)
         restore_check_file(restore, &restore->source.files[i]);
     restore->keys = cli_databases_sum(&restore->databases, true);
-    return cli_keys_finish(&restore->there);
+    if (cli_keys_finish(&restore->there))
+        restore_find_duplicates(restore);
+    return restore->there.failure[0] == '\0';
 }

@@ -12,6 +12,9 @@ struct restore_file {
     bool has_slots; /* the node's slots are known: other keys in the file aren't the cluster's */
     struct slot_set slots;
     char digest[CLI_RDB_DIGEST_MAX]; /* SHA-256; empty: not known */
+    /* Set by restore_find_duplicates. */
+    bool has_duplicates; /* another file has some of its keys, too */
+    int64_t saved_at;    /* seconds since 1970; 0: not known */
 };
 
 struct restore_source {

@@ -486,3 +486,26 @@ Test(console_backup, keys_that_cannot_be_restored_are_counted)
         "%s", slotctl_output);
     node_expect(one, "x", "GET other");
 }
+
+/* The files of two single servers may have slots in common without having a key in common. */
+Test(console_backup, files_with_the_same_keys_are_refused)
+{
+    struct node *source = node_start(""), *one = node_start_owner("");
+    const char *writes[] = { "SET {a}1 old", "SET {a}2 x", "SET {a}1 new" };
+    const char *restore = scratch_printf("-p %d restore %s --yes", node_port(one), folder("f"));
+    folder_make(folder("f"));
+    for (int i = 0; i < 3; i++) {
+        node_expect(source, "OK", "FLUSHALL");
+        node_expect(source, "OK", writes[i]);
+        node_expect(source, "OK", "SAVE");
+        rename(node_path(source, "dump.rdb"), folder(scratch_printf("f/%d.rdb", i)));
+    }
+    cr_expect_eq(slotctl("%s --replace", restore), 1);
+    cr_expect(slotctl_printed("1 key is in more than one") && slotctl_printed("0.rdb, saved at") &&
+                  slotctl_printed("2.rdb, saved at") && !slotctl_printed("1.rdb"),
+        "%s", slotctl_output);
+    node_expect(one, "0", "DBSIZE");
+    remove(folder("f/0.rdb"));
+    cr_expect_eq(slotctl("%s", restore), 0, "%s", slotctl_output);
+    node_expect(one, "new", "GET {a}1");
+}
