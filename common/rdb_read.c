@@ -353,17 +353,22 @@ bool rdb_skip_bytes(struct rdb_reader *reader, uint64_t len, struct error *error
 
 bool rdb_skip_string(struct rdb_reader *reader, struct error *error)
 {
+    enum { RDB_STRING_MEMORY = 64 }; /* bytes, besides the string itself */
     uint64_t start = reader->offset, length, expanded;
     bool special;
     if (!rdb_read_length_or_encoding(reader, &special, &length, error))
         return false;
+    reader->skipped_memory += RDB_STRING_MEMORY + (special ? 0 : length);
     if (!special)
         return rdb_skip_bytes(reader, length, error);
     if (length <= RDB_SPECIAL_INT32)
         return rdb_skip_bytes(reader, (uint64_t)1 << length, error);
-    if (length == RDB_SPECIAL_LZF)
-        return rdb_read_length(reader, &length, error) &&
-               rdb_read_length(reader, &expanded, error) && rdb_skip_bytes(reader, length, error);
+    if (length == RDB_SPECIAL_LZF) {
+        if (!rdb_read_length(reader, &length, error) || !rdb_read_length(reader, &expanded, error))
+            return false;
+        reader->skipped_memory += expanded < UINT32_MAX ? expanded : UINT32_MAX;
+        return rdb_skip_bytes(reader, length, error);
+    }
     error_set(error, "unknown string encoding %llu", (unsigned long long)length);
     return rdb_reader_fail_at(start, error);
 }

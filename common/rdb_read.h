@@ -64,9 +64,10 @@ struct rdb_reader {
     struct buffer *kept;   /* gets the bytes that are consumed; NULL: they are not kept */
     const char *kept_from; /* in the window: the first byte not yet copied to `kept` */
     size_t kept_max;
-    char *ahead;     /* RDB_READ_AHEAD bytes; NULL for memory */
-    uint64_t offset; /* bytes consumed */
-    uint64_t crc;    /* of the bytes before `summed` */
+    char *ahead;             /* RDB_READ_AHEAD bytes; NULL for memory */
+    uint64_t offset;         /* bytes consumed */
+    uint64_t crc;            /* of the bytes before `summed` */
+    uint64_t skipped_memory; /* see rdb_skip_memory */
     int version;
     bool found_empty;     /* see rdb_refuse_empty */
     const char *repaired; /* see rdb_repair */

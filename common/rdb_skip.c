@@ -150,6 +150,30 @@ bool rdb_skip_to_payload(struct rdb_reader *reader, const struct rdb_key *key,
     return true;
 }
 
+uint64_t rdb_skip_memory(const struct rdb_reader *reader)
+{
+    return reader->skipped_memory;
+}
+
+uint64_t rdb_payload_memory(struct bytes payload)
+{
+    struct rdb_reader reader;
+    struct error error;
+    uint16_t version;
+    if (payload.len <= RDB_PAYLOAD_TAIL)
+        return payload.len;
+    memcpy(&version, payload.data + payload.len - RDB_PAYLOAD_TAIL, sizeof version);
+    const struct rdb_shape *shape = rdb_shape_of(le16toh(version), (uint8_t)payload.data[0]);
+    if (shape == NULL)
+        return payload.len;
+    rdb_reader_init(
+        &reader, &(struct rdb_reader_options){ .memory = { payload.data + 1, payload.len - 1 } });
+    rdb_skip_parts(&reader, shape->parts, &error);
+    uint64_t memory = reader.skipped_memory;
+    rdb_reader_free(&reader);
+    return memory > payload.len ? memory : payload.len;
+}
+
 void rdb_lower_payload(struct buffer *payload)
 {
     uint16_t version;

@@ -21,6 +21,11 @@ bool rdb_skip_to_end(struct rdb_reader *reader, struct error *error);
 bool rdb_skip_to_payload(struct rdb_reader *reader, const struct rdb_key *key,
     struct buffer *payload, size_t most, uint64_t *len, struct error *error);
 
+/* Roughly how many bytes of a server's memory the values that were skipped so far need. */
+uint64_t rdb_skip_memory(const struct rdb_reader *reader);
+/* The same for a DUMP payload; at least its length. */
+uint64_t rdb_payload_memory(struct bytes payload);
+
 /* Sets the version of a DUMP payload to the lowest that has its type. A payload that is damaged, or
  * of an unknown type, stays as it is. */
 void rdb_lower_payload(struct buffer *payload);

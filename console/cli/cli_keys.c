@@ -250,10 +250,27 @@ static struct cli_keys_request *cli_keys_new_request(unsigned database, struct b
     return request;
 }
 
+/* Returns whether the key's owner can take it without evicting keys. */
+static bool cli_keys_find_room(struct cli_keys *keys, struct bytes name, struct bytes payload)
+{
+    const struct model *model = keys->cli->model;
+    struct error why;
+    if (!cli_room_is_watched(keys->room))
+        return true;
+    int owner = model->slots[slot_of_key(name)].owner;
+    struct node_id id = owner != MODEL_NOBODY ? model->nodes[owner]->id : (struct node_id){ "" };
+    int64_t need = cli_room_need(name, payload);
+    if (cli_room_take(keys->room, &id, need))
+        return true;
+    if (cli_keys_finish(keys) && !cli_room_ask(keys->room, &id, need, &why))
+        cli_keys_keep_failure(keys, why.text);
+    return keys->failure[0] == '\0';
+}
+
 bool cli_keys_write(struct cli_keys *keys, unsigned database, struct bytes name,
     struct buffer *payload, const struct cli_key_times *times)
 {
-    if (!cli_keys_wants(keys, name)) {
+    if (!cli_keys_wants(keys, name) || !cli_keys_find_room(keys, name, buffer_bytes(payload))) {
         buffer_free(payload);
         return keys->failure[0] == '\0';
     }
@@ -337,6 +354,7 @@ static void cli_keys_repeat(struct cli_keys *keys, const struct slot_set *slots,
     struct format count;
     cli_keys_init(&again, keys->cli, keys->replace);
     again.only = slots;
+    again.room = keys->room;
     again.interrupt = keys->interrupt;
     write(context, &again);
     if (!cli_keys_finish(&again))

@@ -4,6 +4,7 @@
 #define CONSOLE_CLI_CLI_KEYS_H
 
 #include "console/cli/cli_interrupt.h"
+#include "console/cli/cli_room.h"
 #include <sys/queue.h>
 
 struct cli_keys_request;
@@ -25,6 +26,7 @@ struct cli_keys {
     char failure[400];               /* why no more can be written; empty: all is well */
     const struct slot_set *only;     /* keys of other slots are left out; NULL: all are written */
     struct cli_interrupt *interrupt; /* of cli_keys_write_all */
+    struct cli_room *room;           /* is asked before each write; NULL: none */
 
     size_t waiting, waiting_bytes; /* requests without an answer */
     STAILQ_HEAD(, cli_keys_request) redirected;

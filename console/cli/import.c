@@ -21,7 +21,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-enum { IMPORT_MATCH, IMPORT_REPLACE, IMPORT_DATABASE, IMPORT_FOLLOW };
+enum { IMPORT_MATCH, IMPORT_REPLACE, IMPORT_DATABASE, IMPORT_FOLLOW, IMPORT_ACCEPT_LOSS };
 
 enum {
     GROUP_BYTES = 16 * 1024 * 1024, /* a larger group makes the next one smaller */
@@ -157,6 +157,7 @@ static void import_copy_attempts(struct import *import, struct cli_keys *total)
     for (int attempt = 1;; attempt++) {
         struct cli_keys keys;
         cli_keys_init(&keys, import->cli, import->replace);
+        keys.room = &import->room;
         if (!cli_keys_write_all(&keys, import_copy_sources, import))
             import_keep_failure(import, keys.failure);
         total->written += keys.written;
@@ -184,7 +185,9 @@ static int import_copy_all(void *context)
     struct cli *cli = import->cli;
     struct format size, count;
     struct cli_keys total;
+    struct error evictions;
     cli_keys_init(&total, cli, import->replace);
+    cli_room_begin(&import->room);
     struct import_follow *follow = import->follow ? import_follow_start(import) : NULL;
     if (import->failure[0] == '\0' &&
         cli_functions_load(cli, import->codes, import->code_count, import->replace, &total))
@@ -206,6 +209,8 @@ static int import_copy_all(void *context)
     if (follow != NULL && import->failure[0] == '\0')
         import_follow_run(follow, &total);
     import_follow_free(follow);
+    if (!cli_room_report(&import->room, &evictions) && import->failure[0] == '\0')
+        return cli_fail(cli, CLI_PROBLEM, "%s", evictions.text);
     cli_set(cli, "refused", json_integer(total.refused.count));
     if (import->failure[0] == '\0' && total.refused.count > 0)
         return cli_keys_fail_refused(cli, &total);
@@ -247,10 +252,25 @@ static json_t *import_about(const struct import *import)
         buffer_printf(&line, " --from-database %lld", (long long)import->databases.only);
     if (import->follow)
         buffer_append_text(&line, " --follow");
+    buffer_append_text(&line, import->room.accepted ? " --accept-loss" : "");
     buffer_terminate(&line);
     json_t *about = cli_keys_about(import->cli, "import", summary, line.data);
     buffer_free(&line);
     return secret ? operation_about_without_password(about) : about;
+}
+
+/* The keys are assumed to be of equal size, and spread evenly over the slots. Those that the cluster
+ * has may be from an earlier import, and with --match there may be none at all. */
+static int import_announce_room(struct import *import)
+{
+    double keys = (double)import->total, there = (double)import->cli->model->keys;
+    if (import->total == 0)
+        return CLI_DONE;
+    double share = keys / (keys + (double)cli_databases_sum(&import->databases, false));
+    for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
+        import->room.bytes[slot] = (int64_t)((double)import->memory * share / SLOT_COUNT);
+    return cli_room_announce(
+        &import->room, import->match != NULL || there > keys ? 0 : 1 - there / keys);
 }
 
 /* Says what will be copied. Returns an exit code; nothing is written if it fails. */
@@ -277,7 +297,8 @@ static int import_announce(struct import *import)
     cli_set(cli, "other_databases", json_integer(others));
     if (others > 0)
         cli_print(cli, "  %s in other databases\n", format_keys(&count, others));
-    return cli_databases_check(&import->databases, cli);
+    int code = cli_databases_check(&import->databases, cli);
+    return code == CLI_DONE ? import_announce_room(import) : code;
 }
 
 static int import_check(struct cli *cli, const struct cli_arguments *arguments)
@@ -290,7 +311,8 @@ static int import_check(struct cli *cli, const struct cli_arguments *arguments)
 static int import_run(struct cli *cli, const struct cli_arguments *arguments)
 {
     struct import *import = memory_alloc_zeroed(1, sizeof *import);
-    import->cli = cli;
+    import->cli = import->room.cli = cli;
+    import->room.accepted = arguments->values[IMPORT_ACCEPT_LOSS] != NULL;
     import->group = IMPORT_GROUP_MAX;
     import->name = arguments->words[0];
     import->match = arguments->values[IMPORT_MATCH];
@@ -307,6 +329,7 @@ static int import_run(struct cli *cli, const struct cli_arguments *arguments)
                    : CLI_NOT_CONFIRMED;
     cli_databases_free(&import->databases);
     import_disconnect(import);
+    cli_room_free(&import->room);
     free(import);
     return code;
 }
@@ -320,12 +343,13 @@ static const struct cli_field import_fields[] = {
     { "changes", "with --follow: how many times a changed key was copied again, or deleted" },
     { "other_databases",
         "keys in databases that the cluster doesn't have, or that --from-database excludes" },
+    CLI_ROOM_FIELD,
     { 0 },
 };
 
 const struct cli_command import_command = {
     .name = "import",
-    .usage = "SOURCE [--follow] [--match PATTERN] [--replace] [--from-database N]",
+    .usage = "SOURCE [--follow] [--match PATTERN] [--replace] [--from-database N] [--accept-loss]",
     .summary = "copy the keys of another server or cluster into this one",
     .description =
         "SOURCE is a single server or any node of a cluster, given as HOST:PORT or "
@@ -342,12 +366,13 @@ const struct cli_command import_command = {
         "source has had no writes for one second. The source must allow PSYNC.\n"
         "All databases are copied. A cluster has only database 0, unless its nodes have set "
         "cluster-databases. If the source has keys in databases that the cluster doesn't have, "
-        "nothing is copied without --from-database.",
+        "nothing is copied without --from-database.\n" CLI_ROOM_HELP,
     .options = { [IMPORT_MATCH] = { "--match", "PATTERN",
                      "only keys that match the pattern, as in KEYS" },
         [IMPORT_REPLACE] = { "--replace", NULL, "overwrite keys that already exist" },
         [IMPORT_DATABASE] = CLI_DATABASES_OPTION,
-        [IMPORT_FOLLOW] = { "--follow", NULL, "keep copying changes until you switch over" } },
+        [IMPORT_FOLLOW] = { "--follow", NULL, "keep copying changes until you switch over" },
+        [IMPORT_ACCEPT_LOSS] = CLI_ROOM_OPTION },
     .examples = { { "slotctl -p 7001 import old-server:6379",
                       "Moves an application from a single server to a cluster." },
         { "slotctl -p 7001 import old-server:6379 --follow",

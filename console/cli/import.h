@@ -62,6 +62,8 @@ struct import {
     bool stale;             /* the source has lost its primary, and that was reported */
     bool own;               /* the source is the cluster into which the keys are copied */
     int64_t total;          /* keys to be copied, when it began */
+    int64_t memory;         /* bytes that all keys of the source need there */
+    struct cli_room room;
     struct cli_progress progress;
     char failure[400]; /* the first; empty: none */
 };

@@ -268,10 +268,22 @@ void import_open_source(struct import *import, const struct address *address, un
 static void import_read_keyspace(struct import *import, const char *info)
 {
     unsigned database;
-    long long keys;
-    for (const char *at = info; (at = strstr(at, "\ndb")) != NULL; at++)
-        if (sscanf(at + 1, "db%u:keys=%lld", &database, &keys) == 2)
+    long long keys, expires;
+    for (const char *at = info; (at = strstr(at, "\ndb")) != NULL; at++) {
+        int found = sscanf(at + 1, "db%u:keys=%lld,expires=%lld", &database, &keys, &expires);
+        if (found >= 2)
             cli_databases_find(&import->databases, import->cli, database)->keys += keys;
+        import->room.expiring |= found == 3 && expires > 0;
+    }
+}
+
+static void import_read_memory(struct import *import)
+{
+    struct bytes argv[] = { BYTES("INFO"), BYTES("memory") }, info;
+    redisReply *reply = import_ask_optional(import, argv, 2);
+    if (reply_text(reply, &info))
+        import->memory += reply_field_number(info, "used_memory_dataset", 0);
+    freeReplyObject(reply);
 }
 
 static bool import_count_keys(struct import *import)
@@ -286,6 +298,7 @@ static bool import_count_keys(struct import *import)
         if (reply_text(reply, &text))
             import_read_keyspace(import, text.data);
         freeReplyObject(reply);
+        import_read_memory(import);
     }
     import->total = cli_databases_sum(&import->databases, true);
     return true;

@@ -18,7 +18,14 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-enum { RESTORE_MATCH, RESTORE_REPLACE, RESTORE_MISSING, RESTORE_PARTIAL, RESTORE_DATABASE };
+enum {
+    RESTORE_MATCH,
+    RESTORE_REPLACE,
+    RESTORE_MISSING,
+    RESTORE_PARTIAL,
+    RESTORE_DATABASE,
+    RESTORE_ACCEPT_LOSS
+};
 
 enum {
     OPEN_MAX_FILES = 32, /* that are read in parallel */
@@ -105,7 +112,9 @@ static int restore_look_for_obstacles(struct restore *restore)
             "--replace overwrites them; --missing keeps them and restores the others",
             format_count(&count, existing->count), existing->names);
     }
-    return code;
+    if (code != CLI_DONE || restore->keys == 0)
+        return code;
+    return cli_room_announce(&restore->room, 1 - (double)existing->count / (double)restore->keys);
 }
 
 /* --- writing --- */
@@ -203,6 +212,7 @@ static int restore_report(struct restore *restore, const struct cli_keys *keys)
 {
     struct cli *cli = restore->cli;
     struct format count, bytes;
+    struct error evictions;
     cli_set(cli, "restored", json_integer(keys->written));
     cli_set(cli, "refused", json_integer(keys->refused.count));
     cli_set(cli, "too_large", json_integer(restore->too_large.count));
@@ -220,11 +230,14 @@ static int restore_report(struct restore *restore, const struct cli_keys *keys)
             "%s may still have their old values, because the restore was interrupted while writing "
             "them; they have been used since, so they were skipped: %s\n",
             format_keys(&count, restore->doubtful.count), restore->doubtful.names);
+    bool kept = cli_room_report(&restore->room, &evictions);
     if (keys->failure[0] != '\0')
         return cli_fail(
             cli, CLI_PROBLEM, "%s\nto continue, run the same command again", keys->failure);
     if (restore->replace) /* a rerun should replace all keys again */
         operation_file_undone(cli->file);
+    if (!kept)
+        return cli_fail(cli, CLI_PROBLEM, "%s", evictions.text);
     if (keys->refused.count > 0)
         return cli_keys_fail_refused(cli, keys);
     if (restore->too_large.count > 0)
@@ -243,6 +256,8 @@ static int restore_write(void *context)
     struct restore *restore = context;
     struct cli_keys keys;
     cli_keys_init(&keys, restore->cli, restore->replace);
+    keys.room = &restore->room;
+    cli_room_begin(keys.room);
     /* Functions come first: an application may call them as soon as it finds its keys. */
     if (cli_functions_load(
             restore->cli, restore->functions, restore->function_count, restore->replace, &keys))
@@ -287,7 +302,8 @@ static int restore_run(struct cli *cli, const struct cli_arguments *arguments)
     char *path = realpath(arguments->words[0], NULL);
     struct error error;
     int code = CLI_DONE;
-    restore->cli = cli;
+    restore->cli = restore->room.cli = cli;
+    restore->room.accepted = arguments->values[RESTORE_ACCEPT_LOSS] != NULL;
     restore->path = path != NULL ? path : arguments->words[0];
     restore->match = match != NULL ? bytes_of(match) : (struct bytes){ 0 };
     restore->replace = arguments->values[RESTORE_REPLACE] != NULL;
@@ -307,6 +323,7 @@ static int restore_run(struct cli *cli, const struct cli_arguments *arguments)
     buffer_free(&restore->damage);
     restore_source_free(&restore->source);
     cli_databases_free(&restore->databases);
+    cli_room_free(&restore->room);
     free(path);
     free(restore);
     return code;
@@ -327,12 +344,14 @@ static const struct cli_field restore_fields[] = {
         "keys that an interrupted restore may not have replaced, and that have been used since" },
     { "refused", "keys that the cluster rejected" },
     { "too_large", "keys whose values are larger than the nodes accept" },
+    CLI_ROOM_FIELD,
     { 0 },
 };
 
 const struct cli_command restore_command = {
     .name = "restore",
-    .usage = "DIR|FILE [--match PATTERN] [--replace|--missing] [--partial] [--from-database N]",
+    .usage = "DIR|FILE [--match PATTERN] [--replace|--missing] [--partial] [--from-database N] "
+             "[--accept-loss]",
     .summary = "restore keys from a backup, or from any RDB files",
     .description =
         "DIR is a directory written by slotctl backup or redis-cli --cluster backup, or any "
@@ -347,13 +366,14 @@ const struct cli_command restore_command = {
         "are listed at the end.\n"
         "Keys are restored to their original databases. A cluster has only database 0, unless its "
         "nodes have set cluster-databases. If there are keys in databases that it doesn't have, "
-        "nothing is written without --from-database.",
+        "nothing is written without --from-database.\n" CLI_ROOM_HELP,
     .options = { [RESTORE_MATCH] = { "--match", "PATTERN",
                      "only keys that match the pattern, as in KEYS" },
         [RESTORE_REPLACE] = { "--replace", NULL, "overwrite keys that already exist" },
         [RESTORE_MISSING] = { "--missing", NULL, "restore only keys that don't exist" },
         [RESTORE_PARTIAL] = { "--partial", NULL, "restore the readable parts of damaged files" },
-        [RESTORE_DATABASE] = CLI_DATABASES_OPTION },
+        [RESTORE_DATABASE] = CLI_DATABASES_OPTION,
+        [RESTORE_ACCEPT_LOSS] = CLI_ROOM_OPTION },
     .examples = { { "slotctl -p 7001 restore /backup/2026-12-21",
                       "Restores a backup into an empty cluster." },
         { "slotctl -p 7001 restore /backup/2026-12-21 --match 'user:1000' --replace",

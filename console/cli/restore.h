@@ -18,6 +18,7 @@ struct restore {
     uint64_t largest; /* bytes of a value that all nodes accept */
     struct cli_interrupt interrupt;
     struct cli_progress progress;
+    struct cli_room room;
 
     /* What restore_check has found. */
     int64_t files_bytes;

@@ -89,7 +89,7 @@ static bool restore_check_key(struct restore *restore, const struct restore_file
 {
     int64_t *counter;
     unsigned database = restore_database(restore, input);
-    uint64_t start = cli_rdb_position(input);
+    uint64_t start = cli_rdb_position(input), memory = rdb_skip_memory(&input->reader);
     bool wanted = restore_wants(restore, file, input, key, &counter);
     if (!rdb_skip_value(&input->reader, key, error))
         return cli_rdb_fail(input, error);
@@ -100,9 +100,14 @@ static bool restore_check_key(struct restore *restore, const struct restore_file
         restore_note_slot(restore, file, slot_of_key(key->name));
     if (!wanted)
         return true;
-    if (len > restore->largest)
+    if (len > restore->largest) {
         cli_key_list_add(&restore->too_large, key->name);
-    else if (restore->cli->model->keys != 0 || database != 0) /* `keys` are those of database 0 */
+        return true;
+    }
+    memory = rdb_skip_memory(&input->reader) - memory + key->name.len;
+    restore->room.bytes[slot_of_key(key->name)] += (int64_t)memory;
+    restore->room.expiring |= key->expiry != RDB_NO_EXPIRY;
+    if (restore->cli->model->keys != 0 || database != 0) /* `keys` are those of database 0 */
         cli_keys_look_for(&restore->there, database, key->name);
     return true;
 }

@@ -15,7 +15,8 @@
 enum { GROUP = 1000 }; /* keys between checkpoints in the file */
 
 /* The command that continues this one. */
-static void restore_write_command(const struct restore *restore, struct buffer *line)
+static void restore_write_command(
+    const struct restore *restore, bool accepts_loss, struct buffer *line)
 {
     buffer_append_text(line, "restore ");
     words_quote(line, bytes_of(restore->path));
@@ -27,6 +28,7 @@ static void restore_write_command(const struct restore *restore, struct buffer *
         buffer_printf(line, " --from-database %lld", (long long)restore->databases.only);
     buffer_append_text(line, restore->partial ? " --partial" : "");
     buffer_append_text(line, restore->replace ? " --replace" : " --missing");
+    buffer_append_text(line, accepts_loss ? " --accept-loss" : "");
     buffer_terminate(line);
 }
 
@@ -37,7 +39,7 @@ json_t *restore_about(const struct restore *restore)
     char summary[200];
     snprintf(summary, sizeof summary, "restore %s from %.120s", format_keys(&count, restore->keys),
         restore->path);
-    restore_write_command(restore, &line);
+    restore_write_command(restore, restore->room.accepted, &line);
     json_t *about = cli_keys_about(restore->cli, "restore", summary, line.data);
     buffer_free(&line);
     return about;
@@ -51,7 +53,9 @@ static bool restore_is_entry(
     const json_t *lines = json_object_get(entry->about, "continue");
     const char *first = json_string_value(json_array_get(lines, 0));
     bool free = own != NULL ? operation_file_number(own) == entry->number : !entry->running;
-    return free && first != NULL && strcmp(first, line) == 0;
+    size_t len = strlen(line);
+    return free && first != NULL && strncmp(first, line, len) == 0 &&
+           (first[len] == '\0' || strcmp(first + len, " --accept-loss") == 0);
 }
 
 int restore_continue(struct restore *restore)
@@ -60,7 +64,7 @@ int restore_continue(struct restore *restore)
     struct operation_entries entries;
     struct buffer line = { 0 };
     int code = CLI_DONE;
-    restore_write_command(restore, &line);
+    restore_write_command(restore, false, &line);
     interrupted_read(cli->model, &entries);
     for (size_t i = 0; i < entries.count; i++) {
         const json_t *note = json_object_get(entries.items[i].state, "note");

@@ -509,3 +509,38 @@ Test(console_backup, files_with_the_same_keys_are_refused)
     cr_expect_eq(slotctl("%s", restore), 0, "%s", slotctl_output);
     node_expect(one, "new", "GET {a}1");
 }
+
+/* The values are compressed to a fiftieth in the file and in the replies to DUMP. With --match, the
+ * size of an import isn't known in advance, so it is stopped while it writes. */
+static void restore_and_import_evict_no_keys_unasked(void)
+{
+    static const char fill[] =
+        "for i = 1, ARGV[1] do redis.call('SET', KEYS[1] .. i, ('x'):rep(10000)) end";
+    struct node *source = node_start(""),
+                *node = node_start_owner("maxmemory-policy allkeys-lru\n");
+    const char *commands[] = { scratch_printf(
+                                   "restore %s --missing", node_path(source, "dump.rdb")),
+        scratch_printf("import %s", node_address(source)) };
+    int port = node_port(node);
+    node_text(source, "EVAL %s 1 {a}new 400", fill);
+    node_expect(source, "OK", "SAVE");
+    node_text(node, "EVAL %s 1 {a}own 50", fill);
+    node_expect(node, "OK", "CONFIG SET maxmemory %lld",
+        (long long)node_info_number(node, "used_memory") + 2000000);
+    for (int i = 0; i < 2; i++) {
+        cr_expect_eq(slotctl("-p %d -n %s", port, commands[i]), 0, "%s", slotctl_output);
+        cr_expect(slotctl_printed("evict keys, which are lost"), "%s", slotctl_output);
+        cr_expect_eq(slotctl("-p %d --yes %s", port, commands[i]), 1, "%s", slotctl_output);
+        node_expect(node, "50", "DBSIZE");
+    }
+    cr_expect_eq(slotctl("-p %d --yes %s --match '*'", port, commands[1]), 1);
+    cr_expect(slotctl_printed("stopped, because"), "%s", slotctl_output);
+    cr_expect_gt(node_integer(node, "DBSIZE"), 50);
+    cr_expect_eq(node_info_number(node, "evicted_keys"), 0);
+    for (int i = 0; i < 2; i++) {
+        cr_expect_eq(slotctl("-p %d --yes %s --accept-loss", port, commands[i]), 1);
+        cr_expect(slotctl_printed("lost to eviction"), "%s", slotctl_output);
+    }
+}
+
+TEST_BOTH(console_backup, restore_and_import_evict_no_keys_unasked)

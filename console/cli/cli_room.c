@@ -1,0 +1,201 @@
+/* Each node has a budget: the memory that it had left when it was last asked. Keys are charged more
+ * than they are likely to need, and the node is asked again when the budget is spent. So a node with
+ * much room is rarely asked, and one that is nearly full is asked before every key. */
+#include "console/cli/cli_room.h"
+
+#include "common/memory.h"
+#include "common/rdb_skip.h"
+#include "console/client/client.h"
+#include "console/client/node.h"
+#include "console/client/reply.h"
+#include "console/model/finding.h"
+#include "console/model/format.h"
+#include <stdlib.h>
+
+enum {
+    RESERVE = 256 * 1024, /* bytes that stay free, for the buffers of connections */
+    KEY_BYTES = 64,       /* besides name and value */
+    BUDGET_MS = 1000,     /* after which clients may have used the room */
+};
+
+struct cli_room_node {
+    struct node_id id;
+    struct address address;
+    char name[64];
+    int64_t evicted; /* its evicted_keys at the beginning; -1: not known */
+    bool limited;    /* it has a maxmemory, and may evict keys */
+    int64_t budget;  /* bytes */
+    int64_t asked;   /* client_now(); 0: not yet */
+};
+
+static bool cli_room_is_limited(const struct model_node *node)
+{
+    return node->figures.memory_max > 0 &&
+           strcmp(node->settings.values[SETTING_MAXMEMORY_POLICY], "noeviction") != 0;
+}
+
+/* --- the plan --- */
+
+/* Returns whether the node would evict keys for these bytes. Sets `why` unless it has room. */
+static bool cli_room_would_evict(
+    const struct cli_room *room, int index, int64_t bytes, bool exact, struct error *why)
+{
+    const struct model_node *node = room->cli->model->nodes[index];
+    int64_t left = node->figures.memory_max - finding_counted_memory(node);
+    struct format size, rest;
+    char name[64];
+    why->text[0] = '\0';
+    if (node->figures.memory_max <= 0 || bytes == 0 || left >= bytes)
+        return false;
+    bool evicts = cli_room_is_limited(node) &&
+                  (room->expiring || finding_why_no_eviction(node).text[0] == '\0');
+    model_node_name(room->cli->model, index, name, sizeof name);
+    error_set(why, "%s will receive %s %s, but has only %s left below its maxmemory: it %s %s",
+        name, exact ? "about" : "up to", format_bytes(&size, bytes),
+        format_bytes(&rest, left > 0 ? left : 0), exact ? "will" : "may",
+        evicts ? "evict keys, which are lost" : "reject keys");
+    return evicts;
+}
+
+int cli_room_announce(struct cli_room *room, double certain)
+{
+    struct cli *cli = room->cli;
+    struct error why, refusal = { "" };
+    bool evicts = false;
+    for (int i = 0; i < (int)cli->model->node_count; i++) {
+        int64_t bytes = 0;
+        for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
+            bytes += cli->model->slots[slot].owner == i ? room->bytes[slot] : 0;
+        evicts |= cli_room_would_evict(room, i, bytes, certain >= 1, &why);
+        if (why.text[0] != '\0')
+            cli_announce(cli, "%s", why.text);
+        struct error least;
+        if (cli_room_would_evict(room, i, (int64_t)((double)bytes * certain), true, &least))
+            refusal = why;
+    }
+    room->accepted |= evicts && !cli->options.yes; /* nothing is written without a confirmation */
+    if (refusal.text[0] == '\0' || room->accepted || cli->options.dry_run)
+        return CLI_DONE;
+    return cli_fail(cli, CLI_PROBLEM,
+        "nothing was written: %s. Raise its maxmemory, add --accept-loss, or omit --yes and "
+        "confirm "
+        "the plan at the prompt",
+        refusal.text);
+}
+
+/* --- while keys are written --- */
+
+void cli_room_begin(struct cli_room *room)
+{
+    const struct model *model = room->cli->model;
+    room->nodes = memory_alloc_zeroed(model->node_count + 1, sizeof *room->nodes);
+    for (room->count = 0; room->count < model->node_count; room->count++) {
+        const struct model_node *node = model->nodes[room->count];
+        struct cli_room_node *own = &room->nodes[room->count];
+        *own = (struct cli_room_node){ .id = node->id,
+            .address = node->address,
+            .evicted = node->figures_at != 0 ? node->figures.evicted : -1,
+            .limited = cli_room_is_limited(node) };
+        model_node_name(model, (int)room->count, own->name, sizeof own->name);
+        room->limited |= own->limited;
+    }
+}
+
+static struct cli_room_node *cli_room_find(const struct cli_room *room, const struct node_id *id)
+{
+    for (size_t i = 0; i < room->count; i++)
+        if (node_id_equal(&room->nodes[i].id, id))
+            return &room->nodes[i];
+    return NULL;
+}
+
+bool cli_room_is_watched(const struct cli_room *room)
+{
+    return room != NULL && room->limited && !room->accepted;
+}
+
+/* Allocators round sizes up, hash tables double, and the request is in memory as well. */
+int64_t cli_room_need(struct bytes name, struct bytes payload)
+{
+    return 2 * (int64_t)(KEY_BYTES + name.len + rdb_payload_memory(payload) + payload.len);
+}
+
+bool cli_room_take(struct cli_room *room, const struct node_id *id, int64_t need)
+{
+    struct cli_room_node *node = cli_room_find(room, id);
+    if (node == NULL || !node->limited)
+        return true;
+    if (node->budget < need || client_now() - node->asked > BUDGET_MS)
+        return false;
+    node->budget -= need;
+    return true;
+}
+
+/* Sets the node's budget from its reply to INFO. */
+static bool cli_room_read_info(
+    struct cli_room_node *node, struct bytes info, int64_t need, struct error *why)
+{
+    struct bytes policy;
+    struct format size;
+    int64_t max = reply_field_number(info, "maxmemory", 0);
+    int64_t left = max - reply_field_number(info, "used_memory", 0) +
+                   reply_field_number(info, "mem_not_counted_for_evict", 0);
+    int64_t evicted = reply_field_number(info, "evicted_keys", -1);
+    if (node->asked == 0) /* the plan may be old */
+        node->evicted = evicted;
+    node->asked = client_now();
+    node->limited = max > 0 && !(reply_field(info, "maxmemory_policy", &policy) &&
+                                   bytes_is(policy, "noeviction"));
+    node->budget = left - RESERVE - need;
+    if (evicted > node->evicted)
+        return error_set(why, "%s has evicted keys: raise its maxmemory", node->name);
+    return !node->limited || node->budget >= 0 ||
+           error_set(why,
+               "stopped, because %s has only %s left below its maxmemory, and would evict keys: "
+               "raise its maxmemory, or add --accept-loss",
+               node->name, format_bytes(&size, left > 0 ? left : 0));
+}
+
+bool cli_room_ask(struct cli_room *room, const struct node_id *id, int64_t need, struct error *why)
+{
+    struct cli_room_node *node = cli_room_find(room, id);
+    struct bytes argv[] = { BYTES("INFO") }, info;
+    redisReply *reply = client_node_ask(
+        cli_connection(room->cli, &node->address), argv, 1, cli_request_ms(room->cli), why);
+    if (reply == NULL)
+        return false;
+    bool ok = !reply_is_error(reply) && reply_text(reply, &info)
+                  ? cli_room_read_info(node, info, need, why)
+                  : error_set(why, "%s refuses INFO, so its free memory isn't known", node->name);
+    freeReplyObject(reply);
+    return ok;
+}
+
+/* --- the result --- */
+
+bool cli_room_report(struct cli_room *room, struct error *why)
+{
+    struct cli *cli = room->cli;
+    struct format keys;
+    int64_t total = 0;
+    if (room->limited) /* otherwise the last poll of cli_keys_write_all is recent enough */
+        cli_model(cli);
+    for (size_t i = 0; i < cli->model->node_count; i++) {
+        const struct model_node *now = cli->model->nodes[i];
+        const struct cli_room_node *node = cli_room_find(room, &now->id);
+        if (node == NULL || node->evicted < 0 || now->figures.evicted <= node->evicted)
+            continue;
+        total += now->figures.evicted - node->evicted;
+        cli_print(cli, "%s reached its maxmemory and evicted %s\n", node->name,
+            format_keys(&keys, now->figures.evicted - node->evicted));
+    }
+    cli_set(cli, "evicted", json_integer(total));
+    return total == 0 ||
+           error_set(why, "%s lost to eviction, which affects both existing and newly written keys",
+               format_keys(&keys, total));
+}
+
+void cli_room_free(struct cli_room *room)
+{
+    free(room->nodes);
+}

@@ -1,0 +1,58 @@
+/* Keeps `restore` and `import` from making the cluster evict keys. As for a reshard, the plan names
+ * the nodes that have too little room, and only --accept-loss or a confirmation at the prompt
+ * accepts evictions. Since sizes are estimates, the room is also watched while keys are written. */
+#ifndef CONSOLE_CLI_CLI_ROOM_H
+#define CONSOLE_CLI_CLI_ROOM_H
+
+#include "console/cli/cli_command.h"
+
+struct cli_room_node;
+
+/* All zeroes at first, except for `cli` and `accepted`. */
+struct cli_room {
+    struct cli *cli;
+    bool accepted; /* the user accepts evictions */
+    /* For the plan; the caller adds them up. */
+    int64_t bytes[SLOT_COUNT]; /* of memory that the keys of each slot need */
+    bool expiring;             /* some of the keys expire */
+
+    struct cli_room_node *nodes; /* owned; all that the model had at cli_room_begin */
+    size_t count;
+    bool limited; /* some of them may evict keys */
+};
+
+#define CLI_ROOM_OPTION                                                                            \
+    {                                                                                              \
+        "--accept-loss", NULL, "write all keys even if the cluster has to evict keys"              \
+    }
+#define CLI_ROOM_FIELD                                                                             \
+    {                                                                                              \
+        "evicted", "keys that the cluster has evicted in the meantime"                             \
+    }
+#define CLI_ROOM_HELP                                                                              \
+    "If a node would have to evict keys to stay below its maxmemory, the command stops before "    \
+    "that, unless you confirm such a plan at the prompt or use --accept-loss. If keys were "       \
+    "evicted, the exit code is 1 in any case."
+
+/* Announces the nodes that have too little room, and returns an exit code. certain, from 0 to 1, is
+ * the share of the keys that is known to be new to the cluster: --yes is refused if these alone
+ * don't fit. */
+int cli_room_announce(struct cli_room *room, double certain);
+/* To be called before the first write. */
+void cli_room_begin(struct cli_room *room);
+
+/* Whether writes must take their room first. NULL is fine. */
+bool cli_room_is_watched(const struct cli_room *room);
+/* The memory that a key may need while it is written, in bytes. */
+int64_t cli_room_need(struct bytes name, struct bytes payload);
+/* Takes the bytes from the room of a node. False: not that much is known to be left. */
+bool cli_room_take(struct cli_room *room, const struct node_id *id, int64_t need);
+/* Asks the node how much is left, and takes the bytes. All earlier writes must have been answered.
+ * False: the key must not be written. */
+bool cli_room_ask(struct cli_room *room, const struct node_id *id, int64_t need, struct error *why);
+
+/* Prints which nodes have evicted keys since cli_room_begin. False: some have, and `why` says so. */
+bool cli_room_report(struct cli_room *room, struct error *why);
+void cli_room_free(struct cli_room *room);
+
+#endif
