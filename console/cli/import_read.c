@@ -57,6 +57,14 @@ static void import_on_queued(void *context, struct client_answer *answer)
     import_take_answer(context, answer, true);
 }
 
+/* A MULTI that is refused uses up ASKING, so the redirects that follow don't tell why. */
+static void import_on_multi(void *context, struct client_answer *answer)
+{
+    struct import_key *key = context;
+    if (!import_take_answer(key, answer, true))
+        key->import->no_transactions = true;
+}
+
 static void import_on_transaction(void *context, struct client_answer *answer)
 {
     struct import_key *key = context;
@@ -137,7 +145,7 @@ static void import_send_read(struct client_node *node, struct import_key *key)
         import_send_asking(node, key);
         import_send(node, key, expiry, 2, import_on_second_expiry);
     } else {
-        import_send(node, key, BYTES("MULTI"), 1, import_on_queued);
+        import_send(node, key, BYTES("MULTI"), 1, import_on_multi);
         import_send(node, key, expiry, 2, import_on_queued);
         import_send(node, key, BYTES("DUMP"), 2, import_on_queued);
         import_send(node, key, BYTES("EXEC"), 1, import_on_transaction);

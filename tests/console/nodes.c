@@ -640,6 +640,13 @@ Test(console_nodes, import_reads_primaries_without_slots)
         "%s", slotctl_output);
     node_expect(cluster_owner_of_key(to, "a"), "moved", "GET {a}1");
     node_expect(cluster_owner_of_key(to, "a"), "stayed", "GET {a}2");
+
+    node_expect(cluster_owner_of_key(to, "a"), "1", "DEL {a}1");
+    node_expect(added, "OK", "ACL SETUSER default -multi");
+    cr_expect_eq(
+        slotctl("-p %d --yes import %s --match '*1'", cluster_first_port(to), node_address(owner)),
+        0, "%s", slotctl_output);
+    node_expect(cluster_owner_of_key(to, "a"), "moved", "GET {a}1");
 }
 
 /* The primaries are scanned in the order of their IDs. While the keys of the first wait to be
