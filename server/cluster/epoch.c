@@ -68,10 +68,17 @@ static uint64_t epoch_highest(const struct cluster *cluster)
     return claimed > cluster->current_epoch ? claimed : cluster->current_epoch;
 }
 
+static uint64_t epoch_for_claim(const struct cluster *cluster)
+{
+    return (epoch_highest(cluster) + 1) | 1;
+}
+
+/* The failed primary may have saved a new epoch without announcing it. If that were the higher one,
+ * it would win its slots back when it returns. */
 uint64_t epoch_for_election(const struct cluster *cluster)
 {
     const struct cluster_node *primary = cluster->myself->primary;
-    uint64_t shards = 1, turn = 0, next = epoch_highest(cluster) / 2 + 1;
+    uint64_t shards = 1, turn = 0, next = (epoch_for_claim(cluster) + 1) / 2;
     for (size_t i = 0; i < cluster->nodes.count; i++) {
         const struct cluster_node *node = cluster->nodes.items[i];
         if (node == primary || !node_votes(node))
@@ -80,11 +87,6 @@ uint64_t epoch_for_election(const struct cluster *cluster)
         turn += memcmp(node->id.text, primary->id.text, NODE_ID_LEN) < 0;
     }
     return 2 * (next + (turn + shards - next % shards) % shards);
-}
-
-static uint64_t epoch_for_claim(const struct cluster *cluster)
-{
-    return (epoch_highest(cluster) + 1) | 1;
 }
 
 static void epoch_claim_new(struct cluster *cluster)
