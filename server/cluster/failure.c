@@ -129,6 +129,7 @@ static void failure_clear_fail(
 void failure_state_received(
     struct cluster *cluster, struct cluster_node *node, bool is_down, bool is_answer)
 {
+    node->is_down = is_down;
     if (!node_is_failed(node))
         return;
     node->was_down = node->was_down || is_down;

@@ -11,7 +11,12 @@
  * In the last two cases the source takes a new epoch, which supersedes a claim that may still come.
  * It skips many epochs, so that the target can tell this claim from that of a source which is still
  * waiting. The target defends the slots against a waiting source's claim, however late that
- * arrives. */
+ * arrives.
+ *
+ * A target may fail after it has saved its claim, but before its replica has heard of it. The replica
+ * is then elected without these slots, and the claim turns up later, when the target may have lost
+ * its data. So the replica keeps its copy until the source must have settled the job, and takes the
+ * slots if the claim turns up before that. */
 #include "server/cluster/handover.h"
 
 #include "server/cluster/cluster_state.h"
@@ -168,6 +173,100 @@ enum handover_result handover_resolve(struct cluster *cluster, const struct node
     outgoing_pong_to_all_soon(cluster);
     cluster_end_input(cluster);
     return HANDOVER_KEPT;
+}
+
+/* ---- The result, at the target ---- */
+
+/* Whether the slots belong to the primary that this node has replaced, which doesn't serve them. */
+static bool handover_is_left_behind(const struct cluster *cluster, const struct slot_set *slots)
+{
+    const struct cluster_node *myself = cluster->myself;
+    for (unsigned first = 0, last; slot_set_next_range(slots, &first, &last); first = last + 1) {
+        for (unsigned slot = first; slot <= last; slot++) {
+            const struct cluster_node *owner = cluster->slots.owner[slot];
+            if (!handover_is_same_shard(owner, myself) || owner == myself ||
+                !(owner->is_down || node_is_failed(owner)))
+                return false;
+        }
+    }
+    return node_votes(myself);
+}
+
+/* The source must not resume writes afterwards. If it still claims the slots in its first answer, it
+ * gets an UPDATE, which it has read when it gives the second. */
+static bool handover_source_knows_claim(
+    struct cluster *cluster, const struct node_id *source, struct handover_wait *wait)
+{
+    enum { ANSWERS = 2 };
+    if (wait->asked == 0)
+        wait->asked = cluster->now;
+    if (handover_is_declined(cluster, nodes_find(&cluster->nodes, source), wait->asked)) {
+        wait->answers++;
+        wait->asked = cluster->now;
+    }
+    return wait->answers >= ANSWERS;
+}
+
+static void handover_inherit(struct cluster *cluster, const struct slot_set *slots)
+{
+    cluster_log(cluster, LOG_NOTICE,
+        "Taking over %u slots that the former primary had imported just before it failed",
+        slot_set_count(slots));
+    for (unsigned first = 0, last; slot_set_next_range(slots, &first, &last); first = last + 1) {
+        for (unsigned slot = first; slot <= last; slot++) {
+            ownership_taken(cluster, cluster->slots.owner[slot], slot);
+            ownership_assign(cluster, slot, cluster->myself);
+        }
+    }
+    epoch_take_new(cluster);
+    outgoing_pong_to_all_soon(cluster);
+    cluster_end_input(cluster);
+}
+
+/* Whether the other owners of the slots claim them, and take writes. */
+static bool handover_is_calm(const struct cluster *cluster, const struct slot_set *slots)
+{
+    for (unsigned first = 0, last; slot_set_next_range(slots, &first, &last); first = last + 1) {
+        for (unsigned slot = first; slot <= last; slot++) {
+            const struct cluster_node *owner = cluster->slots.owner[slot];
+            if (owner != NULL && owner != cluster->myself &&
+                (owner->is_down || !link_is_up(owner) || node_has(owner, NODE_PFAIL | NODE_FAIL)))
+                return false;
+        }
+    }
+    return !slot_set_overlaps(slots, &cluster->slots.unclaimed);
+}
+
+static bool handover_owns_all(const struct cluster *cluster, const struct slot_set *slots)
+{
+    for (size_t i = 0; i < SLOT_BITMAP_SIZE; i++)
+        if ((slots->bits[i] & ~cluster->myself->slots.bits[i]) != 0)
+            return false;
+    return true;
+}
+
+enum handover_result handover_resolve_import(struct cluster *cluster, const struct node_id *source,
+    const struct slot_set *slots, struct handover_wait *wait, int64_t now)
+{
+    cluster_begin_input(cluster, now);
+    if (!node_is_primary(cluster->myself) || cluster->health.starting ||
+        health_awaits_successor(cluster) || !lease_is_held(cluster)) {
+        *wait = (struct handover_wait){ 0 };
+        return HANDOVER_UNKNOWN;
+    }
+    if (!handover_is_left_behind(cluster, slots))
+        *wait = (struct handover_wait){ .calm_since = wait->calm_since };
+    else if (handover_source_knows_claim(cluster, source, wait))
+        handover_inherit(cluster, slots);
+    if (handover_owns_all(cluster, slots))
+        return HANDOVER_TAKEN;
+    if (!handover_is_calm(cluster, slots))
+        wait->calm_since = 0;
+    else if (wait->calm_since == 0)
+        wait->calm_since = now;
+    int64_t patience = HANDOVER_TAKE_MS + MARGIN_MS + 2 * cluster->config.node_timeout;
+    return wait->calm_since != 0 && now - wait->calm_since > patience ? HANDOVER_KEPT
+                                                                      : HANDOVER_UNKNOWN;
 }
 
 /* ---- Afterwards ---- */

@@ -33,6 +33,19 @@ enum handover_result {
 enum handover_result handover_resolve(struct cluster *cluster, const struct node_id *target,
     const struct slot_set *slots, int64_t granted, int64_t now);
 
+/* What handover_resolve_import() remembers between calls. It begins zeroed. */
+struct handover_wait {
+    int64_t calm_since; /* since when the source has been able to settle the job; 0: it is not */
+    int64_t asked;      /* when the source was last asked about the claim; 0: not yet */
+    unsigned answers;   /* to those questions */
+};
+
+/* On a target that has restarted, or on the node that has replaced it, if it has all keys of the
+ * slots but doesn't know the result. Takes the slots if the former target turns out to have claimed
+ * them. HANDOVER_TAKEN: this node owns them all. HANDOVER_KEPT: it is not going to. */
+enum handover_result handover_resolve_import(struct cluster *cluster, const struct node_id *source,
+    const struct slot_set *slots, struct handover_wait *wait, int64_t now);
+
 /* Deletes the keys of those slots that this node, a primary, does not own. */
 void handover_delete_keys(struct cluster *cluster, const struct slot_set *slots, int64_t now);
 /* On the source, when it has deleted its keys: without slots it becomes a replica of the node that

@@ -9,7 +9,11 @@
  * node when it started need not wait.
  *
  * After its start it waits longer while none of its replicas has asked it for a synchronization. A
- * replica that has more data takes its place instead, and would lack the writes of that time. */
+ * replica that has more data takes its place instead, and would lack the writes of that time.
+ *
+ * A primary that finds itself replaced may have slots left that its successor did not know about.
+ * The successor may have their keys, and then takes them, too (handover.c). It has a node timeout
+ * for that. */
 #include "server/cluster/health.h"
 
 #include "server/cluster/cluster_state.h"
@@ -21,6 +25,19 @@ void health_start(struct cluster *cluster)
     bool alone = cluster->nodes.count == 1;
     cluster->health.start_delay_end = cluster->now + (alone ? 0 : DELAY);
     cluster->health.starting = true;
+}
+
+void health_note_successor(struct cluster *cluster)
+{
+    if (cluster->health.ok && lease_is_held(cluster))
+        return;
+    cluster->health.successor_end = cluster->now + cluster->config.node_timeout;
+    cluster->check_health = true;
+}
+
+bool health_awaits_successor(const struct cluster *cluster)
+{
+    return cluster->now < cluster->health.successor_end;
 }
 
 unsigned health_get_majority(const struct cluster *cluster)
@@ -113,7 +130,9 @@ void health_check(struct cluster *cluster)
     /* Without any primary with slots this node cannot have been cut off from them. */
     if (!has_majority && health->size > 0)
         health->minority_time = cluster->now;
-    bool ok = has_majority && !lease_is_long_lost(cluster) &&
+    if (!node_is_primary(cluster->myself))
+        health->successor_end = 0;
+    bool ok = has_majority && !lease_is_long_lost(cluster) && !health_awaits_successor(cluster) &&
               (!cluster->config.require_full_coverage || health_has_full_coverage(cluster));
     if (ok == health->ok || (ok && health_must_wait(cluster)))
         return;

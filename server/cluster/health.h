@@ -13,11 +13,15 @@ struct health {
     bool starting;           /* has not been ok since the start */
     int64_t start_delay_end; /* a primary that has just started is not ok until then */
     int64_t minority_time;   /* when too few primaries were last reachable; 0: never */
+    int64_t successor_end;   /* until then it waits for its successor to take its last slots */
     unsigned size;           /* primaries with slots: those that vote */
 };
 
 /* When the nodes of nodes.conf are in the table, and again when the data has been loaded. */
 void health_start(struct cluster *cluster);
+/* When a node of this shard has taken some of this primary's slots, but not all. */
+void health_note_successor(struct cluster *cluster);
+bool health_awaits_successor(const struct cluster *cluster);
 /* How many of the primaries with slots are a majority; as of the last health_check(). */
 unsigned health_get_majority(const struct cluster *cluster);
 /* Counts anew, and reports a change of the state with an effect. */

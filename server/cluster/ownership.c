@@ -189,7 +189,8 @@ static bool ownership_follow_claimer(
         return false;
     /* A failover takes all slots at once, and the claimer has no others. Then the replicas have to
      * follow it, even if they must not migrate to other shards. */
-    if (!cluster->config.allow_replica_migration && claimer->slot_count != losses->lost) {
+    if (!cluster->config.allow_replica_migration && claimer->slot_count != losses->lost &&
+        !(claimer->succeeds && health_awaits_successor(cluster))) {
         if (shard_primary == myself)
             node_role_log_empty(cluster, claimer);
         return false;
@@ -275,9 +276,9 @@ void ownership_apply_claims(struct cluster *cluster, struct cluster_node *claime
     if (claimer == cluster->myself)
         return;
     /* After a restart with an old nodes.conf, this node may not know it as a replica. */
-    if (node_id_is_set(&claimer->shard_id) &&
-        node_id_equal(&claimer->shard_id, &cluster->myself->shard_id))
-        claimer->succeeds = true;
+    bool is_of_my_shard = node_id_is_set(&claimer->shard_id) &&
+                          node_id_equal(&claimer->shard_id, &cluster->myself->shard_id);
+    claimer->succeeds |= is_of_my_shard;
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
         if (slot_set_has(claimed, slot) && ownership_was_taken_from(cluster, claimer, slot))
             any_taken = true;
@@ -291,6 +292,8 @@ void ownership_apply_claims(struct cluster *cluster, struct cluster_node *claime
         claimer->defended_time = cluster->now;
         ownership_defend(cluster, epoch);
     }
+    if (is_of_my_shard && losses.lost > 0 && node_votes(cluster->myself))
+        health_note_successor(cluster);
     if (losses.kept > 0)
         cluster_log(cluster, LOG_WARNING,
             "Node %s now owns %u slots for which this node still has keys. The keys are kept, and "

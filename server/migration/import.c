@@ -278,22 +278,47 @@ static bool import_find_foreign(const struct slot_job *job, struct slot_set *for
     return owns_all;
 }
 
+/* What the thread of a resumed import asks the bus thread. */
+struct import_question {
+    const struct slot_job_spec *spec;
+    struct handover_wait wait;
+    enum handover_result result;
+};
+
+static void import_resolve_in_bus(struct cluster *cluster, int64_t now, void *arg)
+{
+    struct import_question *question = arg;
+    question->result = handover_resolve_import(
+        cluster, &question->spec->source, &question->spec->slots, &question->wait, now);
+}
+
+/* False: this node may not act any more. */
+static bool import_resolve(struct slot_job *job)
+{
+    struct import_question question = { .spec = &job->spec };
+    for (; slot_job_may_act(); slot_job_sleep(job, TICK_MS)) {
+        slot_job_ask_bus(import_resolve_in_bus, &question);
+        if (question.result != HANDOVER_UNKNOWN)
+            return true;
+    }
+    return false;
+}
+
 /* If all keys had arrived, the former primary may have taken the slots, and the source may have
- * deleted its keys, before this node has heard of it. So the keys stay until that news is certain
- * to have arrived, and for good if no other shard owns their slots. */
+ * deleted its keys, before this node has heard of it. So the keys stay until the result is known,
+ * and for good if no other shard owns their slots. */
 void import_resume(struct slot_job *job)
 {
     struct slot_set foreign;
     slot_job_lock();
     bool is_complete = job->complete;
     slot_job_unlock();
-    int64_t patience = is_complete ? 2 * config_number(CONFIG_CLUSTER_NODE_TIMEOUT) : 0;
-    int64_t begin = clock_monotonic_ms();
-    bool owns_all;
-    while (!(owns_all = import_find_foreign(job, &foreign)) && slot_job_may_act() &&
-           clock_monotonic_ms() - begin < patience)
-        slot_job_sleep(job, TICK_MS);
-    if (!owns_all) {
+    if (is_complete && !import_resolve(job)) {
+        slot_job_stop(job, "A failover occurred during slot import");
+        slot_job_finish(job, false);
+        return;
+    }
+    if (!import_find_foreign(job, &foreign)) {
         slot_job_stop(job, "A failover occurred during slot import");
         import_give_up(job, is_complete ? &foreign : &job->spec.slots);
         return;
@@ -305,6 +330,13 @@ void import_resume(struct slot_job *job)
             job->spec.name.text);
     slot_job_change(job, job_record_succeed);
     slot_job_finish(job, true);
+}
+
+/* The keys may include writes of the former primary's clients, so they are never deleted. */
+void import_confirm(struct slot_job *job)
+{
+    if (import_resolve(job))
+        slot_job_report_leftovers(job);
 }
 
 /* ---- Beginning ---- */

@@ -13,5 +13,7 @@ void import_receive(struct call *call);
 void import_run(struct slot_job *job);
 /* The thread of an open import that was begun by another process, or before a change of role. */
 void import_resume(struct slot_job *job);
+/* The thread of an unconfirmed import, once this node has replaced the target. */
+void import_confirm(struct slot_job *job);
 
 #endif

@@ -176,6 +176,8 @@ static bool job_record_end(struct call *call, struct slot_job *job, const struct
         if (!job->has_thread && job->state < JOB_SUCCESS) {
             job->state = message ? JOB_FAILED : JOB_SUCCESS;
             job->updated_ms = clock_unix_ms();
+            job->unconfirmed =
+                !message && !job->spec.is_export && call->session->flags & SESSION_PRIMARY;
             if (message)
                 error_set(&job->reason, "%.*s", BYTES_SHOWN(*message, sizeof(job->reason)));
         }

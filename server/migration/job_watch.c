@@ -81,6 +81,22 @@ static void job_watch_resume(const struct cluster_view *view, struct slot_job *j
         slot_job_start(job, job->spec.is_export ? export_resume : import_resume);
 }
 
+/* A replica can hear of the end of an import before it hears its primary's claim. If it takes over
+ * in between, it has yet to find out who owns the slots. */
+static void job_watch_confirm(const struct cluster_view *view, struct slot_job *job, bool leads)
+{
+    enum { TIMEOUTS = 10 }; /* after which the slots must have moved on */
+    uint16_t primary = leads ? view->myself : view->nodes[view->myself].primary;
+    bool is_claimed = true;
+    for (unsigned slot = 0; slot < SLOT_COUNT && is_claimed; slot++)
+        is_claimed = !slot_set_has(&job->spec.slots, slot) || view->owner[slot] == primary;
+    job->unconfirmed =
+        !is_claimed && !leads &&
+        clock_unix_ms() - job->updated_ms < TIMEOUTS * config_number(CONFIG_CLUSTER_NODE_TIMEOUT);
+    if (!is_claimed && leads)
+        slot_job_start(job, import_confirm);
+}
+
 static void job_watch_tick(struct executor *executor, unsigned worker, unsigned workers)
 {
     const struct cluster_view *view = current_view_hold();
@@ -92,8 +108,13 @@ static void job_watch_tick(struct executor *executor, unsigned worker, unsigned 
             fault = job_watch_find_fault(view, job);
         if (fault)
             slot_job_stop_locked(job, fault);
-        if (job->open && !job->has_thread && leads && (view->ok || job_watch_is_orphan(view, job)))
+        /* The cluster may be down until this node takes the slots of a complete import. */
+        bool may_resume =
+            view->ok || (job->complete && !job->spec.is_export) || job_watch_is_orphan(view, job);
+        if (job->open && !job->has_thread && leads && may_resume)
             job_watch_resume(view, job);
+        if (job->unconfirmed)
+            job_watch_confirm(view, job, leads);
     }
     slot_job_unlock();
     current_view_release(view);

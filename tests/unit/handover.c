@@ -3,7 +3,9 @@
  * record of the grant makes it do.
  *
  * A source that lets writes go on must keep the slot, and one that deletes its keys must have lost
- * it to the target's shard. Meanwhile the source receives another slot, which raises its epoch. */
+ * it to the target's shard. Meanwhile the source receives another slot, which raises its epoch.
+ * A primary of the target's shard that has deleted its copy must not end up with the slot, nor may a
+ * replaced target serve it. */
 #include "server/cluster/handover.h"
 #include "tests/support/choice.h"
 #include "tests/support/simulation.h"
@@ -21,6 +23,8 @@ struct move {
     int64_t requested, arrives; /* when the target asked; when the grant reaches it, 0: never */
     int64_t granted[NODES];     /* since when this node resolves the grant; 0: it doesn't */
     enum handover_result result;
+    struct handover_wait wait; /* of the target's replica, once it is a primary */
+    enum handover_result at_replica;
 };
 
 static void move_begin(struct sim *sim, struct move *move, unsigned source, unsigned target)
@@ -40,9 +44,24 @@ static void move_begin(struct sim *sim, struct move *move, unsigned source, unsi
     move->arrives = sim_now(sim) + (int64_t)sim_random(sim, sim_random(sim, 3) ? 100 : 4000);
 }
 
+static void move_continue_at_replica(struct sim *sim, struct move *move)
+{
+    unsigned replica = move->target + PRIMARIES;
+    if (move->at_replica != HANDOVER_UNKNOWN || !cluster_is_primary(sim_cluster(sim, replica)))
+        return;
+    move->at_replica = handover_resolve_import(
+        sim_cluster(sim, replica), &move->source_id, &move->slots, &move->wait, sim_now(sim));
+    sim_apply_effects(sim, replica);
+    cr_assert(!sim_takes_writes(sim, move->target) ||
+                  !slot_set_has(&sim_cluster(sim, move->target)->myself->slots, move->slot) ||
+                  !sim_takes_writes(sim, replica),
+        "seed %" PRIu64 ": the replaced target serves slot %u", sim_options(sim)->seed, move->slot);
+}
+
 static void move_continue(struct sim *sim, struct move *move)
 {
     int64_t now = sim_now(sim);
+    move_continue_at_replica(sim, move);
     if (!sim_is_up(sim, move->target))
         move->arrives = 0;
     if (move->arrives != 0 && now >= move->arrives && sim_runs(sim, move->target)) {
@@ -67,25 +86,28 @@ static void move_continue(struct sim *sim, struct move *move)
     }
 }
 
-static bool moves_are_over(const struct move *moves)
+static bool moves_are_over(struct sim *sim, const struct move *moves)
 {
     bool over = true;
     for (unsigned i = 0; i < MOVES; i++)
-        over = over && moves[i].result != HANDOVER_UNKNOWN && moves[i].arrives == 0;
+        over = over && moves[i].result != HANDOVER_UNKNOWN && moves[i].arrives == 0 &&
+               (moves[i].at_replica != HANDOVER_UNKNOWN ||
+                   !cluster_is_primary(sim_cluster(sim, moves[i].target + PRIMARIES)));
     return over;
 }
 
 /* Ends early if nothing is left to do. */
 static void play(struct sim *sim, struct move *moves, int64_t ms)
 {
-    for (int64_t end = sim_now(sim) + ms; sim_now(sim) < end && !moves_are_over(moves);
+    for (int64_t end = sim_now(sim) + ms; sim_now(sim) < end && !moves_are_over(sim, moves);
          sim_run(sim, STEP))
         for (unsigned i = 0; i < MOVES; i++)
             move_continue(sim, &moves[i]);
 }
 
-/* One node is killed, stopped or cut off, for up to five node timeouts. */
-static void play_fault(struct sim *sim, struct move *moves)
+/* One node is killed, stopped or cut off, for up to five node timeouts. Returns it if it was
+ * replaced meanwhile, and otherwise NODES. */
+static unsigned play_fault(struct sim *sim, struct move *moves)
 {
     unsigned node = (unsigned)sim_random(sim, 2), kind = (unsigned)sim_random(sim, 4);
     void (*const begin[])(
@@ -96,11 +118,13 @@ static void play_fault(struct sim *sim, struct move *moves)
     play(sim, moves, (int64_t)sim_random(sim, 150));
     begin[kind](sim, node);
     play(sim, moves, 1 + (int64_t)sim_random(sim, 5 * TIMEOUT));
+    bool is_replaced = sim_owns_slots(sim, node + PRIMARIES);
     sim_heal(sim);
     if (!sim_is_up(sim, node))
         sim_start(sim, node);
     else if (!sim_runs(sim, node))
         sim_resume(sim, node);
+    return is_replaced ? node : NODES;
 }
 
 static void check_move(struct sim *sim, const struct move *move)
@@ -114,6 +138,10 @@ static void check_move(struct sim *sim, const struct move *move)
         "seed %" PRIu64 ": slot %u is at node %u, but the source has %s", seed, move->slot,
         sim_index(sim, &owner->id),
         move->result == HANDOVER_KEPT ? "accepted writes" : "deleted its keys");
+    cr_assert(move->at_replica == HANDOVER_UNKNOWN || move->at_replica == move->result,
+        "seed %" PRIu64
+        ": the result for slot %u is %d at the target's replica, but %d at the source",
+        seed, move->slot, move->at_replica, move->result);
 }
 
 /* SIM_SEED=n repeats one run, SIM_COUNT=n sets how many there are. */
@@ -133,13 +161,18 @@ Test(handover, source_and_target_agree_on_the_owner, SHORTENED_TEST, .timeout = 
             .migration_barrier = NODES });
         struct move moves[MOVES];
         sim_form(sim);
+        if (seed % 3 == 0) /* the highest epoch is odd, as after an earlier move */
+            cluster_bump_epoch(sim_cluster(sim, 0), sim_now(sim), &(uint64_t){ 0 });
+        sim_apply_effects(sim, 0);
         sim_run(sim, 2 * SIM_SYNC_TIME);
         move_begin(sim, &moves[0], 0, 1);
         move_begin(sim, &moves[1], seed % 4 < 2 ? 1 : 2, 0);
-        play_fault(sim, moves);
-        play(sim, moves, HANDOVER_TAKE_MS + 4 * TIMEOUT);
+        unsigned replaced = play_fault(sim, moves);
+        play(sim, moves, HANDOVER_TAKE_MS + 6 * TIMEOUT);
         cr_assert(sim_run_until_settled(sim, 20 * TIMEOUT), "seed %" PRIu64 ": %s", seed,
             sim_reason(sim));
+        cr_assert(replaced == NODES || !sim_owns_slots(sim, replaced),
+            "seed %" PRIu64 ": node %u has slots although it was replaced", seed, replaced);
         for (unsigned i = 0; i < MOVES; i++)
             check_move(sim, &moves[i]);
         sim_free(sim);
