@@ -77,7 +77,7 @@ static struct blob *string_open_blob(
         entry_set_value(key->entry, blob);
         return blob;
     }
-    struct blob *blob = blob_create(old.len, key->entry ? len + len / 2 : len);
+    struct blob *blob = key->entry ? blob_create(old.len, len + len / 2) : blob_create_zeroed(len);
     memcpy(blob->data, old.data, old.len);
     string_replace_entry(
         call, key, entry_create_raw(key->name, BYTES(""), blob, string_expiry(key)));

@@ -26,6 +26,15 @@ struct blob *blob_adopt(char *memory, size_t size, struct bytes value)
     return blob;
 }
 
+struct blob *blob_create_zeroed(size_t len)
+{
+    struct blob *blob = memory_alloc_zeroed(1, sizeof(*blob) + len);
+    atomic_init(&blob->refs, 1);
+    blob->len = blob->capacity = len;
+    blob->data = (char *)(blob + 1);
+    return blob;
+}
+
 struct blob *blob_hold(struct blob *blob)
 {
     refs_add(&blob->refs);

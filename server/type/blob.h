@@ -19,6 +19,8 @@ struct blob {
 extern const struct type string_type;
 
 struct blob *blob_create(size_t len, size_t capacity); /* with one reference; data is not set */
+/* The same, filled with zeros. The pages of a large one are not touched. */
+struct blob *blob_create_zeroed(size_t len);
 /* A blob with one reference, whose bytes stay where they are. It takes over `memory`, an allocation
  * of `size` bytes. value: a part of it that begins at an offset from 1 to UINT32_MAX. */
 struct blob *blob_adopt(char *memory, size_t size, struct bytes value);
