@@ -2,6 +2,7 @@
  * target, whatever happens meanwhile. rdb-key-save-delay holds a job up while it copies keys, and a
  * relay between the two nodes at any later step. */
 #include "common/slot.h"
+#include "tests/support/bad_host.h"
 #include "tests/support/choice.h"
 #include "tests/support/cluster.h"
 #include "tests/support/pki.h"
@@ -155,10 +156,16 @@ static void fill_with_all_types(struct node *node)
         "redis.call('zadd', '{b}pair', 1.5, 'a') redis.call('hset', '{b}small', 'f', 'v') "
         "redis.call('sadd', '{b}words', 'a', 'b') "
         "redis.call('set', '{b}long', string.rep('x', 100000)) "
+        "redis.call('set', '{b}huge', string.rep('0123456', 200000)) "
+        "for i = 1, 300 do "
+        "  redis.call('xadd', '{b}log', i .. '-1', 'f', i, i, string.rep('x', 5000)) "
+        "end "
+        "redis.call('xgroup', 'create', '{b}log', 'g', 0) "
+        "redis.call('xreadgroup', 'group', 'g', 'c', 'count', 3, 'streams', '{b}log', '>') "
         "redis.call('hpexpireat', '{b}hash', 4000000000000, 'fields', 1, 'f7') "
         "redis.call('xgroup', 'create', '{b}stream', 'g', 0) "
         "redis.call('xreadgroup', 'group', 'g', 'c', 'count', 3, 'streams', '{b}stream', '>') "
-        "for _, key in ipairs { 'long', 'set', 'short' } do "
+        "for _, key in ipairs { 'long', 'huge', 'log', 'set', 'short' } do "
         "  redis.call('pexpireat', '{b}' .. key, 4000000000000) "
         "end");
 }
@@ -210,6 +217,40 @@ Test(atomic_migration, target_gets_all_writes_made_during_the_copy)
     await_job(target, "success");
     cr_expect(node_same_data(target, nodes[1]));
     cr_expect(has_no_keys(source));
+}
+
+/* Both jobs run at once. The string and the stream are larger than the longest argument that their
+ * target accepts. The stream has lost its last entry, and two that are pending. */
+Test(atomic_migration, two_exports_run_at_once_and_split_large_values)
+{
+    struct cluster *cluster = start_cluster(3, 0, "");
+    struct node *source = cluster->nodes[0], *one = cluster->nodes[1], *other = cluster->nodes[2];
+    fill_with_all_types(source);
+    cluster_fill(cluster, "{f}", KEYS);
+    node_expect(source, "3", "XDEL {b}log 1-1 3-1 300-1");
+    const char *const questions[] = { "XPENDING {b}log g", "XINFO GROUPS {b}log",
+        "DEBUG DIGEST-VALUE {b}log {b}huge", "PEXPIRETIME {b}log", "PEXPIRETIME {b}huge" };
+    const char *answers[sizeof(questions) / sizeof(*questions)];
+    for (size_t i = 0; i < sizeof(questions) / sizeof(*questions); i++)
+        answers[i] = node_text(source, questions[i]);
+    node_expect(one, "OK", "CONFIG SET proto-max-bulk-len 1mb");
+    node_expect(source, "OK", "CONFIG SET rdb-key-save-delay 600000000");
+    node_expect(source, "OK",
+        "CLUSTER MIGRATESLOTS SLOTSRANGE 3300 3300 NODE %s SLOTSRANGE 3168 3168 NODE %s",
+        node_id(one), node_id(other));
+    await_job(one, "receiving-snapshot");
+    await_job(other, "receiving-snapshot");
+    node_expect(source, "OK", "CONFIG SET rdb-key-save-delay 0");
+    await_job(one, "success");
+    await_job(other, "success");
+    wait_until(LIMIT, has_no_keys(source));
+    node_expect(other, scratch_printf("%d", KEYS), "DBSIZE");
+    for (size_t i = 0; i < sizeof(questions) / sizeof(*questions); i++)
+        cr_expect_str_eq(node_text(one, questions[i]), answers[i]);
+    const char *info = node_text(one, "XINFO STREAM {b}log");
+    cr_expect(strstr(info, "last-generated-id, 300-1, max-deleted-entry-id, 300-1, entries-added, "
+                           "300, recorded-first-entry-id, 2-1"),
+        "%.300s", info);
 }
 
 /* Keys move between the databases while these are copied one after the other. */
@@ -325,6 +366,12 @@ Test(atomic_migration, clients_and_replicas_follow)
     writer_stop(writer);
     writer_expect_success(writer);
     writer_free(writer);
+    cr_expect_not_null(node_info(one, "errorstat_MOVED"));
+    for (int i = 0; i < 2; i++) {
+        const char *errors = node_text(cluster->nodes[i], "INFO errorstats");
+        cr_expect(!strstr(errors, "errorstat_ASK") && !strstr(errors, "errorstat_TRYAGAIN"), "%s",
+            errors);
+    }
     client_expect_next(blocked, "-MOVED 3300*");
     client_expect(queuing, "-MOVED 3300*", "EXEC");
     cr_expect_eq(cluster_count_wrong(cluster, "k", KEYS), 0);
@@ -473,6 +520,26 @@ Test(atomic_migration, arriving_keys_are_hidden_and_leave_with_their_job)
     expect_whole_slot(target);
     wait_until(LIMIT, has_no_keys(source) && node_in_sync(replica, target));
     node_expect(replica, scratch_printf("%d", KEYS), "DBSIZE");
+}
+
+Test(atomic_migration, source_keeps_its_keys_until_the_target_has_synced_them)
+{
+    struct cluster *cluster = start_cluster(2, 0, "");
+    bad_host_begin((struct bad_host){ 0 });
+    struct node *source = cluster->nodes[0], *target = add_node(cluster, NULL);
+    bad_host_end();
+    node_expect(target, "OK", "CONFIG SET appendonly yes");
+    node_wait_aof_rewrite(target);
+    cluster_wait_ok(cluster, LIMIT);
+    fill_slot(source);
+    begin_slow_job(source, target);
+    bad_host_change((struct bad_host){ .fsync_ms = 600000 });
+    node_expect(source, "OK", "CONFIG SET rdb-key-save-delay 0");
+    await_job(source, "replicating");
+    assert_for(300, job_is(source, "replicating"));
+    node_kill(target);
+    await_job(source, "failed");
+    expect_whole_slot(source);
 }
 
 Test(atomic_migration, failover_of_either_side_ends_the_job)
@@ -649,6 +716,22 @@ static void relay_until(struct relay *relay, const char *word)
     }
 }
 
+/* The limit makes the target evict all keys that it may. All keys of the job have arrived. */
+Test(atomic_migration, arriving_keys_are_not_evicted)
+{
+    struct cluster *cluster = start_cluster(2, 0, "maxmemory-policy allkeys-random\n");
+    struct node *source = cluster->nodes[0], *target = cluster->nodes[1];
+    fill_slot(source);
+    node_expect(target, "OK", "SET {a}own 1");
+    struct relay relay = relay_begin_job(source, target, SLOT);
+    relay_until(&relay, "PAUSED");
+    node_expect(target, "OK", "CONFIG SET maxmemory 1");
+    wait_until(LIMIT, strncmp(node_text(target, "SET {a}own 1"), "-OOM", 4) == 0);
+    node_expect(target, "0", "DBSIZE");
+    cr_expect_lt(node_info_number(target, "evicted_keys"), KEYS);
+    cr_expect_not(has_no_keys(target));
+}
+
 /* Sends a write to the slot, and checks that it waits while other requests are served. */
 static struct client *expect_frozen(struct node *node)
 {
@@ -730,6 +813,76 @@ Test(atomic_migration, replaced_source_returns_to_its_shard)
     node_resume(target);
     wait_until(LIMIT, node_has_role(source, "slave") &&
                           node_info_number(source, "master_port") == node_port(replica));
+}
+
+static void set_bus_filter(struct cluster *cluster, struct node *except, int type)
+{
+    for (int i = 0; i < cluster->count; i++)
+        if (cluster->nodes[i] != except)
+            node_expect(cluster->nodes[i], "OK", "DEBUG DROP-CLUSTER-PACKET-FILTER %d", type);
+}
+
+/* Begins a job of the first node. The replica must not learn the relay's port from a PING. */
+static struct relay relay_begin_job_with_replica(
+    struct cluster *cluster, struct node *target, struct node *replica)
+{
+    node_expect(replica, "OK", "DEBUG DROP-CLUSTER-PACKET-FILTER 0");
+    node_expect(target, "OK", "CONFIG SET cluster-ping-interval 100");
+    struct relay relay = relay_begin_job(cluster->nodes[0], target, SLOT);
+    node_expect(target, "OK", "CONFIG SET cluster-announce-port 0");
+    for (int i = 0; i < cluster->count; i++)
+        wait_until(LIMIT, cluster_sees(cluster->nodes[i], target, "master"));
+    return relay;
+}
+
+/* The target has saved its claim when it is killed, but no node has heard it. It comes back without
+ * keys, long before the source would resume writes. If it had other slots, it has been replaced.
+ * hears_end: its replica has got the end of the import in the replication stream. */
+static void check_unannounced_claim(bool has_slots, bool hears_end)
+{
+    struct cluster *cluster = start_cluster(3, 0, "");
+    struct node *source = cluster->nodes[0];
+    struct node *target = has_slots ? cluster->nodes[1] : add_node(cluster, NULL);
+    struct node *replica = add_replica(cluster, NULL, target);
+    cluster_wait_ok(cluster, LIMIT);
+    fill_slot(source);
+    struct relay relay = relay_begin_job_with_replica(cluster, target, replica);
+    relay_until(&relay, "FAILOVER-GRANTED");
+    set_bus_filter(cluster, target, -2);
+    if (!hears_end) {
+        node_expect(target, "OK", "ACL SETUSER default -psync -sync");
+        node_expect(target, "1", "CLIENT KILL TYPE replica");
+    }
+    relay_pass_held(&relay);
+    wait_until(LIMIT, job_is(target, "success") || job_is(target, "failed"));
+    bool is_taken = job_is(target, "success"); /* or the machine was too busy */
+    wait_until(LIMIT, !hears_end || !is_taken || job_is(replica, "success"));
+    node_kill(target);
+    for (int i = 0; i < cluster->count; i++)
+        if (cluster->nodes[i] != target)
+            wait_until(
+                LIMIT, strstr(node_text(cluster->nodes[i], "CLUSTER NODES"), "disconnected"));
+    set_bus_filter(cluster, target, -1);
+    wait_until(LIMIT, !has_slots || node_has_role(replica, "master"));
+    node_restart(target);
+    wait_until(LIMIT, !is_taken || (node_has_role(target, "slave") && job_is(replica, "success")));
+    expect_whole_slot(is_taken ? replica : source);
+    wait_until(LIMIT, !is_taken || has_no_keys(source));
+}
+
+Test(atomic_migration, successor_takes_slots_whose_claim_was_not_announced)
+{
+    check_unannounced_claim(true, false);
+}
+
+Test(atomic_migration, successor_takes_slots_whose_import_has_ended_unannounced)
+{
+    check_unannounced_claim(true, true);
+}
+
+Test(atomic_migration, replica_of_a_new_node_takes_slots_whose_claim_was_not_announced)
+{
+    check_unannounced_claim(false, false);
 }
 
 Test(atomic_migration, writes_go_on_if_the_target_stops_answering, LONG_TEST)
