@@ -9,14 +9,14 @@
 #include "common/number.h"
 #include <stdlib.h>
 
-enum { KEY_COUNT, CPU_USEC, BYTES_IN, BYTES_OUT, MEMORY_BYTES, METRICS };
+enum { KEY_COUNT, CPU_USEC, BYTES_IN, BYTES_OUT, MEMORY_BYTES, COMMANDS, METRICS };
 static const char *const metric_names[] = { "key-count", "cpu-usec", "network-bytes-in",
-    "network-bytes-out", "memory-bytes" };
+    "network-bytes-out", "memory-bytes", "commands" };
 
 /* Metrics that exist only while cluster-slot-stats-enabled is on. */
 static bool cluster_slot_stats_is_optional(int metric)
 {
-    return metric == CPU_USEC || metric == BYTES_IN || metric == BYTES_OUT;
+    return metric != KEY_COUNT && metric != MEMORY_BYTES;
 }
 
 struct slot_metrics {
@@ -77,8 +77,8 @@ static bool cluster_slot_stats_read_slot(
         return false;
     struct slot_stats stats = slot_stats_get(number);
     *metrics = (struct slot_metrics){ .slot = number,
-        .values = {
-            keys, clock_ticks_to_us(stats.ticks), stats.bytes_in, stats.bytes_out, memory } };
+        .values = { keys, clock_ticks_to_us(stats.ticks), stats.bytes_in, stats.bytes_out, memory,
+            stats.commands } };
     return true;
 }
 

@@ -7,7 +7,7 @@
 /* With one database, each is written under the lock of its slot. With several, the slot has several
  * locks, and additions are atomic. */
 static struct slot_counters {
-    _Atomic uint64_t ticks, bytes_in, bytes_out;
+    _Atomic uint64_t ticks, bytes_in, bytes_out, commands;
 } slot_stats_counters[SLOT_COUNT];
 
 static bool slot_stats_apply_config(enum config_id id, struct error *error)
@@ -72,6 +72,7 @@ void slot_stats_note(const struct call *call, uint64_t ticks, size_t reply_bytes
     struct slot_counters *stats = slot_stats_of(call, slot);
     bool is_shared = store_databases(call->store) > 1 || !call->slot;
     slot_stats_add(&stats->ticks, ticks, is_shared);
+    slot_stats_add(&stats->commands, 1, is_shared);
     if (call->in_script)
         return;
     /* EXEC stands for MULTI, too, and its reply consists of those that were counted. */
@@ -92,7 +93,7 @@ void slot_stats_note_later(const struct call *call, uint64_t ticks, size_t bytes
 struct slot_stats slot_stats_get(unsigned number)
 {
     const struct slot_counters *stats = &slot_stats_counters[number];
-    return (struct slot_stats){ stats->ticks, stats->bytes_in, stats->bytes_out };
+    return (struct slot_stats){ stats->ticks, stats->bytes_in, stats->bytes_out, stats->commands };
 }
 
 void slot_stats_reset(unsigned number)
@@ -101,6 +102,7 @@ void slot_stats_reset(unsigned number)
     stats->ticks = 0;
     stats->bytes_in = 0;
     stats->bytes_out = 0;
+    stats->commands = 0;
 }
 
 void slot_stats_reset_all(struct call *call)

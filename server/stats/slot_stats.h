@@ -1,4 +1,4 @@
-/* Counts for each slot the CPU time and the network bytes of its commands, for CLUSTER SLOT-STATS.
+/* Counts for each slot its commands, their CPU time and their network bytes, for CLUSTER SLOT-STATS.
  * While cluster-slot-stats-enabled is off, this costs one branch for each command.
  *
  * The counters are in a table of their own, because a struct slot fills exactly one cache line.
@@ -12,6 +12,7 @@
 /* The counters of one slot. */
 struct slot_stats {
     uint64_t ticks, bytes_in, bytes_out;
+    uint64_t commands; /* including those of scripts and transactions */
 };
 
 static inline bool slot_stats_are_on(void)

@@ -44,6 +44,7 @@ Test(slot_stats, time_and_network_bytes_are_counted)
          out = slot_number(node, A, "network-bytes-out");
     cr_expect_eq(in, 100 * 20 + 4 + 9 + 7 + 17, "%ld bytes in", in);
     cr_expect_eq(out, 100 * 17 + 5, "%ld bytes out", out);
+    cr_expect_eq(slot_number(node, A, "commands"), 101);
     cr_expect_gt(slot_number(node, A, "cpu-usec"), 0);
     cr_expect_eq(slot_number(node, B, "cpu-usec"), 0);
     node_expect(node, "OK", "MULTI");
