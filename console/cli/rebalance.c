@@ -229,12 +229,12 @@ const struct cli_command rebalance_command = {
         "removed.\n"
         "If a node doesn't report the size of its slots, it is estimated from up to 16 keys per "
         "slot, and the plan says so.\n"
-        "--by load measures the CPU time that commands spend on each slot, and moves as few slots "
-        "as possible to balance it. All primaries need cluster-slot-stats-enabled. With --watch, "
+        "--by load measures the commands of each slot and their CPU time, and moves as few slots "
+        "as possible to balance both. All primaries need cluster-slot-stats-enabled. With --watch, "
         "it runs until it is stopped or a move fails, and moves slots whenever two measurements in "
         "a row are uneven. With --json, it then prints one line for each plan and each change of "
         "state. Stop it before you empty a node, or it gives that node slots again. Redis and "
-        "Valkey don't report the load of scripts without a #!lua line.",
+        "Valkey report only CPU time, and not that of scripts without a #!lua line.",
     .options = { [REBALANCE_BY] = { "--by", "slots|keys|bytes|load",
                      "what to balance (default slots)" },
         [REBALANCE_WEIGHT] = { "--weight", "NODE=W,...",

@@ -383,12 +383,12 @@ static void key_count_ask_keys(struct model_key_count *count, int node, unsigned
 /* Handles one slot of a SLOT-STATS reply: its number, and name-value pairs. */
 static void key_count_take_stats_of(struct counting *counting, const redisReply *row)
 {
-    int64_t keys = -1, bytes = -1, cpu = -1, in = 0, out = 0;
+    int64_t keys = -1, bytes = -1, cpu = -1, in = 0, out = 0, calls = -1;
     const struct {
         const char *name;
         int64_t *value;
     } all[] = { { "key-count", &keys }, { "memory-bytes", &bytes }, { "cpu-usec", &cpu },
-        { "network-bytes-in", &in }, { "network-bytes-out", &out } };
+        { "network-bytes-in", &in }, { "network-bytes-out", &out }, { "commands", &calls } };
     if (row->type != REDIS_REPLY_ARRAY || row->elements != 2 ||
         row->element[0]->type != REDIS_REPLY_INTEGER || row->element[0]->integer < 0 ||
         row->element[0]->integer >= SLOT_COUNT)
@@ -410,7 +410,7 @@ static void key_count_take_stats_of(struct counting *counting, const redisReply 
     counting->count->answered++;
     key_count_keep(counting->count, slot, keys, bytes);
     slot_load_keep(counting->count->model, slot, cpu >= 0 ? SLOT_LOAD_COUNTED : SLOT_LOAD_OFF,
-        (uint64_t)cpu, (uint64_t)in + (uint64_t)out);
+        (uint64_t)cpu, (uint64_t)in + (uint64_t)out, calls);
 }
 
 /* Nothing more can be learnt about these slots. */
@@ -418,7 +418,7 @@ static void key_count_give_up(struct model_key_count *count, const struct slot_s
 {
     for (unsigned s = 0; s < SLOT_COUNT; s++)
         if (slot_set_has(slots, s))
-            slot_load_keep(count->model, s, SLOT_LOAD_NOT_TOLD, 0, 0);
+            slot_load_keep(count->model, s, SLOT_LOAD_NOT_TOLD, 0, 0, -1);
     count->answered += slot_set_count(slots);
     count->failed += slot_set_count(slots);
 }

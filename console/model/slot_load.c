@@ -6,8 +6,9 @@
 
 struct slot_load slot_load_of(const struct model *model, unsigned slot)
 {
-    return model->slot_loads != NULL ? model->slot_loads[slot]
-                                     : (struct slot_load){ .cpu = -1, .bytes = -1 };
+    return model->slot_loads != NULL
+               ? model->slot_loads[slot]
+               : (struct slot_load){ .cpu = -1, .bytes = -1, .operations = -1 };
 }
 
 /* Counters start from 0 again after a restart, and on a new owner. */
@@ -22,7 +23,8 @@ static void slot_load_make_room(struct model *model)
         return;
     model->slot_loads = memory_alloc_zeroed(SLOT_COUNT, sizeof *model->slot_loads);
     for (unsigned s = 0; s < SLOT_COUNT; s++)
-        model->slot_loads[s].cpu = model->slot_loads[s].bytes = -1;
+        model->slot_loads[s].cpu = model->slot_loads[s].bytes = model->slot_loads[s].operations =
+            -1;
 }
 
 void slot_load_keep_commands(struct model *model, unsigned slot, double commands)
@@ -40,14 +42,18 @@ double slot_load_commands(const struct model *model, unsigned slot)
 }
 
 void slot_load_keep(struct model *model, unsigned slot, enum slot_load_state state, uint64_t cpu_us,
-    uint64_t traffic)
+    uint64_t traffic, int64_t calls)
 {
     slot_load_make_room(model);
     struct slot_load before = model->slot_loads[slot];
-    struct slot_load now = { state, client_now(), cpu_us, traffic, -1, -1, before.commands };
+    struct slot_load now = { state, client_now(), cpu_us, traffic, -1, -1, before.commands, calls,
+        -1 };
     if (state == SLOT_LOAD_COUNTED && before.state == SLOT_LOAD_COUNTED) {
         now.cpu = slot_load_rate(before.cpu_us, cpu_us, now.at - before.at);
         now.bytes = slot_load_rate(before.traffic, traffic, now.at - before.at);
+        if (before.calls >= 0 && calls >= 0)
+            now.operations =
+                slot_load_rate((uint64_t)before.calls, (uint64_t)calls, now.at - before.at);
     }
     model->slot_loads[slot] = now;
 }

@@ -1,6 +1,6 @@
 /* The load that slots put on their nodes: CPU time, and bytes from and to clients. Nodes with
  * CLUSTER SLOT-STATS track it if cluster-slot-stats-enabled is on. The load is the difference
- * between two readings. For busy nodes there is also an estimate of the commands per slot, from the
+ * between two readings. slotd also counts the commands. For busy nodes there is also an estimate of the commands per slot, from the
  * sample that load_sample.c takes. */
 #ifndef CONSOLE_MODEL_SLOT_LOAD_H
 #define CONSOLE_MODEL_SLOT_LOAD_H
@@ -23,13 +23,15 @@ struct slot_load {
     uint64_t cpu_us, traffic; /* counted until then; traffic: bytes in both directions */
     float cpu, bytes; /* microseconds and bytes per second between two readings; -1: not known */
     float commands;   /* per second, see slot_load_commands */
+    int64_t calls;    /* commands counted until the last reading; -1: the node doesn't count them */
+    float operations; /* those per second between two readings; -1: not known */
 };
 
 /* What is known about a slot. */
 struct slot_load slot_load_of(const struct model *model, unsigned slot);
 /* Stores what a node has reported about a slot: its counters, or the reason why there are none. */
 void slot_load_keep(struct model *model, unsigned slot, enum slot_load_state state, uint64_t cpu_us,
-    uint64_t traffic);
+    uint64_t traffic, int64_t calls);
 /* Stores a slot's commands per second, as estimated from a sample. */
 void slot_load_keep_commands(struct model *model, unsigned slot, double commands);
 /* Returns that rate while the slot's node is busy; -1: it isn't, or hasn't been sampled yet. */

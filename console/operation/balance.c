@@ -214,16 +214,39 @@ void balance_run(struct balance *balance, double tolerance)
     free(stuck);
 }
 
-/* The slot of `from` that brings the two nodes closest together; SLOT_COUNT if none helps. */
-static unsigned balance_best_slot(const struct balance *balance, int from, int to)
+/* --- several kinds of load --- */
+
+/* Makes the kinds of load comparable: the factor that turns the square of a load into the square of
+ * its part of the whole. */
+static double balance_scale(const struct balance *balance)
 {
-    const struct balance_node *giver = &balance->nodes[from], *taker = &balance->nodes[to];
-    double gap = (giver->has - giver->share) + (taker->share - taker->has), most = 0;
+    double sum = 0;
+    for (size_t i = 0; i < balance->node_count; i++)
+        sum += balance->nodes[i].takes_part ? balance->nodes[i].has : 0;
+    return sum > 0 ? 1 / (sum * sum) : 0;
+}
+
+/* The slot of `from` whose move most reduces the sum of the squared distances of the two nodes from
+ * their shares; SLOT_COUNT if none helps. */
+static unsigned balance_best_slot(const struct balance *balances, size_t count, int from, int to)
+{
+    double gaps[BALANCE_KINDS_MAX], scales[BALANCE_KINDS_MAX], most = 0;
     unsigned best = SLOT_COUNT;
+    for (size_t i = 0; i < count; i++) {
+        const struct balance_node *giver = &balances[i].nodes[from],
+                                  *taker = &balances[i].nodes[to];
+        gaps[i] = (giver->has - giver->share) + (taker->share - taker->has);
+        scales[i] = balance_scale(&balances[i]);
+    }
     for (unsigned s = 0; s < SLOT_COUNT; s++) {
-        double load = (double)balance->loads[s], gain = fmin(load, gap - load);
+        double gain = 0, size = 0;
+        for (size_t i = 0; i < count && balances->owners[s] == from; i++) {
+            double load = (double)balances[i].loads[s];
+            gain += load * (gaps[i] - load) * scales[i];
+            size += load * load * scales[i];
+        }
         /* A slot that would leave the taker almost as overloaded is not worth a move. */
-        if (balance->owners[s] == from && gain > most && gain >= load / 4) {
+        if (gain > most && gain >= size / 4) {
             best = s;
             most = gain;
         }
@@ -231,19 +254,31 @@ static unsigned balance_best_slot(const struct balance *balance, int from, int t
     return best;
 }
 
-void balance_run_heaviest(struct balance *balance, double tolerance, unsigned most)
+/* Moves one slot away from a node that has too much of this kind of load. False: none helps. */
+static bool balance_move_best(struct balance *balances, size_t count, const struct balance *kind)
 {
-    bool *stuck = memory_alloc_zeroed(balance->node_count, sizeof *stuck);
-    for (unsigned moves = 0; moves < most && balance_distance(balance) > tolerance;) {
-        int from = balance_richest(balance, stuck), to = balance_neediest(balance);
-        if (from == BALANCE_NOBODY || from == to)
-            break;
-        unsigned slot = balance_best_slot(balance, from, to);
-        stuck[from] = slot == SLOT_COUNT;
-        if (!stuck[from]) {
-            balance_move(balance, slot, to);
-            moves++;
-        }
+    bool *stuck = memory_alloc_zeroed(kind->node_count, sizeof *stuck);
+    int from = BALANCE_NOBODY, to = balance_neediest(kind);
+    unsigned slot = SLOT_COUNT;
+    while (slot == SLOT_COUNT && (from = balance_richest(kind, stuck)) != BALANCE_NOBODY) {
+        slot = from != to ? balance_best_slot(balances, count, from, to) : SLOT_COUNT;
+        stuck[from] = true;
     }
     free(stuck);
+    for (size_t i = 0; i < count && slot < SLOT_COUNT; i++) {
+        balances[i].owners[slot] = from; /* shared, so the move of the last kind has changed it */
+        balance_move(&balances[i], slot, to);
+    }
+    return slot < SLOT_COUNT;
+}
+
+void balance_run_heaviest(struct balance *balances, size_t count, double tolerance, unsigned most)
+{
+    unsigned moves = 0;
+    for (size_t i = 0, in_vain = 0; moves < most && in_vain < count; i = (i + 1) % count) {
+        bool has_moved = balance_distance(&balances[i]) > tolerance &&
+                         balance_move_best(balances, count, &balances[i]);
+        moves += has_moved;
+        in_vain = has_moved ? 0 : in_vain + 1;
+    }
 }

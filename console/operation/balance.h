@@ -5,6 +5,8 @@
 
 #include "common/slot.h"
 
+enum { BALANCE_KINDS_MAX = 2 }; /* of load that are spread at once */
+
 struct balance_node {
     double weight;   /* its part of the whole, compared with the others; 0: it loses all slots */
     double has;      /* the sum of its slots' loads */
@@ -30,7 +32,7 @@ double balance_distance(const struct balance *balance);
 void balance_run(struct balance *balance, double tolerance);
 
 /* The same with as few moves as possible, and at most `most`, even if that splits ranges. No node
- * may have weight 0. */
-void balance_run_heaviest(struct balance *balance, double tolerance, unsigned most);
+ * may have weight 0. Spreads `count` kinds of load at once, whose balances share `owners`. */
+void balance_run_heaviest(struct balance *balances, size_t count, double tolerance, unsigned most);
 
 #endif

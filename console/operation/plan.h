@@ -27,7 +27,8 @@ enum {
     PLAN_LOAD_THRESHOLD = 10, /* the same by load, which is never steady */
 };
 /* What a rebalance spreads. */
-/* The load of a slot is its CPU time in microseconds per second. */
+/* The load of a slot is its CPU time in microseconds per second. Its commands per second are
+ * balanced along with that. */
 enum plan_measure { PLAN_BY_SLOTS, PLAN_BY_KEYS, PLAN_BY_BYTES, PLAN_BY_LOAD };
 enum plan_failover_mode { PLAN_FAILOVER_PLAIN, PLAN_FAILOVER_FORCE, PLAN_FAILOVER_TAKEOVER };
 /* Whether a plan may run although a node would evict keys to make room for those that arrive. */
@@ -45,8 +46,9 @@ struct plan_node {
     struct node_id replicas[PLAN_REPLICAS_MAX]; /* may take over; empty: end of list */
     struct node_id acquaintance;                /* another node that it knew; empty: it was alone */
     unsigned slots_before, slots_after;
-    int64_t load_before, load_after; /* of a rebalance by keys or bytes: how many */
-    double weight;                   /* of a rebalance */
+    int64_t load_before, load_after;             /* of a rebalance by keys or bytes: how many */
+    int64_t operations_before, operations_after; /* per second, if they were balanced; else 0 */
+    double weight;                               /* of a rebalance */
 };
 
 enum plan_step_kind {

@@ -36,8 +36,9 @@ static bool plan_rebalance_check(const struct model *model, struct error *error)
     return true;
 }
 
-/* Below this CPU time on the busiest primary, in microseconds per second, differences are noise. */
-enum { IDLE_LOAD = 10000 };
+/* Below this CPU time on the busiest primary, in microseconds per second, differences are noise, and
+ * so are those below this many commands per second. */
+enum { IDLE_LOAD = 10000, IDLE_OPERATIONS = 1000 };
 
 static bool plan_rebalance_read_cpu(const struct model *model, int64_t *loads, struct error *error)
 {
@@ -65,10 +66,10 @@ static bool plan_rebalance_read_cpu(const struct model *model, int64_t *loads, s
     return true;
 }
 
-static bool plan_rebalance_is_idle(const struct balance *balance)
+static bool plan_rebalance_is_idle(const struct balance *balance, double limit)
 {
     for (size_t i = 0; i < balance->node_count; i++)
-        if (balance->nodes[i].has >= IDLE_LOAD)
+        if (balance->nodes[i].has >= limit)
             return false;
     return true;
 }
@@ -81,6 +82,7 @@ static void plan_rebalance_note_scripts(const struct model *model, struct plan *
             !model_node_is_slotd(node)) {
             plan_note(plan, "Redis and Valkey don't report the load of scripts without a #!lua "
                             "line, so it is left out");
+            plan_note(plan, "they don't count commands by slot, so only CPU time is balanced");
             return;
         }
     }
@@ -202,20 +204,61 @@ static void plan_rebalance_add_moves(
     free(given);
 }
 
-/* Keeps in the plan what each node has and gets. */
-static void plan_rebalance_keep_loads(
-    const struct model *model, const struct balance *balance, struct plan *plan)
+/* The loads of a node's slots before and after the moves. */
+static void plan_rebalance_sum(const struct model *model, const struct balance *balance, int node,
+    int64_t *before, int64_t *after)
 {
-    int64_t *before = memory_alloc_zeroed(model->node_count, sizeof *before);
-    for (unsigned s = 0; s < SLOT_COUNT; s++)
-        before[model->slots[s].owner] += balance->loads[s];
-    for (size_t i = 0; i < plan->node_count; i++) {
-        int node = model_find_id(model, &plan->nodes[i].id);
-        plan->nodes[i].load_before = before[node];
-        plan->nodes[i].load_after = (int64_t)balance->nodes[node].has;
-        plan->nodes[i].weight = balance->nodes[node].weight;
+    *before = *after = 0;
+    for (unsigned s = 0; s < SLOT_COUNT; s++) {
+        *before += model->slots[s].owner == node ? balance->loads[s] : 0;
+        *after += balance->owners[s] == node ? balance->loads[s] : 0;
     }
-    free(before);
+}
+
+/* Keeps in the plan what each node has and gets. operations: NULL if they were not balanced. */
+static void plan_rebalance_keep_loads(const struct model *model, const struct balance *balance,
+    const struct balance *operations, struct plan *plan)
+{
+    for (size_t i = 0; i < plan->node_count; i++) {
+        struct plan_node *kept = &plan->nodes[i];
+        int node = model_find_id(model, &kept->id);
+        plan_rebalance_sum(model, balance, node, &kept->load_before, &kept->load_after);
+        if (operations != NULL)
+            plan_rebalance_sum(
+                model, operations, node, &kept->operations_before, &kept->operations_after);
+        kept->weight = balance->nodes[node].weight;
+    }
+}
+
+/* Returns whether the commands of all slots have been counted, and are enough to matter. */
+static bool plan_rebalance_read_operations(
+    const struct model *model, struct balance *operations, int64_t *loads)
+{
+    for (unsigned s = 0; s < SLOT_COUNT; s++)
+        if ((loads[s] = llroundf(slot_load_of(model, s).operations)) < 0)
+            return false;
+    operations->loads = loads;
+    balance_set_shares(operations);
+    return !plan_rebalance_is_idle(operations, IDLE_OPERATIONS);
+}
+
+/* Spreads those kinds of load that matter. operations: NULL if they don't. */
+static void plan_rebalance_spread_load(
+    const struct balance *cpu, const struct balance *operations, unsigned most, struct plan *plan)
+{
+    struct balance kinds[BALANCE_KINDS_MAX];
+    size_t count = 0;
+    if (!plan_rebalance_is_idle(cpu, IDLE_LOAD))
+        kinds[count++] = *cpu;
+    if (operations != NULL)
+        kinds[count++] = *operations;
+    plan->distance = 0;
+    for (size_t i = 0; i < count; i++)
+        plan->distance = fmax(plan->distance, balance_distance(&kinds[i]));
+    if (count == 0)
+        plan_note(plan, "the slots of each primary account for less than 1 %% of a CPU");
+    else if (plan->distance > plan->threshold)
+        balance_run_heaviest(kinds, count, plan->threshold / 2, most);
 }
 
 static void plan_rebalance_with(
@@ -226,12 +269,15 @@ static void plan_rebalance_with(
     balance_set_shares(balance);
     plan->distance = balance_distance(balance);
     plan_rebalance_note_missed_keys(model, balance, plan);
-    bool idle = plan->by == PLAN_BY_LOAD && plan_rebalance_is_idle(balance);
-    if (idle) {
-        plan->distance = 0;
-        plan_note(plan, "the slots of each primary account for less than 1 %% of a CPU");
-    } else if (plan->distance > plan->threshold && plan->by == PLAN_BY_LOAD)
-        balance_run_heaviest(balance, plan->threshold / 2, most_moves);
+    bool by_load = plan->by == PLAN_BY_LOAD;
+    bool idle = by_load && plan_rebalance_is_idle(balance, IDLE_LOAD);
+    int64_t *calls = memory_alloc(SLOT_COUNT * sizeof *calls);
+    struct balance second = *balance;
+    second.nodes = memory_copy(balance->nodes, balance->node_count * sizeof *second.nodes);
+    const struct balance *operations =
+        by_load && plan_rebalance_read_operations(model, &second, calls) ? &second : NULL;
+    if (by_load)
+        plan_rebalance_spread_load(balance, operations, most_moves, plan);
     else if (plan->distance > plan->threshold)
         balance_run(balance, plan->by == PLAN_BY_SLOTS ? 0 : plan->threshold / 2);
     plan_add_members(plan, model, true);
@@ -240,7 +286,9 @@ static void plan_rebalance_with(
     if (!idle)
         plan_rebalance_note_large_slots(model, balance, plan);
     plan_finish_moves(plan, model);
-    plan_rebalance_keep_loads(model, balance, plan);
+    plan_rebalance_keep_loads(model, balance, operations, plan);
+    free(second.nodes);
+    free(calls);
 }
 
 bool plan_rebalance(const struct model *model, const struct plan_rebalance_request *request,

@@ -160,13 +160,25 @@ static bool plan_text_summary_says_all(const struct plan *plan)
     return plan->kind == PLAN_FAILOVER || (plan->kind == PLAN_REPAIR && shown <= 1);
 }
 
+static void plan_text_write_load_after(const struct plan_node *node, struct buffer *out)
+{
+    struct format before, after;
+    buffer_printf(out, " now, %.1f %% after", (double)node->load_after / 1e4);
+    if (node->operations_before > 0 || node->operations_after > 0)
+        buffer_printf(out, "; %s commands per second now, %s after",
+            format_count(&before, node->operations_before),
+            format_count(&after, node->operations_after));
+    buffer_append_text(out, "\n");
+}
+
 /* What each primary has before and after moves of slots. */
 static void plan_text_write_loads(const struct plan *plan, struct buffer *out)
 {
     struct format size;
     for (size_t i = 0; i < plan->node_count; i++) {
         const struct plan_node *node = &plan->nodes[i];
-        if (!node->primary || node->slots_before == node->slots_after)
+        if (!node->primary || (node->slots_before == node->slots_after &&
+                                  node->operations_before == node->operations_after))
             continue;
         buffer_append_text(out, "  ");
         plan_text_write_node(plan, (int)i, out);
@@ -178,7 +190,7 @@ static void plan_text_write_loads(const struct plan *plan, struct buffer *out)
             buffer_printf(
                 out, " now, %s after\n", format_count(&size, plan_load_after(plan, node)));
         else if (plan->by == PLAN_BY_LOAD)
-            buffer_printf(out, " now, %.1f %% after\n", (double)node->load_after / 1e4);
+            plan_text_write_load_after(node, out);
         else
             buffer_printf(out, " now, %lld after\n", (long long)plan_load_after(plan, node));
     }

@@ -135,7 +135,7 @@ Test(console_rebalance, keys_are_spread_instead_of_slots)
 static void set_cpu(unsigned first, unsigned last, float cpu)
 {
     for (unsigned s = first; s <= last; s++) {
-        slot_load_keep(model, s, SLOT_LOAD_COUNTED, 0, 0);
+        slot_load_keep(model, s, SLOT_LOAD_COUNTED, 0, 0, -1);
         model->slot_loads[s].cpu = cpu;
     }
 }
@@ -154,6 +154,26 @@ Test(console_rebalance, load_is_spread_with_the_fewest_moves)
     cr_assert_not(rebalance("load", "7001=0", NULL));
 }
 
+/* All nodes use the same CPU time, but 7001 for many cheap commands. */
+Test(console_rebalance, load_is_commands_as_well_as_cpu_time)
+{
+    new_cluster("0-5460", "10923-16383");
+    set_cpu(0, SLOT_COUNT - 1, 0);
+    for (unsigned first = 100; first < SLOT_COUNT; first += 6000)
+        set_cpu(first, first + 29, 10000);
+    for (unsigned s = 0; s < SLOT_COUNT; s++)
+        model->slot_loads[s].operations = model->slot_loads[s].cpu / (s < 5461 ? 1 : 100);
+    cr_assert(rebalance("load", NULL, NULL), "%s", error.text);
+    for (size_t i = 0; i < plan.node_count; i++) {
+        if (!plan.nodes[i].primary)
+            continue;
+        cr_expect_leq(llabs(plan.nodes[i].load_after - 300000), 10000);
+        cr_expect_leq(llabs(plan.nodes[i].operations_after - 102000), 100);
+    }
+    cr_expect_leq(plan_slot_count(&plan), 40, "20 slots leave 7001, and others take their place");
+    expect_plan_text_with(&plan, "; 300,000 commands per second now, 101,900 after\n");
+}
+
 Test(console_rebalance, load_moves_no_slot_in_vain)
 {
     new_cluster("0-5460", "10923-16383");
@@ -166,7 +186,7 @@ Test(console_rebalance, load_moves_no_slot_in_vain)
     cr_assert(rebalance("load", NULL, NULL), "%s", error.text);
     cr_expect_eq(plan.step_count, 0);
     expect_plan_text_with(&plan, "slot 100 alone has 50.0 % CPU");
-    slot_load_keep(model, 6000, SLOT_LOAD_OFF, 0, 0);
+    slot_load_keep(model, 6000, SLOT_LOAD_OFF, 0, 0, -1);
     cr_assert_not(rebalance("load", NULL, NULL));
     cr_expect_not_null(strstr(error.text, "7002 doesn't measure the load"), "%s", error.text);
 }
