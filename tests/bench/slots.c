@@ -2,7 +2,7 @@
  * MIGRATESLOTS between slotd nodes and between Valkey nodes, and with redis-cli between
  * redis-server nodes. The servers take turns, and each figure is the median of BENCH_ROUNDS rounds
  * (3). Used by `make bench-slots`. BENCH_KEYS=N runs only that number of keys, with a set of
- * BENCH_MEMBERS. */
+ * BENCH_MEMBERS. BENCH_SERVERS=1 runs only slotd, and 2 only slotd and Valkey. */
 #include "common/slot.h"
 #include "tests/support/cluster.h"
 #include "tests/support/raw.h"
@@ -236,7 +236,7 @@ static void print_table(long keys, long members, double medians[SERVERS][FIGURES
             if (medians[server][RATE] > 0)
                 printf(" %.*f |", figures[figure].decimals, medians[server][figure]);
             else
-                printf(" not installed |");
+                printf(" not run |");
         printf("\n");
     }
     printf("\n");
@@ -264,7 +264,7 @@ static void compare(const char *const programs[SERVERS], long keys, long members
     for (int round = 0; round < rounds; round++) {
         for (int server = 0; server < SERVERS; server++) {
             double result[FIGURES];
-            if (programs[server] == NULL)
+            if (programs[server] == NULL || server >= read_variable("BENCH_SERVERS", SERVERS))
                 continue;
             setenv("SERVER", programs[server], 1);
             measure(server != REDIS, keys, members, result);
