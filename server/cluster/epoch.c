@@ -131,7 +131,8 @@ void epoch_resolve_tie(
 {
     struct cluster_node *myself = cluster->myself;
     if (!node_is_primary(myself) || message->node_epoch != myself->config_epoch ||
-        !slot_set_overlaps(message->node_slots, &myself->slots) || link_is_up(node))
+        !slot_set_overlaps(message->node_slots, &myself->slots) || link_is_up(node) ||
+        !lease_is_held(cluster))
         return;
     cluster_log(cluster, LOG_NOTICE,
         "configEpoch collision with node %s, which has left the cluster", node_label(node).text);
