@@ -92,7 +92,6 @@ void operation_pause(struct operation *operation, bool pause)
     int64_t now = client_now();
     if (pause && operation->paused_at == 0 && operation_can_pause(operation)) {
         operation->paused_at = now;
-        operation->progress_at = 0; /* shown at once */
         step_progress(operation);
     } else if (!pause && operation->paused_at != 0) {
         operation->paused_ms += now - operation->paused_at;

@@ -139,7 +139,8 @@ void step_progress(struct operation *operation)
     int64_t now = client_now();
     operation = operation->whole;
     step_take_sample(operation, now);
-    if (now - operation->progress_at >= PROGRESS_MS) {
+    /* During a pause, no later event would make up for one that is left out. */
+    if (now - operation->progress_at >= PROGRESS_MS || operation->paused_at != 0) {
         struct operation_progress progress;
         operation->progress_at = now;
         operation_progress(operation, &progress);

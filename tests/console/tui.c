@@ -13,6 +13,7 @@
 #include <regex.h>
 #include <signal.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -346,6 +347,35 @@ Test(tui, pauses_and_cancels_a_reshard)
     terminal_wait(terminal, OPERATION_MS, "cancelled ");
     wait_until(OPERATION_MS, cluster_is_healthy(cluster));
     cr_expect_eq(cluster_count_wrong(cluster, "key:", 5 * KEYS), 0);
+    quit(terminal);
+}
+
+/* Half of the keys are in the first batch of 64 slots, which is held up until the pause has begun. */
+Test(tui, pauses_an_atomic_move_and_shows_its_progress)
+{
+    struct cluster *cluster = start_cluster();
+    struct node *source = owner(cluster, 3300);
+    for (int i = 0; i < 40; i++)
+        node_expect(source, "100000", "SETRANGE %s%d 99999 x", i % 2 ? "{b}" : "{f}", i);
+    node_expect(source, "OK", "CONFIG SET rdb-key-save-delay 600000000");
+    struct terminal *terminal = open_map(cluster, 100, 24, "SLOTCTL_MOVE_METHOD=atomic");
+    command(terminal, "mark 3168-3300");
+    terminal_wait(terminal, SHOW_MS, "marked 133 slots");
+    plan_reshard(terminal, "Down Enter");
+    terminal_wait(terminal, SHOW_MS, "40 keys");
+    terminal_press(terminal, "Enter");
+    wait_until(SHOW_MS, strstr(node_text(source, "CLUSTER GETSLOTMIGRATIONS"), "snapshotting"));
+    press(terminal, "8 p", "paused");
+    node_expect(source, "OK", "CONFIG SET rdb-key-save-delay 0");
+    const char *text = "20 keys moved of 40, about ", *shown;
+    cr_assert(wait_for(OPERATION_MS,
+                  (shown = strstr(terminal_screen(terminal), text)) && strstr(shown, " MB")),
+        "%s", terminal_screen(terminal));
+    cr_expect_float_eq(atof(shown + strlen(text)), 2.1, 0.3, "%s", shown);
+    cr_expect_eq(owner(cluster, 3300), source);
+    terminal_press(terminal, "p");
+    terminal_wait(terminal, OPERATION_MS, "133 slots with 40 keys moved");
+    cr_expect_null(node_info(source, "cmdstat_migrate"));
     quit(terminal);
 }
 
