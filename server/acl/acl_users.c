@@ -177,10 +177,9 @@ void acl_users_each(
     void (*visit)(void *arg, const char *name, const struct acl_user *user), void *arg)
 {
     pthread_mutex_lock(&mutex);
-    for (size_t i = 0; i < name_map_count(&accounts); i++) {
-        const struct acl_account *account = name_map_at(&accounts, i);
+    struct name_map_cursor cursor = name_map_walk(&accounts);
+    for (const struct acl_account *account; (account = name_map_next(&cursor));)
         visit(arg, account->name, atomic_load(&account->user));
-    }
     pthread_mutex_unlock(&mutex);
 }
 

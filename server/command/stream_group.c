@@ -212,8 +212,8 @@ static void stream_xpending_reply_summary(struct call *call, const struct stream
     stream_reply_id(call, first);
     stream_reply_id(call, last);
     struct reply_mark mark = reply_deferred(call->reply);
-    for (size_t i = 0; i < stream_consumer_count(group); i++) {
-        const struct stream_consumer *consumer = stream_consumer_at(group, i);
+    struct name_map_cursor walk = name_map_walk(&group->consumers);
+    for (const struct stream_consumer *consumer; (consumer = name_map_next(&walk));) {
         if (consumer->pending.count == 0)
             continue;
         reply_array(call->reply, 2);

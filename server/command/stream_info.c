@@ -207,8 +207,9 @@ static void stream_info_reply_group(struct call *call, const struct stream *stre
     stream_info_reply_pending(call, group, limit);
     stream_info_field(call, "consumers");
     reply_array(call->reply, stream_consumer_count(group));
-    for (size_t i = 0; i < stream_consumer_count(group); i++)
-        stream_info_reply_consumer(call, group, stream_consumer_at(group, i), limit);
+    struct name_map_cursor consumers = name_map_walk(&group->consumers);
+    for (const struct stream_consumer *consumer; (consumer = name_map_next(&consumers));)
+        stream_info_reply_consumer(call, group, consumer, limit);
 }
 
 static void stream_info_reply_full(struct call *call, const struct stream *stream, uint64_t limit)
@@ -218,8 +219,9 @@ static void stream_info_reply_full(struct call *call, const struct stream *strea
     stream_reply_range(call, stream, STREAM_ID_MIN, STREAM_ID_MAX, false, limit);
     stream_info_field(call, "groups");
     reply_array(call->reply, stream_group_count(stream));
-    for (size_t i = 0; i < stream_group_count(stream); i++)
-        stream_info_reply_group(call, stream, stream_group_at(stream, i), limit);
+    struct name_map_cursor groups = name_map_walk(&stream->groups);
+    for (const struct stream_group *group; (group = name_map_next(&groups));)
+        stream_info_reply_group(call, stream, group, limit);
 }
 
 static void stream_xinfo_stream(struct call *call)
@@ -256,8 +258,8 @@ static void stream_xinfo_groups(struct call *call)
         return;
     const struct stream *stream = stream_from_entry(key.entry);
     reply_array(call->reply, stream_group_count(stream));
-    for (size_t i = 0; i < stream_group_count(stream); i++) {
-        const struct stream_group *group = stream_group_at(stream, i);
+    struct name_map_cursor groups = name_map_walk(&stream->groups);
+    for (const struct stream_group *group; (group = name_map_next(&groups));) {
         reply_map(call->reply, 6);
         stream_info_field(call, "name");
         reply_bulk(call->reply, group->name);
@@ -288,8 +290,8 @@ static void stream_xinfo_consumers(struct call *call)
         return;
     }
     reply_array(call->reply, stream_consumer_count(group));
-    for (size_t i = 0; i < stream_consumer_count(group); i++) {
-        const struct stream_consumer *consumer = stream_consumer_at(group, i);
+    struct name_map_cursor consumers = name_map_walk(&group->consumers);
+    for (const struct stream_consumer *consumer; (consumer = name_map_next(&consumers));) {
         reply_map(call->reply, 4);
         stream_info_field(call, "name");
         reply_bulk(call->reply, consumer->name);

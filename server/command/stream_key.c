@@ -218,8 +218,9 @@ bool stream_acknowledge(
 void stream_acknowledge_everywhere(struct call *call, const struct key *key, struct stream_id id)
 {
     struct stream *stream = stream_from_entry(key->entry);
-    for (size_t i = 0; i < stream_group_count(stream); i++)
-        stream_acknowledge(call, key, stream_group_at(stream, i), id);
+    struct name_map_cursor groups = name_map_walk(&stream->groups);
+    for (struct stream_group *group; (group = name_map_next(&groups));)
+        stream_acknowledge(call, key, group, id);
 }
 
 void stream_effect_delete(struct call *call, const struct key *key, struct stream_id id)

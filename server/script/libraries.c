@@ -78,8 +78,9 @@ static void libraries_index_remove(struct library_index *index, struct library *
 
 static void libraries_index_clear(struct library_index *index)
 {
-    for (size_t i = 0; i < name_map_count(&index->libraries); i++)
-        library_release(name_map_at(&index->libraries, i));
+    struct name_map_cursor cursor = name_map_walk(&index->libraries);
+    for (struct library *library; (library = name_map_next(&cursor));)
+        library_release(library);
     name_map_free(&index->libraries);
     name_map_free(&index->functions);
     index->memory = 0;
@@ -116,8 +117,9 @@ void libraries_copy(struct libraries *list)
     pthread_mutex_lock(&mutex);
     list->count = name_map_count(&libraries_current.libraries);
     list->items = memory_alloc((list->count + 1) * sizeof(struct library *));
+    struct name_map_cursor cursor = name_map_walk(&libraries_current.libraries);
     for (size_t i = 0; i < list->count; i++)
-        list->items[i] = library_hold(name_map_at(&libraries_current.libraries, i));
+        list->items[i] = library_hold(name_map_next(&cursor));
     pthread_mutex_unlock(&mutex);
 }
 

@@ -68,8 +68,9 @@ static void rdb_stream_write_group(
         rdb_write_length(writer, pending->deliveries);
     }
     rdb_write_length(writer, stream_consumer_count(group));
-    for (size_t i = 0; i < stream_consumer_count(group); i++)
-        rdb_stream_write_consumer(writer, stream_consumer_at(group, i), fourth_form);
+    struct name_map_cursor consumers = name_map_walk(&group->consumers);
+    for (const struct stream_consumer *consumer; (consumer = name_map_next(&consumers));)
+        rdb_stream_write_consumer(writer, consumer, fourth_form);
 }
 
 static void rdb_stream_write_parts(
@@ -88,8 +89,9 @@ static void rdb_stream_write_parts(
     rdb_stream_write_id(writer, stream->max_deleted_id);
     rdb_write_length(writer, stream->entries_added);
     rdb_write_length(writer, stream_group_count(stream));
-    for (size_t i = 0; i < stream_group_count(stream); i++)
-        rdb_stream_write_group(writer, stream_group_at(stream, i), fourth_form);
+    struct name_map_cursor groups = name_map_walk(&stream->groups);
+    for (const struct stream_group *group; (group = name_map_next(&groups));)
+        rdb_stream_write_group(writer, group, fourth_form);
 }
 
 static void rdb_stream_write(struct rdb_writer *writer, const struct entry *entry)
@@ -105,8 +107,8 @@ static void rdb_stream_write_with_idmp(struct rdb_writer *writer, const struct e
     rdb_write_length(writer, idmp->limits.duration);
     rdb_write_length(writer, idmp->limits.size);
     rdb_write_length(writer, name_map_count(&idmp->producers));
-    for (size_t i = 0; i < name_map_count(&idmp->producers); i++) {
-        const struct stream_producer *producer = name_map_at(&idmp->producers, i);
+    struct name_map_cursor producers = name_map_walk(&idmp->producers);
+    for (const struct stream_producer *producer; (producer = name_map_next(&producers));) {
         rdb_write_string(writer, producer->name);
         rdb_write_length(writer, producer->records.count);
         for (size_t at = 0; at < producer->records.count; at++) {
@@ -257,8 +259,9 @@ static bool rdb_stream_read_consumer(
 static bool rdb_stream_all_have_consumers(const struct stream_group *group)
 {
     size_t count = 0;
-    for (size_t i = 0; i < stream_consumer_count(group); i++)
-        count += stream_consumer_at(group, i)->pending.count;
+    struct name_map_cursor consumers = name_map_walk(&group->consumers);
+    for (const struct stream_consumer *consumer; (consumer = name_map_next(&consumers));)
+        count += consumer->pending.count;
     return count == group->pending.count;
 }
 

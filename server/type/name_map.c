@@ -25,10 +25,32 @@ static void *name_map_value(const struct dict_item *item)
     return value;
 }
 
+struct name_map_cursor name_map_walk(const struct name_map *map)
+{
+    struct name_map_cursor cursor;
+    cursor.next = score_tree_seek(&map->tree, 0, &cursor.tree);
+    return cursor;
+}
+
+static struct dict_item *name_map_next_item(struct name_map_cursor *cursor)
+{
+    if (!cursor->next)
+        return NULL;
+    struct dict_item *item = cursor->next->item;
+    cursor->next = score_tree_next(&cursor->tree);
+    return item;
+}
+
+void *name_map_next(struct name_map_cursor *cursor)
+{
+    return name_map_value(name_map_next_item(cursor));
+}
+
 void name_map_free(struct name_map *map)
 {
-    for (size_t i = 0; i < name_map_count(map); i++)
-        dict_item_release(name_map_item_at(map, i));
+    struct name_map_cursor cursor = name_map_walk(map);
+    for (struct dict_item *item; (item = name_map_next_item(&cursor));)
+        dict_item_release(item);
     score_tree_free(&map->tree);
 }
 

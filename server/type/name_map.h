@@ -27,7 +27,19 @@ void *name_map_find(const struct name_map *map, struct bytes name);
 /* The value at an index below the count. The names are in the order of bytes_compare. */
 void *name_map_at(const struct name_map *map, size_t index);
 
-/* Adds a name, which must not be there yet. Returns the map's copy of it, which is valid until the
+/* Iterates over the values in the same order, in constant time for each. The map must not change
+ * meanwhile, but the values may be freed.
+ *
+ *   struct name_map_cursor cursor = name_map_walk(map);
+ *   for (struct thing *thing; (thing = name_map_next(&cursor));) ... */
+struct name_map_cursor {
+    const struct scored_item *next; /* NULL: at the end */
+    struct score_tree_cursor tree;
+};
+struct name_map_cursor name_map_walk(const struct name_map *map);
+void *name_map_next(struct name_map_cursor *cursor); /* NULL: there are no more */
+
+/* Adds a name, which must not be there yet, with a value other than NULL. Returns the map's copy of it, which is valid until the
  * name is removed. */
 struct bytes name_map_add(struct name_map *map, struct bytes name, void *value);
 /* Removes a name, which must be there. */

@@ -121,8 +121,9 @@ void stream_release(struct stream *stream)
         return;
     for (size_t i = 0; i < stream->node_count; i++)
         stream_node_release(stream_nodes(stream)[i]);
-    for (size_t i = 0; i < stream_group_count(stream); i++)
-        stream_group_free(stream_group_at(stream, i));
+    struct name_map_cursor groups = name_map_walk(&stream->groups);
+    for (struct stream_group *group; (group = name_map_next(&groups));)
+        stream_group_free(group);
     if (stream->idmp)
         stream_idmp_free(stream->idmp);
     free(stream->nodes);
@@ -147,8 +148,9 @@ struct stream *stream_own(struct stream *stream)
     for (size_t i = 0; i < mine->node_count; i++)
         refs_add(&mine->nodes[i]->refs);
     mine->groups = (struct name_map){ 0 };
-    for (size_t i = 0; i < stream_group_count(stream); i++)
-        stream_group_add_clone(mine, stream_group_at(stream, i));
+    struct name_map_cursor groups = name_map_walk(&stream->groups);
+    for (const struct stream_group *group; (group = name_map_next(&groups));)
+        stream_group_add_clone(mine, group);
     if (stream->idmp)
         mine->idmp = stream_idmp_clone(stream->idmp);
     stream_release(stream);
@@ -160,8 +162,9 @@ size_t stream_memory(const struct stream *stream)
     size_t size = sizeof(*stream) + stream->node_capacity * sizeof(*stream->nodes) +
                   stream->node_count * sizeof(struct stream_node) + stream->pack_memory +
                   name_map_memory(&stream->groups);
-    for (size_t i = 0; i < stream_group_count(stream); i++)
-        size += stream_group_memory(stream_group_at(stream, i));
+    struct name_map_cursor groups = name_map_walk(&stream->groups);
+    for (const struct stream_group *group; (group = name_map_next(&groups));)
+        size += stream_group_memory(group);
     return size + (stream->idmp ? stream_idmp_memory(stream->idmp) : 0);
 }
 
@@ -191,8 +194,9 @@ static size_t stream_value_effort(const void *value, enum encoding encoding)
     if (refs_are_shared(&stream->refs))
         return 1;
     size_t effort = 1 + stream->node_count * 2;
-    for (size_t i = 0; i < stream_group_count(stream); i++)
-        effort += stream_group_effort(stream_group_at(stream, i));
+    struct name_map_cursor groups = name_map_walk(&stream->groups);
+    for (const struct stream_group *group; (group = name_map_next(&groups));)
+        effort += stream_group_effort(group);
     return effort + (stream->idmp ? stream_idmp_effort(stream->idmp) : 0);
 }
 

@@ -13,11 +13,6 @@ size_t stream_group_count(const struct stream *stream)
     return name_map_count(&stream->groups);
 }
 
-struct stream_group *stream_group_at(const struct stream *stream, size_t index)
-{
-    return name_map_at(&stream->groups, index);
-}
-
 struct stream_group *stream_group_find(const struct stream *stream, struct bytes name)
 {
     return name_map_find(&stream->groups, name);
@@ -73,8 +68,8 @@ void stream_group_add_clone(struct stream *stream, const struct stream_group *gr
     if (group->number_count > 0)
         clone->by_number =
             memory_copy(group->by_number, group->number_count * sizeof(*group->by_number));
-    for (size_t i = 0; i < stream_consumer_count(group); i++) {
-        const struct stream_consumer *from = stream_consumer_at(group, i);
+    struct name_map_cursor consumers = name_map_walk(&group->consumers);
+    for (const struct stream_consumer *from; (from = name_map_next(&consumers));) {
         struct stream_consumer *to = stream_consumer_create(clone, from->name, from->number);
         to->seen_ms = from->seen_ms;
         to->active_ms = from->active_ms;
@@ -84,8 +79,9 @@ void stream_group_add_clone(struct stream *stream, const struct stream_group *gr
 
 void stream_group_free(struct stream_group *group)
 {
-    for (size_t i = 0; i < stream_consumer_count(group); i++)
-        stream_consumer_free(stream_consumer_at(group, i));
+    struct name_map_cursor consumers = name_map_walk(&group->consumers);
+    for (struct stream_consumer *consumer; (consumer = name_map_next(&consumers));)
+        stream_consumer_free(consumer);
     idmap_free(&group->pending);
     name_map_free(&group->consumers);
     free(group->by_number);
@@ -97,10 +93,9 @@ size_t stream_group_memory(const struct stream_group *group)
     size_t size = sizeof(*group) + group->name.len + idmap_memory(&group->pending) +
                   name_map_memory(&group->consumers) +
                   group->number_count * sizeof(*group->by_number);
-    for (size_t i = 0; i < stream_consumer_count(group); i++) {
-        const struct stream_consumer *consumer = stream_consumer_at(group, i);
+    struct name_map_cursor consumers = name_map_walk(&group->consumers);
+    for (const struct stream_consumer *consumer; (consumer = name_map_next(&consumers));)
         size += sizeof(*consumer) + consumer->name.len + idmap_memory(&consumer->pending);
-    }
     return size;
 }
 
@@ -114,11 +109,6 @@ size_t stream_group_effort(const struct stream_group *group)
 size_t stream_consumer_count(const struct stream_group *group)
 {
     return name_map_count(&group->consumers);
-}
-
-struct stream_consumer *stream_consumer_at(const struct stream_group *group, size_t index)
-{
-    return name_map_at(&group->consumers, index);
 }
 
 struct stream_consumer *stream_consumer_find(const struct stream_group *group, struct bytes name)
@@ -246,16 +236,18 @@ struct stream_idle *stream_pending_find_idle(const struct stream *stream,
 
 bool stream_group_any_unread(const struct stream *stream, struct stream_id id)
 {
-    for (size_t i = 0; i < stream_group_count(stream); i++)
-        if (stream_id_compare(stream_group_at(stream, i)->last_id, id) < 0)
+    struct name_map_cursor groups = name_map_walk(&stream->groups);
+    for (const struct stream_group *group; (group = name_map_next(&groups));)
+        if (stream_id_compare(group->last_id, id) < 0)
             return true;
     return false;
 }
 
 bool stream_group_any_pending(const struct stream *stream, struct stream_id id)
 {
-    for (size_t i = 0; i < stream_group_count(stream); i++)
-        if (idmap_find(&stream_group_at(stream, i)->pending, id))
+    struct name_map_cursor groups = name_map_walk(&stream->groups);
+    for (const struct stream_group *group; (group = name_map_next(&groups));)
+        if (idmap_find(&group->pending, id))
             return true;
     return false;
 }

@@ -44,8 +44,6 @@ struct stream_group {
 };
 
 size_t stream_group_count(const struct stream *stream);
-/* The group at an index below the count, in the order of the names. */
-struct stream_group *stream_group_at(const struct stream *stream, size_t index);
 struct stream_group *stream_group_find(const struct stream *stream, struct bytes name);
 /* NULL: the name already exists. */
 struct stream_group *stream_group_add(
@@ -58,8 +56,6 @@ size_t stream_group_memory(const struct stream_group *group); /* bytes */
 size_t stream_group_effort(const struct stream_group *group); /* about the allocations to free */
 
 size_t stream_consumer_count(const struct stream_group *group);
-/* The consumer at an index below the count, in the order of the names. */
-struct stream_consumer *stream_consumer_at(const struct stream_group *group, size_t index);
 struct stream_consumer *stream_consumer_find(const struct stream_group *group, struct bytes name);
 /* The name must not be there yet. */
 struct stream_consumer *stream_consumer_add(struct stream_group *group, struct bytes name);

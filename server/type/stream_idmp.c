@@ -102,8 +102,8 @@ struct stream_idmp *stream_idmp_clone(const struct stream_idmp *idmp)
 {
     struct stream_idmp *clone = memory_copy(idmp, sizeof(*idmp));
     clone->producers = (struct name_map){ 0 };
-    for (size_t i = 0; i < name_map_count(&idmp->producers); i++) {
-        const struct stream_producer *from = name_map_at(&idmp->producers, i);
+    struct name_map_cursor cursor = name_map_walk(&idmp->producers);
+    for (const struct stream_producer *from; (from = name_map_next(&cursor));) {
         struct stream_producer *to = memory_copy(from, sizeof(*from));
         dict_clone(&to->records, &from->records);
         to->capacity = from->records.count;
@@ -116,8 +116,9 @@ struct stream_idmp *stream_idmp_clone(const struct stream_idmp *idmp)
 
 void stream_idmp_clear(struct stream_idmp *idmp)
 {
-    for (size_t i = 0; i < name_map_count(&idmp->producers); i++)
-        stream_idmp_free_producer(name_map_at(&idmp->producers, i));
+    struct name_map_cursor cursor = name_map_walk(&idmp->producers);
+    for (struct stream_producer *producer; (producer = name_map_next(&cursor));)
+        stream_idmp_free_producer(producer);
     name_map_free(&idmp->producers);
 }
 
@@ -136,8 +137,8 @@ bool stream_idmp_any(void)
 size_t stream_idmp_memory(const struct stream_idmp *idmp)
 {
     size_t size = sizeof(*idmp) + name_map_memory(&idmp->producers);
-    for (size_t i = 0; i < name_map_count(&idmp->producers); i++) {
-        const struct stream_producer *producer = name_map_at(&idmp->producers, i);
+    struct name_map_cursor cursor = name_map_walk(&idmp->producers);
+    for (const struct stream_producer *producer; (producer = name_map_next(&cursor));) {
         size += sizeof(*producer) + producer->name.len + dict_memory(&producer->records) +
                 producer->capacity * sizeof(*producer->order);
     }
@@ -147,10 +148,9 @@ size_t stream_idmp_memory(const struct stream_idmp *idmp)
 size_t stream_idmp_effort(const struct stream_idmp *idmp)
 {
     size_t effort = 2;
-    for (size_t i = 0; i < name_map_count(&idmp->producers); i++) {
-        const struct stream_producer *producer = name_map_at(&idmp->producers, i);
+    struct name_map_cursor cursor = name_map_walk(&idmp->producers);
+    for (const struct stream_producer *producer; (producer = name_map_next(&cursor));)
         effort += 4 + producer->records.count;
-    }
     return effort;
 }
 
@@ -192,8 +192,8 @@ void stream_idmp_count(
     const struct stream_idmp *idmp, int64_t now, uint64_t *producers, uint64_t *records)
 {
     *producers = *records = 0;
-    for (size_t i = 0; i < name_map_count(&idmp->producers); i++) {
-        const struct stream_producer *producer = name_map_at(&idmp->producers, i);
+    struct name_map_cursor cursor = name_map_walk(&idmp->producers);
+    for (const struct stream_producer *producer; (producer = name_map_next(&cursor));) {
         uint64_t before = *records;
         for (size_t at = 0; at < producer->records.count; at++)
             *records += !stream_idmp_has_expired(idmp, producer->order[at], now);

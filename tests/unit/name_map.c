@@ -26,8 +26,14 @@ Test(name_map, names_that_arrive_in_descending_order_are_sorted)
     for (size_t i = 0; i < NAMES; i += 2)
         wrong += name_map_find(&map, name_of(i)) || name_map_at(&map, i / 2) != &values[i + 1] ||
                  name_map_find(&map, name_of(i + 1)) != &values[i + 1];
+    struct name_map_cursor cursor = name_map_walk(&map);
+    for (size_t i = 1; i < NAMES; i += 2)
+        wrong += name_map_next(&cursor) != &values[i];
+    cr_expect_null(name_map_next(&cursor));
     cr_expect_eq(wrong, 0);
     name_map_free(&map);
+    cursor = name_map_walk(&map);
+    cr_expect_null(name_map_next(&cursor));
     cr_expect_null(name_map_find(&map, name_of(1)));
 }
 

@@ -201,7 +201,7 @@ Test(stream, numbers_of_removed_consumers_are_used_again)
         stream_consumer_add(group, (struct bytes){ &"wxyz"[i], 1 });
     cr_assert_eq(group->number_count, 6);
     for (size_t i = 0; i < 6; i++) {
-        struct stream_consumer *consumer = stream_consumer_at(group, i);
+        struct stream_consumer *consumer = name_map_at(&group->consumers, i);
         struct stream_id id = { i, 0 };
         cr_expect_eq(consumer->name.data[0], "bdwxyz"[i]);
         cr_expect_eq(stream_consumer_of(group, stream_pending_give(group, id, consumer)), consumer);
@@ -216,13 +216,14 @@ Test(stream, pending_entries_are_those_of_a_plain_array)
     unsigned seed = 9;
     stream_group_add(stream, BYTES("group"), STREAM_ID_MIN, 0);
     for (int i = 0; i < 3; i++)
-        stream_consumer_add(stream_group_at(stream, 0), (struct bytes){ &"abc"[i], 1 });
+        stream_consumer_add(
+            stream_group_find(stream, BYTES("group")), (struct bytes){ &"abc"[i], 1 });
     memset(owner, -1, sizeof(owner));
     for (int step = 0; step < STEPS; step++) {
         int i = rand_r(&seed) % PENDING_MAX;
         struct stream_id id = { (uint64_t)i, 0 };
         stream = stream_own(stream);
-        struct stream_group *group = stream_group_at(stream, 0);
+        struct stream_group *group = stream_group_find(stream, BYTES("group"));
         if (rand_r(&seed) % 2) {
             owner[i] = rand_r(&seed) % 3;
             struct stream_pending *pending = stream_pending_give(
@@ -234,7 +235,7 @@ Test(stream, pending_entries_are_those_of_a_plain_array)
         }
         if (step % 3000 == 1500) {
             if (clone) {
-                expect_pending(stream_group_at(clone, 0), clone_owner);
+                expect_pending(stream_group_find(clone, BYTES("group")), clone_owner);
                 stream_release(clone);
             }
             clone = stream_share(stream);
@@ -242,8 +243,8 @@ Test(stream, pending_entries_are_those_of_a_plain_array)
             expect_pending(group, owner);
         }
     }
-    expect_pending(stream_group_at(stream, 0), owner);
-    expect_pending(stream_group_at(clone, 0), clone_owner);
+    expect_pending(stream_group_find(stream, BYTES("group")), owner);
+    expect_pending(stream_group_find(clone, BYTES("group")), clone_owner);
     stream_release(stream);
     stream_release(clone);
 }
