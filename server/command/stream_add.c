@@ -191,13 +191,14 @@ static struct bytes stream_trim_option(const struct stream_add_args *args)
 struct stream_trimming {
     struct call *call;
     const struct key *key;
+    struct stream_usage usage;
     bool has_kept; /* an entry was kept, so later removals leave gaps */
 };
 
 static enum stream_trim_choice stream_trim_choose_all(void *arg, struct stream_id id)
 {
     struct stream_trimming *trimming = arg;
-    stream_acknowledge_everywhere(trimming->call, trimming->key, id);
+    stream_acknowledge_everywhere(trimming->call, trimming->key, &trimming->usage, id);
     return STREAM_TRIM_REMOVE;
 }
 
@@ -205,9 +206,9 @@ static enum stream_trim_choice stream_trim_choose_acknowledged(void *arg, struct
 {
     struct stream_trimming *trimming = arg;
     struct stream *stream = stream_from_entry(trimming->key->entry);
-    if (stream_group_any_unread(stream, id))
+    if (stream_usage_is_unread(&trimming->usage, id))
         return STREAM_TRIM_STOP;
-    if (stream_group_any_pending(stream, id)) {
+    if (stream_usage_find_pending(&trimming->usage, id)) {
         trimming->has_kept = true;
         return STREAM_TRIM_KEEP;
     }
@@ -226,7 +227,7 @@ static uint64_t stream_trim_with_effects(
     struct call *call, const struct key *key, const struct stream_add_args *args)
 {
     struct stream *stream = stream_from_entry(key->entry);
-    struct stream_trimming trimming = { call, key, false };
+    struct stream_trimming trimming = { call, key, { .stream = stream }, false };
     struct stream_trim trim = args->trim;
     trim.arg = &trimming;
     if (args->references == STREAM_DELREF)
@@ -234,6 +235,7 @@ static uint64_t stream_trim_with_effects(
     else if (args->references == STREAM_ACKED)
         trim.choose = stream_trim_choose_acknowledged;
     uint64_t trimmed = stream_trim(stream, &trim);
+    stream_usage_free(&trimming.usage);
     char digits[NUMBER_TEXT_MAX];
     struct bytes length = { digits, number_format_unsigned(digits, stream->length) };
     if (trimmed > 0)

@@ -94,16 +94,17 @@ static bool stream_delete_parse(struct call *call, int at, struct stream_delete_
 
 /* group: the one in which XACKDEL acknowledges the entry; NULL for XDELEX. */
 static enum stream_delete_result stream_delete_one(struct call *call, const struct key *key,
-    struct stream_group *group, enum stream_references references, struct stream_id id)
+    struct stream_usage *usage, struct stream_group *group, enum stream_references references,
+    struct stream_id id)
 {
     struct stream *stream = stream_from_entry(key->entry);
     if (group && !stream_acknowledge(call, key, group, id))
         return ID_UNKNOWN;
     if (references == STREAM_ACKED &&
-        (stream_group_any_unread(stream, id) || stream_group_any_pending(stream, id)))
+        (stream_usage_is_unread(usage, id) || stream_usage_find_pending(usage, id)))
         return ID_STILL_REFERENCED;
     if (references == STREAM_DELREF)
-        stream_acknowledge_everywhere(call, key, id);
+        stream_acknowledge_everywhere(call, key, usage, id);
     if (!stream_delete_entry(stream, id))
         return group ? ID_DELETED : ID_UNKNOWN;
     stream_effect_delete(call, key, id);
@@ -129,13 +130,16 @@ static void stream_delete_run(struct call *call, bool acknowledges)
         return;
     struct stream *stream = stream_key_begin_change(call, &key);
     struct stream_group *group = acknowledges ? stream_group_find(stream, call->argv[2]) : NULL;
+    struct stream_usage usage = { .stream = stream };
     uint64_t length = stream->length;
     reply_array(call->reply, (size_t)(args.end - args.first));
     for (int i = args.first; i < args.end; i++) {
         struct stream_id id;
         stream_id_from_text(call->argv[i], 0, &id);
-        reply_integer(call->reply, stream_delete_one(call, &key, group, args.references, id));
+        reply_integer(
+            call->reply, stream_delete_one(call, &key, &usage, group, args.references, id));
     }
+    stream_usage_free(&usage);
     if (stream->length < length)
         stream_delete_announce(call, &key);
 }

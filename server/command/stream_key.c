@@ -215,11 +215,10 @@ bool stream_acknowledge(
     return true;
 }
 
-void stream_acknowledge_everywhere(struct call *call, const struct key *key, struct stream_id id)
+void stream_acknowledge_everywhere(
+    struct call *call, const struct key *key, struct stream_usage *usage, struct stream_id id)
 {
-    struct stream *stream = stream_from_entry(key->entry);
-    struct name_map_cursor groups = name_map_walk(&stream->groups);
-    for (struct stream_group *group; (group = name_map_next(&groups));)
+    for (struct stream_group *group; (group = stream_usage_find_pending(usage, id));)
         stream_acknowledge(call, key, group, id);
 }
 

@@ -5,7 +5,7 @@
 
 #include "server/dispatch/block.h"
 #include "server/type/stream.h"
-#include "server/type/stream_group.h"
+#include "server/type/stream_usage.h"
 
 /* The stream that an entry of TYPE_STREAM holds. Valid until the key changes. */
 static inline struct stream *stream_from_entry(const struct entry *entry)
@@ -81,7 +81,8 @@ extern const struct command_arg stream_references_args[];
 bool stream_acknowledge(
     struct call *call, const struct key *key, struct stream_group *group, struct stream_id id);
 /* The same in all groups of the stream. */
-void stream_acknowledge_everywhere(struct call *call, const struct key *key, struct stream_id id);
+void stream_acknowledge_everywhere(
+    struct call *call, const struct key *key, struct stream_usage *usage, struct stream_id id);
 /* Journals an XDEL of the entry. */
 void stream_effect_delete(struct call *call, const struct key *key, struct stream_id id);
 

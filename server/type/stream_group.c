@@ -234,24 +234,6 @@ struct stream_idle *stream_pending_find_idle(const struct stream *stream,
     return found;
 }
 
-bool stream_group_any_unread(const struct stream *stream, struct stream_id id)
-{
-    struct name_map_cursor groups = name_map_walk(&stream->groups);
-    for (const struct stream_group *group; (group = name_map_next(&groups));)
-        if (stream_id_compare(group->last_id, id) < 0)
-            return true;
-    return false;
-}
-
-bool stream_group_any_pending(const struct stream *stream, struct stream_id id)
-{
-    struct name_map_cursor groups = name_map_walk(&stream->groups);
-    for (const struct stream_group *group; (group = name_map_next(&groups));)
-        if (idmap_find(&group->pending, id))
-            return true;
-    return false;
-}
-
 /* ---- How far a group has read ---- */
 
 int64_t stream_group_estimate_read(const struct stream *stream, struct stream_id id)

@@ -84,11 +84,6 @@ struct stream_idle {
 struct stream_idle *stream_pending_find_idle(const struct stream *stream,
     struct stream_group *group, int64_t until_ms, uint64_t max, size_t *count);
 
-/* Whether a group of the stream has not been delivered the entry yet; whether the entry is pending
- * in a group. The entry need not exist. */
-bool stream_group_any_unread(const struct stream *stream, struct stream_id id);
-bool stream_group_any_pending(const struct stream *stream, struct stream_id id);
-
 /* How many entries of the stream are at or below the ID, if that is known without counting them;
  * otherwise STREAM_ENTRIES_READ_UNKNOWN. */
 int64_t stream_group_estimate_read(const struct stream *stream, struct stream_id id);

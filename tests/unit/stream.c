@@ -2,8 +2,8 @@
  * to plain arrays; both must have the same content. Clones must not see later changes. */
 #include "server/type/stream.h"
 
-#include "server/type/stream_group.h"
 #include "server/type/stream_idmp.h"
+#include "server/type/stream_usage.h"
 #include <criterion/criterion.h>
 #include <stdlib.h>
 
@@ -207,6 +207,53 @@ Test(stream, numbers_of_removed_consumers_are_used_again)
         cr_expect_eq(stream_consumer_of(group, stream_pending_give(group, id, consumer)), consumer);
     }
     stream_release(clone);
+}
+
+static struct stream_id id_or_max(int number)
+{
+    return number < 60 ? (struct stream_id){ (uint64_t)number, 0 } : STREAM_ID_MAX;
+}
+
+static void add_random_groups(struct stream *stream, int count, unsigned *seed)
+{
+    for (char name = 0; name < count; name++) {
+        struct stream_group *group = stream_group_add(
+            stream, (struct bytes){ &name, 1 }, id_or_max(20 + rand_r(seed) % 50), 0);
+        struct stream_consumer *consumer = stream_consumer_add(group, BYTES("c"));
+        for (int left = rand_r(seed) % 8; left > 0; left--)
+            stream_pending_give(group, id_or_max(rand_r(seed) % 62), consumer);
+    }
+}
+
+/* The IDs mostly rise, as in a trim, but also repeat and fall, as the arguments of XDELEX may. */
+Test(stream, usage_agrees_with_a_search_of_all_groups)
+{
+    unsigned seed = 3;
+    for (int round = 0; round < 200; round++) {
+        struct stream *stream = stream_create();
+        add_random_groups(stream, round % 40, &seed);
+        struct stream_usage usage = { .stream = stream };
+        int wrong = 0, number = round % 2 ? 60 : 0;
+        for (int step = 0; step < 100; step++, number = (number + rand_r(&seed) % 4) % 64) {
+            struct stream_id id = id_or_max(number);
+            bool unread = false, pending = false;
+            struct name_map_cursor groups = name_map_walk(&stream->groups);
+            for (struct stream_group *group; (group = name_map_next(&groups));) {
+                if (rand_r(&seed) % 8 == 0)
+                    stream_pending_remove(group, id);
+                unread |= stream_id_compare(group->last_id, id) < 0;
+                pending |= idmap_find(&group->pending, id) != NULL;
+            }
+            struct stream_group *found = stream_usage_find_pending(&usage, id);
+            wrong += stream_usage_is_unread(&usage, id) != unread;
+            wrong += found ? !idmap_find(&found->pending, id) : pending;
+            if (found && rand_r(&seed) % 2)
+                stream_pending_remove(found, id);
+        }
+        cr_assert_eq(wrong, 0, "round %d", round);
+        stream_usage_free(&usage);
+        stream_release(stream);
+    }
 }
 
 Test(stream, pending_entries_are_those_of_a_plain_array)
