@@ -1,6 +1,6 @@
 /* Libraries and functions are found by name in an index. One index has the current libraries. Each
  * Lua state has another for those that it has loaded, which it uses without the lock until a
- * library is removed. */
+ * library is removed. The state then finds what to unload in a ring of the latest removals. */
 #include "server/script/libraries.h"
 
 #include "common/memory.h"
@@ -14,11 +14,16 @@
 struct library_index {
     struct name_map libraries; /* of struct library, each with a reference */
     struct name_map functions; /* of their struct library_function, by names in lower case */
+    struct name_map addresses; /* of the same libraries, by the bytes of their addresses */
     size_t memory;             /* bytes of the libraries */
 };
 
-static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER; /* guards libraries_current */
+enum { REMOVALS_KEPT = 1024 };
+
+static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER; /* guards the next two */
 static struct library_index libraries_current;
+/* At [g % REMOVALS_KEPT], the address of the library whose removal ended the generation g. */
+static uintptr_t libraries_removed[REMOVALS_KEPT];
 /* Written while the mutex is held. */
 static _Atomic uint64_t generation = 1; /* grows whenever a library is removed */
 static atomic_size_t library_count, function_count, memory;
@@ -33,6 +38,11 @@ static struct bytes libraries_lower_name(struct buffer *lower, struct bytes name
     for (size_t i = 0; i < lower->len; i++)
         lower->data[i] = (char)tolower((unsigned char)lower->data[i]);
     return buffer_bytes(lower);
+}
+
+static struct bytes libraries_address_name(const uintptr_t *address)
+{
+    return (struct bytes){ (const char *)address, sizeof(*address) };
 }
 
 static struct library *libraries_index_find(const struct library_index *index, const char *name)
@@ -55,6 +65,8 @@ static void libraries_index_add(struct library_index *index, struct library *lib
 {
     struct buffer lower = { 0 };
     name_map_add(&index->libraries, bytes_of(library->name), library_hold(library));
+    name_map_add(
+        &index->addresses, libraries_address_name(&(uintptr_t){ (uintptr_t)library }), library);
     for (size_t i = 0; i < library->count; i++) {
         struct library_function *function = &library->functions[i];
         name_map_add(
@@ -68,6 +80,7 @@ static void libraries_index_remove(struct library_index *index, struct library *
 {
     struct buffer lower = { 0 };
     name_map_remove(&index->libraries, bytes_of(library->name));
+    name_map_remove(&index->addresses, libraries_address_name(&(uintptr_t){ (uintptr_t)library }));
     for (size_t i = 0; i < library->count; i++)
         name_map_remove(
             &index->functions, libraries_lower_name(&lower, bytes_of(library->functions[i].name)));
@@ -83,6 +96,7 @@ static void libraries_index_clear(struct library_index *index)
         library_release(library);
     name_map_free(&index->libraries);
     name_map_free(&index->functions);
+    name_map_free(&index->addresses);
     index->memory = 0;
 }
 
@@ -129,15 +143,15 @@ static bool libraries_remove(struct bytes name)
     struct library *library = name_map_find(&libraries_current.libraries, name);
     if (!library)
         return false;
+    libraries_removed[atomic_fetch_add(&generation, 1) % REMOVALS_KEPT] = (uintptr_t)library;
     libraries_index_remove(&libraries_current, library);
-    atomic_fetch_add(&generation, 1);
     return true;
 }
 
 static void libraries_remove_all(void)
 {
     libraries_index_clear(&libraries_current);
-    atomic_fetch_add(&generation, 1);
+    atomic_fetch_add(&generation, REMOVALS_KEPT + 1); /* no state may rely on the ring */
 }
 
 static void libraries_end_change(void (*done)(void *arg), void *arg)
@@ -266,20 +280,38 @@ static bool libraries_is_current(const struct library *library)
     return is_current;
 }
 
+static void libraries_unload_if_removed(struct vm *vm, struct library *library)
+{
+    if (library && !libraries_is_current(library)) {
+        library_unload(vm, library);
+        libraries_index_remove(vm->libraries, library);
+    }
+}
+
+/* Finds the removal that ended a past generation. False: it is no longer in the ring. */
+static bool libraries_find_removal(uint64_t ended, uintptr_t *address)
+{
+    pthread_mutex_lock(&mutex);
+    bool is_kept = atomic_load(&generation) - ended <= REMOVALS_KEPT;
+    *address = libraries_removed[ended % REMOVALS_KEPT];
+    pthread_mutex_unlock(&mutex);
+    return is_kept;
+}
+
 /* Unloads the libraries that had been removed by the generation `now`. */
 static void libraries_update_vm(struct vm *vm, uint64_t now)
 {
-    struct library_index *loaded = vm->libraries;
+    const struct library_index *loaded = vm->libraries;
+    uintptr_t address;
+    for (; vm->generation < now && libraries_find_removal(vm->generation, &address);
+         vm->generation++)
+        libraries_unload_if_removed(
+            vm, name_map_find(&loaded->addresses, libraries_address_name(&address)));
     if (vm->generation == now)
         return;
     vm->generation = now;
-    for (size_t i = name_map_count(&loaded->libraries); i-- > 0;) {
-        struct library *library = name_map_at(&loaded->libraries, i);
-        if (!libraries_is_current(library)) {
-            library_unload(vm, library);
-            libraries_index_remove(loaded, library);
-        }
-    }
+    for (size_t i = name_map_count(&loaded->libraries); i-- > 0;)
+        libraries_unload_if_removed(vm, name_map_at(&loaded->libraries, i));
 }
 
 /* Loads the library that has the function. NULL: there is none. */

@@ -726,3 +726,22 @@ Test(script, long_library_calls_can_be_killed)
         node_expect(node, "(nil)", "GET {a}key");
     }
 }
+
+/* A Lua state finds the removed libraries in a ring of 1,024, unless it has missed more. */
+Test(script, a_replaced_library_is_unloaded_however_many_removals_follow)
+{
+    static const int removals[] = { 0, 0, 1023, 1024 };
+    struct node *node = node_start("");
+    struct client *client = node_client(node);
+    const char *other = "#!lua name=b\nredis.register_function('g', function() end)";
+    node_expect(node, "b", "FUNCTION LOAD %s", other);
+    for (int i = 0; i < 4; i++) {
+        node_expect(node, "a", "FUNCTION LOAD REPLACE %s",
+            scratch_printf(
+                "#!lua name=a\nredis.register_function('f', function() return %d end)", i));
+        for (int done = 0; done < removals[i]; done++)
+            cr_assert(client_queue(client, "FUNCTION LOAD REPLACE %s", other));
+        client_expect_success(client, removals[i]);
+        node_expect(node, scratch_printf("%d", i), "FCALL f 0");
+    }
+}
