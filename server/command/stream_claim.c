@@ -129,7 +129,7 @@ static bool stream_claim_is_allowed(struct call *call, const struct stream_pendi
 
 /* Claims one entry. Returns whether it was added to the reply. */
 static bool stream_claim_entry(struct call *call, struct key *key, struct stream_group *group,
-    struct stream_id id, const struct claim_args *args)
+    struct stream_consumer *consumer, struct stream_id id, const struct claim_args *args)
 {
     const struct stream_pending *old = idmap_find(&group->pending, id);
     bool is_new;
@@ -140,7 +140,6 @@ static bool stream_claim_entry(struct call *call, struct key *key, struct stream
     }
     if (!stream_claim_is_allowed(call, old, args, &is_new))
         return false;
-    struct stream_consumer *consumer = stream_ensure_consumer(call, key, group, call->argv[3]);
     struct stream_pending *pending = stream_pending_give(group, id, consumer);
     stream_pending_set_time(group, pending, args->delivered_ms);
     consumer->active_ms = call->now;
@@ -162,21 +161,20 @@ static void stream_xclaim(struct call *call)
     if (!group || !stream_claim_parse_min_idle(call, "XCLAIM", &args.min_idle) ||
         !stream_claim_parse_xclaim(call, &args))
         return;
+    struct stream_consumer *consumer = stream_ensure_consumer(call, &key, group, call->argv[3]);
     bool moved = args.has_last_id && stream_id_compare(args.last_id, group->last_id) > 0;
     if (moved)
         group->last_id = args.last_id;
-    struct stream_consumer *consumer = stream_consumer_find(group, call->argv[3]);
-    if (consumer)
-        consumer->seen_ms = call->now;
-    size_t count = 0;
+    size_t count = 0, pending_before = group->pending.count;
     struct reply_mark mark = reply_deferred(call->reply);
     for (int i = 5; i < args.ids_end; i++) {
         struct stream_id id;
         stream_id_from_text(call->argv[i], 0, &id);
-        count += stream_claim_entry(call, &key, group, id, &args);
+        count += stream_claim_entry(call, &key, group, consumer, id, &args);
     }
     reply_deferred_array(call->reply, mark, count);
-    if (moved && !call->changed) {
+    /* The effect of each claimed or forgotten entry includes the last ID. */
+    if (moved && count == 0 && group->pending.count == pending_before) {
         call_changed(call);
         stream_effect_position(call, &key, group);
     }

@@ -613,6 +613,22 @@ Test(replication, approximate_trimming_is_the_same_on_replicas)
 }
 
 /* As in Kubernetes. */
+Test(replication, a_claim_of_nothing_reaches_replicas_and_the_aof)
+{
+    struct node *primary = node_start("appendonly yes\n");
+    struct node *replica = node_start_replica(primary, "");
+    node_expect(primary, "OK", "XGROUP CREATE s g 0 MKSTREAM");
+    wait_until(20000, node_in_sync(replica, primary));
+    node_expect(primary, "[]", "XCLAIM s g c 0 1 LASTID 5");
+    wait_until(20000, node_in_sync(replica, primary));
+    const char *script = "local group = redis.call('XINFO', 'GROUPS', 's')[1] "
+                         "return { group[4], group[8] }"; /* consumers, last-delivered-id */
+    node_expect(replica, "[1, 5-0]", "EVAL %s 0", script);
+    node_stop(primary);
+    node_restart(primary);
+    node_expect(primary, "[1, 5-0]", "EVAL %s 0", script);
+}
+
 Test(replication, announced_host_name_may_be_long)
 {
     const char *name = "valkey-0.valkey-headless.a-team-with-a-long-name.svc.cluster.local";
