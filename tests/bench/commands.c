@@ -31,6 +31,7 @@ static const double GROWTH_COST = 0.7, GROWTH_FACTOR = 2;
 /* How each key of the requests is made. */
 static const struct fixture {
     const char *name, *request;
+    bool is_repeated; /* once for each element */
 } fixtures[] = {
     { "string", "SET string $string" },
     { "string2", "SET string2 $string" },
@@ -60,6 +61,7 @@ static const struct fixture {
         "EVAL for\ti=1,ARGV[1]\tdo\tredis.call('xgroup','create',KEYS[1],'g'..i,0,"
         "'mkstream')redis.call('xgroup','createconsumer',KEYS[1],'g1','c'..i)end 1 groups $n" },
     { "last", "FUNCTION LOAD REPLACE $library ; FCALL last 0" },
+    { "libraries", "FUNCTION LOAD $code ; FCALL $function 0", true },
     { "keys", "MSET $pairs" },
 };
 
@@ -142,6 +144,11 @@ static void bench_expand(
             "#!lua name=l\nlocal add,f=redis.register_function,function()end "
             "for i=2,%d do add('f'..i,f)end add('last',f)",
             size);
+    else if (strcmp(word, "$code") == 0)
+        snprintf(text, sizeof(text),
+            "#!lua name=l%1$d\nredis.register_function('f%1$d',function()end)", serial % size);
+    else if (strcmp(word, "$function") == 0)
+        snprintf(text, sizeof(text), "f%d", serial % size);
     else if (strcmp(word, "$member") == 0)
         snprintf(text, sizeof(text), "m%d", size / 2);
     else if (strcmp(word, "$n") == 0 || strcmp(word, "$half") == 0)
@@ -221,16 +228,18 @@ static bool bench_names_key(const char *request, char sign, const char *name)
     return false;
 }
 
-/* Replaces all keys with those that `count` such requests need. */
+/* Replaces all keys and libraries with those that `count` such requests need. */
 static void bench_prepare(struct server *server, const char *request, int size, int count)
 {
     struct commands commands = { 0 };
-    bench_add_request(&commands, server->node, "FLUSHALL SYNC", size, 0);
+    bench_add_request(&commands, server->node, "FLUSHALL SYNC ; FUNCTION FLUSH SYNC", size, 0);
     for (size_t i = 0; i < sizeof(fixtures) / sizeof(*fixtures); i++) {
         const char *name = fixtures[i].name;
         bool is_copied = bench_names_key(request, '!', name);
-        if (is_copied || bench_names_key(request, '@', name))
-            bench_add_request(&commands, server->node, fixtures[i].request, size, 0);
+        if (!is_copied && !bench_names_key(request, '@', name))
+            continue;
+        for (int serial = 0; serial < (fixtures[i].is_repeated ? size : 1); serial++)
+            bench_add_request(&commands, server->node, fixtures[i].request, size, serial);
         char copy[64];
         snprintf(copy, sizeof(copy), "COPY %s !%s", name, name);
         for (int serial = 0; is_copied && serial < count; serial++)
@@ -243,8 +252,8 @@ static void bench_prepare(struct server *server, const char *request, int size, 
 static double bench_measure(struct server *server, const char *request, int size, int count)
 {
     bench_prepare(server, request, size, count);
-    if (strncmp(request, "@keys ", 6) == 0)
-        request += 6;
+    if (request[0] == '@')
+        request = strchr(request, ' ') + 1;
     double before = bench_cpu_time(server);
     struct commands commands = { 0 };
     for (int serial = 0; serial < count; serial++) {
