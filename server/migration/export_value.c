@@ -142,10 +142,9 @@ static void export_value_write_restore(
  * entry whose message has been deleted. */
 static void export_value_begin_stream(struct export_piece *piece, const struct stream *stream)
 {
-    struct stream empty = { .group_count = stream->group_count,
-        .groups = stream->groups,
-        .entries_added = stream->entries_added,
-        .idmp = stream->idmp };
+    struct stream empty = {
+        .groups = stream->groups, .entries_added = stream->entries_added, .idmp = stream->idmp
+    };
     struct entry *entry =
         entry_create_value(piece->key, TYPE_STREAM, ENCODING_STREAM, &empty, ENTRY_NO_EXPIRY);
     export_value_write_restore(piece->output, entry, BYTES("0"));
