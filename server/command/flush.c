@@ -48,19 +48,12 @@ static void flush_add_database(struct call *call, unsigned database, struct flus
         flush->slots[flush->slot_count++] = store_slot(call->store, database, slot);
 }
 
-/* The count alone would miss a key that a running transaction has deleted and will add again. */
-static bool flush_may_have_keys(const struct store *store, unsigned database)
-{
-    return store_key_count(store, database) > 0 ||
-           store_next_filled(store, database, 0) < SLOT_COUNT;
-}
-
-/* FLUSHALL empties the databases that have keys, and always the client's own database: replicas may
+/* FLUSHALL empties the databases that are used, and always the client's own database: replicas may
  * have keys there that this node does not have. */
 static void flush_choose_databases(struct call *call, bool all, struct flush *flush)
 {
     for (unsigned database = 0; database < store_databases(call->store); database++)
-        if (database == call->database || (all && flush_may_have_keys(call->store, database)))
+        if (database == call->database || (all && store_database_is_used(call->store, database)))
             flush_add_database(call, database, flush);
 }
 
@@ -93,22 +86,19 @@ static void flush_take_tables(struct call *call, struct flush *flush)
     }
 }
 
-static void flush_append_to_journal(struct call *call, unsigned database, struct bytes name)
+/* Empties the databases that flush_lock has locked, journals the command, and unlocks them. */
+static void flush_empty_databases(struct call *call, bool all, struct flush *flush)
 {
     struct journal *journal = call->executor->journal;
+    struct bytes name = all ? BYTES("FLUSHALL") : BYTES("FLUSHDB");
+    flush_take_tables(call, flush);
     if (call_from_client(call) && !(condition_all() & CONDITION_REPLICA) &&
         journal_is_active(journal))
-        call->session->write_offset = journal_append(journal, (int)database, &name, 1);
-}
-
-/* Empties the locked slots, journals the command `name`, and unlocks them. */
-static void flush_empty_slots(
-    struct call *call, struct flush *flush, unsigned database, struct bytes name)
-{
-    flush_take_tables(call, flush);
-    for (size_t i = 0; i < flush->slot_count; i++)
-        store_note_if_empty(call->store, flush->slots[i]);
-    flush_append_to_journal(call, database, name);
+        call->session->write_offset = journal_append(journal, (int)call->database, &name, 1);
+    if (all)
+        store_unlock_unused(call->store);
+    for (size_t i = 0; i < flush->slot_count; i += SLOT_COUNT)
+        store_note_flushed(call->store, store_slot_database(call->store, flush->slots[i]));
     slot_locks_finish(call->executor, flush->slots, flush->slot_count);
     store_unlock_many(flush->slots, flush->slot_count);
 }
@@ -204,62 +194,31 @@ static bool flush_has_database(struct call *call, const struct flush *flush, uns
     return false;
 }
 
-static bool flush_lacks_database(struct call *call, const struct flush *flush, unsigned database)
+static bool flush_lacks_database(struct call *call, const struct flush *flush)
 {
-    return flush_may_have_keys(call->store, database) && !flush_has_database(call, flush, database);
+    for (unsigned database = 0; database < store_databases(call->store); database++)
+        if (store_database_is_used(call->store, database) &&
+            !flush_has_database(call, flush, database))
+            return true;
+    return false;
 }
 
-/* Locks the chosen databases. That can take as long as other commands do, so it starts
- * again if another database has gained keys meanwhile. False: as for call_lock_slots. */
+/* Locks the chosen databases, and for FLUSHALL keeps all others unused. It starts again if one of
+ * those has been used meanwhile. False: as for call_lock_slots. */
 static bool flush_lock(struct call *call, bool all, struct flush *flush)
 {
-    enum { TRIES = 3 };
-    for (int tries = 1; call_lock_slots(call, flush->slots, &flush->slot_count); tries++) {
-        bool lacks = false;
-        for (unsigned database = 0; all && database < store_databases(call->store); database++)
-            lacks |= flush_lacks_database(call, flush, database);
-        if (!lacks || tries == TRIES)
+    while (call_lock_slots(call, flush->slots, &flush->slot_count)) {
+        if (!all)
             return true;
+        store_lock_unused(call->store);
+        if (!flush_lacks_database(call, flush))
+            return true;
+        store_unlock_unused(call->store);
         store_unlock_many(flush->slots, flush->slot_count);
         flush->slot_count = 0;
         flush_choose_databases(call, all, flush);
     }
     return false;
-}
-
-/* Waits for scripts that hold slots. False: this node has become a replica since the flush began,
- * so its keys are its primary's. */
-static bool flush_lock_late(struct call *call, struct flush *late, bool was_replica)
-{
-    struct slot *busy;
-    while ((busy = store_lock_many_unless_long(late->slots, &late->slot_count))) {
-        executor_lock_slot(call->executor, busy);
-        slot_lock_release(&busy->lock);
-    }
-    if (was_replica || !(condition_all() & CONDITION_REPLICA))
-        return true;
-    store_unlock_many(late->slots, late->slot_count);
-    return false;
-}
-
-/* A database that had no keys was not locked, and may have gained some before FLUSHALL was
- * journaled. Replicas have deleted those, so they are deleted here too, along with any added
- * since. */
-static void flush_late_keys(struct call *call, const struct flush *flush)
-{
-    bool was_replica = condition_all() & CONDITION_REPLICA;
-    for (unsigned database = 0; database < store_databases(call->store); database++) {
-        if (!flush_lacks_database(call, flush, database))
-            continue;
-        struct flush *late = memory_alloc_zeroed(1, sizeof(*late));
-        flush_add_database(call, database, late);
-        if (flush_lock_late(call, late, was_replica)) {
-            flush_empty_slots(call, late, database, BYTES("FLUSHDB"));
-            thread_pool_run(0, flush_free_in_background, late);
-        } else {
-            flush_free(late);
-        }
-    }
 }
 
 /* at: the position of the optional last argument. */
@@ -289,9 +248,7 @@ static void flush_run(struct call *call, bool all)
         flush_free(flush);
         return;
     } else {
-        flush_empty_slots(call, flush, call->database, all ? BYTES("FLUSHALL") : BYTES("FLUSHDB"));
-        if (all)
-            flush_late_keys(call, flush);
+        flush_empty_databases(call, all, flush);
         call_no_effect(call);
     }
     tracking_flush(call->executor);

@@ -5,6 +5,7 @@
 #include "server/store/lazy.h"
 #include "server/store/slot_export.h"
 #include "server/type/expiry_index.h"
+#include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/mman.h>
@@ -37,6 +38,10 @@ struct store {
     /* A bit for each slot, see store_next_filled. Written under the slot's lock. */
     _Atomic uint64_t *filled;   /* databases * FILLED_WORDS */
     _Atomic uint64_t *expiring; /* set while it has keys with an expiry, also hidden ones */
+    /* For each database, see store_database_is_used. Set under used_mutex and the lock of a slot,
+     * and cleared under the locks of all its slots. */
+    atomic_bool *used;
+    pthread_mutex_t used_mutex;
     /* For each database, see store_snapshot_origin. Guarded by the locks of its slots: a writer
      * holds all of them. Reset while all turns are stopped. */
     unsigned *origins;
@@ -146,6 +151,37 @@ bool store_is_filled(const struct store *store, unsigned database, unsigned slot
     return atomic_load(&store->filled[database * FILLED_WORDS + slot / 64]) >> slot % 64 & 1;
 }
 
+bool store_database_is_used(const struct store *store, unsigned database)
+{
+    return atomic_load(&store->used[database]);
+}
+
+void store_lock_unused(struct store *store)
+{
+    pthread_mutex_lock(&store->used_mutex);
+}
+
+void store_unlock_unused(struct store *store)
+{
+    pthread_mutex_unlock(&store->used_mutex);
+}
+
+static void store_use_database(struct store *store, unsigned database)
+{
+    if (store_database_is_used(store, database))
+        return;
+    store_lock_unused(store);
+    atomic_store(&store->used[database], true);
+    store_unlock_unused(store);
+}
+
+void store_note_flushed(struct store *store, unsigned database)
+{
+    for (unsigned i = 0; i < FILLED_WORDS; i++)
+        atomic_store_explicit(&store->filled[database * FILLED_WORDS + i], 0, memory_order_relaxed);
+    atomic_store(&store->used[database], false);
+}
+
 static void store_reset_origins(struct store *store)
 {
     for (unsigned database = 0; database < store->databases; database++)
@@ -177,6 +213,8 @@ struct store *store_create(unsigned databases)
     store->filled = memory_alloc_zeroed((size_t)databases * FILLED_WORDS, sizeof(*store->filled));
     store->expiring =
         memory_alloc_zeroed((size_t)databases * FILLED_WORDS, sizeof(*store->expiring));
+    store->used = memory_alloc_zeroed(databases, sizeof(*store->used));
+    pthread_mutex_init(&store->used_mutex, NULL);
     store->origins = memory_alloc(databases * sizeof(*store->origins));
     store_reset_origins(store);
     store->ids = memory_alloc(databases * sizeof(*store->ids));
@@ -201,6 +239,8 @@ void store_destroy(struct store *store)
     free(store->tallies);
     free(store->filled);
     free(store->expiring);
+    free(store->used);
+    pthread_mutex_destroy(&store->used_mutex);
     free(store->origins);
     free(store->ids);
     free(store);
@@ -526,14 +566,16 @@ static inline void store_expect_entry(struct store *store, struct slot *slot, st
 table_cell *store_insert(struct store *store, struct slot *slot, uint64_t hash, struct entry *entry)
 {
     store_check_lock(slot);
+    if (slot->table.used == 0) {
+        store_use_database(store, store_slot_database(store, slot));
+        store_set_filled(store, slot, true);
+    }
     if (__builtin_expect(slot->exported == SLOT_EXPORT_COPYING, 0))
         slot_export_will_create(store, slot, entry_key(entry));
     entry->generation = store_generation(store);
     store_change_expires(store, slot, store_entry_expires(entry));
     store_count_change(store, slot, 1, store_entry_expires(entry));
     store_expect_entry(store, slot, entry);
-    if (slot->table.used == 0)
-        store_set_filled(store, slot, true);
     return table_insert(&slot->table, hash, entry, store_rehash_key, store);
 }
 
@@ -632,6 +674,8 @@ static void store_swap_bits(_Atomic uint64_t *bits, unsigned one, unsigned other
 void store_swap_databases(struct store *store, unsigned one, unsigned other)
 {
     bool snapshot = atomic_load(&store->snapshot);
+    store_use_database(store, one);
+    store_use_database(store, other);
     for (unsigned number = 0; number < SLOT_COUNT; number++) {
         struct slot *left = store_slot(store, one, number);
         struct slot *right = store_slot(store, other, number);

@@ -139,6 +139,15 @@ bool store_slot_has_expiries(const struct store *store, const struct slot *slot)
  * (lazy_free_table). */
 struct table store_take_table(struct store *store, struct slot *slot);
 
+/* Whether the database has had keys since store_note_flushed. No lock. */
+bool store_database_is_used(const struct store *store, unsigned database);
+/* Between these calls, a command that would use an unused database waits, so that FLUSHALL need not
+ * lock its slots. No slot may be locked in between. */
+void store_lock_unused(struct store *store);
+void store_unlock_unused(struct store *store);
+/* The database is empty, and the caller holds the locks of all its slots. Not in a transaction. */
+void store_note_flushed(struct store *store, unsigned database);
+
 /* SWAPDB: exchanges all keys of two databases. The caller holds the locks of all their slots. A
  * running snapshot still writes every key to the database that it was in when the snapshot
  * began. */
