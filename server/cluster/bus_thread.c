@@ -589,12 +589,31 @@ static size_t bus_thread_count_keys(void *context, unsigned number)
     return outdated ? CLUSTER_KEYS_UNKNOWN : count;
 }
 
-/* A script that is writing counts as a key: it may have deleted the last one only for a moment. */
+/* A running transaction may have deleted the last key only for a moment. */
+static bool bus_thread_finds_key(unsigned database)
+{
+    struct store *store = bus_thread.store;
+    bool found = false;
+    for (unsigned i = 0; !found && (i = store_next_filled(store, database, i)) < SLOT_COUNT; i++) {
+        struct slot *slot = store_slot(store, database, i);
+        if (!slot_lock_acquire_unless_long(&slot->lock))
+            return true;
+        found = slot->table.used > 0;
+        store_note_if_empty(store, slot);
+        slot_lock_release(&slot->lock);
+    }
+    return found;
+}
+
+/* A script that is writing counts as a key. */
 static size_t bus_thread_count_all_keys(void *context)
 {
     size_t count = turn_has_suspended_command();
     for (unsigned database = 0; database < store_databases(bus_thread.store); database++)
         count += (size_t)store_key_count(bus_thread.store, database);
+    for (unsigned database = 0; count == 0 && database < store_databases(bus_thread.store);
+         database++)
+        count = bus_thread_finds_key(database);
     return count;
 }
 

@@ -421,7 +421,7 @@ static void scan_randomkey(struct call *call)
 {
     enum { TRIES = 16 };
     unsigned number = 0;
-    bool empty = store_visible_key_count(call->store, call->database) <= 0;
+    bool empty = scan_next_slot(call, 0) == SLOT_COUNT;
     for (int i = 0; i < TRIES && !empty; i++) {
         empty =
             !scan_choose_slot_by_chance(call, &number) && !scan_choose_slot_by_count(call, &number);
