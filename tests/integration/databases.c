@@ -106,6 +106,27 @@ static long sum_counters(struct node *node)
     return sum;
 }
 
+/* Database 1 is empty when FLUSHALL begins, and the transaction writes to it and to database 0. */
+Test(databases, flushall_leaves_all_or_nothing_of_a_transaction)
+{
+    struct node *node = node_start("cluster-enabled no\nio-threads 2\n");
+    struct client *flusher = client_open(node_port(node)), *writer = node_client(node);
+    static const char *const commands[] = { "MULTI", "SET x 1", "SELECT 1", "SET y 1", "SELECT 0",
+        "EXEC" };
+    enum { COUNT = sizeof(commands) / sizeof(*commands) };
+    for (int round = test_amount(300, 20); round > 0; round--) {
+        client_expect(flusher, "OK", "FLUSHALL");
+        cr_assert(client_queue(flusher, "FLUSHALL") && client_flush(flusher));
+        for (int i = 0; i < COUNT; i++)
+            cr_assert(client_queue(writer, commands[i]));
+        client_expect_success(writer, COUNT);
+        client_expect_next(flusher, "OK");
+        const char *keyspace = node_text(node, "INFO keyspace");
+        cr_assert_eq(!strstr(keyspace, "db0:"), !strstr(keyspace, "db1:"), "%s", keyspace);
+    }
+    client_close(flusher);
+}
+
 /* Counters are incremented in one database while others are swapped. The sum is right in memory, on
  * the replica and in the AOF. */
 Test(databases, swapdb_loses_no_write)
