@@ -265,11 +265,11 @@ enum full_sync_result full_sync_run(struct primary_socket *socket, struct journa
             log_write(LOG_NOTICE, "Loading DB in memory");
             result = full_sync_load(journal, position, generation, error) ? FULL_SYNC_DONE
                                                                           : FULL_SYNC_UNLOADED;
+            if (result == FULL_SYNC_DONE) /* before a promoted node could save newer data */
+                full_sync_keep_file();
             role_end_load();
         }
     }
-    if (result == FULL_SYNC_DONE)
-        full_sync_keep_file();
     full_sync_set_loading(NULL);
     unlink(path);
     return result;
