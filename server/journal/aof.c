@@ -221,6 +221,11 @@ bool aof_stop(struct aof *aof, int limit_ms, struct error *error)
     aof_sync_close(&aof->writer.sync);
     int failure = aof_errno(aof);
     atomic_store(&aof->on, false);
+    if (failure == 0 && !aof->lost_on_stop && !atomic_load(&aof->first_rewrite)) {
+        aof_writer_enter(aof);
+        aof_differences_write_end(aof);
+        aof_writer_leave(aof);
+    }
     aof_end_writing(aof);
     atomic_store(&aof->first_rewrite, false);
     atomic_store(&aof->fsync_pending, false);

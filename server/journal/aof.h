@@ -69,9 +69,10 @@ struct aof_load_result {
     bool found;       /* false: there is no AOF; nothing was applied */
     int64_t commands; /* run, including those of a RESP base */
     int64_t bytes;    /* of all files */
-    /* The replication stream that the last increment names; empty: none does. Then the next two
-     * fields are estimates, and count from the end of the base. */
+    /* The replication stream that the last increment names; empty: none does. Then the two
+     * offsets are estimates, and count from the end of the base. */
     char stream_id[JOURNAL_ID_LEN + 1];
+    bool has_ended;     /* the line that ends slotd's part of a file came last */
     int64_t stream_end; /* the offset at which the files end */
     int64_t last_write; /* the offset at which it ends; 0: none */
     time_t modified;    /* when the files were last written to */

@@ -13,6 +13,7 @@
 #include "server/journal/journal_substitutes.h"
 #include <errno.h>
 #include <stdio.h>
+#include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -134,6 +135,16 @@ bool aof_differences_write_position(struct aof *aof)
     }
     writer->next_position = INT64_MAX;
     return true;
+}
+
+void aof_differences_write_end(struct aof *aof)
+{
+    struct stat status;
+    if (!atomic_load(&aof->has_positions) || fstat(aof->writer.fd, &status) != 0)
+        return;
+    aof_differences_write(aof, BYTES(AOF_END_LINE), 0);
+    /* The time of the last write says how recent the data is (persistence/data_set.h). */
+    futimens(aof->writer.fd, (struct timespec[]){ status.st_atim, status.st_mtim });
 }
 
 bool aof_differences_write_substitute(struct aof *aof, const struct journal_substitute *substitute)

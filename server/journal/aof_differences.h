@@ -11,6 +11,8 @@ struct aof;
 struct aof_writer;
 struct journal_substitute;
 
+#define AOF_END_LINE "#REPL:END\r\n"
+
 enum { AOF_DIFFERENCES_MAX = 64 };
 
 /* What the file has at a journal offset, before the next bytes that it shares with the journal. */
@@ -28,6 +30,9 @@ bool aof_differences_write_timestamp(struct aof *aof);
 int64_t aof_differences_next_position(struct aof *aof);
 /* Writes the position if it is due at the reader. False: as above. */
 bool aof_differences_write_position(struct aof *aof);
+/* After the last command. Another server that continues the file writes no positions, so its
+ * commands would count as a part of the stream. A failure is ignored. */
+void aof_differences_write_end(struct aof *aof);
 /* Writes the substitute, which begins at the reader, and moves the reader past the bytes that it
  * replaces. False: as above, and the reader stays. */
 bool aof_differences_write_substitute(struct aof *aof, const struct journal_substitute *substitute);

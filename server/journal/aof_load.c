@@ -6,6 +6,7 @@
  *
  * A transaction is read twice: first to find its EXEC, then to run its commands. */
 #include "server/journal/aof_load.h"
+#include "common/node_id.h"
 #include "common/number.h"
 #include "common/resp.h"
 #include "server/config/config.h"
@@ -130,6 +131,8 @@ static void aof_load_note_position(struct input *in, struct bytes line)
     enum { ID_AT = sizeof("#REPL:") - 1, OFFSET_AT = ID_AT + JOURNAL_ID_LEN + 1 };
     struct aof_load_result *result = in->result;
     int64_t offset;
+    result->has_ended |=
+        bytes_equal((struct bytes){ line.data, line.len + 1 }, BYTES(AOF_END_LINE));
     if (line.len <= OFFSET_AT || !bytes_start_with(line, BYTES("#REPL:")) ||
         !number_parse((struct bytes){ line.data + OFFSET_AT, line.len - OFFSET_AT - 1 }, &offset) ||
         offset < 0 || offset > INT64_MAX / 2)
@@ -137,6 +140,7 @@ static void aof_load_note_position(struct input *in, struct bytes line)
     if (result->stream_id[0] == '\0' || result->last_write > offset)
         result->last_write = offset;
     result->stream_end = offset - in->offset;
+    result->has_ended = false;
     memcpy(result->stream_id, line.data + ID_AT, JOURNAL_ID_LEN);
 }
 
@@ -221,6 +225,9 @@ static bool aof_load_apply_command(struct input *in, int64_t at, struct error *e
             error, "cannot load %s/%s at offset %lld", in->files->dirname, in->name, (long long)at);
     }
     in->result->commands++;
+    if (in->result->has_ended && in->result->stream_id[0] != '\0') /* a stream that nobody knows */
+        memcpy(in->result->stream_id, node_id_random().text, JOURNAL_ID_LEN);
+    in->result->has_ended = false;
     if (!bytes_is(in->reader.argv[0], "select"))
         in->result->last_write = in->result->stream_end + in->offset;
     key_delay(CONFIG_KEY_LOAD_DELAY, NULL);

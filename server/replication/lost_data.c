@@ -272,8 +272,12 @@ static enum lost_data lost_data_judge(struct bytes info, const struct lost_data_
     enum lack lack = was_shown ? LACK_YES : lost_data_find_lack(info, question, &answer);
     if (!has_keys || data_set_synced_offset() < 0 || process.len == 0 || lack == LACK_NO) {
         processes->lacking[0] = '\0';
-        return has_keys && !lost_data_is_contained(info, question) ? LOST_DATA_LATE
-                                                                   : LOST_DATA_NONE;
+        /* The files may be a backup from before a FLUSHALL that the primary has executed. */
+        bool may_be_backup =
+            !processes->followed[0] && lost_data_is_less(answer.keys, CLEARLY_LESS);
+        return has_keys && (may_be_backup || !lost_data_is_contained(info, question))
+                   ? LOST_DATA_LATE
+                   : LOST_DATA_NONE;
     }
     if (lack == LACK_PERHAPS)
         return LOST_DATA_LATE;

@@ -596,6 +596,40 @@ Test(last_copy, replaced_primary_saves_writes_that_its_successor_lacks, LONG_TES
     }
 }
 
+/* The operator wants to undo a FLUSHALL. The new primary does have all writes of the backup. */
+Test(last_copy, a_backup_is_saved_before_the_flushed_shard_replaces_it)
+{
+    struct node *primary = node_start("repl-diskless-sync-delay 0\n");
+    struct node *replica = node_start_replica(primary, "appendonly yes\n");
+    wait_until(20000, node_in_sync(replica, primary));
+    node_wait_aof_rewrite(replica);
+    node_expect(primary, "OK", "SET key precious");
+    wait_until(20000, node_in_sync(replica, primary));
+    node_stop(replica);
+    node_expect(primary, "OK", "FLUSHALL");
+    node_restart(replica);
+    wait_until(20000, node_in_sync(replica, primary));
+    cr_expect_eq(count_copies(replica), 1, "%s", node_log(replica));
+}
+
+Test(last_copy, writes_that_redis_has_appended_to_the_file_are_saved)
+{
+    struct node *primary = node_start("repl-diskless-sync-delay 0\n");
+    struct node *replica = node_start_replica(primary, "appendonly yes\n");
+    wait_until(20000, node_in_sync(replica, primary));
+    node_wait_aof_rewrite(replica);
+    node_expect(primary, "OK", "SET key old");
+    wait_until(20000, node_in_sync(replica, primary));
+    node_stop(replica);
+    shell_run(10000, NULL, "for f in %s/*incr.aof; do printf '%s' >>$f; done",
+        node_path(replica, "appendonlydir"),
+        "*3\\r\\n$3\\r\\nSET\\r\\n$3\\r\\nkey\\r\\n$3\\r\\nnew\\r\\n");
+    node_expect(primary, "OK", "SET other %s", scratch_printf("%02000d", 0));
+    node_restart(replica);
+    wait_until(20000, node_in_sync(replica, primary));
+    cr_expect_eq(count_copies(replica), 1, "%s", node_log(replica));
+}
+
 /* The file has all keys, but no position in the stream. The primary reloads it repeatedly. */
 Test(last_copy, replica_saves_values_that_are_newer_than_an_unknown_rdb_file)
 {
