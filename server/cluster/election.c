@@ -32,7 +32,7 @@
  *
  * A node that has not heard of the FAIL yet refuses its vote. Without a second chance that could
  * cost the whole election, and the next one may start only after four node timeouts. So nodes that
- * have not voted are asked again in the same epoch; no node votes twice in one epoch. If another
+ * have not voted are asked again: in the same epoch or, if the current epoch has advanced, in the next one of this shard. No node votes twice in one epoch. If another
  * node claims slots with the epoch of the election or a higher one (see epoch.c), the election
  * begins again with a new one. */
 #include "server/cluster/election.h"
@@ -217,6 +217,10 @@ static void election_request_votes(struct cluster *cluster)
     bool forces = cluster->manual_failover.deadline != 0 ||
                   cluster->host.replication(cluster->host.context).primary_lost_data;
     uint8_t flags = forces ? MESSAGE_FORCE_VOTE : 0;
+    if (cluster->current_epoch != election->asked_epoch) { /* it may be another shard's */
+        cluster->current_epoch = election->asked_epoch = epoch_for_election(cluster);
+        cluster_changed_synced(cluster);
+    }
     election->last_request = cluster->now;
     election->forced = forces;
     for (size_t i = 0; i < cluster->nodes.count; i++) {
@@ -232,7 +236,7 @@ static void election_begin(struct cluster *cluster)
     election->start_time = cluster->now;
     election->requested = true;
     election->votes = 0;
-    election->epoch = cluster->current_epoch = epoch_for_election(cluster);
+    election->epoch = election->asked_epoch = cluster->current_epoch = epoch_for_election(cluster);
     cluster_changed_synced(cluster);
     cluster_log(cluster, LOG_NOTICE, "Starting a failover election for epoch %" PRIu64 ".",
         election->epoch);

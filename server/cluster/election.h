@@ -15,7 +15,8 @@ struct election {
     bool requested;          /* votes have been asked for */
     bool forced;             /* the last request was made although the primary is up */
     unsigned votes, rank;
-    uint64_t epoch;
+    uint64_t epoch;            /* in which it began: the config epoch of the winner */
+    uint64_t asked_epoch;      /* of the last request */
     const char *logged_reason; /* why there is no election, as it was last logged; or NULL */
 };
 
