@@ -621,7 +621,7 @@ Test(last_copy, writes_that_redis_has_appended_to_the_file_are_saved)
     node_expect(primary, "OK", "SET key old");
     wait_until(20000, node_in_sync(replica, primary));
     node_stop(replica);
-    shell_run(10000, NULL, "for f in %s/*incr.aof; do printf '%s' >>$f; done",
+    shell_run(10000, NULL, "for f in %s/*incr.aof; do printf '%s' >>$f; touch -d +2sec $f; done",
         node_path(replica, "appendonlydir"),
         "*3\\r\\n$3\\r\\nSET\\r\\n$3\\r\\nkey\\r\\n$3\\r\\nnew\\r\\n");
     node_expect(primary, "OK", "SET other %s", scratch_printf("%02000d", 0));
