@@ -10,7 +10,9 @@
 
 enum {
     DEPTH_MAX = 128,
-    LOOKAHEAD = 64, /* elements that are searched for the next one that two arrays share */
+    LOOKAHEAD = 64,         /* elements that are searched for the next one that two arrays share */
+    FAR_TRIES = 4,          /* elements of the shorter array that are searched for beyond that */
+    PATH_BYTES = 64 * 1024, /* the longest path that slotd accepts */
 };
 
 /* --- Reading --- */
@@ -223,9 +225,11 @@ static bool document_compare_child(
     struct buffer path = { 0 };
     buffer_append(&path, pair->path.data, pair->path.len);
     document_append_step(&path, name, index);
-    document_compare_values(pair->changes, buffer_bytes(&path), old, new, pair->depth + 1);
+    bool fits = path.len <= PATH_BYTES;
+    if (fits)
+        document_compare_values(pair->changes, buffer_bytes(&path), old, new, pair->depth + 1);
     buffer_free(&path);
-    return pair->changes->count - pair->first <= DOCUMENT_CHANGES_MAX;
+    return fits && pair->changes->count - pair->first <= DOCUMENT_CHANGES_MAX;
 }
 
 static bool document_compare_objects(struct document_pair *pair)
@@ -251,7 +255,18 @@ struct document_span {
     size_t old, new;
 };
 
-/* The elements from `at` on that come before the nearest pair of equal ones, or before `end`. */
+/* Whether there are two equal elements after this gap, of the `left` ones from `at` on. */
+static bool document_gap_ends(const struct document_pair *pair, struct document_span at,
+    struct document_span left, struct document_span gap)
+{
+    if (gap.old >= left.old || gap.new >= left.new)
+        return false;
+    return bytes_equal(
+        pair->old.items[at.old + gap.old].value, pair->new.items[at.new + gap.new].value);
+}
+
+/* The elements from `at` on that come before the nearest pair of equal ones, or before `end`. A gap
+ * beyond LOOKAHEAD counts only if it reduces the difference between the lengths. */
 static struct document_span document_find_gap(
     const struct document_pair *pair, struct document_span at, struct document_span end)
 {
@@ -262,13 +277,19 @@ static struct document_span document_find_gap(
         for (size_t less = most + 1; less-- > 0;) {
             struct document_span gaps[] = { { most, less }, { less, most } };
             for (const struct document_span *gap = gaps; gap < gaps + 2; gap++)
-                if (gap->old < left.old &&
-                    gap->new < left.new &&bytes_equal(pair->old.items[at.old + gap->old].value,
-                                   pair->new.items[at.new + gap->new].value))
+                if (document_gap_ends(pair, at, left, *gap))
                     return *gap;
         }
     }
-    size_t paired = MIN(left.old, left.new);
+    size_t paired = MIN(left.old, left.new), excess = MAX(left.old, left.new) - paired;
+    for (size_t most = LOOKAHEAD; most < MIN(2 * excess, DOCUMENT_CHANGES_MAX); most++) {
+        for (size_t less = 0; less < FAR_TRIES; less++) {
+            struct document_span gap = left.old > paired ? (struct document_span){ most, less }
+                                                         : (struct document_span){ less, most };
+            if (document_gap_ends(pair, at, left, gap))
+                return gap;
+        }
+    }
     return (struct document_span){ MIN(paired, LOOKAHEAD), MIN(paired, LOOKAHEAD) };
 }
 
@@ -323,7 +344,8 @@ static void document_compare_values(struct document_changes *changes, struct byt
         document_drop_changes(changes, pair.first);
     }
     if (new.len > 0)
-        document_add_change(changes, DOCUMENT_SET, "JSON.SET", path, new);
+        document_add_change(changes, DOCUMENT_SET, "JSON.SET", path, new)->replaces_children =
+            document_is_container(old) && old.len > 2;
     else
         document_add_change(changes, DOCUMENT_DELETE, "JSON.DEL", path, new);
 }

@@ -35,10 +35,11 @@ enum document_change_kind { DOCUMENT_INSERT, DOCUMENT_SET, DOCUMENT_DELETE };
 /* One command, without its key. */
 struct document_change {
     enum document_change_kind kind;
-    const char *command; /* "JSON.ARRAPPEND", "JSON.ARRINSERT", "JSON.SET" or "JSON.DEL" */
-    struct buffer path;  /* owned */
-    char index[24];      /* "": it has none */
-    struct bytes value;  /* a view into the new text; empty: it has none */
+    const char *command;    /* "JSON.ARRAPPEND", "JSON.ARRINSERT", "JSON.SET" or "JSON.DEL" */
+    struct buffer path;     /* owned */
+    char index[24];         /* "": it has none */
+    struct bytes value;     /* a view into the new text; empty: it has none */
+    bool replaces_children; /* it overwrites an array or object that isn't empty */
 };
 
 struct document_changes {
@@ -48,8 +49,8 @@ struct document_changes {
 
 /* Finds the commands that turn the value at a path from one compact text into another, in the order
  * in which they must run; none if the texts are equal. A container is replaced as a whole if it
- * would need more than DOCUMENT_CHANGES_MAX commands, if its members were reordered, or if a name
- * is unsafe in a path. The position of a new member doesn't count. */
+ * would need more than DOCUMENT_CHANGES_MAX commands, if its members were reordered, or if a path
+ * would be unsafe or too long. The position of a new member doesn't count. */
 struct document_changes document_compare(struct bytes path, struct bytes old, struct bytes new);
 void document_changes_free(struct document_changes *changes); /* leaves it empty */
 

@@ -84,3 +84,25 @@ Test(console_document, a_container_with_very_many_changes_is_replaced)
     cr_expect_str_eq(commands_for(scratch_printf("[[%s],2]", old), scratch_printf("[[%s],3]", new)),
         "SET [0] :[1,1,1,1,1,1,1,1,1,1;SET [1] :3;");
 }
+
+Test(console_document, a_path_that_is_too_long_is_not_used)
+{
+    cr_expect_str_eq(commands_for(scratch_printf("[{\"a\":1,\"%070000d\":1}]", 0), "[{\"a\":2}]"),
+        "SET [0] :{\"a\":2};");
+}
+
+Test(console_document, a_long_run_of_deleted_or_inserted_elements_is_found)
+{
+    const char *first = "0", *rest = "70";
+    for (int i = 1; i < 70; i++)
+        first = scratch_printf("%s,%d", first, i);
+    for (int i = 71; i < 300; i++)
+        rest = scratch_printf("%s,%d", rest, i);
+    struct bytes texts[] = { bytes_of(scratch_printf("[%s,%s,300]", first, rest)),
+        bytes_of(scratch_printf("[%s,-1]", rest)) };
+    for (int i = 0; i < 2; i++) {
+        struct document_changes changes = document_compare(BYTES("."), texts[i], texts[1 - i]);
+        cr_expect_eq(changes.count, 71);
+        document_changes_free(&changes);
+    }
+}
