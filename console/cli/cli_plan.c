@@ -52,6 +52,11 @@ struct plan_run {
 
 bool cli_plan_confirm(struct cli *cli, const char *question)
 {
+    return cli_plan_confirm_loss(cli, "", question);
+}
+
+bool cli_plan_confirm_loss(struct cli *cli, const char *loss, const char *question)
+{
     char *answer = NULL;
     size_t size = 0;
     struct error error;
@@ -68,6 +73,8 @@ bool cli_plan_confirm(struct cli *cli, const char *question)
         return false;
     }
     fflush(stdout);
+    if (loss[0] != '\0')
+        fprintf(stderr, "Warning: %s\n", loss);
     fprintf(stderr, "%s [y/N] ", question);
     bool yes = getline(&answer, &size, stdin) > 0 &&
                (strcasecmp(answer, "y\n") == 0 || strcasecmp(answer, "yes\n") == 0);
@@ -261,9 +268,10 @@ static bool cli_plan_check_eviction(struct cli *cli, const struct plan *plan)
     if (refused)
         plan_repair_advise_on_eviction(plan, &why);
     cli_fail(cli, CLI_PROBLEM, "the plan was not run: %s%s", why.text,
-        refused ? ""
-                : ". Raise its maxmemory, or omit --yes and confirm the plan at the prompt; reshard "
-                  "and rebalance also have --accept-loss");
+        refused
+            ? ""
+            : ". Raise its maxmemory, or omit --yes and confirm the plan at the prompt; reshard "
+              "and rebalance also have --accept-loss");
     return false;
 }
 
@@ -284,9 +292,10 @@ int cli_plan_run(struct cli *cli, struct plan *plan)
     cli_plan_keep_earlier(cli);
     cli_set(cli, "plan", plan_to_json(plan));
     if (!cli->options.dry_run && plan->step_count > 0)
-        code = !cli_plan_check_eviction(cli, plan)       ? CLI_PROBLEM
-               : cli_plan_confirm(cli, "Run this plan?") ? cli_plan_operate(cli, plan)
-                                                         : CLI_NOT_CONFIRMED;
+        code = !cli_plan_check_eviction(cli, plan) ? CLI_PROBLEM
+               : cli_plan_confirm_loss(cli, plan_losses(plan), "Run this plan?")
+                   ? cli_plan_operate(cli, plan)
+                   : CLI_NOT_CONFIRMED;
     plan_free(plan);
     return code;
 }

@@ -12,6 +12,9 @@ int cli_plan_run(struct cli *cli, struct plan *plan);
 /* Asks for confirmation at the terminal, unless --yes was given. Returns false and stores the error
  * if the answer is not yes. */
 bool cli_plan_confirm(struct cli *cli, const char *question);
+/* The same, but unless `loss` is "", the line "Warning: LOSS" comes right before the question. The
+ * dashboard shows that line at the top of its dialog. */
+bool cli_plan_confirm_loss(struct cli *cli, const char *loss, const char *question);
 
 /* Runs a command that consists of several plans, or of none, so that `slotctl resume` treats it as
  * one operation. Takes ownership of `about` (see operation_about_command). Returns the exit code of

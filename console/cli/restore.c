@@ -310,7 +310,8 @@ static int restore_do(struct restore *restore)
         code = restore_look_for_obstacles(restore);
     if (code != CLI_DONE || cli->options.dry_run)
         return code;
-    return cli_plan_confirm(cli, "Restore them?")
+    return cli_plan_confirm_loss(
+               cli, restore->replace ? "Existing keys are overwritten." : "", "Restore them?")
                ? cli_plan_run_whole(cli, restore_about(restore), restore_write, restore)
                : CLI_NOT_CONFIRMED;
 }

@@ -118,6 +118,7 @@ struct plan {
     int port_offset;  /* of PLAN_TLS: a new TLS port is this much higher than the plain one */
     int64_t seconds;  /* estimated duration; -1: not known */
     char notes[1024]; /* what one should know before confirming; lines that end with '\n' */
+    char losses[200]; /* see plan_losses */
     struct {
         size_t start, end;
     } memory_notes; /* the bytes of `notes` that are about nodes without room */
@@ -248,6 +249,9 @@ void plan_repair_advise_on_eviction(const struct plan *plan, struct error *why);
 /* Writes one sentence: "move 1000 slots (1840 keys, about 180 kB) from A 7001 to C 7003". No
  * newline. */
 void plan_write_summary(const struct plan *plan, struct buffer *out);
+/* What the plan may lose, in sentences that are short enough for the smallest screen; the notes
+ * have the details. "": nothing. The text lives as long as the plan. */
+const char *plan_losses(const struct plan *plan);
 /* Writes one step as a line, without a newline. */
 void plan_write_step(const struct plan *plan, size_t step, struct buffer *out);
 /* Writes summary, steps, what changes for each node, and notes, a line each. */

@@ -67,6 +67,14 @@ struct plan_step *plan_add_step(struct plan *plan, enum plan_step_kind kind, int
     return step;
 }
 
+void plan_add_loss(struct plan *plan, const char *sentence)
+{
+    size_t len = strlen(plan->losses);
+    if (strstr(plan->losses, sentence) == NULL)
+        snprintf(
+            plan->losses + len, sizeof plan->losses - len, "%s%s", len > 0 ? " " : "", sentence);
+}
+
 void plan_note(struct plan *plan, const char *format, ...)
 {
     size_t len = strlen(plan->notes);

@@ -37,5 +37,7 @@ void plan_note_memory(struct plan *plan, const struct model *model);
 
 /* Adds a line to the notes. What doesn't fit is truncated. */
 void plan_note(struct plan *plan, const char *format, ...) __attribute__((format(printf, 2, 3)));
+/* Adds a short sentence to the losses, unless it is there already. */
+void plan_add_loss(struct plan *plan, const char *sentence);
 
 #endif

@@ -72,6 +72,19 @@ static struct finding_text plan_failover_risk(const struct model *model, int rep
     return risk;
 }
 
+static void plan_failover_add_losses(struct plan *plan, const struct recovery *recovery)
+{
+    static const char *const losses[] = {
+        [RECOVERY_NO_COPY] = "The old primary's keys are lost.",
+        [RECOVERY_OLD_COPY] = "Recent writes are lost.",
+        [RECOVERY_FULL_COPY] = "The last writes may be lost.",
+    };
+    if (!recovery->is_harmless)
+        plan_add_loss(plan, losses[recovery->copy]);
+    if (recovery->lost_has_more)
+        plan_add_loss(plan, "A replica that is down may have more keys.");
+}
+
 /* least: what the replica must have if it takes over without its primary. accepts_loss: a replica
  * that is down may have more. */
 static bool plan_failover_make(const struct model *model, int node, enum plan_failover_mode mode,
@@ -108,6 +121,7 @@ static bool plan_failover_make(const struct model *model, int node, enum plan_fa
             plan->nodes[from].name, risk.text[0] != '\0' ? risk.text : "nothing is lost");
     } else {
         struct recovery recovery = recovery_find(model, primary, replica);
+        plan_failover_add_losses(plan, &recovery);
         plan->steps[0].copy = (int)recovery.copy;
         plan->steps[0].accepts_loss = accepts_loss && recovery.lost_has_more;
         plan->steps[0].peer_lost = !model_node_responds(model->nodes[primary]);
@@ -122,6 +136,10 @@ static bool plan_failover_make(const struct model *model, int node, enum plan_fa
             plan_note(plan, "%s is reachable: without --%s nothing would be lost",
                 plan->nodes[from].name, mode == PLAN_FAILOVER_TAKEOVER ? "takeover" : "force");
     }
+    if (mode == PLAN_FAILOVER_PLAIN
+            ? risk.text[0] != '\0'
+            : replica_json_of(model, model->nodes[replica]) != REPLICA_JSON_SAME)
+        plan_add_loss(plan, "JSON documents may be lost.");
     struct finding_text lack = capacity_describe(model, replica, primary);
     if (lack.text[0] != '\0')
         plan_note(plan, "%s", lack.text);

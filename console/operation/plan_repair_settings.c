@@ -193,6 +193,7 @@ bool plan_repair_min_replicas(const struct repair *repair)
         return false;
     plan_add_node(repair->plan, repair->model, model_find_id(repair->model, &node->id));
     repair->plan->has_price = true;
+    plan_add_loss(repair->plan, "New writes are lost if the node fails.");
     plan_note(repair->plan,
         "writes will work again, but those that have not reached a replica are lost if %s fails. "
         "Undo this change when its replicas are back",

@@ -139,6 +139,14 @@ void plan_write_summary(const struct plan *plan, struct buffer *out)
     plan_text_kinds[plan->kind]->write_summary(plan, out);
 }
 
+const char *plan_losses(const struct plan *plan)
+{
+    return plan->losses[0] != '\0' ? plan->losses
+           : plan->evicts          ? "Keys will be evicted to make room."
+           : plan->loses_keys      ? "Keys in the repaired slots may be lost."
+                                   : "";
+}
+
 void plan_write_command(const struct plan *plan, struct buffer *out)
 {
     plan_text_kinds[plan->kind]->write_command(plan, out);

@@ -65,6 +65,7 @@ static bool action_failover_offer(struct tui *tui, struct choice_dialog *dialog,
     struct buffer summary = { 0 };
     plan_write_summary(&plan, &summary);
     buffer_terminate(&summary);
+    choice_dialog_set_warning(dialog, "%s", plan_losses(&plan));
     choice_dialog_add_text(dialog, "%s", summary.data);
     choice_dialog_add_text(dialog, "%s", plan.notes);
     if (plan.steps[0].accepts_loss)

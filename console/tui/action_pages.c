@@ -137,7 +137,7 @@ static void action_end(struct tui *tui)
     struct choice_dialog *dialog =
         choice_dialog_new(operates ? "An operation is running" : "A command is running");
     choice_dialog_add_text(dialog, "%s", operates ? tasks_at(tui->tasks, 0)->title : command);
-    choice_dialog_add_text(
+    choice_dialog_set_warning(
         dialog, "It runs in this dashboard, so it can't continue after you quit.");
     choice_dialog_add_row(dialog, CHOICE_NOTHING, -1, "Stay");
     choice_dialog_add_row(dialog, ANSWER_STOP_AND_LEAVE, -1, "Cancel it, then quit");

@@ -10,6 +10,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 enum { CHOICE_TEXT = 400, CHOICE_WIDTH = 72 };
 
@@ -20,6 +21,7 @@ struct choice_row {
 
 struct choice_dialog {
     char title[80];
+    char warning[CHOICE_TEXT];
     struct buffer text;      /* above the rows */
     struct choice_row *rows; /* owned */
     int row_count, row_capacity;
@@ -52,6 +54,14 @@ void choice_dialog_add_text(struct choice_dialog *dialog, const char *format, ..
         dialog->text.len = before;
 }
 
+void choice_dialog_set_warning(struct choice_dialog *dialog, const char *format, ...)
+{
+    va_list args;
+    va_start(args, format);
+    vsnprintf(dialog->warning, sizeof dialog->warning, format, args);
+    va_end(args);
+}
+
 void choice_dialog_add_row(
     struct choice_dialog *dialog, int value, int shard, const char *format, ...)
 {
@@ -79,10 +89,24 @@ static void choice_dialog_close(struct tui *tui, void *state)
     free(dialog);
 }
 
+static int choice_dialog_draw_warning(const struct choice_dialog *dialog, struct area area, int row)
+{
+    return draw_wrapped(area, row, 0, theme_style(ROLE_BAD_TEXT), dialog->warning, true);
+}
+
+/* Draws the warning and the paragraphs from `row` on, and returns how many rows they need. */
+static int choice_dialog_draw_text(const struct choice_dialog *dialog, struct area area, int row)
+{
+    int rows = choice_dialog_draw_warning(dialog, area, row);
+    rows += rows > 0;
+    return rows +
+           draw_wrapped(area, row + rows, 0, theme_style(ROLE_TEXT), dialog->text.data, true);
+}
+
 static int choice_dialog_text_rows(const struct choice_dialog *dialog, int cols)
 {
-    struct area measure = { 0, 0, 0, cols };
-    return draw_wrapped(measure, 0, 0, theme_style(ROLE_TEXT), dialog->text.data, false);
+    struct area measure = { 0, 0, 0, cols }; /* without rows, nothing is drawn */
+    return choice_dialog_draw_text(dialog, measure, 0);
 }
 
 static void choice_dialog_size(struct tui *tui, void *state, int *rows, int *cols)
@@ -92,10 +116,8 @@ static void choice_dialog_size(struct tui *tui, void *state, int *rows, int *col
     *rows = choice_dialog_text_rows(dialog, *cols - 4) + 1 + dialog->row_count + 2;
 }
 
-/* On a short screen, the text and the rows get half of it each, and scroll. */
 static void choice_dialog_show_text(struct choice_dialog *dialog, struct area area)
 {
-    struct style style = theme_style(ROLE_TEXT);
     int needed = choice_dialog_text_rows(dialog, area.cols - 1);
     dialog->text_shown = area.rows;
     dialog->text_hidden = needed > area.rows ? needed - area.rows : 0;
@@ -103,7 +125,7 @@ static void choice_dialog_show_text(struct choice_dialog *dialog, struct area ar
         area.cols--; /* for the arrows */
     if (dialog->text_top > dialog->text_hidden)
         dialog->text_top = dialog->text_hidden;
-    draw_wrapped(area, -dialog->text_top, 0, style, dialog->text.data, true);
+    choice_dialog_draw_text(dialog, area, -dialog->text_top);
     area.cols++;
     if (dialog->text_top > 0)
         draw_glyph(area, 0, area.cols - 1, theme_style(ROLE_DIM), GLYPH_UP);
@@ -111,12 +133,15 @@ static void choice_dialog_show_text(struct choice_dialog *dialog, struct area ar
         draw_glyph(area, area.rows - 1, area.cols - 1, theme_style(ROLE_DIM), GLYPH_DOWN);
 }
 
+/* On a short screen, the text and the rows get half of it each, and scroll. For the warning, the
+ * text may take all but one row. */
 static void choice_dialog_draw(struct tui *tui, void *state, struct area area)
 {
     struct choice_dialog *dialog = state;
     int text = choice_dialog_text_rows(dialog, area.cols);
-    int least = text < area.rows / 2 ? text : area.rows / 2, rows = area.rows - least;
-    rows = dialog->row_count < rows ? dialog->row_count : rows;
+    int warning = choice_dialog_draw_warning(dialog, (struct area){ 0, 0, 0, area.cols - 1 }, 0);
+    int least = MAX(MIN(text, area.rows / 2), MIN(warning, area.rows - 1));
+    int rows = MIN(dialog->row_count, area.rows - least);
     choice_dialog_show_text(dialog, area_rows(area, 0, area.rows - rows));
     dialog->place = area_rows(area, area.rows - rows, rows);
     scroll_fit(&dialog->scroll, dialog->row_count, dialog->place.rows);

@@ -14,6 +14,10 @@ struct choice_dialog *choice_dialog_new(const char *title);
 /* Adds a paragraph of the text above the rows. */
 void choice_dialog_add_text(struct choice_dialog *dialog, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
+/* Sets the text that says what would be lost. It comes before the paragraphs, and on a short screen
+ * it takes room from the rows. The smallest screen has four lines of 35 columns for it. */
+void choice_dialog_set_warning(struct choice_dialog *dialog, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
 /* Adds a row. value: what the answer function gets. shard: the shard whose letter is shown before
  * the text, as an index in the model; -1: none. */
 void choice_dialog_add_row(struct choice_dialog *dialog, int value, int shard, const char *format,

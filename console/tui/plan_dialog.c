@@ -218,8 +218,8 @@ static void plan_dialog_draw_duration(
             format_duration(&time, (plan->seconds > 0 ? plan->seconds : 1) * 1000));
 }
 
-/* Draws everything from `row` on, and returns how many rows it needs. The notes come before the
- * table, because they say what may be lost. */
+/* Draws everything from `row` on, and returns how many rows it needs. The losses come first, and
+ * the notes before the table, because they explain them. */
 static int plan_dialog_draw_all(
     struct tui *tui, const struct plan_dialog *dialog, struct area area, int row)
 {
@@ -228,6 +228,7 @@ static int plan_dialog_draw_all(
     int first = row, table = plan_dialog_table_rows(plan);
     char *summary = plan_dialog_summary(dialog);
     struct style style = theme_style(failed ? ROLE_BAD_TEXT : ROLE_STRONG);
+    row += draw_wrapped(area, row, 0, theme_style(ROLE_BAD_TEXT), plan_losses(plan), true);
     row += draw_wrapped(area, row, 0, style, summary, true);
     free(summary);
     if (table > 0)

@@ -106,7 +106,15 @@ static void program_ask(struct tui *tui, void *state)
     char question[PROGRAM_TITLE];
     text_print(question, sizeof question, "%.*s", (int)(text.len - said), text.data + said);
     struct choice_dialog *dialog = choice_dialog_new(question);
-    choice_dialog_add_text(dialog, "%.*s", said > 0 ? (int)said - 1 : 0, text.data);
+    said -= said > 0;
+    end = memrchr(text.data, '\n', said);
+    const char *start = end != NULL ? end + 1 : text.data;
+    struct bytes last = { start, (size_t)(text.data + said - start) };
+    if (bytes_start_with(last, BYTES("Warning: "))) {
+        choice_dialog_set_warning(dialog, "%.*s", (int)last.len, last.data);
+        said -= last.len + (end != NULL);
+    }
+    choice_dialog_add_text(dialog, "%.*s", (int)said, text.data);
     choice_dialog_add_row(dialog, 0, -1, "No");
     choice_dialog_add_row(dialog, 1, -1, "Yes");
     choice_dialog_open(tui, dialog, program_answer, memory_copy(&program->pid, sizeof(pid_t)));

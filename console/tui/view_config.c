@@ -298,10 +298,12 @@ static bool view_config_were_shown(json_t *values, json_t *shown)
     return true;
 }
 
-/* Adds each of the values once; if they differ, with the first node that has it. */
+/* Adds when the last change was made, and each of the values once; if they differ, with the first
+ * node that has it. As one paragraph, this fits on the smallest screen. */
 static void view_config_add_replaced(
-    const struct view_config *view, struct choice_dialog *dialog, json_t *values)
+    const struct view_config *view, struct choice_dialog *dialog, json_t *last, json_t *values)
 {
+    struct format moment;
     struct buffer text = { 0 };
     json_t *listed = json_object();
     for (size_t i = 0; i < node_query_count(view->answers); i++) {
@@ -319,7 +321,11 @@ static void view_config_add_replaced(
             buffer_printf(&text, " and %zu more", count - 1);
     }
     buffer_terminate(&text);
-    choice_dialog_add_text(dialog, "It is now %s.", text.len > 0 ? text.data : "unknown");
+    choice_dialog_add_text(dialog, "%s was changed %s.\nIt is now %s.",
+        json_string_value(json_object_get(last, "name")),
+        format_moment(
+            &moment, json_integer_value(json_object_get(last, "at")), client_wall_clock()),
+        text.len > 0 ? text.data : "unknown");
     buffer_free(&text);
     json_decref(listed);
 }
@@ -377,7 +383,6 @@ static void view_config_ask_to_undo(struct tui *tui, void *state)
 {
     struct view_config *view = state;
     struct error error;
-    struct format moment;
     if (!view_config_may_change(tui))
         return;
     json_t *last = view_config_last_change(view, &error), *value;
@@ -398,12 +403,8 @@ static void view_config_ask_to_undo(struct tui *tui, void *state)
         same = same && strcmp(first, json_string_value(value)) == 0;
     }
     struct choice_dialog *dialog = choice_dialog_new("Undo a change");
-    const char *name = json_string_value(json_object_get(last, "name"));
-    choice_dialog_add_text(dialog, "%s was changed %s.", name,
-        format_moment(
-            &moment, json_integer_value(json_object_get(last, "at")), client_wall_clock()));
     json_t *shown = json_pack("[o,o]", last, view_config_replaced(view, last));
-    view_config_add_replaced(view, dialog, json_array_get(shown, 1));
+    view_config_add_replaced(view, dialog, last, json_array_get(shown, 1));
     node_query_repeat(view->answers); /* the values shown may be seconds old */
     if (json_is_true(json_object_get(last, "rewritten")))
         choice_dialog_add_text(dialog, "The configuration files are rewritten, too.");

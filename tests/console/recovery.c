@@ -431,6 +431,9 @@ Test(console_recovery, an_outdated_replica_takes_over_only_if_the_loss_is_accept
     terminal_wait(terminal, SHOW_MS, "was last seen");
     press(terminal, ":", ":");
     enter(terminal, failover, "Accept the loss");
+    terminal_resize(terminal, 40, 10);
+    terminal_wait(terminal, SHOW_MS, "PgDn more");
+    terminal_wait(terminal, SHOW_MS, "that is down may have more");
     terminal_end(terminal);
 
     cr_expect_eq(slotctl("-p %d --yes %s --accept-loss", port, failover), 0, "%s", slotctl_output);

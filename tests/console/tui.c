@@ -283,6 +283,21 @@ Test(tui, a_long_plan_scrolls)
     quit(terminal);
 }
 
+Test(tui, a_plan_begins_with_what_may_be_lost)
+{
+    struct cluster *cluster = cluster_start(2, 0, "%s", "");
+    node_expect(cluster->nodes[0], "OK", "CONFIG SET min-replicas-to-write 1");
+    struct terminal *terminal =
+        terminal_start(100, 24, "", "%s -p %d", console_path(), node_port(cluster->nodes[0]));
+    terminal_wait(terminal, SHOW_MS, "refuses writes");
+    press(terminal, "g Enter", "Repair it");
+    press(terminal, "Enter", "Repair plan");
+    terminal_resize(terminal, 40, 10);
+    terminal_wait(terminal, SHOW_MS, "PgDn more");
+    terminal_wait(terminal, SHOW_MS, "New writes are lost if");
+    terminal_end(terminal);
+}
+
 Test(tui, marks_a_range_with_arrows)
 {
     struct cluster *cluster = start_cluster();
