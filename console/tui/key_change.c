@@ -287,7 +287,9 @@ static const char *key_change_find_obstacle(
         return NULL;
     struct bytes seen = { change->shown, change->shown_len };
     if (reply->type == REDIS_REPLY_NIL || (has_text && !bytes_equal(*value, seen)))
-        return "a client has changed this element in the meantime; open the key again";
+        return key_change_is_json(change)
+                   ? "nothing was done, because a client has changed this value"
+                   : "a client has changed this element in the meantime; open the key again";
     *value = seen;
     return NULL;
 }
@@ -322,7 +324,10 @@ static const char *key_change_edit(struct key_change *change, struct bytes text)
     else if (!value)
         why = "this name is too long to be changed here. In a shell: redis-cli -c -x RENAME";
     else if (text.len > strtoul(EDIT_MAX, NULL, 10) && key_change_is_json(change))
-        why = "this value exceeds the editor's limit of 4 MB: edit a part of it";
+        why = change->before.len <= strtoul(EDIT_MAX, NULL, 10)
+                  ? "with indentation, this value exceeds the editor's limit of 4 MB: edit a part "
+                    "of it"
+                  : "this value exceeds the editor's limit of 4 MB: edit a part of it";
     else if (text.len > strtoul(EDIT_MAX, NULL, 10))
         why = "this value exceeds the editor's limit of 4 MB. In a shell: redis-cli -c -x SET KEY "
               "<FILE; or, to change a part: :setrange KEY OFFSET TEXT";
@@ -363,8 +368,10 @@ static void key_change_on_read(void *context, struct client_answer *answer)
             key_change_open_prompt(tui, "");
         }
     }
-    if (why != NULL)
+    if (why != NULL) {
         tui_show_message(tui, MODEL_BAD, "%s", why);
+        key_change_report_failure(change);
+    }
     if (why != NULL || !wanted)
         key_change_end(tui);
 }
@@ -477,7 +484,7 @@ static void key_change_on_outer(void *context, struct client_answer *answer)
     if (change->refused[0] == '\0' &&
         !(reply_text(answer->reply, &text) && bytes_equal(text, buffer_bytes(&change->outer))))
         text_print(change->refused, sizeof change->refused,
-            "a client has changed %s; r reads the document again",
+            "nothing was done, because a client has changed %s",
             change->type != NULL ? "or moved this array element" : "this document");
 }
 
@@ -488,6 +495,7 @@ void key_change_start_json(struct tui *tui, enum key_change_kind kind, struct by
     struct key_change *change = key_change_new(tui, kind, key, done, context);
     if (change == NULL)
         return;
+    change->reports_failure = true;
     bool deletes_key = kind == KEY_DELETE && bytes_is(value.path, ".");
     if (deletes_key)
         outer = value;

@@ -33,7 +33,8 @@ struct key_change_value {
 };
 /* The same for a value in a JSON document. outer: the outermost array element that contains it; its
  * path is empty if there is none. Nothing is done if that has changed either, since the index may
- * then lead to another element. Deleting the root deletes the key. */
+ * then lead to another element. Deleting the root deletes the key. `done` is also called after an
+ * error, since the document may then differ from what is shown. */
 void key_change_start_json(struct tui *tui, enum key_change_kind kind, struct bytes key,
     struct key_change_value value, struct key_change_value outer, key_change_done *done,
     void *context);

@@ -46,7 +46,8 @@ static void key_change_on_exec(void *context, struct client_answer *answer)
     char what[sizeof change->name + sizeof change->element_name + 30];
     if (error != NULL) {
         tui_show_message(
-            tui, MODEL_BAD, "%s: %s%s", change->name, error, key_change_reopening(change));
+            tui, MODEL_BAD, "%s: %.200s%s", change->name, error, key_change_reopening(change));
+        key_change_report_failure(change);
     } else {
         if (key_change_goes_on(change) || key_change_removes_last(change)) {
             key_change_free(change->last);
@@ -91,12 +92,34 @@ void key_change_send(struct key_change *change, const struct key_command *comman
     words_free(&added);
 }
 
-/* A transaction continues after an error, and would then delete a value that the user has moved to
- * a place where it couldn't be stored. A script stops. In its arguments, which are names of commands, paths and JSON texts, "KEY" stands for the key and "END" ends a command. */
+/* A transaction continues after an error, and would leave a part of the edit. This script checks
+ * the permissions, runs the commands, and restores the edited value if one of them fails. Its first
+ * argument is the path of that value. In the others, which are names of commands, paths and JSON
+ * texts, "KEY" stands for the key and "END" ends a command. */
 static const char key_change_json_script[] =
-    "local words = {} for _, word in ipairs(ARGV) do "
-    "if word == 'END' then redis.call(unpack(words)) words = {} "
-    "else words[#words + 1] = word == 'KEY' and KEYS[1] or word end end return 1";
+    "local commands, words = {}, {} "
+    "for i = 2, #ARGV do "
+    "  if ARGV[i] == 'END' then commands[#commands + 1], words = words, {} "
+    "  else words[#words + 1] = ARGV[i] == 'KEY' and KEYS[1] or ARGV[i] end "
+    "end "
+    "commands[0] = { 'JSON.SET', KEYS[1], ARGV[1], redis.call('JSON.GET', KEYS[1], ARGV[1]) } "
+    "for i = 0, #commands do "
+    "  if redis.acl_check_cmd and not redis.acl_check_cmd(unpack(commands[i])) then "
+    "    return { err = 'nothing was done, because you lack permission for ' .. commands[i][1] } "
+    "  end "
+    "end "
+    "local function run(i) "
+    "  local reply = redis.pcall(unpack(commands[i])) "
+    "  return type(reply) == 'table' and reply.err "
+    "end "
+    "for i = 1, #commands do "
+    "  local why = run(i) "
+    "  if why then "
+    "    local result = i > 1 and run(0) and 'only a part was written' or 'nothing was done' "
+    "    return { err = result .. ': ' .. why } "
+    "  end "
+    "end "
+    "return 1";
 
 /* Appends the arguments that follow the key, and returns the new count. */
 static size_t key_change_add_json_arguments(
@@ -116,7 +139,7 @@ static void key_change_send_json(struct key_change *change)
 {
     const struct document_change *first = change->json.items, *end = first + change->json.count;
     struct bytes key = key_change_key(change);
-    struct bytes *argv = memory_alloc_zeroed(4 + 6 * change->json.count, sizeof *argv);
+    struct bytes *argv = memory_alloc_zeroed(5 + 6 * change->json.count, sizeof *argv);
     size_t argc = 0;
     bool is_script =
         first + 1 < end && (first->kind != DOCUMENT_SET || end[-1].kind != DOCUMENT_SET);
@@ -125,6 +148,7 @@ static void key_change_send_json(struct key_change *change)
         argv[argc++] = bytes_of(key_change_json_script);
         argv[argc++] = BYTES("1");
         argv[argc++] = key;
+        argv[argc++] = (struct bytes){ change->element, change->element_len };
     }
     for (const struct document_change *at = first; at < end; at++) {
         bool continues = at->kind == DOCUMENT_SET && at > first && at[-1].kind == DOCUMENT_SET;

@@ -10,6 +10,7 @@
 
 enum {
     DO_IT = 1,
+    SHORT_NAME = 35, /* bytes that fit in one line of the smallest dialog */
     SHOWN_MAX = 2000 /* bytes of a text in a question */
 };
 
@@ -47,21 +48,64 @@ static void key_change_describe_added(const struct key_change *change, struct ch
     words_free(&words);
 }
 
-static void key_change_describe_json(const struct key_change *change, struct choice_dialog *dialog)
+/* Lists the first deletions, or the first of the other commands, a line each. */
+static void key_change_list_json(
+    const struct key_change *change, bool deletions, struct choice_dialog *dialog)
 {
     enum { PART = 60, LISTED_MAX = 6 };
+    struct buffer lines = { 0 };
     char line[4 * PART];
-    choice_dialog_add_text(dialog, "%s will be changed with:", change->name);
-    for (size_t i = 0; i < change->json.count && i < LISTED_MAX; i++) {
+    size_t count = 0;
+    for (size_t i = 0; i < change->json.count; i++) {
         const struct document_change *command = &change->json.items[i];
+        if ((command->kind == DOCUMENT_DELETE) != deletions || ++count > LISTED_MAX)
+            continue;
         text_print(line, sizeof line, "%s %.*s%s %s%s%.*s%s", command->command,
             BYTES_SHOWN(buffer_bytes(&command->path), PART), command->path.len > PART ? "..." : "",
             command->index, command->index[0] != '\0' ? " " : "", BYTES_SHOWN(command->value, PART),
             command->value.len > PART ? "..." : "");
-        choice_dialog_add_text(dialog, "%s", line);
+        buffer_printf(&lines, "%s%s", count > 1 ? "\n" : "", line);
     }
-    if (change->json.count > LISTED_MAX)
-        choice_dialog_add_text(dialog, "and %zu more", change->json.count - LISTED_MAX);
+    if (count > LISTED_MAX)
+        buffer_printf(&lines, "\nand %zu more", count - LISTED_MAX);
+    buffer_terminate(&lines);
+    choice_dialog_add_text(dialog, "%s", lines.data);
+    buffer_free(&lines);
+}
+
+/* Says what a short screen may not show of the text: losses in a list of commands, and a verb
+ * that comes after long names. */
+static void key_change_warn(
+    const struct key_change *change, struct choice_dialog *dialog, const char *what)
+{
+    struct buffer warning = { 0 };
+    size_t deleted = 0, replaced = 0;
+    for (size_t i = 0; i < change->json.count; i++) {
+        deleted += change->json.items[i].kind == DOCUMENT_DELETE;
+        replaced += change->json.items[i].replaces_children;
+    }
+    if (deleted > 0 && replaced > 0)
+        buffer_append_text(&warning, "Values are deleted and replaced.\n");
+    else if (deleted > 0)
+        buffer_printf(&warning, "%zu value%s will be deleted.\n", deleted, deleted > 1 ? "s" : "");
+    else if (replaced > 0)
+        buffer_append_text(&warning, "Arrays or objects are replaced.\n");
+    if (change->written && change->outdated)
+        buffer_append_text(&warning,
+            "A client has changed it since you started editing. That change will be lost.\n");
+    if (warning.len == 0 && strlen(what) > SHORT_NAME) {
+        if (change->kind == KEY_DELETE)
+            buffer_printf(&warning, "This deletes the %s.",
+                change->type != NULL ? change->type->element : "key");
+        else if (change->kind == KEY_EDIT)
+            buffer_printf(&warning, "This changes the %s.",
+                change->type != NULL ? change->type->element : "value");
+        else if (change->kind == KEY_EXPIRE && change->text.len > 0)
+            buffer_append_text(&warning, "The key will expire.");
+    }
+    buffer_terminate(&warning);
+    choice_dialog_set_warning(dialog, "%s", warning.data);
+    buffer_free(&warning);
 }
 
 static void key_change_describe_text(const struct key_change *change, struct choice_dialog *dialog,
@@ -70,7 +114,9 @@ static void key_change_describe_text(const struct key_change *change, struct cho
     const char *kind = change->type != NULL ? change->type->text : "value";
     struct format new, old;
     if (key_change_is_json(change)) {
-        key_change_describe_json(change, dialog);
+        choice_dialog_add_text(dialog, "%s will be changed with:", change->name);
+        key_change_list_json(change, true, dialog);
+        key_change_list_json(change, false, dialog);
     } else if (!change->written) {
         choice_dialog_add_text(dialog, "%s gets this %s:", what, kind);
         choice_dialog_add_text(dialog, "%s", text);
@@ -79,9 +125,6 @@ static void key_change_describe_text(const struct key_change *change, struct cho
             what, kind, format_count(&new, (int64_t)change->text.len),
             format_count(&old, (int64_t)change->before.len));
     }
-    if (change->written && change->outdated)
-        choice_dialog_add_text(
-            dialog, "A client has changed it since you started editing. That change will be lost.");
 }
 
 void key_change_ask(struct tui *tui)
@@ -93,6 +136,7 @@ void key_change_ask(struct tui *tui)
     char what[sizeof change->name + sizeof change->element_name + 30];
     struct buffer text = key_change_show(buffer_bytes(&change->text), change->quoted);
     key_change_describe(change, what, sizeof what);
+    key_change_warn(change, dialog, what);
     switch (change->kind) {
     case KEY_DELETE:
         choice_dialog_add_text(dialog, "%s will be deleted. This can't be undone.", what);

@@ -58,6 +58,12 @@ bool key_change_removes_last(const struct key_change *change)
     return change->type == NULL || bytes_equal(removed, kept) || is_within;
 }
 
+void key_change_report_failure(const struct key_change *change)
+{
+    if (change->reports_failure)
+        change->done(change->context, change->kind, key_change_key(change), BYTES(""));
+}
+
 struct bytes key_change_key(const struct key_change *change)
 {
     return (struct bytes){ change->key, change->len };

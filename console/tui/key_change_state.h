@@ -32,6 +32,7 @@ struct key_change {
     struct document_changes json;
     /* What the user has seen of the array element around it, or of the document to be deleted. */
     struct buffer outer;
+    bool reports_failure; /* `done` is also called after an error */
     key_change_done *done;
     void *context;
 };
@@ -44,6 +45,8 @@ bool key_change_goes_on(const struct key_change *change);
 const char *key_change_reopening(const struct key_change *change);
 /* Whether the change deletes or renames the target of the earlier change's unsaved text. */
 bool key_change_removes_last(const struct key_change *change);
+/* Calls `done` after an error, if the caller wants that. */
+void key_change_report_failure(const struct key_change *change);
 /* The bytes belong to the change. */
 struct bytes key_change_key(const struct key_change *change);
 bool key_change_is_json(const struct key_change *change);

@@ -160,7 +160,7 @@ Test(tui_keys, json_documents_are_trees_and_only_changes_are_written)
     quit(terminal);
 }
 
-Test(tui_keys, several_json_changes_are_written_and_a_refused_one_deletes_nothing)
+Test(tui_keys, several_json_changes_are_written_and_a_refused_one_changes_nothing)
 {
     struct cluster *cluster = cluster_start(3, 0, "%s", "");
     struct node *node = cluster_owner_of_key(cluster, "doc");
@@ -186,10 +186,66 @@ Test(tui_keys, several_json_changes_are_written_and_a_refused_one_deletes_nothin
     cr_expect_not_null(strstr(node_text(node, "INFO commandstats"), "json.set:calls=1,"));
     for (int i = 0; i < 128; i++)
         deep = scratch_printf("[%s]", deep);
-    file_write_text(edited, scratch_printf("{\"a\":4,\"l\":[0,1,2],\"moved\":%s}", deep));
+    file_write_text(edited, scratch_printf("{\"a\":4,\"l\":[9,0,1,2],\"moved\":%s}", deep));
     press(terminal, "e", "JSON.DEL .y");
-    press(terminal, "Down Enter", "more than 128 levels");
+    press(terminal, "Down Enter", "nothing was done: ERR the document would have more than 128");
     node_expect(node, steps[1][0], "JSON.GET doc");
+
+    file_write_text(edited, "{\"l\":[],\"a\":3}"); /* reordered */
+    press(terminal, "e", "Arrays or objects are replaced.");
+    press_away(terminal, "Escape", "Change a key");
+
+    file_write_text(edited, "{\"a\":4,\"l\":[9,0,1,2]}");
+    node_expect(node, "OK", "ACL SETUSER default -json.del");
+    press(terminal, "e", "JSON.DEL .y");
+    press(terminal, "Down Enter", "nothing was done, because you lack permission for JSON.DEL");
+    node_expect(node, steps[1][0], "JSON.GET doc");
+
+    /* After an error the document is read again, and the smallest screen shows all losses. */
+    press(terminal, "e", "JSON.DEL .y");
+    node_expect(node, "OK", "JSON.SET doc y %s", "\"theirs\"");
+    press(terminal, "Down Enter", "theirs");
+    press(terminal, "e", "JSON.DEL .y");
+    terminal_resize(terminal, 40, 10);
+    terminal_wait(terminal, SHOW_MS, "PgDn more");
+    terminal_wait(terminal, SHOW_MS, "1 value will be deleted.");
+    terminal_wait(terminal, SHOW_MS, "lost.");
+}
+
+Test(tui_keys, long_names_and_indentation_do_not_hide_what_happens)
+{
+    struct cluster *cluster = cluster_start(2, 0, "%s", "");
+    const char *key = scratch_printf("%0190d", 0), *deep = "0";
+    for (int i = 0; i < 120; i++)
+        deep = scratch_printf("[%s]", deep);
+    const char *items = deep; /* 41 kB, but 5 MB with indentation */
+    for (int i = 0; i < 170; i++)
+        items = scratch_printf("%s,%s", items, deep);
+    node_expect(cluster_owner_of_key(cluster, key), "OK", "JSON.SET %s $ %s", key,
+        scratch_printf("{\"wide\":[%s]}", items));
+    struct terminal *terminal = open_keys(cluster, "", "", "1 found");
+    press(terminal, "Enter", "+ wide");
+    press(terminal, "e", "with indentation, this value exceeds the editor's limit");
+    press(terminal, "d", "Change a key");
+    terminal_resize(terminal, 40, 10);
+    terminal_wait(terminal, SHOW_MS, "PgDn more");
+    terminal_wait(terminal, SHOW_MS, "This deletes the key.");
+    terminal_end(terminal);
+}
+
+Test(tui_keys, the_question_of_a_command_begins_with_its_warning)
+{
+    struct cluster *cluster = cluster_start(2, 0, "%s", "");
+    struct node *source = node_start("%s", "");
+    node_expect(source, "OK", "SET a 1");
+    struct terminal *terminal = open_keys(cluster, "", "", "0 found");
+    press(terminal, ":", ":");
+    enter(
+        terminal, scratch_printf("import 127.0.0.1:%d --replace", node_port(source)), "Copy them?");
+    terminal_resize(terminal, 40, 10);
+    terminal_wait(terminal, SHOW_MS, "PgDn more");
+    terminal_wait(terminal, SHOW_MS, "Warning: Existing keys are");
+    terminal_end(terminal);
 }
 
 Test(tui_keys, unsaved_text_does_not_reopen_on_another_element_of_a_json_array)
@@ -210,7 +266,7 @@ Test(tui_keys, unsaved_text_does_not_reopen_on_another_element_of_a_json_array)
     node_expect(node, "1", "JSON.DEL doc [0]");
     enter(terminal, "s/1/7/", "Change a key");
     press(terminal, "Down Enter", "in the meantime; if the element is");
-    press_away(terminal, "r", "ann");
+    terminal_wait_gone(terminal, SHOW_MS, "ann");
     terminal_wait(terminal, SHOW_MS, "bob");
     press(terminal, "e", "the editor waits");
     enter(terminal, "s/7/8/", "nothing was changed");
@@ -228,19 +284,19 @@ Test(tui_keys, an_element_that_has_shifted_in_a_json_array_is_not_changed)
     press(terminal, "Enter", "second");
     node_expect(node, "1", "JSON.DEL doc l[0]");
     press(terminal, "Down Down Down Down d", "a client has changed or moved this array element");
-    press_away(terminal, "r", "first");
+    terminal_wait_gone(terminal, SHOW_MS, "first");
     node_expect(node, "2", "JSON.ARRINSERT doc l 0 %s", "{\"on\":[1],\"id\":\"third\"}");
     press(terminal, "e", "a client has changed or moved this array element");
 
     /* The array shifts while the question is shown. */
-    press(terminal, "r", "third");
+    terminal_wait(terminal, SHOW_MS, "third");
     press(terminal, "d", "will be deleted");
     node_expect(node, "1", "JSON.DEL doc l[0]");
     press(terminal, "Down Enter", "a client has changed the key in the meantime");
     node_expect(node, rest, "JSON.GET doc");
 
     /* Changes outside the element don't matter. */
-    press_away(terminal, "r", "third");
+    terminal_wait_gone(terminal, SHOW_MS, "third");
     node_expect(node, "2", "JSON.ARRAPPEND doc l 5");
     press(terminal, "d", "will be deleted");
     press(terminal, "Down Enter", "deleted value");
