@@ -81,6 +81,7 @@ Test(disk_failover, primary_stays_if_the_replica_has_no_room_either)
 /* A folder in the place of the RDB file makes its saves fail, as a full disk does. */
 static void break_saves(struct node *node)
 {
+    unlink(node_path(node, "dump.rdb")); /* a replica has the snapshot of its primary */
     folder_make(node_path(node, "dump.rdb"));
     node_text(node, "BGSAVE");
     wait_until(10000, node_info_is(node, "rdb_last_bgsave_status", "err"));
@@ -91,6 +92,7 @@ Test(disk_failover, replica_takes_over_when_saves_fail)
     struct cluster *cluster =
         cluster_start(3, 1, "cluster-node-timeout %d\nsave 3600 1\n", TIMEOUT_MS);
     struct node *broken = cluster->nodes[0], *replica = cluster->nodes[3];
+    wait_until(20000, node_in_sync(replica, broken));
     break_saves(replica);
     break_saves(broken);
     node_expect(broken, "-MISCONF *", "SET {06S} 1");
