@@ -180,15 +180,19 @@ bool model_find_nodes(
     return true;
 }
 
+static int model_rank_contact(const struct model_node *node)
+{
+    if (node->health == MODEL_UP)
+        return node->slot_count > 0 ? 3 : 2;
+    return node->contact == MODEL_ANSWERED;
+}
+
 int model_any_node(const struct model *model)
 {
     int found = model->node_count > 0 ? 0 : MODEL_NOBODY;
-    for (int i = (int)model->node_count - 1; i >= 0; i--) {
-        const struct model_node *node = model->nodes[i], *best = model->nodes[found];
-        if (node->health == MODEL_UP &&
-            (node->slot_count > 0 || best->slot_count == 0 || best->health != MODEL_UP))
+    for (int i = 1; i < (int)model->node_count; i++)
+        if (model_rank_contact(model->nodes[i]) > model_rank_contact(model->nodes[found]))
             found = i;
-    }
     return found;
 }
 

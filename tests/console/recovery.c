@@ -436,6 +436,13 @@ Test(console_recovery, an_outdated_replica_takes_over_only_if_the_loss_is_accept
     terminal_wait(terminal, SHOW_MS, "that is down may have more");
     terminal_end(terminal);
 
+    /* A command that the dashboard runs connects to the one node that answers. */
+    terminal = terminal_start(160, 24, "", "%s -p %d", console_path(), port);
+    terminal_wait(terminal, SHOW_MS, "was last seen");
+    press(terminal, ":", ":");
+    enter(terminal, scratch_printf("%s --accept-loss", failover), "Run this plan?");
+    terminal_end(terminal);
+
     cr_expect_eq(slotctl("-p %d --yes %s --accept-loss", port, failover), 0, "%s", slotctl_output);
     cr_expect(node_has_role(behind, "master"));
 }
