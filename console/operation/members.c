@@ -1,5 +1,7 @@
-/* A list with an object {ID: "IP:PORT", ...} for each cluster, the newest last. If it can't be
- * saved, forgotten nodes are found only if the user names them. */
+/* A list with an object {ID: MEMBER, ...} for each cluster, the newest last. A member is
+ * {"address": "IP:PORT", "day": when it was last seen, in days since 1970, "importing": false}; a
+ * removed one has only "day". If the list can't be saved, forgotten nodes are found only if the
+ * user names them. */
 #include "console/operation/members.h"
 
 #include "common/memory.h"
@@ -11,7 +13,7 @@
 #include "console/operation/state_file.h"
 #include <stdlib.h>
 
-enum { CLUSTERS_KEPT = 50, ASK_MS = 2000, ASK_ALL_MS = 5000 };
+enum { CLUSTERS_KEPT = 50, ASK_MS = 2000, ASK_ALL_MS = 5000, DAYS_KEPT = 30, DAY_MS = 86400000 };
 
 static const char members_file[] = "members";
 
@@ -30,16 +32,62 @@ static json_t *members_find_entry(const json_t *all, const struct model *model)
     return NULL;
 }
 
+static json_int_t members_today(void)
+{
+    return client_wall_clock() / DAY_MS;
+}
+
+static bool members_is_importing(const struct model_view *view)
+{
+    for (size_t m = 0; m < view->move_count; m++)
+        if (view->moves[m].importing)
+            return true;
+    return false;
+}
+
+/* Whether a member that the model lacks may still have the only copy of some keys. When the target
+ * of a move is forgotten, the source closes the slot, so the cluster looks complete. */
+static bool members_may_matter(const struct model *model, const json_t *member)
+{
+    return members_today() - json_integer_value(json_object_get(member, "day")) <= DAYS_KEPT &&
+           (model->covered < SLOT_COUNT || model->open > 0 ||
+               json_is_true(json_object_get(member, "importing")));
+}
+
 /* Returns whether the entry has changed. */
 static bool members_add(json_t *entry, const struct model_node *node)
 {
     char address[ADDRESS_TEXT_MAX];
-    const char *before = json_string_value(json_object_get(entry, node->id.text));
+    const json_t *before = json_object_get(entry, node->id.text);
+    bool importing = node->has_view ? members_is_importing(&node->view)
+                                    : json_is_true(json_object_get(before, "importing"));
+    bool removed = json_is_object(before) && json_object_get(before, "address") == NULL;
+    if (!node_id_is_set(&node->id) || node->address.port == 0 ||
+        (removed && node->slot_count == 0 && !importing) ||
+        (before == NULL && json_object_size(entry) >= 2 * (size_t)MODEL_NODES_MAX))
+        return false;
     address_format(address, &node->address);
-    return node_id_is_set(&node->id) && node->address.port != 0 &&
-           (before != NULL ? strcmp(before, address) != 0
-                           : json_object_size(entry) < 2 * (size_t)MODEL_NODES_MAX) &&
-           json_object_set_new(entry, node->id.text, json_string(address)) == 0;
+    json_t *member = json_pack(
+        "{s:s,s:I,s:b}", "address", address, "day", members_today(), "importing", importing);
+    bool changed = !json_equal(before, member);
+    return json_object_set_new(entry, node->id.text, member) == 0 && changed;
+}
+
+/* Returns whether the entry has changed. */
+static bool members_prune(json_t *entry, const struct model *model)
+{
+    size_t before = json_object_size(entry);
+    const char *name;
+    json_t *member;
+    void *next;
+    json_object_foreach_safe(entry, next, name, member)
+    {
+        struct node_id id;
+        if (!node_id_parse(bytes_of(name), &id) ||
+            (model_find_id(model, &id) == MODEL_NOBODY && !members_may_matter(model, member)))
+            json_object_del(entry, name);
+    }
+    return json_object_size(entry) < before;
 }
 
 void members_remember(const struct model *model)
@@ -57,9 +105,27 @@ void members_remember(const struct model *model)
         json_array_append_new(all, entry = json_object());
     for (size_t i = 0; i < model->node_count; i++)
         changed |= members_add(entry, model->nodes[i]);
+    changed |= members_prune(entry, model);
     while (json_array_size(all) > CLUSTERS_KEPT)
         json_array_remove(all, 0);
     if (changed && lock >= 0)
+        state_file_write(members_file, all, &error);
+    state_file_unlock(lock);
+    json_decref(all);
+}
+
+void members_mark_removed(const struct node_id *id)
+{
+    struct error error;
+    size_t i;
+    int lock = state_file_lock();
+    json_t *all = state_file_read(members_file, &error), *entry;
+    json_array_foreach(all, i, entry)
+    {
+        if (json_object_get(entry, id->text) != NULL)
+            json_object_set_new(entry, id->text, json_pack("{s:I}", "day", members_today()));
+    }
+    if (json_array_size(all) > 0 && lock >= 0)
         state_file_write(members_file, all, &error);
     state_file_unlock(lock);
     json_decref(all);
@@ -83,9 +149,7 @@ static bool members_is_of_cluster(const struct model *model, const struct model_
 static bool members_is_missed(const struct model *model, const struct model_view *view)
 {
     const struct model_view_node *own = model_view_own(view);
-    bool missed = false;
-    for (size_t m = 0; m < view->move_count; m++)
-        missed |= view->moves[m].importing;
+    bool missed = members_is_importing(view);
     for (size_t r = 0; r < own->range_count; r++)
         for (unsigned s = own->ranges[r].first; s <= own->ranges[r].last; s++)
             missed |= model->slots[s].owner == MODEL_NOBODY;
@@ -139,9 +203,10 @@ struct members_search *members_search_start(struct model *model)
     {
         struct node_id id;
         struct address address;
+        const char *text = json_string_value(json_object_get(value, "address"));
         if (!node_id_parse(bytes_of(name), &id) || model_find_id(model, &id) != MODEL_NOBODY ||
-            !json_is_string(value) ||
-            !address_parse(bytes_of(json_string_value(value)), &address, &error))
+            text == NULL || !members_may_matter(model, value) ||
+            !address_parse(bytes_of(text), &address, &error))
             continue;
         struct members_question *question = &search->questions[search->count++];
         *question = (struct members_question){

@@ -1,5 +1,9 @@
 /* Remembers the addresses of a cluster's nodes, to find one that the others have forgotten (CLUSTER
- * FORGET). No node lists it any more, but it may have the only copy of some keys. */
+ * FORGET). No node lists it any more, but it may have the only copy of some keys.
+ *
+ * Whatever listens at such an address gets the password, so as few as possible are tried: none of a
+ * node that slotctl has removed, or last saw more than 30 days ago. Once all slots are covered and
+ * none is open, only nodes that were last seen importing a slot are kept. */
 #ifndef CONSOLE_OPERATION_MEMBERS_H
 #define CONSOLE_OPERATION_MEMBERS_H
 
@@ -7,9 +11,12 @@
 
 struct members_search;
 struct model;
+struct node_id;
 
 /* Adds the model's nodes to those that are remembered. Writes the file only if that changes it. */
 void members_remember(const struct model *model);
+/* Records that the node was removed on purpose, even if models still list it for a moment. */
+void members_mark_removed(const struct node_id *id);
 /* Asks the remembered nodes that the model lacks, which runs the loop for up to some seconds. Those
  * that have slots without another owner, or are importing slots, become seeds of the model. Returns
  * whether there are any. */

@@ -3,6 +3,7 @@
 #include "common/memory.h"
 #include "console/client/client.h"
 #include "console/client/reply.h"
+#include "console/operation/members.h"
 #include "console/operation/started.h"
 #include "console/operation/step.h"
 #include <stdio.h>
@@ -187,10 +188,12 @@ static void step_setup_on_forgotten(
     }
     if (--operation->waiting > 0)
         return;
-    if (operation->agreed)
-        step_done(operation);
-    else
+    if (!operation->agreed) {
         step_setup_fail(operation, node, operation->disagreement);
+        return;
+    }
+    members_mark_removed(&operation->plan.nodes[step_current(operation)->node].id);
+    step_done(operation);
 }
 
 static void step_setup_forget(struct operation *operation, const struct plan_step *step)

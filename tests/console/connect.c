@@ -295,6 +295,28 @@ static void only_members_get_the_password(void)
 
 TEST_BOTH(console_connect, only_members_get_the_password)
 
+/* Another program may get the address. The first node is removed on another machine. An uncovered
+ * slot makes check look for forgotten nodes. */
+Test(console_connect, removed_nodes_do_not_get_the_password)
+{
+    struct cluster *cluster = cluster_start(1, 2, "");
+    const char *check = scratch_printf("-p %d check", cluster_first_port(cluster));
+    slotctl("%s", check);
+    for (int i = 2; i > 0; i--) {
+        struct node *removed = cluster->nodes[i];
+        const char *machine =
+            i == 2 ? scratch_printf("XDG_STATE_HOME=%s/other", scratch_folder()) : "";
+        wait_until(
+            20000, shell_run(SLOTCTL_LIMIT_MS, NULL, "%s %s -p %d --yes remove %d", machine,
+                       console_path(), cluster_first_port(cluster), node_port(removed)) == 0);
+        if (i == 1)
+            node_expect(cluster->nodes[0], "OK", "CLUSTER DELSLOTS 0");
+        int64_t before = node_info_number(removed, "total_connections_received");
+        slotctl("%s", check);
+        cr_expect_eq(node_info_number(removed, "total_connections_received"), before, "node %d", i);
+    }
+}
+
 /* 0177 is 127, and the system's resolver takes any number of zeros for a part of a host name. */
 Test(console_connect, hosts_may_have_long_names)
 {
