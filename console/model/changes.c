@@ -1,7 +1,8 @@
 #include "console/model/changes.h"
 
+#include "common/text.h"
 #include "console/client/client.h"
-#include "console/client/reply.h"
+#include "console/model/peer_console.h"
 #include <ctype.h>
 #include <stdio.h>
 #include <unistd.h>
@@ -10,6 +11,8 @@ enum {
     NEW_MS = 60000, /* older findings are not attributed to a change, unless one is under way */
     ANSWER_MS = 10000,
     CHANGED_MS = 4000, /* nodes need a moment to settle after a change ends */
+    LONGEST_MS = CHANGES_MINUTES_MAX * 60000,
+    IDLE_S = 60, /* a running console repeats its name with every poll */
 };
 
 static const char changes_prefix[] = "slotctl-changes:";
@@ -30,6 +33,7 @@ void changes_announce(struct model *model, const struct address *nodes, size_t c
     size_t size = sizeof model->changing;
     size_t len = count > 0 ? changes_write_own(model->changing, size) : 0;
     model->changing[len] = '\0';
+    model->changing_since = client_now();
     for (size_t i = 0; i < count && len + ADDRESS_TEXT_MAX + 1 < size; i++) {
         address_format(address, &nodes[i]);
         len +=
@@ -37,11 +41,16 @@ void changes_announce(struct model *model, const struct address *nodes, size_t c
     }
 }
 
+bool changes_are_announced(const struct model *model, int64_t now)
+{
+    return model->changing[0] != '\0' && now - model->changing_since < LONGEST_MS;
+}
+
 /* A problem affects clients whatever its cause. Moving slots are recognized in other ways. */
 static bool changes_may_explain(const struct finding *finding)
 {
     return finding->severity != FINDING_PROBLEM && finding->slots == NULL &&
-           node_id_is_set(&finding->node);
+           node_id_is_set(&finding->node) && !finding->row->is_announcement;
 }
 
 /* Whether an announcement could explain a finding about this node; NULL: any node. */
@@ -81,16 +90,34 @@ bool changes_are_wanted(const struct model *model, const struct model_node *node
     return wanted;
 }
 
+/* An untrusted client doesn't displace a trusted one. */
+static void changes_take_node(struct model_node *node, const struct peer_console *peer)
+{
+    struct model_announcer *announcer = &node->announcer;
+    struct bytes rest = peer->name;
+    int64_t now = client_now();
+    if (peer->trusted)
+        node->changed_at = now;
+    else if (announcer->trusted && now - announcer->at < CHANGED_MS)
+        return;
+    bytes_cut(&rest, ':');
+    struct bytes host = bytes_cut(&rest, ':'), process = bytes_cut(&rest, ':');
+    *announcer = (struct model_announcer){ .at = now, .trusted = peer->trusted };
+    text_print(announcer->text, sizeof announcer->text, "%.*s (user %.*s, process %.*s on %.*s)",
+        BYTES_SHOWN(peer->address, 54), BYTES_SHOWN(peer->user, 40), BYTES_SHOWN(process, 10),
+        BYTES_SHOWN(host, 64));
+}
+
 /* The addresses "IP:PORT,IP:PORT" after the third colon of a name. */
-static void changes_take_name(struct model *model, struct bytes name)
+static void changes_take_name(struct model *model, const struct peer_console *peer)
 {
     char text[sizeof model->changing], own[100], *rest = text, *one;
     struct address address;
     struct error error;
     changes_write_own(own, sizeof own);
-    if (!bytes_start_with(name, bytes_of(changes_prefix)) || bytes_start_with(name, bytes_of(own)))
+    if (peer->idle >= IDLE_S || bytes_start_with(peer->name, bytes_of(own)))
         return;
-    snprintf(text, sizeof text, "%.*s", BYTES_SHOWN(name, sizeof text - 1));
+    snprintf(text, sizeof text, "%.*s", BYTES_SHOWN(peer->name, sizeof text - 1));
     for (int colons = 0; colons < 3 && rest != NULL; colons++)
         strsep(&rest, ":");
     while ((one = strsep(&rest, ",")) != NULL) {
@@ -98,20 +125,30 @@ static void changes_take_name(struct model *model, struct bytes name)
                        ? model_find_address(model, &address)
                        : MODEL_NOBODY;
         if (node != MODEL_NOBODY)
-            model->nodes[node]->changed_at = client_now();
+            changes_take_node(model->nodes[node], peer);
     }
 }
 
-void changes_take(struct model *model, struct bytes client_list, int64_t asked_at)
+void changes_take(struct model *model, struct bytes client_list, const char *user, int64_t asked_at)
 {
-    struct bytes name, value;
-    while (client_list.len > 0) {
-        struct bytes fields = bytes_cut(&client_list, '\n');
-        while (reply_next_client_field(&fields, &name, &value))
-            if (bytes_is(name, "name"))
-                changes_take_name(model, value);
-    }
+    struct peer_console peer;
+    while (peer_console_next(&client_list, changes_prefix, user, &peer))
+        changes_take_name(model, &peer);
     model->changes_known_at = asked_at;
+}
+
+/* Whether an announcement that was last seen at this time still holds. Only a reply ends it: the
+ * node that is asked may hang. */
+static bool changes_still_hold(const struct model *model, int64_t seen_at, int64_t now)
+{
+    int64_t known_at = model->changes_known_at < now ? model->changes_known_at : now;
+    return seen_at != 0 && known_at - seen_at < CHANGED_MS &&
+           now - seen_at < CHANGED_MS + ANSWER_MS;
+}
+
+bool changes_have_announcer(const struct model *model, const struct model_node *node, int64_t now)
+{
+    return changes_still_hold(model, node->announcer.at, now);
 }
 
 bool changes_have_restarted(const struct model_node *node)
@@ -125,10 +162,7 @@ bool changes_explain(const struct model *model, const struct finding *finding, i
     int node = model_find_id(model, &finding->node);
     if (!changes_may_explain(finding) || node == MODEL_NOBODY)
         return false;
-    /* Only a reply ends an announcement: the node that is asked may hang. */
-    int64_t changed_at = model->nodes[node]->changed_at;
-    int64_t known_at = model->changes_known_at < now ? model->changes_known_at : now;
-    return (changed_at != 0 && known_at - changed_at < CHANGED_MS &&
-               now - changed_at < CHANGED_MS + ANSWER_MS) ||
+    return (changes_still_hold(model, model->nodes[node]->changed_at, now) &&
+               now - finding->since < LONGEST_MS) ||
            (model->changes_known_at < finding->since && now - finding->since < ANSWER_MS);
 }

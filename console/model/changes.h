@@ -2,20 +2,27 @@
  * intermediate states of an operation cause no warnings. While a console changes nodes, its
  * connections to all nodes are named "slotctl-changes:HOST:PROCESS:IP:PORT,IP:PORT". Other consoles
  * read CLIENT LIST when they have a finding about a node. If a console dies, its connections close
- * too. */
+ * too. Only some clients are trusted (peer_console.h), and for a limited time. */
 #ifndef CONSOLE_MODEL_CHANGES_H
 #define CONSOLE_MODEL_CHANGES_H
 
 #include "console/model/model.h"
 
+enum { CHANGES_MINUTES_MAX = 15 }; /* for which an announcement withholds a warning */
+
 /* Announces from the next poll on that this console is changing these nodes. A count of 0 withdraws
  * the announcement. */
 void changes_announce(struct model *model, const struct address *nodes, size_t count);
+/* Whether connections should have the name in model->changing. */
+bool changes_are_announced(const struct model *model, int64_t now);
 /* Whether CLIENT LIST of this node should be read: there are new findings about nodes, and this
  * node has the fewest clients, preferably among the nodes without such a finding. */
 bool changes_are_wanted(const struct model *model, const struct model_node *node, int64_t now);
-/* Processes the reply. asked_at is the client_now() of the request. */
-void changes_take(struct model *model, struct bytes client_list, int64_t asked_at);
+/* Processes the reply. asked_at is the client_now() of the request; `user` is this console's. */
+void changes_take(
+    struct model *model, struct bytes client_list, const char *user, int64_t asked_at);
+/* Whether node->announcer, trusted or not, is still announcing a change. */
+bool changes_have_announcer(const struct model *model, const struct model_node *node, int64_t now);
 /* Whether the node's most recent start was caused by a console. */
 bool changes_have_restarted(const struct model_node *node);
 /* Whether another console is changing the finding's node, or that is not known yet. */

@@ -248,6 +248,28 @@ static void findings_find_restarted(
     }
 }
 
+static void findings_find_changing(
+    const struct finding_row *row, const struct model *model, struct findings *findings)
+{
+    for (int i = 0; i < (int)model->node_count; i++) {
+        const struct model_announcer *announcer = &model->nodes[i]->announcer;
+        if (!changes_have_announcer(model, model->nodes[i], model->merged_at))
+            continue;
+        struct finding *finding =
+            announcer->trusted
+                ? finding_add(findings, row, model, i,
+                      "%s is being changed by the slotctl at %s; warnings about the node are "
+                      "withheld for up to %d minutes",
+                      finding_node_name(model, i).text, announcer->text, CHANGES_MINUTES_MAX)
+                : finding_add(findings, row, model, i,
+                      "the client at %s claims to be changing %s; this is ignored, because it is "
+                      "not a slotctl that is logged in as the same user",
+                      announcer->text, finding_node_name(model, i).text);
+        finding->once = true;
+        finding->is_logged = announcer->trusted; /* the change itself causes events */
+    }
+}
+
 static int findings_compare_clocks(const void *a, const void *b)
 {
     int64_t one = *(const int64_t *)a, other = *(const int64_t *)b;
@@ -299,5 +321,7 @@ const struct finding_row findings_of_nodes[] = {
         "keys expire too early or too late", FINDING_AT_NODE },
     { "node-restarted", FINDING_NOTE, 0, findings_find_restarted,
         "connections to it were briefly lost", FINDING_AT_NODE },
+    { "node-changing", FINDING_NOTE, 0, findings_find_changing, "nothing", FINDING_AT_NODE,
+        .shown_by_status = true, .is_announcement = true },
     { NULL },
 };

@@ -99,6 +99,7 @@ struct model {
     /* Since the last merge, a node has reported a change other than in figures and times. */
     bool cluster_changed;
     char changing[1000];      /* the name of this console's connections, see changes.h */
+    int64_t changing_since;   /* client_now() when that name was chosen */
     int64_t changes_known_at; /* client_now() when other consoles' names were last checked */
     uint64_t rounds;          /* complete rounds: all known nodes have answered or timed out */
 

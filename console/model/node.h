@@ -239,7 +239,12 @@ struct model_node {
     struct model_load load;
     char refusal[160];  /* why the primary of this replica refuses it, see refusals.h */
     int64_t changed_at; /* client_now() when a console last announced a change to the node */
-    unsigned refused;   /* commands that the user may not run, see permission.h */
+    struct model_announcer {
+        char text[200]; /* the client that last announced one; empty: none */
+        int64_t at;     /* client_now() */
+        bool trusted;   /* see peer_console.h; only then is changed_at set */
+    } announcer;
+    unsigned refused; /* commands that the user may not run, see permission.h */
     struct model_figures
         rated;               /* the figures at rated_at, from which the next rates are measured */
     int64_t rated_at;        /* client_now() */

@@ -10,6 +10,7 @@
 #include "console/client/reply.h"
 #include "console/model/build.h"
 #include "console/model/changes.h"
+#include "console/model/peer_console.h"
 #include "console/model/permission.h"
 #include "console/model/probe_jobs.h"
 #include "console/model/probe_letters.h"
@@ -251,12 +252,17 @@ static void probe_take_cluster_info(void *context, struct client_answer *answer)
     probe_count_answer(probe);
 }
 
+static const char *probe_user(const struct model_probe *probe)
+{
+    return client_options(probe->probing->client)->user;
+}
+
 static void probe_take_letters(void *context, struct client_answer *answer)
 {
     struct model_probe *probe = context;
     struct bytes list;
     if (answer->error == NULL && reply_text(answer->reply, &list))
-        probe_letters_take(probe->probing->model, list);
+        probe_letters_take(probe->probing->model, list, probe_user(probe));
     permission_keep(probe->node, PERMISSION_CLIENTS, permission_is_denial(answer->reply));
     probe_count_answer(probe);
 }
@@ -339,7 +345,7 @@ static void probe_take_client_list(void *context, struct client_answer *answer)
         reply_text(answer->reply, &list);
     permission_keep(probe->node, PERMISSION_CLIENTS, permission_is_denial(answer->reply));
     if (answer->result == CLIENT_ANSWERED && !reply_error_is(answer->reply, "BUSY"))
-        changes_take(probe->probing->model, list, probe->started);
+        changes_take(probe->probing->model, list, probe_user(probe), probe->started);
     probe_count_answer(probe);
 }
 
@@ -348,17 +354,30 @@ static void probe_take_nothing(void *context, struct client_answer *answer)
     probe_count_answer(context);
 }
 
+/* Gives the connection a name that other consoles read, see peer_console.h. */
+static void probe_publish_name(struct model_probe *probe, const char *name)
+{
+    int64_t limit = probe->probing->limit_ms;
+    bool flag = peer_console_needs_flag(probe_user(probe));
+    probe->waiting += 1 + flag;
+    probe->node->own_requests += 1 + flag;
+    if (flag)
+        client_node_send_words(
+            probe->connection, limit, probe_take_nothing, probe, "READONLY", NULL);
+    client_node_send_words(
+        probe->connection, limit, probe_take_nothing, probe, "CLIENT", "SETNAME", name, NULL);
+}
+
 /* Tells other consoles what this one is changing, and asks what they are changing. */
 static void probe_exchange_changes(struct model_probe *probe, int64_t limit)
 {
     const struct model *model = probe->probing->model;
-    bool changes = model->changing[0] != '\0',
+    bool changes = changes_are_announced(model, probe->started),
          asks = changes_are_wanted(model, probe->node, probe->started);
-    probe->waiting += changes + asks;
-    probe->node->own_requests += changes + asks;
+    probe->waiting += asks;
+    probe->node->own_requests += asks;
     if (changes)
-        client_node_send_words(probe->connection, limit, probe_take_nothing, probe, "CLIENT",
-            "SETNAME", model->changing, NULL);
+        probe_publish_name(probe, model->changing);
     if (asks)
         client_node_send_words(
             probe->connection, limit, probe_take_client_list, probe, "CLIENT", "LIST", NULL);
@@ -371,7 +390,8 @@ static void probe_name_connection(struct model_probe *probe, bool settings)
     const struct probing *probing = probe->probing;
     const struct model *model = probing->model;
     unsigned letters = probe_letters_are_announced(model) ? model_shards_used(model) : 0;
-    if ((probe->named && !settings && letters == probe->letters) || model->changing[0] != '\0')
+    if ((probe->named && !settings && letters == probe->letters) ||
+        changes_are_announced(model, probe->started))
         return;
     probe->named = true;
     probe->letters = letters;
@@ -381,10 +401,7 @@ static void probe_name_connection(struct model_probe *probe, bool settings)
     }
     struct buffer name = { 0 };
     probe_letters_write(model, &name);
-    probe->waiting++;
-    probe->node->own_requests++;
-    client_node_send_words(probe->connection, probing->limit_ms, probe_take_nothing, probe,
-        "CLIENT", "SETNAME", name.data, NULL);
+    probe_publish_name(probe, name.data);
     buffer_free(&name);
 }
 

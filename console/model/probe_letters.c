@@ -2,7 +2,7 @@
 
 #include "common/memory.h"
 #include "console/client/client.h"
-#include "console/client/reply.h"
+#include "console/model/peer_console.h"
 #include "console/model/shards.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -54,17 +54,14 @@ static void probe_letters_take_name(struct model *model, const char *text)
     model_shards_offer(model, used, numbers, count);
 }
 
-void probe_letters_take(struct model *model, struct bytes client_list)
+void probe_letters_take(struct model *model, struct bytes client_list, const char *user)
 {
-    struct bytes name, value;
-    while (client_list.len > 0) {
-        struct bytes fields = bytes_cut(&client_list, '\n');
-        while (reply_next_client_field(&fields, &name, &value)) {
-            if (!bytes_is(name, "name") || !bytes_start_with(value, bytes_of(probe_letters_prefix)))
-                continue;
-            char *text = memory_copy_as_text(value.data, value.len);
-            probe_letters_take_name(model, text + sizeof probe_letters_prefix - 1);
-            free(text);
-        }
+    struct peer_console peer;
+    while (peer_console_next(&client_list, probe_letters_prefix, user, &peer)) {
+        if (!peer.trusted)
+            continue;
+        char *text = memory_copy_as_text(peer.name.data, peer.name.len);
+        probe_letters_take_name(model, text + sizeof probe_letters_prefix - 1);
+        free(text);
     }
 }

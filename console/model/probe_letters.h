@@ -12,7 +12,8 @@
 bool probe_letters_are_announced(const struct model *model);
 /* Appends that name, with a final NUL. */
 void probe_letters_write(const struct model *model, struct buffer *out);
-/* Offers the model the letters in a reply to CLIENT LIST. Malformed names are ignored. */
-void probe_letters_take(struct model *model, struct bytes client_list);
+/* Offers the model the letters in a reply to CLIENT LIST. Malformed names are ignored, and so
+ * are clients that a console of this user doesn't trust (peer_console.h). */
+void probe_letters_take(struct model *model, struct bytes client_list, const char *user);
 
 #endif

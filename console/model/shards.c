@@ -480,6 +480,23 @@ static int shards_find_offered(
     return -1;
 }
 
+/* Whether the offer changes the order of two shards that this machine remembers. One of them may
+ * get a letter that was never used here: it is then newer than this machine has assumed. */
+static bool shards_offer_reorders(const struct model_known_shards *known)
+{
+    unsigned lowest[2] = { 0, 0 }; /* for the next shard with a used letter, and with a new one */
+    for (size_t i = 0; i < known->count; i++) {
+        int found = shards_find_offered(known, &known->items[i]);
+        if (found < 0 || known->items[i].saved.used == 0)
+            continue;
+        unsigned number = known->offered[found].number;
+        if (number < lowest[number >= known->used])
+            return true;
+        lowest[number >= known->used] = number;
+    }
+    return false;
+}
+
 /* An offer that names none of our shards comes from another cluster. */
 static void shards_take_offer(struct model_known_shards *known)
 {
@@ -487,7 +504,7 @@ static void shards_take_offer(struct model_known_shards *known)
     bool is_ours = false;
     for (size_t i = 0; i < known->count; i++)
         is_ours |= shards_find_offered(known, &known->items[i]) >= 0;
-    if (is_ours && known->offered_used > known->used) {
+    if (is_ours && known->offered_used > known->used && !shards_offer_reorders(known)) {
         known->used = known->offered_used;
         next = next > known->used ? next : known->used;
         for (size_t i = 0; i < known->count; i++) {

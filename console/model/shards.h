@@ -31,7 +31,9 @@ void model_shards_restore(struct model *model, const struct model_saved_shard *s
 unsigned model_shards_used(const struct model *model);
 /* Takes the numbers that another console gives the shards, and its model_shards_used. A shard is
  * named by the first digits of the ID of any of its nodes. They replace our numbers at the next
- * merge if that console knows of more shards than this one. `numbers` is copied. */
+ * merge if that console knows of more shards than this one, unless they reorder shards from
+ * model_shards_restore: such a shard may only pass others by getting a number that is new here.
+ * `numbers` is copied. */
 struct model_shard_number {
     unsigned number;
     char node[9];

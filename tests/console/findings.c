@@ -569,7 +569,14 @@ static void finds_silent_nodes(void)
     expect_over(port, "node-restarted");
 
     node_kill(replica);
+    for (int i = 0; i < cluster->count; i++) /* on Redis 7.0, such a name needs no password */
+        if (cluster->nodes[i] != replica)
+            node_expect(cluster->nodes[i], "OK", "CLIENT SETNAME slotctl-changes:host:1:%s",
+                node_address(replica));
     expect_found(port, "node-down", "warning", "is down (Connection refused)");
+    cr_expect(wait_for(FINDING_LIMIT_MS,
+                  slotctl_finds(scratch_printf("-p %d", port), "node-changing", "note", "ignored")),
+        "%s", slotctl_output);
     node_kill(primary);
     expect_found(port, "slots-not-served", "problem", "none of its replicas is reachable");
     node_launch(primary);

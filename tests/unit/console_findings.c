@@ -297,7 +297,7 @@ Test(console_findings, a_restart_by_another_console_is_no_finding)
 {
     enum { LATER_MS = 100000 };
     static const char other[] =
-        "id=7 addr=10.0.0.9:5000 name=slotctl-changes:host:1:127.0.0.1:7004 cmd=ping\n";
+        "id=7 addr=10.0.0.9:5000 name=slotctl-changes:host:1:127.0.0.1:7004 user=ops\n";
     fake_cluster_create(model, "0-5460", "10923-16383");
     struct model_node *node = model->nodes[fake_cluster_find(model, 7004)];
     for (size_t i = 0; i < model->node_count; i++) {
@@ -307,11 +307,11 @@ Test(console_findings, a_restart_by_another_console_is_no_finding)
     node->figures.uptime = 5;
     fake_cluster_update(model);
     cr_assert_not_null(fake_cluster_finding(model, "node-restarted"));
-    changes_take(model, BYTES(other), client_now());
+    changes_take(model, BYTES(other), "ops", client_now());
     fake_cluster_update(model);
     cr_expect_null(fake_cluster_finding(model, "node-restarted"));
     node->figures_at += LATER_MS; /* it was restarted, and no node reports that */
-    changes_take(model, BYTES(""), client_now() + 2 * LATER_MS);
+    changes_take(model, BYTES(""), "ops", client_now() + 2 * LATER_MS);
     findings_update(model, client_now() + LATER_MS, client_wall_clock());
     cr_expect_not_null(fake_cluster_finding(model, "node-restarted"));
 }
@@ -320,16 +320,50 @@ Test(console_findings, a_restart_by_another_console_is_no_finding)
 Test(console_findings, an_announcement_lasts_until_a_node_has_been_asked_again)
 {
     enum { HANG_MS = 7000, LATER_MS = 100000 };
-    static const char other[] = "id=7 name=slotctl-changes:host:1:127.0.0.1:7004 cmd=ping\n";
+    static const char other[] = "id=7 name=slotctl-changes:host:1:127.0.0.1:7004 user=ops\n";
     fake_cluster_create(model, "0-5460", "10923-16383");
     fake_cluster_silence(model, 7004);
     struct finding finding = *fake_cluster_finding(model, "node-down");
     finding.since = client_now() - LATER_MS;
-    changes_take(model, BYTES(other), client_now());
+    changes_take(model, BYTES(other), "ops", client_now());
     cr_expect(changes_explain(model, &finding, client_now() + HANG_MS));
     cr_expect_not(changes_explain(model, &finding, client_now() + LATER_MS));
-    changes_take(model, BYTES(""), client_now() + HANG_MS);
+    changes_take(model, BYTES(""), "ops", client_now() + HANG_MS);
     cr_expect_not(changes_explain(model, &finding, client_now() + HANG_MS));
+}
+
+/* The third client has used HELLO SETNAME without a password, which Redis 7.0 allows. */
+Test(console_findings, only_a_console_of_the_same_user_withholds_warnings)
+{
+    static const char *const ignored[][2] = { { "ops", "flags=r user=app" },
+        { "", "flags=r user=app" }, { "", "flags=N user=default" }, { "ops", "user=OPS" },
+        { "ops", "idle=60 user=ops" } };
+    static const char client[] = "addr=10.0.0.9:5000 name=slotctl-changes:host:1:127.0.0.1:7004";
+    char list[300];
+    fake_cluster_create(model, "0-5460", "10923-16383");
+    fake_cluster_silence(model, 7004);
+    struct finding down = *fake_cluster_finding(model, "node-down");
+    down.since = client_now() - 1;
+    for (size_t i = 0; i < sizeof ignored / sizeof *ignored; i++) {
+        snprintf(list, sizeof list, "%s %s\n", client, ignored[i][1]);
+        changes_take(model, bytes_of(list), ignored[i][0], client_now());
+        cr_expect_not(changes_explain(model, &down, client_now()), "%s", list);
+    }
+    fake_cluster_update(model);
+    cr_expect(strstr(fake_cluster_finding(model, "node-changing")->text, "this is ignored"));
+
+    snprintf(list, sizeof list, "%s flags=r user=default\n%s user=app\n", client, client);
+    changes_take(model, bytes_of(list), "", client_now());
+    cr_expect(changes_explain(model, &down, client_now()));
+    fake_cluster_update(model);
+    cr_expect(strstr(fake_cluster_finding(model, "node-changing")->text,
+        "by the slotctl at 10.0.0.9:5000 (user default, process 1 on host)"));
+    down.since -= CHANGES_MINUTES_MAX * 60000;
+    cr_expect_not(changes_explain(model, &down, client_now()));
+
+    changes_announce(model, &model->nodes[0]->address, 1);
+    cr_expect(changes_are_announced(model, client_now()));
+    cr_expect_not(changes_are_announced(model, client_now() + CHANGES_MINUTES_MAX * 60000L));
 }
 
 /* A node that was just restarted has the fewest clients, and rolling isn't among them yet. */

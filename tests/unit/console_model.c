@@ -371,13 +371,16 @@ Test(console_model, letters_are_taken_from_a_console_that_knows_more)
     make_healthy();
     cr_expect_not(probe_letters_are_announced(model));
     for (size_t i = 0; i < sizeof ignored / sizeof *ignored; i++) {
-        probe_letters_take(
-            model, bytes_of(scratch_printf("id=1 name=slotctl-letters:%s\n", ignored[i])));
+        probe_letters_take(model,
+            bytes_of(scratch_printf("id=1 name=slotctl-letters:%s user=ops\n", ignored[i])), "ops");
         merge();
         cr_expect_str_eq(letter_of(0), "A", "%s", ignored[i]);
     }
-    probe_letters_take(model, BYTES("id=1 name=slotctl-letters:5:1=cccccccc,3=dddddddd age=1\n"
-                                    "id=2 name=slotctl-letters:4:0=cccccccc age=1\n"));
+    probe_letters_take(model,
+        BYTES("id=1 name=slotctl-letters:5:1=cccccccc,3=dddddddd user=ops\n"
+              "id=3 name=slotctl-letters:9:8=aaaaaaaa user=app\n"
+              "id=2 name=slotctl-letters:4:0=cccccccc user=ops\n"),
+        "ops");
     merge();
     cr_expect_str_eq(letter_of(0), "D");
     merge();
@@ -385,6 +388,22 @@ Test(console_model, letters_are_taken_from_a_console_that_knows_more)
     probe_letters_write(model, &name);
     cr_expect_str_eq(name.data, "slotctl-letters:6:1=cccccccc,3=aaaaaaaa,5=bbbbbbbb");
     buffer_free(&name);
+}
+
+Test(console_model, remembered_shards_keep_their_order)
+{
+    static const char *const offers[][2] = { { "4:0=cccccccc,1=bbbbbbbb,2=aaaaaaaa", "A" },
+        { "6:3=cccccccc,4=bbbbbbbb,5=aaaaaaaa", "A" },
+        { "4:1=bbbbbbbb,2=cccccccc,3=aaaaaaaa", "D" } };
+    for (unsigned i = 0; i < 3; i++)
+        restore_shard(i, ids[i]);
+    make_healthy();
+    for (size_t i = 0; i < sizeof offers / sizeof *offers; i++) {
+        probe_letters_take(model,
+            bytes_of(scratch_printf("name=slotctl-letters:%s user=ops\n", offers[i][0])), "ops");
+        merge();
+        cr_expect_str_eq(letter_of(0), offers[i][1], "%s", offers[i][0]);
+    }
 }
 
 /* 7003 announces a wrong IP address. The others get its pings, so they never elect a replica.
