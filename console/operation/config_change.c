@@ -70,19 +70,29 @@ static void config_change_refused(struct config_change *change, const char *why)
     }
 }
 
-/* Whether the new value of the next node may keep slotctl from connecting to it. A new port or
- * password doesn't, because the user knows it. */
-static bool config_change_may_lock_out(const struct config_change *change)
+/* Whether the next node now needs another port or password. The user knows them, so that locks
+ * nobody out. */
+static bool config_change_alters_login(const struct config_change *change)
 {
     const char *name = change->directive, *id = change->nodes[change->next].id.text;
-    const char *from = json_string_value(json_object_get(change->from, id));
-    const char *to = json_string_value(json_object_get(change->to, id));
     if (strcmp(name, "port") == 0 || strcmp(name, "tls-port") == 0)
-        return strcmp(to, "0") == 0;
-    if (strcmp(name, "maxclients") == 0)
-        return strtoull(to, NULL, 10) < strtoull(from, NULL, 10);
-    return strcmp(name, "bind") == 0 || strcmp(name, "protected-mode") == 0 ||
-           strncmp(name, "tls-", 4) == 0;
+        return strcmp(json_string_value(json_object_get(change->to, id)), "0") != 0;
+    return strcmp(name, "requirepass") == 0;
+}
+
+/* Whether the new value has made the trial fail. A node may have been full before, and its password
+ * may have been changed since slotctl started. */
+static bool config_change_locks_out(
+    const struct config_change *change, const struct client_answer *answer)
+{
+    const char *id = change->nodes[change->next].id.text;
+    if (answer->result == CLIENT_ANSWERED || answer->result == CLIENT_NO_LOGIN)
+        return false;
+    if (strstr(answer->error, "max number of clients") == NULL)
+        return true;
+    return strcmp(change->directive, "maxclients") == 0 &&
+           strtoull(json_string_value(json_object_get(change->to, id)), NULL, 10) <
+               strtoull(json_string_value(json_object_get(change->from, id)), NULL, 10);
 }
 
 static void config_change_on_trial(void *context, struct client_answer *answer)
@@ -90,7 +100,7 @@ static void config_change_on_trial(void *context, struct client_answer *answer)
     struct config_change *change = context;
     char why[300];
     change->sent = NULL;
-    if (answer->result == CLIENT_ANSWERED) {
+    if (!config_change_locks_out(change, answer)) {
         change->next++;
     } else {
         text_print(why, sizeof why,
@@ -102,6 +112,24 @@ static void config_change_on_trial(void *context, struct client_answer *answer)
     client_node_free(change->trial);
     change->trial = NULL;
     config_change_go_on(change);
+}
+
+static void config_change_ignore(void *context, struct client_answer *answer)
+{
+}
+
+/* Sends the requests with the longest replies that a starting slotctl sends, on a new connection to
+ * the next node. If it ends, the last request fails, too. */
+static void config_change_start_trial(struct config_change *change)
+{
+    static const char *const requests[][3] = { { "CLUSTER", "NODES" }, { "CLUSTER", "SHARDS" },
+        { "CONFIG", "GET", "*" }, { "COMMAND", "LIST" }, { "INFO", "commandstats" } };
+    change->trial = client_node_new(change->client, &change->nodes[change->next].address);
+    for (size_t i = 0; i < sizeof requests / sizeof *requests; i++)
+        client_node_send_words(change->trial, 0, config_change_ignore, NULL, requests[i][0],
+            requests[i][1], requests[i][2], NULL);
+    change->sent =
+        client_node_send_words(change->trial, 0, config_change_on_trial, change, "INFO", NULL);
 }
 
 /* Whether a list in the reply to ACL GETUSER has this item. Sets *count to the list's length. */
@@ -189,10 +217,8 @@ static void config_change_on_answer(void *context, struct client_answer *answer)
         client_request_forget(change->read);
     change->read = NULL;
     if (change->phase == CHANGING && answer->error == NULL && !change->undo &&
-        config_change_may_lock_out(change)) {
-        change->trial = client_node_new(change->client, &change->nodes[change->next].address);
-        change->sent =
-            client_node_send_words(change->trial, 0, config_change_on_trial, change, "PING", NULL);
+        !config_change_alters_login(change)) {
+        config_change_start_trial(change);
         return;
     }
     bool unsure = change->phase == CHANGING &&

@@ -1,6 +1,6 @@
 /* Changes a directive at several nodes: at all of them or at none. The old values are kept on this
  * machine first, so a change can be taken back, also after an interruption. A change after
- * which a node accepts no new connection is rolled back, because it couldn't be undone later. A
+ * which a new connection can't poll a node is rolled back, because it couldn't be undone later. A
  * change of requirepass fails unless its old value is the only password of the default user. */
 #ifndef CONSOLE_OPERATION_CONFIG_CHANGE_H
 #define CONSOLE_OPERATION_CONFIG_CHANGE_H
