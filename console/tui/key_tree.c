@@ -20,6 +20,7 @@ void key_tree_clear(struct key_tree *tree, const struct key_names *names)
     tree->number++;
     tree->count = 0;
     tree->hidden = 0;
+    tree->trouble[0] = '\0';
     tree->answered = tree->measured = tree->unasked = 0;
 }
 
@@ -139,6 +140,8 @@ static void key_tree_on_answer(void *context, struct client_answer *answer)
         struct key_tree_row *row = &tree->rows[question->row];
         if (answer->error == NULL)
             key_tree_learn(row, question->fact, answer->reply);
+        else
+            text_print(tree->trouble, sizeof tree->trouble, "%s", answer->error);
         if (--row->waiting == 0)
             key_tree_end_row(tree, row);
         tui_redraw(question->tui);

@@ -30,11 +30,12 @@ struct key_tree {
     struct buffer prefix;      /* what all keys of the level begin with */
     struct key_tree_row *rows; /* owned */
     int count, capacity;
-    int answered;    /* rows about which the owners have answered, even with an error */
-    int measured;    /* of these, rows whose memory is known */
-    int unasked;     /* all rows before this one were asked about */
-    size_t hidden;   /* keys after the last row */
-    unsigned number; /* of the reading: answers about the rows of an earlier one are dropped */
+    int answered;      /* rows about which the owners have answered, even with an error */
+    int measured;      /* of these, rows whose memory is known */
+    char trouble[200]; /* the last error instead of an answer about a row; empty: none */
+    int unasked;       /* all rows before this one were asked about */
+    size_t hidden;     /* keys after the last row */
+    unsigned number;   /* of the reading: answers about the rows of an earlier one are dropped */
     struct connections connections;
     struct key_tree_question *questions; /* owned; requests in flight */
     unsigned waiting;                    /* how many there are */

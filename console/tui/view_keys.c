@@ -219,7 +219,9 @@ static const char *view_keys_write_measured(const struct view_keys *view, char *
 static const char *view_keys_trouble(const struct view_keys *view)
 {
     const char *trouble = view->biggest && view->big != NULL ? big_keys_trouble(view->big) : "";
-    return trouble[0] != '\0' ? trouble : key_scan_trouble(view->scan);
+    if (trouble[0] == '\0')
+        trouble = key_scan_trouble(view->scan);
+    return trouble[0] != '\0' ? trouble : (view->biggest ? &view->big_tree : &view->tree)->trouble;
 }
 
 /* Describes which keys the scan looks for. */

@@ -356,6 +356,17 @@ Test(tui_edits, change_nothing_else_in_valkey, LONG_TEST)
     edits_change_nothing_else();
 }
 
+Test(tui_edits, the_tree_says_why_a_key_has_no_type)
+{
+    node = node_start_owner("");
+    node_expect(node, "OK", "SET a value");
+    node_expect(node, "OK", "ACL SETUSER default resetkeys ~public:*");
+    terminal = terminal_start(100, 24, "", "%s -p %d", console_path(), node_port(node));
+    terminal_wait(terminal, SHOW_MS, "16384");
+    press(terminal, "4", "NOPERM");
+    terminal_end(terminal);
+}
+
 /* Without MULTI, the entry would be deleted although an error is shown. */
 Test(tui_edits, need_the_permission_for_transactions)
 {
