@@ -34,6 +34,16 @@ static bool changes_is_setting(const struct cli_arguments *arguments)
     return false;
 }
 
+/* Whether slotctl would get no reply to this very command, or one that it can't read. */
+static bool changes_alters_replies(const struct cli_arguments *arguments)
+{
+    if (arguments->count > 1 && strcasecmp(arguments->words[0], "HELLO") == 0)
+        return strcmp(arguments->words[1], "3") == 0;
+    return arguments->count > 2 && strcasecmp(arguments->words[0], "CLIENT") == 0 &&
+           strcasecmp(arguments->words[1], "REPLY") == 0 &&
+           strcasecmp(arguments->words[2], "ON") != 0;
+}
+
 int cli_changes_check(struct cli *cli, const struct cli_arguments *arguments)
 {
     for (size_t i = 0; i < sizeof changes_streams / sizeof *changes_streams; i++)
@@ -58,6 +68,11 @@ int cli_changes_check(struct cli *cli, const struct cli_arguments *arguments)
             "%s changes one connection, and the lines that follow may go to other nodes: specify "
             "options such as --user before batch, or use redis-cli",
             arguments->words[0]);
+    if (changes_alters_replies(arguments))
+        return cli_fail(cli, CLI_USAGE,
+            "%s %s changes how the node replies on this connection, but slotctl needs a RESP2 "
+            "reply to each command: use redis-cli",
+            arguments->words[0], arguments->words[1]);
     return CLI_DONE;
 }
 
