@@ -60,16 +60,8 @@ void cli_keys_init(struct cli_keys *keys, struct cli *cli, bool replace)
     STAILQ_INIT(&keys->redirected);
 }
 
-/* Requests that were sent are still answered, so this leaves no gaps. */
-static void cli_keys_keep_interrupt(struct cli_keys *keys)
-{
-    if (keys->failure[0] == '\0')
-        snprintf(keys->failure, sizeof keys->failure, "interrupted");
-}
-
 static void cli_keys_keep_failure(struct cli_keys *keys, const char *failure)
 {
-    keys->has_gaps = true;
     if (keys->failure[0] == '\0')
         snprintf(keys->failure, sizeof keys->failure, "%.399s", failure);
 }
@@ -202,7 +194,6 @@ static void cli_keys_send_redirected(struct cli_keys *keys)
             if (reply == NULL)
                 cli_keys_keep_failure(keys, error.text);
         }
-        keys->has_gaps |= reply == NULL;
         if (reply != NULL) {
             cli_keys_take_reply(request, reply);
             freeReplyObject(reply);
@@ -229,7 +220,7 @@ static void cli_keys_wait(struct cli_keys *keys, bool (*ready)(void *context))
     do {
         cli_keys_send_redirected(keys);
         if (!client_run_until(keys->cli->client, ready, keys, -1))
-            cli_keys_keep_interrupt(keys);
+            cli_keys_keep_failure(keys, "interrupted");
     } while (!STAILQ_EMPTY(&keys->redirected) || !ready(keys));
 }
 
@@ -273,7 +264,6 @@ static bool cli_keys_find_room(struct cli_keys *keys, struct bytes name, struct 
         return true;
     if (cli_keys_finish(keys) && !cli_room_ask(keys->room, &id, need, &why))
         cli_keys_keep_failure(keys, why.text);
-    keys->has_gaps |= keys->failure[0] != '\0';
     return keys->failure[0] == '\0';
 }
 
@@ -320,7 +310,7 @@ bool cli_keys_wants(const struct cli_keys *keys, struct bytes name)
 bool cli_keys_look(struct cli_keys *keys)
 {
     if (cli_interrupt_look(keys->interrupt))
-        cli_keys_keep_interrupt(keys);
+        cli_keys_keep_failure(keys, "interrupted");
     return keys->failure[0] == '\0';
 }
 

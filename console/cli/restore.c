@@ -74,8 +74,6 @@ static void restore_print_plan(const struct restore *restore)
         restore->source.count == 1 ? "" : "s");
     cli_set(cli, "files", json_integer((json_int_t)restore->source.count));
     cli_set(cli, "keys", json_integer(restore->keys));
-    restore_print_count(restore, restore->skipped, "restored_earlier",
-        "more were restored earlier and will be skipped");
     restore_print_count(restore, restore->expired, "expired", "have expired and will be skipped");
     restore_print_count(restore, cli_databases_sum(&restore->databases, false), "other_databases",
         "are in other databases");
@@ -83,7 +81,9 @@ static void restore_print_plan(const struct restore *restore)
         "were on nodes that didn't own their slots, and will be skipped");
     restore_print_count(restore, restore->there.existing.count, "existing",
         stay ? "of them already exist in the cluster"
-             : "of them already exist and will be overwritten");
+        : restore->begun > 0
+            ? "of them already exist; those that weren't restored earlier will be overwritten"
+            : "of them already exist and will be overwritten");
     if (restore->modules[0] != '\0')
         cli_print(
             cli, "  module data that belongs to no key will be skipped: %s\n", restore->modules);
@@ -116,11 +116,7 @@ static int restore_look_for_obstacles(struct restore *restore)
     }
     if (code != CLI_DONE || restore->keys == 0)
         return code;
-    int64_t absent = restore->written > 0 && slot_set_count(&restore->intact) < SLOT_COUNT
-                         ? 0
-                         : restore->keys - existing->count;
-    return cli_room_announce(
-        &restore->room, (double)absent / (double)(restore->keys + restore->skipped));
+    return cli_room_announce(&restore->room, 1 - (double)existing->count / (double)restore->keys);
 }
 
 /* --- writing --- */
@@ -135,8 +131,6 @@ static bool restore_write_next(struct restore *restore, const struct restore_fil
     int64_t *counter;
     uint64_t len;
     restore_note_progress(restore, keys);
-    if (keys->failure[0] != '\0')
-        return false;
     do {
         if (!cli_rdb_next(input, &record, &error) || record.kind == RDB_RECORD_END)
             return false; /* restore_check has reported damage */
@@ -146,10 +140,8 @@ static bool restore_write_next(struct restore *restore, const struct restore_fil
     bool ok = rdb_skip_to_payload(
         &input->reader, &record.key, &payload, (size_t)restore->largest, &len, &error);
     unsigned database = restore_database(restore, input);
-    if (ok && len <= restore->largest && restore->counting) {
-        restore_count_again(restore, database, record.key.name);
-    } else if (ok && len <= restore->largest &&
-               restore_may_write(restore, keys, database, record.key.name, &payload)) {
+    if (ok && len <= restore->largest) {
+        keys->replace = restore_may_replace(restore, database, record.key.name, &payload);
         cli_keys_write(keys, database, record.key.name, &payload,
             &(struct cli_key_times){
                 .expiry = record.key.expiry == RDB_NO_EXPIRY ? 0 : record.key.expiry,
@@ -205,8 +197,7 @@ static void restore_write_keys(void *context, struct cli_keys *keys)
         }
         if (done - looked > LOOK_BYTES) {
             looked = done;
-            restore_show_progress(
-                restore, restore->counting ? "checked" : "restored", (int64_t)done);
+            restore_show_progress(restore, "restored", (int64_t)done);
             cli_keys_look(keys);
         }
     }
@@ -214,21 +205,7 @@ static void restore_write_keys(void *context, struct cli_keys *keys)
         if (inputs->files[i] != NULL)
             cli_rdb_close(&inputs->open[i]);
     free(inputs);
-    restore_note_stop(restore, keys);
     cli_progress_end(restore->cli);
-}
-
-/* Which keys an interrupted restore has written shows only in the order in which they are written.
- * Fails as restore_check does. */
-static bool restore_count_remaining(struct restore *restore)
-{
-    cli_keys_init(&restore->there, restore->cli, false);
-    restore->there.interrupt = &restore->interrupt;
-    restore->counting = true;
-    restore_write_keys(restore, &restore->there);
-    restore->counting = false;
-    restore->keys -= restore->skipped;
-    return restore->there.failure[0] == '\0';
 }
 
 /* --- the result --- */
@@ -259,8 +236,7 @@ static int restore_report(struct restore *restore, const struct cli_keys *keys)
     if (keys->failure[0] != '\0')
         return cli_fail(
             cli, CLI_PROBLEM, "%s\nto continue, run the same command again", keys->failure);
-    operation_file_note(cli->file, json_object()); /* a rerun should write all keys again */
-    if (restore->replace)
+    if (restore->replace) /* a rerun should replace all keys again */
         operation_file_undone(cli->file);
     if (!kept)
         return cli_fail(cli, CLI_PROBLEM, "%s", evictions.text);
@@ -284,7 +260,6 @@ static int restore_write(void *context)
     cli_keys_init(&keys, restore->cli, restore->replace);
     keys.room = &restore->room;
     cli_room_begin(keys.room);
-    restore_note_start(restore);
     /* Functions come first: an application may call them as soon as it finds its keys. */
     if (cli_functions_load(
             restore->cli, restore->functions, restore->function_count, restore->replace, &keys))
@@ -299,12 +274,10 @@ static int restore_do(struct restore *restore)
     restore_find_largest(restore);
     cli_interrupt_catch(&restore->interrupt, cli);
     bool ok = restore_check(restore);
-    int code = ok ? restore_continue(restore) : CLI_DONE;
-    if (ok && restore->written > 0)
-        ok = restore_count_remaining(restore);
     cli_interrupt_release(&restore->interrupt);
     if (!ok)
         return cli_fail(cli, CLI_PROBLEM, "%s\nnothing was written", restore->there.failure);
+    int code = restore_continue(restore);
     restore_print_plan(restore);
     if (code == CLI_DONE)
         code = restore_look_for_obstacles(restore);
@@ -353,8 +326,6 @@ static int restore_run(struct cli *cli, const struct cli_arguments *arguments)
     buffer_free(&restore->damage);
     restore_source_free(&restore->source);
     cli_databases_free(&restore->databases);
-    json_decref(restore->earlier);
-    json_decref(restore->primaries);
     cli_room_free(&restore->room);
     free(path);
     free(restore);
@@ -364,7 +335,6 @@ static int restore_run(struct cli *cli, const struct cli_arguments *arguments)
 static const struct cli_field restore_fields[] = {
     { "files", "number of files" },
     { "keys", "number of keys to restore" },
-    { "restored_earlier", "keys skipped because an interrupted restore has written them" },
     { "expired", "keys skipped because they have expired" },
     { "other_databases",
         "keys in databases that the cluster doesn't have, or that --from-database excludes" },

@@ -36,15 +36,9 @@ struct restore {
     struct buffer damage; /* a line for each damaged file */
     uint64_t checksum;    /* of all files */
 
-    int64_t position;  /* keys read for writing so far, including unwanted ones */
-    int64_t next_note; /* the position at which the progress is recorded next */
-    json_t *primaries; /* owned; {"ID": "RUN ID"} when this run began to write */
-    bool counting;     /* the keys are only read for the plan */
-    /* The progress of an interrupted restore: it had written all keys up to `written`, and with
-     * --replace possibly some of those up to `begun`. */
-    json_t *earlier;        /* owned; its record; NULL: there is none */
-    struct slot_set intact; /* slots that are known to have received all keys up to `written` */
-    int64_t skipped;        /* keys of these slots */
+    int64_t position; /* keys read for writing so far, including unwanted ones */
+    /* The progress of an interrupted restore with --replace: it had written all keys up to
+     * `written`, and possibly some of those up to `begun`. */
     int64_t written, begun;
     int64_t begun_at;             /* milliseconds since 1970 */
     struct cli_key_list doubtful; /* that were not overwritten, because they have been used since */
@@ -77,16 +71,12 @@ json_t *restore_about(const struct restore *restore);
 /* Checks whether the same restore was interrupted earlier. Returns an exit code, which is a failure
  * if that restore can't be continued. */
 int restore_continue(struct restore *restore);
-/* To be called before the first key is written, before each key that is read, and after the last. */
-void restore_note_start(struct restore *restore);
+/* To be called before each key that is read. */
 void restore_note_progress(struct restore *restore, struct cli_keys *keys);
-void restore_note_stop(struct restore *restore, struct cli_keys *keys);
-/* Counts the current key for the plan of a restore that continues, in place of restore_check. */
-void restore_count_again(struct restore *restore, unsigned database, struct bytes name);
-/* Returns whether the key should be written, and sets keys->replace. Keys that the interrupted
- * restore has written are skipped; if the cluster may have lost them, they are written if missing. */
-bool restore_may_write(struct restore *restore, struct cli_keys *keys, unsigned database,
-    struct bytes name, const struct buffer *payload);
+/* Whether the key should be overwritten if it exists: not if the interrupted restore has written
+ * it, or may have, and clients have used it since. */
+bool restore_may_replace(
+    struct restore *restore, unsigned database, struct bytes name, const struct buffer *payload);
 
 /* In a terminal, shows one line that is updated in place. */
 void restore_show_progress(struct restore *restore, const char *what, int64_t bytes);

@@ -332,51 +332,33 @@ static void resumed_restore_leaves_newer_writes(void)
         resume_after_newer_writes(node, scratch_printf("restore %s --replace", folder("b")));
     const json_t *restore = json_array_get(json_object_get(resume, "results"), 0);
     cr_expect_leq(count_many(node, 1, "old"), number(restore, "doubtful"));
-    cr_expect_eq(number(restore, "existing") + number(restore, "restored_earlier"), MANY_KEYS);
-    cr_expect_gt(number(restore, "restored_earlier"), 0);
     json_decref(resume);
 }
 
 TEST_BOTH(console_backup, resumed_restore_leaves_newer_writes)
 
-/* Interrupts a restore into the empty node, deletes what it has written, and returns how many keys
- * that were. */
-static int64_t interrupt_and_delete(struct node *node, const char *option)
+/* Returns when the command has written more than its first group of keys, and has been killed. */
+static void kill_after_some_keys(struct node *node, const char *command)
 {
-    int status;
-    node_expect(node, "OK", "FLUSHALL");
     node_expect(node, "OK", "CLIENT PAUSE 600000 WRITE");
-    pid_t pid = slotctl_start(folder("out"),
-        scratch_printf("-p %d --yes restore %s %s", node_port(node), folder("b"), option));
-    wait_until(30000, node_info_number(node, "blocked_clients") > 0);
-    kill(pid, SIGINT);
-    node_expect(node, "OK", "CLIENT UNPAUSE");
-    waitpid(pid, &status, 0);
-    int64_t written = node_integer(node, "DBSIZE");
-    cr_assert(written > 0 && written < MANY_KEYS, "%s", file_read(folder("out"), NULL));
-    node_expect(node, "OK", "FLUSHALL");
-    return written;
+    pid_t pid = slotctl_start(folder("killed"), command);
+    wait_until(30000, (let_some_writes_through(node, pid), node_integer(node, "DBSIZE") > 2000));
+    kill(pid, SIGKILL);
+    waitpid(pid, NULL, 0);
 }
 
-Test(console_backup, resumed_restore_leaves_deleted_keys_deleted)
+Test(console_backup, resumed_restore_writes_the_keys_that_the_cluster_has_lost)
 {
     struct node *node = node_start_owner("%s", at_once);
-    const char *options[] = { "--replace", "--missing" };
-    const char *restore = scratch_printf("-p %d --yes restore %s", node_port(node), folder("b"));
+    const char *restore =
+        scratch_printf("-p %d --yes restore %s --replace", node_port(node), folder("b"));
     set_many(node, "saved");
     cr_assert_eq(slotctl("-p %d backup %s", node_port(node), folder("b")), 0, "%s", slotctl_output);
-    for (int i = 0; i < 2; i++) {
-        int64_t deleted = interrupt_and_delete(node, options[i]);
-        json_t *result = slotctl_json(0, "%s %s", restore, options[i]);
-        cr_expect_eq(number(result, "keys"), MANY_KEYS - deleted);
-        cr_expect_eq(node_integer(node, "DBSIZE"), MANY_KEYS - deleted);
-        json_decref(result);
-    }
-    interrupt_and_delete(node, "--replace");
-    node_kill(node); /* now they may have been lost */
-    node_restart(node);
-    wait_until(30000, strstr(node_text(node, "CLUSTER INFO"), "cluster_state:ok") != NULL);
-    cr_expect_eq(slotctl("%s --replace", restore), 0, "%s", slotctl_output);
+    node_expect(node, "OK", "FLUSHALL");
+    kill_after_some_keys(node, restore);
+    node_expect(node, "OK", "FLUSHALL");
+    cr_expect_eq(slotctl("%s", restore), 0, "%s", slotctl_output);
+    cr_expect(slotctl_printed("even if clients have deleted them"), "%s", slotctl_output);
     cr_expect_eq(node_integer(node, "DBSIZE"), MANY_KEYS);
 }
 
