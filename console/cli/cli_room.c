@@ -36,7 +36,8 @@ static bool cli_room_is_limited(const struct model_node *node)
 
 /* --- the plan --- */
 
-/* Returns whether the node would evict keys for these bytes. Sets `why` unless it has room. */
+/* Returns whether the node would evict keys for these bytes. Sets `why` unless it has room. The
+ * bytes are an estimate, which can be three times too high. */
 static bool cli_room_would_evict(
     const struct cli_room *room, int index, int64_t bytes, bool exact, struct error *why)
 {
@@ -50,9 +51,9 @@ static bool cli_room_would_evict(
     bool evicts = cli_room_is_limited(node) &&
                   (room->expiring || finding_why_no_eviction(node).text[0] == '\0');
     model_node_name(room->cli->model, index, name, sizeof name);
-    error_set(why, "%s will receive %s %s, but has only %s left below its maxmemory: it %s %s",
+    error_set(why, "%s will receive %s %s, but has only %s left below its maxmemory: it may %s",
         name, exact ? "about" : "up to", format_bytes(&size, bytes),
-        format_bytes(&rest, left > 0 ? left : 0), exact ? "will" : "may",
+        format_bytes(&rest, left > 0 ? left : 0),
         evicts ? "evict keys, which are lost" : "reject keys");
     return evicts;
 }
