@@ -78,7 +78,7 @@ struct operation {
     } guard;
 
     struct {
-        json_t *codes;   /* owned; its keys are the libraries of the target; NULL: not asked yet */
+        json_t *codes; /* owned; the code of the target's libraries, by name; NULL: not asked yet */
         bool has_loaded; /* the missing ones were sent */
         void (*next)(struct operation *operation);
     } libraries;

@@ -33,14 +33,35 @@ static void step_libraries_end(struct operation *operation, const char *why)
     if (why != NULL && loses) {
         step_end(operation, OPERATION_FAILED,
             "%s would give up its last slots, but its function libraries can't be copied to %s: "
-            "%.250s. Load them there, or delete them with FUNCTION DELETE",
-            source, step_node_name(operation, step->node), why);
+            "%.250s. Load the same code on both nodes, or delete them on %s with FUNCTION DELETE",
+            source, step_node_name(operation, step->node), why, source);
         return;
     }
     if (why != NULL)
         step_log(operation, "not all function libraries of %s were copied to %s: %s", source,
             step_node_name(operation, step->node), why);
     step_later(operation, 0, operation->libraries.next);
+}
+
+static int64_t step_libraries_count(const struct operation *operation, int node)
+{
+    const struct model *model = operation->options.model;
+    int index = model_find_id(model, &operation->plan.nodes[node].id);
+    return index != MODEL_NOBODY ? model->nodes[index]->figures.libraries : 0;
+}
+
+/* FUNCTION LIST has failed. If a node refuses it, INFO still has the number of libraries. */
+static void step_libraries_end_unlisted(
+    struct operation *operation, const redisReply *reply, const char *error)
+{
+    const struct plan_step *step = step_current(operation);
+    bool has_as_many = reply != NULL && step_libraries_count(operation, step->node) >=
+                                            step_libraries_count(operation, step->peer);
+    if (has_as_many)
+        step_log(operation,
+            "%s may lack function libraries of %s, because only their number was compared: %s",
+            step_node_name(operation, step->node), step_node_name(operation, step->peer), error);
+    step_libraries_end(operation, has_as_many ? NULL : error);
 }
 
 static void step_libraries_on_loaded(
@@ -59,12 +80,21 @@ static void step_libraries_on_source(
     int target = step_current(operation)->node;
     bool loads = !operation->libraries.has_loaded;
     char lack[320] = "";
-    for (size_t i = 0; error == NULL && i < reply->elements; i++) {
+    if (error != NULL) {
+        step_libraries_end_unlisted(operation, reply, error);
+        return;
+    }
+    for (size_t i = 0; i < reply->elements; i++) {
         struct bytes code = step_libraries_field(reply->element[i], "library_code");
         struct bytes argv[] = { BYTES("FUNCTION"), BYTES("LOAD"), code };
-        if (json_object_getn(operation->libraries.codes, code.data, code.len) != NULL)
-            continue;
         struct bytes name = step_libraries_field(reply->element[i], "library_name");
+        const json_t *its = json_object_getn(operation->libraries.codes, name.data, name.len);
+        if (its != NULL) {
+            if (!bytes_equal(
+                    code, (struct bytes){ json_string_value(its), json_string_length(its) }))
+                text_print(lack, sizeof lack, "the code of %.*s differs", BYTES_SHOWN(name, 60));
+            continue;
+        }
         text_print(lack, sizeof lack, "%.*s (%s)", BYTES_SHOWN(name, 60), operation->disagreement);
         if (loads)
             step_ask(operation, target, STEP_TRIES, operation->options.request_ms,
@@ -74,31 +104,31 @@ static void step_libraries_on_source(
     if (lack[0] != '\0' && loads)
         step_libraries_list(operation, target, step_libraries_on_target);
     else
-        step_libraries_end(operation, lack[0] != '\0' ? lack : error);
+        step_libraries_end(operation, lack[0] != '\0' ? lack : NULL);
 }
 
 static void step_libraries_on_target(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context)
 {
     if (error != NULL) {
-        step_libraries_end(operation, error);
+        step_libraries_end_unlisted(operation, reply, error);
         return;
     }
     json_decref(operation->libraries.codes);
     operation->libraries.codes = json_object();
     for (size_t i = 0; i < reply->elements; i++) {
         struct bytes code = step_libraries_field(reply->element[i], "library_code");
-        json_object_setn_new_nocheck(operation->libraries.codes, code.data, code.len, json_null());
+        struct bytes name = step_libraries_field(reply->element[i], "library_name");
+        json_object_setn_new_nocheck(operation->libraries.codes, name.data, name.len,
+            json_stringn_nocheck(code.data, code.len));
     }
     step_libraries_list(operation, step_current(operation)->peer, step_libraries_on_source);
 }
 
 void step_libraries_copy(struct operation *operation, void (*next)(struct operation *operation))
 {
-    const struct model *model = operation->options.model;
     const struct plan_step *step = step_current(operation);
-    int source = model_find_id(model, &operation->plan.nodes[step->peer].id);
-    if (source == MODEL_NOBODY || model->nodes[source]->figures.libraries <= 0) {
+    if (step_libraries_count(operation, step->peer) <= 0) {
         next(operation);
         return;
     }

@@ -132,8 +132,19 @@ static void function_libraries_are_not_left_behind(void)
     load_library(old, "third", 4);
     cr_expect_eq(
         slotctl("-p %d --yes rebalance --weight %d=0", port, port), 1, "%s", slotctl_output);
-    cr_expect(slotctl_printed(": second (ERR Library"), "%s", slotctl_output);
+    cr_expect(slotctl_printed("the code of second differs"), "%s", slotctl_output);
     cr_expect(node_info_is(new, "number_of_libraries", "3"));
+
+    node_expect(old, "OK", "ACL SETUSER default -function|list");
+    node_expect(new, "OK", "ACL SETUSER default -function|list");
+    load_library(old, "fourth", 5);
+    cr_expect_eq(
+        slotctl("-p %d --yes rebalance --weight %d=0", port, port), 1, "%s", slotctl_output);
+    cr_expect(slotctl_printed("NOPERM"), "%s", slotctl_output);
+    load_library(new, "fourth", 5);
+    cr_expect_eq(
+        slotctl("-p %d --yes rebalance --weight %d=0", port, port), 0, "%s", slotctl_output);
+    cr_expect(slotctl_printed("only their number was compared"), "%s", slotctl_output);
 }
 
 TEST_BOTH(console_membership, function_libraries_are_not_left_behind)
