@@ -1,5 +1,6 @@
 #include "console/model/guard.h"
 
+#include "common/text.h"
 #include "console/model/capacity.h"
 #include "console/model/format.h"
 #include "console/model/replica_json.h"
@@ -57,11 +58,18 @@ static bool guard_check_idle_primary(const struct model *model, int index, struc
     struct format keys;
     if (model_node_is_lost(node) || node->view.line_count == 1)
         return true;
+    char keep[300] = "";
+    if (node->view.move_count == 0) /* otherwise, clients may still write to it */
+        text_print(keep, sizeof keep,
+            ". If fix reports different values, this keeps those that clients use: run redis-cli "
+            "-h %s -p %u --rdb FILE, then FLUSHALL on that node, then slotctl restore FILE "
+            "--missing",
+            node->address.ip, node->address.port);
     if (node->figures.keys > 0 && !node->figures.replica)
         return error_set(error,
             "%s has no slots, but it may have the only copy of %s: wait for the reshard to end, or "
-            "run slotctl fix",
-            name.text, format_keys(&keys, node->figures.keys));
+            "run slotctl fix%s",
+            name.text, format_keys(&keys, node->figures.keys), keep);
     for (size_t i = 0; i < node->view.move_count; i++)
         if (node->view.moves[i].importing)
             return error_set(error,

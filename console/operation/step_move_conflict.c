@@ -92,9 +92,10 @@ static void step_conflict_end(struct moving_slot *slot)
     char text[300], more[40] = "";
     if (slot->conflicts > NAMES_SHOWN)
         snprintf(more, sizeof more, " and %u more", slot->conflicts - NAMES_SHOWN);
-    snprintf(text, sizeof text, "%s has different values for %.*s%s; %s overwrites them",
+    snprintf(text, sizeof text, "%s has different values for %.*s%s; %s overwrites them%s",
         step_node_name(operation, operation->move->target), (int)slot->conflict.len,
-        slot->conflict.data, more, step_conflict_option(&operation->plan));
+        slot->conflict.data, more, step_conflict_option(&operation->plan),
+        slot->source_imports ? ", although they are the ones that clients use" : "");
     step_move_slot_give_up(slot, text);
 }
 

@@ -99,8 +99,10 @@ Test(console_membership, a_primary_without_slots_leaves_only_without_keys)
         cr_expect_eq(slotctl("-p %d --yes %s", port, commands[i]), 1, "%s", slotctl_output);
         cr_expect(slotctl_printed("may have the only copy of 1 key"), "%s", slotctl_output);
     }
-    node_expect(idle, "OK", "FLUSHALL");
     node_expect(idle, "OK", "CLUSTER SETSLOT %u STABLE", slot);
+    cr_expect_eq(slotctl("-p %d --yes %s", port, commands[1]), 1, "%s", slotctl_output);
+    cr_expect(slotctl_printed("then slotctl restore FILE --missing"), "%s", slotctl_output);
+    node_expect(idle, "OK", "FLUSHALL");
     cr_expect_eq(slotctl("-p %d --yes %s", port, replace), 0, "%s", slotctl_output);
     cr_expect_str_empty(cluster_nodes_line(owner, idle));
     cr_expect(cluster_sees(owner, cluster->nodes[2], "master"));
