@@ -30,13 +30,17 @@ static int64_t capacity_to_copy(const struct model_node *node, const struct mode
 }
 
 /* The replica of a full cache is slightly above the same maxmemory, and evicts no more than its
- * primary does all the time. A source that has never answered may be such a cache. */
+ * primary does all the time. If the source's figures say nothing about the node's data, a
+ * tenth of that data is a small part. */
 static int64_t capacity_tolerance(const struct model_node *node, const struct model_node *source)
 {
     const struct model_figures *own = &node->figures, *its = &source->figures;
+    if (source->figures_at == 0 || model_node_is_lost(source) ||
+        (node->replica && !own->link_up && own->keys > 0))
+        return own->dataset > 0 ? own->dataset / 10 : 0;
     bool is_alike = its->memory_max > 0 && its->memory_max <= own->memory_max &&
                     capacity_evicts(source, false) == capacity_evicts(node, its->expires > 0);
-    if (source->figures_at != 0 && !is_alike)
+    if (!is_alike)
         return 0;
     return own->memory_max / 10 + (own->backlog_size > 0 ? own->backlog_size : 0);
 }
@@ -49,6 +53,32 @@ enum capacity_room capacity_find_room_as_primary(
     return capacity_find_room(node,
         capacity_to_copy(node, source) - capacity_tolerance(node, source),
         source->figures.expires > 0);
+}
+
+int64_t capacity_to_evict(const struct model_node *node)
+{
+    const struct model_figures *own = &node->figures;
+    int64_t excess = finding_counted_memory(node) - own->memory_max;
+    if (own->keys <= 0 || capacity_find_room(node, 0, false) != CAPACITY_EVICTS)
+        return 0;
+    return own->dataset > 0 && own->dataset < excess ? own->dataset : excess;
+}
+
+struct finding_text capacity_describe_eviction(const struct model *model, int node)
+{
+    const struct model_node *own = model->nodes[node];
+    int64_t bytes = capacity_to_evict(own), all = own->figures.dataset;
+    struct finding_text text = { "" };
+    struct format limit, part, whole;
+    if (bytes > 0)
+        text_print(text.text, sizeof text.text,
+            "raise the maxmemory of %s first: with %s, it would evict about %s of its %s of keys "
+            "as a "
+            "primary",
+            finding_node_name(model, node).text, format_bytes(&limit, own->figures.memory_max),
+            format_bytes(&part, bytes),
+            format_bytes(&whole, all > 0 ? all : finding_counted_memory(own)));
+    return text;
 }
 
 /* --- databases --- */

@@ -14,6 +14,10 @@ enum capacity_room capacity_find_room(const struct model_node *node, int64_t byt
  * A replica ignores its maxmemory until it is promoted. */
 enum capacity_room capacity_find_room_as_primary(
     const struct model_node *node, const struct model_node *source);
+/* How many bytes of the keys that it has now the node would evict as a primary, however few. */
+int64_t capacity_to_evict(const struct model_node *node);
+/* The advice to prevent that, with these numbers; empty if it would evict nothing. */
+struct finding_text capacity_describe_eviction(const struct model *model, int node);
 /* Whether `source` has keys in a database that the node is known to lack. As a replica, Valkey
  * writes such keys to another database, and slotd stops replicating. */
 bool capacity_lacks_database(const struct model_node *node, const struct model_node *source);

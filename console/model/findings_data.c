@@ -2,6 +2,7 @@
 #include "console/model/findings.h"
 
 #include "common/text.h"
+#include "console/model/capacity.h"
 #include "console/model/format.h"
 #include "console/model/model.h"
 #include "console/model/recovery.h"
@@ -53,7 +54,7 @@ static void findings_find_last_copy(
                 finding->name, finding_command(model, primary).text, finding->name);
             continue;
         }
-        struct finding_text save = { "" };
+        struct finding_text save = { "" }, room = capacity_describe_eviction(model, i);
         if (primary->figures.keys > 0)
             text_print(save.text, sizeof save.text,
                 "save the primary's keys, so that slotctl restore FILE --missing can add them "
@@ -61,9 +62,10 @@ static void findings_find_last_copy(
                 "-p %u --rdb FILE. Then ",
                 primary->address.ip, primary->address.port);
         finding_advise(finding,
-            "unless clients have deleted these keys, %slet %s take over before you repair its "
+            "%s%sunless clients have deleted these keys, %slet %s take over before you repair its "
             "connection: %s failover %s --takeover",
-            save.text, finding->name, finding_command(model, model->nodes[i]).text, finding->name);
+            room.text, room.text[0] != '\0' ? ". Then, " : "", save.text, finding->name,
+            finding_command(model, model->nodes[i]).text, finding->name);
     }
 }
 

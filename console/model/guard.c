@@ -273,17 +273,20 @@ static bool guard_check_hand_over(
                format_keys(&keys, missing), name.text);
 }
 
-/* Evictions can always be prevented first. A missing database can't be copied from a primary that
- * is lost, and then counts as an outdated copy. */
-static bool guard_check_capacity(
-    const struct model *model, const struct guard_request *request, struct error *error)
+/* A missing database can't be copied from a primary that is lost, and then counts as an outdated
+ * copy. Evictions can be accepted, so that a shard never has to stay without a primary. */
+static bool guard_check_capacity(const struct model *model, const struct guard_request *request,
+    const struct recovery *recovery, struct error *error)
 {
-    const struct model_node *node = model->nodes[request->node],
-                            *primary = model->nodes[request->peer];
-    bool loses = capacity_find_room_as_primary(node, primary) == CAPACITY_EVICTS ||
-                 (capacity_lacks_database(node, primary) && !model_node_is_lost(primary) &&
-                     !recovery_is_last_copy(model, request->node));
-    return !loses || capacity_fail(model, request->node, request->peer, error);
+    const struct model_node *primary = model->nodes[request->peer];
+    if (capacity_lacks_database(model->nodes[request->node], primary) &&
+        !model_node_is_lost(primary) && !recovery_is_last_copy(model, request->node))
+        return capacity_fail(model, request->node, request->peer, error);
+    return !recovery->evicts || request->accepts_loss ||
+           error_set(error, "%s. Or accept the loss: slotctl failover %s --%s --accept-loss",
+               capacity_describe_eviction(model, request->node).text,
+               finding_node_name(model, request->node).text,
+               recovery->has_votes && model_node_is_lost(primary) ? "force" : "takeover");
 }
 
 /* Without its primary, a replica takes over with what it has. */
@@ -302,8 +305,6 @@ static bool guard_check_take_over(
             finding_node_name(model, primary).text, finding_node_name(model, request->node).text);
     if (!guard_check_json(model, request->node, primary, error))
         return false;
-    if (!guard_check_capacity(model, request, error))
-        return false;
     if (best.replica != MODEL_NOBODY &&
         recovery_has_more(model, primary, best.replica, request->node))
         return error_set(error, "%s: choose %s. %s", loss.text,
@@ -317,13 +318,14 @@ static bool guard_check_take_over(
                          loss.text)
                    : error_set(error, "%s, which is more than the plan showed", loss.text);
     /* If the primary answers, the node may be the last copy, whose takeover must not wait. */
-    return !recovery.lost_has_more || request->accepts_loss ||
-           !model_node_is_lost(model->nodes[primary]) ||
-           error_set(error,
-               "%s. Start that replica first, or accept the loss: slotctl failover %s --%s "
-               "--accept-loss",
-               loss.text, finding_node_name(model, request->node).text,
-               recovery.has_votes ? "force" : "takeover");
+    if (recovery.lost_has_more && !request->accepts_loss &&
+        model_node_is_lost(model->nodes[primary]))
+        return error_set(error,
+            "%s. Start that replica first, or accept the loss: slotctl failover %s --%s "
+            "--accept-loss",
+            loss.text, finding_node_name(model, request->node).text,
+            recovery.has_votes ? "force" : "takeover");
+    return guard_check_capacity(model, request, &recovery, error);
 }
 
 bool guard_permits(

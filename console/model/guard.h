@@ -18,7 +18,8 @@ struct guard_request {
     int node, peer; /* indexes in model->nodes; GUARD_DISCARD has no peer */
     /* For GUARD_TAKE_OVER, what the user has agreed to: the least data that the node must have,
      * whether the peer has to be lost, and whether a replica that is down may have more than the
-     * node. For GUARD_OVERWRITE, accepts_loss: key counts may stand in for offsets. */
+     * node, or the node may evict keys. For GUARD_OVERWRITE, accepts_loss: key counts may stand in
+     * for offsets. */
     enum recovery_copy copy;
     bool peer_lost, accepts_loss;
 };

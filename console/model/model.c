@@ -167,12 +167,11 @@ int model_find_replica(
     return MODEL_NOBODY;
 }
 
-/* Whether a replica that is connected would lose keys of its primary if it took over. */
+/* Whether a replica would lose keys of its primary if it took over. */
 static bool model_is_too_small(const struct model *model, const struct model_node *replica)
 {
     int primary = model_find_id(model, &replica->primary);
-    return replica->figures.link_up && primary != MODEL_NOBODY &&
-           capacity_loses_keys(replica, model->nodes[primary]);
+    return primary != MODEL_NOBODY && capacity_loses_keys(replica, model->nodes[primary]);
 }
 
 /* Whether replica a is a better candidate than b to take over from the primary. */

@@ -289,8 +289,12 @@ struct recovery recovery_find(const struct model *model, int primary, int replic
             most = recovery_last_known(other).offset;
         }
     }
-    if (recovery.replica != MODEL_NOBODY)
-        recovery.copy = recovery_copy_of(model, node, model->nodes[recovery.replica]);
+    if (recovery.replica != MODEL_NOBODY) {
+        const struct model_node *successor = model->nodes[recovery.replica];
+        recovery.copy = recovery_copy_of(model, node, successor);
+        recovery.evicts = capacity_to_evict(successor) > 0 &&
+                          capacity_find_room_as_primary(successor, node) == CAPACITY_EVICTS;
+    }
     /* A replica of Redis or Valkey syncs from whichever node has the address of its primary now. */
     if (recovery.copy == RECOVERY_FULL_COPY && node->address.port == 0 &&
         recovery.lost_replica != MODEL_NOBODY && model->nodes[recovery.replica]->figures.link_up)
@@ -305,7 +309,7 @@ struct recovery recovery_find(const struct model *model, int primary, int replic
     recovery.takes_over = recovery.copy != RECOVERY_NO_COPY && recovery.disk != RECOVERY_DISK_FULL;
     recovery.is_harmless =
         recovery.takes_over && recovery.has_ended && recovery.rival == MODEL_NOBODY &&
-        !recovery.lost_has_more &&
+        !recovery.lost_has_more && !recovery.evicts &&
         replica_json_of(model, model->nodes[recovery.replica]) == REPLICA_JSON_SAME &&
         (recovery.copy == RECOVERY_FULL_COPY ? recovery.disk < RECOVERY_DISK_UNKNOWN
                                              : recovery.disk == RECOVERY_DISK_EMPTY);
@@ -449,7 +453,10 @@ struct finding_text recovery_describe_loss(
                               name = finding_node_name(model, primary);
     char loss[120];
     text_print(loss, sizeof loss, losses[recovery->copy], name.text);
-    text_print(text.text, sizeof text.text, "%s; %s", copy.text,
+    text_print(text.text, sizeof text.text, "%s; %s%s", copy.text,
+        !recovery->is_harmless && capacity_to_evict(model->nodes[recovery->replica]) > 0
+            ? "apart from evictions, "
+            : "",
         recovery->is_harmless ? "no other node has more" : loss);
     size_t len = strlen(text.text);
     enum replica_json json = replica_json_of(model, model->nodes[recovery->replica]);
@@ -657,6 +664,12 @@ static void recovery_advise_takeover(const struct model *model, int primary,
 void recovery_advise(const struct model *model, int primary, const struct recovery *recovery,
     const char *command, char *text, size_t size)
 {
+    if (recovery->evicts && recovery->copy != RECOVERY_NO_COPY) {
+        size_t len = text_print(
+            text, size, "%s. Then ", capacity_describe_eviction(model, recovery->replica).text);
+        text += len;
+        size -= len;
+    }
     if (recovery->replica == MODEL_NOBODY || recovery->copy == RECOVERY_NO_COPY)
         recovery_advise_start(model, primary, recovery, text, size);
     else if (recovery->lost_has_more && recovery->disk != RECOVERY_DISK_FULL)

@@ -31,6 +31,7 @@ struct recovery {
     int rival;
     enum recovery_copy copy;
     enum recovery_disk disk;
+    bool evicts;    /* as a primary, `replica` would evict more than a small part of its keys */
     bool has_ended; /* the primary's host confirms it; otherwise it may still accept writes */
     bool has_votes; /* most primaries answer, so a replica can be elected */
     /* The replica should take over before the primary is restarted, which has or may have less

@@ -86,7 +86,7 @@ static void plan_failover_add_losses(struct plan *plan, const struct recovery *r
 }
 
 /* least: what the replica must have if it takes over without its primary. accepts_loss: a replica
- * that is down may have more. */
+ * that is down may have more, and this one may evict keys. */
 static bool plan_failover_make(const struct model *model, int node, enum plan_failover_mode mode,
     enum recovery_copy least, bool accepts_loss, struct plan *plan, struct error *error)
 {
@@ -123,7 +123,7 @@ static bool plan_failover_make(const struct model *model, int node, enum plan_fa
         struct recovery recovery = recovery_find(model, primary, replica);
         plan_failover_add_losses(plan, &recovery);
         plan->steps[0].copy = (int)recovery.copy;
-        plan->steps[0].accepts_loss = accepts_loss && recovery.lost_has_more;
+        plan->steps[0].accepts_loss = accepts_loss && (recovery.lost_has_more || recovery.evicts);
         plan->steps[0].peer_lost = !model_node_responds(model->nodes[primary]);
         if (!recovery.is_harmless && model_node_is_lost(model->nodes[primary]))
             plan_note(plan, "%s", recovery_describe_alternative(model, primary, &recovery).text);
@@ -131,8 +131,10 @@ static bool plan_failover_make(const struct model *model, int node, enum plan_fa
             mode == PLAN_FAILOVER_TAKEOVER
                 ? "; the other primaries don't vote, so two nodes may claim the slots for a while"
                 : "");
-        if (!model_node_is_lost(model->nodes[primary]) && !recovery_is_last_copy(model, replica) &&
-            risk.text[0] == '\0')
+        if (capacity_to_evict(model->nodes[replica]) > 0)
+            plan_note(plan, "%s", capacity_describe_eviction(model, replica).text);
+        else if (!model_node_is_lost(model->nodes[primary]) &&
+                 !recovery_is_last_copy(model, replica) && risk.text[0] == '\0')
             plan_note(plan, "%s is reachable: without --%s nothing would be lost",
                 plan->nodes[from].name, mode == PLAN_FAILOVER_TAKEOVER ? "takeover" : "force");
     }

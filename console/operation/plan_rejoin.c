@@ -5,6 +5,7 @@
  * What the cluster has is read from the view of a member: in the model, the slots that the node has
  * taken may count as its own. */
 #include "common/memory.h"
+#include "console/model/capacity.h"
 #include "console/model/format.h"
 #include "console/model/guard.h"
 #include "console/operation/plan_build.h"
@@ -202,6 +203,8 @@ static bool plan_rejoin_fail_over(const struct rejoin *rejoin, const struct reco
     plan->node_count = kept;
     plan->notes[0] = '\0'; /* they advise restarting the primary */
     plan_note(plan, "%s", recovery_describe_loss(model, rejoin->old, recovery).text);
+    if (capacity_to_evict(model->nodes[recovery->replica]) > 0)
+        plan_note(plan, "%s", capacity_describe_eviction(model, recovery->replica).text);
     plan_rejoin_note_deletion(rejoin, recovery->replica);
     return true;
 }

@@ -2,6 +2,8 @@
  * has accepted that. */
 #include "console/operation/plan_repair.h"
 #include "common/memory.h"
+#include "common/text.h"
+#include "console/model/capacity.h"
 #include "console/model/findings.h"
 #include "console/model/format.h"
 #include "console/model/model.h"
@@ -531,7 +533,9 @@ static bool plan_repair_failover(const struct repair *repair)
     if (replica == MODEL_NOBODY || primary == MODEL_NOBODY)
         return error_set(repair->error, "one of the two nodes is gone");
     struct recovery recovery = recovery_find(model, primary, replica);
-    snprintf(why, sizeof why, "%s: %s", recovery_describe_loss(model, primary, &recovery).text,
+    text_print(why, sizeof why, "%s%s%s: %s",
+        recovery.evicts ? capacity_describe_eviction(model, replica).text : "",
+        recovery.evicts ? "; " : "", recovery_describe_loss(model, primary, &recovery).text,
         recovery_describe_alternative(model, primary, &recovery).text);
     if (!recovery.is_harmless && !plan_repair_may_lose(repair, why))
         return false;

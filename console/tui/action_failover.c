@@ -70,7 +70,7 @@ static bool action_failover_offer(struct tui *tui, struct choice_dialog *dialog,
     choice_dialog_add_text(dialog, "%s", plan.notes);
     if (plan.steps[0].accepts_loss)
         choice_dialog_add_row(dialog, (int)mode | ACCEPTS_LOSS, -1,
-            "Accept the loss: take over although a replica that is down may have more keys");
+            "Accept the loss: take over although more than the last writes may be lost");
     else
         choice_dialog_add_row(dialog, (int)mode, -1, "%s", mode_texts[mode]);
     buffer_free(&summary);

@@ -304,7 +304,7 @@ Test(console_recovery, a_replica_that_would_evict_keys_is_not_promoted)
     const struct model_node *primary = model->nodes[fake_cluster_find(model, 7001)];
     set_limit(7005, 5, "allkeys-lru");
     expect_guard(hand_over, "as a primary it would evict keys; raise the maxmemory of 7005");
-    expect_guard(take_over, "would evict keys");
+    expect_guard(take_over, "raise the maxmemory of 7005 first");
     cr_expect_not_null(fake_cluster_finding(model, "replica-too-small"));
     cr_expect_eq(model_best_replica(model, primary), fake_cluster_find(model, 7004));
     set_limit(7005, 5, "noeviction");
@@ -315,6 +315,64 @@ Test(console_recovery, a_replica_that_would_evict_keys_is_not_promoted)
     set_limit(7001, 5, "allkeys-lru");
     expect_guard(hand_over, NULL); /* a full cache */
     cr_expect_null(fake_cluster_finding(model, "replica-too-small"));
+}
+
+/* 7005 is first slightly above its limit, then far. Its backlog makes no difference. */
+static void expect_evictions_to_need_consent(void)
+{
+    struct plan plan;
+    struct error error;
+    int replica = fake_cluster_find(model, 7005);
+    model->nodes[replica]->figures.dataset = 5000000;
+    model->nodes[replica]->figures.backlog_size = 10000000;
+    set_limit(7005, 5, "allkeys-lru");
+    cr_assert(
+        plan_failover(model, replica, PLAN_FAILOVER_TAKEOVER, &plan, &error), "%s", error.text);
+    cr_expect_not_null(strstr(plan.notes, "evict about 450 kB of its 4.8 MB"), "%s", plan.notes);
+    plan_free(&plan);
+
+    set_limit(7005, 3, "allkeys-lru");
+    expect_plan_refused(plan_failover(model, replica, PLAN_FAILOVER_TAKEOVER, &plan, &error),
+        &error, "evict about 2.3 MB of its 4.8 MB");
+    cr_assert(plan_failover_lossy(
+                  model, replica, PLAN_FAILOVER_TAKEOVER, RECOVERY_OLD_COPY, &plan, &error),
+        "%s", error.text);
+    cr_expect(plan.steps[0].accepts_loss);
+    plan_free(&plan);
+}
+
+Test(console_recovery, evictions_need_consent_if_the_primary_is_lost)
+{
+    lose(servers[0], &disks[0], &copies[0], 1, false);
+    expect_evictions_to_need_consent();
+    struct recovery recovery = recovery_find(model, fake_cluster_find(model, 7001), MODEL_NOBODY);
+    char advice[1024];
+    recovery_advise(model, fake_cluster_find(model, 7001), &recovery, "fix", advice, sizeof advice);
+    cr_expect_eq(strstr(advice, "raise the maxmemory of 7005 first"), advice, "%s", advice);
+}
+
+Test(console_recovery, evictions_need_consent_if_the_primary_came_back_empty)
+{
+    set_replica(ALL, "master_replid:old\r\nmaster_link_down_since_seconds:20");
+    say(7001, "master_replid:new\r\n");
+    fake_cluster_silence(model, 7004);
+    expect_evictions_to_need_consent();
+}
+
+Test(console_recovery, a_replica_with_room_succeeds_a_lost_primary)
+{
+    const int ports[] = { 7004, 7005 };
+    for (int i = 0; i < 2; i++)
+        say(ports[i],
+            "role:slave\r\nmaster_link_status:down\r\nmaster_link_down_since_seconds:0\r\n"
+            "slave_repl_offset:99\r\ndb0:keys=5461,expires=0\r\n");
+    fake_cluster_silence(model, 7001);
+    for (int small = 0; small < 2; small++) {
+        set_limit(ports[small], 2, "allkeys-lru");
+        set_limit(ports[!small], 0, "allkeys-lru");
+        cr_expect_eq(recovery_find(model, fake_cluster_find(model, 7001), MODEL_NOBODY).replica,
+            fake_cluster_find(model, ports[!small]));
+    }
 }
 
 Test(console_recovery, keys_go_only_to_nodes_that_have_their_database)
