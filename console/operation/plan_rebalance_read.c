@@ -32,11 +32,19 @@ static bool plan_rebalance_read_weight(
     if (node == MODEL_NOBODY)
         return error_prefix(error, "--weight");
     weight->node = model->nodes[node]->id;
-    return (number_parse_double(number, &weight->weight) && weight->weight >= 0 &&
-               weight->weight <= WEIGHT_MAX) ||
+    if (!number_parse_double(number, &weight->weight) || !(weight->weight >= 0) ||
+        weight->weight > WEIGHT_MAX)
+        return error_set(error,
+            "--weight: the weight of %.*s must be a number from 0 to %d, not \"%.*s\"",
+            BYTES_SHOWN(name, 80), WEIGHT_MAX, BYTES_SHOWN(number, 40));
+    /* An emptied node becomes a replica, so a repeated command would empty its new shard, too.
+     * Interrupted operations name nodes by their IDs, and must continue after a failover. */
+    return weight->weight > 0 || !model->nodes[node]->replica ||
+           bytes_is(name, weight->node.text) ||
            error_set(error,
-               "--weight: the weight of %.*s must be a number from 0 to %d, not \"%.*s\"",
-               BYTES_SHOWN(name, 80), WEIGHT_MAX, BYTES_SHOWN(number, 40));
+               "--weight: %.*s is a replica, and has no slots. To empty its shard, name its "
+               "primary",
+               BYTES_SHOWN(name, 80));
 }
 
 /* Whether the last weight is for a shard that no earlier weight names. */

@@ -277,6 +277,7 @@ Test(console_rebalance, refuses_what_makes_no_sense)
         { NULL, "7001", NULL, "--weight must be NODE=WEIGHT,..., not \"7001\"" },
         { NULL, "7001=1,", NULL, "--weight must be" },
         { NULL, "7001=-1", NULL, "the weight of 7001 must be a number from 0" },
+        { NULL, "7004=0", NULL, "7004 is a replica, and has no slots" },
         { NULL, "7009=1", NULL, "--weight: " },
         { NULL, "7001=1,7004=2", NULL, "7001 is listed twice" },
         { NULL, NULL, "x", "--threshold must be a percentage from 0 to 100" },
