@@ -30,9 +30,9 @@ struct cli_room {
         "evicted", "keys that the cluster has evicted in the meantime"                             \
     }
 #define CLI_ROOM_HELP                                                                              \
-    "If a node would have to evict keys to stay below its maxmemory, the command stops before "    \
-    "that, unless you confirm such a plan at the prompt or use --accept-loss. If keys were "       \
-    "evicted, the exit code is 1 in any case."
+    "If a node would have to evict keys to stay below its maxmemory, the command stops "           \
+    "first, unless you accept the evictions at the prompt or use --accept-loss. Even then, the "   \
+    "exit code is 1 if any keys were evicted."
 
 /* Announces the nodes that have too little room, and returns an exit code. certain, from 0 to 1, is
  * the share of the keys that is known to be new to the cluster: --yes is refused if these alone

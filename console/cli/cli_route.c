@@ -88,8 +88,8 @@ static bool cli_route_ask_member(struct client_node *node, const struct reply_re
                    redirect->host, redirect->port);
     return refused &&
            error_prefix(error,
-               "redirected to %.100s:%u; connect to that node, or allow CLUSTER NODES, with which "
-               "slotctl checks that it is a member",
+               "redirected to %.100s:%u; connect to that node, or allow CLUSTER NODES so that "
+               "slotctl can check that it is a member",
                redirect->host, redirect->port);
 }
 

@@ -382,8 +382,9 @@ const struct cli_command replace_command = {
         "replica in its shard, and its keys are replaced. That is refused unless the "
         "replication offsets show that the shard has all writes of the node. With --accept-loss "
         "it is enough that the shard has as many keys, and not only on an outdated replica. If the "
-        "node was a replica and its primary is gone, --accept-loss lets it serve the slots. It "
-        "also does if the node was a primary whose replicas are outdated and have no more keys.",
+        "node was a replica and its primary is gone, --accept-loss lets it serve the slots. The "
+        "same applies if the node was a primary whose replicas are outdated and have no more keys "
+        "than it does.",
     .options = { [REPLACE_ACCEPT_LOSS] = { "--accept-loss", NULL,
                      "let a node rejoin although newer keys may be lost: its own, those of a node "
                      "that is outdated or doesn't answer, or those in files that it hasn't "

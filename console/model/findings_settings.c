@@ -57,7 +57,7 @@ static void findings_find_other_settings(
         if (setting_is_secret(s) || s == SETTING_SAVE || s == SETTING_APPENDONLY)
             finding_advise(finding, "slotctl config set %s VALUE", setting_name(s));
         else if (s == SETTING_DATABASES)
-            finding_advise(finding, "raise it in the configuration files; it takes a restart");
+            finding_advise(finding, "raise it in the configuration files; this requires a restart");
         else
             finding_set_repair(finding, model, REPAIR_SETTING, MODEL_NOBODY);
     }

@@ -75,8 +75,8 @@ static struct finding_text plan_failover_risk(const struct model *model, int rep
 static void plan_failover_add_losses(struct plan *plan, const struct recovery *recovery)
 {
     static const char *const losses[] = {
-        [RECOVERY_NO_COPY] = "The old primary's keys are lost.",
-        [RECOVERY_OLD_COPY] = "Recent writes are lost.",
+        [RECOVERY_NO_COPY] = "The old primary's keys will be lost.",
+        [RECOVERY_OLD_COPY] = "Recent writes will be lost.",
         [RECOVERY_FULL_COPY] = "The last writes may be lost.",
     };
     if (!recovery->is_harmless)

@@ -82,7 +82,8 @@ static void plan_rebalance_note_scripts(const struct model *model, struct plan *
             !model_node_is_slotd(node)) {
             plan_note(plan, "Redis and Valkey don't report the load of scripts without a #!lua "
                             "line, so it is left out");
-            plan_note(plan, "they don't count commands by slot, so only CPU time is balanced");
+            plan_note(
+                plan, "these servers don't count commands per slot, so only CPU time is balanced");
             return;
         }
     }

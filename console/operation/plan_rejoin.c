@@ -125,7 +125,7 @@ static void plan_rejoin_note_deletion(const struct rejoin *rejoin, int holder)
     struct format own, others;
     if (model->nodes[rejoin->node]->figures.keys <= 0)
         return;
-    plan_add_loss(rejoin->plan, "The node deletes its keys.");
+    plan_add_loss(rejoin->plan, "The node will delete its keys.");
     plan_note(rejoin->plan, "%s deletes the %s that it has loaded, and copies the %s of %s",
         finding_node_name(model, rejoin->node).text,
         format_keys(&own, model->nodes[rejoin->node]->figures.keys),
@@ -317,9 +317,9 @@ static bool plan_rejoin_with_slots(const struct rejoin *rejoin)
             "them, which would delete them: use slotctl restore FILE --missing",
             finding_node_name(model, rejoin->old).text);
     if (lacks)
-        plan_add_loss(rejoin->plan, "Keys that the node lacks are lost.");
+        plan_add_loss(rejoin->plan, "Keys that the node lacks will be lost.");
     if (may_lose || in_doubt)
-        plan_add_loss(rejoin->plan, "Writes that only a replica has are lost.");
+        plan_add_loss(rejoin->plan, "Writes that only a replica has will be lost.");
     if (may_lose || in_doubt)
         plan_note(rejoin->plan, "writes that only replica %s has are lost",
             finding_node_name(model, in_doubt ? recovery.replica : recovery.lost_replica).text);
@@ -348,7 +348,7 @@ static bool plan_rejoin_for_primary(const struct rejoin *rejoin, int primary)
     struct rejoin instead = *rejoin;
     instead.old = primary;
     plan_rejoin_as_primary(&instead);
-    plan_add_loss(rejoin->plan, "Writes that the node lacks are lost.");
+    plan_add_loss(rejoin->plan, "Writes that the node lacks will be lost.");
     plan_note(rejoin->plan,
         "writes that only %s or its other replicas have are lost: copy their files before you "
         "start them again",

@@ -85,11 +85,11 @@ static void key_change_warn(
         replaced += change->json.items[i].replaces_children;
     }
     if (deleted > 0 && replaced > 0)
-        buffer_append_text(&warning, "Values are deleted and replaced.\n");
+        buffer_append_text(&warning, "This deletes and replaces values.\n");
     else if (deleted > 0)
         buffer_printf(&warning, "%zu value%s will be deleted.\n", deleted, deleted > 1 ? "s" : "");
     else if (replaced > 0)
-        buffer_append_text(&warning, "Arrays or objects are replaced.\n");
+        buffer_append_text(&warning, "This replaces arrays or objects.\n");
     if (change->written && change->outdated)
         buffer_append_text(&warning,
             "A client has changed it since you started editing. That change will be lost.\n");

@@ -192,7 +192,7 @@ Test(tui_keys, several_json_changes_are_written_and_a_refused_one_changes_nothin
     node_expect(node, steps[1][0], "JSON.GET doc");
 
     file_write_text(edited, "{\"l\":[],\"a\":3}"); /* reordered */
-    press(terminal, "e", "Arrays or objects are replaced.");
+    press(terminal, "e", "This replaces arrays or objects.");
     press_away(terminal, "Escape", "Change a key");
 
     file_write_text(edited, "{\"a\":4,\"l\":[9,0,1,2]}");
