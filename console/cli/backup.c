@@ -39,7 +39,7 @@ struct backup_shard {
     bool from_replica;
     uint64_t epoch; /* of the primary */
     struct slot_set slots;
-    int64_t expected;   /* keys, as the primary says */
+    int64_t expected;   /* key count reported by the primary */
     int64_t migrations; /* of the primary before the copy, see cli_migrations_count */
 
     struct full_sync *sync;

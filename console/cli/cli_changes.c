@@ -34,7 +34,7 @@ static bool changes_is_setting(const struct cli_arguments *arguments)
     return false;
 }
 
-/* Whether slotctl would get no reply to this very command, or one that it can't read. */
+/* Whether slotctl would get no reply to this command itself, or one that it can't read. */
 static bool changes_alters_replies(const struct cli_arguments *arguments)
 {
     if (arguments->count > 1 && strcasecmp(arguments->words[0], "HELLO") == 0)

@@ -26,7 +26,7 @@ struct cli_keys {
     char failure[400];               /* why no more can be written; empty: all is well */
     const struct slot_set *only;     /* keys of other slots are left out; NULL: all are written */
     struct cli_interrupt *interrupt; /* of cli_keys_write_all */
-    struct cli_room *room;           /* is asked before each write; NULL: none */
+    struct cli_room *room;           /* consulted before each write; NULL: none */
 
     size_t waiting, waiting_bytes; /* requests without an answer */
     STAILQ_HEAD(, cli_keys_request) redirected;

@@ -1,6 +1,6 @@
 /* Each node has a budget: the memory that it had left when it was last asked. Keys are charged more
- * than they are likely to need, and the node is asked again when the budget is spent. So a node with
- * much room is rarely asked, and one that is nearly full is asked before every key. */
+ * than they are likely to need, and the node is asked again when the budget is spent. So a node
+ * with plenty of room is rarely asked, and one that is nearly full is asked before every key. */
 #include "console/cli/cli_room.h"
 
 #include "common/memory.h"
@@ -15,7 +15,7 @@
 enum {
     RESERVE = 256 * 1024, /* bytes that stay free, for the buffers of connections */
     KEY_BYTES = 64,       /* besides name and value */
-    BUDGET_MS = 1000,     /* after which clients may have used the room */
+    BUDGET_MS = 1000,     /* after this long, clients may have used the room */
 };
 
 struct cli_room_node {

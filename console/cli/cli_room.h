@@ -13,7 +13,7 @@ struct cli_room {
     struct cli *cli;
     bool accepted; /* the user accepts evictions */
     /* For the plan; the caller adds them up. */
-    int64_t bytes[SLOT_COUNT]; /* of memory that the keys of each slot need */
+    int64_t bytes[SLOT_COUNT]; /* memory needed by the keys of each slot */
     bool expiring;             /* some of the keys expire */
 
     struct cli_room_node *nodes; /* owned; all that the model had at cli_room_begin */
@@ -41,17 +41,18 @@ int cli_room_announce(struct cli_room *room, double certain);
 /* To be called before the first write. */
 void cli_room_begin(struct cli_room *room);
 
-/* Whether writes must take their room first. NULL is fine. */
+/* Whether writes must take their room first. room may be NULL. */
 bool cli_room_is_watched(const struct cli_room *room);
 /* The memory that a key may need while it is written, in bytes. */
 int64_t cli_room_need(struct bytes name, struct bytes payload);
-/* Takes the bytes from the room of a node. False: not that much is known to be left. */
+/* Takes the bytes from the room of a node. False: its budget doesn't cover them. */
 bool cli_room_take(struct cli_room *room, const struct node_id *id, int64_t need);
 /* Asks the node how much is left, and takes the bytes. All earlier writes must have been answered.
  * False: the key must not be written. */
 bool cli_room_ask(struct cli_room *room, const struct node_id *id, int64_t need, struct error *why);
 
-/* Prints which nodes have evicted keys since cli_room_begin. False: some have, and `why` says so. */
+/* Prints which nodes have evicted keys since cli_room_begin. If any have, returns false and sets
+ * `why`. */
 bool cli_room_report(struct cli_room *room, struct error *why);
 void cli_room_free(struct cli_room *room);
 

@@ -77,7 +77,7 @@ static bool cli_route_read_view(struct client_node *node, int64_t limit_ms,
     return parsed;
 }
 
-/* Asks the node that has sent the redirect. The caller frees `members`, also after a failure. */
+/* Asks the node that has sent the redirect. The caller frees `members`, even after a failure. */
 static bool cli_route_ask_member(struct client_node *node, const struct reply_redirect *redirect,
     int64_t limit_ms, struct topology *members, struct address *address, struct error *error)
 {

@@ -259,8 +259,8 @@ static json_t *import_about(const struct import *import)
     return secret ? operation_about_without_password(about) : about;
 }
 
-/* The keys are assumed to be of equal size, and spread evenly over the slots. Those that the cluster
- * has may be from an earlier import, and with --match there may be none at all. */
+/* The keys are assumed to be of equal size, and spread evenly over the slots. Keys already in the
+ * cluster may be from an earlier import, and with --match there may be nothing to copy. */
 static int import_announce_room(struct import *import)
 {
     double keys = (double)import->total, there = (double)import->cli->model->keys;

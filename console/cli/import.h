@@ -1,6 +1,6 @@
 /* What the parts of `slotctl import` share: import_source.c finds and checks the nodes of the
- * source, import_read.c reads their keys, import.c copies them, and import_follow.c copies those that change
- * afterwards. Failures are kept in import->failure. */
+ * source, import_read.c reads their keys, import.c copies them, and import_follow.c copies
+ * those that change afterwards. Failures are kept in import->failure. */
 #ifndef CONSOLE_CLI_IMPORT_H
 #define CONSOLE_CLI_IMPORT_H
 
@@ -21,7 +21,7 @@ struct import_key {
     struct bytes name; /* belongs to the caller of import_copy_group */
     redisReply *value; /* owned: the answer to DUMP; NULL: the key is gone */
     int64_t expiry;    /* milliseconds since 1970; 0: none */
-    bool read;         /* value and expiry are known, and of the same moment */
+    bool read;         /* value and expiry were read consistently */
     int64_t first_ttl; /* without a transaction: the reply that preceded the value */
     bool elsewhere;    /* another node has it */
     bool redirected;   /* in the last attempt to read it */
@@ -39,7 +39,7 @@ struct import {
     struct slot_set owned;   /* the slots that any of them has */
     struct buffer primaries; /* owned; text: what they last said, see import_look_at_moves */
     struct cli reader;       /* its client is that of the source, for redirects */
-    bool moving;             /* keys have moved from the node that named them */
+    bool moving;             /* keys have left the node that listed them */
     unsigned elsewhere;      /* how many keys another node had */
     bool outdated;           /* the owners have changed since the start: copy everything again */
     struct cli_databases databases;
@@ -72,11 +72,11 @@ struct import {
 
 void import_keep_failure(struct import *import, const char *failure);
 /* Connects to import->name, finds and checks its primaries, counts their keys and reads their
- * functions. Returns an exit code. Call import_disconnect also after a failure. */
+ * functions. Returns an exit code. Call import_disconnect even after a failure. */
 int import_connect(struct import *import);
 void import_disconnect(struct import *import);
-/* Returns the reply, which the caller frees. NULL: there is none (error says why), or it is an
- * error; the reason is kept. */
+/* Returns the reply, which the caller frees. Returns NULL and records the failure if the reply is
+ * an error, or if there is none (`error` then says why). */
 redisReply *import_check_reply(struct import *import, redisReply *reply, const struct error *error);
 /* Sends a command to import->source. Returns as import_check_reply. */
 redisReply *import_ask(struct import *import, const struct bytes *argv, size_t argc);

@@ -1,5 +1,5 @@
 /* Notices that keys have moved within the source while it was scanned. A key that moves from a node
- * that hasn't been scanned yet to one that has is named by neither, and causes no redirect.
+ * that hasn't been scanned yet to one that has is listed by neither, and causes no redirect.
  *
  * So each primary is asked about itself before and after a scan. Its slots show a finished move of
  * which the others haven't heard yet, its epoch shows a slot that has left and returned, and its

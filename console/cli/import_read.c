@@ -1,6 +1,6 @@
 /* Reads the values and expiries of a group of keys from the source.
  *
- * Both must be of the same moment, or a key that a client sets in between becomes permanent or
+ * Both must be read atomically, or a key that a client sets in between becomes permanent or
  * expires early. So they are read in a transaction. A source may refuse that: the user isn't
  * allowed to use MULTI, or its memory is full. Then the expiry is read before and after the value,
  * and the key is read again if they differ. */
@@ -15,7 +15,7 @@
 enum {
     LOOK_KEYS = 100,
     READS_MAX = 100,   /* of one key */
-    SAME_TTL_MS = 100, /* by which PTTL may fall between two calls */
+    SAME_TTL_MS = 100, /* how much PTTL may drop between two calls */
     TTL_NO_KEY = -2,
 };
 
@@ -26,8 +26,8 @@ static bool import_has_answers(void *context)
     return ((struct import *)context)->waiting == 0;
 }
 
-/* Returns whether there is a reply that is no error. An error is kept, unless it is a redirect or
- * the source `may_refuse`. */
+/* Returns whether there is a reply other than an error. An error is recorded, unless it is a
+ * redirect or the source `may_refuse`. */
 static bool import_take_answer(
     struct import_key *key, const struct client_answer *answer, bool may_refuse)
 {

@@ -119,8 +119,8 @@ static bool import_check_source(struct import *import, size_t index, struct slot
     return same;
 }
 
-/* `owned`: the slots that have an owner in the view of any primary. Who it is doesn't matter,
- * because views differ for a moment after each move and failover. */
+/* `owned`: the slots that have an owner in the view of any primary. The owner itself doesn't
+ * matter, because views differ for a moment after each move and failover. */
 static void import_check_coverage(struct import *import, const struct slot_set *owned)
 {
     struct slot_set missed = { 0 }, unowned = { 0 };
@@ -230,7 +230,7 @@ void import_check_link(struct import *import)
 {
     struct bytes argv[] = { BYTES("INFO"), BYTES("replication") }, info, link;
     struct format duration;
-    if (import->owners.len > 0 || import->stale) /* of a cluster, only primaries are read */
+    if (import->owners.len > 0 || import->stale) /* in a cluster, only primaries are read */
         return;
     redisReply *reply = import_ask_optional(import, argv, 2);
     import->stale = reply_text(reply, &info) && reply_field(info, "master_link_status", &link) &&
@@ -289,7 +289,7 @@ static void import_read_memory(struct import *import)
 static bool import_count_keys(struct import *import)
 {
     struct bytes argv[] = { BYTES("INFO"), BYTES("keyspace") }, text;
-    cli_databases_find(&import->databases, import->cli, 0); /* perhaps it gets keys later */
+    cli_databases_find(&import->databases, import->cli, 0); /* it may get keys later */
     for (size_t i = 0; i < import->source_count; i++) {
         import_open_source(import, &import->sources[i], 0);
         redisReply *reply = import_ask(import, argv, 2);
@@ -304,7 +304,7 @@ static bool import_count_keys(struct import *import)
     return true;
 }
 
-/* Redis has functions and PEXPIRETIME since 7.0. */
+/* Functions and PEXPIRETIME were added in Redis 7.0. */
 static void import_check_version(struct import *import)
 {
     struct bytes argv[] = { BYTES("PEXPIRETIME"), BYTES("") };
@@ -368,7 +368,7 @@ int import_connect(struct import *import)
 {
     struct cli_options source = { 0 };
     struct error error;
-    if (import->cli->options.given.map) /* the rows of a saved source follow, and so prevail */
+    if (import->cli->options.given.map) /* the rows of a saved source come later, and override */
         source.client.map = import->cli->options.client.map;
     if (!import_read_name(import->name, &source, &error) || !cli_options_finish(&source, &error))
         return cli_fail(import->cli, CLI_USAGE, "the source: %s", error.text);

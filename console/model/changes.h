@@ -8,7 +8,7 @@
 
 #include "console/model/model.h"
 
-enum { CHANGES_MINUTES_MAX = 15 }; /* for which an announcement withholds a warning */
+enum { CHANGES_MINUTES_MAX = 15 }; /* how long an announcement withholds a warning */
 
 /* Announces from the next poll on that this console is changing these nodes. A count of 0 withdraws
  * the announcement. */

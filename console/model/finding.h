@@ -71,7 +71,7 @@ struct finding_row {
     bool needs_monitor; /* found only when the user has asked for hot keys, see load_sample.h */
     bool shown_by_status;  /* `status` shows it, although it is only a note */
     bool note_if_no_slots; /* clients write nothing to a node without slots */
-    bool is_announcement;  /* it reports one of changes.h, which therefore doesn't withhold it */
+    bool is_announcement;  /* reports an announcement (changes.h), so it is never withheld */
 };
 
 struct finding {

@@ -50,7 +50,7 @@ static bool guard_has_most_libraries(const struct model *model, const struct mod
 }
 
 /* A primary without slots has keys while a slot is moving to it, or after such a move has failed.
- * Their owner has deleted them. */
+ * The slot's owner has already deleted those keys. */
 static bool guard_check_idle_primary(const struct model *model, int index, struct error *error)
 {
     const struct model_node *node = model->nodes[index];

@@ -142,7 +142,7 @@ static const struct model_node *lost_keys_find_last_owner(
     return owner;
 }
 
-/* The most keys that a primary can still have of those that were seen. If it was restarted with none
+/* An upper bound on how many of the keys seen earlier a primary still has. If it restarted empty
  * and has not been a replica since, all its keys are new. */
 static int64_t lost_keys_count_left(
     const struct model_last_seen *seen, const struct model_node *node)

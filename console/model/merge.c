@@ -259,7 +259,8 @@ static bool merge_has_wrong_port(const struct model *model, const struct model_n
 
 /* Whether other nodes still get pongs from a node that has stopped answering us, or that has lost
  * its replicas. Views that arrive late can have much newer pongs of a node that has died, and its
- * replicas may have been disconnected before. So one pong must also be later than its silence. */
+ * replicas may have been disconnected before. So at least one pong must also date from after the
+ * node stopped answering. */
 static bool merge_is_hidden(const struct model *model, int index, int64_t now, int64_t wall)
 {
     struct model_node *node = model->nodes[index];

@@ -88,7 +88,7 @@ struct model_figures {
     bool save_failed, append_failed;       /* the last RDB file; the last write to the AOF */
     int64_t saved_at, unsaved_changes;     /* seconds since 1970; since the last RDB file */
     int64_t loaded_keys; /* from the last RDB file or full sync that it has read */
-    int64_t libraries;   /* of functions */
+    int64_t libraries;   /* function libraries */
     int64_t slow_fsyncs; /* how often writes have waited for an fsync */
     /* For its atomic slot migrations to other nodes: their slots, the bytes of their
      * buffers (Valkey), and why the last one failed, if that was recent. */
@@ -106,8 +106,8 @@ struct model_figures {
     char version[MODEL_VERSION_MAX]; /* "slotd 0.1.0", "redis 7.0.15" */
     char replid[41];  /* of the replication history to which the offset belongs; empty: none */
     char replid2[41]; /* of its previous history, which it left at second_offset */
-    char loaded_replid[41]; /* that the append-only file named which slotd has loaded; or empty */
-    int64_t loaded_offset;  /* at which that file ended */
+    char loaded_replid[41]; /* from the append-only file that slotd loaded; empty: none */
+    int64_t loaded_offset;  /* where that file ended */
     int64_t second_offset;  /* of the first byte of that history that it lacks */
     /* The databases that have keys; a cluster can have several. The count is higher than
      * MODEL_DATABASES_MAX if not all of them are listed. */

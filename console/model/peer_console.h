@@ -2,7 +2,7 @@
  * Almost any client can choose its name, so a name is trusted only if the client is logged in as
  * the same user as the console that reads it.
  *
- * CLIENT LIST shows the default user for clients that aren't logged in, too, and Redis 7.0 lets
+ * CLIENT LIST also shows the default user for clients that aren't logged in, and Redis 7.0 lets
  * them set a name with HELLO. A console of the default user therefore sends READONLY with such a
  * name: that command requires a login, and leaves a flag in CLIENT LIST. */
 #ifndef CONSOLE_MODEL_PEER_CONSOLE_H

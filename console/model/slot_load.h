@@ -1,7 +1,7 @@
 /* The load that slots put on their nodes: CPU time, and bytes from and to clients. Nodes with
  * CLUSTER SLOT-STATS track it if cluster-slot-stats-enabled is on. The load is the difference
- * between two readings. slotd also counts the commands. For busy nodes there is also an estimate of the commands per slot, from the
- * sample that load_sample.c takes. */
+ * between two readings. slotd also counts the commands. For busy nodes there is also an estimate
+ * of the commands per slot, from the sample that load_sample.c takes. */
 #ifndef CONSOLE_MODEL_SLOT_LOAD_H
 #define CONSOLE_MODEL_SLOT_LOAD_H
 
@@ -24,7 +24,7 @@ struct slot_load {
     float cpu, bytes; /* microseconds and bytes per second between two readings; -1: not known */
     float commands;   /* per second, see slot_load_commands */
     int64_t calls;    /* commands counted until the last reading; -1: the node doesn't count them */
-    float operations; /* those per second between two readings; -1: not known */
+    float operations; /* commands per second between two readings; -1: not known */
 };
 
 /* What is known about a slot. */

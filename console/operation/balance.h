@@ -5,7 +5,7 @@
 
 #include "common/slot.h"
 
-enum { BALANCE_KINDS_MAX = 2 }; /* of load that are spread at once */
+enum { BALANCE_KINDS_MAX = 2 }; /* kinds of load that can be balanced together */
 
 struct balance_node {
     double weight;   /* its part of the whole, compared with the others; 0: it loses all slots */

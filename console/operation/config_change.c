@@ -119,7 +119,7 @@ static void config_change_ignore(void *context, struct client_answer *answer)
 }
 
 /* Sends the requests with the longest replies that a starting slotctl sends, on a new connection to
- * the next node. If it ends, the last request fails, too. */
+ * the next node. If that connection is closed, the last request fails, too. */
 static void config_change_start_trial(struct config_change *change)
 {
     static const char *const requests[][3] = { { "CLUSTER", "NODES" }, { "CLUSTER", "SHARDS" },

@@ -1,9 +1,9 @@
 /* Remembers the addresses of a cluster's nodes, to find one that the others have forgotten (CLUSTER
  * FORGET). No node lists it any more, but it may have the only copy of some keys.
  *
- * Whatever listens at such an address gets the password, so as few as possible are tried: none of a
- * node that slotctl has removed, or last saw more than 30 days ago. Once all slots are covered and
- * none is open, only nodes that were last seen importing a slot are kept. */
+ * Whatever listens at such an address gets the password, so as few as possible are tried. Nodes
+ * that slotctl has removed, or last saw more than 30 days ago, are skipped. Once all slots are
+ * covered and none is open, only nodes that were last seen importing a slot are kept. */
 #ifndef CONSOLE_OPERATION_MEMBERS_H
 #define CONSOLE_OPERATION_MEMBERS_H
 

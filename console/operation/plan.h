@@ -223,8 +223,8 @@ struct plan_loss {
     /* The targets of moves may evict keys, which can be of any slot. Implied if `slots` has all. */
     bool evictions;
 };
-/* Repairs what the finding says. accepted: NULL if no loss is. Where other keys could get lost, the
- * error names them. Keys must have been counted everywhere before (key_count.h). */
+/* Repairs what the finding says. accepted: NULL if no loss is accepted. If other keys could be
+ * lost, the error names them. Keys must already have been counted everywhere (key_count.h). */
 bool plan_repair(const struct model *model, const struct finding *finding,
     const struct plan_loss *accepted, struct plan *plan, struct error *error);
 

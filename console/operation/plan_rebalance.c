@@ -36,8 +36,8 @@ static bool plan_rebalance_check(const struct model *model, struct error *error)
     return true;
 }
 
-/* Below this CPU time on the busiest primary, in microseconds per second, differences are noise, and
- * so are those below this many commands per second. */
+/* Differences are noise while the busiest primary stays below these rates: CPU time in microseconds
+ * per second, and commands per second. */
 enum { IDLE_LOAD = 10000, IDLE_OPERATIONS = 1000 };
 
 static bool plan_rebalance_read_cpu(const struct model *model, int64_t *loads, struct error *error)
@@ -216,7 +216,7 @@ static void plan_rebalance_sum(const struct model *model, const struct balance *
     }
 }
 
-/* Keeps in the plan what each node has and gets. operations: NULL if they were not balanced. */
+/* Records each node's load before and after. operations: NULL if they were not balanced. */
 static void plan_rebalance_keep_loads(const struct model *model, const struct balance *balance,
     const struct balance *operations, struct plan *plan)
 {

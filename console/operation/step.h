@@ -142,7 +142,8 @@ void step_guard_refuse(struct operation *operation, const char *why);
 /* Calls step_run, unless the step's node or peer is in another cluster by now. For step_guard
  * only. */
 void step_join(struct operation *operation);
-/* Lets other consoles add the node of the last step_join. Not from inside an answer. */
+/* Lets other consoles add the node of the last step_join. Must not be called from a reply
+ * callback. */
 void step_join_release(struct operation *operation);
 /* Whether this view of a node of the plan shows that it is in another cluster. */
 bool step_join_is_foreign(const struct plan *plan, int node, const struct model_view *view);

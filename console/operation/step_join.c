@@ -1,6 +1,6 @@
 /* CLUSTER MEET merges the clusters of two nodes, and the losers of contested slots delete their
  * keys. A node that was alone or a member when the plan was made may be in another cluster by now.
- * So before a step that lets a node join, it and its peer are asked whom they know.
+ * So before a step that lets a node join, the node and its peer are asked which nodes they know.
  *
  * Two consoles may do that at the same moment. Each first names its connection to the new node,
  * then looks for another connection of that name, and keeps the name until its step is done. So one
@@ -81,7 +81,7 @@ static bool step_join_has_other_slots(
            model_view_own(view)->range_count > 0;
 }
 
-/* --- the questions --- */
+/* --- the requests --- */
 
 void step_join_refuse(struct operation *operation, int node)
 {

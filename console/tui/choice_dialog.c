@@ -133,8 +133,8 @@ static void choice_dialog_show_text(struct choice_dialog *dialog, struct area ar
         draw_glyph(area, area.rows - 1, area.cols - 1, theme_style(ROLE_DIM), GLYPH_DOWN);
 }
 
-/* On a short screen, the text and the rows get half of it each, and scroll. For the warning, the
- * text may take all but one row. */
+/* On a short screen, the text and the rows each get half the height, and scroll. For the warning,
+ * the text may take all but one row. */
 static void choice_dialog_draw(struct tui *tui, void *state, struct area area)
 {
     struct choice_dialog *dialog = state;

@@ -304,7 +304,8 @@ static bool document_insert(
 }
 
 /* Equal elements are kept, and those between them are compared by position. An index counts both
- * the inserted and the deleted elements before it, since insertions run first and deletions last. */
+ * the inserted and the deleted elements before it, since insertions run first and deletions
+ * last. */
 static bool document_compare_arrays(struct document_pair *pair)
 {
     const struct document_child *old = pair->old.items, *new = pair->new.items;

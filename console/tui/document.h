@@ -29,7 +29,7 @@ bool document_compact(struct bytes text, struct buffer *out, struct error *error
 
 enum { DOCUMENT_CHANGES_MAX = 1000 };
 
-/* In the order in which they are made. So nothing is removed before everything has been added. */
+/* Listed in execution order, so nothing is removed before everything has been added. */
 enum document_change_kind { DOCUMENT_INSERT, DOCUMENT_SET, DOCUMENT_DELETE };
 
 /* One command, without its key. */

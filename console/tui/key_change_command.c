@@ -92,10 +92,10 @@ void key_change_send(struct key_change *change, const struct key_command *comman
     words_free(&added);
 }
 
-/* A transaction continues after an error, and would leave a part of the edit. This script checks
- * the permissions, runs the commands, and restores the edited value if one of them fails. Its first
- * argument is the path of that value. In the others, which are names of commands, paths and JSON
- * texts, "KEY" stands for the key and "END" ends a command. */
+/* A transaction continues after an error, and would leave the edit half applied. This script
+ * checks the permissions, runs the commands, and restores the original value if one of them fails.
+ * Its first argument is the path of that value. In the others, which are command names, paths and
+ * JSON texts, "KEY" stands for the key and "END" ends a command. */
 static const char key_change_json_script[] =
     "local commands, words = {}, {} "
     "for i = 2, #ARGV do "

@@ -48,7 +48,7 @@ static void key_change_describe_added(const struct key_change *change, struct ch
     words_free(&words);
 }
 
-/* Lists the first deletions, or the first of the other commands, a line each. */
+/* Lists the first deletions, or the first of the other commands, one per line. */
 static void key_change_list_json(
     const struct key_change *change, bool deletions, struct choice_dialog *dialog)
 {
@@ -73,8 +73,8 @@ static void key_change_list_json(
     buffer_free(&lines);
 }
 
-/* Says what a short screen may not show of the text: losses in a list of commands, and a verb
- * that comes after long names. */
+/* Repeats as a warning what a short screen may cut off: the losses in a list of commands, or the
+ * action itself if it follows a long name. */
 static void key_change_warn(
     const struct key_change *change, struct choice_dialog *dialog, const char *what)
 {

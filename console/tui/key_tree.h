@@ -32,7 +32,7 @@ struct key_tree {
     int count, capacity;
     int answered;      /* rows about which the owners have answered, even with an error */
     int measured;      /* of these, rows whose memory is known */
-    char trouble[200]; /* the last error instead of an answer about a row; empty: none */
+    char trouble[200]; /* the last error received for a row; empty: none */
     int unasked;       /* all rows before this one were asked about */
     size_t hidden;     /* keys after the last row */
     unsigned number;   /* of the reading: answers about the rows of an earlier one are dropped */

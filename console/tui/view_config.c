@@ -298,8 +298,8 @@ static bool view_config_were_shown(json_t *values, json_t *shown)
     return true;
 }
 
-/* Adds when the last change was made, and each of the values once; if they differ, with the first
- * node that has it. As one paragraph, this fits on the smallest screen. */
+/* Adds the time of the last change, and each distinct value. If the values differ, each is shown
+ * with the first node that has it. A single paragraph fits on the smallest screen. */
 static void view_config_add_replaced(
     const struct view_config *view, struct choice_dialog *dialog, json_t *last, json_t *values)
 {
