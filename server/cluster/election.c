@@ -32,9 +32,9 @@
  *
  * A node that has not heard of the FAIL yet refuses its vote. Without a second chance that could
  * cost the whole election, and the next one may start only after four node timeouts. So nodes that
- * have not voted are asked again: in the same epoch or, if the current epoch has advanced, in the next one of this shard. No node votes twice in one epoch. If another
- * node claims slots with the epoch of the election or a higher one (see epoch.c), the election
- * begins again with a new one. */
+ * have not voted are asked again: in the same epoch or, if the current epoch has advanced, in this
+ * shard's next epoch. No node votes twice in one epoch. If another node claims slots with the epoch
+ * of the election or a higher one (see epoch.c), the election begins again with a new epoch. */
 #include "server/cluster/election.h"
 
 #include "server/cluster/cluster_state.h"

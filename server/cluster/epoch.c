@@ -12,10 +12,10 @@
  * epochs and nodes that do not ask use odd ones. (Redis always uses the next epoch. With Redis
  * nodes in the cluster this can happen as it can among Redis nodes.)
  *
- * A primary votes once in an epoch. Replicas of different shards that used the same one would split
- * the votes, so the shards take turns: each has every P-th even epoch, with P primaries. Of
- * simultaneous elections, the one with the highest epoch then gets all votes, and the others begin
- * again when it is won.
+ * A primary votes once per epoch. Replicas of different shards that used the same epoch would split
+ * the vote, so the shards take turns: with P primaries, each gets every P-th even epoch. When
+ * elections coincide, the one with the highest epoch gets all votes, and the others restart once it
+ * is won.
  *
  * Two nodes that did not ask may still have the same epoch. When they hear of each other, the one
  * with the smaller ID takes a new one. If one of them is gone by then, other nodes tell the

@@ -13,10 +13,10 @@
  * waiting. The target defends the slots against a waiting source's claim, however late that
  * arrives.
  *
- * A target may fail after it has saved its claim, but before its replica has heard of it. The replica
- * is then elected without these slots, and the claim turns up later, when the target may have lost
- * its data. So the replica keeps its copy until the source must have settled the job, and takes the
- * slots if the claim turns up before that. */
+ * A target may fail after it has saved its claim, but before its replica has heard of it. The
+ * replica is then elected without these slots, and the claim turns up later, when the target may
+ * have lost its data. So the replica keeps its copy until the source must have settled the job, and
+ * takes the slots if the claim turns up before that. */
 #include "server/cluster/handover.h"
 
 #include "server/cluster/cluster_state.h"
@@ -192,8 +192,8 @@ static bool handover_is_left_behind(const struct cluster *cluster, const struct 
     return node_votes(myself);
 }
 
-/* The source must not resume writes afterwards. If it still claims the slots in its first answer, it
- * gets an UPDATE, which it has read when it gives the second. */
+/* The source must not resume writes afterwards. If it still claims the slots in its first answer,
+ * it is sent an UPDATE, which it will have read by the time of its second answer. */
 static bool handover_source_knows_claim(
     struct cluster *cluster, const struct node_id *source, struct handover_wait *wait)
 {

@@ -42,7 +42,7 @@ struct handover_wait {
 
 /* On a target that has restarted, or on the node that has replaced it, if it has all keys of the
  * slots but doesn't know the result. Takes the slots if the former target turns out to have claimed
- * them. HANDOVER_TAKEN: this node owns them all. HANDOVER_KEPT: it is not going to. */
+ * them. HANDOVER_TAKEN: this node owns them all. HANDOVER_KEPT: it will not get them. */
 enum handover_result handover_resolve_import(struct cluster *cluster, const struct node_id *source,
     const struct slot_set *slots, struct handover_wait *wait, int64_t now);
 

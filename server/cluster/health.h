@@ -19,7 +19,7 @@ struct health {
 
 /* When the nodes of nodes.conf are in the table, and again when the data has been loaded. */
 void health_start(struct cluster *cluster);
-/* When a node of this shard has taken some of this primary's slots, but not all. */
+/* Called when a node of this shard has taken some of this primary's slots, but not all. */
 void health_note_successor(struct cluster *cluster);
 bool health_awaits_successor(const struct cluster *cluster);
 /* How many of the primaries with slots are a majority; as of the last health_check(). */

@@ -64,7 +64,7 @@ struct cluster_node {
     int64_t lease_granted;
     int64_t promised; /* when this node, its replica, last promised not to stand for election */
     bool objects;     /* it last reported the local node as failing */
-    bool is_down;     /* its last PING or PONG has said that it takes no writes */
+    bool is_down;     /* its last PING or PONG reported that it takes no writes */
     bool was_down;    /* since it was flagged FAIL it has said that it takes no writes */
     uint64_t orphaned_offset; /* this node's replication offset at orphaned_time */
     int64_t orphaned_time;    /* when it lost its last good replica; 0: it has one */

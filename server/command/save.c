@@ -37,7 +37,7 @@ static void save_started(void *async_reply)
     async_reply_send(async_reply, resp);
 }
 
-/* The reply waits for the moment of the snapshot, so that the file has no later write. */
+/* The reply waits until the snapshot begins, so that no later write is in the file. */
 static void save_start(struct call *call)
 {
     struct error error;

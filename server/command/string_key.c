@@ -13,7 +13,7 @@ void string_reply_value(struct call *call, const struct key *key)
     reply_bulk(call->reply, entry_string(key->entry, scratch));
 }
 
-/* A large value is not copied if it can stay in the memory in which the client's request arrived. */
+/* A large value is not copied if it can stay in the input buffer of the client's request. */
 static struct entry *string_create_entry(
     struct call *call, struct bytes name, struct bytes value, int64_t expiry)
 {

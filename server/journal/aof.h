@@ -74,7 +74,7 @@ struct aof_load_result {
     char stream_id[JOURNAL_ID_LEN + 1];
     bool has_ended;     /* the line that ends slotd's part of a file came last */
     int64_t stream_end; /* the offset at which the files end */
-    int64_t last_write; /* the offset at which it ends; 0: none */
+    int64_t last_write; /* the offset at which the last write ends; 0: none */
     time_t modified;    /* when the files were last written to */
     int64_t truncated;  /* bytes cut off the last file */
 };

@@ -6,9 +6,10 @@
  *
  * "#REPL:ID:OFFSET" says that the commands after it are the replication stream with that ID from
  * that offset on. After a restart, this shows whether another node has all writes of the file
- * (replication/lost_data.c). Redis and Valkey skip the line. It comes before the first command of an increment or a process,
- * wherever the ID changes, and after each substitute, but only once the node has used replication. It
- * names the present ID even if the writer is behind: a stream includes all earlier writes. */
+ * (replication/lost_data.c). Redis and Valkey skip the line. It is written before the first command
+ * of an increment or a process, wherever the ID changes, and after each substitute, but only once
+ * the node has used replication. It names the current ID even if the writer is behind: a stream
+ * includes all earlier writes. */
 #include "server/journal/aof_state.h"
 #include "server/journal/journal_substitutes.h"
 #include <errno.h>

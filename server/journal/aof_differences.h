@@ -1,6 +1,7 @@
 /* Where an increment differs from the bytes of the journal: it has lines like "#TS:1700000000" if
- * aof-timestamp-enabled is set, lines "#REPL:ID:OFFSET" with its position in the replication stream, and other commands where a script has asked for that
- * (journal_substitutes.h). All functions are called with writer_mutex held. */
+ * aof-timestamp-enabled is set, lines "#REPL:ID:OFFSET" with its position in the replication
+ * stream, and different commands where a script has asked for that (journal_substitutes.h). All
+ * functions are called with writer_mutex held. */
 #ifndef SERVER_JOURNAL_AOF_DIFFERENCES_H
 #define SERVER_JOURNAL_AOF_DIFFERENCES_H
 

@@ -225,7 +225,7 @@ static bool aof_load_apply_command(struct input *in, int64_t at, struct error *e
             error, "cannot load %s/%s at offset %lld", in->files->dirname, in->name, (long long)at);
     }
     in->result->commands++;
-    if (in->result->has_ended && in->result->stream_id[0] != '\0') /* a stream that nobody knows */
+    if (in->result->has_ended && in->result->stream_id[0] != '\0') /* an unknown stream */
         memcpy(in->result->stream_id, node_id_random().text, JOURNAL_ID_LEN);
     in->result->has_ended = false;
     if (!bytes_is(in->reader.argv[0], "select"))

@@ -334,8 +334,8 @@ static size_t aof_writer_limit_views(struct iovec *views, size_t count, int64_t 
     return count;
 }
 
-/* Writes one batch, which ends at a position or where a substitute begins, or one substitute. Returns the number of
- * journal bytes that this covered; 0: there was nothing to write, or it failed. */
+/* Writes one batch, which ends at a position or where a substitute begins, or one substitute.
+ * Returns the number of journal bytes covered; 0: there was nothing to write, or it failed. */
 static size_t aof_writer_write_batch(struct aof *aof)
 {
     struct aof_writer *writer = &aof->writer;

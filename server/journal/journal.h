@@ -130,8 +130,8 @@ void journal_history_renew(struct journal *journal);
  * Nothing older is kept. Open readers are cut off: they get no more bytes (journal_reader_is_cut),
  * and their owners must close them. id NULL keeps the ID (at a start from files). */
 void journal_restart(struct journal *journal, const char *id, int64_t offset);
-/* The offset at which the replication ID has first changed, or the backlog has started, since the
- * last call; INT64_MAX: neither has happened. Usually one load. For the AOF's writer only. */
+/* The offset at which the replication ID first changed, or the backlog started, since the last
+ * call; INT64_MAX: neither has happened. Usually one atomic load. For the AOF's writer only. */
 int64_t journal_take_id_change(struct journal *journal);
 
 /* Whether PSYNC <id> <offset> can be answered with +CONTINUE: the ID is one of ours, and all bytes

@@ -163,8 +163,8 @@ static struct iovec input_make_room(struct connection *connection)
         input_take_buffer(connection);
     size_t wanted = resp_reader_missing(&connection->reader, input->len - connection->parsed);
     /* A client may announce a large request and never send it. So memory grows only with the bytes
-     * that have arrived; but in few steps, since each copies them, and new memory is slow. The
-     * step before the last one is small for the same reason. */
+     * that have arrived. It grows in few steps, because each step copies the data and fresh memory
+     * is slow. The second-to-last step is small for the same reason. */
     size_t believed = ANNOUNCED_TIMES * input->len;
     if (believed < ANNOUNCED_MAX)
         believed = ANNOUNCED_MAX;

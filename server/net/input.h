@@ -8,8 +8,8 @@
 struct connection;
 struct worker;
 
-/* Bytes from which a command may take an argument together with the input. A request of this size
- * must therefore be the last of its batch, and input_release_taken must follow it. */
+/* From this size in bytes, a command may take an argument together with the input buffer. Such a
+ * request must therefore be the last of its batch, and input_release_taken must follow it. */
 enum { INPUT_TAKEN_MIN = 64 * 1024 };
 
 /* Reads each connection on the worker's list `readable` once and empties the list. Connections that
@@ -20,7 +20,7 @@ void input_read(struct worker *worker);
 void input_release_buffer(struct connection *connection);
 /* If only a few bytes are left in the connection's buffer, frees the rest of it. They may move. */
 void input_shrink_buffer(struct connection *connection);
-/* The same for up to 16 KB, which is too slow for each turn. Call it from time to time, between
+/* The same for up to 16 KB, which is too slow to do on every turn. Call it periodically, between
  * turns. */
 void input_shrink_waiting(struct connection *connection);
 /* The running request is suspended, and keeps the memory of its arguments. What follows it in the

@@ -353,8 +353,8 @@ static void pipeline_drop_executed(struct connection *connection)
     connection->consumed = 0;
 }
 
-/* Limits how much is read from a connection while its next request must wait. But the end of a
- * connection arrives only behind its data, so reading continues if the client is blocked (BLPOP,
+/* Limits how much is read from a connection while its next request must wait. But a disconnect
+ * is seen only after all earlier data, so reading continues if the client is blocked (BLPOP,
  * WAIT), which may last forever, or about to block: a disconnected client must not be given an
  * element. */
 static void pipeline_limit_input(struct connection *connection)

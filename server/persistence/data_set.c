@@ -372,7 +372,7 @@ static int64_t data_set_load_aof_base(void *context, int fd, const char *path, s
     return bytes;
 }
 
-/* The position is that of the increments. The base's counts only if no write follows it. */
+/* The position comes from the increments. The base's position counts only if no write follows. */
 static void data_set_note_aof_origin(const struct aof_load_result *result)
 {
     int64_t end = result->stream_end;

@@ -12,7 +12,7 @@ struct snapshotter;
 void rdb_save_open(struct snapshotter *snapshotter); /* call this first */
 /* The data set has just been loaded from a file: changes count from here. */
 void rdb_save_data_loaded(void);
-/* Makes the file from which the data set has just been loaded the RDB file. Blocks for the disk.
+/* Installs the file that the data set was just loaded from as the RDB file. Blocks on disk I/O.
  * False, with an error: the RDB file may still be the old one. */
 bool rdb_save_adopt(const char *path, struct error *error);
 /* `save` or stop-writes-on-bgsave-error has changed. */

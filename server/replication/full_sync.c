@@ -225,7 +225,7 @@ static bool full_sync_load(struct journal *journal, const struct stream_position
 }
 
 /* Loading changes no key, so no save point would be reached. Without a file, a restart would lose
- * the data, or bring back the old. */
+ * the data, or bring back the old data. */
 static void full_sync_keep_file(void)
 {
     struct error error;

@@ -5,8 +5,8 @@
  *
  *   a primary's data      It has everything.
  *   an append-only file   It lacks the writes of this replica that are past the end of the file.
- *   an RDB file           The same, if the file names a position in a stream that this replica knows.
- *                         Otherwise it may lack anything.
+ *   an RDB file           The same, if the file names a position in a stream that this replica
+ *                         knows. Otherwise it may lack anything.
  *   nothing, or data of   It lacks everything.
  *   another shard
  *
@@ -15,8 +15,9 @@
  * are clearly less than what would be lost.) Otherwise both have data that the other one lacks: the
  * primary stays, and the replica saves a copy of its data.
  *
- * The replica also only saves a copy if it can't be sure. It takes over from a primary with a shorter append-only file only if that primary can't have begun another stream unnoticed: the
- * replica was connected, or found it stopped, until shortly before the start.
+ * When in doubt, the replica also just saves a copy. It takes over from a primary with a shorter
+ * append-only file only if that primary can't have begun another stream unnoticed: the replica was
+ * connected, or found it stopped, until shortly before the start.
  *
  * An elected primary need not have all the data of the node that it replaces. It is only replaced
  * if it has no keys at all.

@@ -12,7 +12,7 @@ enum { LOST_DATA_RUN_ID = 40 };
 struct lost_data_question {
     const struct stream_position *have;    /* where this node can continue from */
     const struct journal_history *history; /* its earlier replication ID */
-    /* The stream that its append-only file names; empty: none, or there are writes since. */
+    /* The stream that its append-only file names; empty: none, or there have been writes since. */
     const char *loaded_id;
     int64_t written_offset; /* at which the last write from the stream ended; 0: there was none */
     /* Up to here the data came from a file or from clients, so any byte may be the last write. */

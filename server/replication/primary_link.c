@@ -1,6 +1,6 @@
 /* The thread connects to the primary, does the handshake, gets the missing part of the stream or a
- * full sync, and then applies the stream (primary_stream.h) until the connection breaks or there is another target
- * (role.h).
+ * full sync, and then applies the stream (primary_stream.h) until the connection breaks or there is
+ * another target (role.h).
  *
  * When it retries:
  *

@@ -1,5 +1,5 @@
-/* A loop of three steps: apply the commands that have arrived, acknowledge the offset if that is due,
- * and wait for more bytes. */
+/* A loop of three steps: apply the commands that have arrived, acknowledge the offset if that is
+ * due, and wait for more bytes. */
 #include "server/replication/primary_stream.h"
 
 #include "common/number.h"
@@ -14,7 +14,7 @@
 
 enum {
     ACK_MS = 1000,
-    FIRST_ACK_MS = 50,    /* the same until the first byte of the stream after a full sync, */
+    FIRST_ACK_MS = 50,    /* replaces ACK_MS after a full sync, until the stream begins, */
     FIRST_ACKS_MS = 2000, /* for at most this long */
     SLOT_BUSY_MS = 2,     /* retry interval while a script or MIGRATE is in the way */
     PAUSED_MS = 20,       /* the same while writes are paused */
@@ -83,7 +83,7 @@ static size_t primary_stream_receive_size(struct primary_stream *stream)
 
 /* A redis-server begins the stream when it gets an acknowledgement, but ignores those that come
  * before it has noticed the end of its snapshot process. So they are sent often until it begins. If
- * no client writes, that may be much later. */
+ * no client writes, the first byte may come much later. */
 static int64_t primary_stream_ack_due(const struct primary_stream *stream)
 {
     bool often = stream->is_first_awaited && stream->ack_ms - stream->began_ms < FIRST_ACKS_MS;

@@ -1,5 +1,5 @@
-/* Receives the primary's stream after a synchronization, has it applied, and acknowledges it. For the
- * thread of primary_link.c. */
+/* Receives the primary's stream after a synchronization, has it applied, and acknowledges it. For
+ * the thread of primary_link.c. */
 #ifndef SERVER_REPLICATION_PRIMARY_STREAM_H
 #define SERVER_REPLICATION_PRIMARY_STREAM_H
 
@@ -18,8 +18,8 @@ struct primary_stream {
     bool is_first_awaited; /* no byte of the stream has come since the full sync */
 };
 
-/* Applies the stream until it ends, beginning with the bytes that are already in the socket's input.
- * The error says why it has ended. APPLY_OK: the connection is lost, or the primary is silent. */
+/* Applies the stream until it ends, beginning with the bytes already in the socket's input. The
+ * error says why it ended. APPLY_OK: the connection is lost, or the primary is silent. */
 enum applier_result primary_stream_follow(struct primary_stream *stream, struct error *error);
 
 #endif

@@ -177,9 +177,9 @@ struct executor {
      * inline, and the command must copy them. NULL where no command can reply later. */
     bool (*take_request)(
         struct session *session, const struct bytes *argv, struct request_memory *memory);
-    /* Returns a large argument of the running request as a blob, without copying it. The caller gets
-     * a reference, and all arguments stay valid until the request ends. NULL: the caller must copy
-     * it. Only for sessions with a connection. */
+    /* Returns a large argument of the running request as a blob, without copying it. The caller
+     * gets a reference, and all arguments stay valid until the request ends. NULL: the caller must
+     * copy it. Only for sessions with a connection. */
     struct blob *(*take_argument)(struct session *session, struct bytes argument);
     /* Closes the session's connection. */
     void (*close)(struct session *session);

@@ -8,7 +8,7 @@
 #include <stdatomic.h>
 
 struct library_function {
-    struct library *library; /* that it is a part of */
+    struct library *library; /* the library that it belongs to */
     char *name;
     char *description; /* NULL: no description */
     size_t description_len;

@@ -41,10 +41,10 @@ enum {
     TRIES = 200,           /* a normal command needs a slot for about a microsecond */
     WAIT_US = 1000 * 1000, /* until a script that waits looks for a deadlock */
     POLL_US = 50,
-    SLOTS_PER_TICK = 1024, /* that are locked between two looks at the clock */
-    EAGER_US = 2000,   /* how long a script that waits tries again in every turn */
-    SLEEP_MS = 1,      /* how often a script tries again after that */
-    POLITE_TURNS = 20, /* how many such sleeps a script takes to let others have a free slot */
+    SLOTS_PER_TICK = 1024, /* slots locked between two clock checks */
+    EAGER_US = 2000,       /* how long a script that waits tries again in every turn */
+    SLEEP_MS = 1,          /* how often a script tries again after that */
+    POLITE_TURNS = 20,     /* how many such sleeps a script takes to let others have a free slot */
 };
 
 /* What scripts have needed lately: the hash of a name, with a value of call->wants in its lowest

@@ -82,7 +82,7 @@ __attribute__((noinline)) static void *vm_resize(
     return now;
 }
 
-/* Short scripts spend a tenth of their time on allocating their arguments and results. So small
+/* Short scripts spend a tenth of their time allocating their arguments and results. So small
  * blocks that the collector frees are kept for reuse, and remain counted as Lua's memory. */
 static void *vm_allocate(void *arg, void *old, size_t old_size, size_t size)
 {

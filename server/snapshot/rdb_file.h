@@ -22,7 +22,7 @@ struct rdb_sink rdb_file_sink(struct rdb_file *file);
 /* Syncs the file, renames it and syncs the folder. Always frees what the struct holds. On failure
  * the temporary file is removed, and a file that had the name before is unchanged. */
 bool rdb_file_commit(struct rdb_file *file, struct error *error);
-/* The same for a complete file that was written otherwise. */
+/* The same for a complete file that was written by other means. */
 bool rdb_file_rename(const char *temporary, const char *path, struct error *error);
 /* Removes the temporary file and frees what the struct holds. */
 void rdb_file_abandon(struct rdb_file *file);

@@ -1,4 +1,4 @@
-/* Counts for each slot its commands, their CPU time and their network bytes, for CLUSTER SLOT-STATS.
+/* Counts the commands, CPU time and network bytes of each slot, for CLUSTER SLOT-STATS.
  * While cluster-slot-stats-enabled is off, this costs one branch for each command.
  *
  * The counters are in a table of their own, because a struct slot fills exactly one cache line.

@@ -39,8 +39,8 @@ struct name_map_cursor {
 struct name_map_cursor name_map_walk(const struct name_map *map);
 void *name_map_next(struct name_map_cursor *cursor); /* NULL: there are no more */
 
-/* Adds a name, which must not be there yet, with a value other than NULL. Returns the map's copy of it, which is valid until the
- * name is removed. */
+/* Adds a name, which must not be there yet, with a value other than NULL. Returns the map's copy of
+ * the name, which is valid until the name is removed. */
 struct bytes name_map_add(struct name_map *map, struct bytes name, void *value);
 /* Removes a name, which must be there. */
 void name_map_remove(struct name_map *map, struct bytes name);

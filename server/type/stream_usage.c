@@ -1,6 +1,6 @@
 /* The groups form a binary heap, ordered by their next pending ID, so a group is only searched when
- * the questions have reached that ID. The group that answers a question stays at the root even if
- * it is out of order there, because it is likely to answer the next one too. */
+ * the queries have reached that ID. The group that satisfies a query stays at the root even if
+ * it is out of order there, because it is likely to satisfy the next one too. */
 #include "server/type/stream_usage.h"
 
 #include "common/memory.h"

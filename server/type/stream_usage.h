@@ -1,5 +1,5 @@
 /* Tells a command that removes many entries of a stream which of them the consumer groups still
- * use, without visiting every group for every entry. The groups are visited at the first question,
+ * use, without visiting every group for every entry. The groups are visited on the first query,
  * and those with pending entries again whenever an ID is lower than the one before it.
  *
  * Meanwhile entries may be deleted and acknowledged, but the groups must not change otherwise. The
@@ -23,9 +23,10 @@ struct stream_usage {
 
 void stream_usage_free(struct stream_usage *usage);
 
-/* Whether there is a group to which the entry has not been delivered yet. It need not exist. */
+/* Whether there is a group to which the entry has not been delivered yet. The entry need not
+ * exist. */
 bool stream_usage_is_unread(struct stream_usage *usage, struct stream_id id);
-/* One of the groups in which the entry is pending, or NULL. It need not exist. */
+/* One of the groups in which the entry is pending, or NULL. The entry need not exist. */
 struct stream_group *stream_usage_find_pending(struct stream_usage *usage, struct stream_id id);
 
 #endif
