@@ -1,4 +1,4 @@
-/* Nodes that join a cluster or leave it, and what they must not lose by that. */
+/* Nodes that join a cluster or leave it, and what they must not lose in the process. */
 #include "common/slot.h"
 #include "tests/support/scratch.h"
 #include "tests/support/slotctl.h"
@@ -41,7 +41,7 @@ Test(console_membership, a_node_that_has_joined_another_cluster_is_not_added)
     cr_expect_str_empty(cluster_nodes_line(ours->nodes[0], node));
 }
 
-/* The test's own connection stands for the other console. */
+/* The test's own connection stands in for the other console. */
 Test(console_membership, add_waits_for_another_console_that_adds_the_node)
 {
     struct cluster *ours = start_cluster(), *theirs = start_cluster();

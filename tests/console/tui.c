@@ -365,7 +365,7 @@ Test(tui, pauses_and_cancels_a_reshard)
     quit(terminal);
 }
 
-/* Half of the keys are in the first batch of 64 slots, which is held up until the pause has begun. */
+/* Half of the keys are in the first batch of 64 slots, which is held up until the pause begins. */
 Test(tui, pauses_an_atomic_move_and_shows_its_progress)
 {
     struct cluster *cluster = start_cluster();

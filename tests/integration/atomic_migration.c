@@ -837,7 +837,7 @@ static struct relay relay_begin_job_with_replica(
 
 /* The target has saved its claim when it is killed, but no node has heard it. It comes back without
  * keys, long before the source would resume writes. If it had other slots, it has been replaced.
- * hears_end: its replica has got the end of the import in the replication stream. */
+ * hears_end: its replica has received the end of the import in the replication stream. */
 static void check_unannounced_claim(bool has_slots, bool hears_end)
 {
     struct cluster *cluster = start_cluster(3, 0, "");

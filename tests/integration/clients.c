@@ -243,7 +243,7 @@ Test(clients, large_requests_need_little_more_memory_than_their_length)
     raw_close(raw);
 }
 
-/* Such a value stays in the memory in which it has arrived. The other arguments of its request, and
+/* Such a value stays in the memory in which it arrived. The other arguments of its request, and
  * the requests around it, are in that memory, too. */
 Test(clients, large_values_are_stored_amid_other_requests)
 {

@@ -635,7 +635,7 @@ Test(operation, bgsave_cancel_keeps_the_old_file_and_is_no_failure)
     node_expect(node, "0", "DBSIZE");
 }
 
-/* Programs look once after BGSAVE to learn how much there is to save. */
+/* Programs check once after BGSAVE to learn how much there is to save. */
 Test(operation, info_shows_the_keys_of_a_save_at_once)
 {
     struct node *node = node_start("cluster-enabled no\nenable-debug-command yes\n");

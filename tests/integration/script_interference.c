@@ -440,7 +440,7 @@ Test(script_interference, a_replaced_primary_hides_what_its_script_has_written)
     client_expect_next(waiter, "-MOVED *");
 }
 
-/* The process is stopped in the turn of the push, before its replica has got the move. */
+/* The process is stopped in the turn of the push, before its replica has received the move. */
 Test(script_interference, a_stopped_primary_acknowledges_no_move_that_its_successor_lacks)
 {
     struct cluster *cluster = cluster_start(3, 1, "%scluster-node-timeout 1000\n", config);

@@ -2,7 +2,7 @@
  *
  * LONG_TEST       a test that takes long, and whose subject a shorter one covers, too: the same
  *                 with another server, with random faults, with more nodes or data;
- * VARIANT_TEST    the same, but cheap enough to run with the sanitizers, too;
+ * VARIANT_TEST    like LONG_TEST, but cheap enough to run with the sanitizers, too;
  * SHORTENED_TEST  a test that repeats something many times. `make test` runs it with a quarter of
  *                 the amounts for which it calls test_amount. */
 #ifndef TESTS_SUPPORT_CHOICE_H

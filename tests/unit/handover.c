@@ -4,8 +4,8 @@
  *
  * A source that lets writes go on must keep the slot, and one that deletes its keys must have lost
  * it to the target's shard. Meanwhile the source receives another slot, which raises its epoch.
- * A primary of the target's shard that has deleted its copy must not end up with the slot, nor may a
- * replaced target serve it. */
+ * A primary of the target's shard that has deleted its copy must not end up with the slot, nor may
+ * a replaced target serve it. */
 #include "server/cluster/handover.h"
 #include "tests/support/choice.h"
 #include "tests/support/simulation.h"
