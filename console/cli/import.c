@@ -325,7 +325,7 @@ static int import_run(struct cli *cli, const struct cli_arguments *arguments)
         code = import_announce(import);
     if (code == CLI_DONE && !cli->options.dry_run)
         code = cli_plan_confirm_loss(
-                   cli, import->replace ? "Existing keys are overwritten." : "", "Copy them?")
+                   cli, import->replace ? "Existing keys will be overwritten." : "", "Copy them?")
                    ? cli_plan_run_whole(cli, import_about(import), import_copy_all, import)
                    : CLI_NOT_CONFIRMED;
     cli_databases_free(&import->databases);

@@ -284,7 +284,7 @@ static int restore_do(struct restore *restore)
     if (code != CLI_DONE || cli->options.dry_run)
         return code;
     return cli_plan_confirm_loss(
-               cli, restore->replace ? "Existing keys are overwritten." : "", "Restore them?")
+               cli, restore->replace ? "Existing keys will be overwritten." : "", "Restore them?")
                ? cli_plan_run_whole(cli, restore_about(restore), restore_write, restore)
                : CLI_NOT_CONFIRMED;
 }

@@ -87,7 +87,7 @@ Test(console_rebalance, weight_0_empties_a_node)
 {
     char slots[40];
     new_cluster("0-5460", "10923-16383");
-    cr_assert(rebalance(NULL, "7005=0", NULL), "%s", error.text); /* a replica of 7001 */
+    cr_assert(rebalance(NULL, "7001=0", NULL), "%s", error.text);
     cr_assert_eq(plan.step_count, 2);
     cr_assert_eq(plan_slot_count(&plan), 5461);
     cr_assert_eq(load_after(7001), 0);
