@@ -21,7 +21,11 @@
 #include <stdlib.h>
 
 /* For clients, excluding the time spent serving others. */
-enum { LOAD_LIMIT_MS = 500, RESTORE_LIMIT_MS = 2000 };
+enum {
+    LOAD_LIMIT_MS = 500,
+    RESTORE_LIMIT_MS = 2000,
+    RESTORE_EACH_US = 1000 /* more per library */
+};
 
 /* FCALL has its own error for a key count that is not a number. */
 static bool function_read_key_count(struct call *call, int *keys)
@@ -222,6 +226,8 @@ static bool function_read_payload(struct call *call, struct script_run *run, str
         if (library)
             function_add_to_list(list, library);
         ok = ok && library;
+        if (deadline_us)
+            deadline_us += RESTORE_EACH_US;
         more = ok && rdb_reader_offset(&reader) < payload.len - RDB_PAYLOAD_TAIL &&
                rdb_read_byte(&reader, &type, NULL);
     }

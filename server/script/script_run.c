@@ -43,7 +43,7 @@
 enum {
     SCRIPTS_MAX = 64,  /* of an executor, that are under way at once */
     CONTEXTS_KEPT = 8, /* contexts that stay when no script uses them */
-    IDLE_KB = 1024,    /* memory that a Lua state may keep then, unless it is the only one */
+    IDLE_KB = 1024,    /* memory that a Lua state may keep then, unless it was used last */
 };
 
 static struct script_context *script_run_take_context(struct executor *executor)
@@ -79,17 +79,24 @@ static void script_run_drop_vm(struct script_context *context, enum vm_kind kind
     thread_pool_run(0, script_run_destroy_vm, vm);
 }
 
+/* Drops the context's Lua states that use more than this many KB. */
+static void script_run_drop_larger(struct script_context *context, int kb)
+{
+    for (int kind = 0; kind < VM_KINDS; kind++)
+        if (context->vms[kind] && lua_gc(context->vms[kind]->L, LUA_GCCOUNT, 0) > kb)
+            script_run_drop_vm(context, (enum vm_kind)kind);
+}
+
+/* The context that is returned last is taken first, so it keeps its states, however large. */
 static void script_run_return_context(struct executor *executor, struct script_context *context)
 {
     if (executor->script_count-- == SCRIPTS_MAX)
         slot_lock_release(&executor->scripts_full);
     bool is_kept = executor->free_script_count < CONTEXTS_KEPT;
-    for (int kind = 0; kind < VM_KINDS; kind++) {
-        const struct vm *vm = context->vms[kind];
-        bool is_large = vm && executor->free_scripts && lua_gc(vm->L, LUA_GCCOUNT, 0) > IDLE_KB;
-        if (vm && (!is_kept || is_large))
-            script_run_drop_vm(context, (enum vm_kind)kind);
-    }
+    if (!is_kept)
+        script_run_drop_larger(context, -1);
+    else if (executor->free_scripts)
+        script_run_drop_larger(executor->free_scripts, IDLE_KB);
     if (is_kept) {
         context->next = executor->free_scripts;
         executor->free_scripts = context;

@@ -647,6 +647,22 @@ Test(script, memory_of_parallel_scripts_is_freed)
     wait_until(10000, node_info_number(node, "used_memory_vm_eval") < 3 * SIZE);
 }
 
+/* Otherwise each call would load the library again. */
+Test(script, a_large_library_stays_loaded_after_scripts_have_overlapped)
+{
+    struct node *node = node_start("io-threads 1\nbusy-reply-threshold 10\n");
+    node_expect(node, "big", "FUNCTION LOAD %s",
+        "#!lua name=big\nlocal t, calls = {}, 0 for i = 1, 200000 do t[i] = i end "
+        "redis.register_function('count', function() calls = calls + t[1] return calls end)");
+    struct client *busy = send_script(node, FOREVER, "k");
+    wait_until(10000, is_busy(node, "k"));
+    node_expect(node, "1", "EVAL %s 0", "return 1");
+    node_expect(node, "OK", "SCRIPT KILL");
+    check_reply(busy, "-ERR Script killed by user*");
+    node_expect(node, "1", "FCALL count 0");
+    node_expect(node, "2", "FCALL count 0");
+}
+
 Test(script, scripts_can_be_killed_while_they_are_compiled)
 {
     struct node *node = node_start_owner("io-threads 1\nbusy-reply-threshold 100\n");
