@@ -16,6 +16,7 @@ struct known_shard {
     unsigned number;                /* never reused once this shard has had slots */
     struct model_saved_shard saved; /* see model_shards_restore */
     struct node_id primary;         /* at the last merge; empty: none yet */
+    struct node_id absent;          /* its saved primary, if the first merge didn't know that */
     struct node_id *members;        /* owned; all nodes at the last merge, the primary first */
     size_t member_count, member_capacity;
     bool had_slots;
@@ -123,6 +124,12 @@ static bool shards_has_slots(const struct model *model, const struct known_shard
     return false;
 }
 
+/* Empty if it isn't known. */
+static const struct node_id *shards_last_primary(const struct known_shard *shard)
+{
+    return node_id_is_set(&shard->primary) ? &shard->primary : &shard->absent;
+}
+
 /* The shard of a primary. A new node starts with a shard of its own. If it took over from another
  * node before it was seen as a replica, it is in that node's shard. */
 static struct known_shard *shards_find_own(
@@ -133,6 +140,9 @@ static struct known_shard *shards_find_own(
         return own;
     for (size_t i = 0; i < known->count; i++) {
         int old = model_find_id(model, &known->items[i].primary);
+        if (node_id_equal(shards_last_primary(&known->items[i]), &node->id) &&
+            !shards_has_slots(model, &known->items[i]))
+            return &known->items[i]; /* the cluster had forgotten it, but not its replicas */
         if (old != MODEL_NOBODY && model->nodes[old]->replica &&
             node_id_equal(&model->nodes[old]->primary, &node->id))
             return &known->items[i];
@@ -170,14 +180,25 @@ static bool shards_leads(const struct model *model, int primary, const struct no
                node_id_equal(&model->nodes[node]->primary, &model->nodes[primary]->id));
 }
 
-/* Gives a primary of the past the letter that its shard had before it was dissolved. Returns false
- * if that isn't known. */
+static bool shards_has_number(const struct model_known_shards *known, unsigned number)
+{
+    for (size_t i = 0; i < known->count; i++)
+        if (known->items[i].number == number)
+            return true;
+    return false;
+}
+
+/* Gives a primary the letter that its shard had before it was dissolved: a primary of the past, or
+ * one that the cluster had forgotten and that still has slots. Returns false if there is none. */
 static bool shards_add_dissolved(
     const struct model *model, struct model_known_shards *known, int primary)
 {
     for (size_t i = 0; i < DISSOLVED_KEPT; i++) {
         struct dissolved_shard *old = &known->dissolved[i];
-        if (!node_id_is_set(&old->primary) || !shards_leads(model, primary, &old->primary))
+        bool returns = known->copied ? shards_leads(model, primary, &old->primary)
+                                     : model->nodes[primary]->slot_count > 0 &&
+                                           node_id_equal(&model->nodes[primary]->id, &old->primary);
+        if (!node_id_is_set(&old->primary) || !returns || shards_has_number(known, old->number))
             continue;
         MEMORY_RESERVE(known->items, known->capacity, known->count + 1);
         known->items[known->count++] =
@@ -255,7 +276,7 @@ static void shards_add_new(
 {
     qsort_r(unplaced, count, sizeof *unplaced, shards_compare, model);
     for (size_t i = 0; i < count; i++)
-        if (!known->copied || !shards_add_dissolved(model, known, unplaced[i]))
+        if (!shards_add_dissolved(model, known, unplaced[i]))
             shards_add(known)->primary_index = unplaced[i];
 }
 
@@ -399,30 +420,33 @@ static void shards_drop_empty(struct model_known_shards *known)
             known->items[kept++] = *shard;
             continue;
         }
-        if (node_id_is_set(&shard->primary) && shard->number < known->used)
+        if (node_id_is_set(shards_last_primary(shard)) &&
+            (shard->number < known->used || shard->number < shard->saved.used))
             known->dissolved[known->dissolved_total++ % DISSOLVED_KEPT] =
-                (struct dissolved_shard){ shard->number, shard->primary };
+                (struct dissolved_shard){ shard->number, *shards_last_primary(shard) };
         free(shard->members);
     }
     known->count = kept;
 }
 
+/* Whether a restored shard, or one that was saved with it, has a node of this cluster. */
+static bool shards_is_ours(const struct model_known_shards *known, const struct known_shard *shard)
+{
+    for (size_t i = 0; node_id_is_set(&shard->saved.cluster) && i < known->count; i++)
+        if (known->items[i].member_count > 0 &&
+            node_id_equal(&known->items[i].saved.cluster, &shard->saved.cluster))
+            return true;
+    return false;
+}
+
 /* A shard's nodes may have been replaced since it was saved. It then continues with the new node
- * that owns its middle slot, provided that a shard that was saved with it has a node of this
- * cluster. */
+ * that owns its middle slot. */
 static void shards_follow_slot(
     const struct model *model, struct model_known_shards *known, struct known_shard *shard)
 {
     int owner = shard->saved.slot >= 0 ? model->slots[shard->saved.slot].owner : MODEL_NOBODY;
-    bool is_ours = false;
-    if (owner == MODEL_NOBODY || !node_id_is_set(&shard->saved.cluster) ||
-        shards_has_slots(model, shard) ||
-        shards_find_member(known, &model->nodes[owner]->id) != NULL)
-        return;
-    for (size_t i = 0; i < known->count; i++)
-        is_ours |= known->items[i].member_count > 0 &&
-                   node_id_equal(&known->items[i].saved.cluster, &shard->saved.cluster);
-    if (is_ours)
+    if (owner != MODEL_NOBODY && !shards_has_slots(model, shard) &&
+        shards_find_member(known, &model->nodes[owner]->id) == NULL && shards_is_ours(known, shard))
         shards_add_member(shard, &model->nodes[owner]->id);
 }
 
@@ -433,13 +457,18 @@ static void shards_choose_restored(const struct model *model, struct model_known
     for (size_t i = 0; i < known->count; i++) {
         struct known_shard *shard = &known->items[i];
         size_t members = shard->member_count;
+        if (members > 0 && model_find_id(model, &shard->members[0]) == MODEL_NOBODY)
+            shard->absent = shard->members[0];
         shard->member_count = 0;
         for (size_t m = 0; m < members; m++)
             if (model_find_id(model, &shard->members[m]) != MODEL_NOBODY)
                 shard->members[shard->member_count++] = shard->members[m];
     }
-    for (size_t i = 0; i < known->count; i++)
+    for (size_t i = 0; i < known->count; i++) {
         shards_follow_slot(model, known, &known->items[i]);
+        if (!shards_is_ours(known, &known->items[i]))
+            known->items[i].absent = (struct node_id){ 0 };
+    }
     shards_drop_empty(known);
     if (known->count > 0)
         qsort(known->items, known->count, sizeof *known->items, shards_compare_numbers);

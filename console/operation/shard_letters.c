@@ -123,6 +123,30 @@ static json_t *shard_letters_take(const struct model *model, json_t *all)
     return taken;
 }
 
+/* Adds to `now` the entries whose nodes have all vanished while their slots have no owner. The
+ * cluster may have forgotten such a primary, which gets its letter back when it is found. */
+static void shard_letters_keep_missing(const struct model *model, const json_t *before, json_t *now)
+{
+    const json_t *first = json_array_get(now, 0);
+    json_t *entry;
+    size_t i;
+    json_array_foreach(before, i, entry)
+    {
+        json_int_t number = json_integer_value(json_object_get(entry, "number"));
+        json_int_t slot = json_integer_value(json_object_get(entry, "slot"));
+        bool missing = first != NULL && slot >= 0 && slot < SLOT_COUNT &&
+                       model->slots[slot].owner == MODEL_NOBODY &&
+                       !shard_letters_is_of(model, entry);
+        for (size_t s = 0; missing && s < model->shard_count; s++)
+            missing = model->shards[s].number != number;
+        if (!missing)
+            continue;
+        json_t *kept = json_deep_copy(entry);
+        json_object_set(kept, "cluster", json_object_get(first, "cluster"));
+        json_array_append_new(now, kept);
+    }
+}
+
 /* If the list can't be saved, letters are assigned in slot order. */
 void shard_letters_remember(const struct model *model)
 {
@@ -134,6 +158,7 @@ void shard_letters_remember(const struct model *model)
         return;
     }
     json_t *before = shard_letters_take(model, all), *now = shard_letters_of(model);
+    shard_letters_keep_missing(model, before, now);
     if (!json_equal(before, now)) {
         json_array_extend(all, now);
         while (json_array_size(all) > SHARDS_KEPT)

@@ -7,9 +7,11 @@
 #include "console/model/probe_letters.h"
 #include "console/model/refusals.h"
 #include "console/model/shards.h"
+#include "console/operation/shard_letters.h"
 #include "tests/support/scratch.h"
 #include <criterion/criterion.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 enum { NODES = 4, FRESH_MS = 5000 };
 
@@ -289,6 +291,44 @@ static void all_reply(const struct node_line *lines)
 static const char *letter_of(int node)
 {
     return model->shards[model->nodes[index_of(node)]->shard].letter;
+}
+
+/* A new console asks 7001, which knows only the first `count` of these nodes. */
+static void start_again(const struct node_line *lines, int count)
+{
+    model_build_free(model);
+    model = model_build_new();
+    shard_letters_recall(model);
+    add_given_address(0);
+    reply_at(0, 0, lines, count);
+    merge();
+}
+
+/* The others have forgotten 7004. One console doesn't find it, and the later ones do. */
+Test(console_model, a_forgotten_primary_keeps_its_letter)
+{
+    static const struct node_line thirds[2][NODES] = {
+        { { "master", -1, 1, "0-5460" }, { "master", -1, 2, "10923-16383" }, { "slave", 0, 1, "" },
+            { "master", -1, 3, "5461-10922" } },
+        { { "master", -1, 1, "0-5460" }, { "master", -1, 2, "10923-16383" }, { "slave", 3, 3, "" },
+            { "master", -1, 3, "5461-10922" } },
+    };
+    for (int has_replica = 0; has_replica < 2; has_replica++) {
+        setenv("XDG_STATE_HOME", scratch_printf("%s/%d", scratch_folder(), has_replica), 1);
+        start_again(thirds[has_replica], NODES);
+        shard_letters_remember(model);
+        for (int run = has_replica; run < 3; run++) {
+            start_again(thirds[has_replica], NODES - 1);
+            if (run > 0) {
+                add_given_address(3);
+                reply_at((int)model->node_count - 1, 3, thirds[has_replica], NODES);
+                merge();
+                cr_expect_str_eq(letter_of(3), "B", "%s in run %d", letter_of(3), run);
+            }
+            cr_expect_eq(model_shards_used(model), 3);
+            shard_letters_remember(model);
+        }
+    }
 }
 
 /* A new node is a primary for a moment. A console that starts later has not seen that. */
