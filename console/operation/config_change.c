@@ -71,13 +71,14 @@ static void config_change_refused(struct config_change *change, const char *why)
 }
 
 /* Whether the next node now needs another port or password. The user knows them, so that locks
- * nobody out. */
+ * nobody out. Without a password, though, protected mode may reject the connection. */
 static bool config_change_alters_login(const struct config_change *change)
 {
     const char *name = change->directive, *id = change->nodes[change->next].id.text;
+    const char *value = json_string_value(json_object_get(change->to, id));
     if (strcmp(name, "port") == 0 || strcmp(name, "tls-port") == 0)
-        return strcmp(json_string_value(json_object_get(change->to, id)), "0") != 0;
-    return strcmp(name, "requirepass") == 0;
+        return strcmp(value, "0") != 0;
+    return strcmp(name, "requirepass") == 0 && value[0] != '\0';
 }
 
 /* Whether the new value has made the trial fail. A node may have been full before, and its password
@@ -337,6 +338,12 @@ static bool config_change_check_values(const struct config_request *request, str
                 "%s doesn't answer, has no %.60s, or has a value that is not valid UTF-8: set it "
                 "on the other nodes only",
                 request->nodes[i].name, request->directive);
+        if (strcmp(request->directive, "requirepass") == 0 &&
+            json_string_length(json_object_get(request->to, id)) >= CLIENT_TEXT_MAX)
+            return error_set(error,
+                "slotctl can't log in with a password of more than %d bytes; to set it anyway, use "
+                "slotctl call CONFIG SET",
+                CLIENT_TEXT_MAX - 1);
     }
     return true;
 }

@@ -1,5 +1,6 @@
 /* `slotctl config`: changes of directives, and how they are undone. */
 #include "tests/support/dashboard.h"
+#include "tests/support/hosts.h"
 #include "tests/support/scratch.h"
 #include "tests/support/shell.h"
 #include "tests/support/slotctl.h"
@@ -104,6 +105,10 @@ static void changes_of_passwords_are_not_skipped(void)
     cr_expect_eq(slotctl("-p %d --yes config set masteruser ann", port), 2, "%s", slotctl_output);
     node_expect(a, "OK", "CONFIG SET masteruser %s", "");
 
+    cr_expect_eq(
+        slotctl("-p %d --yes config set requirepass %0512d", port, 0), 2, "%s", slotctl_output);
+    cr_expect(slotctl_printed("more than 511 bytes"), "%s", slotctl_output);
+
     /* From then on, the nodes accept only clients that know it. */
     cr_expect_eq(slotctl("-p %d --yes config set requirepass word --rewrite", port), 0, "%s",
         slotctl_output);
@@ -138,6 +143,26 @@ static void passwords_of_acl_rules_survive(void)
 }
 
 TEST_BOTH(console_config, passwords_of_acl_rules_survive)
+
+/* Without a password, protected mode rejects all clients of other hosts. */
+Test(console_config, the_password_stays_if_protected_mode_needs_it)
+{
+    hosts_create();
+    hosts_enter(0);
+    struct node *node =
+        node_start_owner("bind 127.0.0.1 %s\ncluster-announce-ip %s\nprotected-mode yes\n",
+            hosts_ip(0), hosts_ip(0));
+    const char *set = scratch_printf(
+        "-h %s -p %d -a word --yes config set requirepass ''", hosts_ip(0), node_port(node));
+    node_expect(node, "OK", "CONFIG SET requirepass word");
+    node_expect(node, "OK", "AUTH word");
+    hosts_enter(1);
+    cr_expect_eq(slotctl("%s", set), 1, "%s", slotctl_output);
+    cr_expect(slotctl_printed("can't connect with the new value (DENIED"), "%s", slotctl_output);
+    node_expect(node, "[requirepass, word]", "CONFIG GET requirepass");
+    node_expect(node, "OK", "CONFIG SET protected-mode no");
+    cr_expect_eq(slotctl("%s", set), 0, "%s", slotctl_output);
+}
 
 /* The node may have the new value, so this is the change to undo, and not the one before it. */
 Test(console_config, a_change_without_a_reply_can_be_undone)
