@@ -94,7 +94,8 @@ static void acl_users_report(struct bytes name, const char *verb, struct bytes b
     if (after.len > 0 && rules.len == 0)
         buffer_append_text(&rules, "its rules were rearranged");
     buffer_terminate(&rules);
-    text_print(what, sizeof what, "%.*s %s", BYTES_SHOWN(name, 100), verb);
+    text_print(
+        what, sizeof what, "%.*s%s %s", BYTES_SHOWN(name, 100), name.len > 100 ? "..." : "", verb);
     text_print(details, sizeof details, "%.*s%s", DETAILS_MAX, rules.data,
         strlen(rules.data) > DETAILS_MAX ? "..." : "");
     take(context, what, details);

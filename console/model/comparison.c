@@ -25,7 +25,7 @@ static void comparison_add(const struct comparison *comparison, const char *subj
 static void comparison_add(
     const struct comparison *comparison, const char *subject, const char *format, ...)
 {
-    char text[500];
+    char text[700];
     va_list args;
     va_start(args, format);
     text_vprint(text, sizeof text, format, args);
@@ -181,7 +181,7 @@ static void comparison_of_setting(
 {
     const struct model *after = comparison->after;
     const char *from, *other, *to = after->nodes[first]->settings.values[setting];
-    char values[120] = "has changed", more[40] = "";
+    char values[2 * sizeof after->nodes[0]->settings.values[0] + 20] = "has changed", more[40] = "";
     unsigned others = 0;
     if (listed[first] || !comparison_has_changed(comparison, setting, first, &from))
         return;
@@ -223,6 +223,23 @@ static bool comparison_next_setting(struct bytes *lines, struct bytes *name, str
     return true;
 }
 
+/* A value for a sentence that also has `other`. If either is too long, it is shown from shortly
+ * before their first difference, with "..." for what is left out. */
+static struct finding_text comparison_excerpt(struct bytes value, struct bytes other)
+{
+    enum { SHOWN = 120, LEAD = 40 };
+    struct finding_text excerpt;
+    size_t same = 0;
+    while (same < value.len && same < other.len && value.data[same] == other.data[same])
+        same++;
+    size_t skipped =
+        same > SHOWN - LEAD && (value.len > SHOWN || other.len > SHOWN) ? same - LEAD : 0;
+    struct bytes rest = { value.data + skipped, value.len - skipped };
+    text_print(excerpt.text, sizeof excerpt.text, "%s%.*s%s", skipped > 0 ? "..." : "",
+        BYTES_SHOWN(rest, SHOWN), rest.len > SHOWN ? "..." : "");
+    return excerpt;
+}
+
 /* Adds to {"NAME VALUE": [a sentence for each node]}. */
 static void comparison_find_other_settings(
     const struct comparison *comparison, int node, json_t *changes)
@@ -242,14 +259,14 @@ static void comparison_find_other_settings(
         before = found ? rest : before; /* both are sorted */
         if (!found || bytes_equal(value, old_value))
             continue;
-        char key[224], text[400];
-        text_print(key, sizeof key, "%.*s %.*s", BYTES_SHOWN(name, 99), BYTES_SHOWN(value, 120));
-        text_print(text, sizeof text, "%.*s of %s is now %.*s (was %.*s)", BYTES_SHOWN(name, 99),
-            finding_node_name(comparison->after, node).text, BYTES_SHOWN(value, 120),
-            BYTES_SHOWN(old_value, 120));
-        if (json_object_get(changes, key) == NULL)
-            json_object_set_new_nocheck(changes, key, json_array());
-        json_array_append_new(json_object_get(changes, key), json_string(text));
+        char text[600];
+        size_t line_len = name.len + 1 + value.len;
+        text_print(text, sizeof text, "%.*s of %s is now %s (was %s)", (int)name.len, name.data,
+            finding_node_name(comparison->after, node).text,
+            comparison_excerpt(value, old_value).text, comparison_excerpt(old_value, value).text);
+        if (json_object_getn(changes, name.data, line_len) == NULL)
+            json_object_setn_new_nocheck(changes, name.data, line_len, json_array());
+        json_array_append_new(json_object_getn(changes, name.data, line_len), json_string(text));
     }
 }
 

@@ -47,6 +47,20 @@ static void setting_write_checksum(char *text, size_t size, struct bytes value)
         snprintf(text, size, "%016" PRIx64, sum);
 }
 
+/* Returns the value if it has fewer than `size` bytes. Otherwise writes its start and a checksum of
+ * all of it to `text`, and returns that. */
+static struct bytes setting_shorten(char *text, size_t size, struct bytes value)
+{
+    char sum[17], end[40];
+    if (value.len < size)
+        return value;
+    setting_write_checksum(sum, sizeof sum, value);
+    size_t end_len = text_print(end, sizeof end, "... (checksum %s)", sum);
+    size_t len = text_print(text, size - end_len, "%.*s", BYTES_SHOWN(value, size));
+    memcpy(text + len, end, end_len + 1);
+    return bytes_of(text);
+}
+
 const char *setting_name(enum setting setting)
 {
     return setting_names[setting];
@@ -73,13 +87,14 @@ bool setting_usual_name(const char *name, char *usual, size_t size)
 void setting_keep(struct model_settings *settings, struct bytes name, struct bytes value)
 {
     for (unsigned s = 0; s < SETTING_COUNT; s++) {
-        char *kept = settings->values[s];
+        char *kept = settings->values[s], text[sizeof settings->values[s]];
         if (!bytes_is(name, setting_names[s]))
             continue;
+        struct bytes shown = setting_shorten(text, sizeof text, value);
         if (setting_is_secret(s))
-            setting_write_checksum(kept, sizeof settings->values[s], value);
+            setting_write_checksum(kept, sizeof text, value);
         else
-            text_print(kept, sizeof settings->values[s], "%.*s", (int)value.len, value.data);
+            text_print(kept, sizeof text, "%.*s", (int)shown.len, shown.data);
         settings->known[s] = true;
     }
 }
@@ -121,6 +136,14 @@ static int setting_compare_names(const void *a, const void *b)
     return strcmp((**(redisReply * *const *)a)->str, (**(redisReply * *const *)b)->str);
 }
 
+/* Without the end of the line. */
+static void setting_write_other(struct buffer *out, const char *name, struct bytes value)
+{
+    char text[1024 + 1];
+    buffer_printf(out, "%s ", name);
+    words_quote(out, setting_shorten(text, sizeof text, value));
+}
+
 void setting_write_others(const struct redisReply *reply, struct buffer *out)
 {
     enum { OTHERS_MAX = 64 * 1024 };
@@ -129,12 +152,12 @@ void setting_write_others(const struct redisReply *reply, struct buffer *out)
     size_t count = 0;
     for (size_t i = 0; i + 1 < reply->elements; i += 2)
         if (reply_text(reply->element[i], &name) && reply_text(reply->element[i + 1], &value) &&
-            name.len + value.len < OTHERS_MAX / 16 && setting_is_other(name.data))
+            name.len < OTHERS_MAX / 16 && setting_is_other(name.data))
             pairs[count++] = &reply->element[i];
     qsort(pairs, count, sizeof *pairs, setting_compare_names);
     for (size_t i = 0; i < count && out->len < OTHERS_MAX * 3 / 4; i++) {
-        buffer_printf(out, "%s ", pairs[i][0]->str);
-        words_quote(out, (struct bytes){ pairs[i][1]->str, pairs[i][1]->len });
+        setting_write_other(
+            out, pairs[i][0]->str, (struct bytes){ pairs[i][1]->str, pairs[i][1]->len });
         buffer_append_char(out, '\n');
     }
     free(pairs);
@@ -153,8 +176,7 @@ bool setting_has(
             return settings->known[s] && strcmp(settings->values[s], wanted.values[s]) == 0;
     struct buffer line = { 0 };
     bool found = false;
-    buffer_printf(&line, "%s ", name);
-    words_quote(&line, bytes_of(value));
+    setting_write_other(&line, name, bytes_of(value));
     while (others.len > 0 && !found)
         found = bytes_equal(bytes_cut(&others, '\n'), buffer_bytes(&line));
     buffer_free(&line);

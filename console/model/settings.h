@@ -29,7 +29,9 @@ enum setting {
 };
 
 struct model_settings {
-    char values[SETTING_COUNT][48]; /* as CONFIG GET shows them, truncated if too long */
+    /* As CONFIG GET shows them. One that is too long fills its array, and ends with "..." and a
+     * checksum of the whole value, so that different values stay different. */
+    char values[SETTING_COUNT][120];
     bool known[SETTING_COUNT];
 };
 
@@ -48,7 +50,8 @@ void setting_write_all(const struct model_settings *settings, struct buffer *out
 /* Reads such lines; others are ignored. */
 void setting_read_all(struct model_settings *settings, struct bytes text);
 /* Writes sorted lines "NAME VALUE" of the other directives in a reply to CONFIG GET *, with the
- * value quoted as a word, and at most 64 KB of them. Passwords and aliases are left out. */
+ * value quoted as a word, and at most 64 KB of them. Passwords and aliases are left out. A value of
+ * more than 1 KB is shortened like those in struct model_settings. */
 void setting_write_others(const struct redisReply *reply, struct buffer *out);
 /* Whether the directive is known to have this value, from `settings` or from such lines. */
 bool setting_has(const struct model_settings *settings, struct bytes others, const char *name,

@@ -9,6 +9,7 @@
 #include "console/model/recording.h"
 #include "tests/support/fake_cluster.h"
 #include <criterion/criterion.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -108,6 +109,46 @@ Test(console_comparison, names_each_new_value_and_what_is_not_compared)
                 "settings: hz of 7002 is now 3 (was 1)\n"
                 "settings: not compared on 7003: there was no reply to CONFIG GET\n"
                 "settings: not compared on 7004 and 1 more: this user may not run CONFIG GET\n");
+}
+
+/* The node's values of save and of proc-title-template are so many zeros, and this digit. */
+static void give_long_values(struct model *model, int port, int zeros, int digit)
+{
+    char name[] = "proc-title-template", value[6000];
+    size_t len = (size_t)snprintf(value, sizeof value, "%0*d", zeros + 1, digit);
+    redisReply pair[] = { { .type = REDIS_REPLY_STRING, .str = name, .len = strlen(name) },
+        { .type = REDIS_REPLY_STRING, .str = value, .len = len } };
+    redisReply *elements[] = { &pair[0], &pair[1] };
+    struct model_settings polled = { 0 };
+    struct buffer recorded = { 0 };
+    setting_keep(&polled, BYTES("save"), bytes_of(value));
+    setting_write_all(&polled, &recorded);
+    setting_read_all(&node_at(model, port)->settings, buffer_bytes(&recorded));
+    setting_write_others(
+        &(redisReply){ .type = REDIS_REPLY_ARRAY, .elements = 2, .element = elements },
+        &node_at(model, port)->other_settings);
+    cr_expect(
+        setting_has(&polled, buffer_bytes(&node_at(model, port)->other_settings), name, value));
+    buffer_free(&recorded);
+}
+
+Test(console_comparison, sees_changes_at_the_end_of_long_values)
+{
+    static const int zeros[] = { 60, 200, 200, 5000 };
+    static const char *const parts[] = { "01\" (was \"0", "save of 7002 is now",
+        "save of 7003 is now", "save of 7004 is now", "0... (checksum ",
+        "template of 7002 is now ...00", "02 (was ...00", "03 (was ...00",
+        "template of 7004 is now" };
+    create(before, "0-5460", "10923-16383");
+    create(after, "0-5460", "10923-16383");
+    for (int i = 0; i < 4; i++) {
+        give_long_values(before, 7001 + i, zeros[i], 0);
+        give_long_values(after, 7001 + i, zeros[i], 1 + i);
+    }
+    comparison_run(before, after, take, NULL);
+    buffer_terminate(&said);
+    for (size_t i = 0; i < sizeof parts / sizeof *parts; i++)
+        cr_expect_not_null(strstr(said.data, parts[i]), "%s is not in %s", parts[i], said.data);
 }
 
 /* The node replies to ACL LIST with these three lines. */
