@@ -25,6 +25,16 @@ static const struct finding *findings_slot_problem(const struct findings *findin
     return NULL;
 }
 
+/* The other nodes know no owner of that node's slots. NULL: there is no such node. */
+static const struct finding *findings_forgotten_owner(const struct findings *findings)
+{
+    for (size_t i = 0; i < findings->total; i++)
+        if (strcmp(findings->items[i]->row->name, "node-forgotten") == 0 &&
+            findings->items[i]->severity == FINDING_PROBLEM)
+            return findings->items[i];
+    return NULL;
+}
+
 /* Like model_opinion. But Redis 8 shows a link as connected during each attempt to connect, so a
  * link counts only if it has carried a pong within the node timeout. */
 static enum model_opinion findings_link_opinion(const struct model *model, int from, int about)
@@ -178,6 +188,8 @@ static void findings_find_refusing_state(
                 finding_node_name(model, i).text, reads ? "is read-only" : "refuses commands");
         finding->cause = findings_slot_problem(findings);
         if (finding->cause == NULL)
+            finding->cause = findings_forgotten_owner(findings);
+        if (finding->cause == NULL)
             finding_advise(finding, "check that other nodes can connect to its cluster bus port");
     }
 }
@@ -194,6 +206,8 @@ static void findings_find_forgotten(
             "%s was forgotten: it still lists itself as a member of the cluster, but no other node "
             "does",
             finding_node_name(model, i).text);
+        if (model->nodes[i]->slot_count > 0)
+            finding->severity = FINDING_PROBLEM;
         finding_set_repair(finding, model, REPAIR_MEET, i);
     }
 }
@@ -305,11 +319,11 @@ const struct finding_row findings_of_gossip[] = {
         "redirects to these nodes fail", FINDING_AT_NODE },
     { "node-suspected", FINDING_WARNING, SUSPECTED_MS, findings_find_suspected,
         "nothing yet; if most primaries can't reach it, a replica takes over", FINDING_IN_GOSSIP },
+    { "node-forgotten", FINDING_WARNING, GOSSIP_MS, findings_find_forgotten,
+        "other nodes don't redirect them to its slots, if it has any; its topology is out of date",
+        FINDING_IN_GOSSIP },
     { "cluster-state-fail", FINDING_PROBLEM, GOSSIP_MS, findings_find_refusing_state,
         "this node replies with CLUSTERDOWN; with cluster-allow-reads-when-down, reads work",
-        FINDING_IN_GOSSIP },
-    { "node-forgotten", FINDING_WARNING, GOSSIP_MS, findings_find_forgotten,
-        "nothing, unless they ask this node for the topology, which is out of date",
         FINDING_IN_GOSSIP },
     { "node-unknown", FINDING_WARNING, GOSSIP_MS, findings_find_strangers,
         "nothing, unless they ask these nodes for the topology", FINDING_IN_GOSSIP },

@@ -100,6 +100,39 @@ Test(console_repairs, a_forgotten_node_is_not_taken_back_by_other_repairs)
         model->nodes[fake_cluster_find(model, port)]->view.line_count++;
 }
 
+Test(console_repairs, a_forgotten_primary_is_why_the_others_refuse_commands)
+{
+    fake_cluster_create(model, "0-5460", "10923-16383");
+    struct model_node *forgotten = model->nodes[fake_cluster_find(model, 7003)];
+    for (size_t i = 0; i < model->node_count; i++) {
+        struct model_node *node = model->nodes[i];
+        if (node == forgotten)
+            continue;
+        struct buffer text = { 0 };
+        for (int n = 0; n < 5; n++)
+            if (n != 2)
+                buffer_printf(&text, "%s 127.0.0.1:%d@%d %s%s %s 0 0 %d connected %s\n",
+                    fake_cluster_id(n), 7001 + n, 17001 + n,
+                    node->address.port == 7001 + n ? "myself," : "", n < 2 ? "master" : "slave",
+                    n < 2 ? "-" : fake_cluster_id(0), n == 1 ? 2 : 1,
+                    n == 0   ? "0-5460"
+                    : n == 1 ? "5461-10922"
+                             : "");
+        cr_assert(model_build_view(model, (int)i, buffer_bytes(&text), node->heard_at, 0));
+        node->says_ok = false;
+        buffer_free(&text);
+    }
+    forgotten->seed = true;
+    fake_cluster_update(model);
+    const struct finding *cause = fake_cluster_finding(model, "node-forgotten");
+    const struct finding *effect = fake_cluster_finding(model, "cluster-state-fail");
+    cr_assert(cause != NULL && effect != NULL);
+    cr_expect_eq(model->findings.items[0], cause, "%s", model->findings.items[0]->text);
+    cr_expect_eq(cause->severity, FINDING_PROBLEM);
+    cr_expect_eq(effect->cause, cause);
+    cr_expect_str_eq(effect->advice, "");
+}
+
 /* No node owns slot 100, and no primary has keys in it. refusal: NULL if it is assigned. */
 static void expect_assignment(const char *refusal)
 {
