@@ -113,6 +113,16 @@ static bool key_change_is_element(const struct key_change *change, const char *t
     return good;
 }
 
+/* Whether the text is an entry of a stream with more fields than a request can have. */
+static bool key_change_has_too_many_fields(const struct key_change *change, const char *text)
+{
+    struct words words = { 0 };
+    bool many = strcmp(change->type->name, "stream") == 0 && words_split(bytes_of(text), &words) &&
+                words.count > KEY_ADDED;
+    words_free(&words);
+    return many;
+}
+
 /* Takes a text that was typed in quotes: "\x00". Without quotes, it is used as typed. */
 static bool key_change_unquote(struct key_change *change, const char *text)
 {
@@ -213,6 +223,10 @@ static void key_change_take_text(struct tui *tui, void *context, const char *tex
         tui_show_message(tui, MODEL_BAD,
             "that name hashes to another slot, so RENAME can't be used; names with the same {tag} "
             "share a slot");
+    else if (change->kind == KEY_ADD && key_change_has_too_many_fields(change, text))
+        tui_show_message(tui, MODEL_BAD,
+            "an entry can have at most %d fields here; for more, use slotctl call XADD",
+            KEY_ADDED / 2);
     else if (change->kind == KEY_ADD && !key_change_is_element(change, text))
         tui_show_message(tui, MODEL_BAD,
             "enter: %s. Use quotes around text with spaces: \"New York\"", change->type->added);

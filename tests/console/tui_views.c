@@ -160,6 +160,11 @@ static void elements_are_added(void)
     press(terminal, "a", "add:   field value");
     enter(terminal, "city", "enter: field value [field value ...]");
     press(terminal, "a", "add: ");
+    const char *fields = "f v";
+    for (int count = 1; count < 33; count++)
+        fields = scratch_printf("%s f v", fields);
+    enter(terminal, fields, "at most 32 fields");
+    press(terminal, "a", "add: ");
     enter(terminal, "city \"New York\" zip 10001", "a gets a new entry:");
     press(terminal, "Down Enter", "added to a");
     terminal_wait(terminal, SHOW_MS, "city \"New York\"  zip 10001");
