@@ -60,8 +60,10 @@ const struct cli_command record_command = {
     .usage = "FILE [--timeout SECONDS]",
     .summary = "record the state of the cluster, for replay",
     .description = "Records what each node reports about itself and the others, once per second, "
-                   "until you press Ctrl-C or --timeout expires. The recording contains addresses "
-                   "and the directives that slotctl check compares, but no keys or values. One "
+                   "until you press Ctrl-C or --timeout expires. The recording contains addresses, "
+                   "statistics, nearly all directives, and the ACL users with their rules. It has "
+                   "no keys or values, and only 8 bits of a checksum of each password. Only its "
+                   "owner may read the file. One "
                    "hour of a six-node cluster takes about 10 MB.",
     .examples = { { "slotctl -p 7001 record friday.rec --timeout 3600", "Records for an hour." } },
     .words_min = 1,

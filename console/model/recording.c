@@ -3,8 +3,10 @@
 #include "common/memory.h"
 #include <endian.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <unistd.h>
 #include <zlib.h>
 
 enum {
@@ -146,9 +148,14 @@ void recording_free(struct recording *recording)
 
 bool recording_write_to(struct recording *recording, const char *path, struct error *error)
 {
-    FILE *file = fopen(path, "wxe");
-    if (file == NULL)
-        return error_set(error, "can't create %s: %s", path, strerror(errno));
+    int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    FILE *file = fd >= 0 ? fdopen(fd, "w") : NULL;
+    if (file == NULL) {
+        error_set(error, "can't create %s: %s", path, strerror(errno));
+        if (fd >= 0)
+            close(fd);
+        return false;
+    }
     fputs(recording_magic, file);
     recording->file = file;
     return true;

@@ -6,6 +6,7 @@
 #include "tests/support/scratch.h"
 #include <criterion/criterion.h>
 #include <stdio.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 enum { SECOND = 1000, START = 1700000000 };
@@ -116,7 +117,10 @@ static const char *write_file(int seconds)
     const char *path = scratch_printf("%s/a.rec", scratch_folder());
     struct recording *recording = recording_new(0);
     struct error error;
+    struct stat status;
+    umask(022);
     cr_assert(recording_write_to(recording, path, &error), "%s", error.text);
+    cr_expect(stat(path, &status) == 0 && (status.st_mode & 0777) == 0600, "it has ACL rules");
     cr_expect_not(recording_write_to(recording, path, &error), "it would be overwritten");
     fill(recording, 0, seconds);
     recording_free(recording);
