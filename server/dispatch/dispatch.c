@@ -352,13 +352,6 @@ static bool dispatch_only_queues(const struct call *call)
     return call->session->transaction && !(call->entry->command->flags & CMD_IN_MULTI);
 }
 
-/* Queued requests take memory, too. */
-static bool dispatch_must_not_queue(const struct call *call)
-{
-    return __builtin_expect(call->executor->run.out_of_memory, 0) && call->session->transaction &&
-           !(call->entry->command->flags & (CMD_IN_MULTI | CMD_QUEUE_ALWAYS));
-}
-
 /* A transaction must find the same scripts and functions from its start to its end. */
 static bool dispatch_must_exclude_transactions(const struct call *call)
 {
@@ -376,8 +369,6 @@ static enum dispatch_result dispatch_run_locked(struct call *call, size_t key_co
         return call->retry ? dispatch_wait_for_script(call) : DISPATCH_DONE;
     }
     const char *error = admission_refusal(session, admission_flags(session, command));
-    if (!error && dispatch_must_not_queue(call))
-        error = EVICT_REFUSAL;
     if (__builtin_expect(error != NULL, 0))
         return dispatch_is_between_roles(call) ? DISPATCH_RETRY
                                                : dispatch_refuse_or_redirect(call, error);

@@ -33,11 +33,10 @@ enum command_flag {
     CMD_ALLOW_BUSY = 1 << 18,
     CMD_MOVABLE_KEYS = 1 << 19,
     /* These are our own, and not shown. */
-    CMD_ALL_SLOTS = 1 << 20,    /* goes over all slots, and locks them itself (KEYS, FLUSHALL) */
-    CMD_IN_MULTI = 1 << 21,     /* runs at once within a transaction instead of being queued */
-    CMD_QUEUE_ALWAYS = 1 << 22, /* is queued in a transaction even when memory is short */
-    CMD_EXEC = 1 << 23,         /* EXEC: may do what the queued commands may do */
-    CMD_NEEDS_DISK = 1 << 24,   /* is refused like a write while the disk fails */
+    CMD_ALL_SLOTS = 1 << 20,  /* goes over all slots, and locks them itself (KEYS, FLUSHALL) */
+    CMD_IN_MULTI = 1 << 21,   /* runs at once within a transaction instead of being queued */
+    CMD_EXEC = 1 << 23,       /* EXEC: may do what the queued commands may do */
+    CMD_NEEDS_DISK = 1 << 24, /* is refused like a write while the disk fails */
     /* May reply later within a transaction, too: see exec_reply.h. Of a container: such subcommands
      * are run in their order, so that those in a client's pipeline need not wait for each other's
      * replies. */

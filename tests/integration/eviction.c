@@ -181,6 +181,15 @@ Test(eviction, noeviction_refuses_writes)
     node_expect(node, "OK", "CONFIG SET maxmemory %lld",
         (long long)node_info_number(node, "used_memory") / 2);
     wait_until(10000, node_info_number(node, "current_eviction_exceeded_time") > 0);
+    /* As in Valkey and Redis 8, a transaction can free memory. Redis 7.0 queues nothing. */
+    node_expect(node, "OK", "MULTI");
+    node_expect(node, "QUEUED", "EXISTS k1");
+    node_expect(node, "QUEUED", "UNLINK k1");
+    node_expect(node, "[1, 1]", "EXEC");
+    node_expect(node, "OK", "MULTI");
+    node_expect(node, "-OOM*", "SET k1 v");
+    node_expect(node, "QUEUED", "UNLINK k2");
+    node_expect(node, "-EXECABORT*", "EXEC");
     node_expect(node, "OK", "CONFIG SET maxmemory 0");
     node_expect(node, "OK", "SET k0 v");
     cr_expect_eq(node_info_number(node, "current_eviction_exceeded_time"), 0);
