@@ -133,16 +133,14 @@ static size_t key_change_add_json_arguments(
     return argc;
 }
 
-/* Several values are set with one JSON.MSET, which sets all or none. If other commands are needed,
- * a script runs them. */
+/* Several commands run in the script, even if they only set values: valkey-json's JSON.MSET skips a
+ * value that exceeds json.max-document-size, and still replies OK. */
 static void key_change_send_json(struct key_change *change)
 {
-    const struct document_change *first = change->json.items, *end = first + change->json.count;
     struct bytes key = key_change_key(change);
     struct bytes *argv = memory_alloc_zeroed(5 + 6 * change->json.count, sizeof *argv);
     size_t argc = 0;
-    bool is_script =
-        first + 1 < end && (first->kind != DOCUMENT_SET || end[-1].kind != DOCUMENT_SET);
+    bool is_script = change->json.count > 1;
     if (is_script) {
         argv[argc++] = BYTES("EVAL");
         argv[argc++] = bytes_of(key_change_json_script);
@@ -150,14 +148,11 @@ static void key_change_send_json(struct key_change *change)
         argv[argc++] = key;
         argv[argc++] = (struct bytes){ change->element, change->element_len };
     }
-    for (const struct document_change *at = first; at < end; at++) {
-        bool continues = at->kind == DOCUMENT_SET && at > first && at[-1].kind == DOCUMENT_SET;
-        bool goes_on = at->kind == DOCUMENT_SET && at + 1 < end && at[1].kind == DOCUMENT_SET;
-        if (!continues)
-            argv[argc++] = bytes_of(goes_on ? "JSON.MSET" : at->command);
+    for (size_t i = 0; i < change->json.count; i++) {
+        argv[argc++] = bytes_of(change->json.items[i].command);
         argv[argc++] = is_script ? BYTES("KEY") : key;
-        argc = key_change_add_json_arguments(at, argv, argc);
-        if (is_script && !goes_on)
+        argc = key_change_add_json_arguments(&change->json.items[i], argv, argc);
+        if (is_script)
             argv[argc++] = BYTES("END");
     }
     client_node_send(change->node, argv, argc, 0, key_change_on_queued, change);

@@ -183,7 +183,9 @@ Test(tui_keys, several_json_changes_are_written_and_a_refused_one_changes_nothin
         terminal_wait(terminal, SHOW_MS, steps[i][2]);
         node_expect(node, steps[i][0], "JSON.GET doc");
     }
-    cr_expect_not_null(strstr(node_text(node, "INFO commandstats"), "json.set:calls=1,"));
+    /* valkey-json's JSON.MSET can skip a value without an error. */
+    cr_expect_null(strstr(node_text(node, "INFO commandstats"), "json.mset"));
+    cr_expect_not_null(strstr(node_text(node, "INFO commandstats"), "json.set:calls=5,"));
     for (int i = 0; i < 128; i++)
         deep = scratch_printf("[%s]", deep);
     file_write_text(edited, scratch_printf("{\"a\":4,\"l\":[9,0,1,2],\"moved\":%s}", deep));
