@@ -13,6 +13,7 @@
 #include "console/client/full_sync.h"
 #include "console/model/format.h"
 #include "console/model/recovery.h"
+#include "console/model/replica_json.h"
 #include "console/operation/members.h"
 #include <errno.h>
 #include <stdio.h>
@@ -165,11 +166,17 @@ static bool backup_look_at_slots(struct backup *backup, const struct model *mode
 /* A copy of a primary that has lost its data would look like a complete backup. */
 static bool backup_look_at_replicas(struct backup *backup, const struct model *model)
 {
-    for (int i = 0; i < (int)model->node_count; i++)
+    for (int i = 0; i < (int)model->node_count; i++) {
         if (recovery_is_last_copy(model, i))
             return error_set(&backup->error,
                 "%s, so a backup would lack data: see slotctl check, and try again afterwards",
                 recovery_describe_last_copy(model, i).text);
+        if (replica_json_is_only_copy(model, i))
+            return error_set(&backup->error,
+                "%s, so a backup would lack them. Run slotctl failover %s first; if nobody needs "
+                "them, stop the replica",
+                replica_json_describe_only_copy(model, i).text, finding_node_name(model, i).text);
+    }
     return true;
 }
 

@@ -75,6 +75,39 @@ static void import_add_owned(const struct model_view *view, struct slot_set *own
     }
 }
 
+/* After a failover to a server without JSON, a slotd replica has documents that the import would
+ * miss. A replica that doesn't answer soon is skipped, since the import doesn't need it. */
+static void import_check_json(
+    struct import *import, struct client_node *primary, const struct model_view *view)
+{
+    enum { REPLICA_MS = 2000, ABSENT = NODE_PFAIL | NODE_FAIL | NODE_NO_ADDRESS };
+    struct bytes argv[] = { BYTES("COMMAND"), BYTES("INFO"), BYTES("JSON.GET") }, info;
+    struct error error;
+    char address[ADDRESS_TEXT_MAX];
+    redisReply *reply = client_node_ask(primary, argv, 3, 0, &error);
+    bool lacks = reply != NULL && reply->type == REDIS_REPLY_ARRAY && reply->elements == 1 &&
+                 reply->element[0]->type == REDIS_REPLY_NIL;
+    freeReplyObject(reply);
+    for (size_t i = 0; lacks && i < view->line_count; i++) {
+        const struct model_view_node *node = view->lines[i].node;
+        if (node->flags & ABSENT || !node_id_equal(&node->primary, &model_view_own(view)->id))
+            continue;
+        struct client_node *replica = client_node_new(import->client, &node->address);
+        reply = client_node_ask(replica, &BYTES("INFO"), 1, REPLICA_MS, &error);
+        client_node_free(replica);
+        if (reply_text(reply, &info) && reply_field_number(info, "json_used", 0) != 0) {
+            address_format(address, &node->address);
+            error_set(&error,
+                "replica %s may have the only copy of JSON documents: its primary has no JSON "
+                "module. Run slotctl failover %s in that cluster first; if nobody needs them, stop "
+                "the replica",
+                address, address);
+            import_keep_failure(import, error.text);
+        }
+        freeReplyObject(reply);
+    }
+}
+
 /* If a primary announces the address of another server, the wrong keys would be copied unnoticed.
  * The ID comes from CLUSTER NODES, because some services deny CLUSTER MYID. Returns whether the
  * server is that node, and if so, adds the slots that have an owner in its view to `owned`. */
@@ -88,8 +121,8 @@ static bool import_check_source(struct import *import, size_t index, struct slot
     /* Not a connection of the pool, to which redirects are followed without a check. */
     struct client_node *node = client_node_new(import->client, &import->sources[index]);
     redisReply *reply = client_node_ask(node, argv, 2, 0, &error);
-    client_node_free(node);
     if (reply == NULL) {
+        client_node_free(node);
         import_keep_failure(import, error.text);
         return false;
     }
@@ -98,10 +131,13 @@ static bool import_check_source(struct import *import, size_t index, struct slot
     if (!reply_is_error(reply) && reply_text(reply, &text) &&
         model_view_parse(text, &view, &error)) {
         same = node_id_equal(&model_view_own(&view)->id, &import->ids[index]);
-        if (same)
+        if (same) {
             import_add_owned(&view, owned);
+            import_check_json(import, node, &view);
+        }
         model_view_free(&view);
     }
+    client_node_free(node);
     if (!same) {
         address_format(address, &import->sources[index]);
         error_set(&error,

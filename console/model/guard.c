@@ -82,6 +82,21 @@ static bool guard_check_idle_primary(const struct model *model, int index, struc
                name.text);
 }
 
+/* A move transfers only what the primary has. The documents that only its replica has would be
+ * left behind, in slots that no client can reach there. */
+static bool guard_check_move(const struct model *model, int source, struct error *error)
+{
+    int primary = model->nodes[source]->replica ? guard_primary_of(model, source) : source;
+    int keeper = primary != MODEL_NOBODY ? replica_json_find_only_copy(model, primary, MODEL_NOBODY)
+                                         : MODEL_NOBODY;
+    return keeper == MODEL_NOBODY ||
+           error_set(error,
+               "%s, so moving its slots would lose them. Run slotctl failover %s first; if nobody "
+               "needs them, stop the replica",
+               replica_json_describe_only_copy(model, keeper).text,
+               finding_node_name(model, keeper).text);
+}
+
 static bool guard_check_discard(const struct model *model, int index, struct error *error)
 {
     const struct model_node *node = model->nodes[index];
@@ -93,6 +108,8 @@ static bool guard_check_discard(const struct model *model, int index, struct err
     if (node->slot_count == 0)
         return node->replica ? guard_check_replica(model, index, error)
                              : guard_check_idle_primary(model, index, error);
+    if (!guard_check_move(model, index, error)) /* don't advise a move that would be refused */
+        return false;
     return model_node_is_lost(node)
                ? error_set(error,
                      "%s has %u slots and is down; slotctl check shows how to repair this",
@@ -336,6 +353,8 @@ bool guard_permits(
         return guard_check_discard(model, node, error);
     if (request->action == GUARD_OVERWRITE)
         return guard_check_overwrite(model, request, error);
+    if (request->action == GUARD_MOVE)
+        return guard_check_move(model, peer, error);
     if (model_node_is_lost(model->nodes[node]))
         return error_set(error, "%s %s", finding_node_name(model, node).text,
             finding_node_state(model->nodes[node]).text);

@@ -1,6 +1,6 @@
-/* The one check before a node is emptied, reset, restarted, demoted or promoted: could that lose
- * keys that only one node has? It is based on recovery.h. Plans run it when they are made, and
- * operations run it again immediately before each such step. */
+/* The one check before a node is emptied, reset, restarted, demoted or promoted, and before
+ * slots move: could that lose keys that only one node has? It is based on recovery.h. Plans run it
+ * when they are made, and operations run it again immediately before each such step. */
 #ifndef CONSOLE_MODEL_GUARD_H
 #define CONSOLE_MODEL_GUARD_H
 
@@ -11,6 +11,7 @@ enum guard_action {
     GUARD_OVERWRITE, /* the node's keys are replaced by those of the peer */
     GUARD_HAND_OVER, /* the peer, a primary, hands its slots over to the node, its replica */
     GUARD_TAKE_OVER, /* the node takes over from the peer without the peer's consent */
+    GUARD_MOVE,      /* the node receives slots from the shard of the peer */
 };
 
 struct guard_request {

@@ -5,6 +5,7 @@
 #include "console/model/capacity.h"
 #include "console/model/finding.h"
 #include "console/model/format.h"
+#include "console/model/guard.h"
 #include "console/model/key_count.h"
 #include "console/model/model.h"
 #include "console/model/open_slots.h"
@@ -416,15 +417,20 @@ void plan_update_figures(struct plan *plan, const struct model *model)
             "keys and bytes are averages: the nodes didn't report the number of keys per slot");
 }
 
-bool plan_check_databases(struct plan *plan, const struct model *model, struct error *error)
+bool plan_check_moves(struct plan *plan, const struct model *model, struct error *error)
 {
     for (size_t i = 0; i < plan->step_count; i++) {
         const struct plan_step *step = &plan->steps[i];
-        if (step->kind != PLAN_MOVE || step->resumed)
+        if (step->kind != PLAN_MOVE)
             continue;
         int to = model_find_id(model, &plan->nodes[step->node].id);
         int from = model_find_id(model, &plan->nodes[step->peer].id);
-        for (int n = 0; n < (int)model->node_count; n++) {
+        struct guard_request request = { .action = GUARD_MOVE, .node = to, .peer = from };
+        if (!guard_permits(model, &request, error)) {
+            plan_free(plan);
+            return false;
+        }
+        for (int n = 0; !step->resumed && n < (int)model->node_count; n++) {
             if (plan_primary_of(model, n) == to &&
                 capacity_lacks_database(model->nodes[n], model->nodes[from])) {
                 plan_free(plan);

@@ -28,9 +28,9 @@ struct plan_step *plan_add_move(
 /* To be called after the last move: estimates the time, and adds the other primaries, which are
  * told the new owners at once instead of learning them by gossip. */
 void plan_finish_moves(struct plan *plan, const struct model *model);
-/* Whether the targets of new moves, and their replicas, have all databases that the sources use.
- * Otherwise the plan is freed. */
-bool plan_check_databases(struct plan *plan, const struct model *model, struct error *error);
+/* Whether the guard permits the moves, and the targets of new moves, and their replicas, have all
+ * databases that the sources use. Otherwise the plan is freed. */
+bool plan_check_moves(struct plan *plan, const struct model *model, struct error *error);
 /* Notes the nodes that have no room for the keys that they receive, and sets plan->evicts.
  * plan_finish_moves includes this. */
 void plan_note_memory(struct plan *plan, const struct model *model);

@@ -310,7 +310,7 @@ bool plan_rebalance(const struct model *model, const struct plan_rebalance_reque
     free(loads);
     free(owners);
     free(balance.nodes);
-    return good && plan_check_databases(plan, model, error);
+    return good && plan_check_moves(plan, model, error);
 }
 
 /* --- texts --- */

@@ -107,7 +107,7 @@ bool plan_repair_hot_slot(const struct repair *repair)
         "{tag} share a "
         "slot: more tags would spread them",
         hot, repair->finding->name);
-    return plan_check_databases(repair->plan, repair->model, repair->error);
+    return plan_check_moves(repair->plan, repair->model, repair->error);
 }
 
 /* --- a full node on a host with no memory to spare --- */
@@ -139,5 +139,5 @@ bool plan_repair_share_memory(const struct repair *repair)
         "the host of %s doesn't have enough memory to raise maxmemory, but other primaries have "
         "room",
         repair->finding->name);
-    return repair->plan->step_count > 0 && plan_check_databases(repair->plan, model, repair->error);
+    return repair->plan->step_count > 0 && plan_check_moves(repair->plan, model, repair->error);
 }

@@ -259,7 +259,7 @@ bool plan_reshard(const struct model *model, const struct plan_reshard_request *
     if (plan->step_count == 0)
         plan_add_node(plan, model, reshard.to);
     plan_finish_moves(plan, model);
-    return plan_check_databases(plan, model, error);
+    return plan_check_moves(plan, model, error);
 }
 
 /* --- texts --- */

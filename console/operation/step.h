@@ -137,6 +137,8 @@ void step_later(struct operation *operation, int64_t ms, void (*next)(struct ope
 void step_begin(struct operation *operation);
 /* Calls step_run, unless the step would now lose keys: then it ends the operation. */
 void step_guard(struct operation *operation);
+/* Whether the guard would refuse the move with this index, judging by the model as it is. */
+bool step_guard_is_risky_move(const struct operation *operation, size_t index);
 /* Ends the operation before the step that has begun. */
 void step_guard_refuse(struct operation *operation, const char *why);
 /* Calls step_run, unless the step's node or peer is in another cluster by now. For step_guard

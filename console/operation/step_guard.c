@@ -19,6 +19,7 @@ static const struct {
     [PLAN_REPLICATE] = { true, GUARD_OVERWRITE },
     [PLAN_LOGIN] = { true, GUARD_OVERWRITE }, /* the replica synchronizes afterwards */
     [PLAN_FAILOVER_STEP] = { true, GUARD_TAKE_OVER },
+    [PLAN_MOVE] = { true, GUARD_MOVE },
 };
 
 static int step_guard_find(const struct operation *operation, int node)
@@ -28,6 +29,19 @@ static int step_guard_find(const struct operation *operation, int node)
                : MODEL_NOBODY;
 }
 
+/* A plan can have many moves, so the nodes are polled only if the model already shows a risk. Keys
+ * that were left behind move without their slots. */
+bool step_guard_is_risky_move(const struct operation *operation, size_t index)
+{
+    const struct plan_step *step = &operation->plan.steps[index];
+    struct error error;
+    struct guard_request request = { .action = GUARD_MOVE,
+        .node = step_guard_find(operation, step->node),
+        .peer = step_guard_find(operation, step->peer) };
+    return !step->left_behind && request.node != MODEL_NOBODY && request.peer != MODEL_NOBODY &&
+           !guard_permits(operation->options.model, &request, &error);
+}
+
 /* A primary refuses CLUSTER REPLICATE and CLUSTER RESET while it has keys, so the empty nodes of
  * `create` and `add` need no poll each. FORGET is guarded unless it follows a reset. */
 static bool step_guard_is_needed(const struct operation *operation)
@@ -35,6 +49,8 @@ static bool step_guard_is_needed(const struct operation *operation)
     const struct plan_step *step = step_current(operation);
     if (!step_guards[step->kind].guarded || (step->kind == PLAN_FORGET && operation->step > 0))
         return false;
+    if (step->kind == PLAN_MOVE)
+        return step_guard_is_risky_move(operation, operation->step);
     int node = step_guard_find(operation, step->node);
     bool creates = operation->plan.kind == PLAN_CREATE;
     if (node == MODEL_NOBODY)

@@ -272,7 +272,9 @@ void step_parts(struct operation *operation)
     struct step_parts *parts = operation->parts = memory_alloc_zeroed(1, sizeof *parts);
     parts->states = memory_alloc_zeroed(plan->step_count, sizeof *parts->states);
     parts->end = operation->step + 1;
-    while (parts->end < plan->step_count && step_parts_can_join(plan, operation->step, parts->end))
+    while (parts->end < plan->step_count &&
+           step_parts_can_join(plan, operation->step, parts->end) &&
+           !step_guard_is_risky_move(operation, parts->end))
         parts->end++;
     step_close(operation); /* connections of earlier steps look like another console's */
     step_parts_continue(operation);

@@ -864,4 +864,9 @@ Test(console_findings, a_replica_without_json_is_no_copy)
     node_expect(replica, "OK", "CLUSTER FAILOVER TAKEOVER");
     wait_until(FINDING_LIMIT_MS, strcmp(node_role(primary), "slave") == 0);
     expect_found(port, "primary-without-json", "problem", "the only copy of JSON documents");
+    cr_expect_neq(slotctl("-p %d backup incomplete", port), 0);
+    cr_expect(slotctl_printed("a backup would lack them"), "%s", slotctl_output);
+    int target = node_port(node_start_owner("%s", ""));
+    cr_expect_neq(slotctl("-p %d import %s --yes", target, node_address(replica)), 0);
+    cr_expect(slotctl_printed("the only copy of JSON documents"), "%s", slotctl_output);
 }

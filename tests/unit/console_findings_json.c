@@ -9,6 +9,7 @@
 #include "console/operation/plan.h"
 #include "tests/support/fake_cluster.h"
 #include <criterion/criterion.h>
+#include <stdlib.h>
 #include <string.h>
 
 static struct model *model;
@@ -178,12 +179,39 @@ Test(console_findings_json, the_only_replica_with_the_documents_is_not_spare)
     cr_expect_eq(spare_find_replica(model, model->nodes[other]->shard), MODEL_NOBODY);
 }
 
+static void expect_failover_advice(bool made, const struct error *error)
+{
+    cr_assert(!made);
+    cr_expect_not_null(strstr(error->text, "Run slotctl failover 7005 first"), "%s", error->text);
+}
+
+/* The slots of 7001 stay, but those of other shards may move. */
+static void expect_no_moves(void)
+{
+    struct plan plan;
+    struct error error;
+    int primary = fake_cluster_find(model, 7001), other = fake_cluster_find(model, 7002);
+    struct plan_reshard_request request = {
+        .from = &primary, .from_count = 1, .to = fake_cluster_find(model, 7003), .slots = 1
+    };
+    expect_failover_advice(plan_reshard(model, &request, &plan, &error), &error);
+    expect_failover_advice(plan_remove(model, primary, &plan, &error), &error);
+    struct plan_rebalance_request *drain = plan_rebalance_read(model, NULL, "7001=0", NULL, &error);
+    cr_assert_not_null(drain, "%s", error.text);
+    expect_failover_advice(plan_rebalance(model, drain, &plan, &error), &error);
+    free(drain);
+    request.from = &other;
+    cr_assert(plan_reshard(model, &request, &plan, &error), "%s", error.text);
+    plan_free(&plan);
+}
+
 static void expect_only_copy(int replica, int other)
 {
     struct plan plan;
     struct error error;
     fake_cluster_update(model);
     cr_expect_not_null(fake_cluster_finding(model, "primary-without-json"));
+    expect_no_moves();
     cr_assert(!guard_permits(model, &(struct guard_request){ GUARD_DISCARD, replica }, &error));
     cr_expect_not_null(strstr(error.text, "only copy of JSON"), "%s", error.text);
     cr_assert(!plan_failover(model, other, PLAN_FAILOVER_PLAIN, &plan, &error));
