@@ -58,8 +58,9 @@ const struct key_type *key_type_find(struct bytes name)
 
 const char *key_answer_error(const struct client_answer *answer)
 {
-    if (reply_error_is(answer->reply, "MOVED") || reply_error_is(answer->reply, "ASK") ||
-        reply_error_is(answer->reply, "TRYAGAIN"))
+    if (reply_error_is(answer->reply, "MOVED"))
+        return "another node serves this key after a failover or a slot move: try again";
+    if (reply_error_is(answer->reply, "ASK") || reply_error_is(answer->reply, "TRYAGAIN"))
         return "the slot of this key is being moved to another node: try again";
     return answer->error;
 }

@@ -1,5 +1,7 @@
 /* JSON documents as text in the dashboard: indentation, and the commands for an edit. */
+#include "console/client/node.h"
 #include "console/tui/document.h"
+#include "console/tui/key_type.h"
 #include "tests/support/scratch.h"
 #include <criterion/criterion.h>
 
@@ -105,4 +107,13 @@ Test(console_document, a_long_run_of_deleted_or_inserted_elements_is_found)
         cr_expect_eq(changes.count, 71);
         document_changes_free(&changes);
     }
+}
+
+/* An edit that is confirmed after a failover gets MOVED, although no slot is moving. */
+Test(console_document, a_redirect_may_be_due_to_a_failover)
+{
+    char text[] = "MOVED 1 127.0.0.1:7002";
+    redisReply reply = { .type = REDIS_REPLY_ERROR, .str = text, .len = sizeof text - 1 };
+    struct client_answer answer = { .reply = &reply, .error = text };
+    cr_expect_not_null(strstr(key_answer_error(&answer), "failover"));
 }
