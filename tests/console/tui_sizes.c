@@ -214,17 +214,19 @@ static void roll(struct terminal *terminal)
     cr_expect_neq(cluster_owner_of_slot(cluster, KEPT), before);
 }
 
+/* On the smallest screen, the warning takes the place of the plan. */
 static void copy_keys(struct terminal *terminal)
 {
     static int backups;
+    const char *warning = backups == 0 ? "Warning: Existing keys will be" : NULL;
     const char *folder = scratch_printf("%s/%d", scratch_folder(), ++backups);
     run_command(terminal, scratch_printf("import %s --replace", node_address(single)),
-        "copy about 1 key", "1 key copied");
+        warning ? warning : "copy about 1 key", "1 key copied");
     run_command(terminal, scratch_printf("backup %s", folder), NULL,
         scratch_printf("%d keys from 3 shards were saved in", KEYS + 1));
     node_expect(cluster_owner_of_key(cluster, "imported"), "1", "DEL imported");
     run_command(terminal, scratch_printf("restore %s --replace", folder),
-        scratch_printf("restore %d keys from 3 files", KEYS + 1),
+        warning ? warning : scratch_printf("restore %d keys from 3 files", KEYS + 1),
         scratch_printf("%d keys restored", KEYS + 1));
     node_expect(cluster_owner_of_key(cluster, "imported"), "value", "GET imported");
 }
