@@ -37,6 +37,8 @@ struct cluster {
     struct withdrawal withdrawal;
     struct node_role role;
     uint64_t current_epoch, last_vote_epoch;
+    uint64_t skipped_epoch;    /* the current epoch after the last skip: see handover.c */
+    int64_t skipped_time;      /* when that was; 0: never */
     uint64_t gossip_serial;    /* of the last message with gossip */
     uint64_t digest;           /* of the table of nodes: see gossip_get_digest() */
     uint64_t digest_version;   /* the sum of `revision` and nodes.changes when it was computed */

@@ -31,9 +31,10 @@
 
 #include <inttypes.h>
 
-void epoch_received(struct cluster *cluster, const struct message *message)
+void epoch_received(
+    struct cluster *cluster, struct cluster_node *sender, const struct message *message)
 {
-    uint64_t current = message->current_epoch;
+    uint64_t current = sender->current_epoch = message->current_epoch;
     if (current < message->config_epoch)
         current = message->config_epoch;
     if (current > cluster->current_epoch) {
@@ -74,7 +75,8 @@ static uint64_t epoch_for_claim(const struct cluster *cluster)
 }
 
 /* The failed primary may have saved a new epoch without announcing it. If that were the higher one,
- * it would win its slots back when it returns. */
+ * it would win its slots back when it returns. One such epoch is allowed for, so a slot migration
+ * takes the next only when the last is known (epoch_is_known). */
 uint64_t epoch_for_election(const struct cluster *cluster)
 {
     const struct cluster_node *primary = cluster->myself->primary;
@@ -87,6 +89,34 @@ uint64_t epoch_for_election(const struct cluster *cluster)
         turn += memcmp(node->id.text, primary->id.text, NODE_ID_LEN) < 0;
     }
     return 2 * (next + (turn + shards - next % shards) % shards);
+}
+
+static bool epoch_is_working_replica(const struct cluster *cluster, const struct cluster_node *node)
+{
+    return node->primary == cluster->myself &&
+           !node_has(node, NODE_PFAIL | NODE_FAIL | NODE_NO_ADDRESS);
+}
+
+bool epoch_is_known(struct cluster *cluster, uint64_t epoch)
+{
+    size_t voters = 0, informed = 0;
+    bool replicas_know = true;
+    for (size_t i = 0; i < cluster->nodes.count; i++) {
+        const struct cluster_node *node = cluster->nodes.items[i];
+        bool knows = node == cluster->myself || node->current_epoch >= epoch;
+        voters += node_votes(node);
+        informed += node_votes(node) && knows;
+        replicas_know = replicas_know && (knows || !epoch_is_working_replica(cluster, node));
+    }
+    if (replicas_know && informed > voters / 2)
+        return true;
+    for (size_t i = 0; i < cluster->nodes.count; i++) {
+        struct cluster_node *node = cluster->nodes.items[i];
+        if (node != cluster->myself && node->current_epoch < epoch && link_is_up(node) &&
+            node->ping_sent == 0 && (node_votes(node) || node->primary == cluster->myself))
+            outgoing_ping(cluster, node->link, MESSAGE_PING);
+    }
+    return false;
 }
 
 static void epoch_claim_new(struct cluster *cluster)

@@ -8,13 +8,18 @@
 struct cluster;
 
 /* Adopts the current epoch from a header, if it is newer. */
-void epoch_received(struct cluster *cluster, const struct message *message);
+void epoch_received(
+    struct cluster *cluster, struct cluster_node *sender, const struct message *message);
 /* Takes the sender's config epoch. Its slots must be read from the same message: if the slots that
  * it had before seemed to be claimed with the new epoch, their present owners would lose them. */
 void epoch_claim_received(
     struct cluster *cluster, struct cluster_node *sender, const struct message *message);
 uint64_t epoch_highest_claim(const struct cluster *cluster); /* the highest known config epoch */
 uint64_t epoch_for_election(const struct cluster *cluster);  /* the next one for this replica */
+
+/* Whether a majority of the primaries, and each replica of this node that is not failing, has
+ * reported a current epoch of at least `epoch`. If not, they are pinged: ask again later. */
+bool epoch_is_known(struct cluster *cluster, uint64_t epoch);
 
 /* This node gets a new config epoch without asking the others. */
 void epoch_take_new(struct cluster *cluster);

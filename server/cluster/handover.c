@@ -13,6 +13,10 @@
  * waiting. The target defends the slots against a waiting source's claim, however late that
  * arrives.
  *
+ * A node may fail before anybody has heard of its new epoch. Its replica must still be elected with
+ * a higher one, or the node would win all its slots back. So a node takes an epoch here only when
+ * the others know its last one, and a source announces the skipped epochs before it takes the next.
+ *
  * A target may fail after it has saved its claim, but before its replica has heard of it. The
  * replica is then elected without these slots, and the claim turns up later, when the target may
  * have lost its data. So the replica keeps its copy until the source must have settled the job, and
@@ -68,20 +72,29 @@ bool handover_grant(struct cluster *cluster, const struct node_id *target,
     return true;
 }
 
-bool handover_take(struct cluster *cluster, const struct node_id *source,
+static bool handover_check_take(const struct cluster *cluster, const struct cluster_node *source,
+    const struct slot_set *slots, int64_t waited_ms, struct error *error)
+{
+    if (!handover_check_myself(cluster, error))
+        return false;
+    if (waited_ms > HANDOVER_TAKE_MS)
+        return error_set(error,
+            "The source did not grant the slots in time, or other nodes did not answer the target");
+    if (source == NULL || !node_is_primary(source) || node_is_failed(source) ||
+        !handover_is_owner(cluster, source, slots))
+        return error_set(error, "Slots are no longer owned by source node");
+    return true;
+}
+
+enum handover_result handover_take(struct cluster *cluster, const struct node_id *source,
     const struct slot_set *slots, int64_t waited_ms, int64_t now, struct error *error)
 {
     cluster_begin_input(cluster, now);
     struct cluster_node *node = nodes_find(&cluster->nodes, source);
-    if (!handover_check_myself(cluster, error))
-        return false;
-    if (!lease_is_held(cluster)) /* its new epoch could undo the election of its replica */
-        return error_set(error, "The target has no contact with a majority of the primaries");
-    if (waited_ms > HANDOVER_TAKE_MS)
-        return error_set(error, "The source did not grant the slots in time");
-    if (node == NULL || !node_is_primary(node) || node_is_failed(node) ||
-        !handover_is_owner(cluster, node, slots))
-        return error_set(error, "Slots are no longer owned by source node");
+    if (!handover_check_take(cluster, node, slots, waited_ms, error))
+        return HANDOVER_KEPT;
+    if (!epoch_is_known(cluster, cluster->myself->config_epoch))
+        return HANDOVER_UNKNOWN;
     for (unsigned first = 0, last; slot_set_next_range(slots, &first, &last); first = last + 1) {
         for (unsigned slot = first; slot <= last; slot++) {
             ownership_taken(cluster, node, slot);
@@ -92,7 +105,7 @@ bool handover_take(struct cluster *cluster, const struct node_id *source,
     node->taken_until = cluster->myself->config_epoch + SKIPPED_EPOCHS / 2;
     outgoing_pong_to_all_soon(cluster);
     cluster_end_input(cluster);
-    return true;
+    return HANDOVER_TAKEN;
 }
 
 /* ---- The result ---- */
@@ -147,6 +160,20 @@ static void handover_unmark_uncounted(struct cluster *cluster, const struct slot
     cluster_end_input(cluster);
 }
 
+/* Skips epochs once after this time. Returns whether the others know of it, and of this node's last
+ * claim. */
+static bool handover_skip_epochs(struct cluster *cluster, int64_t after)
+{
+    if (cluster->skipped_time <= after) {
+        cluster->skipped_epoch = cluster->current_epoch += SKIPPED_EPOCHS;
+        cluster->skipped_time = cluster->now;
+        cluster_changed_saved(cluster);
+        cluster_end_input(cluster);
+    }
+    return epoch_is_known(cluster, cluster->skipped_epoch) &&
+           epoch_is_known(cluster, cluster->myself->config_epoch);
+}
+
 enum handover_result handover_resolve(struct cluster *cluster, const struct node_id *target,
     const struct slot_set *slots, int64_t granted, int64_t now)
 {
@@ -166,9 +193,9 @@ enum handover_result handover_resolve(struct cluster *cluster, const struct node
     if (!slot_set_overlaps(slots, &cluster->myself->slots))
         return HANDOVER_LOST;
     int64_t over = granted + HANDOVER_TAKE_MS + MARGIN_MS;
-    if (now <= over || !handover_is_declined(cluster, node, over) || !lease_is_held(cluster))
+    if (now <= over || !handover_is_declined(cluster, node, over) || !lease_is_held(cluster) ||
+        !handover_skip_epochs(cluster, over))
         return HANDOVER_UNKNOWN;
-    cluster->current_epoch += SKIPPED_EPOCHS;
     epoch_take_new(cluster);
     outgoing_pong_to_all_soon(cluster);
     cluster_end_input(cluster);
@@ -256,7 +283,8 @@ enum handover_result handover_resolve_import(struct cluster *cluster, const stru
     }
     if (!handover_is_left_behind(cluster, slots))
         *wait = (struct handover_wait){ .calm_since = wait->calm_since };
-    else if (handover_source_knows_claim(cluster, source, wait))
+    else if (handover_source_knows_claim(cluster, source, wait) &&
+             epoch_is_known(cluster, cluster->myself->config_epoch))
         handover_inherit(cluster, slots);
     if (handover_owns_all(cluster, slots))
         return HANDOVER_TAKEN;

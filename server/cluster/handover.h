@@ -16,17 +16,18 @@ enum { HANDOVER_TAKE_MS = 2000 };
 bool handover_grant(struct cluster *cluster, const struct node_id *target,
     const struct slot_set *slots, int64_t now, struct error *error);
 
-/* On the target, which has all keys: takes the slots with a new config epoch. waited_ms: since it
- * asked the source for them. */
-bool handover_take(struct cluster *cluster, const struct node_id *source,
-    const struct slot_set *slots, int64_t waited_ms, int64_t now, struct error *error);
-
 enum handover_result {
     HANDOVER_UNKNOWN, /* ask again later */
     HANDOVER_KEPT,    /* the target has not taken the slots and can't any more: writes may resume */
     HANDOVER_TAKEN,   /* the target's shard owns them all */
     HANDOVER_LOST,    /* this node owns none, and some belong to a third node */
 };
+
+/* On the target, which has all keys: takes the slots with a new config epoch. waited_ms: since it
+ * asked the source for them. HANDOVER_KEPT: it refuses them, and has set `error`. HANDOVER_UNKNOWN:
+ * the other nodes have yet to confirm its last epoch. */
+enum handover_result handover_take(struct cluster *cluster, const struct node_id *source,
+    const struct slot_set *slots, int64_t waited_ms, int64_t now, struct error *error);
 
 /* On the source, or on the node that has replaced it. granted: a value of `now` that is not earlier
  * than the grant. */

@@ -40,6 +40,7 @@ struct cluster_node {
     bool succeeds; /* it was a replica of this node's shard when it became a primary */
     uint64_t config_epoch;
     int64_t config_epoch_time; /* when this node heard of it; 0: before this process started */
+    uint64_t current_epoch;    /* in its last message; 0: none since the start */
     struct slot_set slots;     /* that it owns; changed by ownership.c only */
     unsigned slot_count;
     struct slot_set taken; /* that this node has imported from it, and that it may still claim */

@@ -163,7 +163,7 @@ static void receive_from_member(struct cluster *cluster, const struct incoming *
     if (in->message->light)
         return;
     links_set_sender(cluster, in->link, sender);
-    epoch_received(cluster, in->message);
+    epoch_received(cluster, sender, in->message);
     sender->offset = in->message->offset;
     sender->offset_time = cluster->now;
     manual_failover_offset_received(cluster, sender, in->message);

@@ -192,9 +192,10 @@ static void import_take_in_bus(struct cluster *cluster, int64_t now, void *arg)
     struct error error;
     if (job->stopped)
         return;
-    import->is_taken = handover_take(cluster, &job->spec.source, &job->spec.slots,
+    enum handover_result result = handover_take(cluster, &job->spec.source, &job->spec.slots,
         clock_boot_ms() - import->requested_ms, now, &error);
-    if (!import->is_taken)
+    import->is_taken = result == HANDOVER_TAKEN;
+    if (result == HANDOVER_KEPT)
         slot_job_stop(job, error.text);
 }
 
@@ -215,8 +216,11 @@ static bool import_transfer(struct import *import)
         return false;
     import->requested_ms = clock_boot_ms();
     import_say(job, "REQUEST-FAILOVER");
-    if (import_await(import, GOT_GRANT, JOB_FAILOVER_GRANTED))
+    if (!import_await(import, GOT_GRANT, JOB_FAILOVER_GRANTED))
+        return false;
+    do
         slot_job_ask_bus(import_take_in_bus, import);
+    while (!import->is_taken && import_idle(import, POLL_MS));
     return import->is_taken;
 }
 

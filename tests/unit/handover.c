@@ -65,10 +65,10 @@ static void move_continue(struct sim *sim, struct move *move)
     if (!sim_is_up(sim, move->target))
         move->arrives = 0;
     if (move->arrives != 0 && now >= move->arrives && sim_runs(sim, move->target)) {
-        handover_take(sim_cluster(sim, move->target), &move->source_id, &move->slots,
-            now - move->requested, now, NULL);
+        if (handover_take(sim_cluster(sim, move->target), &move->source_id, &move->slots,
+                now - move->requested, now, NULL) != HANDOVER_UNKNOWN)
+            move->arrives = 0;
         sim_apply_effects(sim, move->target);
-        move->arrives = 0;
     }
     for (unsigned node = move->source; node < NODES; node += PRIMARIES) {
         struct cluster *cluster = sim_cluster(sim, node);
@@ -175,6 +175,88 @@ Test(handover, source_and_target_agree_on_the_owner, SHORTENED_TEST, .timeout = 
             "seed %" PRIu64 ": node %u has slots although it was replaced", seed, replaced);
         for (unsigned i = 0; i < MOVES; i++)
             check_move(sim, &moves[i]);
+        sim_free(sim);
+    }
+}
+
+/* ---- Epochs that no other node has heard of ---- */
+
+static struct sim *create_cluster(unsigned primaries)
+{
+    struct sim *sim = sim_create(&(struct sim_options){ .seed = 1,
+        .nodes = 2 * primaries,
+        .primaries = primaries,
+        .node_timeout = TIMEOUT,
+        .delay_max = 2,
+        .migration_barrier = NODES });
+    sim_form(sim);
+    sim_run(sim, TIMEOUT);
+    return sim;
+}
+
+/* Node 1 takes the slot from node 0. */
+static enum handover_result take_slot(struct sim *sim, unsigned slot)
+{
+    struct slot_set slots = { 0 };
+    slot_set_add(&slots, slot);
+    slot_set_add(sim_granted(sim), slot);
+    enum handover_result result = handover_take(
+        sim_cluster(sim, 1), cluster_my_id(sim_cluster(sim, 0)), &slots, 0, sim_now(sim), NULL);
+    sim_apply_effects(sim, 1);
+    return result;
+}
+
+static bool owns_slots(struct sim *sim, void *node)
+{
+    return sim_owns_slots(sim, *(unsigned *)node);
+}
+
+/* The node is cut off already. It fails, and returns when its replica has been elected. */
+static void replace_and_restart(struct sim *sim, unsigned node)
+{
+    unsigned replica = node + sim_options(sim)->primaries;
+    sim_cut_power(sim, node);
+    cr_assert(sim_run_until(sim, owns_slots, &replica, 10 * TIMEOUT));
+    sim_heal(sim);
+    sim_start(sim, node);
+}
+
+Test(handover, many_unheard_imports_do_not_undo_an_election)
+{
+    struct sim *sim = create_cluster(PRIMARIES);
+    cr_assert_eq(take_slot(sim, 0), HANDOVER_TAKEN);
+    cr_assert_eq(take_slot(sim, 1), HANDOVER_UNKNOWN);
+    sim_run(sim, STEP);
+    sim_isolate(sim, 1);
+    cr_assert_eq(take_slot(sim, 1), HANDOVER_TAKEN);
+    for (unsigned slot = 2; slot < 10; slot++)
+        take_slot(sim, slot);
+    replace_and_restart(sim, 1);
+    sim_run(sim, TIMEOUT);
+    cr_assert(sim_owns_slots(sim, 1 + PRIMARIES));
+    sim_free(sim);
+}
+
+/* The source is cut off either when it skips epochs, or when it takes the next one. */
+Test(handover, unheard_end_of_an_export_does_not_undo_an_election)
+{
+    for (unsigned rounds = 0; rounds < 2; rounds++) {
+        struct sim *sim = create_cluster(PRIMARIES);
+        struct move move;
+        move_begin(sim, &move, 0, 1);
+        sim_run(sim, HANDOVER_TAKE_MS + 2 * TIMEOUT);
+        for (unsigned i = 0; i <= rounds; i++) {
+            sim_run(sim, STEP);
+            if (i == rounds)
+                sim_isolate(sim, 0);
+            move.result = handover_resolve(
+                sim_cluster(sim, 0), &move.target_id, &move.slots, move.requested, sim_now(sim));
+            sim_apply_effects(sim, 0);
+        }
+        replace_and_restart(sim, 0);
+        sim_run(sim, TIMEOUT);
+        cr_assert(sim_owns_slots(sim, PRIMARIES));
+        cr_assert_eq(move.result, rounds == 0 ? HANDOVER_UNKNOWN : HANDOVER_KEPT);
         sim_free(sim);
     }
 }
