@@ -13,7 +13,8 @@
  *
  * A primary that finds itself replaced may have slots left that its successor did not know about.
  * The successor may have their keys, and then takes them, too (handover.c). It has a node timeout
- * for that. */
+ * for that. It must hear from the source first, or see it fail, so it has longer if any primary is
+ * silent. */
 #include "server/cluster/health.h"
 
 #include "server/cluster/cluster_state.h"
@@ -31,6 +32,7 @@ void health_note_successor(struct cluster *cluster)
 {
     if (cluster->health.ok && lease_is_held(cluster))
         return;
+    cluster->health.successor_time = cluster->now;
     cluster->health.successor_end = cluster->now + cluster->config.node_timeout;
     cluster->check_health = true;
 }
@@ -121,6 +123,29 @@ bool health_is_quiet(const struct cluster *cluster)
     return true;
 }
 
+/* Any primary may be the source that the successor waits for. Each of the two answers of one that
+ * has failed takes a node timeout, and counts only while the cluster is ok. Links are not judged
+ * in the first half of a node timeout, as this node has just started. */
+static void health_extend_successor_wait(struct cluster *cluster)
+{
+    enum { TIMEOUTS = 3 };
+    struct health *health = &cluster->health;
+    int64_t timeout = cluster->config.node_timeout;
+    if (!health_awaits_successor(cluster) || cluster->now - health->successor_time < timeout / 2)
+        return;
+    for (size_t i = 0; i < cluster->nodes.count; i++) {
+        const struct cluster_node *node = cluster->nodes.items[i];
+        if (!node_is_primary(node) || health_is_node_quiet(cluster, node))
+            continue;
+        int64_t since = cluster->now;
+        if (node_is_failed(node) && !(node_votes(node) && cluster->config.require_full_coverage))
+            since =
+                node->fail_time > health->successor_time ? node->fail_time : health->successor_time;
+        if (health->successor_end < since + TIMEOUTS * timeout)
+            health->successor_end = since + TIMEOUTS * timeout;
+    }
+}
+
 void health_check(struct cluster *cluster)
 {
     struct health *health = &cluster->health;
@@ -132,6 +157,7 @@ void health_check(struct cluster *cluster)
         health->minority_time = cluster->now;
     if (!node_is_primary(cluster->myself))
         health->successor_end = 0;
+    health_extend_successor_wait(cluster);
     bool ok = has_majority && !lease_is_long_lost(cluster) && !health_awaits_successor(cluster) &&
               (!cluster->config.require_full_coverage || health_has_full_coverage(cluster));
     if (ok == health->ok || (ok && health_must_wait(cluster)))

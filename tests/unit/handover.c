@@ -260,3 +260,29 @@ Test(handover, unheard_end_of_an_export_does_not_undo_an_election)
         sim_free(sim);
     }
 }
+
+/* The successor can't take the slot before the source has answered or has failed. */
+Test(handover, replaced_target_waits_while_the_source_is_silent)
+{
+    enum { SHARDS = 5, SUCCESSOR = 1 + SHARDS };
+    for (int64_t pause = 4 * TIMEOUT / 3; pause < 10 * TIMEOUT; pause *= 4) {
+        struct sim *sim = create_cluster(SHARDS);
+        struct move move;
+        move_begin(sim, &move, 0, 1);
+        sim_isolate(sim, 1);
+        cr_assert_eq(take_slot(sim, move.slot), HANDOVER_TAKEN);
+        replace_and_restart(sim, 1);
+        sim_pause(sim, 0);
+        for (int64_t ms = 0; move.at_replica == HANDOVER_UNKNOWN; ms += STEP) {
+            cr_assert(ms < 10 * TIMEOUT && !sim_takes_writes(sim, 1), "after %" PRId64 " ms", ms);
+            if (ms >= pause && !sim_runs(sim, 0))
+                sim_resume(sim, 0);
+            move.at_replica = handover_resolve_import(sim_cluster(sim, SUCCESSOR), &move.source_id,
+                &move.slots, &move.wait, sim_now(sim));
+            sim_apply_effects(sim, SUCCESSOR);
+            sim_run(sim, STEP);
+        }
+        cr_assert_eq(move.at_replica, HANDOVER_TAKEN);
+        sim_free(sim);
+    }
+}
