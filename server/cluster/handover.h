@@ -47,6 +47,11 @@ struct handover_wait {
 enum handover_result handover_resolve_import(struct cluster *cluster, const struct node_id *source,
     const struct slot_set *slots, struct handover_wait *wait, int64_t now);
 
+/* After HANDOVER_KEPT there: whether the source's shard has shown that it has resumed writes to all
+ * of the slots. epoch: the current epoch when the import ended. */
+bool handover_is_resumed(const struct cluster *cluster, const struct node_id *source,
+    const struct slot_set *slots, uint64_t epoch);
+
 /* Deletes the keys of those slots that this node, a primary, does not own. */
 void handover_delete_keys(struct cluster *cluster, const struct slot_set *slots, int64_t now);
 /* On the source, when it has deleted its keys: without slots it becomes a replica of the node that

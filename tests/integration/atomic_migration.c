@@ -835,17 +835,11 @@ static struct relay relay_begin_job_with_replica(
     return relay;
 }
 
-/* The target has saved its claim when it is killed, but no node has heard it. It comes back without
- * keys, long before the source would resume writes. If it had other slots, it has been replaced.
- * hears_end: its replica has received the end of the import in the replication stream. */
-static void check_unannounced_claim(bool has_slots, bool hears_end)
+/* The target has saved its claim when it is killed, but no node has heard it. hears_end: its replica
+ * has received the end of the import in the replication stream. False: there is no claim. */
+static bool take_unannounced(
+    struct cluster *cluster, struct node *target, struct node *replica, bool hears_end)
 {
-    struct cluster *cluster = start_cluster(3, 0, "");
-    struct node *source = cluster->nodes[0];
-    struct node *target = has_slots ? cluster->nodes[1] : add_node(cluster, NULL);
-    struct node *replica = add_replica(cluster, NULL, target);
-    cluster_wait_ok(cluster, LIMIT);
-    fill_slot(source);
     struct relay relay = relay_begin_job_with_replica(cluster, target, replica);
     relay_until(&relay, "FAILOVER-GRANTED");
     set_bus_filter(cluster, target, -2);
@@ -863,6 +857,20 @@ static void check_unannounced_claim(bool has_slots, bool hears_end)
             wait_until(
                 LIMIT, strstr(node_text(cluster->nodes[i], "CLUSTER NODES"), "disconnected"));
     set_bus_filter(cluster, target, -1);
+    return is_taken;
+}
+
+/* The target comes back without keys, long before the source would resume writes. If it had other
+ * slots, it has been replaced. */
+static void check_unannounced_claim(bool has_slots, bool hears_end)
+{
+    struct cluster *cluster = start_cluster(3, 0, "");
+    struct node *source = cluster->nodes[0];
+    struct node *target = has_slots ? cluster->nodes[1] : add_node(cluster, NULL);
+    struct node *replica = add_replica(cluster, NULL, target);
+    cluster_wait_ok(cluster, LIMIT);
+    fill_slot(source);
+    bool is_taken = take_unannounced(cluster, target, replica, hears_end);
     wait_until(LIMIT, !has_slots || node_has_role(replica, "master"));
     node_restart(target);
     wait_until(LIMIT, !is_taken || (node_has_role(target, "slave") && job_is(replica, "success")));
@@ -883,6 +891,25 @@ Test(atomic_migration, successor_takes_slots_whose_import_has_ended_unannounced)
 Test(atomic_migration, replica_of_a_new_node_takes_slots_whose_claim_was_not_announced)
 {
     check_unannounced_claim(false, false);
+}
+
+/* The target stays down, so the source resumes writes. */
+Test(atomic_migration, successor_deletes_its_copy_if_the_source_keeps_the_slots, LONG_TEST)
+{
+    struct cluster *cluster = start_cluster(3, 0, "");
+    struct node *source = cluster->nodes[0], *target = cluster->nodes[1];
+    struct node *replica = add_replica(cluster, NULL, target);
+    cluster_wait_ok(cluster, LIMIT);
+    fill_slot(source);
+    take_unannounced(cluster, target, replica, true);
+    wait_until(LIMIT, node_has_role(replica, "master"));
+    node_expect(source, "OK", "CONFIG SET cluster-node-timeout 3000");
+    await_job(source, "failed");
+    node_expect(replica, "OK", "CONFIG SET cluster-node-timeout 3000");
+    await_job(replica, "failed");
+    wait_until(LIMIT, has_no_keys(replica));
+    cr_expect_null(strchr(cluster_nodes_line(replica, replica), '['));
+    expect_whole_slot(source);
 }
 
 Test(atomic_migration, writes_go_on_if_the_target_stops_answering, LONG_TEST)
