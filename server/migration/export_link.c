@@ -24,6 +24,11 @@ static bool export_link_report(struct export_link *link, enum migrate_connection
     if (status == MIGRATE_CONNECTION_TIMEOUT && link->deadline_ms != 0)
         return slot_job_fail(
             link->job, "Timed out waiting for the target while writes were paused");
+    /* Valkey closes the connection without a reason if a command fails. */
+    if (status == MIGRATE_CONNECTION_BROKEN && link->output.has_idmp && !link->wants_pause)
+        return slot_job_fail(
+            link->job, "Connection lost to target after a stream with idempotent IDs or XCFGSET "
+                       "settings was sent. Valkey cannot load such a stream.");
     return job_connection_fail(link->job, status);
 }
 

@@ -132,6 +132,8 @@ static void export_value_write_restore(
 {
     struct rdb_writer writer;
     rdb_value_write_payload(&writer, entry, false);
+    if (entry->type == TYPE_STREAM && !writer.valkey)
+        output->has_idmp |= ((const struct stream *)entry_value(entry))->idmp != NULL;
     struct bytes argv[] = { BYTES("RESTORE"), entry_key(entry), expiry, rdb_payload_end(&writer),
         BYTES("ABSTTL") };
     temporary_write_command(&output->memory, &output->bytes, argv, 5);

@@ -12,6 +12,7 @@ enum { EXPORT_FRAME_MAX = 128 }; /* more bytes than RESP adds to an argument, or
 struct export_output {
     struct buffer bytes;     /* the commands are appended here */
     struct temporary memory; /* of `bytes` */
+    bool has_idmp;           /* a stream with idempotent IDs has been written */
     /* Is called between the pieces of a large value, and may send and remove the bytes. False: the
      * rest is not needed. */
     bool (*drain)(struct export_output *output);

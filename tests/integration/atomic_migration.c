@@ -1095,6 +1095,20 @@ Test(atomic_migration, slots_move_to_valkey_and_back)
     writer_free(writer);
 }
 
+Test(atomic_migration, failure_names_the_streams_that_valkey_cannot_load)
+{
+    const char *program = node_find_peer("valkey");
+    struct cluster *cluster = start_cluster(2, 0, "");
+    struct node *slotd = cluster->nodes[0], *valkey = add_node(cluster, program);
+    cluster_wait_ok(cluster, LIMIT);
+    node_text(slotd, "XADD {b}stream IDMP producer 1 * field value");
+    begin_job(slotd, valkey, SLOT, SLOT);
+    await_job(slotd, "failed");
+    cr_expect(
+        strstr(job_field(slotd, "message"), "idempotent IDs"), "%s", job_field(slotd, "message"));
+    node_expect(slotd, "1", "XLEN {b}stream");
+}
+
 Test(atomic_migration, uses_tls_if_the_cluster_does)
 {
     struct cluster *cluster = start_cluster(2, 0, pki_begin());
