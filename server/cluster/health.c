@@ -12,14 +12,15 @@
  * replica that has more data takes its place instead, and would lack the writes of that time.
  *
  * A primary that finds itself replaced may have slots left that its successor did not know about.
- * The successor may have their keys, and then takes them, too (handover.c). It has a node timeout
- * for that. It must hear from the source first, or see it fail, so it has longer if any primary is
- * silent. */
+ * The successor may have their keys, and then takes them, too (handover.c). For that it must
+ * hear from the source, or see it fail, so the wait is long, and longer if any primary is silent. */
 #include "server/cluster/health.h"
 
 #include "server/cluster/cluster_state.h"
 
 enum { DELAY = 500, REPLICA_DELAY = 2000 /* in addition */ }; /* ms */
+/* It takes two node timeouts to replace a link that is stuck, or to give up on a failed source. */
+enum { SUCCESSOR_TIMEOUTS = 3 };
 
 void health_start(struct cluster *cluster)
 {
@@ -32,8 +33,8 @@ void health_note_successor(struct cluster *cluster)
 {
     if (cluster->health.ok && lease_is_held(cluster))
         return;
-    cluster->health.successor_time = cluster->now;
-    cluster->health.successor_end = cluster->now + cluster->config.node_timeout;
+    cluster->health.successor_end =
+        cluster->now + SUCCESSOR_TIMEOUTS * cluster->config.node_timeout;
     cluster->check_health = true;
 }
 
@@ -123,26 +124,22 @@ bool health_is_quiet(const struct cluster *cluster)
     return true;
 }
 
-/* Any primary may be the source that the successor waits for. Each of the two answers of one that
- * has failed takes a node timeout, and counts only while the cluster is ok. Links are not judged
- * in the first half of a node timeout, as this node has just started. */
+/* Any primary may be the source that the successor waits for. That it has failed counts only while
+ * the cluster is ok. */
 static void health_extend_successor_wait(struct cluster *cluster)
 {
-    enum { TIMEOUTS = 3 };
     struct health *health = &cluster->health;
-    int64_t timeout = cluster->config.node_timeout;
-    if (!health_awaits_successor(cluster) || cluster->now - health->successor_time < timeout / 2)
+    int64_t wait = SUCCESSOR_TIMEOUTS * cluster->config.node_timeout;
+    if (!health_awaits_successor(cluster))
         return;
     for (size_t i = 0; i < cluster->nodes.count; i++) {
         const struct cluster_node *node = cluster->nodes.items[i];
         if (!node_is_primary(node) || health_is_node_quiet(cluster, node))
             continue;
-        int64_t since = cluster->now;
-        if (node_is_failed(node) && !(node_votes(node) && cluster->config.require_full_coverage))
-            since =
-                node->fail_time > health->successor_time ? node->fail_time : health->successor_time;
-        if (health->successor_end < since + TIMEOUTS * timeout)
-            health->successor_end = since + TIMEOUTS * timeout;
+        bool blocks = node_votes(node) && cluster->config.require_full_coverage;
+        int64_t since = node_is_failed(node) && !blocks ? node->fail_time : cluster->now;
+        if (health->successor_end < since + wait)
+            health->successor_end = since + wait;
     }
 }
 

@@ -14,7 +14,6 @@ struct health {
     int64_t start_delay_end; /* a primary that has just started is not ok until then */
     int64_t minority_time;   /* when too few primaries were last reachable; 0: never */
     int64_t successor_end;   /* until then it waits for its successor to take its last slots */
-    int64_t successor_time;  /* when that wait began */
     unsigned size;           /* primaries with slots: those that vote */
 };
 
