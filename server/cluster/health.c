@@ -152,7 +152,7 @@ void health_check(struct cluster *cluster)
     /* Without any primary with slots this node cannot have been cut off from them. */
     if (!has_majority && health->size > 0)
         health->minority_time = cluster->now;
-    if (!node_is_primary(cluster->myself))
+    if (!node_votes(cluster->myself))
         health->successor_end = 0;
     health_extend_successor_wait(cluster);
     bool ok = has_majority && !lease_is_long_lost(cluster) && !health_awaits_successor(cluster) &&
