@@ -265,7 +265,7 @@ static void findings_find_incomplete(
     for (int i = 0; i < (int)model->node_count; i++) {
         const struct model_node *node = model->nodes[i];
         int64_t count = model_missing_keys(model, node);
-        if (count == 0)
+        if (count == 0 || replica_json_explains_missing_keys(model, i))
             continue;
         int primary = model_find_id(model, &node->primary);
         if (replica_json_of(model, node) == REPLICA_JSON_LACKS ||

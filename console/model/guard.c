@@ -283,7 +283,7 @@ static bool guard_check_hand_over(
     if (capacity_loses_keys(node, model->nodes[primary]))
         return capacity_fail(model, replica, primary, error);
     int64_t missing = model_missing_keys(model, node);
-    return missing == 0 ||
+    return missing == 0 || replica_json_explains_missing_keys(model, replica) ||
            error_set(error,
                "%s would be lost: %s is missing them, although it has received all writes. Run "
                "slotctl fix replica-incomplete first to copy them",

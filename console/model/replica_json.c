@@ -112,7 +112,14 @@ bool replica_json_is_only_copy(const struct model *model, int replica)
         return true; /* writes in transit, or skipped deletions, can hide it in the key counts */
     /* A primary that has JSON may have copied its data from a node without JSON. */
     return (lacks || (own->json_used && !its->json_used)) && own->link_up && !its->loading &&
-           model_missing_between(own, its) > 0;
+           (model_missing_between(own, its) > 0 ||
+               (lacks && its->has_rejected && model_missing_between(its, own) > 0));
+}
+
+bool replica_json_explains_missing_keys(const struct model *model, int replica)
+{
+    int primary = model_find_id(model, &model->nodes[replica]->primary);
+    return replica_json_is_only_copy(model, replica) && model->nodes[primary]->figures.has_rejected;
 }
 
 int replica_json_find_only_copy(const struct model *model, int primary, int successor)
@@ -125,10 +132,13 @@ int replica_json_find_only_copy(const struct model *model, int primary, int succ
 struct finding_text replica_json_describe_only_copy(const struct model *model, int replica)
 {
     int primary = model_find_id(model, &model->nodes[replica]->primary);
+    const struct model_figures *its = &model->nodes[primary]->figures;
     struct finding_text text;
     text_print(text.text, sizeof text.text,
         "replica %s may have the only copy of JSON documents: its primary %s has %s",
         finding_node_name(model, replica).text, finding_node_name(model, primary).text,
-        model->nodes[primary]->figures.json == MODEL_JSON_NONE ? "no JSON module" : "fewer keys");
+        its->json == MODEL_JSON_NONE                      ? "no JSON module"
+        : its->keys > model->nodes[replica]->figures.keys ? "rejected a replicated command"
+                                                          : "fewer keys");
     return text;
 }

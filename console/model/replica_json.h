@@ -27,6 +27,9 @@ struct finding_text replica_json_advise(const struct model *model, int replica, 
 /* Whether a replica may have documents that its running primary lacks, as after an automatic
  * failover to a server without JSON. Both this and the next function take an index in the model. */
 bool replica_json_is_only_copy(const struct model *model, int replica);
+/* Whether keys that such a replica lacks were probably deleted by transactions that its primary has
+ * skipped. */
+bool replica_json_explains_missing_keys(const struct model *model, int replica);
 /* Such a replica of this primary, unless `successor` is one itself; otherwise MODEL_NOBODY. */
 int replica_json_find_only_copy(const struct model *model, int primary, int successor);
 /* That state, in a sentence. */

@@ -240,6 +240,13 @@ Test(console_findings_json, documents_are_kept_from_a_node_without_json)
     figures->keys = 10; /* the counts show nothing */
     expect_only_copy(complete, plain);
 
+    run_json(7001, MODEL_JSON_VALKEY); /* it has skipped a transaction that deleted keys */
+    figures->has_rejected = true;
+    figures->keys = 12;
+    expect_only_copy(complete, plain);
+    figures->has_rejected = false;
+    figures->keys = 10;
+
     run_json(7001, MODEL_JSON_SLOTD); /* it has copied such a primary */
     cr_expect_null(fake_cluster_finding(model, "primary-without-json"));
     figures->keys = 9;
