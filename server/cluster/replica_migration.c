@@ -72,7 +72,8 @@ static bool replica_migration_can_be_spared(
         spared |= node != myself && node->primary == myself->primary &&
                   replica_migration_is_good(node) && node->offset >= orphan->orphaned_offset;
     }
-    return spared && cluster->host.replication(cluster->host.context).link_up;
+    struct cluster_replication replication = cluster->host.replication(cluster->host.context);
+    return spared && replication.link_up && !replication.has_more;
 }
 
 void replica_migration_tick(struct cluster *cluster)

@@ -48,6 +48,14 @@ enum {
     CONTROL_BYTES = 1024,        /* stream bytes that may be control commands rather than writes */
 };
 
+/* The last primary that answered INFO has no JSON. Written by the thread of primary_link.c. */
+static atomic_bool primary_lacks_json;
+
+bool lost_data_may_have_only_documents(void)
+{
+    return json_was_used() && atomic_load(&primary_lacks_json);
+}
+
 /* Whether `keys` is less than this percentage of the local keys. */
 static bool lost_data_is_less(uint64_t keys, unsigned percent)
 {
@@ -211,8 +219,7 @@ static bool lost_data_ends_by(const struct lost_data_question *question, int64_t
 static bool lost_data_is_contained(struct bytes info, const struct lost_data_question *question)
 {
     const struct journal_history *history = question->history;
-    if (json_was_used() && lost_data_find(info, "\njson_used:").len == 0 &&
-        !lost_data_has_json_module(info))
+    if (lost_data_may_have_only_documents())
         return false; /* it has skipped the JSON commands in the stream */
     int64_t earlier = lost_data_find_end(info, history->second_id);
     return lost_data_ends_by(question, lost_data_find_end(info, question->have->id)) ||
@@ -267,6 +274,8 @@ static enum lost_data lost_data_judge(struct bytes info, const struct lost_data_
     snprintf(processes->asked, sizeof processes->asked, "%.*s", (int)process.len, process.data);
     processes->may_have_json =
         lost_data_find_number(info, "\njson_used:") != 0 || lost_data_has_json_module(info);
+    atomic_store(&primary_lacks_json,
+        lost_data_find(info, "\njson_used:").len == 0 && !lost_data_has_json_module(info));
     answer.has_restarted = lost_data_has_restarted(info, question, processes, &answer);
     bool was_shown = process.len > 0 && strcmp(processes->asked, processes->lacking) == 0;
     bool has_keys = data_set_count_keys() > 0;

@@ -48,4 +48,7 @@ bool lost_data_check(struct primary_socket *socket, const struct lost_data_quest
     int timeout_ms, struct lost_data_processes *processes, enum lost_data *lost,
     struct error *error);
 
+/* Whether this node has had JSON documents, and its primary can't store any. Any thread. */
+bool lost_data_may_have_only_documents(void);
+
 #endif

@@ -14,6 +14,7 @@
 #include "server/replication/applier.h"
 #include "server/replication/failover.h"
 #include "server/replication/full_sync.h"
+#include "server/replication/lost_data.h"
 #include "server/replication/origin.h"
 #include "server/replication/primary_link.h"
 #include "server/replication/primary_link_status.h"
@@ -88,6 +89,7 @@ struct cluster_replication replication_for_cluster(void)
         .behind = primary_link_is_behind(),
         .has_data = status.has_data,
         .primary_lost_data = status.primary_lost_data,
+        .has_more = lost_data_may_have_only_documents(),
         .has_no_replica = replicas_count(0).attached == 0 };
 }
 
