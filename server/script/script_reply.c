@@ -319,6 +319,7 @@ static size_t script_reply_count_pairs(lua_State *L)
     vm_of(L)->work += vm_table_steps(L); /* see script_reply_may_grow */
     for (lua_pushnil(L); lua_next(L, -2); count++)
         lua_pop(L, 1);
+    vm_of(L)->work += count;
     return count;
 }
 
@@ -376,6 +377,7 @@ static int script_reply_count_items(lua_State *L)
 static void script_reply_append_array(lua_State *L, struct target *target)
 {
     int count = script_reply_count_items(L);
+    vm_of(L)->work += (size_t)count;
     reply_array(target->reply, (size_t)count);
     for (int i = 1; i <= count && !target->refusal; i++) {
         lua_rawgeti(L, -1, i);
@@ -424,6 +426,7 @@ static void script_reply_append_value(lua_State *L, struct target *target)
 {
     struct reply *reply = target->reply;
     int top = lua_gettop(L);
+    size_t before = reply->bytes.len;
     if (!script_reply_may_grow(L, target)) {
         lua_pop(L, 1);
         return;
@@ -454,6 +457,8 @@ static void script_reply_append_value(lua_State *L, struct target *target)
     default:
         reply_null(reply);
     }
+    if (reply->bytes.len > before)
+        vm_of(L)->work += (reply->bytes.len - before) / 16;
     lua_settop(L, top - 1);
 }
 

@@ -358,6 +358,16 @@ Test(script_interference, a_script_can_be_killed_while_it_goes_through_emptied_t
     }
 }
 
+/* The array is counted at each level of the reply. */
+Test(script_interference, a_script_can_be_killed_while_it_returns_an_array_that_contains_itself)
+{
+    struct node *node = node_start("%s", config);
+    struct client *client = start_script(
+        node, "it runs", "k", "local t = {} for i = 1, 2e6 do t[i] = 1 end t[1] = t", "return t");
+    wait_until(20000, strcmp(node_text(node, "SCRIPT KILL"), "OK") == 0);
+    client_expect_next(client, "-ERR Script killed*");
+}
+
 Test(script_interference, a_script_that_has_waited_for_a_full_worker_keeps_no_other_waiting)
 {
     enum { SCRIPTS_MAX = 64 };
