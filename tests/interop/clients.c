@@ -180,7 +180,6 @@ static int run_command(struct rounds *rounds, const char *key, int argc, const c
     if (!answer.reply || answer.reply->type == REDIS_REPLY_ERROR) {
         rounds->error = scratch_printf(
             "%s %s: %s", argv[0], key, answer.reply ? answer.reply->str : "no reply");
-        fprintf(stderr, "hiredis: %s\n", rounds->error);
         answer.port = 0;
     } else if (answer.reply->type == REDIS_REPLY_INTEGER) {
         rounds->integer = answer.reply->integer;
@@ -217,7 +216,8 @@ static void run_transaction(struct rounds *rounds)
     }
 }
 
-/* Subscribes where the channel's slot is, and publishes a message that must arrive. */
+/* Subscribes where the channel's slot is, and publishes a message that must arrive. At the end of a
+ * move, both nodes accept the channel for a moment, and neither tells the other of messages. */
 static void run_message(struct rounds *rounds)
 {
     const char *channel = "hiredis:channel";
@@ -226,7 +226,9 @@ static void run_message(struct rounds *rounds)
     redisReply *reply = subscriber ? client_command(subscriber, "SSUBSCRIBE %s", channel) : NULL;
     bool subscribed = reply && reply->type == REDIS_REPLY_ARRAY;
     freeReplyObject(reply);
-    run_command(rounds, channel, 3, (const char *[]){ "SPUBLISH", channel, "text" });
+    int publisher =
+        run_command(rounds, channel, 3, (const char *[]){ "SPUBLISH", channel, "text" });
+    subscribed = subscribed && publisher == port;
     reply = subscribed ? client_next_reply(subscriber) : NULL;
     const char *kind = reply && reply->type == REDIS_REPLY_ARRAY && reply->elements == 3
                            ? reply->element[0]->str
@@ -254,6 +256,8 @@ static void *run_rounds(void *arg)
         run_message(rounds);
         usleep(PAUSE_US); /* paces its commands; not a wait for a condition */
     }
+    if (rounds->error)
+        fprintf(stderr, "hiredis: %s\n", rounds->error);
     return NULL;
 }
 
