@@ -275,6 +275,8 @@ Test(atomic_moves, pairs_of_nodes_move_at_the_same_time)
         0, "%s", slotctl_output);
     cr_expect_geq(now_ms() - start, 950);
     cr_expect(slotctl_printed("8192 slots with"), "%s", slotctl_output);
+    slotctl_wait_clean(
+        cluster); /* the first node may not have heard of the other pair's last job */
     cr_expect_eq(cluster_count_wrong(cluster, "k", 4 * KEYS), 0);
     cr_expect_eq(node_integer(nodes[0], "DBSIZE") + node_integer(nodes[1], "DBSIZE"), 0);
 }

@@ -117,6 +117,7 @@ static void load_library(struct node *node, const char *name, int result)
 
 static void function_libraries_are_not_left_behind(void)
 {
+    setenv("SLOTCTL_MOVE_METHOD", "atomic", 1); /* all slots move */
     struct cluster *cluster = start_cluster();
     struct node *old = cluster->nodes[0], *new = cluster_add_node(cluster, NULL);
     int port = node_port(old);
