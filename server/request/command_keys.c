@@ -103,14 +103,15 @@ static bool command_keys_are_simple(const struct key_spec *spec, int argc)
            !(spec->flags & KEY_NOT_KEY) && spec->limit <= 1;
 }
 
-static int command_keys_list_simple(
-    const struct key_spec *spec, const struct bytes *argv, int argc, int *positions, int max)
+/* Adds the keys from `begin` on to the `count` positions that were found before. Returns the new
+ * count; -1: the request makes no sense. */
+static inline int command_keys_add(const struct key_spec *spec, const struct bytes *argv, int argc,
+    int begin, int *positions, int count, int max)
 {
-    int64_t first, last = command_keys_last(spec, argv, argc, spec->index, &first);
+    int64_t first, last = command_keys_last(spec, argv, argc, begin, &first);
     if (last < 0 || last >= argc)
         return -1;
-    int count = 0, step = spec->step > 0 ? spec->step : 1;
-    for (int64_t i = first; i <= last; i += step, count++)
+    for (int64_t i = first; i <= last; i += spec->step > 0 ? spec->step : 1, count++)
         if (count < max)
             positions[count] = (int)i;
     return count;
@@ -119,12 +120,13 @@ static int command_keys_list_simple(
 static int command_keys_list_all(
     const struct key_search *search, const struct bytes *argv, int argc, int *positions, int max)
 {
-    if (command_keys_are_simple(search->command->keys, argc))
-        return command_keys_list_simple(search->command->keys, argv, argc, positions, max);
+    const struct key_spec *specs = search->command->keys;
+    if (command_keys_are_simple(specs, argc))
+        return command_keys_add(specs, argv, argc, specs->index, positions, 0, max);
     int count = 0, option_begin = 0;
     const struct key_spec *option =
         command_keys_find_option(search->command, argv, argc, &option_begin);
-    for (const struct key_spec *spec = search->command->keys; spec && spec->begin; spec++) {
+    for (const struct key_spec *spec = specs; spec && spec->begin; spec++) {
         if (spec->flags & KEY_NOT_KEY && (!search->routed || spec->flags & KEY_CURSOR))
             continue;
         int begin = spec->begin == KEY_BEGIN_INDEX && spec->index < argc ? spec->index : 0;
@@ -137,15 +139,11 @@ static int command_keys_list_all(
         bool is_first_place = spec[1].flags & KEY_INCOMPLETE;
         if (is_first_place && argv[begin].len == 0 && option)
             continue;
-        int64_t first, last = command_keys_last(spec, argv, argc, begin, &first);
-        if (last < 0 || last >= argc)
+        bool is_wanted = !search->only || search->only == spec;
+        int sum = command_keys_add(spec, argv, argc, begin, positions, count, is_wanted ? max : 0);
+        if (sum < 0)
             return -1;
-        for (int64_t i = first; i <= last && (!search->only || search->only == spec);
-             i += spec->step > 0 ? spec->step : 1) {
-            if (count < max)
-                positions[count] = (int)i;
-            count++;
-        }
+        count = is_wanted ? sum : count;
         if (is_first_place)
             break;
     }
