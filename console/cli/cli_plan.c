@@ -271,7 +271,7 @@ static bool cli_plan_check_eviction(struct cli *cli, const struct plan *plan)
         refused
             ? ""
             : ". Raise its maxmemory, or omit --yes and confirm the plan at the prompt; reshard "
-              "and rebalance also have --accept-loss");
+              "and rebalance also take --accept-loss");
     return false;
 }
 

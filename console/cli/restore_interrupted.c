@@ -85,7 +85,7 @@ int restore_continue(struct restore *restore)
             restore->begun = json_integer_value(json_object_get(note, "begun"));
             restore->begun_at = json_integer_value(json_object_get(note, "time"));
             cli_print(cli,
-                "continuing an interrupted restore: %s. The keys that it already wrote aren't "
+                "continuing an interrupted restore: %s. Keys that were already restored aren't "
                 "overwritten again; to start over, run \"slotctl resume %u --forget\" first\n",
                 restore_missing_rule, entries.items[i].number);
         } else if (note != NULL && cli->file != NULL) {

@@ -141,8 +141,8 @@ struct finding_text capacity_advise(const struct model *model, int node, int sou
     struct finding_text text = { "" }, name = finding_node_name(model, node);
     if (capacity_lacks_database(own, other))
         text_print(text.text, sizeof text.text,
-            "restart %s as slotd or Valkey 9 with a cluster-databases of at least %u%s", name.text,
-            capacity_highest_database(&other->figures) + 1,
+            "restart %s as slotd or Valkey 9 with cluster-databases set to at least %u%s",
+            name.text, capacity_highest_database(&other->figures) + 1,
             own->replica ? ", and without its data files, so that it copies all keys again" : "");
     else if (capacity_find_room_as_primary(own, other) != CAPACITY_HAS_ROOM)
         text_print(text.text, sizeof text.text,

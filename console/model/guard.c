@@ -61,7 +61,7 @@ static bool guard_check_idle_primary(const struct model *model, int index, struc
     char keep[300] = "";
     if (node->view.move_count == 0) /* otherwise, clients may still write to it */
         text_print(keep, sizeof keep,
-            ". If fix reports different values, this keeps those that clients use: run redis-cli "
+            ". If fix reports different values, keep the ones that clients use: run redis-cli "
             "-h %s -p %u --rdb FILE, then FLUSHALL on that node, then slotctl restore FILE "
             "--missing",
             node->address.ip, node->address.port);

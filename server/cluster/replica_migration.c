@@ -73,7 +73,7 @@ static bool replica_migration_can_be_spared(
                   replica_migration_is_good(node) && node->offset >= orphan->orphaned_offset;
     }
     struct cluster_replication replication = cluster->host.replication(cluster->host.context);
-    return spared && replication.link_up && !replication.has_more;
+    return spared && replication.link_up && !replication.has_unique_data;
 }
 
 void replica_migration_tick(struct cluster *cluster)

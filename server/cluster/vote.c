@@ -79,8 +79,8 @@ static bool vote_is_granted(
     if (!by_hand && lease_is_granted(cluster, primary))
         return vote_deny(cluster, candidate, "its primary may still accept writes");
     bool is_over = by_hand && cluster->now - primary->voted_time >= BY_HAND_MS;
-    bool is_same = candidate->granted_epoch == primary->voted_epoch;
-    if (!again && !is_same && !is_over && vote_is_pending(cluster, primary))
+    bool had_last_vote = candidate->granted_epoch == primary->voted_epoch;
+    if (!again && !had_last_vote && !is_over && vote_is_pending(cluster, primary))
         return vote_deny(cluster, candidate, "already voted for another replica of its primary");
     if (vote_knows_newer_owner(cluster, message)) {
         /* It may only have missed the last epoch of its primary: after an UPDATE it can ask

@@ -51,7 +51,7 @@ enum {
 /* The last primary that answered INFO has no JSON. Written by the thread of primary_link.c. */
 static atomic_bool primary_lacks_json;
 
-bool lost_data_may_have_only_documents(void)
+bool lost_data_primary_lacks_documents(void)
 {
     return json_was_used() && atomic_load(&primary_lacks_json);
 }
@@ -219,7 +219,7 @@ static bool lost_data_ends_by(const struct lost_data_question *question, int64_t
 static bool lost_data_is_contained(struct bytes info, const struct lost_data_question *question)
 {
     const struct journal_history *history = question->history;
-    if (lost_data_may_have_only_documents())
+    if (lost_data_primary_lacks_documents())
         return false; /* it has skipped the JSON commands in the stream */
     int64_t earlier = lost_data_find_end(info, history->second_id);
     return lost_data_ends_by(question, lost_data_find_end(info, question->have->id)) ||

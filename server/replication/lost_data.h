@@ -49,6 +49,6 @@ bool lost_data_check(struct primary_socket *socket, const struct lost_data_quest
     struct error *error);
 
 /* Whether this node has had JSON documents, and its primary can't store any. Any thread. */
-bool lost_data_may_have_only_documents(void);
+bool lost_data_primary_lacks_documents(void);
 
 #endif

@@ -89,7 +89,7 @@ struct cluster_replication replication_for_cluster(void)
         .behind = primary_link_is_behind(),
         .has_data = status.has_data,
         .primary_lost_data = status.primary_lost_data,
-        .has_more = lost_data_may_have_only_documents(),
+        .has_unique_data = lost_data_primary_lacks_documents(),
         .has_no_replica = replicas_count(0).attached == 0 };
 }
 

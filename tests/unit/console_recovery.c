@@ -388,7 +388,7 @@ Test(console_recovery, keys_go_only_to_nodes_that_have_their_database)
     setting_keep(settings, BYTES("cluster-databases"), BYTES("3"));
     fake_cluster_update(model);
     cr_expect_not_null(fake_cluster_finding(model, "replica-too-small"));
-    expect_guard((struct guard_request){ GUARD_HAND_OVER, 7005, 7001 }, "of at least 4");
+    expect_guard((struct guard_request){ GUARD_HAND_OVER, 7005, 7001 }, "set to at least 4");
     setting_keep(settings, BYTES("cluster-databases"), BYTES("4"));
     expect_guard((struct guard_request){ GUARD_HAND_OVER, 7005, 7001 }, NULL);
 }
