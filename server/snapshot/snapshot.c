@@ -73,7 +73,8 @@ static void snapshot_drop_target(struct snapshotter *snapshotter,
     struct snapshot_participant *participant, const struct error *error)
 {
     participant->out = true;
-    snapshotter->live--;
+    if (--snapshotter->live == 0) /* before anybody hears of the failure and tries again */
+        atomic_store(&snapshotter->running, false);
     struct snapshot_target *target = participant->target;
     target->finish(target->context, error);
 }

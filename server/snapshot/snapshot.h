@@ -81,7 +81,7 @@ void snapshotter_cancel_one(
 
 /* For INFO persistence. Any thread; may be slightly out of date. */
 struct snapshot_progress {
-    bool running;        /* from the moment of the snapshot until its last byte is written */
+    bool running;        /* from the moment of the snapshot until it is written, or has failed */
     bool aof_base;       /* it is for the AOF alone */
     bool waiting;        /* targets wait for the next snapshot */
     int64_t started;     /* Unix time in seconds */

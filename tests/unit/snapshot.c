@@ -188,6 +188,30 @@ Test(snapshot, gives_all_targets_the_same_bytes_although_some_fail)
         memory_target_free(&targets[i]);
 }
 
+static void (*finish_memory_target)(void *context, const struct error *error);
+static bool was_running_at_finish;
+
+static void note_whether_running(void *context, const struct error *error)
+{
+    was_running_at_finish = snapshotter_is_running(snapshot_setup.snapshotter);
+    finish_memory_target(context, error);
+}
+
+/* Otherwise a BGSAVE right after a failed SAVE would only be scheduled. */
+Test(snapshot, has_ended_when_its_last_target_hears_of_a_failure)
+{
+    struct memory_target target;
+    snapshot_setup_fill(100);
+    memory_target_init(&target);
+    target.fail_after = 1;
+    finish_memory_target = target.target.finish;
+    target.target.finish = note_whether_running;
+    snapshotter_request(snapshot_setup.snapshotter, &target.target);
+    memory_target_wait(&target);
+    cr_expect(!target.ok && !was_running_at_finish);
+    memory_target_free(&target);
+}
+
 Test(snapshot, later_requests_share_the_next_snapshot)
 {
     struct memory_target first, second, third;
