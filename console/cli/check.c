@@ -44,6 +44,7 @@ static int check_run(struct cli *cli, const struct cli_arguments *arguments)
     struct model *model = cli_find_all(cli, hot_keys, quiet);
     if (model == NULL)
         return CLI_NO_CONNECTION;
+    cli_findings_confirm(cli);
     bool silent = quiet && !(hot_keys && check_has_load_to_report(model));
     int code = cli_findings_exit(cli, silent);
     if (silent && code == CLI_DONE)

@@ -5,6 +5,7 @@
 
 #include "console/cli/cli_count.h"
 #include "console/client/client.h"
+#include "console/model/findings_flapping.h"
 #include "console/model/load_sample.h"
 #include "console/model/permission.h"
 #include "console/model/ping_sample.h"
@@ -13,7 +14,6 @@
 #include "console/operation/members.h"
 
 enum {
-    SETTLE_MS = 5500,
     GROWTH_MS = 1500,   /* longer than status waits for rates, so that it sees no more than check */
     MONITOR_MS = 60000, /* the longest time for MONITOR at all busy primaries, one by one */
 };
@@ -55,7 +55,7 @@ bool cli_findings_have_settled(void *context)
     const struct model *model = context;
     const struct findings *findings = &model->findings;
     for (size_t i = findings->count; i < findings->total; i++)
-        if (findings->items[i]->row->settle_ms < SETTLE_MS)
+        if (findings->items[i]->row->settle_ms < FINDINGS_BRIEF_MS)
             return false;
     for (size_t i = 0; i < model->node_count; i++)
         if ((model->nodes[i]->unnoticed && model->nodes[i]->health != MODEL_HIDDEN) ||
@@ -111,8 +111,24 @@ struct model *cli_find_all(struct cli *cli, bool monitor, bool quiet)
     if (ping_sample_take(model))
         cli_findings_merge_again(cli, model);
     client_run_until(
-        cli->client, cli_findings_have_settled, model, monitor ? MONITOR_MS : SETTLE_MS);
+        cli->client, cli_findings_have_settled, model, monitor ? MONITOR_MS : FINDINGS_BRIEF_MS);
     return model;
+}
+
+static bool cli_findings_are_certain(void *context)
+{
+    return !findings_flapping_leaves_doubt(context);
+}
+
+/* If different findings take turns, none may ever last long enough. So in the end, the next one
+ * that is seen counts. */
+void cli_findings_confirm(struct cli *cli)
+{
+    struct model *model = cli->model;
+    client_run_until(cli->client, cli_findings_are_certain, model, FINDINGS_BRIEF_MS);
+    model->findings.at_once = true;
+    client_run_until(cli->client, cli_findings_are_certain, model, FINDINGS_BRIEF_MS);
+    model->findings.at_once = false;
 }
 
 int cli_findings_exit(struct cli *cli, bool quiet)

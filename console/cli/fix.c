@@ -8,7 +8,6 @@ enum {
     FIX_ACCEPT_LOSS,
     FIX_RANGE,
     REPAIRS_MAX = 1000,
-    LONG_MS = 5500, /* as long as cli_find_all waits */
     OVER_MS = 3000, /* some figures are measured once per second */
 };
 
@@ -309,10 +308,11 @@ static void fix_wait_for_named(struct fix *fix)
         for (int w = 0; w < fix->arguments->count; w++)
             if (strcmp(fix->arguments->words[w], row->name) == 0 && row->settle_ms > longest)
                 longest = row->settle_ms;
-    if (longest <= LONG_MS || fix_has_work(fix))
+    if (longest <= FINDINGS_BRIEF_MS || fix_has_work(fix))
         return;
     cli_print(fix->cli, "observing the nodes for 30 seconds\n");
-    client_run_until(fix->cli->client, fix_has_work, fix, 2 * MODEL_WINDOW_MS + longest + LONG_MS);
+    client_run_until(
+        fix->cli->client, fix_has_work, fix, 2 * MODEL_WINDOW_MS + longest + FINDINGS_BRIEF_MS);
 }
 
 /* Lost keys are shown until a user dismisses them. No repair exists, so none has failed. */
@@ -366,6 +366,7 @@ static int fix_run(struct cli *cli, const struct cli_arguments *arguments)
         return CLI_USAGE;
     if (cli_find_all(cli, fix_needs_monitor(arguments), false) == NULL)
         return CLI_NO_CONNECTION;
+    cli_findings_confirm(cli);
     fix_wait_for_named(&fix);
     fix.repairs = json_array();
     int code = fix_all(&fix);

@@ -374,6 +374,7 @@ static int status_run(struct cli *cli, const struct cli_arguments *arguments)
     struct model *model = status_find_rates(cli);
     if (model == NULL)
         return CLI_NO_CONNECTION;
+    cli_findings_confirm(cli);
     if (cli->lines)
         return status_watch(cli, model);
     int code = cli_findings_exit(cli, quiet);

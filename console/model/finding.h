@@ -86,6 +86,8 @@ struct finding {
     const struct finding *reason;
     bool explains;         /* its node doesn't work, which causes some later findings */
     int64_t since;         /* client_now() when it began if known, or when it was first found */
+    int64_t ended_at;      /* client_now(); only in findings->ended */
+    bool flaps;            /* it has ended and returned, or has outlasted a cause */
     bool once;             /* it describes a single moment, so no event reports its end */
     bool is_logged;        /* another event reports it */
     int logged;            /* the severity with which it was logged; -1: not logged */

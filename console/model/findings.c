@@ -4,6 +4,7 @@
 #include "common/memory.h"
 #include "common/text.h"
 #include "console/model/changes.h"
+#include "console/model/findings_flapping.h"
 #include "console/model/format.h"
 #include "console/model/model.h"
 #include <stdio.h>
@@ -41,9 +42,7 @@ static const struct finding_row *const findings_tables[] = { findings_of_silence
 
 enum { FINDINGS_TABLES = sizeof findings_tables / sizeof *findings_tables };
 
-/* Whether both are about the same thing. While slots move one after another, each is open only for
- * a moment: it is the same finding only if the same slot stays open. */
-static bool findings_are_same(const struct finding *a, const struct finding *b)
+bool findings_are_same(const struct finding *a, const struct finding *b)
 {
     if (a->row != b->row || !node_id_equal(&a->node, &b->node) || a->setting != b->setting)
         return false;
@@ -67,18 +66,26 @@ static int64_t findings_begin(const struct model *model, const struct finding *f
     return lost_at != 0 && lost_at < now ? lost_at : now;
 }
 
-/* A finding whose cause has been resolved gets some time to clear. */
+/* A finding whose cause has been resolved gets some time to clear, but only once: the cause may
+ * come and go. */
 static void findings_keep_since(
     const struct model *model, struct finding *finding, const struct findings *before, int64_t now)
 {
     finding->since = findings_begin(model, finding, now);
     for (size_t i = 0; i < before->total; i++) {
         const struct finding *old = before->items[i];
+        if (!findings_are_same(finding, old) && !findings_are_of_one_node(finding, old))
+            continue;
         bool was_effect = old->cause != NULL && finding->cause == NULL;
-        if ((findings_are_same(finding, old) || findings_are_of_one_node(finding, old)) &&
-            !was_effect && old->since < finding->since)
+        finding->flaps |= old->flaps || was_effect;
+        if ((!was_effect || old->flaps) && old->since < finding->since)
             finding->since = old->since;
     }
+    findings_flapping_resume(model, finding, now);
+    if (before->at_once && finding->severity != FINDING_NOTE &&
+        finding->row->settle_ms < FINDINGS_BRIEF_MS && !findings_flapping_may_be_move(finding) &&
+        now - finding->since < finding->row->settle_ms)
+        finding->since = now - finding->row->settle_ms;
 }
 
 static const struct finding *findings_root(const struct finding *finding)
@@ -126,8 +133,7 @@ static void findings_count(struct findings *findings, int64_t now)
     }
 }
 
-static const struct finding *findings_find(
-    const struct findings *findings, const struct finding *finding)
+const struct finding *findings_find(const struct findings *findings, const struct finding *finding)
 {
     for (size_t i = 0; i < findings->total; i++)
         if (findings_are_same(findings->items[i], finding))
@@ -279,7 +285,7 @@ static void findings_look_for_all(const struct model *model, struct findings *fi
 
 void findings_update(struct model *model, int64_t now, int64_t wall)
 {
-    struct findings found = { 0 };
+    struct findings found = { .at_once = model->findings.at_once };
     if (model->rounds == 0)
         return; /* not all nodes have been polled yet */
     findings_look_for_all(model, &found);
@@ -294,17 +300,24 @@ void findings_update(struct model *model, int64_t now, int64_t wall)
     if (found.count > 0 && found.items[0]->row == findings_of_silence)
         findings_keep(&found, &model->findings); /* it is unknown whether they are resolved */
     findings_log_over(model, &model->findings, &found, now, wall);
+    findings_flapping_remember(model, &found, now);
     findings_free(&model->findings);
     model->findings = found;
 }
 
+static void findings_free_items(struct finding **items, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        free(items[i]->slots);
+        free(items[i]);
+    }
+    free(items);
+}
+
 void findings_free(struct findings *findings)
 {
-    for (size_t i = 0; i < findings->total; i++) {
-        free(findings->items[i]->slots);
-        free(findings->items[i]);
-    }
-    free(findings->items);
+    findings_free_items(findings->items, findings->total);
+    findings_free_items(findings->ended, findings->ended_count);
     *findings = (struct findings){ 0 };
 }
 

@@ -10,6 +10,11 @@
 #include <jansson.h>
 #include <stddef.h>
 
+/* Findings that take less than this long to count are those that `check` waits for. */
+enum { FINDINGS_BRIEF_MS = 5500 };
+/* A finding that is absent for at most this long may be flapping. */
+enum { FINDINGS_GAP_MS = 2500 };
+
 struct findings {
     /* Owned. The most serious come first, each followed by the findings that it causes. The items
      * after the first `count` haven't lasted long enough yet, or can't be checked because no node
@@ -17,6 +22,9 @@ struct findings {
     struct finding **items;
     size_t count, total, capacity;
     unsigned problems, warnings; /* excluding those caused by other findings */
+    struct finding **ended;      /* owned; those that may be flapping, see findings_flapping.h */
+    size_t ended_count, ended_capacity;
+    bool at_once; /* set by the model's owner: findings that `check` waits for count at once */
 };
 
 /* Each table ends with a row that has no name. */
@@ -30,6 +38,11 @@ extern const struct finding_row findings_of_nodes[], findings_of_gossip[],
  * ends. */
 void findings_update(struct model *model, int64_t now, int64_t wall);
 void findings_free(struct findings *findings);
+/* Whether both are about the same thing. While slots move one after another, each is open only for
+ * a moment: it is the same finding only if the same slot stays open. */
+bool findings_are_same(const struct finding *a, const struct finding *b);
+/* The same finding in this list, whether or not it counts yet; NULL: there is none. */
+const struct finding *findings_find(const struct findings *findings, const struct finding *finding);
 /* Returns the row with this index, or NULL after the last. */
 const struct finding_row *findings_row(unsigned index);
 const char *findings_severity_text(enum finding_severity severity); /* "problem" */

@@ -4,6 +4,8 @@
 
 #include "console/client/client.h"
 #include "console/model/build.h"
+#include "console/model/findings_flapping.h"
+#include "console/model/merge.h"
 #include "console/model/spare.h"
 #include "console/operation/last_seen.h"
 #include "console/operation/operation_about.h"
@@ -100,29 +102,31 @@ Test(console_repairs, a_forgotten_node_is_not_taken_back_by_other_repairs)
         model->nodes[fake_cluster_find(model, port)]->view.line_count++;
 }
 
+/* Sets the views of 7001 to 7005, in a cluster as fake_cluster_create makes it. The nodes whose bits
+ * are in `viewers` (bit 0: 7001) have forgotten the node with this number, and refuse commands. */
+static void forget(int forgotten, unsigned viewers)
+{
+    static const char *const slots[] = { "0-5460", "5461-10922", "10923-16383", "", "" };
+    for (int viewer = 0; viewer < 5; viewer++) {
+        int index = fake_cluster_find(model, 7001 + viewer);
+        bool knows = (viewers >> viewer & 1) == 0;
+        struct buffer text = { 0 };
+        for (int n = 0; n < 5; n++)
+            if (knows || n != forgotten)
+                buffer_printf(&text, "%s 127.0.0.1:%d@%d %s%s %s 0 0 %d connected %s\n",
+                    fake_cluster_id(n), 7001 + n, 17001 + n, n == viewer ? "myself," : "",
+                    n < 3 ? "master" : "slave", n < 3 ? "-" : fake_cluster_id(0), n < 3 ? n + 1 : 1,
+                    slots[n]);
+        cr_assert(model_build_view(model, index, buffer_bytes(&text), 1000, 0));
+        model->nodes[index]->says_ok = knows;
+        buffer_free(&text);
+    }
+}
+
 Test(console_repairs, a_forgotten_primary_is_why_the_others_refuse_commands)
 {
     fake_cluster_create(model, "0-5460", "10923-16383");
-    struct model_node *forgotten = model->nodes[fake_cluster_find(model, 7003)];
-    for (size_t i = 0; i < model->node_count; i++) {
-        struct model_node *node = model->nodes[i];
-        if (node == forgotten)
-            continue;
-        struct buffer text = { 0 };
-        for (int n = 0; n < 5; n++)
-            if (n != 2)
-                buffer_printf(&text, "%s 127.0.0.1:%d@%d %s%s %s 0 0 %d connected %s\n",
-                    fake_cluster_id(n), 7001 + n, 17001 + n,
-                    node->address.port == 7001 + n ? "myself," : "", n < 2 ? "master" : "slave",
-                    n < 2 ? "-" : fake_cluster_id(0), n == 1 ? 2 : 1,
-                    n == 0   ? "0-5460"
-                    : n == 1 ? "5461-10922"
-                             : "");
-        cr_assert(model_build_view(model, (int)i, buffer_bytes(&text), node->heard_at, 0));
-        node->says_ok = false;
-        buffer_free(&text);
-    }
-    forgotten->seed = true;
+    forget(2, 0x1b);
     fake_cluster_update(model);
     const struct finding *cause = fake_cluster_finding(model, "node-forgotten");
     const struct finding *effect = fake_cluster_finding(model, "cluster-state-fail");
@@ -131,6 +135,46 @@ Test(console_repairs, a_forgotten_primary_is_why_the_others_refuse_commands)
     cr_expect_eq(cause->severity, FINDING_PROBLEM);
     cr_expect_eq(effect->cause, cause);
     cr_expect_str_eq(effect->advice, "");
+}
+
+/* Merges twice per second. `samples` has a character for each merge: '.' if all is well, 'F' if
+ * 7003 is forgotten, 's' if the nodes only refuse commands, or the number of the only node that
+ * refuses them. Returns the worst verdict. */
+static enum model_level observe(const char *samples)
+{
+    enum model_level worst = MODEL_OK;
+    for (; *samples != '\0'; samples++) {
+        forget(2, *samples == 'F' ? 0x1b : 0);
+        for (int n = 0; n < 5; n++)
+            if (*samples == 's' || *samples == '0' + n)
+                model->nodes[fake_cluster_find(model, 7001 + n)]->says_ok = false;
+        model->changes_known_at = model->merged_at + 500;
+        model_merge(model, model->merged_at + 500, model->merged_wall + 500, 1000000, NULL);
+        worst = model->verdict.level > worst ? model->verdict.level : worst;
+    }
+    return worst;
+}
+
+/* Valkey takes a forgotten node back every few seconds, and drops it again at once. */
+Test(console_repairs, findings_that_come_and_go_count)
+{
+    fake_cluster_create(model, "0-5460", "10923-16383");
+    cr_assert_eq(observe("F....F....F....F....F....F....F....F....F....F....F...."), MODEL_WARNING);
+    cr_expect_not(findings_flapping_leaves_doubt(model));
+    cr_expect_eq(observe("FFFFF."), MODEL_WARNING, "some primaries have no replica");
+    cr_expect(findings_flapping_leaves_doubt(model), "it has only just ended");
+    cr_expect_eq(observe("FFFFF.FFFFF."), MODEL_FAIL);
+    cr_expect_eq(observe("......"), MODEL_WARNING);
+    cr_expect_not(findings_flapping_leaves_doubt(model));
+
+    cr_expect_eq(observe("FssFssFssFssFss"), MODEL_FAIL, "only the cause comes and goes");
+    observe("......");
+
+    cr_expect_eq(observe("001122001122001122"), MODEL_WARNING, "the nodes take turns");
+    cr_expect(findings_flapping_leaves_doubt(model));
+    model->findings.at_once = true;
+    cr_expect_eq(observe("0"), MODEL_FAIL);
+    cr_expect_not(findings_flapping_leaves_doubt(model));
 }
 
 /* No node owns slot 100, and no primary has keys in it. refusal: NULL if it is assigned. */
