@@ -171,6 +171,16 @@ static void findings_find_suspected(
                 "check the network between the nodes, and its cluster bus port");
 }
 
+/* Whether a node that has slots and answers is unknown to the viewer. */
+static bool findings_lacks_owner(const struct model *model, int viewer)
+{
+    for (int i = 0; i < (int)model->node_count && model->nodes[viewer]->member; i++)
+        if (model->nodes[i]->slot_count > 0 && model->nodes[i]->contact == MODEL_ANSWERED &&
+            model_find_line(model, viewer, i) == NULL)
+            return true;
+    return false;
+}
+
 /* A primary without slots is not a problem: clients have nothing to ask it for, and perhaps it has
  * just joined. */
 static void findings_find_refusing_state(
@@ -189,7 +199,11 @@ static void findings_find_refusing_state(
         finding->cause = findings_slot_problem(findings);
         if (finding->cause == NULL)
             finding->cause = findings_forgotten_owner(findings);
-        if (finding->cause == NULL)
+        if (finding->cause != NULL)
+            continue;
+        if (findings_lacks_owner(model, i))
+            finding_set_repair(finding, model, REPAIR_MEET, i);
+        else
             finding_advise(finding, "check that other nodes can connect to its cluster bus port");
     }
 }
@@ -202,10 +216,13 @@ static void findings_find_forgotten(
     for (int i = 0; i < (int)model->node_count; i++) {
         if (!model_is_forgotten(model, i))
             continue;
+        bool known = false;
+        for (int n = 0; n < (int)model->node_count; n++)
+            known |= n != i && model->nodes[n]->contact == MODEL_ANSWERED &&
+                     model_find_line(model, n, i) != NULL;
         struct finding *finding = finding_add(findings, row, model, i,
-            "%s was forgotten: it still lists itself as a member of the cluster, but no other node "
-            "does",
-            finding_node_name(model, i).text);
+            "%s was forgotten: it still lists itself as a member of the cluster, but no %s does",
+            finding_node_name(model, i).text, known ? "node outside its shard" : "other node");
         if (model->nodes[i]->slot_count > 0)
             finding->severity = FINDING_PROBLEM;
         finding_set_repair(finding, model, REPAIR_MEET, i);

@@ -83,17 +83,24 @@ enum model_opinion model_opinion(const struct model *model, int from, int about,
 bool model_is_forgotten(const struct model *model, int about)
 {
     unsigned others = 0;
+    bool has_replica = false, knows_others = false;
     if (model->nodes[about]->view.line_count < 2 || model->nodes[about]->contact != MODEL_ANSWERED)
         return false;
     for (int i = 0; i < (int)model->node_count; i++) {
         int64_t age;
         if (i == about || !model->nodes[i]->has_view || model->nodes[i]->contact != MODEL_ANSWERED)
             continue;
-        if (model_opinion(model, i, about, &age) != MODEL_THINKS_NOTHING)
+        if (model_opinion(model, i, about, &age) == MODEL_THINKS_NOTHING) {
+            others++;
+            knows_others |= model_opinion(model, about, i, &age) != MODEL_THINKS_NOTHING;
+        } else if (model->nodes[i]->replica &&
+                   node_id_equal(&model->nodes[i]->primary, &model->nodes[about]->id)) {
+            has_replica = true; /* a replica can't forget its primary */
+        } else {
             return false;
-        others++;
+        }
     }
-    return others > 1;
+    return others > 1 && (!has_replica || knows_others); /* else the two are another cluster */
 }
 
 const char *model_opinion_text(enum model_opinion opinion)

@@ -199,7 +199,7 @@ const struct model_view_line *model_find_line(const struct model *model, int fro
  * got from the other node to its report; -1: not known. */
 enum model_opinion model_opinion(const struct model *model, int from, int about, int64_t *pong_age);
 const char *model_opinion_text(enum model_opinion opinion); /* "ok", "pfail", ... */
-/* Whether other nodes answer, and none of them knows this member of the cluster. */
+/* Whether other nodes answer, and none of them but its replicas knows this member of the cluster. */
 bool model_is_forgotten(const struct model *model, int about);
 
 #endif

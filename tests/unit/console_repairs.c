@@ -137,6 +137,23 @@ Test(console_repairs, a_forgotten_primary_is_why_the_others_refuse_commands)
     cr_expect_str_eq(effect->advice, "");
 }
 
+Test(console_repairs, a_primary_that_some_nodes_still_know_is_met_again)
+{
+    fake_cluster_create(model, "0-5460", "10923-16383");
+    forget(0, 0x06); /* its replicas can't forget it */
+    fake_cluster_update(model);
+    const struct finding *finding = model->findings.items[0];
+    cr_expect_not_null(strstr(finding->text, "no node outside its shard"), "%s", finding->text);
+    cr_expect_eq(finding->repair, REPAIR_MEET);
+    cr_expect_eq(model->findings.problems, 1);
+
+    forget(0, 0x02);
+    fake_cluster_update(model);
+    finding = fake_cluster_finding(model, "cluster-state-fail");
+    cr_assert_not_null(finding);
+    cr_expect_eq(finding->repair, REPAIR_MEET, "%s", finding->advice);
+}
+
 /* Merges twice per second. `samples` has a character for each merge: '.' if all is well, 'F' if
  * 7003 is forgotten, 's' if the nodes only refuse commands, or the number of the only node that
  * refuses them. Returns the worst verdict. */
