@@ -227,8 +227,12 @@ static bool fix_repair(struct fix *fix, const struct finding *finding, int *code
     struct cli *cli = fix->cli;
     struct plan plan;
     struct error error;
-    if (fix_has_reported(fix, finding, "repaired"))
-        return fix_leave(fix, finding, "it persists after the repair");
+    if (fix_has_reported(fix, finding, "repaired")) {
+        bool met = finding->repair == REPAIR_MEET;
+        error_set(&error, "it persists after the repair%s%s", met ? ": " : "",
+            met ? plan_repair_meet_caveat : "");
+        return fix_leave(fix, finding, error.text);
+    }
     struct plan_loss accepted = { &fix->lossy, fix_may_evict(fix, finding) };
     if (!plan_repair(cli->model, finding, &accepted, &plan, &error))
         return fix_leave_unplanned(fix, finding, error.text);
@@ -280,6 +284,7 @@ static int fix_all(struct fix *fix)
     while (fix->done < REPAIRS_MAX && (finding = fix_next(fix, &at)) != NULL) {
         unsigned done = fix->done;
         int code = CLI_DONE;
+        bool may_return = finding->repair == REPAIR_MEET;
         if (!fix_repair(fix, finding, &code))
             return code;
         if (fix->done == done || cli->options.dry_run)
@@ -287,6 +292,8 @@ static int fix_all(struct fix *fix)
         if (cli_find_all(cli, false, false) == NULL)
             return CLI_NO_CONNECTION;
         client_run_until(cli->client, fix_is_over, fix, OVER_MS);
+        if (may_return)
+            cli_findings_confirm(cli);
         at = 0;
         fix->failed = 0;
     }

@@ -234,6 +234,8 @@ bool plan_repair_is_possible(const struct model *model, const struct finding *fi
 
 /* Whether the plan depends on which nodes have keys of slots that they don't own. */
 bool plan_repair_needs_keys(const struct finding *finding);
+/* Why REPAIR_MEET may not last, and what to do then. */
+extern const char plan_repair_meet_caveat[];
 
 /* Sets the keys and bytes of all slots that move, and the duration, from the last count
  * (key_count.h). */

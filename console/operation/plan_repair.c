@@ -567,6 +567,10 @@ static bool plan_repair_is_unknown(const struct model *model, int from, int abou
     return opinion == MODEL_THINKS_NOTHING || opinion == MODEL_THINKS_HANDSHAKE;
 }
 
+const char plan_repair_meet_caveat[] =
+    "for 60 seconds after CLUSTER FORGET, Valkey and Redis 7.2 or later drop the node again "
+    "whenever it rejoins; in that case, repeat the repair after a minute";
+
 static bool plan_repair_meet(const struct repair *repair)
 {
     const struct model *model = repair->model;
@@ -581,6 +585,11 @@ static bool plan_repair_meet(const struct repair *repair)
             (plan_repair_is_unknown(model, stranger, i) ||
                 plan_repair_is_unknown(model, i, stranger)))
             plan_add_step(repair->plan, PLAN_MEET, node, plan_add_node(repair->plan, model, i));
+    bool may_drop = false;
+    for (size_t i = 0; i < model->node_count; i++)
+        may_drop |= !model_node_is_slotd(model->nodes[i]);
+    if (may_drop)
+        plan_note(repair->plan, "%s", plan_repair_meet_caveat);
     return true;
 }
 

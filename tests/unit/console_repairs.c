@@ -146,6 +146,11 @@ Test(console_repairs, a_primary_that_some_nodes_still_know_is_met_again)
     cr_expect_not_null(strstr(finding->text, "no node outside its shard"), "%s", finding->text);
     cr_expect_eq(finding->repair, REPAIR_MEET);
     cr_expect_eq(model->findings.problems, 1);
+    struct plan plan;
+    struct error error;
+    cr_assert(plan_repair(model, finding, NULL, &plan, &error), "%s", error.text);
+    cr_expect_not_null(strstr(plan.notes, "after a minute"), "%s", plan.notes);
+    plan_free(&plan);
 
     forget(0, 0x02);
     fake_cluster_update(model);
