@@ -135,33 +135,37 @@ static void findings_find_refusing(
     }
 }
 
-/* What can't be checked without INFO is reported in a separate finding. */
+/* If very many commands are denied, there is room only for their names. */
 static void findings_find_missing_permissions(
     const struct finding_row *row, const struct model *model, struct findings *findings)
 {
-    struct finding_text commands = { "" }, unseen = { "" };
-    size_t nodes = 0, commands_len = 0, unseen_len = 0;
-    unsigned refused = 0;
+    struct buffer text = { 0 }, unseen = { 0 };
+    size_t nodes = 0;
+    unsigned wanted = 0, refused = 0;
+    for (unsigned p = 0; p < PERMISSION_COUNT; p++)
+        wanted |= (unsigned)!permissions[p].has_own_finding << p;
     for (size_t i = 0; i < model->node_count; i++) {
-        unsigned of_node = model->nodes[i]->refused & ~(1u << PERMISSION_INFO);
-        nodes += of_node != 0;
-        refused |= of_node;
+        nodes += (model->nodes[i]->refused & wanted) != 0;
+        refused |= model->nodes[i]->refused & wanted;
     }
+    if (refused == 0)
+        return;
+    buffer_printf(&text, "%zu of %zu nodes deny this user", nodes, model->node_count);
     for (unsigned p = 0; p < PERMISSION_COUNT; p++) {
-        const char *before = commands_len > 0 ? ", " : "";
         if ((refused >> p & 1) == 0)
             continue;
-        commands_len += text_print(commands.text + commands_len,
-            sizeof commands.text - commands_len, "%s%s", before, permissions[p].command);
-        unseen_len += text_print(unseen.text + unseen_len, sizeof unseen.text - unseen_len, "%s%s",
-            before, permissions[p].shows);
+        buffer_printf(&text, "%s %s", unseen.len > 0 ? "," : "", permissions[p].command);
+        buffer_printf(
+            &unseen, "%s %s", unseen.len > 0 ? "," : "; not checked:", permissions[p].shows);
     }
-    if (refused != 0)
-        finding_advise(finding_add(findings, row, model, MODEL_NOBODY,
-                           "%zu of %zu nodes deny this user %s; not checked: %s", nodes,
-                           model->node_count, commands.text, unseen.text),
-            "to check these too, allow the user to run these commands (ACL SETUSER), and don't "
-            "rename them (rename-command)");
+    if (text.len + unseen.len < sizeof findings->items[0]->text)
+        buffer_append(&text, unseen.data, unseen.len);
+    finding_advise(
+        finding_add(findings, row, model, MODEL_NOBODY, "%.*s", (int)text.len, text.data),
+        "to check these too, allow the user to run these commands (ACL SETUSER), and don't "
+        "rename them (rename-command)");
+    buffer_free(&text);
+    buffer_free(&unseen);
 }
 
 /* Nodes without slots. */

@@ -220,6 +220,9 @@ static void load_sample_take_positions(void *context, struct client_answer *answ
 {
     struct load_sample *sample = context;
     const redisReply *reply = answer->reply;
+    struct model_node *node = load_sample_node(sample);
+    if (node != NULL)
+        permission_keep(node, PERMISSION_KEY_POSITIONS, permission_is_denial(reply));
     for (size_t i = 0; answer->error == NULL && i < reply->elements && i < sample->name_count;
          i++) {
         const redisReply *command = reply->element[i];

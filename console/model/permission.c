@@ -3,7 +3,7 @@
 #include "console/client/reply.h"
 
 const struct permission_row permissions[PERMISSION_COUNT] = {
-    [PERMISSION_INFO] = { "INFO", "memory, clients and replication" },
+    [PERMISSION_INFO] = { "INFO", "memory, clients and replication", .has_own_finding = true },
     [PERMISSION_CONFIG] = { "CONFIG GET", "settings" },
     [PERMISSION_COUNT_KEYS] = { "CLUSTER COUNTKEYSINSLOT", "misplaced keys" },
     [PERMISSION_CLIENTS] = { "CLIENT LIST", "changes by other consoles" },
@@ -14,6 +14,13 @@ const struct permission_row permissions[PERMISSION_COUNT] = {
     [PERMISSION_SHARDS] = { "CLUSTER SHARDS", "the shards of unreachable nodes" },
     [PERMISSION_SLOT_STATS] = { "CLUSTER SLOT-STATS", "the load of slots" },
     [PERMISSION_NAME] = { "CLIENT SETNAME", "what other consoles announce" },
+    [PERMISSION_PING] = { "PING", "whether failed saves block writes" },
+    [PERMISSION_NODES] = { "CLUSTER NODES", "the topology", .has_own_finding = true },
+    [PERMISSION_FLAG] = { "READONLY", "whether other consoles trust this one" },
+    [PERMISSION_USERS] = { "ACL LIST", "changes of users" },
+    [PERMISSION_VALKEY_JOBS] = { "CLUSTER GETSLOTMIGRATIONS", "atomic slot migrations" },
+    [PERMISSION_REDIS_JOBS] = { "CLUSTER MIGRATION STATUS", "atomic slot migrations" },
+    [PERMISSION_KEY_POSITIONS] = { "COMMAND INFO", "the keys in a sample of commands" },
 };
 
 void permission_keep(struct model_node *node, enum permission permission, bool refused)

@@ -18,11 +18,19 @@ enum permission {
     PERMISSION_SHARDS,
     PERMISSION_SLOT_STATS,
     PERMISSION_NAME,
+    PERMISSION_PING,
+    PERMISSION_NODES,
+    PERMISSION_FLAG,
+    PERMISSION_USERS,
+    PERMISSION_VALKEY_JOBS,
+    PERMISSION_REDIS_JOBS,
+    PERMISSION_KEY_POSITIONS,
     PERMISSION_COUNT
 };
 
 struct permission_row {
     const char *command, *shows; /* "CONFIG GET"; what it would show: "settings" */
+    bool has_own_finding;        /* a denial is reported as node-refuses */
 };
 extern const struct permission_row permissions[PERMISSION_COUNT];
 

@@ -140,8 +140,10 @@ static struct bytes probe_take_text(struct model_probe *probe, const struct clie
     return text;
 }
 
-void probe_count_answer(struct model_probe *probe)
+void probe_count_answer(
+    struct model_probe *probe, enum permission permission, const struct client_answer *answer)
 {
+    permission_keep(probe->node, permission, permission_is_denial(answer->reply));
     if (--probe->waiting == 0)
         probe_finish(probe);
 }
@@ -153,7 +155,7 @@ static void probe_take_ping(void *context, struct client_answer *answer)
     probe->node->says_misconf = reply_error_is(answer->reply, "MISCONF");
     probe_record_number(
         probe, RECORDING_PING, probe->node->latency_us, probe->node->says_misconf ? "MISCONF" : "");
-    probe_count_answer(probe);
+    probe_count_answer(probe, PERMISSION_PING, answer);
 }
 
 /* Doesn't wait for the next poll of nodes that have a new role, so that a failover is seen at
@@ -194,7 +196,7 @@ static void probe_take_announced(void *context, struct client_answer *answer)
     probe_record_number(probe, RECORDING_ANNOUNCED, probe->node->at_announced, "");
     client_node_free(probe->announced);
     probe->announced = NULL;
-    probe_count_answer(probe);
+    probe_count_answer(probe, PERMISSION_NODES, answer);
 }
 
 /* A node that the user has named is polled at that address, while clients are redirected to the one
@@ -234,7 +236,7 @@ static void probe_take_cluster_nodes(void *context, struct client_answer *answer
         if (model->cluster_changed)
             probe_poll_outdated(model);
     }
-    probe_count_answer(probe);
+    probe_count_answer(probe, PERMISSION_NODES, answer);
 }
 
 static void probe_take_cluster_info(void *context, struct client_answer *answer)
@@ -248,8 +250,7 @@ static void probe_take_cluster_info(void *context, struct client_answer *answer)
     } else if (permission_is_denial(answer->reply)) {
         probe->node->says_ok = true; /* it isn't known to be bad */
     }
-    permission_keep(probe->node, PERMISSION_STATE, permission_is_denial(answer->reply));
-    probe_count_answer(probe);
+    probe_count_answer(probe, PERMISSION_STATE, answer);
 }
 
 static const char *probe_user(const struct model_probe *probe)
@@ -263,8 +264,7 @@ static void probe_take_letters(void *context, struct client_answer *answer)
     struct bytes list;
     if (answer->error == NULL && reply_text(answer->reply, &list))
         probe_letters_take(probe->probing->model, list, probe_user(probe));
-    permission_keep(probe->node, PERMISSION_CLIENTS, permission_is_denial(answer->reply));
-    probe_count_answer(probe);
+    probe_count_answer(probe, PERMISSION_CLIENTS, answer);
 }
 
 /* Runs once, at the start. Short commands, which a script may run every few seconds, skip nodes
@@ -296,16 +296,14 @@ static void probe_take_info(void *context, struct client_answer *answer)
         probe_jobs_ask(probe);
     }
     permission_keep(probe->node, PERMISSION_NAME, !client_gives_names(probe->probing->client));
-    permission_keep(probe->node, PERMISSION_INFO, permission_is_denial(answer->reply));
-    probe_count_answer(probe);
+    probe_count_answer(probe, PERMISSION_INFO, answer);
 }
 
 static void probe_take_writes(void *context, struct client_answer *answer)
 {
     struct model_probe *probe = context;
     probe_commands_take_writes(&probe->commands, answer);
-    permission_keep(probe->node, PERMISSION_COMMANDS, permission_is_denial(answer->reply));
-    probe_count_answer(probe);
+    probe_count_answer(probe, PERMISSION_COMMANDS, answer);
 }
 
 static void probe_take_command_stats(void *context, struct client_answer *answer)
@@ -316,7 +314,7 @@ static void probe_take_command_stats(void *context, struct client_answer *answer
         probe->node->client_commands = probe_commands_count(&probe->commands, text);
         probe_record_number(probe, RECORDING_CLIENT_COMMANDS, probe->node->client_commands, "");
     }
-    probe_count_answer(probe);
+    probe_count_answer(probe, PERMISSION_INFO, answer);
 }
 
 /* Only for replicas, and for nodes whose role isn't known yet. */
@@ -343,15 +341,19 @@ static void probe_take_client_list(void *context, struct client_answer *answer)
     struct bytes list = { "", 0 }; /* without the permission, nothing is known */
     if (answer->error == NULL)
         reply_text(answer->reply, &list);
-    permission_keep(probe->node, PERMISSION_CLIENTS, permission_is_denial(answer->reply));
     if (answer->result == CLIENT_ANSWERED && !reply_error_is(answer->reply, "BUSY"))
         changes_take(probe->probing->model, list, probe_user(probe), probe->started);
-    probe_count_answer(probe);
+    probe_count_answer(probe, PERMISSION_CLIENTS, answer);
 }
 
-static void probe_take_nothing(void *context, struct client_answer *answer)
+static void probe_take_flag(void *context, struct client_answer *answer)
 {
-    probe_count_answer(context);
+    probe_count_answer(context, PERMISSION_FLAG, answer);
+}
+
+static void probe_take_name(void *context, struct client_answer *answer)
+{
+    probe_count_answer(context, PERMISSION_NAME, answer);
 }
 
 /* Gives the connection a name that other consoles read, see peer_console.h. */
@@ -362,10 +364,9 @@ static void probe_publish_name(struct model_probe *probe, const char *name)
     probe->waiting += 1 + flag;
     probe->node->own_requests += 1 + flag;
     if (flag)
-        client_node_send_words(
-            probe->connection, limit, probe_take_nothing, probe, "READONLY", NULL);
+        client_node_send_words(probe->connection, limit, probe_take_flag, probe, "READONLY", NULL);
     client_node_send_words(
-        probe->connection, limit, probe_take_nothing, probe, "CLIENT", "SETNAME", name, NULL);
+        probe->connection, limit, probe_take_name, probe, "CLIENT", "SETNAME", name, NULL);
 }
 
 /* Tells other consoles what this one is changing, and asks what they are changing. */
@@ -410,7 +411,7 @@ static void probe_take_acl_log(void *context, struct client_answer *answer)
     struct model_probe *probe = context;
     if (answer->result == CLIENT_ANSWERED)
         refusals_take(probe->probing->model, probe->node, answer->reply);
-    probe_count_answer(probe);
+    probe_count_answer(probe, PERMISSION_ACL_LOG, answer);
 }
 
 static void probe_ask_acl_log(struct model_probe *probe, int64_t limit)
@@ -429,12 +430,11 @@ static void probe_take_shards(void *context, struct client_answer *answer)
     struct buffer lost = { 0 };
     if (answer->error == NULL)
         probe_shards_write(answer->reply, &lost);
-    permission_keep(probe->node, PERMISSION_SHARDS, permission_is_denial(answer->reply));
     model_shards_add_lost(probe->probing->model, buffer_bytes(&lost));
     if (lost.len > 0)
         probe_record(probe, RECORDING_SHARDS, buffer_bytes(&lost));
     buffer_free(&lost);
-    probe_count_answer(probe);
+    probe_count_answer(probe, PERMISSION_SHARDS, answer);
 }
 
 /* Later on, the model itself remembers which node was in which shard. */
@@ -454,7 +454,7 @@ static void probe_take_migration(void *context, struct client_answer *answer)
     struct model_probe *probe = migration->probe;
     if (answer->error == NULL && answer->reply->type == REDIS_REPLY_INTEGER)
         model_build_migration(probe->node, migration->slot, answer->reply->integer, client_now());
-    probe_count_answer(probe);
+    probe_count_answer(probe, PERMISSION_COUNT_KEYS, answer);
 }
 
 /* Asks how many keys are left in slots that the node is migrating, to see whether they are being

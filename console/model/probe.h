@@ -3,8 +3,10 @@
 #define CONSOLE_MODEL_PROBE_H
 
 #include "console/model/model.h"
+#include "console/model/permission.h"
 
 struct recording;
+struct client_answer;
 
 /* What the probes of a model have in common. It belongs to poll.c and outlives them. */
 struct probing {
@@ -36,8 +38,9 @@ bool probe_has_finished(const struct model_probe *probe, int64_t since);
 /* The next poll also asks for the directives (settings.h). */
 void probe_ask_settings(struct model_probe *probe);
 /* Every request of a poll ends with this call, even if unanswered. The last one finishes the
- * poll. */
-void probe_count_answer(struct model_probe *probe);
+ * poll. It records whether the command was denied, so none can be polled without a permission. */
+void probe_count_answer(
+    struct model_probe *probe, enum permission permission, const struct client_answer *answer);
 /* The probe keeps ownership. */
 struct client_node *probe_connection(const struct model_probe *probe);
 

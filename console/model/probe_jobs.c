@@ -9,19 +9,24 @@
 #include "console/model/probe_record.h"
 #include "console/model/probe_state.h"
 
+static enum permission probe_jobs_permission(const struct model_figures *figures)
+{
+    return migration_job_commands(figures) == MIGRATION_REDIS ? PERMISSION_REDIS_JOBS
+                                                              : PERMISSION_VALKEY_JOBS;
+}
+
 static void probe_jobs_take(void *context, struct client_answer *answer)
 {
     struct model_probe *probe = context;
     struct model_figures *figures = &probe->node->figures;
     struct buffer summary = { 0 };
-    probe->jobs_refused = reply_error_is(answer->reply, "NOPERM");
     if (answer->error == NULL)
         migration_job_summarize(answer->reply, figures->clock_us / 1000, &summary);
     buffer_terminate(&summary);
     model_build_jobs(figures, buffer_bytes(&summary));
     probe_record(probe, RECORDING_JOBS, buffer_bytes(&summary));
     buffer_free(&summary);
-    probe_count_answer(probe);
+    probe_count_answer(probe, probe_jobs_permission(figures), answer);
 }
 
 void probe_jobs_ask(struct model_probe *probe)
@@ -30,12 +35,15 @@ void probe_jobs_ask(struct model_probe *probe)
     const struct model_figures *figures = &node->figures;
     enum migration_commands commands = migration_job_commands(figures);
     bool runs = figures->export_memory > 0 || node->active_tasks > 0;
-    bool is_due = runs || probe->jobs_ran || figures->exporting_slots > 0 ||
-                  probe->settings_at == probe->started;
+    enum permission permission = probe_jobs_permission(figures);
+    bool is_due = probe->settings_at == probe->started ||
+                  ((runs || probe->jobs_ran || figures->exporting_slots > 0) &&
+                      !permission_is_refused(node, permission));
     const struct bytes *argv;
     probe->jobs_ran = runs;
-    if (commands == MIGRATION_NONE || model_node_is_slotd(node) || figures->replica ||
-        probe->jobs_refused || !is_due)
+    if (figures->replica)
+        permission_keep(node, permission, false); /* it has no jobs to hide */
+    if (commands == MIGRATION_NONE || model_node_is_slotd(node) || figures->replica || !is_due)
         return;
     size_t argc = migration_job_list_command(commands, &argv);
     probe->waiting++;

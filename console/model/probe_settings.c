@@ -22,8 +22,7 @@ static void probe_take_setting(void *context, struct client_answer *answer)
         setting_keep(&probe->node->settings, name, value);
     if (memcmp(&before, &probe->node->settings, sizeof before) != 0)
         probe_keep_settings(probe);
-    permission_keep(probe->node, PERMISSION_CONFIG, permission_is_denial(reply));
-    probe_count_answer(probe);
+    probe_count_answer(probe, PERMISSION_CONFIG, answer);
 }
 
 /* Takes ownership of `text`, which replaces `kept` unless it is empty. */
@@ -47,7 +46,7 @@ static void probe_take_other_settings(void *context, struct client_answer *answe
     else if (permission_is_denial(answer->reply))
         buffer_append_text(&text, SETTING_OTHERS_DENIED);
     probe_keep_text(probe, &probe->node->other_settings, text);
-    probe_count_answer(probe);
+    probe_count_answer(probe, PERMISSION_CONFIG, answer);
 }
 
 static void probe_take_users(void *context, struct client_answer *answer)
@@ -56,7 +55,7 @@ static void probe_take_users(void *context, struct client_answer *answer)
     struct buffer text = { 0 };
     acl_users_write(answer->reply, &text);
     probe_keep_text(probe, &probe->node->users, text);
-    probe_count_answer(probe);
+    probe_count_answer(probe, PERMISSION_USERS, answer);
 }
 
 bool probe_has_old_settings(const struct model_probe *probe)

@@ -32,7 +32,6 @@ struct model_probe {
     unsigned letters;    /* model_shards_used if the name has the letters; otherwise 0 */
     bool again;          /* the next poll begins as soon as this one is finished */
     bool jobs_ran;       /* an atomic migration was running at the last poll */
-    bool jobs_refused;   /* the user may not list them */
     bool kept;           /* the current poll is recorded */
     int64_t kept_at, settings_kept_at; /* client_now() of the last recorded poll and directives */
 };

@@ -78,7 +78,6 @@ bool refusals_are_wanted(const struct model *model, const struct model_node *pri
 
 void refusals_take(struct model *model, struct model_node *primary, const redisReply *log)
 {
-    permission_keep(primary, PERMISSION_ACL_LOG, permission_is_denial(log));
     for (size_t i = 0; i < model->node_count; i++) {
         struct model_node *replica = model->nodes[i];
         if (!refusals_is_unexplained(replica, &primary->id))

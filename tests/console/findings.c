@@ -85,6 +85,9 @@ static void says_what_the_user_may_not_see(void)
     expect_found(port, "permission-missing", "note",
         "1 of 3 nodes deny this user CONFIG GET, CLUSTER COUNTKEYSINSLOT");
     cr_expect(slotctl_printed("; not checked: settings, misplaced keys"), "%s", slotctl_output);
+    const char *server = node_text(cluster->nodes[1], "INFO server");
+    if (strstr(server, "valkey_version:9") != NULL && strstr(server, "slotd") == NULL)
+        cr_expect(slotctl_printed("CLUSTER GETSLOTMIGRATIONS"), "%s", slotctl_output);
     node_expect(cluster->nodes[1], "OK", "ACL SETUSER default -cluster|info");
     slotctl("-p %d status", node_port(cluster->nodes[1]));
     cr_expect(slotctl_printed("CLUSTER INFO, CLUSTER SHARDS"), "%s", slotctl_output);

@@ -1065,3 +1065,19 @@ Test(console_findings, a_node_that_prefers_host_names_needs_those_of_all_nodes)
     fake_cluster_update(model);
     cr_expect_null(fake_cluster_finding(model, "no-hostname"));
 }
+
+Test(console_findings, name_every_command_that_is_denied)
+{
+    fake_cluster_create(model, "0-5460", "10923-16383");
+    for (unsigned p = 0; p < PERMISSION_COUNT; p++) {
+        cr_assert_not_null(permissions[p].command, "permission %u has no row", p);
+        permission_keep(model->nodes[0], p, true);
+    }
+    fake_cluster_update(model);
+    const struct finding *finding = fake_cluster_finding(model, "permission-missing");
+    cr_assert_not_null(finding);
+    for (unsigned p = 0; p < PERMISSION_COUNT; p++)
+        cr_expect(permissions[p].has_own_finding || strstr(finding->text, permissions[p].command),
+            "%s", finding->text);
+    cr_expect_lt(strlen(finding->text), sizeof finding->text - 1, "it is cut");
+}
