@@ -3,6 +3,7 @@
 
 #include "common/memory.h"
 #include "common/text.h"
+#include "console/client/client.h"
 #include "console/model/acl_users.h"
 #include "console/model/finding.h"
 #include "console/model/format.h"
@@ -498,6 +499,14 @@ bool comparison_read_time(const char *text, int64_t latest, int64_t *wall, struc
         error, "\"%.40s\" is not a valid time; use 02:00, or 2026-12-23 02:00 with a date", text);
 }
 
+static bool comparison_is_same_day(int64_t wall, int64_t other_wall)
+{
+    struct tm one, other;
+    localtime_r(&(time_t){ wall / 1000 }, &one);
+    localtime_r(&(time_t){ other_wall / 1000 }, &other);
+    return one.tm_year == other.tm_year && one.tm_yday == other.tm_yday;
+}
+
 bool comparison_read_span(
     const char *from, const char *to, int64_t *since, int64_t *until, struct error *error)
 {
@@ -516,11 +525,12 @@ bool comparison_read_span(
         return false;
     int64_t next; /* without a date: the same time on the next day, which is after the end */
     comparison_read_time(from, end + DAY_MS, &next, error);
-    if (*since > end)
-        return error_set(error, "%.40s is after the end of the compared period", from);
-    if (next > end && next - end < begin - *since)
-        return error_set(error,
-            "%.40s is after the end of the compared period; for an earlier day, add the date",
-            from);
+    bool means_next =
+        next > end && next - end < begin - *since && comparison_is_same_day(next, end);
+    struct format last;
+    if (*since > end || means_next)
+        return error_set(error, "the compared period ends at %s, before %.40s%s",
+            format_day_clock(&last, end, client_wall_clock()), from,
+            means_next ? "; for an earlier day, add the date" : "");
     return true;
 }

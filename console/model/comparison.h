@@ -30,7 +30,8 @@ extern const char comparison_caveat[];
 bool comparison_read_time(const char *text, int64_t latest, int64_t *wall, struct error *error);
 /* Parses two such times, either of which may be NULL. On entry, *since and *until are the start and
  * end of the recording. Times without a date are placed on the days that fit the recording, or
- * are nearest to it. A start after the end is an error. */
+ * are nearest to it; but a start is never placed on the day after the end. A start after the end
+ * is an error. */
 bool comparison_read_span(
     const char *from, const char *to, int64_t *since, int64_t *until, struct error *error);
 

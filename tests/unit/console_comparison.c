@@ -263,4 +263,8 @@ Test(console_comparison, reads_spans)
         cr_expect_eq(comparison_read_span(rows[i].from, "12:30", &since, &until, &error),
             rows[i].valid, "%s", rows[i].from);
     }
+    until = noon + 14 * HALF_MS;
+    since = until - HALF_MS;
+    cr_expect(comparison_read_span("02:00", NULL, &since, &until, &error), "%s", error.text);
+    cr_expect_eq(since, noon - 20 * HALF_MS, "at 19:00, that isn't tomorrow");
 }
