@@ -159,7 +159,8 @@ static void key_change_send_json(struct key_change *change)
     free(argv);
 }
 
-static void key_change_commit(struct key_change *change)
+/* Without a transaction, each command would run at once. */
+static void key_change_on_multi(void *context, struct client_answer *answer)
 {
     static const struct key_command commands[] = {
         [KEY_DELETE] = { { "UNLINK", "KEY" } },
@@ -168,9 +169,13 @@ static void key_change_commit(struct key_change *change)
         [KEY_EDIT] = { { "SET", "KEY", "TEXT", "XX", "KEEPTTL" } },
     };
     static const struct key_command persist = { { "PERSIST", "KEY" } };
+    struct key_change *change = context;
     const struct key_type *type = change->type;
     bool never = change->kind == KEY_EXPIRE && change->text.len == 0;
-    client_node_send_words(change->node, 0, key_change_on_queued, change, "MULTI", NULL);
+    if (answer->error != NULL) {
+        key_change_on_exec(change, answer);
+        return;
+    }
     if (type == NULL)
         key_change_send(change, never ? &persist : &commands[change->kind], key_change_on_queued);
     if (change->kind == KEY_ADD)
@@ -181,6 +186,11 @@ static void key_change_commit(struct key_change *change)
         key_change_send(change, change->kind == KEY_DELETE ? &type->remove[i] : &type->change[i],
             key_change_on_queued);
     client_node_send_words(change->node, 0, key_change_on_exec, change, "EXEC", NULL);
+}
+
+static void key_change_commit(struct key_change *change)
+{
+    client_node_send_words(change->node, 0, key_change_on_multi, change, "MULTI", NULL);
 }
 
 /* The stream may have been replaced by one that has another entry with this ID. */

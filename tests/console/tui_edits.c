@@ -379,6 +379,12 @@ Test(tui_edits, need_the_permission_for_transactions)
     press(terminal, "Enter", "stream of 1 entry");
     press(terminal, "d", "NOPERM");
     node_expect(node, "1", "XLEN a");
+
+    node_expect(node, "OK", "ACL SETUSER default +@all");
+    press(terminal, "d", "Leave it");
+    node_expect(node, "OK", "ACL SETUSER default -multi");
+    press(terminal, "Down Enter", "a: NOPERM");
+    node_expect(node, "1", "XLEN a");
     terminal_end(terminal);
 }
 
