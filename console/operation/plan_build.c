@@ -283,6 +283,27 @@ static int64_t plan_build_step_bytes(const struct plan_step *step, const struct 
     return known ? from->dataset / from->keys * step->keys : 1;
 }
 
+/* A step that moves slots, and the indexes of its nodes in the model. */
+struct plan_build_move {
+    const struct plan_step *step; /* NULL: before the first */
+    int to, from;
+};
+
+/* Advances to the next such step. Returns false if there is none. */
+static bool plan_build_next_move(
+    const struct plan *plan, const struct model *model, struct plan_build_move *move)
+{
+    size_t next = move->step != NULL ? (size_t)(move->step - plan->steps) + 1 : 0;
+    while (next < plan->step_count && plan->steps[next].kind != PLAN_MOVE)
+        next++;
+    if (next == plan->step_count)
+        return false;
+    move->step = &plan->steps[next];
+    move->to = model_find_id(model, &plan->nodes[move->step->node].id);
+    move->from = model_find_id(model, &plan->nodes[move->step->peer].id);
+    return true;
+}
+
 /* What a node of the plan does with the keys that it receives. Sets `why` unless it has room. */
 static enum capacity_room plan_build_find_room(
     const struct plan *plan, const struct model *model, int target, struct error *why)
@@ -290,15 +311,11 @@ static enum capacity_room plan_build_find_room(
     int index = model_find_id(model, &plan->nodes[target].id);
     int64_t arriving = 0;
     bool expiring = false;
-    for (size_t i = 0; i < plan->step_count; i++) {
-        const struct plan_step *step = &plan->steps[i];
-        int from = step->kind == PLAN_MOVE && step->node == target
-                       ? model_find_id(model, &plan->nodes[step->peer].id)
-                       : MODEL_NOBODY;
-        if (from == MODEL_NOBODY)
+    for (struct plan_build_move move = { 0 }; plan_build_next_move(plan, model, &move);) {
+        if (move.step->node != target || move.from == MODEL_NOBODY)
             continue;
-        arriving += plan_build_step_bytes(step, &model->nodes[from]->figures);
-        expiring |= model->nodes[from]->figures.expires > 0;
+        arriving += plan_build_step_bytes(move.step, &model->nodes[move.from]->figures);
+        expiring |= model->nodes[move.from]->figures.expires > 0;
     }
     if (index == MODEL_NOBODY || arriving == 0)
         return CAPACITY_HAS_ROOM;
@@ -380,13 +397,9 @@ static void plan_build_note_json_of_emptied(
 /* Only a scan of all keys would tell whether these slots have documents, so this is no error. */
 static void plan_build_note_json(struct plan *plan, const struct model *model)
 {
-    for (size_t i = 0; i < plan->step_count; i++) {
-        const struct plan_step *step = &plan->steps[i];
-        if (step->kind != PLAN_MOVE)
-            continue;
-        int to = model_find_id(model, &plan->nodes[step->node].id);
-        int from = model_find_id(model, &plan->nodes[step->peer].id);
-        if (plan->nodes[step->peer].slots_after == 0)
+    for (struct plan_build_move move = { 0 }; plan_build_next_move(plan, model, &move);) {
+        int to = move.to, from = move.from;
+        if (plan->nodes[move.step->peer].slots_after == 0)
             plan_build_note_json_of_emptied(plan, model, from, to);
         if (!model_node_may_have_json(model->nodes[from]))
             continue;
@@ -419,18 +432,14 @@ void plan_update_figures(struct plan *plan, const struct model *model)
 
 bool plan_check_moves(struct plan *plan, const struct model *model, struct error *error)
 {
-    for (size_t i = 0; i < plan->step_count; i++) {
-        const struct plan_step *step = &plan->steps[i];
-        if (step->kind != PLAN_MOVE)
-            continue;
-        int to = model_find_id(model, &plan->nodes[step->node].id);
-        int from = model_find_id(model, &plan->nodes[step->peer].id);
+    for (struct plan_build_move move = { 0 }; plan_build_next_move(plan, model, &move);) {
+        int to = move.to, from = move.from;
         struct guard_request request = { .action = GUARD_MOVE, .node = to, .peer = from };
         if (!guard_permits(model, &request, error)) {
             plan_free(plan);
             return false;
         }
-        for (int n = 0; !step->resumed && n < (int)model->node_count; n++) {
+        for (int n = 0; !move.step->resumed && n < (int)model->node_count; n++) {
             if (plan_primary_of(model, n) == to &&
                 capacity_lacks_database(model->nodes[n], model->nodes[from])) {
                 plan_free(plan);
