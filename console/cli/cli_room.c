@@ -8,7 +8,7 @@
 #include "console/client/client.h"
 #include "console/client/node.h"
 #include "console/client/reply.h"
-#include "console/model/finding.h"
+#include "console/model/capacity.h"
 #include "console/model/format.h"
 #include <stdlib.h>
 
@@ -41,21 +41,11 @@ static bool cli_room_is_limited(const struct model_node *node)
 static bool cli_room_would_evict(
     const struct cli_room *room, int index, int64_t bytes, bool exact, struct error *why)
 {
-    const struct model_node *node = room->cli->model->nodes[index];
-    int64_t left = node->figures.memory_max - finding_counted_memory(node);
-    struct format size, rest;
-    char name[64];
+    const struct model *model = room->cli->model;
+    struct capacity_arrival arrival = { bytes, room->expiring, .is_upper_bound = !exact };
     why->text[0] = '\0';
-    if (node->figures.memory_max <= 0 || bytes == 0 || left >= bytes)
-        return false;
-    bool evicts = cli_room_is_limited(node) &&
-                  (room->expiring || finding_why_no_eviction(node).text[0] == '\0');
-    model_node_name(room->cli->model, index, name, sizeof name);
-    error_set(why, "%s will receive %s %s, but has only %s left below its maxmemory: it may %s",
-        name, exact ? "about" : "up to", format_bytes(&size, bytes),
-        format_bytes(&rest, left > 0 ? left : 0),
-        evicts ? "evict keys, which are lost" : "reject keys");
-    return evicts;
+    return capacity_check_arrival(model->nodes[index], finding_node_name(model, index).text,
+               arrival, why) == CAPACITY_EVICTS;
 }
 
 int cli_room_announce(struct cli_room *room, double certain)

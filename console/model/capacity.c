@@ -20,6 +20,21 @@ enum capacity_room capacity_find_room(const struct model_node *node, int64_t byt
     return capacity_evicts(node, expiring) ? CAPACITY_EVICTS : CAPACITY_REJECTS;
 }
 
+enum capacity_room capacity_check_arrival(const struct model_node *node, const char *name,
+    struct capacity_arrival arrival, struct error *why)
+{
+    enum capacity_room room = capacity_find_room(node, arrival.bytes, arrival.expiring);
+    if (arrival.bytes == 0 || room == CAPACITY_HAS_ROOM)
+        return CAPACITY_HAS_ROOM;
+    int64_t left = node->figures.memory_max - finding_counted_memory(node);
+    struct format size, rest;
+    error_set(why, "%s will receive %s %s, but has only %s left below its maxmemory: it %s %s",
+        name, arrival.is_upper_bound ? "up to" : "about", format_bytes(&size, arrival.bytes),
+        format_bytes(&rest, left > 0 ? left : 0), arrival.is_upper_bound ? "may" : "will",
+        room == CAPACITY_EVICTS ? "evict keys, which are lost" : "reject keys");
+    return room;
+}
+
 /* The bytes that the node has yet to copy. */
 static int64_t capacity_to_copy(const struct model_node *node, const struct model_node *source)
 {

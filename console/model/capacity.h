@@ -10,6 +10,15 @@ enum capacity_room { CAPACITY_HAS_ROOM, CAPACITY_REJECTS, CAPACITY_EVICTS };
 
 /* The room for this many additional bytes. expiring: some of those keys have an expiry. */
 enum capacity_room capacity_find_room(const struct model_node *node, int64_t bytes, bool expiring);
+/* Keys that a move, a restore or an import will write to a node. */
+struct capacity_arrival {
+    int64_t bytes;
+    bool expiring;       /* some of the keys have an expiry */
+    bool is_upper_bound; /* the bytes may be far fewer */
+};
+/* The room for them. Unless there is enough, sets `why` to a sentence about the node `name`. */
+enum capacity_room capacity_check_arrival(const struct model_node *node, const char *name,
+    struct capacity_arrival arrival, struct error *why);
 /* The room that the node would have as the successor of `source`, whose data it has or will copy.
  * A replica ignores its maxmemory until it is promoted. */
 enum capacity_room capacity_find_room_as_primary(

@@ -317,20 +317,10 @@ static enum capacity_room plan_build_find_room(
         arriving += plan_build_step_bytes(move.step, &model->nodes[move.from]->figures);
         expiring |= model->nodes[move.from]->figures.expires > 0;
     }
-    if (index == MODEL_NOBODY || arriving == 0)
+    if (index == MODEL_NOBODY)
         return CAPACITY_HAS_ROOM;
-    const struct model_node *node = model->nodes[index];
-    enum capacity_room found = capacity_find_room(node, arriving, expiring);
-    if (found == CAPACITY_HAS_ROOM)
-        return found;
-    int64_t left = node->figures.memory_max - finding_counted_memory(node);
-    struct format size, room;
-    error_set(why, "%s will receive about %s, but has only %s left below its maxmemory: %s",
-        plan->nodes[target].name, format_bytes(&size, arriving),
-        format_bytes(&room, left > 0 ? left : 0),
-        found == CAPACITY_EVICTS ? "it will evict keys, which are lost"
-                                 : "it will reject keys, and the move will stop");
-    return found;
+    struct capacity_arrival arrival = { .bytes = arriving, .expiring = expiring };
+    return capacity_check_arrival(model->nodes[index], plan->nodes[target].name, arrival, why);
 }
 
 bool plan_would_evict(const struct plan *plan, const struct model *model, struct error *why)

@@ -554,7 +554,7 @@ static void restore_and_import_evict_no_keys_unasked(void)
         (long long)node_info_number(node, "used_memory") + 2000000);
     for (int i = 0; i < 2; i++) {
         cr_expect_eq(slotctl("-p %d -n %s", port, commands[i]), 0, "%s", slotctl_output);
-        cr_expect(slotctl_printed("it may evict keys, which are lost"), "%s", slotctl_output);
+        cr_expect(slotctl_printed(" evict keys, which are lost"), "%s", slotctl_output);
         cr_expect_eq(slotctl("-p %d --yes %s", port, commands[i]), 1, "%s", slotctl_output);
         node_expect(node, "50", "DBSIZE");
     }
