@@ -112,7 +112,7 @@ static void cli_keys_refuse(struct cli_keys_request *request, struct bytes why)
     if (keys->refusal[0] != '\0')
         return;
     address_format(where, &request->owner);
-    bool has_reason = bytes_start_with(why, BYTES("ERR Bad data format: "));
+    bool has_reason = reply_bad_format_reason(why).len > 0;
     error_set(&error, "%.60s rejects the value of %.70s (%s)%s: %.*s", where, keys->refused.names,
         rdb_type_name((uint8_t)request->payload.data[0]),
         has_reason ? "" : ", which may need a newer server or a module", BYTES_SHOWN(why, 120));

@@ -22,6 +22,17 @@ bool reply_error_is(const redisReply *reply, const char *code)
            (reply->len == len || reply->str[len] == ' ');
 }
 
+struct bytes reply_bad_format_reason(struct bytes error)
+{
+    static const char words[] = "Bad data format";
+    const char *at = error.len > 0 ? memmem(error.data, error.len, words, strlen(words)) : NULL;
+    if (at == NULL)
+        return (struct bytes){ NULL, 0 };
+    at += strlen(words);
+    struct bytes rest = { at, error.len - (size_t)(at - error.data) };
+    return bytes_start_with(rest, BYTES(": ")) ? (struct bytes){ at + 2, rest.len - 2 } : BYTES("");
+}
+
 bool reply_text(const redisReply *reply, struct bytes *text)
 {
     if (reply == NULL || (reply->type != REDIS_REPLY_STRING && reply->type != REDIS_REPLY_STATUS &&

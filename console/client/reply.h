@@ -9,6 +9,9 @@
 bool reply_is_ok(const redisReply *reply);                      /* +OK */
 bool reply_is_error(const redisReply *reply);                   /* -... */
 bool reply_error_is(const redisReply *reply, const char *code); /* the error's first word */
+/* If the text of an error says that a node can't read a dumped value, returns the reason, which only
+ * slotd gives and is otherwise empty. For other errors, its data is NULL. */
+struct bytes reply_bad_format_reason(struct bytes error);
 /* The text of a string, status or error; false for anything else. */
 bool reply_text(const redisReply *reply, struct bytes *text);
 /* Finds "name:value" in a reply to INFO or CLUSTER INFO. Returns false if there is no such line. */

@@ -242,16 +242,14 @@ static void step_conflict_end_refused(struct moving_slot *slot)
     char text[sizeof slot->failure], more[40] = "";
     if (slot->conflicts > 1)
         snprintf(more, sizeof more, " and %u more", slot->conflicts - 1);
-    const char *refusal = strstr(slot->failure, "Bad data format");
-    const char *reason = strstr(slot->failure, "Bad data format: "); /* only slotd gives one */
-    if (slot->conflicts > 0 && refusal != NULL)
+    struct bytes reason = reply_bad_format_reason(bytes_of(slot->failure));
+    if (slot->conflicts > 0 && reason.data != NULL)
         snprintf(text, sizeof text,
             "%s can't read the value of %.*s%s (%.110s). The move can't be finished or undone "
             "until you %s, or save such keys elsewhere and delete them",
             step_node_name(operation, operation->move->target), (int)slot->conflict.len,
-            slot->conflict.data, more,
-            reason ? reason + strlen("Bad data format: ") : "Bad data format",
-            reason ? "change these values" : "load a module for these values on that node");
+            slot->conflict.data, more, reason.len > 0 ? reason.data : "Bad data format",
+            reason.len > 0 ? "change these values" : "load a module for these values on that node");
     else
         memcpy(text, slot->failure, sizeof text);
     step_move_slot_give_up(slot, text);
