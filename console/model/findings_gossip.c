@@ -26,13 +26,21 @@ static const struct finding *findings_slot_problem(const struct findings *findin
 }
 
 /* The other nodes know no owner of that node's slots. NULL: there is no such node. */
-static const struct finding *findings_forgotten_owner(const struct findings *findings)
+static const struct finding *findings_forgotten_owner(struct finding *const *items, size_t count)
 {
-    for (size_t i = 0; i < findings->total; i++)
-        if (strcmp(findings->items[i]->row->name, "node-forgotten") == 0 &&
-            findings->items[i]->severity == FINDING_PROBLEM)
-            return findings->items[i];
+    for (size_t i = 0; i < count; i++)
+        if (strcmp(items[i]->row->name, "node-forgotten") == 0 &&
+            items[i]->severity == FINDING_PROBLEM)
+            return items[i];
     return NULL;
+}
+
+/* The same for a node that has only just rejoined, and may be dropped again. */
+static const struct finding *findings_rejoined_owner(const struct model *model)
+{
+    const struct findings *old = &model->findings;
+    const struct finding *finding = findings_forgotten_owner(old->items, old->total);
+    return finding != NULL ? finding : findings_forgotten_owner(old->ended, old->ended_count);
 }
 
 /* Like model_opinion. But Redis 8 shows a link as connected during each attempt to connect, so a
@@ -198,11 +206,16 @@ static void findings_find_refusing_state(
                 finding_node_name(model, i).text, reads ? "is read-only" : "refuses commands");
         finding->cause = findings_slot_problem(findings);
         if (finding->cause == NULL)
-            finding->cause = findings_forgotten_owner(findings);
+            finding->cause = findings_forgotten_owner(findings->items, findings->total);
         if (finding->cause != NULL)
             continue;
+        const struct finding *rejoined = findings_rejoined_owner(model);
         if (findings_lacks_owner(model, i))
             finding_set_repair(finding, model, REPAIR_MEET, i);
+        else if (rejoined != NULL)
+            finding_advise(finding,
+                "%s was forgotten and has only just rejoined; if the other nodes drop it again: %s",
+                rejoined->name, rejoined->advice);
         else
             finding_advise(finding, "check that other nodes can connect to its cluster bus port");
     }

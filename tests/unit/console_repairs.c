@@ -190,6 +190,9 @@ Test(console_repairs, findings_that_come_and_go_count)
     cr_expect_not(findings_flapping_leaves_doubt(model));
 
     cr_expect_eq(observe("FssFssFssFssFss"), MODEL_FAIL, "only the cause comes and goes");
+    observe("FFFss");
+    const char *advice = model->findings.items[0]->advice;
+    cr_expect_not_null(strstr(advice, "fix node-forgotten"), "%s", advice);
     observe("......");
 
     cr_expect_eq(observe("001122001122001122"), MODEL_WARNING, "the nodes take turns");
