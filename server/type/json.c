@@ -3,7 +3,6 @@
 
 #include "common/memory.h"
 #include "common/number.h"
-#include "server/type/dict.h"
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -60,44 +59,19 @@ void json_append_text(struct json *string, struct bytes stored)
     string->bits = (uintptr_t)node | JSON_TAG_STRING;
 }
 
-/* ---- Shared names ----
- *
- * A name enters the table when it is seen for the second time, and stays. So threads share names
- * without a lock or a reference count. A name that finds no room is stored like any string. */
+/* ---- Shared names ---- */
 
-enum { NAME_CELLS = 32768, NAME_PROBES = 4, NAME_SHARED_MAX = 56 };
+enum { NAME_SHARED_MAX = 56 };
 
-/* Any thread may fill an empty cell; a cell never changes after that. */
-static struct json_text *_Atomic json_names[NAME_CELLS];
-/* For each cell, bits of the hash of the last name that was not found there. Any thread writes. */
-static _Atomic uint16_t json_names_seen[NAME_CELLS];
-
-/* The name is new, and has one holder. */
-static struct json json_offer_name(struct json name, size_t cell, uint16_t mark)
-{
-    if (atomic_exchange_explicit(&json_names_seen[cell], mark, memory_order_relaxed) != mark)
-        return name;
-    struct json_text *node = json_node(name), *empty = NULL;
-    atomic_store_explicit(&node->refs, JSON_REFS_SHARED_NAME, memory_order_relaxed);
-    if (!atomic_compare_exchange_strong(&json_names[cell], &empty, node))
-        atomic_store_explicit(&node->refs, 1, memory_order_relaxed);
-    return name;
-}
+static struct json_table json_names;
 
 struct json json_make_name(struct bytes stored)
 {
     if (stored.len <= JSON_SHORT_MAX || stored.len > NAME_SHARED_MAX)
         return json_make_string(stored);
-    uint64_t hash = dict_hash(stored);
-    for (size_t i = 0; i < NAME_PROBES; i++) {
-        size_t cell = (hash + i) % NAME_CELLS;
-        struct json_text *node = atomic_load_explicit(&json_names[cell], memory_order_acquire);
-        if (!node)
-            return json_offer_name(json_make_string(stored), cell, (uint16_t)(hash >> 48) | 1);
-        if (bytes_equal((struct bytes){ node->data, node->len }, stored))
-            return (struct json){ (uintptr_t)node | JSON_TAG_STRING };
-    }
-    return json_make_string(stored);
+    unsigned number = json_table_find(&json_names, JSON_TABLE_MAX, stored);
+    return number ? (struct json){ (uintptr_t)json_names.entries[number] | JSON_TAG_STRING }
+                  : json_make_string(stored);
 }
 
 /* ---- Numbers ---- */

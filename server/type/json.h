@@ -11,6 +11,7 @@
 #define SERVER_TYPE_JSON_H
 
 #include "common/bytes.h"
+#include "server/type/json_table.h"
 #include "server/type/refs.h"
 #include "server/type/type.h"
 
@@ -84,14 +85,8 @@ struct json_packed {
 enum { JSON_PACKED_SIZE_BITS = 12, JSON_PACKED_COUNT_BITS = 6, JSON_PACKED_SHAPE_BITS = 13 };
 #define JSON_PACKED (UINT32_C(1) << 31)
 
-/* The names of an object's members. */
-struct json_shape {
-    size_t count;
-    struct json names[];
-};
-
-/* Any thread may fill an empty cell; a cell never changes after that. */
-extern const struct json_shape *_Atomic json_shapes[1 << JSON_PACKED_SHAPE_BITS];
+/* Each entry has the words of the names of an object's members. */
+extern struct json_table json_shapes;
 
 /* The out-of-line value of an entry is the word of the document's root. */
 extern const struct type json_type;
@@ -194,9 +189,8 @@ static inline struct json_children json_children(struct json container)
         return (struct json_children){ NULL, items, count, 1 };
     if (!is_packed || !json_packed_shape(container))
         return (struct json_children){ items, items + 1, count, 2 };
-    const struct json_shape *shape =
-        atomic_load_explicit(&json_shapes[json_packed_shape(container)], memory_order_acquire);
-    return (struct json_children){ shape->names, items, count, 1 };
+    const void *names = json_shapes.entries[json_packed_shape(container)]->data;
+    return (struct json_children){ names, items, count, 1 };
 }
 
 /* The element, or the value of the member, at a position. The container still owns it. */

@@ -4,38 +4,15 @@
 #include "server/type/json.h"
 
 #include "common/memory.h"
-#include "server/type/dict.h"
-#include <stdlib.h>
 
 /* A change unpacks and packs each level on its way, so these two limit its cost. */
 enum { PACKED_BYTES_MAX = 512, PACKED_LEVELS_MAX = 4 };
 enum { PACKED_COUNT_MAX = (PACKED_BYTES_MAX - sizeof(struct json_packed)) / sizeof(struct json) };
 _Static_assert(PACKED_COUNT_MAX < 1 << JSON_PACKED_COUNT_BITS, "the header has room for the count");
 
-/* ---- Shapes ----
- *
- * Like a shared name, a shape enters the table when it is seen for the second time, and stays. */
+/* ---- Shapes ---- */
 
-enum { SHAPE_CELLS = 1 << JSON_PACKED_SHAPE_BITS, SHAPE_PROBES = 4 };
-
-const struct json_shape *_Atomic json_shapes[SHAPE_CELLS];
-/* For each cell, bits of the hash of the last shape that was not found there. Any thread writes. */
-static _Atomic uint16_t json_shapes_seen[SHAPE_CELLS];
-
-/* Returns the cell if the shape has entered it, and otherwise 0. */
-static unsigned json_shape_offer(struct bytes names, unsigned cell, uint16_t mark)
-{
-    if (atomic_exchange_explicit(&json_shapes_seen[cell], mark, memory_order_relaxed) != mark)
-        return 0;
-    struct json_shape *shape = memory_alloc(sizeof(*shape) + names.len);
-    shape->count = names.len / sizeof(struct json);
-    memcpy(shape->names, names.data, names.len);
-    const struct json_shape *empty = NULL;
-    if (atomic_compare_exchange_strong(&json_shapes[cell], &empty, shape))
-        return cell;
-    free(shape);
-    return 0;
-}
+struct json_table json_shapes;
 
 /* The number of an object's shape, or 0. Only short and shared names can be part of a shape, so
  * equal names have equal words. */
@@ -48,17 +25,7 @@ static unsigned json_shape_find(struct json_children members)
             return 0;
     }
     struct bytes names = { (const char *)words, members.count * sizeof(*words) };
-    uint64_t hash = dict_hash(names);
-    for (size_t i = 0; i < SHAPE_PROBES; i++) {
-        unsigned cell = 1 + (hash + i) % (SHAPE_CELLS - 1);
-        const struct json_shape *shape =
-            atomic_load_explicit(&json_shapes[cell], memory_order_acquire);
-        if (!shape)
-            return json_shape_offer(names, cell, (uint16_t)(hash >> 48) | 1);
-        if (shape->count == members.count && memcmp(shape->names, words, names.len) == 0)
-            return cell;
-    }
-    return 0;
+    return json_table_find(&json_shapes, 1 << JSON_PACKED_SHAPE_BITS, names);
 }
 
 /* ---- Measuring and writing ---- */

@@ -3,6 +3,8 @@
 #include "server/json/text.h"
 #include "tests/support/scratch.h"
 #include <criterion/criterion.h>
+#include <pthread.h>
+#include <stdio.h>
 
 static struct error error;
 
@@ -224,6 +226,39 @@ Test(json, frequent_names_are_shared)
     size_t bytes = json_memory(array);
     cr_expect(bytes > 3000 * 48 && bytes < 3000 * 49, "%zu", bytes);
     json_release(array);
+}
+
+/* Each ID is the name in four objects in a row. Returns NULL unless a name was wrong. */
+static void *parse_ids(void *failed)
+{
+    struct error unused;
+    for (int i = 0; i < 4 * 50000; i++) {
+        char name[16], text[32];
+        snprintf(name, sizeof(name), "user:%d", 1000 + i / 4);
+        snprintf(text, sizeof(text), "{\"%s\":1}", name);
+        struct json object = json_parse(bytes_of(text), NULL, &unused);
+        bool is_right = bytes_is(json_text(json_name(object, 0)), name);
+        json_release(object);
+        if (!is_right)
+            return failed;
+    }
+    return NULL;
+}
+
+Test(json, ids_leave_room_for_frequent_names_and_shapes)
+{
+    pthread_t thread;
+    void *failed;
+    cr_assert_eq(pthread_create(&thread, NULL, parse_ids, &failed), 0);
+    cr_expect_null(parse_ids(&failed));
+    pthread_join(thread, &failed);
+    cr_expect_null(failed);
+    for (int kind = 0; kind < 20; kind++) {
+        const char *text = scratch_printf("{\"quantity %d\":1,\"unit price %d\":2}", kind, kind);
+        struct json array = parse(repeat("[", scratch_printf("%s,", text), 500, "0]"));
+        cr_expect_eq(json_memory(*json_child(array, 499)), 8 + 2 * 8, "%s", text);
+        json_release(array);
+    }
 }
 
 /* Visits every value. Each container must know the memory of what is in it. */
