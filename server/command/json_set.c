@@ -14,6 +14,7 @@ struct json_assignment {
     bool merges, only_new, only_existing;
     const struct json_precision *precision; /* of FPHA; NULL: it was not given */
     struct json name;                       /* of the member that is added */
+    struct json_undo **undo;                /* gets the changes; NULL: they are final */
 };
 
 enum json_outcome { JSON_ASSIGNED, JSON_NOT_ASSIGNED, JSON_FAILED };
@@ -47,6 +48,8 @@ static bool json_replace_value(struct json_edit *edit, struct json *value, struc
         return json_remove_value(edit, value, result);
     if (!json_edit_allows(edit, size > old ? size - old : 0, assignment->depth))
         return false;
+    if (assignment->undo)
+        json_undo_note(assignment->undo, edit, json_hold(*value));
     json_assign_value(assignment, value, json_edit_take(edit, assignment->value));
     edit->changes++;
     return true;
@@ -60,6 +63,8 @@ static bool json_add_member(struct json_edit *edit, struct json *object, struct 
     if (!json_edit_allows(edit, size, assignment->depth + 1) ||
         !json_edit_charge_container(edit, *object))
         return false;
+    if (assignment->undo)
+        json_undo_note(assignment->undo, edit, JSON_NONE);
     json_assign_value(assignment, &value, json_edit_take(edit, assignment->value));
     json_put(object, json_edit_take(edit, assignment->name), value);
     edit->changes++;
@@ -214,12 +219,15 @@ static void json_command_merge(struct call *call)
 
 /* ---- JSON.MSET ----
  *
- * The new documents are prepared alongside the old ones, with which they share everything that is
- * unchanged. They are stored once every assignment has succeeded. */
+ * Documents are changed in place, and the old values are kept until every assignment has succeeded.
+ * A new root is stored only then. */
 
+/* There is one for each assignment. Only the first of each key uses more than its index. */
 struct json_draft {
-    int index;        /* of the key in argv */
-    struct json root; /* owned; JSON_NONE except in the last draft of each key */
+    int index;              /* of the key in argv */
+    struct entry *entry;    /* NULL: the key doesn't exist */
+    struct json_undo *undo; /* owned; the changes to the entry's document */
+    struct json root;       /* owned; the document that replaces it, or JSON_NONE */
 };
 
 /* By key, and the drafts of one key in the order of the request. */
@@ -231,18 +239,30 @@ static int json_compare_drafts(const void *first, const void *second, void *arg)
     return order ? order : a->index - b->index;
 }
 
-/* False: the error is in the reply. */
+static enum json_outcome json_assign_draft(struct json_assignment *assignment,
+    struct json_search *search, const struct json_path *path, struct json_draft *draft)
+{
+    if (!draft->entry || path->last == 0 || !json_is(draft->root, JSON_NONE))
+        return json_assign(assignment, search, path, &draft->root);
+    struct json root = json_from_pointer(entry_value(draft->entry));
+    assignment->undo = &draft->undo;
+    enum json_outcome outcome = json_assign(assignment, search, path, &root);
+    entry_set_value(draft->entry, json_to_pointer(root));
+    return outcome;
+}
+
+/* Makes the assignment whose key is argv[index]. False: the error is in the reply. */
 static bool json_prepare_draft(
-    struct call *call, struct json_search *search, struct json_draft *draft)
+    struct call *call, struct json_search *search, int index, struct json_draft *draft)
 {
     struct json_assignment assignment = { 0 };
     struct json_path path;
     enum json_outcome outcome = JSON_FAILED;
-    if (!json_argument_path(call, call->argv[draft->index + 1], &path))
+    if (!json_argument_path(call, call->argv[index + 1], &path))
         return false;
-    assignment.value = json_argument_value(call, draft->index + 2, &assignment.depth);
+    assignment.value = json_argument_value(call, index + 2, &assignment.depth);
     if (!json_is(assignment.value, JSON_NONE)) {
-        outcome = json_assign(&assignment, search, &path, &draft->root);
+        outcome = json_assign_draft(&assignment, search, &path, draft);
         if (outcome == JSON_FAILED)
             reply_error(call->reply, "%s", search->error->text);
         else if (outcome == JSON_NOT_ASSIGNED)
@@ -257,21 +277,48 @@ static bool json_prepare_drafts(struct call *call, struct json_draft *drafts, si
 {
     struct error error;
     struct json_search search;
+    struct json_draft *draft = NULL;
     bool wrong = false, ok = true;
     json_search_init(&search, json_steps(call), &error);
     search.is_draft = true;
     for (size_t i = 0; ok && i < count; i++) {
         struct key key;
-        if (i > 0 && bytes_equal(call->argv[drafts[i].index], call->argv[drafts[i - 1].index])) {
-            drafts[i].root = drafts[i - 1].root;
-            drafts[i - 1].root = JSON_NONE;
-        } else if (key_write_type(call, drafts[i].index, TYPE_JSON, &key, &wrong)) {
-            drafts[i].root = json_hold(json_of_key(&key));
+        if (!draft || !bytes_equal(call->argv[drafts[i].index], call->argv[draft->index])) {
+            draft = &drafts[i];
+            if (key_write_type(call, draft->index, TYPE_JSON, &key, &wrong)) {
+                key_will_change(call, &key);
+                draft->entry = key.entry;
+            }
         }
-        ok = !wrong && json_prepare_draft(call, &search, &drafts[i]);
+        ok = !wrong && json_prepare_draft(call, &search, drafts[i].index, draft);
     }
     json_search_free(&search);
     return ok;
+}
+
+static void json_commit_draft(struct call *call, const struct json_draft *draft)
+{
+    struct key key;
+    bool is_new = !json_is(draft->root, JSON_NONE);
+    if (!is_new && !draft->undo)
+        return;
+    json_undo_free(draft->undo);
+    key_peek(call, draft->index, &key);
+    if (is_new)
+        json_store_document(call, &key, draft->root);
+    else
+        key_did_change(call, &key);
+    key_notify(call, &key, NOTIFY_MODULE, call->entry->name);
+}
+
+static void json_revert_draft(const struct json_draft *draft)
+{
+    json_release(draft->root);
+    if (!draft->undo)
+        return;
+    struct json root = json_from_pointer(entry_value(draft->entry));
+    json_undo_apply(draft->undo, &root);
+    entry_set_value(draft->entry, json_to_pointer(root));
 }
 
 /* JSON.MSET key path value [key path value ...] */
@@ -287,16 +334,11 @@ static void json_command_mset(struct call *call)
         drafts[i].index = 1 + 3 * (int)i;
     qsort_r(drafts, count, sizeof(*drafts), json_compare_drafts, call);
     bool ok = json_prepare_drafts(call, drafts, count);
-    for (size_t i = 0; i < count; i++) {
-        struct key key;
-        if (!ok || json_is(drafts[i].root, JSON_NONE)) {
-            json_release(drafts[i].root);
-            continue;
-        }
-        key_peek(call, drafts[i].index, &key);
-        json_store_document(call, &key, drafts[i].root);
-        key_notify(call, &key, NOTIFY_MODULE, call->entry->name);
-    }
+    for (size_t i = 0; i < count; i++)
+        if (ok)
+            json_commit_draft(call, &drafts[i]);
+        else
+            json_revert_draft(&drafts[i]);
     free(drafts);
     if (ok)
         reply_ok(call->reply);

@@ -4,7 +4,8 @@
  *
  * An edit with several matches holds the old root. The containers on its way are then copied as for
  * a snapshot, and after an error the old root is restored. A draft needs no such copies, which
- * would take time that is not counted, again for each of its edits. */
+ * would take time that is not counted, again for each of its edits: its owner discards it,
+ * or reverts the changes from a list of the old values. */
 #include "server/json/edit.h"
 
 #include "common/memory.h"
@@ -68,6 +69,7 @@ static bool json_edit_visit(struct json_edit *edit, struct json *value, unsigned
         return false;
     if (here == 0)
         return true;
+    edit->place = edit->search->positions + matches[0]->trail;
     edit->depth = depth;
     edit->is_member = is_member;
     int64_t before = (int64_t)json_size(*value);
@@ -133,6 +135,61 @@ bool json_edit_allows(struct json_edit *edit, size_t bytes, unsigned depth)
     return (int64_t)bytes <= edit->room ||
            error_set(
                edit->search->error, "the document would be larger than %d MB", JSON_SIZE_MAX >> 20);
+}
+
+struct json_undo {
+    struct json_undo *earlier;
+    struct json old; /* owned */
+    uint32_t depth, place[];
+};
+
+void json_undo_note(struct json_undo **undo, const struct json_edit *edit, struct json old)
+{
+    struct json_undo *change = memory_alloc(sizeof(*change) + edit->depth * sizeof(*edit->place));
+    *change = (struct json_undo){ *undo, old, edit->depth };
+    memcpy(change->place, edit->place, edit->depth * sizeof(*edit->place));
+    *undo = change;
+}
+
+/* The changed value is *value or inside it. *value has `depth` containers around it. */
+static void json_undo_change(const struct json_undo *change, struct json *value, unsigned depth)
+{
+    if (depth < change->depth) {
+        json_undo_change(change, json_open_child(value, change->place[depth]), depth + 1);
+        json_close_child(*value, change->place[depth]);
+    } else if (!json_is(change->old, JSON_NONE)) {
+        json_release(*value);
+        *value = json_hold(change->old);
+    } else {
+        size_t last = json_count(*value) - 1;
+        struct json *added = json_open_child(value, last);
+        json_release(*added);
+        *added = JSON_NONE;
+        json_close_child(*value, last);
+        json_sweep(value, last, last);
+    }
+}
+
+/* Returns the rest of the list. */
+static struct json_undo *json_undo_pop(struct json_undo *undo)
+{
+    struct json_undo *earlier = undo->earlier;
+    json_release(undo->old);
+    free(undo);
+    return earlier;
+}
+
+void json_undo_apply(struct json_undo *undo, struct json *root)
+{
+    for (; undo; undo = json_undo_pop(undo))
+        json_undo_change(undo, root, 0);
+    json_pack(root);
+}
+
+void json_undo_free(struct json_undo *undo)
+{
+    while (undo)
+        undo = json_undo_pop(undo);
 }
 
 /* Removes the members that are null in the patch. */

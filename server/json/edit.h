@@ -18,9 +18,10 @@ struct json_edit {
     size_t changes; /* `change` adds 1 if it has changed something */
     /* Set by json_edit_run, for `change`. */
     struct json_search *search;
-    unsigned depth; /* containers around the value */
-    bool is_member; /* the innermost of them is an object */
-    int64_t room;   /* bytes by which the document may still grow */
+    const uint32_t *place; /* the value's position in each container around it */
+    unsigned depth;        /* the number of those containers */
+    bool is_member;        /* the innermost of them is an object */
+    int64_t room;          /* bytes by which the document may still grow */
 };
 
 /* Calls `change` for the matches of a search with places in *root: once for each value, however
@@ -32,8 +33,8 @@ bool json_edit_run(struct json_edit *edit, struct json_search *search, struct js
 /* Whether the current value may grow by this many bytes, and get content with this many levels of
  * containers, its own included. If not, the error is set. */
 bool json_edit_allows(struct json_edit *edit, size_t bytes, unsigned depth);
-/* Charges for the copy that changing the container will make, since JSON.MSET may copy a large one
- * for each of its keys. Returns false, with the error set, if that exceeds the limit on work. */
+/* Charges for the copy that changing the container will make, since JSON.MSET may copy a large, shared
+ * one for each of its keys. Returns false, with the error set, if that exceeds the limit on work. */
 bool json_edit_charge_container(struct json_edit *edit, struct json container);
 
 /* Returns a value of `added` for the current match. Every match after the first gets a copy: a
@@ -42,6 +43,16 @@ static inline struct json json_edit_take(const struct json_edit *edit, struct js
 {
     return edit->changes == 0 ? json_hold(value) : json_copy(value);
 }
+
+/* A list of changes to one document, the latest first. NULL is the empty list. */
+struct json_undo;
+
+/* For `change`: notes that the current value replaces `old`, and takes that over. JSON_NONE: the
+ * current value is an object that gets a new member. */
+void json_undo_note(struct json_undo **undo, const struct json_edit *edit, struct json old);
+/* Reverts the changes, which must be the latest of this document, and frees the list. */
+void json_undo_apply(struct json_undo *undo, struct json *root);
+void json_undo_free(struct json_undo *undo);
 
 /* Applies a merge patch (RFC 7396) to a value, which may be JSON_NONE. The value grows by at most
  * the size of the patch. */

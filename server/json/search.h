@@ -28,7 +28,7 @@ struct json_search {
     int64_t steps; /* that are left; they count for all uses of the search together */
     int64_t bytes; /* the same for json_search_charge_size */
     bool is_limited;
-    bool is_draft; /* set by a caller that discards the document if an edit fails (edit.h) */
+    bool is_draft; /* set by a caller that discards or reverts a failed edit (edit.h) */
     struct json_match *matches; /* `few_matches`, or owned */
     size_t count, capacity;
     uint32_t *positions; /* `few_positions`, or owned */

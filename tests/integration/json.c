@@ -93,6 +93,14 @@ static const char *const commands[][2] = {
     { "SET s x", "OK" },
     { "JSON.SET s $ 1", "-WRONGTYPE*" },
     { "JSON.MSET e $ 1 s $ 1", "-WRONGTYPE*" },
+    { "JSON.MSET e $.b [{},{'x':{}}] e $.b..*.y 1 e $.new 2 e $.* 3 e $ {} e $.z 4 s $ 1", "-WR*" },
+    { "JSON.MSET e $.b [{},{}] e $.b[*].x {} e $..*.y 1 e $.new 2 e $.b[2] 3", "-ERR array ind*" },
+    { "JSON.GET e", "{'e':5,'b':2,'d':4}" },
+    { "JSON.MSET e $.b [{},{}] e $.b[*].x 1 e $.new 2", "OK" },
+    { "JSON.MSET e $.b[*].y 'some long text' e $..x 0 e $.b[1] 0 e $.no.no 3", "-ERR*" },
+    { "JSON.GET e", "{'e':5,'b':[{'x':1},{'x':1}],'d':4,'new':2}" },
+    { "JSON.MSET e $.b 1 e $ {'a':1} e $.b 2", "OK" },
+    { "JSON.GET e", "{'a':1,'b':2}" },
     { "JSON.SET e $ [[3.14159,2049,1e-9,65519],[2049],[0.12345,''],0.12345] FPHA fp16", "OK" },
     { "JSON.GET e", "[[3.14,2048.0,0.0,65500.0],[2049],[0.12345,''],0.12345]" },
     { "JSON.SET i $ [18446744073709551615,-0,65520] FPHA FP16", "OK" },
@@ -277,20 +285,23 @@ Test(json, the_limit_on_work_is_for_a_whole_request_of_a_client)
     node_expect(node, "[1]", "JSON.GET d $.n");
 }
 
-/* JSON.MSET copies an object before it adds a member, and may do so for each of its keys. */
-Test(json, mset_is_charged_for_the_objects_that_it_copies)
+/* JSON.MSET copies a shared object before it adds a member, and may do so for each of its keys. */
+Test(json, mset_copies_only_shared_objects_and_is_charged_for_them)
 {
     /* This path leaves about 30,000 steps. */
     const char *path = scratch_printf("$[?(@[?(@.%053200d)] || @ == 0)]", 0);
     struct node *node = node_start("");
-    node_expect(node, "OK", "JSON.MSET a $ {\"a\":%s,\"n\":0} small $ {} large $ {}", zeros(6000));
+    node_expect(node, "OK", "JSON.MSET a $ {\"a\":%s,\"n\":0} large $ {}", zeros(6000));
     node_expect(node, "OK", "JSON.SET a $.a[*] {}");
     node_expect(node, "OK", "EVAL %s 1 large",
         "local t = {} for i = 1, 60000 do t['m' .. i] = 0 end "
         "return redis.call('JSON.SET', KEYS[1], '$', cjson.encode(t))");
+    node_expect(node, "1", "COPY large copy");
     node_expect(node, "-ERR the path takes more than 20*", "JSON.MSET a %s 1 large $.new 1", path);
     node_expect(node, "60000", "JSON.OBJLEN large");
-    node_expect(node, "OK", "JSON.MSET a %s 1 small $.new 1", path);
+    node_expect(node, "OK", "CONFIG SET lazyfree-lazy-user-del no");
+    node_expect(node, "1", "DEL copy");
+    node_expect(node, "OK", "JSON.MSET a %s 1 large $.new 1", path);
 }
 
 /* A value that is stored at many matches needs its memory at once, as it does after a reload. */
