@@ -13,11 +13,13 @@ static bool spare_works(const struct model_node *node)
 
 /* Whether the replica could copy the data of this primary: it can read that version's format, and
  * the password is the same as its current primary's. Otherwise, moving it would leave both shards
- * without a replica. */
+ * without a replica. One that has the only copy of JSON documents must stay where it is. */
 static bool spare_can_follow(
     const struct model *model, const struct model_node *node, const struct model_node *primary)
 {
     int present = model_find_id(model, &node->primary);
+    if (replica_json_is_only_copy(model, model_find_id(model, &node->id)))
+        return false;
     if (node->figures.json_used && model_node_lacks_json(primary, node))
         return false; /* it would appear to have the only copy of documents */
     return model_node_reads(node, primary) && !capacity_loses_keys(node, primary) &&

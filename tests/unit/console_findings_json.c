@@ -177,6 +177,11 @@ Test(console_findings_json, the_only_replica_with_the_documents_is_not_spare)
     model->nodes[other]->figures.json_used = true;
     model->nodes[primary]->figures.json_used = true;
     cr_expect_eq(spare_find_replica(model, model->nodes[other]->shard), MODEL_NOBODY);
+
+    run_json(7001, MODEL_JSON_NONE); /* as after an automatic failover */
+    model->nodes[primary]->figures.json_used = false;
+    model->nodes[complete]->figures.json_used = true;
+    cr_expect_eq(spare_find_replica(model, model->nodes[other]->shard), MODEL_NOBODY);
 }
 
 static void expect_failover_advice(bool made, const struct error *error)
