@@ -75,25 +75,40 @@ static void import_add_owned(const struct model_view *view, struct slot_set *own
     }
 }
 
+/* A user may be denied COMMAND. But a server reports an unknown command before it checks any
+ * permission, so the second request works for all users, at the price of a counted error. */
+static bool import_lacks_json(struct client_node *node)
+{
+    struct bytes argv[] = { BYTES("COMMAND"), BYTES("INFO"), BYTES("JSON.GET") };
+    struct error error;
+    redisReply *reply = client_node_ask(node, argv, 3, 0, &error);
+    bool lacks = reply != NULL && reply->type == REDIS_REPLY_ARRAY && reply->elements == 1 &&
+                 reply->element[0]->type == REDIS_REPLY_NIL;
+    if (reply_is_error(reply)) {
+        freeReplyObject(reply);
+        reply = client_node_ask(node, &argv[2], 1, 0, &error);
+        lacks = reply_is_error(reply) && strstr(reply->str, "unknown command") != NULL;
+    }
+    freeReplyObject(reply);
+    return lacks;
+}
+
 /* After a failover to a server without JSON, a slotd replica has documents that the import would
  * miss. A replica that doesn't answer soon is skipped, since the import doesn't need it. */
 static void import_check_json(
     struct import *import, struct client_node *primary, const struct model_view *view)
 {
     enum { REPLICA_MS = 2000, ABSENT = NODE_PFAIL | NODE_FAIL | NODE_NO_ADDRESS };
-    struct bytes argv[] = { BYTES("COMMAND"), BYTES("INFO"), BYTES("JSON.GET") }, info;
+    struct bytes info;
     struct error error;
     char address[ADDRESS_TEXT_MAX];
-    redisReply *reply = client_node_ask(primary, argv, 3, 0, &error);
-    bool lacks = reply != NULL && reply->type == REDIS_REPLY_ARRAY && reply->elements == 1 &&
-                 reply->element[0]->type == REDIS_REPLY_NIL;
-    freeReplyObject(reply);
+    bool lacks = import_lacks_json(primary);
     for (size_t i = 0; lacks && i < view->line_count; i++) {
         const struct model_view_node *node = view->lines[i].node;
         if (node->flags & ABSENT || !node_id_equal(&node->primary, &model_view_own(view)->id))
             continue;
         struct client_node *replica = client_node_new(import->client, &node->address);
-        reply = client_node_ask(replica, &BYTES("INFO"), 1, REPLICA_MS, &error);
+        redisReply *reply = client_node_ask(replica, &BYTES("INFO"), 1, REPLICA_MS, &error);
         client_node_free(replica);
         if (reply_text(reply, &info) && reply_field_number(info, "json_used", 0) != 0) {
             address_format(address, &node->address);

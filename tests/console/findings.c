@@ -872,4 +872,7 @@ Test(console_findings, a_replica_without_json_is_no_copy)
     int target = node_port(node_start_owner("%s", ""));
     cr_expect_neq(slotctl("-p %d import %s --yes", target, node_address(replica)), 0);
     cr_expect(slotctl_printed("the only copy of JSON documents"), "%s", slotctl_output);
+    node_expect(replica, "OK", "ACL SETUSER default -command");
+    cr_expect_neq(slotctl("-p %d import %s --yes", target, node_address(replica)), 0);
+    cr_expect(slotctl_printed("the only copy of JSON documents"), "%s", slotctl_output);
 }
