@@ -167,6 +167,24 @@ static void key_page_add_facts(const struct key_page *key, struct page *page)
             expires->integer < 0 ? "" : format_duration(&ttl, expires->integer));
 }
 
+/* Says why the value was not read. */
+static void key_page_add_reason(const struct key_page *key, struct page *page)
+{
+    struct bytes type = { 0 };
+    reply_text(key->facts[FACT_TYPE].reply, &type);
+    if (bytes_is(type, DOCUMENT_TYPE))
+        page_add(page, ROLE_DIM, NULL,
+            "Documents above %d MB aren't shown. Use JSON.GET with a path to read a part.",
+            KEY_DOCUMENT_MAX >> 20);
+    else if (key->length != NULL)
+        page_add(page, ROLE_DIM, NULL, "Values whose %s average more than %d MB aren't shown.",
+            key->preview->elements, ELEMENT_MAX >> 20);
+    else if (key->preview != NULL)
+        page_add(page, ROLE_DIM, NULL, "The value isn't shown, because its length can't be read.");
+    else
+        page_add(page, ROLE_DIM, NULL, "Values of this type can't be shown here.");
+}
+
 /* Whether the user is still waiting for it. */
 static bool key_page_is_wanted(const struct key_page *page)
 {
@@ -196,7 +214,7 @@ static void key_page_show(const struct key_page *key)
     if (key->value != NULL)
         key_page_add_value(key, page);
     else
-        page_add(page, ROLE_DIM, NULL, "The value can't be shown here.");
+        key_page_add_reason(key, page);
     page_show_with(tui, page, key->bindings);
 }
 

@@ -157,6 +157,9 @@ Test(tui_keys, json_documents_are_trees_and_only_changes_are_written)
     press(terminal, "d", "a client has changed this document");
     press_away(terminal, "Escape", "JSON document");
     press(terminal, "e", "this key is not a string");
+    node_expect(node, "OK", "EVAL %s 1 doc",
+        "return redis.call('JSON.SET', KEYS[1], '$', '\"' .. ('x'):rep(4096):rep(4097) .. '\"')");
+    press(terminal, "Enter", "Documents above 16 MB");
     quit(terminal);
 }
 
