@@ -119,7 +119,7 @@ static void moves_in_a_ring_lose_nothing(void)
     run_at_once(cluster, &crossing, COMMANDS);
 }
 
-TEST_BOTH(console_at_once, moves_in_a_ring_lose_nothing)
+TEST_BOTH(console_at_once, moves_in_a_ring_lose_nothing, VARIANT_TEST)
 TEST_PEERS(console_at_once, moves_in_a_ring_lose_nothing)
 
 /* B keeps only its first slots, so that it can be emptied with few moves. C has the newer epoch.

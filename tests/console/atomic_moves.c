@@ -196,7 +196,7 @@ static void move_between_peers(const char *peer, bool at_target, const char *beg
     wait_until(LIMIT, slotctl_finds(options, "migration-failed", "note", "failed: "));
 }
 
-Test(atomic_moves, valkey_moves_atomically_on_request)
+Test(atomic_moves, valkey_moves_atomically_on_request, VARIANT_TEST)
 {
     move_between_peers("valkey", false, "CLUSTER MIGRATESLOTS SLOTSRANGE 3168 3168 NODE %s");
 }
@@ -237,7 +237,7 @@ static pid_t start_rebalance(struct cluster *cluster, const char *output)
 }
 
 /* Two nodes give their slots to two others. */
-Test(atomic_moves, pairs_of_nodes_move_at_the_same_time)
+Test(atomic_moves, pairs_of_nodes_move_at_the_same_time, VARIANT_TEST)
 {
     struct cluster *cluster = cluster_start(4, 0, "%scluster-allow-replica-migration no\n", config);
     struct node **nodes = cluster->nodes;

@@ -259,7 +259,7 @@ static void killed_restore_continues(void)
     node_expect(replica, "42", "FCALL answer 0");
 }
 
-TEST_BOTH(console_backup, killed_restore_continues)
+TEST_BOTH(console_backup, killed_restore_continues, VARIANT_TEST)
 
 enum { MANY_KEYS = 40000, SAMPLE = MANY_KEYS / 1000 };
 
@@ -335,7 +335,7 @@ static void resumed_restore_leaves_newer_writes(void)
     json_decref(resume);
 }
 
-TEST_BOTH(console_backup, resumed_restore_leaves_newer_writes)
+TEST_BOTH(console_backup, resumed_restore_leaves_newer_writes, VARIANT_TEST)
 
 /* Returns when the command has written more than its first group of keys, and has been killed. */
 static void kill_after_some_keys(struct node *node, const char *command)
@@ -377,7 +377,7 @@ static void resumed_import_leaves_newer_writes(void)
     node_expect(node, "saved", "GET another");
 }
 
-TEST_BOTH(console_backup, resumed_import_leaves_newer_writes)
+TEST_BOTH(console_backup, resumed_import_leaves_newer_writes, VARIANT_TEST)
 
 /* Slots that move while the copy waits for the start of a snapshot. */
 Test(console_backup, begins_anew_when_slots_move)

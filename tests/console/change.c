@@ -70,7 +70,7 @@ static void reshard_under_load(void)
     slotctl_wait_clean(cluster);
 }
 
-TEST_BOTH(console_change, reshard_under_load)
+TEST_BOTH(console_change, reshard_under_load, VARIANT_TEST)
 
 static bool has_moved_some(const struct cluster *cluster)
 {
@@ -353,7 +353,7 @@ static void open_slot_survives_failover(void)
     slotctl_wait_clean(cluster);
 }
 
-TEST_BOTH(console_change, open_slot_survives_failover)
+TEST_BOTH(console_change, open_slot_survives_failover, VARIANT_TEST)
 
 /* Some keys of two open slots are at the target already. The plans know how many keys are where. */
 static void open_slots_are_finished_or_given_back(void)

@@ -1,6 +1,7 @@
 /* What `slotctl check` finds: each test damages a real cluster in one way after the other, and sees
  * the finding come and go. */
 #include "common/slot.h"
+#include "tests/support/choice.h"
 #include "tests/support/expect_finding.h"
 #include "tests/support/file.h"
 #include "tests/support/scratch.h"
@@ -60,7 +61,7 @@ static bool have_verdict(int port, int code, const char *verdict)
 }
 
 /* The key in the wrong place is found only by counting all keys. */
-Test(console_findings, status_and_check_agree)
+Test(console_findings, status_and_check_agree, VARIANT_TEST)
 {
     struct cluster *cluster = cluster_start(3, 0, "");
     struct node *owner = cluster->nodes[0], *other = cluster->nodes[1];
@@ -151,7 +152,7 @@ static void finds_a_wrong_announced_address(void)
     expect_clean(port);
 }
 
-TEST_BOTH(console_findings, finds_a_wrong_announced_address)
+TEST_BOTH(console_findings, finds_a_wrong_announced_address, VARIANT_TEST)
 
 Test(console_findings, no_command_goes_to_another_node_at_an_announced_address)
 {
@@ -292,10 +293,10 @@ static void nodes_without_nodes_conf_are_added_again(void)
     cr_expect_eq(cluster_count_wrong(cluster, "key:", KEYS), 0);
 }
 
-TEST_BOTH(console_findings, nodes_without_nodes_conf_are_added_again)
+TEST_BOTH(console_findings, nodes_without_nodes_conf_are_added_again, VARIANT_TEST)
 
 /* The replica has not been able to log in since its own restart. */
-Test(console_findings, a_primary_without_nodes_conf_is_not_replaced_by_an_older_copy)
+Test(console_findings, a_primary_without_nodes_conf_is_not_replaced_by_an_older_copy, VARIANT_TEST)
 {
     enum { KEYS = 300, MORE_KEYS = 90 };
     setenv("SERVER", "redis-server", 1);
@@ -358,11 +359,11 @@ static void a_primary_with_an_aof_stays_the_primary(void)
         3, 1, "appendonly yes\nappendfsync always\ncluster-replica-no-failover yes\n"));
 }
 
-TEST_BOTH(console_findings, a_primary_with_an_aof_stays_the_primary)
+TEST_BOTH(console_findings, a_primary_with_an_aof_stays_the_primary, VARIANT_TEST)
 TEST_BOTH(console_findings, a_primary_without_nodes_conf_keeps_its_keys)
 
 /* A power failure has taken the last write, which changed no key count, from the file. */
-Test(console_findings, an_aof_that_may_lack_writes_replaces_no_replica)
+Test(console_findings, an_aof_that_may_lack_writes_replaces_no_replica, VARIANT_TEST)
 {
     struct cluster *cluster =
         cluster_start(3, 1, "appendonly yes\ncluster-replica-no-failover yes\n");
@@ -419,7 +420,7 @@ static void a_whole_shard_without_nodes_conf_is_added_again(void)
     cr_expect_eq(cluster_count_wrong(cluster, "key:", KEYS), 0);
 }
 
-TEST_BOTH(console_findings, a_whole_shard_without_nodes_conf_is_added_again)
+TEST_BOTH(console_findings, a_whole_shard_without_nodes_conf_is_added_again, VARIANT_TEST)
 
 /* Unlike the other servers, Valkey reports the old ID as failed at once, and elects its replica. */
 Test(console_findings, a_primary_of_valkey_comes_back_as_a_replica, LONG_TEST)
@@ -532,7 +533,7 @@ static void the_newer_of_two_files_remains(void)
     expect_newer_copy_to_remain(cluster, 2, true, false);
 }
 
-TEST_BOTH(console_findings, the_newer_of_two_files_remains)
+TEST_BOTH(console_findings, the_newer_of_two_files_remains, VARIANT_TEST)
 TEST_PEERS(console_findings, the_newer_of_two_files_remains)
 
 /* The note lasts for a fraction of the cluster's age, so a slow check needs another restart. */
@@ -587,10 +588,10 @@ static void finds_silent_nodes(void)
     expect_clean(port);
 }
 
-TEST_BOTH(console_findings, finds_silent_nodes)
+TEST_BOTH(console_findings, finds_silent_nodes, VARIANT_TEST)
 
 /* slotd serves its other slots while a script runs. */
-Test(console_findings, finds_a_script_that_blocks_slots)
+Test(console_findings, finds_a_script_that_blocks_slots, VARIANT_TEST)
 {
     struct cluster *cluster = cluster_start(3, 0, "busy-reply-threshold 100\n");
     struct node *node = cluster->nodes[0];
@@ -731,7 +732,7 @@ static void finds_what_differs_and_what_will_be_full(void)
     expect_clean(port);
 }
 
-TEST_BOTH(console_findings, finds_what_differs_and_what_will_be_full)
+TEST_BOTH(console_findings, finds_what_differs_and_what_will_be_full, VARIANT_TEST)
 
 /* Sets a directive of the primary, and ends the connections of its replicas. */
 static void cut_replicas(struct node *primary, const char *name, const char *value)
@@ -836,7 +837,7 @@ Test(console_findings, a_plan_warns_of_a_target_without_json)
 }
 
 /* redis-server skips the JSON commands, so its offset is that of its primary. */
-Test(console_findings, a_replica_without_json_is_no_copy)
+Test(console_findings, a_replica_without_json_is_no_copy, VARIANT_TEST)
 {
     struct cluster *cluster = cluster_start_mixed(0xc, 2, 1, "%s", "");
     struct node *primary = cluster_owner_of_key(cluster, "doc");

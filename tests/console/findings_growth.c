@@ -1,5 +1,6 @@
 /* What `slotctl watch` finds because it grows or repeats. That takes half a minute, so all the
  * damage is done at once, each kind to a node of slotd and to one of redis-server. */
+#include "tests/support/choice.h"
 #include "tests/support/expect_finding.h"
 #include "tests/support/file.h"
 #include "tests/support/scratch.h"
@@ -50,7 +51,7 @@ static void disturb(void)
     usleep(STEP_US); /* paces the damage; not a wait for a condition */
 }
 
-Test(console_findings_growth, finds_what_grows_and_repeats)
+Test(console_findings_growth, finds_what_grows_and_repeats, VARIANT_TEST)
 {
     cluster = cluster_start_mixed(1 << 1 | 1 << 4, 3, 1,
         "enable-debug-command yes\nrepl-diskless-sync-delay 0\ncluster-node-timeout 20000\n");

@@ -3,6 +3,7 @@
  * redis-server. */
 #include "common/slot.h"
 #include "tests/support/bad_host.h"
+#include "tests/support/choice.h"
 #include "tests/support/expect_finding.h"
 #include "tests/support/file.h"
 #include "tests/support/scratch.h"
@@ -40,7 +41,7 @@ static void start_cluster(int replicas_of_each, const char *config)
         node_expect(primaries[1], "OK", __VA_ARGS__);                                              \
     } while (0)
 
-Test(console_findings_load, finds_open_slots_but_no_move_that_goes_on)
+Test(console_findings_load, finds_open_slots_but_no_move_that_goes_on, VARIANT_TEST)
 {
     enum { KEYS = 600 };
     const char *tags[2], *output = scratch_printf("%s/check.out", scratch_folder());
@@ -108,7 +109,7 @@ static bool pause_and_look(unsigned *seen)
         "doesn't answer commands, although other nodes can reach it", seen);
 }
 
-Test(console_findings_load, finds_nodes_that_let_clients_wait)
+Test(console_findings_load, finds_nodes_that_let_clients_wait, VARIANT_TEST)
 {
     enum { KEYS = 20000 };
     start_cluster(1, "cluster-node-timeout 20000\n");
@@ -153,7 +154,7 @@ static void forget(struct node *at, struct node *node)
     node_expect(at, "OK", "CLUSTER FORGET %s", node_id(node));
 }
 
-Test(console_findings_load, finds_nodes_that_others_do_not_know)
+Test(console_findings_load, finds_nodes_that_others_do_not_know, VARIANT_TEST)
 {
     start_cluster(1, "cluster-replica-no-failover yes\n");
     expect_clean(port);
@@ -179,7 +180,7 @@ Test(console_findings_load, finds_nodes_that_others_do_not_know)
 }
 
 /* With two of three primaries gone, no node can be marked as failed. */
-Test(console_findings_load, finds_nodes_that_are_suspected)
+Test(console_findings_load, finds_nodes_that_are_suspected, VARIANT_TEST)
 {
     start_cluster(1, "cluster-replica-no-failover yes\n");
     int asked = node_port(primaries[0]);
@@ -216,7 +217,7 @@ Test(console_findings_load, finds_nodes_that_are_suspected)
     expect_clean(asked);
 }
 
-Test(console_findings_load, finds_shards_on_one_host)
+Test(console_findings_load, finds_shards_on_one_host, VARIANT_TEST)
 {
     start_cluster(1, "bind 127.0.0.1 127.0.0.2\n");
     for (int i = 2; i < cluster->count; i += 3)

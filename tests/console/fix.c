@@ -1,6 +1,7 @@
 /* `slotctl fix` repairs clusters that were damaged on purpose, and loses no key. */
 #include "common/slot.h"
 #include "tests/support/bad_host.h"
+#include "tests/support/choice.h"
 #include "tests/support/expect_finding.h"
 #include "tests/support/scratch.h"
 #include "tests/support/terminal.h"
@@ -59,7 +60,7 @@ static void slots_go_to_the_node_with_their_keys(void)
     cr_expect(slotctl_printed("no keys were found for 1 of the slots"), "%s", slotctl_output);
 }
 
-TEST_BOTH(console_fix, slots_go_to_the_node_with_their_keys)
+TEST_BOTH(console_fix, slots_go_to_the_node_with_their_keys, VARIANT_TEST)
 
 static void keys_left_behind_go_to_the_owner(void)
 {
@@ -106,7 +107,7 @@ static void keys_left_behind_go_to_the_owner(void)
     writer_free(writer);
 }
 
-TEST_BOTH(console_fix, keys_left_behind_go_to_the_owner)
+TEST_BOTH(console_fix, keys_left_behind_go_to_the_owner, VARIANT_TEST)
 
 /* Starts a node again, with its data, and without a connection to the cluster bus. */
 static void cut_off(struct node *node, int node_timeout_ms)
@@ -177,7 +178,7 @@ static void keys_of_a_second_owner_in_the_minority_are_kept(void)
     expect_both_keys(cluster);
 }
 
-TEST_BOTH(console_fix, keys_of_a_second_owner_in_the_minority_are_kept)
+TEST_BOTH(console_fix, keys_of_a_second_owner_in_the_minority_are_kept, VARIANT_TEST)
 
 /* The others have forgotten the owner, and given its slot to another node. With its higher epoch it
  * would win when it is back, and the other would delete its keys. */
@@ -197,7 +198,7 @@ static void slots_of_a_forgotten_owner_stay_where_they_are(void)
     expect_both_keys(cluster);
 }
 
-TEST_BOTH(console_fix, slots_of_a_forgotten_owner_stay_where_they_are)
+TEST_BOTH(console_fix, slots_of_a_forgotten_owner_stay_where_they_are, VARIANT_TEST)
 
 /* What check advises saves a write that the replica hasn't got. To be sure that it hasn't, the key
  * is deleted there. */
@@ -264,7 +265,7 @@ static void interrupted_moves_are_finished(void)
     }
 }
 
-TEST_BOTH(console_fix, interrupted_moves_are_finished)
+TEST_BOTH(console_fix, interrupted_moves_are_finished, VARIANT_TEST)
 
 /* slotctl is killed in the middle of a reshard. */
 static void killed_reshard_is_repaired(void)
@@ -327,7 +328,7 @@ static void importing_node_hears_of_a_takeover(void)
     node_expect(cluster_owner_of_key(cluster, "a"), "moved", "GET a");
 }
 
-TEST_BOTH(console_fix, importing_node_hears_of_a_takeover)
+TEST_BOTH(console_fix, importing_node_hears_of_a_takeover, VARIANT_TEST)
 
 /* Its slots look as if they had no keys. If others owned them, redis-server would delete its keys
  * as soon as it hears of that. */
@@ -386,7 +387,7 @@ static void forgotten_target_of_a_move_is_met_again(void)
     forget_the_only_key(cluster, target);
 }
 
-TEST_BOTH(console_fix, forgotten_target_of_a_move_is_met_again)
+TEST_BOTH(console_fix, forgotten_target_of_a_move_is_met_again, VARIANT_TEST)
 
 /* All connections are taken when the user confirms: only slotctl's own is left. */
 Test(console_fix, a_full_node_takes_more_clients)

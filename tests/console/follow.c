@@ -136,7 +136,7 @@ Test(console_follow, random_writes_of_valkey, LONG_TEST)
     follow_random_writes("build/peers/valkey/server");
 }
 
-Test(console_follow, slots_may_move_on_both_sides)
+Test(console_follow, slots_may_move_on_both_sides, VARIANT_TEST)
 {
     enum { KEYS = 1000 };
     struct cluster *source = cluster_start(3, 0, "%s", quick_sync);

@@ -89,7 +89,7 @@ static void killed_reshard_is_finished_or_taken_back(void)
     expect_all_keys(cluster);
 }
 
-TEST_BOTH(console_interrupted, killed_reshard_is_finished_or_taken_back)
+TEST_BOTH(console_interrupted, killed_reshard_is_finished_or_taken_back, VARIANT_TEST)
 
 /* Lets a reshard fail at this slot, whose owner refuses to move it, and closes the slot again. */
 static void fail_at(struct cluster *cluster, const char *range, int slot)
@@ -275,7 +275,7 @@ static void keys_that_clients_delete_during_a_reshard_are_no_loss(void)
     cr_expect_eq(cluster_count_keys(cluster), KEYS + SLOTCTL_BALLAST - 1);
 }
 
-TEST_BOTH(console_interrupted, keys_that_clients_delete_during_a_reshard_are_no_loss)
+TEST_BOTH(console_interrupted, keys_that_clients_delete_during_a_reshard_are_no_loss, VARIANT_TEST)
 
 static int64_t count_keys_in_slot(struct node *node, const char *key)
 {

@@ -324,7 +324,7 @@ static void rolling_command_meets_only_replicas(void)
     cr_expect(slotctl_printed("check explains how to recover it"), "%s", slotctl_output);
 }
 
-TEST_BOTH(console_nodes, rolling_command_meets_only_replicas)
+TEST_BOTH(console_nodes, rolling_command_meets_only_replicas, VARIANT_TEST)
 
 /* It would wait forever. */
 static void rolling_ends_where_a_replica_cannot_connect(void)
@@ -340,7 +340,7 @@ static void rolling_ends_where_a_replica_cannot_connect(void)
         "%s", slotctl_output);
 }
 
-TEST_BOTH(console_nodes, rolling_ends_where_a_replica_cannot_connect)
+TEST_BOTH(console_nodes, rolling_ends_where_a_replica_cannot_connect, VARIANT_TEST)
 
 /* The command stops its node until another console has noticed that. Then it disconnects
  * another replica. When that has become a finding, the stopped node would have been one, too. */
@@ -376,7 +376,7 @@ static void rolling_warns_no_other_console(void)
     waitpid(watch, &status, 0);
 }
 
-TEST_BOTH(console_nodes, rolling_warns_no_other_console)
+TEST_BOTH(console_nodes, rolling_warns_no_other_console, VARIANT_TEST)
 
 /* Restarts the node with rolling. Returns whether a console on another machine reports that. */
 static bool restart_is_reported_elsewhere(int port, struct node *node)
@@ -445,7 +445,7 @@ static void new_nodes_warn_no_other_console(void)
     waitpid(watch, &status, 0);
 }
 
-TEST_BOTH(console_nodes, new_nodes_warn_no_other_console)
+TEST_BOTH(console_nodes, new_nodes_warn_no_other_console, VARIANT_TEST)
 
 static void reshard_warns_of_a_target_that_would_evict(void)
 {
@@ -464,7 +464,7 @@ static void reshard_warns_of_a_target_that_would_evict(void)
 TEST_BOTH(console_nodes, reshard_warns_of_a_target_that_would_evict)
 
 /* The target evicts its only key with an expiry, and then refuses the rest of the slot. */
-Test(console_nodes, a_failed_reshard_reports_evictions)
+Test(console_nodes, a_failed_reshard_reports_evictions, VARIANT_TEST)
 {
     struct cluster *cluster = cluster_start(2, 0, "");
     struct node *source = cluster_owner_of_key(cluster, "a"),

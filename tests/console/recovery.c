@@ -223,7 +223,7 @@ static void recover_some_or_all(int first, int primaries)
 }
 
 /* With fewer primaries lost, the others elect a replica, or would. */
-Test(console_recovery, most_primaries_are_lost)
+Test(console_recovery, most_primaries_are_lost, VARIANT_TEST)
 {
     recover_some_or_all(0, 2);
 }
@@ -334,7 +334,7 @@ Test(console_recovery, lost_keys_are_reported)
 }
 
 /* As from cron: no slotctl is running when the primary fails, or when it comes back empty. */
-Test(console_recovery, a_later_check_knows_what_an_earlier_one_saw)
+Test(console_recovery, a_later_check_knows_what_an_earlier_one_saw, VARIANT_TEST)
 {
     cluster = cluster_start(3, 0, "cluster-node-timeout 1000\n");
     struct node *primary = cluster->nodes[0];

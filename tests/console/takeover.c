@@ -66,7 +66,7 @@ static void moved_keys_outlive_the_target(void)
     cr_expect_eq(cluster_count_keys(cluster), KEYS);
 }
 
-TEST_BOTH(console_takeover, moved_keys_outlive_the_target)
+TEST_BOTH(console_takeover, moved_keys_outlive_the_target, VARIANT_TEST)
 
 /* Makes the replica believe that `source` still has the slot, with a newer epoch than that of its
  * real owner. This happens where a node misses a message of the owner. It refuses the next ones,
@@ -142,7 +142,7 @@ static void incomplete_replicas_copy_their_data_again(void)
     cr_expect_eq(cluster_count_keys(cluster), KEYS);
 }
 
-TEST_BOTH(console_takeover, incomplete_replicas_copy_their_data_again)
+TEST_BOTH(console_takeover, incomplete_replicas_copy_their_data_again, VARIANT_TEST)
 
 /* A replica that has got a new primary keeps its old data until it has synchronized, and may have a
  * higher offset than the others. */
@@ -213,7 +213,7 @@ static void letters_survive_nodes_that_leave(void)
     cr_expect_str_eq(letter_of(cluster, 1, last), others, "%s", slotctl_output);
 }
 
-TEST_BOTH(console_takeover, letters_survive_nodes_that_leave)
+TEST_BOTH(console_takeover, letters_survive_nodes_that_leave, VARIANT_TEST)
 TEST_PEERS(console_takeover, letters_survive_nodes_that_leave)
 
 /* The first of three shards is dissolved while a dashboard runs. Other machines never saw it. */
@@ -268,7 +268,7 @@ static int64_t messages_received(struct node *node, const char *type)
 
 /* The replica sees one message of its primary without the slot, as it does when two messages
  * overtake each other during a reshard. See step_failover_refresh_claims. */
-Test(console_takeover, redis_replica_keeps_a_slot_that_its_primary_once_did_not_claim)
+Test(console_takeover, redis_replica_keeps_a_slot_that_its_primary_once_did_not_claim, VARIANT_TEST)
 {
     setenv("SERVER", "redis-server", 1);
     struct cluster *cluster =
@@ -363,7 +363,7 @@ Test(console_takeover, slot_that_neither_redis_replica_took_goes_to_its_keys, LO
     wait_until(20000, strcmp(node_text(successor, "GET k"), "v") == 0);
 }
 
-Test(console_takeover, redis_replica_forgets_no_slot_if_the_failover_is_not_allowed)
+Test(console_takeover, redis_replica_forgets_no_slot_if_the_failover_is_not_allowed, VARIANT_TEST)
 {
     setenv("SERVER", "redis-server", 1);
     struct cluster *cluster = cluster_start(3, 1, "repl-diskless-sync-delay 0\n");

@@ -25,7 +25,7 @@ static void use_certificate(struct node *node, const char *name)
         pki_path(name), pki_path(name), pki_path("ca"));
 }
 
-Test(console_tls, switches_a_running_cluster)
+Test(console_tls, switches_a_running_cluster, VARIANT_TEST)
 {
     pki_begin();
     pki_make("other", .issuer = "other", .is_ca = true);

@@ -366,7 +366,7 @@ Test(tui, pauses_and_cancels_a_reshard)
 }
 
 /* Half of the keys are in the first batch of 64 slots, which is held up until the pause begins. */
-Test(tui, pauses_an_atomic_move_and_shows_its_progress)
+Test(tui, pauses_an_atomic_move_and_shows_its_progress, VARIANT_TEST)
 {
     struct cluster *cluster = start_cluster();
     struct node *source = owner(cluster, 3300);
@@ -395,7 +395,7 @@ Test(tui, pauses_an_atomic_move_and_shows_its_progress)
 }
 
 /* Commands of slotctl and of Redis, with what they ask. */
-Test(tui, runs_other_commands)
+Test(tui, runs_other_commands, VARIANT_TEST)
 {
     struct cluster *cluster = start_cluster();
     struct terminal *terminal = open_dashboard(cluster, 100, 24, "");
@@ -534,7 +534,7 @@ Test(tui, fails_over_by_keys)
     quit(terminal);
 }
 
-Test(tui, fails_over_by_mouse)
+Test(tui, fails_over_by_mouse, VARIANT_TEST)
 {
     struct cluster *cluster = start_cluster();
     struct node *primary = owner(cluster, 6000), *replica = cluster_replica_of(cluster, primary);
@@ -576,7 +576,7 @@ Test(tui, repairs_the_worst_problem_with_three_keys)
 }
 
 /* slotctl explains what it can't repair, and opens the page or view that helps. */
-Test(tui, shows_more_of_what_it_cannot_repair)
+Test(tui, shows_more_of_what_it_cannot_repair, VARIANT_TEST)
 {
     struct cluster *cluster = start_cluster();
     struct node *primary = owner(cluster, 5), *replica = cluster_replica_of(cluster, primary);
@@ -600,7 +600,7 @@ Test(tui, shows_more_of_what_it_cannot_repair)
 }
 
 /* Keys have to be counted for that, which isn't done all the time. */
-Test(tui, sees_soon_when_another_console_has_found_lost_keys)
+Test(tui, sees_soon_when_another_console_has_found_lost_keys, VARIANT_TEST)
 {
     struct cluster *cluster = start_cluster();
     leave_key(owner(cluster, 16000), owner(cluster, 0), "{06S}", "value"); /* of slot 0 */
@@ -612,7 +612,7 @@ Test(tui, sees_soon_when_another_console_has_found_lost_keys)
 }
 
 /* Two clusters would look like one whose nodes disagree, and a repair would harm them. */
-Test(tui, adds_no_node_of_another_cluster)
+Test(tui, adds_no_node_of_another_cluster, VARIANT_TEST)
 {
     struct cluster *cluster = start_cluster(), *other = cluster_start(3, 0, "");
     struct node *alone = node_start("cluster-enabled yes\nmaxmemory-policy allkeys-lru\n");
@@ -670,7 +670,7 @@ Test(tui, tells_of_a_killed_primary)
     quit(terminal);
 }
 
-Test(tui, tells_of_a_silent_primary)
+Test(tui, tells_of_a_silent_primary, VARIANT_TEST)
 {
     struct cluster *cluster = start_cluster();
     struct node *primary = owner(cluster, 0);
@@ -734,7 +734,7 @@ static void expect_ascii(struct terminal *terminal, const char *environment)
             terminal_screen(terminal));
 }
 
-Test(tui, runs_on_plain_terminals)
+Test(tui, runs_on_plain_terminals, VARIANT_TEST)
 {
     static const char *const environments[] = {
         "LC_ALL=C TERM=vt100",
@@ -797,7 +797,7 @@ Test(tui, switches_to_another_saved_cluster)
     quit(terminal);
 }
 
-Test(tui, zooms_with_the_wheel_down_to_one_slot)
+Test(tui, zooms_with_the_wheel_down_to_one_slot, VARIANT_TEST)
 {
     struct cluster *cluster = start_cluster();
     struct terminal *terminal = open_map(cluster, 80, 24, "");

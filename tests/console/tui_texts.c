@@ -172,7 +172,7 @@ Test(tui_texts, names_with_bytes_that_are_no_text_change)
 
 /* What is too long for a line does nothing, even if Enter follows at once. Pasted text isn't taken
  * for keys. */
-Test(tui_texts, a_text_that_cannot_be_taken_is_refused)
+Test(tui_texts, a_text_that_cannot_be_taken_is_refused, VARIANT_TEST)
 {
     enum { TOO_LONG = 1100000 };
     struct cluster *cluster = cluster_start(3, 0, "%s", "");

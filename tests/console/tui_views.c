@@ -183,7 +183,7 @@ static void elements_are_added(void)
     quit(terminal);
 }
 
-TEST_BOTH(tui_views, elements_are_added)
+TEST_BOTH(tui_views, elements_are_added, VARIANT_TEST)
 
 /* Puts more load on one slot than on the others, until the screen shows that. */
 static bool shows_load(struct terminal *terminal, struct node *owner, const char *text)
@@ -385,7 +385,7 @@ Test(tui_views, directives_change_and_change_back)
     quit(terminal);
 }
 
-Test(tui_views, killed_operations_go_on)
+Test(tui_views, killed_operations_go_on, VARIANT_TEST)
 {
     struct cluster *cluster = cluster_start(3, 0, "%s", "");
     struct node *target = cluster->nodes[1];
@@ -429,7 +429,7 @@ static int count_text(const char *all, const char *text)
 
 /* Two dashboards see the same failover, and one of them fails over once more. Then the file is
  * damaged. */
-Test(tui_views, events_are_kept)
+Test(tui_views, events_are_kept, VARIANT_TEST)
 {
     struct cluster *cluster = cluster_start(3, 1, "%s", "");
     struct node *primary = cluster->nodes[0], *replica = cluster_replica_of(cluster, primary);

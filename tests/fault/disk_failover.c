@@ -1,4 +1,5 @@
 /* The disk of a cluster's primary is full for longer than the node timeout. */
+#include "tests/support/choice.h"
 #include "tests/support/cluster.h"
 #include "tests/support/file.h"
 #include "tests/support/scratch.h"
@@ -57,7 +58,7 @@ Test(disk_failover, primary_stays_if_the_directive_says_so)
 }
 
 /* The replica's file is on the same disk: it could not take writes either. */
-Test(disk_failover, primary_stays_if_the_replica_has_no_room_either)
+Test(disk_failover, primary_stays_if_the_replica_has_no_room_either, VARIANT_TEST)
 {
     const char *disk = small_disk_mount(800);
     struct cluster *cluster =
@@ -87,7 +88,7 @@ static void break_saves(struct node *node)
     wait_until(10000, node_info_is(node, "rdb_last_bgsave_status", "err"));
 }
 
-Test(disk_failover, replica_takes_over_when_saves_fail)
+Test(disk_failover, replica_takes_over_when_saves_fail, VARIANT_TEST)
 {
     struct cluster *cluster =
         cluster_start(3, 1, "cluster-node-timeout %d\nsave 3600 1\n", TIMEOUT_MS);

@@ -1,5 +1,6 @@
 /* Other writes to a full disk: no existing data is lost, and the node continues when there is room
  * again. The append-only file itself is tested in acknowledged.c and persistence.c. */
+#include "tests/support/choice.h"
 #include "tests/support/file.h"
 #include "tests/support/node.h"
 #include "tests/support/scratch.h"
@@ -178,7 +179,7 @@ Test(full_disk, replica_is_synced_when_there_is_room)
 
 /* The primary keeps writing. What the replica's file lacks must not fill its memory, and is in
  * the file when there is room. */
-Test(full_disk, replica_keeps_little_in_memory)
+Test(full_disk, replica_keeps_little_in_memory, VARIANT_TEST)
 {
     if (!server_is_slotd())
         cr_skip_test("redis-server exits, or keeps everything");

@@ -506,7 +506,7 @@ Test(guarantees, process_killed)
 {
     inject(KILL);
 }
-Test(guarantees, all_processes_killed)
+Test(guarantees, all_processes_killed, VARIANT_TEST)
 {
     inject(KILL_ALL);
 }
@@ -514,7 +514,7 @@ Test(guarantees, host_lost)
 {
     inject(HOST);
 }
-Test(guarantees, all_hosts_lost)
+Test(guarantees, all_hosts_lost, VARIANT_TEST)
 {
     inject(ALL_HOSTS);
 }
@@ -522,7 +522,7 @@ Test(guarantees, partition)
 {
     inject(PARTITION);
 }
-Test(guarantees, disk_full)
+Test(guarantees, disk_full, VARIANT_TEST)
 {
     inject(DISK);
 }
@@ -534,11 +534,11 @@ Test(guarantees, primary_returns_empty)
 {
     inject(EMPTY);
 }
-Test(guarantees, replica_never_synchronized)
+Test(guarantees, replica_never_synchronized, VARIANT_TEST)
 {
     inject(UNSYNCED);
 }
-Test(guarantees, most_primaries_lost)
+Test(guarantees, most_primaries_lost, VARIANT_TEST)
 {
     inject(MOST);
 }

@@ -883,12 +883,13 @@ Test(atomic_migration, successor_takes_slots_whose_claim_was_not_announced)
     check_unannounced_claim(true, false);
 }
 
-Test(atomic_migration, successor_takes_slots_whose_import_has_ended_unannounced)
+Test(atomic_migration, successor_takes_slots_whose_import_has_ended_unannounced, VARIANT_TEST)
 {
     check_unannounced_claim(true, true);
 }
 
-Test(atomic_migration, replica_of_a_new_node_takes_slots_whose_claim_was_not_announced)
+Test(
+    atomic_migration, replica_of_a_new_node_takes_slots_whose_claim_was_not_announced, VARIANT_TEST)
 {
     check_unannounced_claim(false, false);
 }
@@ -1057,7 +1058,7 @@ Test(atomic_migration, a_script_waits_for_the_handover_after_an_aborted_shutdown
 /* ---- Valkey ---- */
 
 /* Each primary has a replica of the other kind. */
-Test(atomic_migration, slots_move_to_valkey_and_back)
+Test(atomic_migration, slots_move_to_valkey_and_back, VARIANT_TEST)
 {
     const char *program = node_find_peer("valkey");
     struct cluster *cluster = start_cluster(2, 0, "");

@@ -595,7 +595,7 @@ Test(cluster, nodes_with_new_ports_come_together_after_meet, VARIANT_TEST)
 }
 
 /* Each node has the address that another one had. They find each other without help. */
-Test(cluster, nodes_with_exchanged_addresses_find_each_other)
+Test(cluster, nodes_with_exchanged_addresses_find_each_other, CASE_TEST)
 {
     struct cluster *cluster = cluster_start(3, 1, LONG_TIMEOUT);
     kill_all(cluster);

@@ -1,6 +1,7 @@
 /* Creating a cluster with redis-cli, with slotctl, and as the Redis tutorial does it; and what
  * identifies a node: its ID and its address. */
 #include "common/slot.h"
+#include "tests/support/choice.h"
 #include "tests/support/cluster.h"
 #include "tests/support/file.h"
 #include "tests/support/router.h"
@@ -63,7 +64,7 @@ static void create_and_use(enum cluster_tool tool)
     cr_expect_not_null(strstr(output, "[OK] All 16384 slots covered."), "%s", output);
 }
 
-Test(create, redis_cli_creates_a_cluster)
+Test(create, redis_cli_creates_a_cluster, CASE_TEST)
 {
     create_and_use(CLUSTER_BY_REDIS_CLI);
 }
@@ -74,7 +75,7 @@ Test(create, slotctl_creates_a_cluster)
 }
 
 /* Six folders, each with the redis.conf of the Redis tutorial. */
-Test(create, nodes_of_the_tutorial_form_a_cluster)
+Test(create, nodes_of_the_tutorial_form_a_cluster, CASE_TEST)
 {
     struct cluster cluster = { .count = 6, .primaries = 3, .replicas = 1 };
     for (int i = 0; i < cluster.count; i++) {

@@ -146,14 +146,14 @@ static void expect_back_at_once(struct cluster *cluster, struct node *primary, s
     cr_expect_lt(took, limit);
 }
 
-Test(failover, primary_without_a_successor_is_back_at_once)
+Test(failover, primary_without_a_successor_is_back_at_once, CASE_TEST)
 {
     struct cluster *cluster =
         cluster_start(3, 1, "cluster-node-timeout 2000\ncluster-replica-no-failover yes\n");
     expect_back_at_once(cluster, cluster->nodes[0], NULL);
 }
 
-Test(failover, shard_that_was_dead_is_back_at_once)
+Test(failover, shard_that_was_dead_is_back_at_once, CASE_TEST)
 {
     struct cluster *cluster = cluster_start(3, 1, "cluster-node-timeout 2000\n");
     expect_back_at_once(cluster, cluster->nodes[0], cluster->nodes[3]);
@@ -288,14 +288,14 @@ Test(failover, manual_failover_loses_no_write)
 }
 
 /* The replica does not wait for the primary: the last writes may be lost, but no write may fail. */
-Test(failover, manual_takeover_fails_no_write)
+Test(failover, manual_takeover_fails_no_write, VARIANT_TEST)
 {
     manual_failover("TAKEOVER", false);
 }
 
 /* The primary does not answer, and the replica does not wait until the others agree that it has
  * failed. */
-Test(failover, manual_force_needs_no_answer_of_the_primary)
+Test(failover, manual_force_needs_no_answer_of_the_primary, CASE_TEST)
 {
     struct cluster *cluster = cluster_start(3, 1, "cluster-node-timeout 15000\n");
     cluster_fill(cluster, "k", 1000);
@@ -310,7 +310,7 @@ Test(failover, manual_force_needs_no_answer_of_the_primary)
 }
 
 /* All primaries are dead, so nobody could vote. */
-Test(failover, takeover_needs_no_majority)
+Test(failover, takeover_needs_no_majority, CASE_TEST)
 {
     struct cluster *cluster = cluster_start(3, 1, "cluster-replica-no-failover yes\n");
     struct node *replica = cluster->nodes[3];
@@ -376,7 +376,7 @@ Test(failover, other_slots_are_served_without_full_coverage)
 }
 
 /* A replica of a primary that has two moves to one that has none. */
-Test(failover, primary_without_replicas_gets_one)
+Test(failover, primary_without_replicas_gets_one, CASE_TEST)
 {
     struct cluster *cluster = cluster_start(3, 2, "");
     struct node *orphan = cluster->nodes[0];
@@ -391,7 +391,7 @@ Test(failover, primary_without_replicas_gets_one)
 }
 
 /* The directive can be changed at any time. */
-Test(failover, replica_no_failover_prevents_a_failover)
+Test(failover, replica_no_failover_prevents_a_failover, CASE_TEST)
 {
     struct cluster *cluster =
         cluster_start(3, 1, "cluster-node-timeout 1000\ncluster-replica-no-failover yes\n");
@@ -422,7 +422,7 @@ Test(failover, change_of_the_ping_period_applies_to_elections)
 }
 
 /* The replica with more of the data wins the election, and the other one becomes its replica. */
-Test(failover, better_replica_wins_and_the_other_follows_it)
+Test(failover, better_replica_wins_and_the_other_follows_it, VARIANT_TEST)
 {
     struct cluster *cluster = cluster_start(3, 2, "cluster-node-timeout 2000\n");
     struct node *primary = cluster->nodes[0], *first = cluster->nodes[3],

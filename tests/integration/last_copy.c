@@ -50,7 +50,7 @@ static struct node *add_replica_that_cannot_sync(struct cluster *cluster, struct
 }
 
 /* A validity factor of 0 means that data is never too old, and not that there may be none. */
-Test(last_copy, replica_that_was_never_in_sync_only_takes_over_by_takeover)
+Test(last_copy, replica_that_was_never_in_sync_only_takes_over_by_takeover, CASE_TEST)
 {
     struct cluster *cluster = cluster_start(3, 0, "cluster-node-timeout 3000\nappendonly yes\n");
     struct node *primary = cluster->nodes[0];
@@ -85,7 +85,7 @@ Test(last_copy, replica_does_not_synchronize_with_another_node_at_the_address)
 
 /* Its primary has moved to another shard, and takes it along. The offset that it has is far ahead
  * of that shard's, but belongs to other data. */
-Test(last_copy, replica_that_follows_its_primary_to_another_shard_does_not_take_over)
+Test(last_copy, replica_that_follows_its_primary_to_another_shard_does_not_take_over, CASE_TEST)
 {
     struct cluster *cluster = cluster_start(2, 1, "cluster-allow-replica-migration no\n");
     struct node *stays = cluster->nodes[0], *moves = cluster->nodes[1],
@@ -133,12 +133,12 @@ Test(last_copy, restarted_replica_takes_over_with_its_append_only_file)
     restart_without_primary("appendonly yes\n", true);
 }
 
-Test(last_copy, restarted_replica_takes_over_with_its_rdb_file)
+Test(last_copy, restarted_replica_takes_over_with_its_rdb_file, CASE_TEST)
 {
     restart_without_primary("save 3600 1\n", true);
 }
 
-Test(last_copy, replica_that_was_restarted_without_its_data_does_not_take_over)
+Test(last_copy, replica_that_was_restarted_without_its_data_does_not_take_over, CASE_TEST)
 {
     restart_without_primary("", false);
 }
@@ -169,7 +169,7 @@ Test(last_copy, primary_without_its_data_is_replaced)
     restart_empty_primary(cluster_start(3, 1, "%s", long_timeout));
 }
 
-Test(last_copy, primary_without_its_data_is_replaced_with_the_votes_of_redis)
+Test(last_copy, primary_without_its_data_is_replaced_with_the_votes_of_redis, CASE_TEST)
 {
     restart_empty_primary(cluster_start_mixed(6, 3, 1, "%s", long_timeout));
 }
@@ -191,7 +191,7 @@ Test(last_copy, primary_without_its_data_is_replaced_with_the_votes_of_valkey, L
     restart_empty_primary(cluster);
 }
 
-Test(last_copy, redis_primary_without_its_data_is_replaced_by_slotd)
+Test(last_copy, redis_primary_without_its_data_is_replaced_by_slotd, CASE_TEST)
 {
     restart_empty_primary(cluster_start_mixed(7, 3, 1, "%s", long_timeout));
 }
@@ -212,7 +212,7 @@ Test(last_copy, primary_with_an_old_rdb_file_is_replaced)
 }
 
 /* Then the file has a replication ID that the replica no longer has. */
-Test(last_copy, primary_with_an_rdb_file_from_before_a_failover_is_replaced)
+Test(last_copy, primary_with_an_rdb_file_from_before_a_failover_is_replaced, CASE_TEST)
 {
     struct cluster *cluster = cluster_start(3, 1, "%s", long_timeout);
     struct node *first = cluster->nodes[0], *second = cluster->nodes[3];
@@ -226,13 +226,13 @@ Test(last_copy, primary_with_an_rdb_file_from_before_a_failover_is_replaced)
     cr_expect_eq(cluster_count_wrong(cluster, "old", KEYS), 0);
 }
 
-Test(last_copy, redis_primary_with_an_old_rdb_file_is_replaced)
+Test(last_copy, redis_primary_with_an_old_rdb_file_is_replaced, CASE_TEST)
 {
     restart_outdated_primary(cluster_start_mixed(1, 3, 1, "%s", long_timeout));
 }
 
 /* What is left is an old RDB file, which is loaded then. */
-Test(last_copy, primary_that_has_lost_its_append_only_file_is_replaced)
+Test(last_copy, primary_that_has_lost_its_append_only_file_is_replaced, CASE_TEST)
 {
     struct cluster *cluster = cluster_start(3, 1, "appendonly yes\n%s", long_timeout);
     struct node *primary = cluster->nodes[0], *replica = cluster->nodes[3];
@@ -249,7 +249,7 @@ Test(last_copy, primary_that_has_lost_its_append_only_file_is_replaced)
 }
 
 /* Without its nodes.conf, it is another node, and the old one is never considered failed. */
-Test(last_copy, primary_that_has_lost_its_whole_disk_is_replaced)
+Test(last_copy, primary_that_has_lost_its_whole_disk_is_replaced, CASE_TEST)
 {
     struct cluster *cluster = cluster_start(3, 1, "%s", long_timeout);
     struct node *primary = cluster->nodes[0], *replica = cluster->nodes[3];
@@ -264,7 +264,7 @@ Test(last_copy, primary_that_has_lost_its_whole_disk_is_replaced)
 }
 
 /* Without a majority no replica can take over. When the primaries are back, there is one. */
-Test(last_copy, most_primaries_may_come_back_without_their_data)
+Test(last_copy, most_primaries_may_come_back_without_their_data, CASE_TEST)
 {
     struct cluster *cluster = cluster_start(3, 1, "cluster-node-timeout 3000\n");
     cluster_fill(cluster, "k", KEYS);
@@ -282,7 +282,7 @@ Test(last_copy, most_primaries_may_come_back_without_their_data)
 }
 
 /* All hosts lose power. The primary saves nothing, but its replica has an append-only file. */
-Test(last_copy, replica_with_a_file_replaces_an_empty_primary_after_a_power_cut)
+Test(last_copy, replica_with_a_file_replaces_an_empty_primary_after_a_power_cut, CASE_TEST)
 {
     struct cluster *cluster = cluster_start(3, 1, "cluster-node-timeout 2000\n");
     struct node *primary = cluster->nodes[0], *replica = cluster->nodes[3];
@@ -315,7 +315,7 @@ Test(last_copy, snapshot_of_the_primary_becomes_the_rdb_file)
 }
 
 /* The best of several replicas takes over, and the others follow it. */
-Test(last_copy, one_of_several_replicas_replaces_an_empty_primary)
+Test(last_copy, one_of_several_replicas_replaces_an_empty_primary, CASE_TEST)
 {
     struct cluster *cluster = cluster_start(3, 2, "%s", long_timeout);
     struct node *primary = cluster->nodes[0];
@@ -347,7 +347,7 @@ Test(last_copy, replica_keeps_its_data_while_clients_write_to_an_empty_primary)
 }
 
 /* After a full sync, a replica does not know the replication ID in the primary's file. */
-Test(last_copy, primary_with_a_file_from_before_its_last_start_is_replaced)
+Test(last_copy, primary_with_a_file_from_before_its_last_start_is_replaced, CASE_TEST)
 {
     struct cluster *cluster = cluster_start(3, 1, "%ssave 3600 1\n", long_timeout);
     struct node *primary = cluster->nodes[0], *replica = cluster->nodes[3];
@@ -365,7 +365,7 @@ Test(last_copy, primary_with_a_file_from_before_its_last_start_is_replaced)
 
 /* A primary has everything that is in its append-only file. A replica that was away may have more
  * keys, which have been deleted since. */
-Test(last_copy, replica_that_was_away_does_not_replace_a_restarted_primary)
+Test(last_copy, replica_that_was_away_does_not_replace_a_restarted_primary, CASE_TEST)
 {
     struct cluster *cluster = cluster_start(3, 1, "%sappendonly yes\n", long_timeout);
     struct node *primary = cluster->nodes[0], *replica = cluster->nodes[3];
@@ -392,7 +392,7 @@ static void restart_with_a_new_file(struct node *replica)
     node_restart(replica);
 }
 
-Test(last_copy, restarted_replica_replaces_a_primary_that_has_come_back_empty_before)
+Test(last_copy, restarted_replica_replaces_a_primary_that_has_come_back_empty_before, CASE_TEST)
 {
     struct cluster *cluster = cluster_start(3, 1, "%s", long_timeout);
     struct node *primary = cluster->nodes[0], *replica = cluster->nodes[3];
@@ -409,7 +409,7 @@ Test(last_copy, restarted_replica_replaces_a_primary_that_has_come_back_empty_be
 }
 
 /* The host has lost power before the end of the file was on the disk. */
-Test(last_copy, primary_with_half_of_its_append_only_file_is_replaced)
+Test(last_copy, primary_with_half_of_its_append_only_file_is_replaced, CASE_TEST)
 {
     struct cluster *cluster = cluster_start(3, 1, "%sappendonly yes\n", long_timeout);
     struct node *primary = cluster->nodes[0], *replica = cluster->nodes[3];
@@ -454,7 +454,7 @@ static void restart_without_last_write(int down_ms)
     wait_until(20000, strcmp(node_text(replica, "GET {b1}last"), "new") == 0);
 }
 
-Test(last_copy, primary_without_its_last_write_is_replaced)
+Test(last_copy, primary_without_its_last_write_is_replaced, CASE_TEST)
 {
     restart_without_last_write(0);
 }
@@ -654,7 +654,7 @@ Test(last_copy, replica_saves_values_that_are_newer_than_an_unknown_rdb_file)
 }
 
 /* The wrong folder was mounted, or a wrong backup was restored. */
-Test(last_copy, primary_with_the_files_of_another_shard_is_replaced)
+Test(last_copy, primary_with_the_files_of_another_shard_is_replaced, CASE_TEST)
 {
     struct cluster *cluster = cluster_start(3, 1, "%sappendonly yes\n", long_timeout);
     struct node *primary = cluster->nodes[0], *replica = cluster->nodes[3];
@@ -672,7 +672,7 @@ Test(last_copy, primary_with_the_files_of_another_shard_is_replaced)
 }
 
 /* Its RDB file has all keys, but with older values. */
-Test(last_copy, primary_with_old_values_is_replaced)
+Test(last_copy, primary_with_old_values_is_replaced, CASE_TEST)
 {
     struct cluster *cluster = cluster_start(3, 1, "%ssave 3600 1\n", long_timeout);
     struct node *primary = cluster->nodes[0], *replica = cluster->nodes[3];
@@ -735,12 +735,12 @@ static void restart_successor_without_its_data(bool kills_first)
     cr_expect_eq(cluster_count_wrong(cluster, "k", KEYS), 0);
 }
 
-Test(last_copy, successor_without_its_data_is_replaced)
+Test(last_copy, successor_without_its_data_is_replaced, CASE_TEST)
 {
     restart_successor_without_its_data(true);
 }
 
-Test(last_copy, successor_without_its_data_is_replaced_by_a_primary_that_was_paused)
+Test(last_copy, successor_without_its_data_is_replaced_by_a_primary_that_was_paused, CASE_TEST)
 {
     restart_successor_without_its_data(false);
 }

@@ -1,5 +1,6 @@
 /* What long scripts must not do to the rest of the server: to clients that wait or leave, and to
  * whatever needs a moment without commands. */
+#include "tests/support/choice.h"
 #include "tests/support/cluster.h"
 #include "tests/support/scratch.h"
 #include "tests/support/wait.h"
@@ -222,7 +223,7 @@ static void begin_scripts(struct node *node, struct client **clients, int count)
 }
 
 /* Without a queue, there would hardly ever be a moment without scripts that have written. */
-Test(long_scripts, others_find_a_moment_without_scripts)
+Test(long_scripts, others_find_a_moment_without_scripts, VARIANT_TEST)
 {
     struct node *node = node_start("io-threads 2\nbusy-reply-threshold 60000\n");
     struct client *clients[CLIENTS], *other = open_client(node);
@@ -478,7 +479,7 @@ static void check_change(struct node *node, const char *change, const char *data
     client_close(other);
 }
 
-Test(long_scripts, transactions_find_the_same_scripts_from_start_to_end)
+Test(long_scripts, transactions_find_the_same_scripts_from_start_to_end, VARIANT_TEST)
 {
     struct node *node = node_start("io-threads 2\n");
     redisReply *none = client_command(node_client(node), "FUNCTION DUMP");
@@ -541,7 +542,7 @@ Test(long_scripts, a_script_finds_the_same_slots_from_start_to_end)
 
 /* It has not read all replies, and its transaction has others in their place. Once per second the
  * node looks at clients that are slow. */
-Test(long_scripts, a_slow_client_may_run_a_script_in_a_transaction)
+Test(long_scripts, a_slow_client_may_run_a_script_in_a_transaction, VARIANT_TEST)
 {
     struct node *node = node_start("io-threads 1\n");
     struct client *client = open_client(node);
@@ -562,7 +563,7 @@ Test(long_scripts, a_slow_client_may_run_a_script_in_a_transaction)
 }
 
 /* From the second one on, the functions of a slow transaction are listed at once. */
-Test(long_scripts, functions_have_their_names_from_the_start)
+Test(long_scripts, functions_have_their_names_from_the_start, VARIANT_TEST)
 {
     enum { CALLS = 50 };
     struct node *node = node_start("io-threads 2\n");
@@ -668,7 +669,7 @@ Test(long_scripts, a_replica_applies_what_it_has_before_it_is_promoted)
 
 /* The bus has a thread of its own, so the other nodes would not notice that a worker compares
  * strings for a minute. */
-Test(long_scripts, a_node_that_serves_nobody_is_replaced)
+Test(long_scripts, a_node_that_serves_nobody_is_replaced, VARIANT_TEST)
 {
     struct cluster *cluster = cluster_start(
         3, 1, "cluster-node-timeout 1000\nio-threads 1\nproto-max-bulk-len 1000000000000\n");

@@ -361,7 +361,7 @@ Test(reshard, replica_of_the_source_goes_on)
     replace_during_move(cluster, cluster->nodes[0], cluster->nodes[3]);
 }
 
-Test(reshard, replica_of_the_target_goes_on)
+Test(reshard, replica_of_the_target_goes_on, CASE_TEST)
 {
     struct cluster *cluster = start_half_moved_slot("");
     replace_during_move(cluster, cluster->nodes[1], cluster->nodes[4]);

@@ -1,6 +1,7 @@
 /* Restarts of one node and of whole clusters, after SIGTERM and after kill -9. All data must be
  * there afterwards, with its expiries. */
 #include "tests/support/bad_host.h"
+#include "tests/support/choice.h"
 #include "tests/support/cluster.h"
 #include "tests/support/file.h"
 #include "tests/support/scratch.h"
@@ -43,7 +44,7 @@ Test(restart, killed_cluster_keeps_its_data)
     cr_expect_str_eq(node_id(cluster->nodes[4]), id);
 }
 
-Test(restart, stopped_cluster_keeps_its_data)
+Test(restart, stopped_cluster_keeps_its_data, CASE_TEST)
 {
     struct cluster *cluster = start_filled_cluster("appendonly yes\n");
     for (int i = 0; i < cluster->count; i++) {
@@ -118,7 +119,7 @@ Test(restart, info_shows_how_far_loading_is)
 /* As in an upgrade: first each replica, then each primary after a manual failover. Clients write
  * all the time. They may get errors only from a node that has just started and does not know the
  * cluster yet. */
-Test(restart, rolling_restart_loses_no_write)
+Test(restart, rolling_restart_loses_no_write, VARIANT_TEST)
 {
     struct cluster *cluster = start_filled_cluster("appendonly yes\n");
     struct writer *writer = writer_start(cluster, NULL);
@@ -149,7 +150,7 @@ Test(restart, rolling_restart_loses_no_write)
 
 /* It was killed before it had heard that the former primary was its replica now. That has taken
  * over again since, and must not be taken for a node of another shard. */
-Test(restart, old_primary_knows_its_successor_by_the_shard)
+Test(restart, old_primary_knows_its_successor_by_the_shard, CASE_TEST)
 {
     struct cluster *cluster = start_filled_cluster("appendonly yes\n");
     struct node *old = cluster->nodes[0], *successor = cluster->nodes[3];

@@ -1,5 +1,6 @@
 /* Lua scripts and functions: scripts that run for long and how they are killed, how their effects
  * reach the AOF and replicas, and many scripts at once on several workers. */
+#include "tests/support/choice.h"
 #include "tests/support/cluster.h"
 #include "tests/support/file.h"
 #include "tests/support/raw.h"
@@ -608,7 +609,7 @@ static char *make_slow_source(const char *before)
 #define KILLED_WHILE_COMPILED                                                                      \
     "-ERR Error compiling script (new function): Script killed by user with SCRIPT KILL..."
 
-Test(script, scripts_beyond_the_limit_wait_for_no_other_slot)
+Test(script, scripts_beyond_the_limit_wait_for_no_other_slot, VARIANT_TEST)
 {
     enum { SCRIPTS = 80 }; /* more than a worker runs at once */
     const char *script = "local function now() local t = redis.call('time') "
@@ -632,7 +633,7 @@ Test(script, scripts_beyond_the_limit_wait_for_no_other_slot)
 }
 
 /* Each has a Lua state of its own, and only one may keep much memory. */
-Test(script, memory_of_parallel_scripts_is_freed)
+Test(script, memory_of_parallel_scripts_is_freed, VARIANT_TEST)
 {
     enum { SCRIPTS = 6, SIZE = 20 * 1000 * 1000 };
     struct node *node = node_start("io-threads 1\n");
@@ -710,7 +711,7 @@ Test(script, arguments_with_the_same_hash_can_be_killed)
 
 /* Each of these is one call of a function that is written in C. With one worker, the worker that
  * runs it also serves the other clients. */
-Test(script, long_library_calls_can_be_killed)
+Test(script, long_library_calls_can_be_killed, VARIANT_TEST)
 {
     static const char *const scripts[] = {
         "string.find(string.rep('a', 60), string.rep('a?', 60) .. string.rep('a', 60))",

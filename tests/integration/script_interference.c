@@ -1,5 +1,6 @@
 /* What happens around a script that restarts or is suspended: keys expire, permissions change, and
  * other scripts hold slots that it needs. */
+#include "tests/support/choice.h"
 #include "tests/support/cluster.h"
 #include "tests/support/scratch.h"
 #include "tests/support/wait.h"
@@ -140,7 +141,8 @@ Test(script_interference, one_of_two_scripts_in_a_deadlock_gives_up)
 
 /* The slot of `k` begins to migrate while the holder has it in database 0. Then the holder needs it
  * in database 1, and another script that has written needs it in database 2. */
-Test(script_interference, scripts_finish_in_other_databases_of_a_slot_that_begins_to_migrate)
+Test(script_interference, scripts_finish_in_other_databases_of_a_slot_that_begins_to_migrate,
+    VARIANT_TEST)
 {
     struct cluster *cluster =
         cluster_start(2, 0, "%scluster-databases 3\ncluster-node-timeout 30000\n", config);
@@ -368,7 +370,8 @@ Test(script_interference, a_script_can_be_killed_while_it_returns_an_array_that_
     client_expect_next(client, "-ERR Script killed*");
 }
 
-Test(script_interference, a_script_that_has_waited_for_a_full_worker_keeps_no_other_waiting)
+Test(script_interference, a_script_that_has_waited_for_a_full_worker_keeps_no_other_waiting,
+    VARIANT_TEST)
 {
     enum { SCRIPTS_MAX = 64 };
     struct node *node = node_start("%sshutdown-timeout 0\n", config); /* most never end */
@@ -621,7 +624,8 @@ Test(script_interference, a_script_is_killed_when_64_mb_of_the_replication_strea
 
 /* The other primaries don't answer, so a replica may have been elected without this node's
  * knowledge. The script outlasts the 100 ms after the lease in which that is impossible. */
-Test(script_interference, a_script_that_ends_while_the_cluster_is_down_is_not_acknowledged)
+Test(script_interference, a_script_that_ends_while_the_cluster_is_down_is_not_acknowledged,
+    VARIANT_TEST)
 {
     struct cluster *cluster = cluster_start(3, 1, "%scluster-node-timeout 15000\n", config);
     struct node *primary = cluster_owner_of_key(cluster, "k");

@@ -666,7 +666,7 @@ Test(script_mix, failovers, VARIANT_TEST)
     check_failovers(node, replica, false);
 }
 
-Test(script_mix, failovers_in_cluster)
+Test(script_mix, failovers_in_cluster, VARIANT_TEST)
 {
     const struct cluster *cluster = cluster_start(1, 1, "io-threads 2\nenable-debug-command yes\n");
     check_failovers(cluster->nodes[0], cluster->nodes[1], true);

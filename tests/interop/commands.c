@@ -3,6 +3,7 @@
  * complexities and the texts of histories may differ; everything else must be equal, except what
  * `known_differences` lists. */
 #include "common/buffer.h"
+#include "tests/support/choice.h"
 #include "tests/support/node.h"
 #include "tests/support/raw.h"
 #include "tests/support/scratch.h"
@@ -286,7 +287,7 @@ static void compare_all(int protocol)
     raw_close(raws[1]);
 }
 
-Test(commands, are_described_as_in_redis_in_resp2)
+Test(commands, are_described_as_in_redis_in_resp2, VARIANT_TEST)
 {
     compare_all(2);
 }

@@ -1,6 +1,7 @@
 /* Clusters of redis-server and the server under test (slotd): they replicate from each other, vote
  * for each other, and take over from each other. They also read each other's files. */
 #include "common/slot.h"
+#include "tests/support/choice.h"
 #include "tests/support/cluster.h"
 #include "tests/support/raw.h"
 #include "tests/support/scratch.h"
@@ -121,7 +122,7 @@ static void check_failovers(unsigned redis)
     writer_free(writer);
 }
 
-Test(mixed, redis_takes_over_from_slotd)
+Test(mixed, redis_takes_over_from_slotd, VARIANT_TEST)
 {
     check_failovers(REDIS_REPLICAS);
 }
@@ -152,7 +153,7 @@ static void check_backup(struct cluster *cluster)
 }
 
 /* In both directions, while clients write. */
-Test(mixed, redis_cli_moves_slots_between_both)
+Test(mixed, redis_cli_moves_slots_between_both, VARIANT_TEST)
 {
     struct cluster *cluster = start_mixed_cluster(REDIS_EVERY_OTHER);
     fill_all_kinds(cluster);
@@ -180,7 +181,7 @@ Test(mixed, redis_cli_moves_slots_between_both)
 }
 
 /* One node of each kind is killed and comes back. */
-Test(mixed, both_notice_failed_nodes)
+Test(mixed, both_notice_failed_nodes, VARIANT_TEST)
 {
     struct cluster *cluster = start_mixed_cluster(REDIS_EVERY_OTHER);
     cr_expect(cluster_agrees_on_owners(cluster));
@@ -202,7 +203,7 @@ Test(mixed, both_notice_failed_nodes)
 
 /* The primaries of redis-server still consider the shard's primary failed for two node timeouts.
  * They would vote for its replica, but the replica promises not to ask them. */
-Test(mixed, slotd_shard_that_was_dead_is_back_before_redis_forgives)
+Test(mixed, slotd_shard_that_was_dead_is_back_before_redis_forgives, VARIANT_TEST)
 {
     enum { TIMEOUT = 3000, REDIS_OTHER_SHARDS = 066 };
     struct cluster *cluster =
