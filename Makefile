@@ -30,7 +30,9 @@ else ifneq ($(ARCH),)
 $(error ARCH must be arm64, or empty for the architecture of this machine)
 endif
 
-FLAGS_release = -O3 -g -fno-omit-frame-pointer
+# -g1 is enough for backtraces and profiles. Variables and types would take a fifth more time to compile; CFLAGS=-g adds them.
+DEBUG_INFO := $(if $(filter -g%,$(CFLAGS)),,-g1)
+FLAGS_release = -O3 $(DEBUG_INFO) -fno-omit-frame-pointer
 # SLOTD_CHECKS: each use of a key is checked (server/dispatch/key.c, server/store/store.c).
 FLAGS_debug = -O0 -g3 -DSLOTD_CHECKS
 FLAGS_asan = -O1 -g1 -fno-omit-frame-pointer -fsanitize=address,undefined -fno-sanitize-recover=undefined \
@@ -91,7 +93,7 @@ $(OUT)/slotctl-static: $(CONSOLE_OBJ) $(COMMON_OBJ)
 $(OUT)/obj/console/%.o: FLAGS_release += -O2
 # Compiling most tests takes longer than running them, so they aren't optimized. Debug information would double the time to
 # link them, so they have it only in the other variants, or with TEST_DEBUG=1.
-TEST_FLAGS_release = $(if $(TEST_DEBUG),,-g0)
+TEST_FLAGS_release = $(if $(TEST_DEBUG),-g,-g0)
 TEST_LDFLAGS_release = $(if $(TEST_DEBUG),,-Xlinker --strip-debug)
 $(OUT)/obj/tests/%.o: FLAGS_$(VARIANT) += -O0 -include tests/support/assertion.h $(TEST_FLAGS_$(VARIANT))
 $(OUT)/obj/tests/support/simul%.o $(OUT)/obj/tests/bench/%.o: FLAGS_$(VARIANT) += -O2
