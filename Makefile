@@ -50,6 +50,16 @@ JEMALLOC_release = -ljemalloc
 JEMALLOC_debug = -ljemalloc
 JEMALLOC := $(JEMALLOC_$(VARIANT))
 
+# The gold linker, where it is installed, takes half of the time for the hundreds of test programs.
+GOLD := $(shell $(CC) -fuse-ld=gold -Wl,--version >/dev/null 2>&1 && echo -fuse-ld=gold)
+
+# Tests start slotd and slotctl thousands of times. With static sanitizers and fixed addresses, there is less to relocate at the
+# start, and less to search for pointers at the exit. The thread sanitizer's library of clang 19 (tests/tool/deps compilers)
+# takes a third less CPU time than that of gcc 12, and has the same interface.
+LINK_asan = $(CC) $(GOLD) -no-pie $(if $(findstring gcc,$(CC)),-static-libasan -static-libubsan)
+LINK_tsan = $(if $(wildcard /usr/lib/llvm-19/lib/clang/19/lib/linux/libclang_rt.tsan-*.a),clang-19 $(GOLD) -no-pie)
+LINK = $(or $(LINK_$(VARIANT)),$(CC))
+
 COMMON_LIBS = -llzf -lm
 SERVER_LIBS = -levent_core -levent_pthreads -luring -lssl -lcrypto -llua5.1 -lpcre2-8 $(JEMALLOC) $(COMMON_LIBS)
 CONSOLE_LIBS = -levent_core -levent_extra -levent_openssl -lssl -lcrypto -lz -lhiredis -ljansson -lncursesw -ltinfo \
@@ -75,13 +85,13 @@ CHECKERS = slotd-check-aof slotd-check-rdb
 all: $(OUT)/slotd $(OUT)/slotctl $(addprefix $(OUT)/,$(CHECKERS)) ## build slotd and slotctl into build/
 
 $(OUT)/slotd: $(SERVER_OBJ) $(COMMON_OBJ)
-	$(Q)$(CC) $(LDFLAGS) -o $@ $^ $(SERVER_LIBS)
+	$(Q)$(LINK) $(LDFLAGS) -o $@ $^ $(SERVER_LIBS)
 
 $(OUT)/slotd-check-%: | $(OUT)/slotd
 	@ln -sf slotd $@
 
 $(OUT)/slotctl: $(CONSOLE_OBJ) $(COMMON_OBJ)
-	$(Q)$(CC) $(LDFLAGS) -o $@ $^ $(CONSOLE_LIBS)
+	$(Q)$(LINK) $(LDFLAGS) -o $@ $^ $(CONSOLE_LIBS)
 
 # Debian has liblzf as a shared library and as source. The libcrypto of Debian 13 needs libzstd.
 STATIC_LIBS = /usr/src/liblzf/lzf_?.c $(filter-out -llzf,$(CONSOLE_LIBS)) -lzstd
@@ -150,8 +160,6 @@ $(OUT)/tests/libconsole.a: $(CONSOLE_LIB_OBJ)
 	@rm -f $@
 	$(Q)ar rcs $@ $^
 
-# The gold linker, where it is installed, takes half of the time for the hundreds of test programs.
-GOLD := $(shell $(CC) -fuse-ld=gold -Wl,--version >/dev/null 2>&1 && echo -fuse-ld=gold)
 TEST_LDFLAGS = $(LDFLAGS) $(GOLD) $(TEST_LDFLAGS_$(VARIANT))
 
 RUNNER = $(OUT)/obj/tests/tool/forked.o

@@ -20,8 +20,11 @@ void sanitizer_set_environment(const char *folder)
     snprintf(
         options, sizeof(options), "log_path=%s/sanitizer:exitcode=99:print_stacktrace=1", folder);
     setenv("UBSAN_OPTIONS", options, 1);
+    /* Without addr2line, clang's library would need the package llvm-19 to name functions. */
     snprintf(options, sizeof(options),
-        "log_path=%s/sanitizer:exitcode=99:second_deadlock_stack=1:history_size=4", folder);
+        "log_path=%s/sanitizer:exitcode=99:second_deadlock_stack=1:history_size=4:"
+        "external_symbolizer_path=/usr/bin/addr2line",
+        folder);
     setenv("TSAN_OPTIONS", options, 1);
 }
 
