@@ -302,7 +302,7 @@ static bool cluster_node_is_healthy(
         return false;
     if (strcmp(node_role(node), "slave") != 0)
         return true;
-    const char *link = node_info(node, "master_link_status");
+    const char *link = info_field(node_try(node, "INFO replication"), "master_link_status");
     return link != NULL && strcmp(link, "up") == 0;
 }
 

@@ -494,7 +494,7 @@ const char *node_id(struct node *node)
 
 const char *node_role(struct node *node)
 {
-    const char *role = node_info(node, "role");
+    const char *role = info_field(node_try(node, "INFO replication"), "role");
     return role != NULL ? role : "";
 }
 
