@@ -229,15 +229,16 @@ static struct node *save_for_new_node(struct node *primary)
 Test(collections, snapshots_and_full_syncs_show_one_moment)
 {
     enum { ROUNDS = 2 };
+    const int rounds = test_amount(ROUNDS, 1);
     struct load loads[CLIENTS];
     struct node *replicas[ROUNDS], *with_files[ROUNDS];
     atomic_bool stop = false;
     struct node *primary = node_start("io-threads 2\n");
-    for (int i = 0; i < ROUNDS; i++)
+    for (int i = 0; i < rounds; i++)
         replicas[i] = node_start("");
     create_collections(node_client(primary));
     start_clients(loads, node_port(primary), &stop);
-    for (int i = 0; i < ROUNDS; i++) {
+    for (int i = 0; i < rounds; i++) {
         if (i > 0)
             node_expect(replicas[i - 1], "OK", "REPLICAOF NO ONE");
         with_files[i] = save_for_new_node(primary);
@@ -246,14 +247,14 @@ Test(collections, snapshots_and_full_syncs_show_one_moment)
             node_info_is(replicas[i], "master_link_status", "up") && snapshot_is_done(primary));
     }
     stop_clients(loads, &stop);
-    wait_until(30000, node_in_sync(replicas[ROUNDS - 1], primary));
-    cr_expect(node_same_data(primary, replicas[ROUNDS - 1]));
-    for (int i = 0; i < ROUNDS; i++) {
+    wait_until(30000, node_in_sync(replicas[rounds - 1], primary));
+    cr_expect(node_same_data(primary, replicas[rounds - 1]));
+    for (int i = 0; i < rounds; i++) {
         check_moment(replicas[i]);
         node_launch(with_files[i]);
         check_moment(with_files[i]);
     }
-    cr_expect_geq(node_info_number(primary, "sync_full"), ROUNDS);
+    cr_expect_geq(node_info_number(primary, "sync_full"), rounds);
 }
 
 /* ---- Keys with many members ---- */

@@ -197,7 +197,7 @@ Test(eviction, noeviction_refuses_writes)
 }
 
 /* With one client the limit holds except for the memory of a reply, which is always the same. */
-Test(eviction, limit_is_kept_exactly)
+Test(eviction, limit_is_kept_exactly, CASE_TEST)
 {
     enum { SMALL_ROOM = 100 * 1024, REPLY = 4096, ROUNDS = 20, WRITES = 2000 };
     int64_t least = INT64_MAX, most = INT64_MIN;
@@ -218,7 +218,7 @@ Test(eviction, limit_is_kept_exactly)
     cr_expect_lt(most - least, REPLY / 4, "%lld to %lld", (long long)least, (long long)most);
 }
 
-Test(eviction, volatile_policies_keep_keys_without_expiry)
+Test(eviction, volatile_policies_keep_keys_without_expiry, CASE_TEST)
 {
     struct node *node = node_start("");
     for (int i = 0; i < 500; i++)

@@ -12,12 +12,15 @@
 
 TestSuite(restart, .init = nodes_begin, .fini = nodes_end, .timeout = 120);
 
-enum { KEYS = 5000 };
+static int key_count(void)
+{
+    return test_amount(5000, 1000);
+}
 
 static struct cluster *start_filled_cluster(const char *config)
 {
     struct cluster *cluster = cluster_start(3, 1, "cluster-node-timeout 3000\n%s", config);
-    cluster_fill(cluster, "k", KEYS);
+    cluster_fill(cluster, "k", key_count());
     for (int i = 0; i < 3; i++)
         wait_until(10000, node_in_sync(cluster->nodes[3 + i], cluster->nodes[i]));
     return cluster;
@@ -30,8 +33,8 @@ static void start_again(struct cluster *cluster)
     for (int i = 0; i < cluster->count; i++)
         node_wait_ready(cluster->nodes[i], 15000);
     cluster_wait_ok(cluster, 60000);
-    cr_expect_eq(cluster_count_keys(cluster), KEYS);
-    cr_expect_eq(cluster_count_wrong(cluster, "k", KEYS), 0);
+    cr_expect_eq(cluster_count_keys(cluster), key_count());
+    cr_expect_eq(cluster_count_wrong(cluster, "k", key_count()), 0);
 }
 
 Test(restart, killed_cluster_keeps_its_data)
@@ -144,7 +147,7 @@ Test(restart, rolling_restart_loses_no_write, VARIANT_TEST)
     cr_expect(report.errors == 0 || strncmp(report.first_error, "-CLUSTERDOWN", 12) == 0,
         "%ld errors, the first: %s", report.errors, report.first_error);
     cr_expect_eq(writer_count_lost(writer, INT64_MAX), 0);
-    cr_expect_eq(cluster_count_wrong(cluster, "k", KEYS), 0);
+    cr_expect_eq(cluster_count_wrong(cluster, "k", key_count()), 0);
     writer_free(writer);
 }
 
@@ -164,7 +167,7 @@ Test(restart, old_primary_knows_its_successor_by_the_shard, CASE_TEST)
     node_restart(old);
     wait_until(20000, node_has_role(old, "slave"));
     cluster_wait_ok(cluster, 30000);
-    cr_expect_eq(cluster_count_wrong(cluster, "k", KEYS), 0);
+    cr_expect_eq(cluster_count_wrong(cluster, "k", key_count()), 0);
 }
 
 /* Its nodes.conf is from before the failover that it has missed. */

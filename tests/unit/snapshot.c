@@ -63,7 +63,7 @@ Test(snapshot, has_the_data_of_its_moment_while_others_write)
 Test(snapshot, hundreds_of_snapshots_in_a_row)
 {
     snapshot_setup_fill(40);
-    for (int round = 0; round < test_amount(600, 300); round++) {
+    for (int round = 0; round < test_amount(600, 150); round++) {
         struct memory_target target;
         char name[32];
         memory_target_init(&target);
