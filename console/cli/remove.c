@@ -20,7 +20,8 @@ const struct cli_command remove_command = {
     .description =
         "The node must have no slots and no replicas; rebalance --weight NODE=0 moves its slots "
         "away. The node forgets the cluster and, if it was a replica, deletes its data; the other "
-        "nodes forget the node. A node that is down can be removed too.",
+        "nodes forget the node. A node that is down can be removed too. If another node is down, "
+        "and thus can't forget it, the removed node gets a new ID.",
     .examples = { { "slotctl -p 7001 remove 7006", "Removes the node on port 7006." } },
     .words_min = 1,
     .words_max = 1,

@@ -25,6 +25,7 @@ static const struct {
     [PLAN_MOVE] = { USES, USES },
     [PLAN_FAILOVER_STEP] = { CHANGES, CHANGES },
     [PLAN_RESET] = { CHANGES, NOTHING },
+    [PLAN_NEW_ID] = { CHANGES, NOTHING },
     [PLAN_EMPTY] = { CHANGES, NOTHING },
     [PLAN_FORGET] = { CHANGES, NOTHING },
     [PLAN_CLAIM] = { USES, NOTHING },

@@ -435,6 +435,19 @@ void operation_file_took_effect(struct operation_file *file)
     }
 }
 
+/* All IDs have the same length, so the file stays valid even if the write is cut short. */
+void operation_file_change_id(
+    struct operation_file *file, const struct node_id *old, const struct node_id *id)
+{
+    if (file == NULL)
+        return;
+    char *text = memory_alloc_zeroed((size_t)file->state_at + 1, 1);
+    bool ok = pread(file->fd, text, (size_t)file->state_at, 0) == file->state_at;
+    for (char *at = text; ok && (at = strstr(at, old->text)) != NULL; at += NODE_ID_LEN)
+        ok = pwrite(file->fd, id->text, NODE_ID_LEN, at - text) == NODE_ID_LEN;
+    free(text);
+}
+
 void operation_file_undone(struct operation_file *file)
 {
     if (file != NULL)

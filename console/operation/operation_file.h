@@ -46,6 +46,9 @@ void operation_file_note(struct operation_file *file, json_t *note);
 /* Immediately saves that the operation has changed the cluster: if that is found as it was before,
  * someone has undone the operation. NULL is fine. */
 void operation_file_took_effect(struct operation_file *file);
+/* Immediately replaces a node's ID wherever the file names it. `file` may be NULL. */
+void operation_file_change_id(
+    struct operation_file *file, const struct node_id *old, const struct node_id *id);
 /* If the operation fails now, nothing is left to be continued: everything is as it was before, or
  * all is done that can be. NULL is fine. */
 void operation_file_undone(struct operation_file *file);

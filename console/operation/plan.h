@@ -61,6 +61,7 @@ enum plan_step_kind {
     PLAN_MOVE,          /* slots move from peer to node */
     PLAN_FAILOVER_STEP, /* node takes over from peer */
     PLAN_RESET,         /* node forgets all others, and a replica its data */
+    PLAN_NEW_ID,        /* node, which knows no others and has no keys, gets a new ID */
     PLAN_EMPTY,       /* node, which knows no others, gives up its slots and keys; peer has them */
     PLAN_FORGET,      /* all others forget node */
     PLAN_CLAIM,       /* node becomes the owner of slots, with a new config epoch */

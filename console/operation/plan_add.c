@@ -169,6 +169,8 @@ bool plan_add(const struct model *model, const struct address *nodes, size_t cou
     }
     int peer = plan_add_node(plan, model, primary);
     for (size_t i = 0; i < count; i++)
+        plan_add_new_id(plan, model, (int)i);
+    for (size_t i = 0; i < count; i++)
         plan_add_step(plan, PLAN_MEET, (int)i, peer);
     plan_add_step(plan, PLAN_AGREE, PLAN_NO_NODE, PLAN_NO_NODE);
     for (size_t i = 0; to != MODEL_NOBODY && i < count; i++) {

@@ -2,6 +2,7 @@
 #include "console/operation/plan_build.h"
 #include "common/memory.h"
 #include "console/client/client.h"
+#include "console/model/build.h"
 #include "console/model/capacity.h"
 #include "console/model/finding.h"
 #include "console/model/format.h"
@@ -169,6 +170,16 @@ int plan_add_empty(struct plan *plan, const struct model *model, const struct ad
     node->primary = true;
     node->letter[0] = '\0';
     return added;
+}
+
+/* A soft CLUSTER RESET keeps the epochs. They are 0 only on a node that has never met another. */
+void plan_add_new_id(struct plan *plan, const struct model *model, int node)
+{
+    int index = model_find_id(model, &plan->nodes[node].id);
+    const struct model_node *own = model->nodes[index];
+    if ((own->says_epoch > 0 || own->config_epoch > 0) && own->view.line_count == 1 &&
+        own->figures.keys <= 0 && !model_build_is_known_to_others(model, index))
+        plan_add_step(plan, PLAN_NEW_ID, node, PLAN_NO_NODE);
 }
 
 /* --- moves of slots --- */

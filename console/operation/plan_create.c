@@ -129,10 +129,13 @@ static void plan_create_add_replicas(
     }
 }
 
-static void plan_create_add_steps(struct plan *plan, unsigned primary_count)
+static void plan_create_add_steps(
+    struct plan *plan, const struct model *model, unsigned primary_count)
 {
     int *ordered = memory_alloc(plan->node_count * sizeof *ordered);
     plan_create_order_nodes(plan, ordered);
+    for (size_t i = 0; i < plan->node_count; i++)
+        plan_add_new_id(plan, model, (int)i);
     plan_create_add_slots(plan, ordered, primary_count);
     for (size_t i = 0; i < plan->node_count; i++)
         plan_add_step(plan, PLAN_SET_EPOCH, (int)i, PLAN_NO_NODE)->count = i + 1;
@@ -229,7 +232,7 @@ bool plan_create(const struct model *model, const struct address *nodes, size_t 
         return false;
     if (plan_create_is_partly_made(model, nodes, count, replicas)) {
         plan_create_add_resets(model, nodes, count, plan);
-        plan_create_add_steps(plan, primaries);
+        plan_create_add_steps(plan, model, primaries);
         return true;
     }
     for (size_t i = 0; i < count; i++) {
@@ -238,7 +241,7 @@ bool plan_create(const struct model *model, const struct address *nodes, size_t 
             return false;
         }
     }
-    plan_create_add_steps(plan, primaries);
+    plan_create_add_steps(plan, model, primaries);
     return true;
 }
 

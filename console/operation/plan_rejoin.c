@@ -148,6 +148,7 @@ static bool plan_rejoin_as_replica(const struct rejoin *rejoin, int primary)
         step->accepts_loss = rejoin->accepts_loss;
         plan_rejoin_note_deletion(rejoin, primary);
     }
+    plan_add_new_id(plan, rejoin->model, node);
     plan_add_step(plan, PLAN_MEET, node, peer);
     plan_add_step(plan, PLAN_AGREE, PLAN_NO_NODE, PLAN_NO_NODE);
     plan_add_step(plan, PLAN_REPLICATE, node, peer);
@@ -169,6 +170,8 @@ static void plan_rejoin_as_primary(const struct rejoin *rejoin)
     plan->nodes[node].slots_after = slot_set_count(&missing);
     for (unsigned b = 0; b < SLOT_BITMAP_SIZE; b++)
         missing.bits[b] &= ~rejoin->taken.bits[b];
+    if (slot_set_is_empty(&rejoin->taken))
+        plan_add_new_id(plan, model, node);
     plan_add_step(plan, PLAN_SET_EPOCH, node, PLAN_NO_NODE)->count = model->epoch + 1;
     if (!slot_set_is_empty(&missing))
         plan_add_step(plan, PLAN_ADD_SLOTS, node, PLAN_NO_NODE)->slots =

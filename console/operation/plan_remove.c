@@ -68,14 +68,19 @@ bool plan_remove(const struct model *model, int node, struct plan *plan, struct 
         plan_free(plan);
         return error_set(error, "no other node is reachable, so none can forget it");
     }
+    bool stays_known = false;
     for (size_t i = 0; i < model->node_count; i++) {
         if ((int)i != node && model_node_is_lost(model->nodes[i])) {
+            stays_known = true;
             plan_note(plan,
                 "%s is unreachable and still knows the node: when it comes back, the node may "
                 "reappear in the cluster",
                 model_node_name(model, (int)i, name, sizeof name));
         }
     }
+    /* See plan_add_new_id. It comes last, so that an interrupted run still finds the node. */
+    if (stays_known && !model_node_is_lost(model->nodes[node]))
+        plan_add_step(plan, PLAN_NEW_ID, removed, PLAN_NO_NODE);
     plan_remove_note_json(plan, model, node);
     return true;
 }

@@ -60,6 +60,7 @@ static const struct {
     [PLAN_MOVE] = { "move", "move %s%k from %p to %n" },
     [PLAN_FAILOVER_STEP] = { "failover", "%n takes over from %p" },
     [PLAN_RESET] = { "reset", "%n forgets the cluster" },
+    [PLAN_NEW_ID] = { "new-id", "%n gets a new node ID" },
     [PLAN_EMPTY] = { "empty", "%n deletes its data%k" },
     [PLAN_FORGET] = { "forget", "all other nodes forget %n" },
     [PLAN_CLAIM] = { "claim", "%n becomes the owner of %s%k" },

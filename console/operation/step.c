@@ -19,6 +19,7 @@ static void (*const step_functions[PLAN_STEP_KINDS])(struct operation *operation
     [PLAN_MEET] = step_setup,
     [PLAN_REPLICATE] = step_setup,
     [PLAN_RESET] = step_setup,
+    [PLAN_NEW_ID] = step_setup,
     [PLAN_EMPTY] = step_setup,
     [PLAN_FORGET] = step_setup,
     [PLAN_BUMP_EPOCH] = step_setup,
@@ -126,6 +127,12 @@ static void step_take_sample(struct operation *operation, int64_t now)
 static struct operation_file *step_file(const struct operation *operation)
 {
     return operation->file != NULL ? operation->file : operation->options.file;
+}
+
+void step_change_id(struct operation *operation, int node, const struct node_id *id)
+{
+    operation_file_change_id(step_file(operation), &operation->plan.nodes[node].id, id);
+    operation->plan.nodes[node].id = *id;
 }
 
 void step_count_slot(struct operation *operation)

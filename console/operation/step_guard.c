@@ -107,7 +107,7 @@ static void step_guard_pass(struct operation *operation)
 {
     enum plan_step_kind kind = step_current(operation)->kind;
     enum plan_kind plan = operation->plan.kind;
-    if (kind == PLAN_MEET || (kind == PLAN_RESET && plan == PLAN_CREATE) ||
+    if (kind == PLAN_MEET || kind == PLAN_NEW_ID || (kind == PLAN_RESET && plan == PLAN_CREATE) ||
         ((kind == PLAN_ADD_SLOTS || kind == PLAN_SET_EPOCH) &&
             (plan == PLAN_CREATE || plan == PLAN_ADD)))
         step_join(operation);

@@ -76,9 +76,10 @@ static bool step_join_has_other_slots(
     const struct operation *operation, const struct model_view *view)
 {
     const struct plan_step *step = step_current(operation);
-    return step->kind == PLAN_MEET && operation->plan.kind != PLAN_REPAIR &&
-           operation->plan.nodes[step->node].slots_after == 0 && view->line_count == 1 &&
-           model_view_own(view)->range_count > 0;
+    bool expects_none = step->kind == PLAN_NEW_ID ||
+                        (step->kind == PLAN_MEET && operation->plan.kind != PLAN_REPAIR &&
+                            operation->plan.nodes[step->node].slots_after == 0);
+    return expects_none && view->line_count == 1 && model_view_own(view)->range_count > 0;
 }
 
 /* --- the requests --- */
@@ -132,6 +133,8 @@ static void step_join_on_view(
         step_join_refuse(operation, node);
     else if (node == step->node && step_join_meets_stranger(plan, node, &view))
         step_later(operation, 0, step_join_wait);
+    else if (step->kind == PLAN_NEW_ID && view.line_count > 1)
+        step_later(operation, 0, step_done); /* somebody else has added it to this cluster */
     else if (node == step->node && step->peer != PLAN_NO_NODE)
         step_join_ask(operation, step->peer, step_join_on_view, "CLUSTER", "NODES", "");
     else

@@ -3,6 +3,7 @@
 #include "common/memory.h"
 #include "console/client/client.h"
 #include "console/client/reply.h"
+#include "console/model/view.h"
 #include "console/operation/members.h"
 #include "console/operation/started.h"
 #include "console/operation/step.h"
@@ -161,6 +162,38 @@ static void step_setup_reset(struct operation *operation, const struct plan_step
     step_ask_words(operation, step->node, step_setup_on_left, NULL, "CLUSTER", "RESET", NULL);
 }
 
+static void step_setup_on_new_id(
+    struct operation *operation, int node, redisReply *reply, const char *error, void *context)
+{
+    struct bytes text;
+    struct model_view view;
+    struct error why;
+    if (error != NULL || !reply_text(reply, &text) || !model_view_parse(text, &view, &why)) {
+        step_setup_fail(operation, node, error != NULL ? error : "unexpected reply");
+        return;
+    }
+    step_change_id(operation, node, &model_view_own(&view)->id);
+    model_view_free(&view);
+    step_done(operation);
+}
+
+static void step_setup_on_hard_reset(
+    struct operation *operation, int node, redisReply *reply, const char *error, void *context)
+{
+    if (!reply_is_ok(reply))
+        step_setup_fail(operation, node, error != NULL ? error : "unexpected reply");
+    else if (operation->plan.kind == PLAN_REMOVE)
+        step_done(operation);
+    else
+        step_ask_words(operation, node, step_setup_on_new_id, NULL, "CLUSTER", "NODES", NULL);
+}
+
+static void step_setup_new_id(struct operation *operation, const struct plan_step *step)
+{
+    step_ask_words(
+        operation, step->node, step_setup_on_hard_reset, NULL, "CLUSTER", "RESET", "HARD", NULL);
+}
+
 static void step_setup_on_flushed(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context)
 {
@@ -218,6 +251,7 @@ void step_setup(struct operation *operation)
         [PLAN_MEET] = step_setup_meet,
         [PLAN_REPLICATE] = step_setup_replicate,
         [PLAN_RESET] = step_setup_reset,
+        [PLAN_NEW_ID] = step_setup_new_id,
         [PLAN_EMPTY] = step_setup_empty,
         [PLAN_FORGET] = step_setup_forget,
         [PLAN_BUMP_EPOCH] = step_setup_bump_epoch,

@@ -59,6 +59,30 @@ Test(console_membership, add_waits_for_another_console_that_adds_the_node)
     cr_expect_str_empty(cluster_nodes_line(ours->nodes[0], node));
 }
 
+/* A former peer that knows the ID would merge its cluster with the next one. */
+static void a_node_changes_its_id_between_clusters(void)
+{
+    struct cluster *first = start_cluster(), *second = start_cluster();
+    struct node *node = cluster_add_node(first, NULL), *down = cluster_add_node(first, NULL);
+    int port = cluster_first_port(first);
+    cr_assert_eq(slotctl("-p %d --yes add %s %s", port, node_address(node), node_address(down)), 0,
+        "%s", slotctl_output);
+    const char *id = node_text(node, "CLUSTER MYID");
+    node_stop(down);
+    cr_assert_eq(slotctl("-p %d --yes remove %d", port, node_port(node)), 0, "%s", slotctl_output);
+    cr_expect_str_neq(node_text(node, "CLUSTER MYID"), id);
+
+    node_expect(node, "OK", "CLUSTER SET-CONFIG-EPOCH 7"); /* as after a soft CLUSTER RESET */
+    id = node_text(node, "CLUSTER MYID");
+    port = cluster_first_port(second);
+    cr_assert_eq(slotctl("-p %d --yes add %s --to %d", port, node_address(node), port), 0, "%s",
+        slotctl_output);
+    cr_expect_str_neq(node_text(node, "CLUSTER MYID"), id);
+    cr_expect(node_has_role(node, "slave"));
+}
+
+TEST_BOTH(console_membership, a_node_changes_its_id_between_clusters)
+
 Test(console_membership, a_node_that_would_evict_keys_does_not_take_over)
 {
     struct cluster *cluster = start_cluster();
