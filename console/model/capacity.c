@@ -44,20 +44,22 @@ static int64_t capacity_to_copy(const struct model_node *node, const struct mode
     return has_copy || source->figures.dataset <= 0 ? 0 : source->figures.dataset - own;
 }
 
+/* A node that has evicted keys stays a little below its limit while keys expire. */
+static bool capacity_is_full(const struct model_node *node)
+{
+    const struct model_figures *own = &node->figures;
+    return node->figures_at != 0 && own->memory_max > 0 &&
+           finding_counted_memory(node) >= own->memory_max / 100 * (own->evicted > 0 ? 90 : 99);
+}
+
 /* The replica of a full cache is slightly above the same maxmemory, and evicts no more than its
- * primary does all the time. If the source's figures say nothing about the node's data, a
- * tenth of that data is a small part. */
+ * primary does all the time. No other node may exceed its limit at all. */
 static int64_t capacity_tolerance(const struct model_node *node, const struct model_node *source)
 {
-    const struct model_figures *own = &node->figures, *its = &source->figures;
-    if (source->figures_at == 0 || model_node_is_lost(source) ||
-        (node->replica && !own->link_up && own->keys > 0))
-        return own->dataset > 0 ? own->dataset / 10 : 0;
-    bool is_alike = its->memory_max > 0 && its->memory_max <= own->memory_max &&
+    const struct model_figures *its = &source->figures;
+    bool is_alike = its->memory_max <= node->figures.memory_max &&
                     capacity_evicts(source, false) == capacity_evicts(node, its->expires > 0);
-    if (!is_alike)
-        return 0;
-    return own->memory_max / 10 + (own->backlog_size > 0 ? own->backlog_size : 0);
+    return capacity_is_full(source) && is_alike && its->dataset > 0 ? its->dataset / 10 : 0;
 }
 
 enum capacity_room capacity_find_room_as_primary(

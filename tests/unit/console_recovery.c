@@ -315,6 +315,14 @@ Test(console_recovery, a_replica_that_would_evict_keys_is_not_promoted)
     set_limit(7001, 5, "allkeys-lru");
     expect_guard(hand_over, NULL); /* a full cache */
     cr_expect_null(fake_cluster_finding(model, "replica-too-small"));
+
+    struct model_figures *replica = &model->nodes[fake_cluster_find(model, 7005)]->figures;
+    replica->backlog_size = 10000000;
+    replica->memory = 6100000;
+    expect_guard(hand_over, "it would evict keys"); /* more than a tenth */
+    set_limit(7001, 6, "allkeys-lru");
+    replica->memory_max = 6000000;
+    expect_guard(hand_over, "it would evict keys"); /* the primary isn't full */
 }
 
 /* 7005 is first slightly above its limit, then far. Its backlog makes no difference. */
@@ -326,10 +334,8 @@ static void expect_evictions_to_need_consent(void)
     model->nodes[replica]->figures.dataset = 5000000;
     model->nodes[replica]->figures.backlog_size = 10000000;
     set_limit(7005, 5, "allkeys-lru");
-    cr_assert(
-        plan_failover(model, replica, PLAN_FAILOVER_TAKEOVER, &plan, &error), "%s", error.text);
-    cr_expect_not_null(strstr(plan.notes, "evict about 450 kB of its 4.8 MB"), "%s", plan.notes);
-    plan_free(&plan);
+    expect_plan_refused(plan_failover(model, replica, PLAN_FAILOVER_TAKEOVER, &plan, &error),
+        &error, "evict about 450 kB of its 4.8 MB");
 
     set_limit(7005, 3, "allkeys-lru");
     expect_plan_refused(plan_failover(model, replica, PLAN_FAILOVER_TAKEOVER, &plan, &error),
@@ -338,6 +344,7 @@ static void expect_evictions_to_need_consent(void)
                   model, replica, PLAN_FAILOVER_TAKEOVER, RECOVERY_OLD_COPY, &plan, &error),
         "%s", error.text);
     cr_expect(plan.steps[0].accepts_loss);
+    cr_expect_not_null(strstr(plan.notes, "evict about 2.3 MB"), "%s", plan.notes);
     plan_free(&plan);
 }
 
