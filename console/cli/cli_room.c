@@ -1,6 +1,7 @@
-/* Each node has a budget: the memory that it had left when it was last asked. Keys are charged more
- * than they are likely to need, and the node is asked again when the budget is spent. So a node
- * with plenty of room is rarely asked, and one that is nearly full is asked before every key. */
+/* Each node has a budget: the memory that it had left when it was last asked. Keys are charged many
+ * times what they are likely to need, and the node is asked again when the budget is spent. So a bad
+ * estimate only costs round trips: a node with plenty of room is rarely asked, and one that is
+ * nearly full is asked before every key. */
 #include "console/cli/cli_room.h"
 
 #include "common/memory.h"
@@ -15,6 +16,8 @@
 enum {
     RESERVE = 256 * 1024, /* bytes that stay free, for the buffers of connections */
     KEY_BYTES = 64,       /* besides name and value */
+    CHARGE = 16,          /* times the need of a key is taken from the budget */
+    UNPACKING = 16,       /* times the need of a packed value: 2 bytes can become an entry of 64 */
     BUDGET_MS = 1000,     /* after this long, clients may have used the room */
 };
 
@@ -105,10 +108,20 @@ bool cli_room_is_watched(const struct cli_room *room)
     return room != NULL && room->limited && !room->accepted;
 }
 
+/* A node with lower limits for compact encodings converts such a value to a hash table. */
+static bool cli_room_is_packed(struct bytes payload)
+{
+    static const uint8_t types[] = { RDB_TYPE_HASH_ZIPMAP, RDB_TYPE_SET_INTSET,
+        RDB_TYPE_ZSET_ZIPLIST, RDB_TYPE_HASH_ZIPLIST, RDB_TYPE_HASH_LISTPACK,
+        RDB_TYPE_ZSET_LISTPACK, RDB_TYPE_SET_LISTPACK, RDB_TYPE_HASH_LISTPACK_EXPIRIES };
+    return payload.len > 0 && memchr(types, payload.data[0], sizeof types) != NULL;
+}
+
 /* Allocators round sizes up, hash tables double, and the request is in memory as well. */
 int64_t cli_room_need(struct bytes name, struct bytes payload)
 {
-    return 2 * (int64_t)(KEY_BYTES + name.len + rdb_payload_memory(payload) + payload.len);
+    uint64_t value = rdb_payload_memory(payload) * (cli_room_is_packed(payload) ? UNPACKING : 1);
+    return 2 * (int64_t)(KEY_BYTES + name.len + value + payload.len);
 }
 
 bool cli_room_take(struct cli_room *room, const struct node_id *id, int64_t need)
@@ -116,9 +129,9 @@ bool cli_room_take(struct cli_room *room, const struct node_id *id, int64_t need
     struct cli_room_node *node = cli_room_find(room, id);
     if (node == NULL || !node->limited)
         return true;
-    if (node->budget < need || client_now() - node->asked > BUDGET_MS)
+    if (node->budget < CHARGE * need || client_now() - node->asked > BUDGET_MS)
         return false;
-    node->budget -= need;
+    node->budget -= CHARGE * need;
     return true;
 }
 
@@ -137,10 +150,10 @@ static bool cli_room_read_info(
     node->asked = client_now();
     node->limited = max > 0 && !(reply_field(info, "maxmemory_policy", &policy) &&
                                    bytes_is(policy, "noeviction"));
-    node->budget = left - RESERVE - need;
+    node->budget = left - RESERVE - CHARGE * need;
     if (evicted > node->evicted)
         return error_set(why, "%s has evicted keys: raise its maxmemory", node->name);
-    return !node->limited || node->budget >= 0 ||
+    return !node->limited || left - RESERVE >= need ||
            error_set(why,
                "stopped, because %s has only %s left below its maxmemory, and would evict keys: "
                "raise its maxmemory, or add --accept-loss",

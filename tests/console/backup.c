@@ -569,3 +569,19 @@ static void restore_and_import_evict_no_keys_unasked(void)
 }
 
 TEST_BOTH(console_backup, restore_and_import_evict_no_keys_unasked)
+
+/* Each set has 6 kB at the source, and is many times larger as a hash table. */
+Test(console_backup, values_that_grow_in_the_target_evict_no_keys)
+{
+    static const char fill[] = "for i = 1, 3000 do redis.call('SADD', 'set', i) end "
+                               "for i = 1, 60 do redis.call('COPY', 'set', i) end";
+    struct node *source = node_start("set-max-intset-entries 5000\n"),
+                *node = node_start_owner("maxmemory-policy allkeys-lru\n");
+    node_text(source, "EVAL %s 0", fill);
+    node_expect(node, "OK", "CONFIG SET maxmemory %lld",
+        (long long)node_info_number(node, "used_memory") + 2000000);
+    cr_expect_eq(slotctl("-p %d --yes import %s", node_port(node), node_address(source)), 1);
+    cr_expect(slotctl_printed("stopped, because"), "%s", slotctl_output);
+    cr_expect_gt(node_integer(node, "DBSIZE"), 0);
+    cr_expect_eq(node_info_number(node, "evicted_keys"), 0);
+}
