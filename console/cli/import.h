@@ -93,8 +93,13 @@ void import_find_primaries(struct import *import);
 void import_check_sources(struct import *import);
 /* Chooses the node of the source, and its database, from which the next keys are read. */
 void import_open_source(struct import *import, const struct address *address, unsigned database);
-/* Replaces import->codes by the function libraries that the source has now. */
+
+/* --- import_functions.c --- */
+
+/* Replaces import->codes by the function libraries that any of import->sources has now. Of
+ * different libraries with one name, it keeps the first and reports the others. */
 void import_read_functions(struct import *import);
+void import_free_functions(struct import *import);
 
 /* --- import_moves.c --- */
 

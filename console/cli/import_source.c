@@ -5,7 +5,6 @@
  * have an owner. */
 #include "console/cli/import.h"
 
-#include "common/memory.h"
 #include "console/cli/cli_config.h"
 #include "console/client/client.h"
 #include "console/client/node.h"
@@ -366,43 +365,6 @@ static void import_check_version(struct import *import)
         freeReplyObject(reply);
 }
 
-static void import_free_functions(struct import *import)
-{
-    while (import->code_count > 0)
-        buffer_free(&import->codes[--import->code_count]);
-    free(import->codes);
-    import->codes = NULL;
-}
-
-void import_read_functions(struct import *import)
-{
-    struct bytes argv[] = { BYTES("FUNCTION"), BYTES("LIST"), BYTES("WITHCODE") }, text;
-    struct error error;
-    import_free_functions(import);
-    if (import->match != NULL || import->old)
-        return;
-    redisReply *reply = client_node_ask(import->source, argv, 3, 0, &error);
-    if (reply_is_error(reply)) { /* a user who may not read them can still copy keys */
-        if (!import->functions_refused)
-            cli_announce(import->cli, "the source's functions were not copied: %.200s", reply->str);
-        import->functions_refused = true;
-        freeReplyObject(reply);
-        return;
-    }
-    reply = import_check_reply(import, reply, &error);
-    if (reply == NULL)
-        return;
-    import->codes = memory_alloc_zeroed(reply->elements + 1, sizeof *import->codes);
-    for (size_t i = 0; i < reply->elements; i++) {
-        const redisReply *library = reply->element[i];
-        for (size_t j = 0; j + 1 < library->elements; j += 2)
-            if (reply_text(library->element[j], &text) && bytes_is(text, "library_code") &&
-                reply_text(library->element[j + 1], &text))
-                buffer_append(&import->codes[import->code_count++], text.data, text.len);
-    }
-    freeReplyObject(reply);
-}
-
 /* Reads HOST:PORT,..., redis://... or @NAME of the user's file. */
 static bool import_read_name(const char *name, struct cli_options *source, struct error *error)
 {
@@ -439,8 +401,8 @@ int import_connect(struct import *import)
         import_check_single(import);
     import_check_link(import);
     import_check_version(import);
-    import_read_functions(import);
     import_check_sources(import);
+    import_read_functions(import);
     if (import->failure[0] == '\0')
         import_look_at_moves(import);
     return import->failure[0] == '\0' && import_count_keys(import)

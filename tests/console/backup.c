@@ -434,6 +434,25 @@ Test(console_backup, begins_anew_after_a_move_that_was_rolled_back)
 
 /* --- files --- */
 
+Test(console_backup, import_copies_the_libraries_of_all_primaries)
+{
+    static const char code[] =
+        "#!lua name=%s\nredis.register_function('%s', function() return %d end)";
+    struct cluster *source = cluster_start(2, 0, "");
+    struct node *node = node_start_owner("");
+    for (int i = 0; i < 2; i++) {
+        const char *name = i == 0 ? "first" : "second";
+        node_expect(
+            source->nodes[i], name, "FUNCTION LOAD %s", scratch_printf(code, name, name, i));
+        node_expect(
+            source->nodes[i], "both", "FUNCTION LOAD %s", scratch_printf(code, "both", "both", i));
+    }
+    cr_expect_eq(slotctl("-p %d --yes import %s", node_port(node), node_address(source->nodes[0])),
+        0, "%s", slotctl_output);
+    cr_expect(slotctl_printed("versions of the function library both"), "%s", slotctl_output);
+    cr_expect(node_info_is(node, "number_of_libraries", "3"));
+}
+
 Test(console_backup, full_disk_leaves_nothing_behind)
 {
     const char *disk = small_disk_mount(1000);

@@ -1,0 +1,73 @@
+/* The function libraries of an import's source. A cluster doesn't propagate them between its
+ * primaries, so each primary is asked. */
+#include "console/cli/import.h"
+
+#include "common/memory.h"
+#include "console/client/node.h"
+#include "console/client/reply.h"
+#include <stdlib.h>
+
+void import_free_functions(struct import *import)
+{
+    while (import->code_count > 0)
+        buffer_free(&import->codes[--import->code_count]);
+    free(import->codes);
+    import->codes = NULL;
+}
+
+/* Adds an element of the reply to FUNCTION LIST. `seen` has the indexes in import->codes by name. */
+static void import_add_library(
+    struct import *import, const struct address *source, const redisReply *library, json_t *seen)
+{
+    struct bytes field, name = BYTES(""), code = BYTES("");
+    char address[ADDRESS_TEXT_MAX];
+    for (size_t i = 0; i + 1 < library->elements; i += 2)
+        if (reply_text(library->element[i], &field) && bytes_is(field, "library_name"))
+            reply_text(library->element[i + 1], &name);
+        else if (reply_text(library->element[i], &field) && bytes_is(field, "library_code"))
+            reply_text(library->element[i + 1], &code);
+    const json_t *index = json_object_getn(seen, name.data, name.len);
+    if (index == NULL) {
+        json_object_setn_new_nocheck(
+            seen, name.data, name.len, json_integer((json_int_t)import->code_count));
+        import->codes =
+            memory_resize(import->codes, (import->code_count + 1) * sizeof *import->codes);
+        import->codes[import->code_count] = (struct buffer){ 0 };
+        buffer_append(&import->codes[import->code_count++], code.data, code.len);
+    } else if (!bytes_equal(buffer_bytes(&import->codes[json_integer_value(index)]), code)) {
+        address_format(address, source);
+        cli_announce(import->cli,
+            "the primaries of the source have different versions of the function library %.*s: "
+            "that of %s is not copied",
+            BYTES_SHOWN(name, 80), address);
+    }
+}
+
+static void import_read_libraries(struct import *import, const struct address *source, json_t *seen)
+{
+    struct bytes argv[] = { BYTES("FUNCTION"), BYTES("LIST"), BYTES("WITHCODE") };
+    struct error error;
+    redisReply *reply =
+        client_node_ask(cli_connection_database(&import->reader, source, 0), argv, 3, 0, &error);
+    if (reply == NULL) {
+        import_keep_failure(import, error.text);
+        return;
+    }
+    if (reply_is_error(reply) && !import->functions_refused) /* the keys can still be copied */
+        cli_announce(import->cli, "the source's functions were not copied: %.200s", reply->str);
+    import->functions_refused |= reply_is_error(reply);
+    for (size_t i = 0; i < reply->elements; i++)
+        import_add_library(import, source, reply->element[i], seen);
+    freeReplyObject(reply);
+}
+
+void import_read_functions(struct import *import)
+{
+    import_free_functions(import);
+    if (import->match != NULL || import->old)
+        return;
+    json_t *seen = json_object();
+    for (size_t i = 0; i < import->source_count && import->failure[0] == '\0'; i++)
+        import_read_libraries(import, &import->sources[i], seen);
+    json_decref(seen);
+}
