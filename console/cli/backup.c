@@ -58,7 +58,7 @@ struct backup {
     struct backup_shard *shards; /* owned */
     size_t count, waiting;       /* shards; those that are being copied */
     json_t *offsets;             /* owned; of the primaries when the backup began, by their IDs */
-    struct slot_set covered;
+    struct slot_set missing;     /* the slots without an owner */
     time_t begun;
     int64_t started; /* client_now(): of the copy */
     struct cli_progress progress;
@@ -142,14 +142,14 @@ static void backup_add_shard(struct backup *backup, const struct model *model, i
 static bool backup_look_at_slots(struct backup *backup, const struct model *model)
 {
     struct slot_set moving = { 0 }, lost = { 0 };
-    backup->covered = (struct slot_set){ 0 };
+    backup->missing = (struct slot_set){ 0 };
     for (unsigned i = 0; i < SLOT_COUNT; i++) {
         const struct model_slot *slot = &model->slots[i];
         if (slot->migrating_to != MODEL_NOBODY || slot->importing_at != MODEL_NOBODY ||
             slot->disputed)
             slot_set_add(&moving, i);
-        if (slot->owner != MODEL_NOBODY)
-            slot_set_add(slot->served ? &backup->covered : &lost, i);
+        if (slot->owner == MODEL_NOBODY || !slot->served)
+            slot_set_add(slot->owner == MODEL_NOBODY ? &backup->missing : &lost, i);
     }
     if (!slot_set_is_empty(&lost))
         return error_set(&backup->error,
@@ -228,8 +228,10 @@ static void backup_print_plan(const struct backup *backup)
         json_array_append_new(shards, backup_shard_to_json(shard));
     }
     cli_set(backup->cli, "shards", shards);
-    if (slot_set_count(&backup->covered) < SLOT_COUNT)
-        cli_print(backup->cli, "  the other slots have no owner\n");
+    cli_set(backup->cli, "missing_slots", json_integer(slot_set_count(&backup->missing)));
+    if (!slot_set_is_empty(&backup->missing))
+        cli_print(backup->cli, "  not included, because they have no owner: %s\n",
+            format_slots(&backup->missing).text);
 }
 
 /* --- copying --- */
@@ -486,6 +488,11 @@ static int backup_do(struct backup *backup, const char *path)
         backup_print_result(backup);
     backup_folder_close(&backup->folder);
     cli_interrupt_release(&backup->interrupt);
+    if (ok && !slot_set_is_empty(&backup->missing))
+        return cli_fail(backup->cli, CLI_PROBLEM,
+            "the backup in %s is incomplete: it lacks %s. No node owns them, but one that is down "
+            "or was forgotten may have their keys; see slotctl check",
+            path, format_slots(&backup->missing).text);
     if (ok)
         return CLI_DONE;
     return cli_fail(backup->cli, CLI_PROBLEM, "%s\nthere is no backup in %s",
@@ -517,6 +524,7 @@ static const struct cli_field backup_fields[] = {
     { "shards",
         "shard (its letter), file, slots, primary and source (id and address), from_replica, "
         "server (its version)" },
+    { "missing_slots", "number of slots that have no owner, and so aren't in the backup" },
     { 0 },
 };
 
@@ -530,7 +538,8 @@ const struct cli_command backup_command = {
         "unless they have another implementation of JSON than their primary, or none. Each "
         "file is a point-in-time snapshot, but the snapshots of two shards may be seconds apart. "
         "The user must be allowed to run PSYNC and REPLCONF.\n"
-        "If slots move during the backup, it starts over, up to three times. An existing backup is "
+        "If slots move during the backup, it starts over, up to three times. If some slots have no "
+        "owner, the others are saved, and the exit code is 1. An existing backup is "
         "never overwritten. A directory without backup.json holds an incomplete backup; run the "
         "same command again to replace it. Use slotctl restore DIR to load the keys into a cluster "
         "of any size.",

@@ -63,6 +63,25 @@ static void restore_print_count(
         cli_print(restore->cli, "  %s %s\n", format_count(&number, count), text);
 }
 
+/* Without a manifest, it isn't known which slots the files cover. */
+static void restore_print_missing_slots(const struct restore *restore)
+{
+    struct slot_set missing = { 0 };
+    bool known = false;
+    slot_set_add_range(&missing, 0, SLOT_COUNT - 1);
+    for (size_t i = 0; i < restore->source.count; i++) {
+        const struct restore_file *file = &restore->source.files[i];
+        known |= file->has_slots;
+        for (unsigned b = 0; b < SLOT_BITMAP_SIZE; b++)
+            missing.bits[b] &= ~file->slots.bits[b];
+    }
+    cli_set(restore->cli, "missing_slots",
+        known ? json_integer(slot_set_count(&missing)) : json_null());
+    if (known && !slot_set_is_empty(&missing))
+        cli_print(
+            restore->cli, "  the backup is incomplete: it lacks %s\n", format_slots(&missing).text);
+}
+
 static void restore_print_plan(const struct restore *restore)
 {
     struct cli *cli = restore->cli;
@@ -84,6 +103,7 @@ static void restore_print_plan(const struct restore *restore)
         : restore->begun > 0
             ? "of them already exist; those that weren't restored earlier will be overwritten"
             : "of them already exist and will be overwritten");
+    restore_print_missing_slots(restore);
     if (restore->modules[0] != '\0')
         cli_print(
             cli, "  module data that belongs to no key will be skipped: %s\n", restore->modules);
@@ -340,6 +360,7 @@ static const struct cli_field restore_fields[] = {
         "keys in databases that the cluster doesn't have, or that --from-database excludes" },
     { "strays", "keys skipped because they were on nodes that didn't own their slots" },
     { "existing", "keys that already exist in the cluster" },
+    { "missing_slots", "number of slots that the backup lacks, or null if it has no manifest" },
     { "damage", "a description of the unreadable parts of the files, or null" },
     { "functions", "function libraries" },
     { "restored", "keys that were written" },

@@ -160,6 +160,12 @@ Test(console_backup, a_forgotten_primary_is_saved_too)
     json_t *backup = slotctl_json(0, "-p %d backup %s", port, folder("all"));
     cr_expect_eq(number(backup, "keys"), 30);
     json_decref(backup);
+
+    node_stop(cluster->nodes[2]);
+    cr_expect_eq(slotctl("-p %d backup %s", port, folder("part")), 1, "%s", slotctl_output);
+    cr_expect(slotctl_printed("is incomplete: it lacks"), "%s", slotctl_output);
+    slotctl("-p %d -n restore %s", node_port(node_start_owner("")), folder("part"));
+    cr_expect(slotctl_printed("is incomplete: it lacks"), "%s", slotctl_output);
 }
 
 Test(console_backup, a_stalled_replica_is_no_source)
