@@ -151,11 +151,24 @@ void json_undo_note(struct json_undo **undo, const struct json_edit *edit, struc
     *undo = change;
 }
 
-/* The changed value is *value or inside it. *value has `depth` containers around it. */
-static void json_undo_change(const struct json_undo *change, struct json *value, unsigned depth)
+/* Whether two changes are inside the same value, which has `depth` containers around it. */
+static bool json_undo_is_beside(
+    const struct json_undo *other, const struct json_undo *change, unsigned depth)
 {
+    return other && other->depth >= depth &&
+           memcmp(other->place, change->place, depth * sizeof(*change->place)) == 0;
+}
+
+/* Reverts a change to *value or inside it, and returns the rest of the list. *value has `depth`
+ * containers around it. Like the edit, it opens a child only once for consecutive changes in it. */
+static const struct json_undo *json_undo_change(
+    const struct json_undo *change, struct json *value, unsigned depth)
+{
+    const struct json_undo *rest = change->earlier;
     if (depth < change->depth) {
-        json_undo_change(change, json_open_child(value, change->place[depth]), depth + 1);
+        struct json *child = json_open_child(value, change->place[depth]);
+        for (rest = change; json_undo_is_beside(rest, change, depth + 1);)
+            rest = json_undo_change(rest, child, depth + 1);
         json_close_child(*value, change->place[depth]);
     } else if (!json_is(change->old, JSON_NONE)) {
         json_release(*value);
@@ -168,28 +181,25 @@ static void json_undo_change(const struct json_undo *change, struct json *value,
         json_close_child(*value, last);
         json_sweep(value, last, last);
     }
-}
-
-/* Returns the rest of the list. */
-static struct json_undo *json_undo_pop(struct json_undo *undo)
-{
-    struct json_undo *earlier = undo->earlier;
-    json_release(undo->old);
-    free(undo);
-    return earlier;
+    return rest;
 }
 
 void json_undo_apply(struct json_undo *undo, struct json *root)
 {
-    for (; undo; undo = json_undo_pop(undo))
-        json_undo_change(undo, root, 0);
+    for (const struct json_undo *rest = undo; rest;)
+        rest = json_undo_change(rest, root, 0);
     json_pack(root);
+    json_undo_free(undo);
 }
 
 void json_undo_free(struct json_undo *undo)
 {
-    while (undo)
-        undo = json_undo_pop(undo);
+    while (undo) {
+        struct json_undo *earlier = undo->earlier;
+        json_release(undo->old);
+        free(undo);
+        undo = earlier;
+    }
 }
 
 /* Removes the members that are null in the patch. */
