@@ -35,6 +35,7 @@ struct import {
     size_t owner_count;                     /* the first sources, which have slots */
     struct node_id ids[IMPORT_SOURCES_MAX]; /* of all sources, if the source is a cluster */
     size_t source_count;
+    struct error caveat;     /* for the plan: a replica that could not be checked; or empty */
     struct buffer owners;    /* owned; text: which of them has which slots */
     struct slot_set owned;   /* the slots that any of them has */
     struct buffer primaries; /* owned; text: what they last said, see import_look_at_moves */

@@ -93,7 +93,7 @@ static bool import_lacks_json(struct client_node *node)
 }
 
 /* After a failover to a server without JSON, a slotd replica has documents that the import would
- * miss. A replica that doesn't answer soon is skipped, since the import doesn't need it. */
+ * miss. A replica that doesn't answer soon is only named, since the import doesn't need it. */
 static void import_check_json(
     struct import *import, struct client_node *primary, const struct model_view *view)
 {
@@ -109,8 +109,13 @@ static void import_check_json(
         struct client_node *replica = client_node_new(import->client, &node->address);
         redisReply *reply = client_node_ask(replica, &BYTES("INFO"), 1, REPLICA_MS, &error);
         client_node_free(replica);
-        if (reply_text(reply, &info) && reply_field_number(info, "json_used", 0) != 0) {
-            address_format(address, &node->address);
+        address_format(address, &node->address);
+        if (reply_is_error(reply) || !reply_text(reply, &info)) {
+            error_set(&import->caveat,
+                "replica %s did not answer INFO, so slotctl can't tell whether it has JSON "
+                "documents that its primary lacks; these would not be copied",
+                address);
+        } else if (reply_field_number(info, "json_used", 0) != 0) {
             error_set(&error,
                 "replica %s may have the only copy of JSON documents: its primary has no JSON "
                 "module. Run slotctl failover %s in that cluster first; if nobody needs them, stop "

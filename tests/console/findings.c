@@ -876,4 +876,7 @@ Test(console_findings, a_replica_without_json_is_no_copy, VARIANT_TEST)
     node_expect(replica, "OK", "ACL SETUSER default -command");
     cr_expect_neq(slotctl("-p %d import %s --yes", target, node_address(replica)), 0);
     cr_expect(slotctl_printed("the only copy of JSON documents"), "%s", slotctl_output);
+    node_expect(primary, "OK", "ACL SETUSER default -info");
+    cr_expect_eq(slotctl("-p %d --dry-run import %s", target, node_address(replica)), 0);
+    cr_expect(slotctl_printed("can't tell whether it has JSON"), "%s", slotctl_output);
 }
