@@ -100,7 +100,6 @@ static void hash_hdel(struct call *call)
         return;
     }
     struct hash hash = hash_begin_change(call, &key);
-    hash_expect_fields(&hash, (size_t)call->argc / 2 - 1);
     for (int i = 2; i < call->argc && hash_count(&hash) > 0; i++)
         removed += hash_remove(&hash, call->argv[i]);
     if (removed > 0) {
