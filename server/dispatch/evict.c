@@ -34,7 +34,7 @@
 
 enum {
     POOL = 16,
-    BUCKET = 64, /* entries that are looked at in one slot, at most */
+    BUCKET = 64, /* entries that are looked at in one slot, once there is a candidate */
     LOOKS_FEW = SLOT_COUNT / 8,
     LOOKS = 4 * SLOT_COUNT,     /* looks into slots in one search, at most */
     TRIES = 64,                 /* searches whose candidates have all gone, before it gives up */
@@ -180,17 +180,21 @@ static uint64_t evict_count_candidates(const struct store *store, unsigned datab
     return count > 0 ? (uint64_t)count : 0;
 }
 
+/* A slot may have few volatile keys among many others. Without one of them, maxmemory could not be
+ * enforced, so the search for the first candidate isn't cut short. */
+static bool evict_wants_more(const struct sample *sample, size_t wanted)
+{
+    return sample->fit < wanted && (sample->seen <= BUCKET || sample->fit == 0);
+}
+
 /* Examines keys from a random position in the slot until `wanted` evictable ones are found. The
  * slot is locked. */
 static void evict_sample_slot(struct sample *sample, size_t wanted)
 {
     uint64_t start = evict_random(sample->evictor) >> 32;
-    for (uint64_t at = start; at < TABLE_SCAN_END && sample->fit < wanted;) {
-        if (sample->seen > BUCKET)
-            break;
+    for (uint64_t at = start; at < TABLE_SCAN_END && evict_wants_more(sample, wanted);)
         at = store_scan(sample->slot, at, 1, evict_look_at, sample);
-    }
-    for (uint64_t at = 0; at < start && sample->fit < wanted && sample->seen <= BUCKET;)
+    for (uint64_t at = 0; at < start && evict_wants_more(sample, wanted);)
         at = store_scan(sample->slot, at, 1, evict_look_at, sample);
 }
 

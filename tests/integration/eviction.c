@@ -247,6 +247,16 @@ Test(eviction, keys_are_evicted_from_one_slot_and_from_few_keys)
     cr_expect(left > 5 && left < 40, "%lld large keys are left", (long long)left);
 }
 
+Test(eviction, a_volatile_key_is_found_in_a_slot_with_many_others)
+{
+    struct node *node = node_start("maxmemory-policy volatile-lru\n");
+    set_keys(node, "SET {one}%d %s");
+    node_expect(node, "OK", "SET {one}goes 1 EX 1000");
+    node_expect(node, "OK", "CONFIG SET maxmemory 1");
+    node_expect(node, "-OOM*", "SET k 1");
+    node_expect(node, "0", "EXISTS {one}goes");
+}
+
 /* The memory of an evicted value is not free yet when the next commands run. */
 Test(eviction, no_keys_are_evicted_for_values_that_are_being_freed)
 {
