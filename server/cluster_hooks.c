@@ -22,9 +22,10 @@ static struct store *store;
 static struct journal *journal;
 static struct executor *executor;
 
-static bool cluster_hooks_follow(const struct address *address, enum primary_data data)
+static bool cluster_hooks_follow(
+    const struct node_id *node, const struct address *address, enum primary_data data)
 {
-    return replication_follow(address->ip, address->port, data);
+    return replication_follow(node, address->ip, address->port, data);
 }
 
 static bool cluster_hooks_is_replica(void)

@@ -56,6 +56,7 @@ static struct {
     bool follows;              /* the hooks were last told to follow a primary, not to lead */
     bool must_follow;          /* but could not do it yet: the primary at this address */
     struct address primary;
+    struct node_id primary_id;
     enum primary_data primary_data;
     bool must_empty;     /* not all keys are deleted yet; no slot is served until then */
     int64_t pause_until; /* writes are to be paused, but could not be yet; 0: no */
@@ -105,8 +106,8 @@ static bool bus_thread_lead(void)
 
 static void bus_thread_try_to_follow(void)
 {
-    bus_thread.must_follow =
-        !bus_thread.hooks->follow(&bus_thread.primary, bus_thread.primary_data);
+    bus_thread.must_follow = !bus_thread.hooks->follow(
+        &bus_thread.primary_id, &bus_thread.primary, bus_thread.primary_data);
 }
 
 static void bus_thread_try_to_pause(void)
@@ -260,6 +261,7 @@ static void bus_thread_follow(const struct cluster_effect *effect)
     bus_thread.must_empty = false; /* the new primary's data replaces the keys */
     bus_thread.follows = true;
     bus_thread.primary = effect->address;
+    bus_thread.primary_id = effect->node;
     bus_thread.primary_data = effect->data;
     bus_thread_try_to_follow();
 }

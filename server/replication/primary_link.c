@@ -15,7 +15,6 @@
 #include "server/replication/primary_link.h"
 
 #include "server/cluster/bus_thread.h"
-#include "server/cluster/current_view.h"
 #include "server/config/config.h"
 #include "server/persistence/data_set.h"
 #include "server/replication/failover.h"
@@ -314,13 +313,9 @@ static bool primary_link_check_identity(
     struct primary_link *link, int timeout_ms, struct error *error)
 {
     static const char request[] = "*2\r\n$7\r\nCLUSTER\r\n$4\r\nMYID\r\n";
-    struct node_id expected = { 0 };
+    const struct node_id *expected = &link->target.node;
     char line[PRIMARY_LINE_MAX];
-    const struct cluster_view *view = current_view_hold();
-    if (view && view->nodes[view->myself].primary != CLUSTER_NO_NODE)
-        expected = view->nodes[view->nodes[view->myself].primary].id;
-    current_view_release(view);
-    if (!node_id_is_set(&expected) || data_set_count_keys() == 0)
+    if (!node_id_is_set(expected) || data_set_count_keys() == 0)
         return true;
     if (!primary_socket_send(&link->socket, bytes_of(request), timeout_ms, error) ||
         !primary_socket_read_line(&link->socket, line, timeout_ms, error))
@@ -329,10 +324,10 @@ static bool primary_link_check_identity(
         return true;
     if (line[0] == '$' && !primary_socket_read_line(&link->socket, line, timeout_ms, error))
         return false;
-    return strcmp(line, expected.text) == 0 ||
+    return strcmp(line, expected->text) == 0 ||
            error_set(error,
                "the server at this address is not node %s, so this replica keeps its data",
-               expected.text);
+               expected->text);
 }
 
 /* The position to name in PSYNC. Other servers skip the JSON commands that they don't know, but
@@ -459,6 +454,24 @@ static bool primary_link_is_stopping(void)
     return stops;
 }
 
+/* What is known about a primary stays valid if only its address has changed. */
+static void primary_link_take_target(struct primary_link *link)
+{
+    struct primary_target before = link->target;
+    link->target = role_target();
+    link->failed_loads = 0;
+    link->lost_ms = clock_monotonic_ms();
+    link->logged[0] = '\0';
+    if (node_id_is_set(&before.node) && node_id_equal(&before.node, &link->target.node) &&
+        link->target.data == PRIMARY_DATA_SAME) {
+        link->target.data = before.data;
+        return;
+    }
+    link->doubted_ms = link->loading_ms = link->stopped_ms = 0;
+    link->has_followed = false;
+    link->processes = (struct lost_data_processes){ "", "", "" };
+}
+
 static void *primary_link_run(void *arg)
 {
     struct primary_link link = { .socket.transport.fd = -1, .stream.socket = &link.socket };
@@ -466,13 +479,7 @@ static void *primary_link_run(void *arg)
     applier_init(&link.stream.applier, store, journal);
     applier_reset(&link.stream.applier, first_database);
     while (!primary_link_is_stopping()) {
-        link.target = role_target();
-        link.failed_loads = 0;
-        link.lost_ms = clock_monotonic_ms();
-        link.doubted_ms = link.loading_ms = link.stopped_ms = 0;
-        link.has_followed = false;
-        link.processes = (struct lost_data_processes){ "", "", "" };
-        link.logged[0] = '\0';
+        primary_link_take_target(&link);
         while (link.target.host[0] && role_generation() == link.target.generation) {
             struct error error = { "" };
             enum end end = primary_link_connect(&link, &error);

@@ -101,9 +101,10 @@ int replication_stream_database(void)
     return database == JOURNAL_NO_DB ? 0 : database; /* any: the stream continues with a SELECT */
 }
 
-bool replication_follow(const char *host, int port, enum primary_data data)
+bool replication_follow(
+    const struct node_id *node, const char *host, int port, enum primary_data data)
 {
-    return role_try_follow(host, port, data);
+    return role_try_follow(node, host, port, data);
 }
 
 bool replication_lead(void)

@@ -149,8 +149,8 @@ static bool role_apply_wanted(bool may_wait)
 static bool role_is_wanted_already(const struct primary_target *next)
 {
     return strcmp(next->host, wanted.host) == 0 && next->port == wanted.port &&
-           next->failover == wanted.failover && next->data != PRIMARY_DATA_OTHER &&
-           (!next->host[0] || !primary_link_has_given_up());
+           node_id_equal(&next->node, &wanted.node) && next->failover == wanted.failover &&
+           next->data != PRIMARY_DATA_OTHER && (!next->host[0] || !primary_link_has_given_up());
 }
 
 static bool role_request(const struct primary_target *next, bool may_wait)
@@ -182,9 +182,10 @@ void role_follow(const char *host, int port, bool failover, enum primary_data da
     role_request(&next, true);
 }
 
-bool role_try_follow(const char *host, int port, enum primary_data data)
+bool role_try_follow(const struct node_id *node, const char *host, int port, enum primary_data data)
 {
     struct primary_target next = role_new_target(host, port, false, data);
+    next.node = *node;
     return role_request(&next, false);
 }
 

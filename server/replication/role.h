@@ -10,6 +10,7 @@
 struct primary_target {
     char host[REPLICATION_HOST_MAX]; /* empty: this node is a primary */
     int port;
+    struct node_id node; /* not set outside a cluster */
     /* Send PSYNC ... FAILOVER: the target is a replica that is to become a primary. */
     bool failover;
     enum primary_data data; /* see cluster.h */
@@ -29,7 +30,8 @@ void role_follow(const char *host, int port, bool failover, enum primary_data da
 void role_lead(void);
 /* The same for the cluster's thread, which must not wait for commands. False: commands that have
  * changed data are still running; call it again soon. Until then, no new script begins. */
-bool role_try_follow(const char *host, int port, enum primary_data data);
+bool role_try_follow(
+    const struct node_id *node, const char *host, int port, enum primary_data data);
 bool role_try_lead(void);
 
 /* The current generation; costs one atomic load. It changes only while all turns are stopped: code

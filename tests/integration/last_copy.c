@@ -211,6 +211,29 @@ Test(last_copy, primary_with_an_old_rdb_file_is_replaced)
     restart_outdated_primary(cluster_start(3, 1, "%s", long_timeout));
 }
 
+/* As a pod that is created again. */
+Test(last_copy, primary_with_an_old_rdb_file_is_replaced_at_another_address)
+{
+    struct cluster *cluster = cluster_start(3, 1, "%sbind 127.0.0.1 127.0.0.2\n", long_timeout);
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[3];
+    wait_until(20000, node_in_sync(replica, primary));
+    node_expect(primary, "OK", "SET {b1}key old");
+    node_expect(primary, "OK", "SAVE");
+    node_expect(primary, "OK", "SET {b1}key new");
+    wait_until(20000, node_in_sync(replica, primary));
+    node_expect(replica, "OK", "CONFIG SET cluster-replica-no-failover yes");
+    node_kill(primary);
+    /* The replica can't log in until it has the new address. */
+    node_expect(replica, "OK", "CONFIG SET masteruser nobody masterauth wrong");
+    node_add_config(primary, "cluster-announce-ip 127.0.0.2\n");
+    node_restart(primary);
+    wait_until(20000, node_info_is(replica, "master_host", "127.0.0.2"));
+    node_expect(replica, "OK", "CONFIG SET masteruser %s masterauth %s", "", "");
+    wait_until(20000, node_log_has(replica, "delays synchronization"));
+    node_expect(replica, "OK", "CONFIG SET cluster-replica-no-failover no");
+    wait_until(20000, strcmp(node_text(replica, "GET {b1}key"), "new") == 0);
+}
+
 /* Then the file has a replication ID that the replica no longer has. */
 Test(last_copy, primary_with_an_rdb_file_from_before_a_failover_is_replaced, CASE_TEST)
 {
