@@ -133,6 +133,20 @@ static enum loaded lost_data_find_loaded(struct bytes info)
                                                                            : LOADED_NOTHING;
 }
 
+/* A save clears the count of changes, and CONFIG RESETSTAT the count of saves. What remains is the
+ * duration of the last save in slotd, and its time in other servers. */
+static bool lost_data_is_untouched(struct bytes info)
+{
+    if (lost_data_find_number(info, "\nrdb_changes_since_last_save:") != 0 ||
+        lost_data_find_number(info, "\nrdb_saves:") != 0)
+        return false;
+    if (lost_data_find(info, "\nloaded_from:").len > 0)
+        return lost_data_find_number(info, "\nrdb_last_bgsave_time_sec:") < 0;
+    int64_t now = lost_data_find_number(info, "\nserver_time_usec:") / 1000000;
+    int64_t started = now - lost_data_find_number(info, "\nuptime_in_seconds:");
+    return now == 0 || lost_data_find_number(info, "\nrdb_last_save_time:") <= started + YOUNG_S;
+}
+
 /* Whether the primary lacks writes that this node has. */
 enum lack { LACK_NO, LACK_PERHAPS, LACK_YES };
 
@@ -268,8 +282,7 @@ static enum lost_data lost_data_judge(struct bytes info, const struct lost_data_
         .uptime = lost_data_find_number(info, "\nuptime_in_seconds:"),
         .keys = lost_data_find_keys(info),
         .loaded = lost_data_find_loaded(info),
-        .is_untouched = lost_data_find_number(info, "\nrdb_changes_since_last_save:") == 0 &&
-                        lost_data_find_number(info, "\nrdb_saves:") == 0,
+        .is_untouched = lost_data_is_untouched(info),
     };
     snprintf(processes->asked, sizeof processes->asked, "%.*s", (int)process.len, process.data);
     processes->may_have_json =

@@ -799,6 +799,24 @@ Test(last_copy, flushed_primary_stays_empty_after_a_restart)
     cr_expect_eq(node_integer(replica, "DBSIZE"), 0);
 }
 
+/* FLUSHALL saves, so that the primary counts neither changes nor saves afterwards. */
+Test(last_copy, flushed_primary_is_not_replaced_after_resetstat)
+{
+    struct cluster *cluster = cluster_start(3, 1, "%ssave 3600 1\nappendonly yes\n", long_timeout);
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[3];
+    /* The replica compares the primary's start with the time of its files, in whole seconds. */
+    wait_until(20000, node_info_number(primary, "loaded_ms_ago") > 1100);
+    cluster_fill(cluster, "k", KEYS);
+    wait_until(20000, node_in_sync(replica, primary));
+    node_stop(replica);
+    node_expect(primary, "OK", "FLUSHALL");
+    wait_until(20000, node_info_number(primary, "rdb_changes_since_last_save") == 0);
+    node_expect(primary, "OK", "CONFIG RESETSTAT");
+    node_restart(replica);
+    wait_until(20000, node_in_sync(replica, primary));
+    cr_expect_eq(node_integer(replica, "DBSIZE"), 0);
+}
+
 /* Clients have used the empty primary for so long that it stays. What the replica has is saved. */
 Test(last_copy, replica_that_returns_late_saves_its_data)
 {
