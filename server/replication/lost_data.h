@@ -36,7 +36,7 @@ struct lost_data_processes {
 enum lost_data {
     LOST_DATA_NONE,
     LOST_DATA_SOME,   /* this node should take its place */
-    LOST_DATA_SERVES, /* the same, but clients have written to the primary for some time */
+    LOST_DATA_SERVES, /* clients have written to it for some time: an operator may replace it */
     LOST_DATA_LATE,   /* it may lack data, but stays the primary: only save a copy */
 };
 

@@ -70,6 +70,7 @@ struct primary_link {
     int64_t stopped_ms;    /* Unix: until when the primary is known to have taken no more writes */
     int64_t unseen_offset; /* see struct lost_data_question */
     struct lost_data_processes processes; /* of this target */
+    enum lost_data doubt;                 /* what was last logged since `doubted_ms` */
     bool must_save;                       /* the primary may lack data that is here */
     bool has_followed;                    /* there has been a stream from this target */
     int failed_loads;                     /* consecutive snapshots that could not be loaded */
@@ -256,16 +257,40 @@ static void primary_link_note_unseen(struct primary_link *link)
     link->unseen_offset = offset == data_set_aof_offset() ? data_set_aof_last_write() : offset;
 }
 
-static void primary_link_log_doubt(const struct error *why)
+static void primary_link_log_doubt(enum lost_data lost, int64_t left_ms, const struct error *why)
 {
-    bool stands = !config_is(CONFIG_CLUSTER_REPLICA_NO_FAILOVER);
+    bool stands = lost == LOST_DATA_SOME && !config_is(CONFIG_CLUSTER_REPLICA_NO_FAILOVER);
+    const char *advice = "cluster-replica-no-failover keeps it from taking over. To promote it";
+    if (stands)
+        advice = "If the majority of the primaries cannot vote";
+    else if (lost == LOST_DATA_SERVES)
+        advice = "It does not take over, because clients may have written to the primary since. It "
+                 "will save a copy of its data and then synchronize. To keep its data instead of "
+                 "those writes";
     log_write(LOG_WARNING,
         "To keep its data, this replica delays synchronization for %d seconds%s: %s. %s, run "
         "CLUSTER FAILOVER TAKEOVER on this replica",
-        (int)(primary_link_take_over_ms() / 1000), stands ? " and tries to take over" : "",
-        why->text,
-        stands ? "If the majority of the primaries cannot vote"
-               : "cluster-replica-no-failover keeps it from taking over. To promote it");
+        (int)(left_ms / 1000), stands ? " and tries to take over" : "", why->text, advice);
+}
+
+/* The primary lacks data, and `why` says so. is_new: this process was not known to. Returns whether
+ * synchronization still has to wait. */
+static bool primary_link_hold_back(
+    struct primary_link *link, enum lost_data lost, bool is_new, const struct error *why)
+{
+    int64_t now = clock_monotonic_ms();
+    if (link->doubted_ms == 0 || is_new) {
+        link->doubted_ms = now;
+        link->doubt = LOST_DATA_NONE;
+    }
+    bool waits = !primary_link_has_waited(link, now);
+    if (waits && lost != link->doubt)
+        primary_link_log_doubt(lost, link->doubted_ms + primary_link_take_over_ms() - now, why);
+    link->doubt = lost;
+    primary_link_set_lost_data(link->target.generation, waits && lost == LOST_DATA_SOME);
+    if (waits)
+        bus_thread_post(primary_link_check_election, NULL, NULL);
+    return waits;
 }
 
 /* In a cluster a replica replaces a primary that has lost its data (election.c), or an operator
@@ -296,15 +321,7 @@ static bool primary_link_may_sync(
         primary_link_set_lost_data(link->target.generation, false);
         return true;
     }
-    if (link->doubted_ms == 0 || strcmp(before, link->processes.lacking) != 0) {
-        link->doubted_ms = now;
-        primary_link_log_doubt(error);
-    }
-    bool waits = !primary_link_has_waited(link, now);
-    primary_link_set_lost_data(link->target.generation, waits && lost == LOST_DATA_SOME);
-    if (waits)
-        bus_thread_post(primary_link_check_election, NULL, NULL);
-    return !waits;
+    return !primary_link_hold_back(link, lost, strcmp(before, link->processes.lacking) != 0, error);
 }
 
 /* In a cluster, another node may have taken the primary's address. False: it has, or the connection

@@ -369,6 +369,23 @@ Test(last_copy, replica_keeps_its_data_while_clients_write_to_an_empty_primary)
     assert_for(2500, node_integer(replica, "DBSIZE") == keys);
 }
 
+/* After ten seconds of writes, the decision is the operator's. */
+Test(last_copy, replica_logs_that_it_does_not_replace_a_primary_that_is_in_use, LONG_TEST)
+{
+    struct cluster *cluster =
+        cluster_start(3, 1, "%scluster-replica-no-failover yes\n", long_timeout);
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[3];
+    node_expect(primary, "OK", "SET {b1}key old");
+    wait_until(20000, node_in_sync(replica, primary));
+    node_kill(primary);
+    node_restart(primary);
+    wait_until(20000, node_log_has(replica, "delays synchronization"));
+    wait_until(20000, strcmp(node_text(primary, "SET {b1}key new"), "OK") == 0);
+    wait_until(30000, node_log_has(replica, "It does not take over, because clients"));
+    node_expect(replica, "OK", "CLUSTER FAILOVER TAKEOVER");
+    wait_until(20000, strcmp(node_text(replica, "GET {b1}key"), "old") == 0);
+}
+
 /* After a full sync, a replica does not know the replication ID in the primary's file. */
 Test(last_copy, primary_with_a_file_from_before_its_last_start_is_replaced, CASE_TEST)
 {
