@@ -80,7 +80,7 @@ static const struct {
     { "without any password", ", which has no password, although the replica sends one",
         "run CONFIG SET masterauth \"\" on the replica" },
     { "NOPERM", ", which denies replication to its user",
-        "run ACL SETUSER NAME +psync +replconf +ping on the primary" },
+        "run ACL SETUSER NAME +psync +replconf +ping +info +cluster|myid on the primary" },
     { "max number of clients", ", which has reached maxclients",
         "raise maxclients on the primary" },
     { "DENIED", ", which accepts only local clients (protected-mode)",

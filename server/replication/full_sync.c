@@ -248,13 +248,15 @@ static bool full_sync_keep_data(uint64_t keys, struct error *error)
 }
 
 enum full_sync_result full_sync_run(struct primary_socket *socket, struct journal *journal,
-    const struct stream_position *position, uint64_t generation, bool must_save, int timeout_ms,
-    int *database, struct error *error)
+    const struct stream_position *position, uint64_t generation, struct full_sync_guard guard,
+    int timeout_ms, int *database, struct error *error)
 {
     uint64_t keys = 0;
     enum full_sync_result result = full_sync_receive_file(socket, timeout_ms, &keys, error);
     full_sync_set_loading(&socket->transport);
-    if (result == FULL_SYNC_DONE && must_save && !full_sync_keep_data(keys, error))
+    if (result == FULL_SYNC_DONE && keys < guard.min_keys)
+        result = FULL_SYNC_TOO_SMALL;
+    if (result == FULL_SYNC_DONE && guard.must_save && !full_sync_keep_data(keys, error))
         result = FULL_SYNC_UNSAVED;
     if (result == FULL_SYNC_DONE) {
         struct origin origin;

@@ -13,18 +13,24 @@ enum full_sync_result {
     FULL_SYNC_DONE,
     FULL_SYNC_BROKEN,     /* the snapshot is not complete; the old data is still there */
     FULL_SYNC_UNREADABLE, /* this server can't read the snapshot; the old data is still there */
+    FULL_SYNC_TOO_SMALL,  /* the snapshot has too few keys; the old data is still there */
     FULL_SYNC_UNSAVED,    /* no copy of the old data could be saved; it is still there */
     FULL_SYNC_UNLOADED,   /* the snapshot cannot be loaded; the store is empty */
     FULL_SYNC_STOPPED,    /* the target has changed; the old data is still there */
 };
 
+/* What protects the old data. */
+struct full_sync_guard {
+    bool must_save;    /* a copy of it is saved first */
+    uint64_t min_keys; /* a snapshot with fewer keys is not loaded */
+};
+
 /* Receives the snapshot that follows +FULLRESYNC, replaces the data by it, and sets the journal to
- * `position`. *database: the one that is selected in the stream at that position, or -1. must_save:
- * a copy of the old data is saved first. Returns when all is
- * done; timeout_ms is an inactivity timeout. */
+ * `position`. *database: the one that is selected in the stream at that position, or -1. Returns when
+ * all is done; timeout_ms is an inactivity timeout. */
 enum full_sync_result full_sync_run(struct primary_socket *socket, struct journal *journal,
-    const struct stream_position *position, uint64_t generation, bool must_save, int timeout_ms,
-    int *database, struct error *error);
+    const struct stream_position *position, uint64_t generation, struct full_sync_guard guard,
+    int timeout_ms, int *database, struct error *error);
 
 /* Call ten times per second, from any thread but always the same one: a primary that waits while
  * its snapshot is loaded gets an empty line as a keepalive. */

@@ -25,6 +25,9 @@
  * After FLUSHALL the replica has no keys either, and a primary that has only been flushed has not
  * restarted.
  *
+ * A primary that refuses INFO is judged by its reply to PSYNC and by its snapshot, which shows only
+ * the loss of most keys: see lost_data_min_keys.
+ *
  * Apart from all this, keys are replaced without a copy only if the primary is shown to have every
  * write that is here: see lost_data_is_contained. Without permission for INFO nothing is shown. */
 #include "server/replication/lost_data.h"
@@ -33,6 +36,7 @@
 #include "common/resp.h"
 #include "server/persistence/data_set.h"
 #include "server/sys/clock.h"
+#include "server/sys/log.h"
 #include "server/type/json.h"
 #include <ctype.h>
 #include <stdio.h>
@@ -42,10 +46,8 @@ enum {
     CLEARLY_LESS = 90,           /* percent of the local keys */
     YOUNG_S = 1,                 /* uptime in whole seconds that counts as "just now" */
     EMPTY_YOUNG_S = 30,          /* the same if it has loaded nothing */
-    REPLACED_S = 10,             /* uptime by which a replica should have taken over */
     RECENT_MS = 30 * 1000,       /* from the last contact with a primary to its restart */
     EMPTY_AOF = 256,             /* bytes of an append-only file without commands, at most */
-    CONTROL_BYTES = 1024,        /* stream bytes that may be control commands rather than writes */
 };
 
 /* The last primary that answered INFO has no JSON. Written by the thread of primary_link.c. */
@@ -153,7 +155,7 @@ enum lack { LACK_NO, LACK_PERHAPS, LACK_YES };
 /* For a primary that has this node's stream up to the offset `end`. */
 static enum lack lost_data_compare(const struct lost_data_question *question, int64_t end)
 {
-    if (question->written_offset > end || question->unseen_offset > end + CONTROL_BYTES)
+    if (question->written_offset > end || question->unseen_offset > end + LOST_DATA_CONTROL_BYTES)
         return LACK_YES;
     return question->unseen_offset > end ? LACK_PERHAPS : LACK_NO;
 }
@@ -311,7 +313,34 @@ static enum lost_data lost_data_judge(struct bytes info, const struct lost_data_
     if (!was_shown && !lost_data_can_replace(question, processes, &answer))
         return LOST_DATA_LATE;
     memcpy(processes->lacking, processes->asked, sizeof processes->lacking);
-    return answer.uptime > REPLACED_S && !answer.is_untouched ? LOST_DATA_SERVES : LOST_DATA_SOME;
+    return answer.uptime > LOST_DATA_REPLACED_S && !answer.is_untouched ? LOST_DATA_SERVES
+                                                                        : LOST_DATA_SOME;
+}
+
+/* Offsets only grow while a process runs, so a lower one in another stream shows a restart. It does
+ * not show a loss, because Redis begins at 0 after loading an append-only file. */
+uint64_t lost_data_min_keys(
+    const struct lost_data_question *question, const struct stream_position *answer)
+{
+    int64_t highest = question->is_elected ? 0 : question->offset;
+    bool has_data = data_set_synced_offset() >= 0 && data_set_count_keys() > 0;
+    if (!has_data || strcmp(question->have->id, answer->id) == 0 || answer->offset > highest)
+        return 0;
+    bool is_recent = clock_unix_ms() - question->current_ms < RECENT_MS;
+    return is_recent && answer->offset < highest ? (data_set_count_keys() + 1) / 2 : 1;
+}
+
+static void lost_data_log_refusal(struct lost_data_processes *processes, const char *line)
+{
+    struct bytes reply = bytes_of(line);
+    if (processes->has_logged_refusal ||
+        !(bytes_start_with(reply, BYTES("-NOPERM")) || bytes_start_with(reply, BYTES("-ERR"))))
+        return;
+    processes->has_logged_refusal = true;
+    log_write(LOG_WARNING,
+        "The primary refuses INFO, so this replica cannot tell whether it has restarted with older "
+        "data. Allow the command with ACL SETUSER NAME +info on the primary. The reply was: %s",
+        line + 1);
 }
 
 bool lost_data_check(struct primary_socket *socket, const struct lost_data_question *question,
@@ -324,10 +353,13 @@ bool lost_data_check(struct primary_socket *socket, const struct lost_data_quest
     int64_t len;
     *lost = data_set_count_keys() > 0 ? LOST_DATA_LATE : LOST_DATA_NONE;
     processes->may_have_json = true;
+    processes->asked[0] = '\0';
     resp_write_command(&request, (struct bytes[]){ BYTES("INFO") }, 1);
     bool ok = primary_socket_send(socket, buffer_bytes(&request), timeout_ms, error) &&
               primary_socket_read_line(socket, line, timeout_ms, error);
     buffer_free(&request);
+    if (ok)
+        lost_data_log_refusal(processes, line);
     if (!ok || line[0] != '$' || !number_parse(bytes_of(line + 1), &len))
         return ok;
     if (len < 0 || len > INFO_MAX)

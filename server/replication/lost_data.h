@@ -6,7 +6,11 @@
 #include "server/journal/journal.h"
 #include "server/replication/handshake.h"
 
-enum { LOST_DATA_RUN_ID = 40 };
+enum {
+    LOST_DATA_RUN_ID = 40,
+    LOST_DATA_REPLACED_S = 10,      /* uptime by which a replica should have taken over */
+    LOST_DATA_CONTROL_BYTES = 1024, /* of the stream, that may be control commands and not writes */
+};
 
 /* What this node has and the primary may lack. */
 struct lost_data_question {
@@ -14,6 +18,7 @@ struct lost_data_question {
     const struct journal_history *history; /* its earlier replication ID */
     /* The stream that its append-only file names; empty: none, or there have been writes since. */
     const char *loaded_id;
+    int64_t offset;         /* of this node's journal */
     int64_t written_offset; /* at which the last write from the stream ended; 0: there was none */
     /* Up to here the data came from a file or from clients, so any byte may be the last write. */
     int64_t unseen_offset;
@@ -24,13 +29,14 @@ struct lost_data_question {
 
 /* Processes of the primary, by their run_id. */
 struct lost_data_processes {
-    char asked[LOST_DATA_RUN_ID + 1];    /* the process that answered last */
+    char asked[LOST_DATA_RUN_ID + 1];    /* that was asked last; empty: it refused INFO */
     char followed[LOST_DATA_RUN_ID + 1]; /* whose stream this node had last; empty: not known */
     /* The process that lacked data when it was asked. It still lacks that data, whatever clients
      * have written to it since. Empty: none. */
     char lacking[LOST_DATA_RUN_ID + 1];
     /* The process that was asked last has documents or a JSON module, or has refused INFO. */
     bool may_have_json;
+    bool has_logged_refusal; /* of INFO */
 };
 
 enum lost_data {
@@ -47,6 +53,12 @@ enum lost_data {
 bool lost_data_check(struct primary_socket *socket, const struct lost_data_question *question,
     int timeout_ms, struct lost_data_processes *processes, enum lost_data *lost,
     struct error *error);
+
+/* For a primary that has refused INFO, and replied to PSYNC with a full resynchronization at
+ * `answer`: if its snapshot has fewer keys than this, it has lost its data. 0: no snapshot would
+ * show that. */
+uint64_t lost_data_min_keys(
+    const struct lost_data_question *question, const struct stream_position *answer);
 
 /* Whether this node has had JSON documents, and its primary can't store any. Any thread. */
 bool lost_data_primary_lacks_documents(void);

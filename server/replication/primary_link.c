@@ -15,6 +15,7 @@
 #include "server/replication/primary_link.h"
 
 #include "server/cluster/bus_thread.h"
+#include "server/cluster/current_view.h"
 #include "server/config/config.h"
 #include "server/persistence/data_set.h"
 #include "server/replication/failover.h"
@@ -72,6 +73,7 @@ struct primary_link {
     struct lost_data_processes processes; /* of this target */
     enum lost_data doubt;                 /* what was last logged since `doubted_ms` */
     bool must_save;                       /* the primary may lack data that is here */
+    bool had_small_snapshot;              /* the present process has sent one with too few keys */
     bool has_followed;                    /* there has been a stream from this target */
     int failed_loads;                     /* consecutive snapshots that could not be loaded */
     char logged[sizeof(((struct error *)0)->text)]; /* the last failure in the log */
@@ -143,44 +145,10 @@ static bool primary_link_continue(struct primary_link *link, const struct stream
     return true;
 }
 
-static enum end primary_link_full_sync(
-    struct primary_link *link, const struct stream_position *answer, struct error *error)
-{
-    int database = -1;
-    log_write(LOG_NOTICE, "Full resynchronization with the primary: replication ID %s, offset %lld",
-        answer->id, (long long)answer->offset);
-    primary_link_set_state(link->target.generation, REPLICATION_SYNC);
-    primary_link_set_sync_progress(0, 0);
-    switch (full_sync_run(&link->socket, journal, answer, link->target.generation, link->must_save,
-        (int)config_number(CONFIG_REPL_TIMEOUT) * 1000, &database, error)) {
-    case FULL_SYNC_DONE:
-        link->stream.applier.written_offset = 0;
-        link->unseen_offset = answer->offset;
-        applier_reset(&link->stream.applier, database >= 0 ? database : 0);
-        link->stream.is_first_awaited = link->socket.input.len == 0;
-        primary_link_set_connected(link);
-        return END_RETRY;
-    case FULL_SYNC_UNREADABLE:
-        error_prefix(
-            error, "cannot read the snapshot of the primary. This replica keeps its old data");
-        return END_UNLOADED;
-    case FULL_SYNC_UNLOADED:
-        error_prefix(
-            error, "cannot load the snapshot of the primary. This replica has no data now");
-        return END_UNLOADED;
-    case FULL_SYNC_UNSAVED:
-        error_prefix(error, "cannot save the data of this replica before replacing it");
-        return END_UNLOADED;
-    case FULL_SYNC_BROKEN:
-    case FULL_SYNC_STOPPED:
-        break;
-    }
-    return END_RETRY;
-}
-
 static enum end primary_link_apply(struct primary_link *link, struct error *error)
 {
     link->has_followed = true;
+    link->had_small_snapshot = false;
     link->doubted_ms = 0;
     link->processes.lacking[0] = '\0';
     memcpy(link->processes.followed, link->processes.asked, sizeof link->processes.followed);
@@ -245,6 +213,7 @@ static void primary_link_note_stopped(struct primary_link *link)
     int64_t now = clock_unix_ms();
     if (link->has_followed && now - primary_link_current_ms(link) < WATCH_GAP_MS)
         link->stopped_ms = now;
+    link->had_small_snapshot = false;
 }
 
 /* The journal has moved without the stream if this node has loaded files, or was a primary. */
@@ -293,35 +262,69 @@ static bool primary_link_hold_back(
     return waits;
 }
 
+/* Whether the offset that the primary announces on the bus shows that it has taken writes. */
+static bool primary_link_is_primary_used(void)
+{
+    const struct cluster_view *view = current_view_hold();
+    uint16_t primary = view->nodes[view->myself].primary;
+    bool is_used =
+        primary != CLUSTER_NO_NODE && view->nodes[primary].offset > LOST_DATA_CONTROL_BYTES;
+    current_view_release(view);
+    return is_used;
+}
+
+/* The primary refuses INFO, and its snapshot has shown the loss. It is not asked for another one
+ * during the wait. Returns whether the wait continues. */
+static bool primary_link_hold_back_unasked(struct primary_link *link, struct error *error)
+{
+    bool is_new = !link->had_small_snapshot;
+    bool serves = !is_new &&
+                  clock_monotonic_ms() - link->doubted_ms > LOST_DATA_REPLACED_S * 1000 &&
+                  primary_link_is_primary_used();
+    link->had_small_snapshot = true;
+    error_set(error, "the primary has restarted without most of the %llu keys of this replica",
+        (unsigned long long)data_set_count_keys());
+    return primary_link_hold_back(link, serves ? LOST_DATA_SERVES : LOST_DATA_SOME, is_new, error);
+}
+
 /* In a cluster a replica replaces a primary that has lost its data (election.c), or an operator
  * does it. So it keeps its data for as long as that may take, and does not synchronize. */
 static bool primary_link_may_sync(
-    struct primary_link *link, const struct stream_position *have, struct error *error)
+    struct primary_link *link, const struct lost_data_question *question, struct error *error)
 {
-    int64_t now = clock_monotonic_ms();
-    primary_link_note_unseen(link);
-    struct journal_history history = journal_history(journal);
-    struct data_set_stream loaded = data_set_aof_stream();
-    struct lost_data_question question = { .have = have,
-        .history = &history,
-        .loaded_id = journal_offset(journal) == data_set_aof_offset() ? loaded.id : "",
-        .written_offset = link->stream.applier.written_offset,
-        .unseen_offset = link->unseen_offset,
-        .current_ms = primary_link_current_ms(link),
-        .was_loading = link->loading_ms && now - link->loading_ms < JUST_NOW_MS,
-        .is_elected = link->target.data == PRIMARY_DATA_ELECTED && !link->has_followed };
     enum lost_data lost;
     char before[sizeof(link->processes.lacking)];
     memcpy(before, link->processes.lacking, sizeof(before));
-    if (!lost_data_check(&link->socket, &question, (int)config_number(CONFIG_REPL_TIMEOUT) * 1000,
+    if (!lost_data_check(&link->socket, question, (int)config_number(CONFIG_REPL_TIMEOUT) * 1000,
             &link->processes, &lost, error))
         return false;
     link->must_save = lost != LOST_DATA_NONE;
+    if (link->had_small_snapshot && !link->processes.asked[0])
+        return !primary_link_hold_back_unasked(link, error);
     if (lost == LOST_DATA_NONE || lost == LOST_DATA_LATE || !config_is(CONFIG_CLUSTER_ENABLED)) {
         primary_link_set_lost_data(link->target.generation, false);
         return true;
     }
     return !primary_link_hold_back(link, lost, strcmp(before, link->processes.lacking) != 0, error);
+}
+
+/* `history` and `loaded` are filled in, and must live as long as the result. */
+static struct lost_data_question primary_link_make_question(struct primary_link *link,
+    const struct stream_position *have, struct journal_history *history,
+    struct data_set_stream *loaded)
+{
+    primary_link_note_unseen(link);
+    *history = journal_history(journal);
+    *loaded = data_set_aof_stream();
+    return (struct lost_data_question){ .have = have,
+        .history = history,
+        .loaded_id = journal_offset(journal) == data_set_aof_offset() ? loaded->id : "",
+        .offset = journal_offset(journal),
+        .written_offset = link->stream.applier.written_offset,
+        .unseen_offset = link->unseen_offset,
+        .current_ms = primary_link_current_ms(link),
+        .was_loading = link->loading_ms && clock_monotonic_ms() - link->loading_ms < JUST_NOW_MS,
+        .is_elected = link->target.data == PRIMARY_DATA_ELECTED && !link->has_followed };
 }
 
 /* In a cluster, another node may have taken the primary's address. False: it has, or the connection
@@ -359,6 +362,50 @@ static struct stream_position primary_link_trusted_position(
     return (struct stream_position){ "", 0 };
 }
 
+static enum end primary_link_full_sync(struct primary_link *link,
+    const struct lost_data_question *question, const struct stream_position *answer,
+    struct error *error)
+{
+    int database = -1;
+    struct full_sync_guard guard = { .must_save = link->must_save };
+    if (strcmp(question->have->id, answer->id) == 0 && question->have->offset <= answer->offset)
+        guard.must_save = false; /* this is known even without permission for INFO */
+    if (config_is(CONFIG_CLUSTER_ENABLED) && !link->processes.asked[0] && !link->had_small_snapshot)
+        guard.min_keys = lost_data_min_keys(question, answer);
+    log_write(LOG_NOTICE, "Full resynchronization with the primary: replication ID %s, offset %lld",
+        answer->id, (long long)answer->offset);
+    primary_link_set_state(link->target.generation, REPLICATION_SYNC);
+    primary_link_set_sync_progress(0, 0);
+    switch (full_sync_run(&link->socket, journal, answer, link->target.generation, guard,
+        (int)config_number(CONFIG_REPL_TIMEOUT) * 1000, &database, error)) {
+    case FULL_SYNC_DONE:
+        link->stream.applier.written_offset = 0;
+        link->unseen_offset = answer->offset;
+        applier_reset(&link->stream.applier, database >= 0 ? database : 0);
+        link->stream.is_first_awaited = link->socket.input.len == 0;
+        primary_link_set_connected(link);
+        return END_RETRY;
+    case FULL_SYNC_UNREADABLE:
+        error_prefix(
+            error, "cannot read the snapshot of the primary. This replica keeps its old data");
+        return END_UNLOADED;
+    case FULL_SYNC_UNLOADED:
+        error_prefix(
+            error, "cannot load the snapshot of the primary. This replica has no data now");
+        return END_UNLOADED;
+    case FULL_SYNC_TOO_SMALL:
+        primary_link_hold_back_unasked(link, error);
+        break;
+    case FULL_SYNC_UNSAVED:
+        error_prefix(error, "cannot save the data of this replica before replacing it");
+        return END_UNLOADED;
+    case FULL_SYNC_BROKEN:
+    case FULL_SYNC_STOPPED:
+        break;
+    }
+    return END_RETRY;
+}
+
 static enum end primary_link_sync(struct primary_link *link, struct error *error)
 {
     int timeout_ms = (int)config_number(CONFIG_REPL_TIMEOUT) * 1000;
@@ -372,7 +419,10 @@ static enum end primary_link_sync(struct primary_link *link, struct error *error
         }
         return END_RETRY;
     }
-    if (!primary_link_may_sync(link, &have, error) ||
+    struct journal_history history;
+    struct data_set_stream loaded;
+    struct lost_data_question question = primary_link_make_question(link, &have, &history, &loaded);
+    if (!primary_link_may_sync(link, &question, error) ||
         !primary_link_check_identity(link, timeout_ms, error))
         return END_RETRY;
     struct stream_position from = primary_link_trusted_position(link, &have);
@@ -383,9 +433,7 @@ static enum end primary_link_sync(struct primary_link *link, struct error *error
             return END_RETRY;
         break;
     case HANDSHAKE_FULL:
-        if (strcmp(have.id, answer.id) == 0 && have.offset <= answer.offset)
-            link->must_save = false; /* this is known even without permission for INFO */
-        end = primary_link_full_sync(link, &answer, error);
+        end = primary_link_full_sync(link, &question, &answer, error);
         break;
     case HANDSHAKE_REFUSED:
         failover_refused(error->text);
@@ -479,6 +527,7 @@ static void primary_link_take_target(struct primary_link *link)
     link->failed_loads = 0;
     link->lost_ms = clock_monotonic_ms();
     link->logged[0] = '\0';
+    link->had_small_snapshot = false;
     if (node_id_is_set(&before.node) && node_id_equal(&before.node, &link->target.node) &&
         link->target.data == PRIMARY_DATA_SAME) {
         link->target.data = before.data;

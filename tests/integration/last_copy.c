@@ -169,6 +169,28 @@ Test(last_copy, primary_without_its_data_is_replaced)
     restart_empty_primary(cluster_start(3, 1, "%s", long_timeout));
 }
 
+/* The replication user of the Redis manual. */
+Test(last_copy, primary_without_its_data_is_replaced_although_it_refuses_info, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(3, 1,
+        "%suser copy on >secret +psync +replconf +ping\nmasteruser copy\nmasterauth secret\n",
+        long_timeout);
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[3];
+    wait_until(20000, node_in_sync(replica, primary));
+    node_expect(primary, "OK", "SET {b1}key v");
+    wait_until(20000, node_in_sync(replica, primary));
+    /* So that a slow restart does not count as a crash. */
+    node_expect(replica, "OK", "CONFIG SET cluster-replica-no-failover yes");
+    node_kill(primary);
+    node_restart(primary);
+    wait_until(20000, node_log_has(replica, "delays synchronization"));
+    node_expect(replica, "OK", "CONFIG SET cluster-replica-no-failover no");
+    wait_until(20000, strcmp(node_text(replica, "GET {b1}key"), "v") == 0);
+    const char *logged = strstr(node_log(replica), "The primary refuses INFO");
+    cr_assert_not_null(logged);
+    cr_expect_null(strstr(logged + 1, "The primary refuses INFO"));
+}
+
 Test(last_copy, primary_without_its_data_is_replaced_with_the_votes_of_redis, CASE_TEST)
 {
     restart_empty_primary(cluster_start_mixed(6, 3, 1, "%s", long_timeout));
@@ -212,7 +234,7 @@ Test(last_copy, primary_with_an_old_rdb_file_is_replaced)
 }
 
 /* As a pod that is created again. */
-Test(last_copy, primary_with_an_old_rdb_file_is_replaced_at_another_address)
+Test(last_copy, primary_with_an_old_rdb_file_is_replaced_at_another_address, CASE_TEST)
 {
     struct cluster *cluster = cluster_start(3, 1, "%sbind 127.0.0.1 127.0.0.2\n", long_timeout);
     struct node *primary = cluster->nodes[0], *replica = cluster->nodes[3];
@@ -817,7 +839,7 @@ Test(last_copy, flushed_primary_stays_empty_after_a_restart)
 }
 
 /* FLUSHALL saves, so that the primary counts neither changes nor saves afterwards. */
-Test(last_copy, flushed_primary_is_not_replaced_after_resetstat)
+Test(last_copy, flushed_primary_is_not_replaced_after_resetstat, CASE_TEST)
 {
     struct cluster *cluster = cluster_start(3, 1, "%ssave 3600 1\nappendonly yes\n", long_timeout);
     struct node *primary = cluster->nodes[0], *replica = cluster->nodes[3];
