@@ -151,6 +151,7 @@ static const struct cluster_hooks cluster_hooks_table = {
     .lead = replication_lead,
     .pause = cluster_hooks_pause,
     .unpause = cluster_hooks_unpause,
+    .primary_connected = replication_check_connection,
     .is_replica = cluster_hooks_is_replica,
     .state = cluster_hooks_set_state,
     .lease = write_lease_set,

@@ -58,9 +58,10 @@ static struct {
     struct address primary;
     struct node_id primary_id;
     enum primary_data primary_data;
-    bool must_empty;     /* not all keys are deleted yet; no slot is served until then */
-    int64_t pause_until; /* writes are to be paused, but could not be yet; 0: no */
-    bool is_silent;      /* clients are not served: see bus_thread_watch_workers */
+    uint64_t primary_link; /* the last inbound link of a primary that the hooks were told of */
+    bool must_empty;       /* not all keys are deleted yet; no slot is served until then */
+    int64_t pause_until;   /* writes are to be paused, but could not be yet; 0: no */
+    bool is_silent;        /* clients are not served: see bus_thread_watch_workers */
     bool running, stopping;
     bool ending_round;               /* inputs that arrive now belong to the round that is ending */
     struct task *tasks, **last_task; /* have run in this round and are not answered yet */
@@ -145,6 +146,18 @@ static bool bus_thread_is_deposed(void)
            !cluster_is_primary(bus_thread.cluster);
 }
 
+static void bus_thread_report_primary_link(const struct cluster_view *view)
+{
+    uint16_t primary = view->nodes[view->myself].primary;
+    for (size_t i = 0; primary != CLUSTER_NO_NODE && i < view->link_count; i++) {
+        const struct cluster_view_link *link = &view->links[i];
+        if (link->node != primary || !link->inbound || link->link == bus_thread.primary_link)
+            continue;
+        bus_thread.primary_link = link->link;
+        bus_thread.hooks->primary_connected(view->nodes[primary].offset);
+    }
+}
+
 static void bus_thread_publish_view(void)
 {
     bool has_role = !cluster_is_primary(bus_thread.cluster) || bus_thread_lead();
@@ -175,6 +188,7 @@ static void bus_thread_publish_view(void)
         bus_thread_set_slots(view, false);
     if (were_outdated || are_outdated || bus_thread.slots_outdated)
         bus_thread.hooks->slots_outdated(bus_thread.slots_outdated);
+    bus_thread_report_primary_link(view);
 }
 
 static void bus_thread_publish_view_if_changed(void)

@@ -20,6 +20,9 @@ struct cluster_hooks {
     bool (*lead)(void);              /* become a primary with the data that is here */
     bool (*pause)(int64_t until_ms); /* stop writes of clients: none is under way now */
     void (*unpause)(void);
+    /* This node's primary has opened a new link, as it does after a restart, and has announced this
+     * replication offset. */
+    void (*primary_connected)(uint64_t offset);
     bool (*is_replica)(void); /* also after `lead`, until a full resynchronization is loaded */
     void (*state)(bool ok, bool is_primary); /* the cluster is ok now, or down; this node's role */
     /* Clients may write until this Unix time; INT64_MAX: no limit. is_down: the cluster is down. */

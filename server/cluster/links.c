@@ -91,6 +91,7 @@ void links_set_sender(
         links_close(cluster, sender->inbound);
     link->node = sender;
     sender->inbound = link;
+    cluster->revision++;
 }
 
 /* This is known for a link and not for a node, because another program may answer on the next link.

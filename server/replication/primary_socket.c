@@ -82,6 +82,28 @@ bool primary_socket_break(const char *address)
     return broken;
 }
 
+bool primary_socket_break_stalled(void)
+{
+    struct tcp_info info;
+    socklen_t size = sizeof(info);
+    pthread_mutex_lock(&mutex);
+    bool broken = open_fd >= 0 && getsockopt(open_fd, IPPROTO_TCP, TCP_INFO, &info, &size) == 0 &&
+                  info.tcpi_retransmits > 0 && shutdown(open_fd, SHUT_RDWR) == 0;
+    pthread_mutex_unlock(&mutex);
+    return broken;
+}
+
+/* While this node only waits, as for a snapshot, a probe per second finds a host that was reset. */
+static void primary_socket_set_options(int fd)
+{
+    int on = 1, seconds = 1, probes = 127; /* the maximum */
+    setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
+    setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof(on));
+    setsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, &seconds, sizeof(seconds));
+    setsockopt(fd, IPPROTO_TCP, TCP_KEEPINTVL, &seconds, sizeof(seconds));
+    setsockopt(fd, IPPROTO_TCP, TCP_KEEPCNT, &probes, sizeof(probes));
+}
+
 /* Waits for events of poll(2) on the socket. */
 static enum primary_input primary_socket_wait(
     struct primary_socket *socket, short events, int timeout_ms, struct error *error)
@@ -117,10 +139,10 @@ static bool primary_socket_connect(
     to->transport.fd = socket(address->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     if (to->transport.fd < 0)
         return error_set(error, "socket: %s", strerror(errno));
-    int on = 1, failed = 0;
+    int failed = 0;
     socklen_t size = sizeof(failed);
-    setsockopt(to->transport.fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
-    setsockopt(to->transport.fd, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof(on));
+    primary_socket_set_options(to->transport.fd);
+    primary_socket_publish(to->transport.fd, false); /* not described until it is connected */
     socket_bind_source(to->transport.fd, address->ai_family);
     if (connect(to->transport.fd, address->ai_addr, address->ai_addrlen) == 0)
         return true;
@@ -142,7 +164,7 @@ static bool primary_socket_connect(
     } else {
         error_set(error, "%s", strerror(failed));
     }
-    transport_close(&to->transport);
+    primary_socket_close(to);
     return false;
 }
 
@@ -189,7 +211,7 @@ bool primary_socket_open(
     freeaddrinfo(addresses);
     if (to->transport.fd >= 0 && config_is(CONFIG_TLS_REPLICATION) &&
         !primary_socket_start_tls(to, timeout_ms, error))
-        transport_close(&to->transport);
+        primary_socket_close(to);
     primary_socket_publish(to->transport.fd, to->transport.tls != NULL);
     return to->transport.fd >= 0;
 }

@@ -47,6 +47,9 @@ bool primary_socket_describe(struct primary_connection *connection);
 /* Breaks the connection to the primary, if there is one and `address` ("127.0.0.1:7001") is NULL or
  * its address. The replica then connects again. Any thread. */
 bool primary_socket_break(const char *address);
+/* Breaks the connection, or the attempt to open it, if TCP is retransmitting. Returns whether it
+ * did. Any thread. */
+bool primary_socket_break_stalled(void);
 /* Waits for bytes, receives at most `most` and appends them to the input: see transport_read. */
 enum primary_input primary_socket_receive(
     struct primary_socket *socket, size_t most, int timeout_ms, struct error *error);

@@ -18,6 +18,7 @@
 #include "server/replication/origin.h"
 #include "server/replication/primary_link.h"
 #include "server/replication/primary_link_status.h"
+#include "server/replication/primary_socket.h"
 #include "server/replication/replicas.h"
 #include "server/replication/replication_info.h"
 #include "server/replication/role.h"
@@ -110,6 +111,18 @@ bool replication_follow(
 bool replication_lead(void)
 {
     return role_try_lead();
+}
+
+/* A host that was reset has closed no connection. The next retransmission would show that, but it
+ * may come long after the primary has stopped waiting for its replicas (health.c). A primary that
+ * is far ahead has probably just been cut off, and a new connection would need a full sync. */
+void replication_check_connection(uint64_t primary_offset)
+{
+    uint64_t reach =
+        (uint64_t)journal_offset(journal) + (uint64_t)config_number(CONFIG_REPL_BACKLOG_SIZE);
+    if ((primary_offset <= reach || !primary_link_is_up()) && primary_socket_break_stalled())
+        log_write(LOG_NOTICE, "Reconnecting to the primary, because it is reachable on the cluster "
+                              "bus but does not answer on the replication connection");
 }
 
 /* ---- Start and end ---- */

@@ -3,6 +3,7 @@
 #include "tests/support/choice.h"
 #include "tests/support/cluster.h"
 #include "tests/support/file.h"
+#include "tests/support/hosts.h"
 #include "tests/support/scratch.h"
 #include "tests/support/shell.h"
 #include "tests/support/wait.h"
@@ -306,6 +307,33 @@ Test(last_copy, primary_that_has_lost_its_whole_disk_is_replaced, CASE_TEST)
     node_launch(primary);
     wait_until(40000, node_has_role(replica, "master"));
     cr_expect_eq(node_integer(replica, "DBSIZE"), keys);
+}
+
+/* A host that is reset closes no connection. Here the next retransmission, which may be far in the
+ * future, never reveals that: the answer to it is dropped. */
+Test(last_copy, primary_whose_host_was_reset_is_replaced, VARIANT_TEST)
+{
+    hosts_create();
+    struct cluster *cluster = hosts_start_cluster(
+        NULL, NULL, 90000, "repl-diskless-sync-delay 0\nrepl-timeout 600\n", "");
+    struct node *primary = hosts_node(cluster, 0), *replica = cluster->nodes[3];
+    node_expect(primary, "OK", "SET {b1}key v");
+    wait_until(20000, node_integer(hosts_node(cluster, 3), "DBSIZE") == 1);
+    for (int i = 1; i < 3; i++)
+        wait_until(20000, strstr(node_text(cluster->nodes[i], "CLUSTER NODES"), "slave") != NULL);
+    const char *local = strstr(node_text(replica, "CLIENT LIST TYPE master"), "laddr=");
+    cr_assert_not_null(local);
+    long port = strtol(strchr(local, ':') + 1, NULL, 10);
+    hosts_cut();
+    node_kill(primary);
+    wait_until(20000, shell_run(5000, NULL, "ss -Htni sport = :%ld | grep -q backoff:", port) == 0);
+    hosts_run(1, scratch_printf("ip rule add pref 10 table local && ip rule del pref 0 && "
+                                "ip rule add pref 5 iif right ipproto tcp dport %ld blackhole",
+                     port));
+    hosts_reboot_first();
+    node_launch(hosts_node(cluster, 0));
+    wait_until(20000, node_has_role(hosts_node(cluster, 3), "master"));
+    cr_expect_eq(node_integer(replica, "DBSIZE"), 1);
 }
 
 /* Without a majority no replica can take over. When the primaries are back, there is one. */
