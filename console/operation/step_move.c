@@ -125,7 +125,8 @@ void step_move_begin(struct operation *operation)
     if (move->crossing.resting || move->atomic.busy)
         return;
     step_move_repeat_name(operation);
-    if (step_move_must_wait(operation))
+    bool is_over = step_move_is_ending(operation) && move->busy == 0; /* even during a pause */
+    if (!is_over && step_move_must_wait(operation))
         return;
     if (move->atomic.commands != MIGRATION_NONE && step_move_may_begin(operation) &&
         !slot_set_is_empty(&move->left)) {

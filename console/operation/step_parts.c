@@ -235,6 +235,7 @@ static void step_parts_note_failure(struct operation *operation, const struct op
         parts->failed = part;
     for (size_t i = 0; i < parts->count; i++)
         parts->list[i]->cancelling = true;
+    operation_pause(operation, false); /* the other moves have to end, too */
 }
 
 static void step_parts_remove(struct step_parts *parts, struct operation *part)

@@ -365,6 +365,24 @@ Test(tui, pauses_and_cancels_a_reshard)
     quit(terminal);
 }
 
+Test(tui, shows_that_a_move_has_failed_during_a_pause)
+{
+    struct cluster *cluster = start_cluster();
+    struct node *source = owner(cluster, 3300);
+    node_expect(source, "OK", "SET {b} value");
+    node_expect(source, "OK", "CONFIG SET rdb-key-save-delay 600000000");
+    struct terminal *terminal = open_map(cluster, 100, 24, "SLOTCTL_MOVE_METHOD=atomic");
+    command(terminal, "mark 3300-3301");
+    terminal_wait(terminal, SHOW_MS, "marked 2 slots");
+    plan_reshard(terminal, "Down Enter");
+    terminal_wait(terminal, SHOW_MS, "1 key");
+    terminal_press(terminal, "Enter");
+    wait_until(SHOW_MS, strstr(node_text(source, "CLUSTER GETSLOTMIGRATIONS"), "snapshotting"));
+    press(terminal, "8 p", "paused");
+    node_expect(source, "OK", "CLUSTER CANCELSLOTMIGRATIONS");
+    terminal_wait(terminal, OPERATION_MS, "0 of 2 slots were moved");
+}
+
 /* Half of the keys are in the first batch of 64 slots, which is held up until the pause begins. */
 Test(tui, pauses_an_atomic_move_and_shows_its_progress, VARIANT_TEST)
 {
