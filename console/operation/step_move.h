@@ -31,6 +31,8 @@ struct moving_slot {
     struct bytes *argv;     /* owned: the MIGRATE that waits or runs; NULL: none */
     bool listed;            /* argv isn't a MIGRATE, but has all keys of the slot */
     size_t compared;        /* keys of it that were looked at after it has failed */
+    unsigned arrived;       /* how many of them that MIGRATE has moved all the same */
+    bool differs;           /* one has another value, so all keys of the slot are compared next */
     unsigned conflicts;     /* how many of them the target has refused, or has with other values */
     struct buffer conflict; /* owned: their names */
     struct buffer value;    /* owned: of the key that is compared, as the source has it */

@@ -27,6 +27,7 @@ enum {
 };
 
 static void step_conflict_compare_next(struct moving_slot *slot);
+static void step_conflict_list_keys(struct moving_slot *slot);
 
 static struct bytes step_conflict_key(const struct moving_slot *slot)
 {
@@ -99,13 +100,22 @@ static void step_conflict_end(struct moving_slot *slot)
     step_move_slot_give_up(slot, text);
 }
 
+/* A MIGRATE that is sent again counts all of its keys. */
 static void step_conflict_decide(struct moving_slot *slot)
 {
     struct operation *operation = slot->operation;
-    if (slot->conflicts == 0 && (slot->source_imports || slot->listed))
-        step_move_slot_continue(slot);
-    else if (slot->conflicts == 0 || operation->plan.replace)
+    bool continues = slot->conflicts == 0 && (slot->source_imports || slot->listed);
+    if (!slot->differs && !continues && (slot->conflicts == 0 || operation->plan.replace)) {
         step_move_slot_replace(slot);
+        return;
+    }
+    slot->keys_moved += slot->arrived;
+    operation->whole->keys_done += slot->arrived;
+    slot->arrived = 0;
+    if (slot->differs)
+        step_conflict_list_keys(slot);
+    else if (continues)
+        step_move_slot_continue(slot);
     else
         step_conflict_end(slot);
 }
@@ -169,6 +179,7 @@ static void step_conflict_list_keys(struct moving_slot *slot)
     struct bytes argv[] = { BYTES("CLUSTER"), BYTES("GETKEYSINSLOT"), bytes_of(slot->text),
         bytes_of(most) };
     slot->listed = true;
+    slot->differs = false;
     step_move_slot_select(slot, slot->operation->move->source);
     step_move_slot_ask(slot, slot->operation->move->source, step_conflict_on_listed, argv, 4);
 }
@@ -189,11 +200,11 @@ static void step_conflict_on_source_value(
         step_conflict_ask(slot, node, "DEL", step_conflict_on_deleted);
         return;
     }
-    if (!is_gone && !same && !slot->listed && !operation->plan.replace) {
-        step_conflict_list_keys(slot);
-        return;
-    }
-    if (!is_gone && !same)
+    if (is_gone)
+        slot->arrived += !slot->listed;
+    else if (!same && !slot->listed && !operation->plan.replace)
+        slot->differs = true;
+    else if (!same)
         step_conflict_name_key(slot);
     slot->compared++;
     step_conflict_compare_next(slot);
@@ -227,7 +238,8 @@ static void step_conflict_compare_next(struct moving_slot *slot)
 void step_move_conflict(struct moving_slot *slot)
 {
     slot->compared = 0;
-    slot->listed = false;
+    slot->arrived = 0;
+    slot->listed = slot->differs = false;
     slot->conflicts = 0;
     slot->conflict.len = 0;
     step_conflict_compare_next(slot);

@@ -10,6 +10,7 @@
 #include "common/text.h"
 #include "console/model/finding.h"
 #include "console/model/format.h"
+#include "console/model/open_slots.h"
 #include "console/operation/step_move.h"
 #include <stdlib.h>
 
@@ -51,6 +52,31 @@ size_t step_parts_list(const struct operation *operation, struct operation *cons
 
 /* --- the report --- */
 
+/* Describes the slots that were open before the operation, and that it has not reached. */
+static struct finding_text step_parts_describe_unreached(
+    const struct operation *operation, const char *otherwise)
+{
+    struct finding_text text;
+    struct slot_set open = { 0 };
+    for (size_t i = operation->step; i < operation->plan.step_count; i++) {
+        const struct plan_step *step = &operation->plan.steps[i];
+        if (!step->resumed && !step->left_behind)
+            continue;
+        bool has_begun = i == operation->step && operation->parts->count > 0; /* it runs alone */
+        const struct slot_set *left =
+            has_begun ? &operation->parts->list[0]->move->left : step->slots;
+        for (unsigned s = 0; s < SLOT_COUNT; s++)
+            if (slot_set_has(left, s) && open_slots_has(operation->options.model, s))
+                slot_set_add(&open, s);
+    }
+    if (slot_set_is_empty(&open))
+        text_print(text.text, sizeof text.text, "%s", otherwise);
+    else
+        text_print(text.text, sizeof text.text, "; %s %s still open", format_slots(&open).text,
+            slot_set_count(&open) == 1 ? "is" : "are");
+    return text;
+}
+
 static void step_parts_write_state(struct operation *operation)
 {
     const struct step_parts *parts = operation->parts;
@@ -75,8 +101,9 @@ static void step_parts_write_state(struct operation *operation)
     buffer_terminate(&open);
     buffer_terminate(&half);
     text_print(operation->report.state, sizeof operation->report.state,
-        "%u of %u slots were moved%s%s", operation->slots_done, operation->slots_total,
-        open.len > 0 ? open.data : "; no slot is open", half.data);
+        "%u of %u slots were moved%s%s%s", operation->slots_done, operation->slots_total, open.data,
+        step_parts_describe_unreached(operation, open.len > 0 ? "" : "; no slot is open").text,
+        half.data);
     buffer_free(&open);
     buffer_free(&half);
 }
@@ -128,7 +155,9 @@ static void step_parts_end_cancelled(struct operation *operation)
     step_write_resume(operation, step_current(parts->count > 0 ? parts->list[0] : operation)->node);
     step_end(operation, OPERATION_CANCELLED, "cancelled after %u of %u slots%s%s%s%s",
         operation->slots_done, operation->slots_total, finished_text, back_text,
-        any_finished || any_back ? "" : "; no slot is open",
+        step_parts_describe_unreached(
+            operation, any_finished || any_back ? "" : "; no slot is open")
+            .text,
         step_parts_describe_evictions(operation).text);
 }
 
