@@ -32,6 +32,25 @@ enum {
     SKIPPED_EPOCHS = 100, /* more than a target that is cut off can have taken unnoticed */
 };
 
+static bool handover_is_same_shard(const struct cluster_node *one, const struct cluster_node *other)
+{
+    return one != NULL && other != NULL &&
+           (node_shard_primary(one) == node_shard_primary(other) ||
+               (node_id_is_set(&one->shard_id) && node_id_equal(&one->shard_id, &other->shard_id)));
+}
+
+/* The primary that has taken over this node's other slots while it was away; NULL: none. */
+static struct cluster_node *handover_find_successor(const struct cluster *cluster)
+{
+    for (size_t i = 0; i < cluster->nodes.count; i++) {
+        struct cluster_node *node = cluster->nodes.items[i];
+        if (node != cluster->myself && node_votes(node) &&
+            handover_is_same_shard(node, cluster->myself))
+            return node;
+    }
+    return NULL;
+}
+
 static bool handover_check_myself(const struct cluster *cluster, struct error *error)
 {
     if (!node_is_primary(cluster->myself) || cluster->manual_failover.deadline != 0)
@@ -77,6 +96,9 @@ static bool handover_check_take(const struct cluster *cluster, const struct clus
 {
     if (!handover_check_myself(cluster, error))
         return false;
+    const struct cluster_node *successor = handover_find_successor(cluster);
+    if (successor != NULL && successor->has_replaced && successor != source)
+        return error_set(error, "A failover occurred during slot migration");
     if (waited_ms > HANDOVER_TAKE_MS)
         return error_set(error,
             "The source did not grant the slots in time, or other nodes did not answer the target");
@@ -109,13 +131,6 @@ enum handover_result handover_take(struct cluster *cluster, const struct node_id
 }
 
 /* ---- The result ---- */
-
-static bool handover_is_same_shard(const struct cluster_node *one, const struct cluster_node *other)
-{
-    return one != NULL && other != NULL &&
-           (node_shard_primary(one) == node_shard_primary(other) ||
-               (node_id_is_set(&one->shard_id) && node_id_equal(&one->shard_id, &other->shard_id)));
-}
 
 /* Whether it is certain that the node does not claim the slots, as far as it can be asked. */
 static bool handover_has_declined(struct cluster *cluster, struct cluster_node *node, int64_t after)
@@ -329,18 +344,6 @@ void handover_delete_keys(struct cluster *cluster, const struct slot_set *slots,
     }
     effects_delete_keys(&cluster->effects, &foreign);
     cluster_end_input(cluster);
-}
-
-/* The primary that has taken over this node's other slots while it was away; NULL: none. */
-static struct cluster_node *handover_find_successor(const struct cluster *cluster)
-{
-    for (size_t i = 0; i < cluster->nodes.count; i++) {
-        struct cluster_node *node = cluster->nodes.items[i];
-        if (node != cluster->myself && node_votes(node) &&
-            handover_is_same_shard(node, cluster->myself))
-            return node;
-    }
-    return NULL;
 }
 
 void handover_end(struct cluster *cluster, const struct node_id *target, int64_t now)

@@ -37,7 +37,8 @@ struct cluster_node {
     unsigned flags;               /* of enum node_flag */
     struct cluster_node *primary; /* NULL: none, or not known; changed by node_set_primary() only */
     unsigned replica_count;
-    bool succeeds; /* it was a replica of this node's shard when it became a primary */
+    bool succeeds;     /* it was a replica of this node's shard when it became a primary */
+    bool has_replaced; /* it has taken over some of this node's slots, but not all */
     uint64_t config_epoch;
     int64_t config_epoch_time; /* when this node heard of it; 0: before this process started */
     uint64_t current_epoch;    /* in its last message; 0: none since the start */

@@ -65,7 +65,7 @@ void node_role_become_primary(struct cluster *cluster)
     myself->flags &= ~(unsigned)NODE_REPLICA;
     myself->flags |= NODE_PRIMARY;
     for (size_t i = 0; i < cluster->nodes.count; i++)
-        cluster->nodes.items[i]->succeeds = false;
+        cluster->nodes.items[i]->succeeds = cluster->nodes.items[i]->has_replaced = false;
     cluster_changed_synced(cluster);
 }
 

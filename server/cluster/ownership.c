@@ -292,8 +292,10 @@ void ownership_apply_claims(struct cluster *cluster, struct cluster_node *claime
         claimer->defended_time = cluster->now;
         ownership_defend(cluster, epoch);
     }
-    if (is_of_my_shard && losses.lost > 0 && node_votes(cluster->myself))
+    if (is_of_my_shard && losses.lost > 0 && node_votes(cluster->myself)) {
+        claimer->has_replaced = true;
         health_note_successor(cluster);
+    }
     if (losses.kept > 0)
         cluster_log(cluster, LOG_WARNING,
             "Node %s now owns %u slots for which this node still has keys. The keys are kept, and "

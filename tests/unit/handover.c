@@ -287,6 +287,26 @@ Test(handover, replaced_target_waits_while_the_source_is_silent)
     }
 }
 
+/* The replica takes over before it has heard of the last import, which leaves the target a slot. */
+Test(handover, replaced_target_takes_no_more_slots)
+{
+    enum { SUCCESSOR = 1 + PRIMARIES };
+    struct sim *sim = create_cluster(PRIMARIES);
+    sim_isolate(sim, SUCCESSOR);
+    cr_assert_eq(take_slot(sim, 0), HANDOVER_TAKEN);
+    sim_run(sim, STEP);
+    sim_cluster(sim, SUCCESSOR)->current_epoch = sim_cluster(sim, 1)->current_epoch + 1;
+    cr_assert(cluster_failover(
+        sim_cluster(sim, SUCCESSOR), CLUSTER_FAILOVER_TAKEOVER, sim_now(sim), NULL));
+    sim_apply_effects(sim, SUCCESSOR);
+    sim_heal(sim);
+    sim_run(sim, TIMEOUT);
+    cr_assert_eq(sim_cluster(sim, 1)->myself->slot_count, 1);
+    cr_assert(sim_takes_writes(sim, 1));
+    cr_assert_eq(take_slot(sim, 1), HANDOVER_KEPT);
+    sim_free(sim);
+}
+
 /* A newer epoch alone does not show that the source has kept its keys. */
 Test(handover, only_a_settled_export_counts_as_resumed)
 {
