@@ -346,11 +346,24 @@ void handover_delete_keys(struct cluster *cluster, const struct slot_set *slots,
     cluster_end_input(cluster);
 }
 
+void handover_find_replaced(
+    const struct cluster *cluster, const struct slot_set *slots, struct slot_set *replaced)
+{
+    *replaced = (struct slot_set){ 0 };
+    for (unsigned first = 0, last; slot_set_next_range(slots, &first, &last); first = last + 1) {
+        for (unsigned slot = first; slot <= last; slot++) {
+            const struct cluster_node *owner = cluster->slots.owner[slot];
+            if (owner != cluster->myself && handover_is_same_shard(owner, cluster->myself))
+                slot_set_add(replaced, slot);
+        }
+    }
+}
+
 void handover_end(struct cluster *cluster, const struct node_id *target, int64_t now)
 {
     cluster_begin_input(cluster, now);
     struct cluster_node *node = handover_find_successor(cluster);
-    if (node == NULL && cluster->config.allow_replica_migration)
+    if (node == NULL && target != NULL && cluster->config.allow_replica_migration)
         node = nodes_find(&cluster->nodes, target);
     if (node == NULL || !node_votes(node) || !node_is_primary(cluster->myself) ||
         cluster->myself->slot_count > 0 || cluster->slots.moves > 0 ||

@@ -54,8 +54,12 @@ bool handover_is_resumed(const struct cluster *cluster, const struct node_id *so
 
 /* Deletes the keys of those slots that this node, a primary, does not own. */
 void handover_delete_keys(struct cluster *cluster, const struct slot_set *slots, int64_t now);
+/* On the source: finds those of the slots that a replica has taken over from it. */
+void handover_find_replaced(
+    const struct cluster *cluster, const struct slot_set *slots, struct slot_set *replaced);
 /* On the source, when it has deleted its keys: without slots it becomes a replica of the node that
- * has replaced it, or else of the target, as cluster-allow-replica-migration says. */
+ * has replaced it, or else of the target, as cluster-allow-replica-migration says. target: NULL if
+ * the job has failed. */
 void handover_end(struct cluster *cluster, const struct node_id *target, int64_t now);
 
 #endif

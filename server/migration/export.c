@@ -358,8 +358,9 @@ static enum handover_result export_resolve(struct slot_job *job, struct export_l
 
 static void export_end_in_bus(struct cluster *cluster, int64_t now, void *arg)
 {
-    const struct slot_job *job = arg;
-    handover_end(cluster, &job->spec.target, now);
+    const struct export_question *question = arg;
+    bool is_taken = question->result == HANDOVER_TAKEN;
+    handover_end(cluster, is_taken ? &question->job->spec.target : NULL, now);
 }
 
 /* A node that is importing slots must stay a primary. */
@@ -424,10 +425,12 @@ static void export_settle(struct slot_job *job, enum handover_result result)
         !(is_taken ? export_give_up_slots(job) : export_keep_slots(job)))
         return;
     executor_retry_all();
-    if (!is_taken)
+    if (!is_taken) {
+        slot_job_delete_replaced(job);
         slot_job_report_leftovers(job);
-    else if (!export_any_import_runs())
-        slot_job_ask_bus(export_end_in_bus, job);
+    }
+    if (!export_any_import_runs())
+        slot_job_ask_bus(export_end_in_bus, &(struct export_question){ job, .result = result });
 }
 
 static void export_run(struct slot_job *job)

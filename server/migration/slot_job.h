@@ -166,8 +166,11 @@ bool slot_job_is_safe(int64_t offset, bool synced);
 /* Deletes the keys of those of the slots that this node does not own, and journals that. False: the
  * thread may not act any more. */
 bool slot_job_delete_keys(struct slot_job *job, const struct slot_set *slots);
-/* Marks as importing the slots that have keys here but another owner, so that `slotctl fix` finds
- * them, if the job has left such keys. */
+/* The same for those slots of a failed export that a replica has taken over. Its claim deleted no
+ * keys if it arrived while they were frozen. */
+void slot_job_delete_replaced(struct slot_job *job);
+/* Marks as importing the slots that have keys here but another owner, so that
+ * `slotctl check` finds them, if the job has left such keys. */
 void slot_job_report_leftovers(struct slot_job *job);
 
 #endif

@@ -815,6 +815,28 @@ Test(atomic_migration, replaced_source_returns_to_its_shard)
                           node_info_number(source, "master_port") == node_port(replica));
 }
 
+/* The replica's claim arrives while the slot is frozen. It claims one slot more than the source
+ * loses, so the source doesn't become a replica at once. */
+Test(atomic_migration, replaced_source_deletes_the_keys_of_a_failed_job)
+{
+    struct cluster *cluster = start_cluster(2, 0, "cluster-require-full-coverage no\n");
+    struct node *source = cluster->nodes[0], *target = cluster->nodes[1];
+    struct node *replica = add_replica(cluster, NULL, source);
+    cluster_wait_ok(cluster, LIMIT);
+    fill_slot(source);
+    struct relay relay = relay_begin_job(source, target, SLOT);
+    node_expect(target, "OK", "DEBUG DROP-CLUSTER-PACKET-FILTER -2"); /* the slot stays frozen */
+    relay_until(&relay, "FAILOVER-GRANTED");
+    node_expect(replica, "OK", "DEBUG DROP-CLUSTER-PACKET-FILTER -2");
+    node_expect(source, "OK", "CLUSTER DELSLOTS 0");
+    node_expect(replica, "OK", "CLUSTER FAILOVER TAKEOVER");
+    node_expect(replica, "OK", "DEBUG DROP-CLUSTER-PACKET-FILTER -1");
+    await_job(source, "failed");
+    wait_until(LIMIT, node_has_role(source, "slave"));
+    cr_expect_null(strchr(cluster_nodes_line(source, source), '['));
+    node_expect(replica, scratch_printf("%d", KEYS), "CLUSTER COUNTKEYSINSLOT %d", SLOT);
+}
+
 static void set_bus_filter(struct cluster *cluster, struct node *except, int type)
 {
     for (int i = 0; i < cluster->count; i++)
