@@ -245,6 +245,8 @@ static bool topology_read_vars(struct bytes line, struct topology *topology, str
             continue;
         if (!topology_next_part(&line, ' ', &text) || text.len == 0)
             return topology_refuse(error, name, "followed by a value");
+        if (bytes_is(name, "leftoverSlots") && !slot_set_parse(text, &topology->leftovers, error))
+            return false;
         uint64_t *epoch = bytes_is(name, "currentEpoch")    ? &topology->current_epoch
                           : bytes_is(name, "lastVoteEpoch") ? &topology->last_vote_epoch
                                                             : NULL;

@@ -62,6 +62,7 @@ struct topology {
     struct topology_node *nodes; /* owned */
     size_t count;
     uint64_t current_epoch, last_vote_epoch; /* of the vars line; 0 without one */
+    struct slot_set leftovers; /* of slotd's nodes.conf: see server/cluster/ownership.c */
 };
 
 /* Parses the whole text; an error names the line. On failure nothing is left allocated. Errors are

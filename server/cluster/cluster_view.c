@@ -133,6 +133,8 @@ struct cluster_view *cluster_view_create(
     for (size_t i = 0; i < view->node_count; i++)
         cluster_view_copy_node((struct cluster *)cluster, i, &view->nodes[i]);
     view->myself = cluster_view_index_of(cluster, cluster->myself);
+    if (node_is_primary(cluster->myself))
+        view->leftovers = cluster->slots.leftovers;
     view->ok = cluster->health.ok;
     view->allow_reads_when_down = cluster->config.allow_reads_when_down;
     view->require_full_coverage = cluster->config.require_full_coverage;

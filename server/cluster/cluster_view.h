@@ -44,6 +44,7 @@ struct cluster_view {
     const uint16_t *owner, *migrating_to, *importing_from;
     uint64_t slots_version;       /* grows with each change of these three */
     const uint64_t *page_changes; /* by slot / SLOT_PAGE: grows with each change in that page */
+    struct slot_set leftovers;    /* see ownership.c; a replica has none */
     bool ok;
     bool allow_reads_when_down, require_full_coverage;
     uint64_t current_epoch;

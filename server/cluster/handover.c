@@ -312,6 +312,11 @@ enum handover_result handover_resolve_import(struct cluster *cluster, const stru
                                                                       : HANDOVER_UNKNOWN;
 }
 
+bool handover_has_skipped(uint64_t epoch, uint64_t earlier)
+{
+    return epoch > earlier + SKIPPED_EPOCHS / 2;
+}
+
 /* To own the slots is not enough: a source that has lost its data, or a replica that has replaced it
  * after it deleted the keys, may claim them, too. Only one that has kept them skips epochs. */
 bool handover_is_resumed(const struct cluster *cluster, const struct node_id *source,
@@ -322,7 +327,7 @@ bool handover_is_resumed(const struct cluster *cluster, const struct node_id *so
         return false;
     const struct cluster_node *owner = cluster->slots.owner[first];
     return handover_is_same_shard(owner, nodes_find(&cluster->nodes, source)) &&
-           owner->config_epoch > epoch + SKIPPED_EPOCHS / 2 &&
+           handover_has_skipped(owner->config_epoch, epoch) &&
            handover_is_owner(cluster, owner, slots) && handover_is_calm(cluster, slots);
 }
 
@@ -343,6 +348,18 @@ void handover_delete_keys(struct cluster *cluster, const struct slot_set *slots,
         }
     }
     effects_delete_keys(&cluster->effects, &foreign);
+    cluster_end_input(cluster);
+}
+
+void handover_note_leftovers(struct cluster *cluster, const struct slot_set *slots, int64_t now)
+{
+    cluster_begin_input(cluster, now);
+    if (!node_is_primary(cluster->myself))
+        return;
+    for (unsigned first = 0, last; slot_set_next_range(slots, &first, &last); first = last + 1)
+        for (unsigned slot = first; slot <= last; slot++)
+            if (cluster->slots.owner[slot] != cluster->myself)
+                ownership_set_leftover(cluster, slot, true);
     cluster_end_input(cluster);
 }
 

@@ -47,6 +47,9 @@ struct handover_wait {
 enum handover_result handover_resolve_import(struct cluster *cluster, const struct node_id *source,
     const struct slot_set *slots, struct handover_wait *wait, int64_t now);
 
+/* Whether an epoch is so far ahead of an earlier one that a source may have resumed writes in
+ * between. */
+bool handover_has_skipped(uint64_t epoch, uint64_t earlier);
 /* After HANDOVER_KEPT there: whether the source's shard has shown that it has resumed writes to all
  * of the slots. epoch: the current epoch when the import ended. */
 bool handover_is_resumed(const struct cluster *cluster, const struct node_id *source,
@@ -54,6 +57,9 @@ bool handover_is_resumed(const struct cluster *cluster, const struct node_id *so
 
 /* Deletes the keys of those slots that this node, a primary, does not own. */
 void handover_delete_keys(struct cluster *cluster, const struct slot_set *slots, int64_t now);
+/* Notes that the keys which this node, a primary, has in those slots that it does not own are a copy
+ * that may be outdated (ownership.c). */
+void handover_note_leftovers(struct cluster *cluster, const struct slot_set *slots, int64_t now);
 /* On the source: finds those of the slots that a replica has taken over from it. */
 void handover_find_replaced(
     const struct cluster *cluster, const struct slot_set *slots, struct slot_set *replaced);

@@ -18,12 +18,17 @@
  *     tool, perhaps while this node was away. Then they are kept, and the slot is importing, so
  *     that they can be moved to the owner. If a script holds the slot, it is importing until its
  *     keys can be counted.
+ *   - An atomic migration copies keys, so those that it leaves behind may be outdated: to move them
+ *     to the owner would undo its deletions. Their slots are reported as *leftovers* until they are
+ *     empty or belong to this node. So is a slot that is lost to a node that has skipped epochs,
+ *     since that may be a source which has resumed writes (handover.c).
  *   - If this node loses its last slot, it becomes a replica of the new owner, unless that would
  *     delete such keys. */
 #include "server/cluster/ownership.h"
 
 #include "server/cluster/cluster_state.h"
 #include "server/cluster/epoch.h"
+#include "server/cluster/handover.h"
 #include "server/cluster/outgoing.h"
 
 enum { DEFEND_EVERY = 100 }; /* ms */
@@ -76,6 +81,7 @@ void ownership_assign(struct cluster *cluster, unsigned slot, struct cluster_nod
     if (owner != node_shard_primary(cluster->myself))
         return;
     ownership_set_importing(cluster, slot, NULL);
+    ownership_set_leftover(cluster, slot, false);
     effects_slot(&cluster->effects, slot);
 }
 
@@ -117,9 +123,19 @@ void ownership_set_importing(struct cluster *cluster, unsigned slot, struct clus
     ownership_set_move(cluster, &cluster->slots.importing_from[slot], slot, from);
 }
 
+void ownership_set_leftover(struct cluster *cluster, unsigned slot, bool is_leftover)
+{
+    if (slot_set_has(&cluster->slots.leftovers, slot) == is_leftover)
+        return;
+    (is_leftover ? slot_set_add : slot_set_remove)(&cluster->slots.leftovers, slot);
+    slot_moves_changed(cluster, slot);
+    cluster_changed_saved(cluster);
+}
+
 void ownership_end_all_moves(struct cluster *cluster)
 {
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
+        ownership_set_leftover(cluster, slot, false);
         ownership_set_migrating(cluster, slot, NULL);
         ownership_set_importing(cluster, slot, NULL);
     }
@@ -134,6 +150,13 @@ void ownership_remove_node(struct cluster *cluster, struct cluster_node *node)
             ownership_set_importing(cluster, slot, NULL);
     }
     ownership_clear_all_of(cluster, node);
+}
+
+static const char *ownership_advise(bool is_leftover)
+{
+    return is_leftover
+               ? "The keys may be outdated: `slotctl check` shows how to merge or discard them"
+               : "Run `slotctl fix` to move the keys to the owner";
 }
 
 /* What this node's shard has lost by the claims of one message. */
@@ -172,6 +195,8 @@ static void ownership_apply_claim(struct cluster *cluster, struct cluster_node *
     ownership_assign(cluster, slot, claimer);
     if (slots->importing_from[slot] != NULL || (has_keys && !claimer->succeeds))
         ownership_set_importing(cluster, slot, claimer);
+    if (has_keys && !claimer->succeeds && handover_has_skipped(epoch, myself->config_epoch))
+        ownership_set_leftover(cluster, slot, true);
     if (is_uncounted)
         slot_set_add(&slots->uncounted, slot);
     cluster_changed_saved(cluster);
@@ -299,8 +324,9 @@ void ownership_apply_claims(struct cluster *cluster, struct cluster_node *claime
     if (losses.kept > 0)
         cluster_log(cluster, LOG_WARNING,
             "Node %s now owns %u slots for which this node still has keys. The keys are kept, and "
-            "the slots are marked as importing. Run `slotctl fix` to move the keys to the owner",
-            node_label(claimer).text, losses.kept);
+            "the slots are marked as importing. %s",
+            node_label(claimer).text, losses.kept,
+            ownership_advise(handover_has_skipped(epoch, cluster->myself->config_epoch)));
     if (ownership_follow_claimer(cluster, claimer, &losses) || !losses.any_with_keys)
         return;
     cluster_log(cluster, LOG_NOTICE, "Deleting the keys of %u slots that node %s now owns",
@@ -415,8 +441,8 @@ static void ownership_keep_keys(struct cluster *cluster, unsigned slot)
     } else {
         cluster_log(cluster, LOG_WARNING,
             "I have keys for slot %u, but the slot is assigned to another node. Setting it to "
-            "importing state.",
-            slot);
+            "importing state. %s",
+            slot, ownership_advise(slot_set_has(&cluster->slots.leftovers, slot)));
         ownership_set_importing(cluster, slot, owner);
     }
 }
@@ -443,8 +469,21 @@ void ownership_verify_keys(struct cluster *cluster)
             ownership_verify_slot(cluster, slot);
 }
 
+/* A replica may not have received the keys yet, and is told by its primary. */
+static void ownership_drop_empty_leftovers(struct cluster *cluster)
+{
+    const struct slot_set *leftovers = &cluster->slots.leftovers;
+    if (!node_is_primary(cluster->myself) || slot_set_is_empty(leftovers))
+        return;
+    for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
+        if (slot_set_has(leftovers, slot) &&
+            cluster->host.count_keys(cluster->host.context, slot) == 0)
+            ownership_set_leftover(cluster, slot, false);
+}
+
 void ownership_tick(struct cluster *cluster)
 {
+    ownership_drop_empty_leftovers(cluster);
     if (slot_set_is_empty(&cluster->slots.uncounted))
         return;
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++)

@@ -18,6 +18,7 @@ struct ownership {
     uint64_t page_changes[SLOT_PAGES];               /* `changes` after the last one in the page */
     struct slot_set unclaimed; /* slots that their owner no longer claims in its messages */
     struct slot_set uncounted; /* slots that may have keys here: see ownership_tick() */
+    struct slot_set leftovers; /* whose keys here may be outdated: see ownership.c */
     unsigned assigned;         /* slots with an owner */
     unsigned moves;            /* slots that are migrating or importing */
 };
@@ -33,7 +34,8 @@ void ownership_get_claims(
 /* NULL ends the migration or the import of the slot. */
 void ownership_set_migrating(struct cluster *cluster, unsigned slot, struct cluster_node *to);
 void ownership_set_importing(struct cluster *cluster, unsigned slot, struct cluster_node *from);
-void ownership_end_all_moves(struct cluster *cluster);
+void ownership_set_leftover(struct cluster *cluster, unsigned slot, bool is_leftover);
+void ownership_end_all_moves(struct cluster *cluster); /* and forgets all leftovers */
 
 /* The node is about to be forgotten: its slots lose their owner, moves from and to it end. */
 void ownership_remove_node(struct cluster *cluster, struct cluster_node *node);
@@ -78,7 +80,7 @@ void ownership_unclaim_all_of(struct cluster *cluster, const struct cluster_node
 /* See cluster_verify_keys() in cluster.h. */
 void ownership_verify_keys(struct cluster *cluster);
 /* Counts the keys of the slots for which the host has answered CLUSTER_KEYS_UNKNOWN. Such a slot is
- * importing afterwards only if it has keys. */
+ * importing afterwards only if it has keys. A slot without keys is no longer a leftover. */
 void ownership_tick(struct cluster *cluster);
 
 /* Whether this node may take a slot that it imports now. */

@@ -90,6 +90,7 @@ bool saved_state_restore(struct cluster *cluster, const struct topology *saved, 
     for (size_t i = 0; i < saved->count; i++)
         if ((saved->nodes[i].flags & NODE_MYSELF) != 0)
             saved_state_restore_moves(cluster, &saved->nodes[i]);
+    cluster->slots.leftovers = saved->leftovers;
     cluster_log(cluster, LOG_NOTICE, "Node configuration loaded, I'm %s", cluster->myself->id.text);
     return true;
 }
@@ -129,11 +130,25 @@ static void saved_state_write_node(
     free(line.moves);
 }
 
+/* Redis and Valkey skip variables that they don't know. */
+static void saved_state_write_leftovers(const struct slot_set *slots, struct buffer *out)
+{
+    const char *before = "vars leftoverSlots ";
+    if (slot_set_is_empty(slots))
+        return;
+    for (unsigned first = 0, last; slot_set_next_range(slots, &first, &last); first = last + 1) {
+        buffer_printf(out, "%s%u-%u", before, first, last);
+        before = ",";
+    }
+    buffer_append_char(out, '\n');
+}
+
 void saved_state_write(const struct cluster *cluster, struct buffer *out)
 {
     for (size_t i = 0; i < cluster->nodes.count; i++)
         if (!node_has(cluster->nodes.items[i], NODE_HANDSHAKE))
             saved_state_write_node(cluster, cluster->nodes.items[i], out);
+    saved_state_write_leftovers(&cluster->slots.leftovers, out);
     buffer_printf(out, "vars currentEpoch %" PRIu64 " lastVoteEpoch %" PRIu64 "\n",
         cluster->current_epoch, cluster->last_vote_epoch);
 }

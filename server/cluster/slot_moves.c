@@ -12,6 +12,7 @@
  *     7>ID,     slot 7 is migrating to node ID
  *     8<ID,     slot 8 is imported from node ID
  *     9-,       slot 9 is neither
+ *     !8,       (after its item) slot 8 is a leftover, see ownership.c
  *     *,        (first) all slots that are not listed are neither
  *
  * The source of a move sends one more item, to its target, if a client has ended the move there
@@ -46,6 +47,8 @@ static void slot_moves_write(const struct cluster *cluster, unsigned slot, struc
         buffer_printf(out, "%u<%s,", slot, from->id.text);
     else
         buffer_printf(out, "%u-,", slot);
+    if (slot_set_has(&cluster->slots.leftovers, slot))
+        buffer_printf(out, "!%u,", slot);
 }
 
 void slot_moves_tell_changes(struct cluster *cluster)
@@ -72,7 +75,8 @@ void slot_moves_tell_all(struct cluster *cluster, struct cluster_node *node)
     buffer_printf(&payload, "*,");
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
         if (cluster->slots.migrating_to[slot] != NULL ||
-            cluster->slots.importing_from[slot] != NULL)
+            cluster->slots.importing_from[slot] != NULL ||
+            slot_set_has(&cluster->slots.leftovers, slot))
             slot_moves_write(cluster, slot, &payload);
     outgoing_module(cluster, node, buffer_bytes(&payload));
     buffer_free(&payload);
@@ -96,6 +100,9 @@ static void slot_moves_read(
         ownership_end_all_moves(cluster);
         return;
     }
+    if (from_primary && item.len > 1 && item.data[0] == '!' &&
+        slot_parse((struct bytes){ item.data + 1, item.len - 1 }, &slot))
+        ownership_set_leftover(cluster, slot, true);
     while (digits < item.len && item.data[digits] >= '0' && item.data[digits] <= '9')
         digits++;
     if (digits == item.len || !slot_parse((struct bytes){ item.data, digits }, &slot))
@@ -111,6 +118,7 @@ static void slot_moves_read(
         nodes_find_text(&cluster->nodes, (struct bytes){ item.data + digits, item.len - digits });
     ownership_set_migrating(cluster, slot, kind == '>' ? peer : NULL);
     ownership_set_importing(cluster, slot, kind == '<' ? peer : NULL);
+    ownership_set_leftover(cluster, slot, false);
 }
 
 void slot_moves_received(

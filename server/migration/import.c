@@ -352,6 +352,7 @@ void import_confirm(struct slot_job *job)
     slot_job_lock();
     struct import_question question = { .spec = &job->spec, .end_epoch = job->end_epoch };
     slot_job_unlock();
+    slot_job_note_leftovers(job); /* in case this node restarts or is replaced before the result */
     if (!import_resolve(job))
         return;
     slot_job_ask_bus(import_confirm_in_bus, &question);

@@ -122,6 +122,17 @@ static void job_watch_tick(struct executor *executor, unsigned worker, unsigned 
     current_view_release(view);
 }
 
+static void job_watch_write_leftovers(struct buffer *out)
+{
+    const struct cluster_view *view = current_view_hold();
+    if (!slot_set_is_empty(&view->leftovers)) {
+        buffer_append_text(out, "cluster_leftover_slots:");
+        slot_job_append_ranges(out, &view->leftovers);
+        buffer_append_text(out, "\r\n");
+    }
+    current_view_release(view);
+}
+
 /* Lets monitors see jobs without asking for the whole list. Fields without a value are left out. */
 static void job_watch_write_info(struct buffer *out)
 {
@@ -143,6 +154,7 @@ static void job_watch_write_info(struct buffer *out)
         clock_unix_ms() - newest->updated_ms < FAILURE_SHOWN_MS)
         buffer_printf(out, "cluster_slot_export_failure:%s\r\n", newest->reason.text);
     slot_job_unlock();
+    job_watch_write_leftovers(out);
 }
 
 void job_watch_init(void)

@@ -169,7 +169,10 @@ bool slot_job_delete_keys(struct slot_job *job, const struct slot_set *slots);
 /* The same for those slots of a failed export that a replica has taken over. Its claim deleted no
  * keys if it arrived while they were frozen. */
 void slot_job_delete_replaced(struct slot_job *job);
-/* Marks as importing the slots that have keys here but another owner, so that
+/* Saves, and tells the replicas, that this node's keys in those slots of the job that it does not
+ * own may be outdated. The job's record is closed. */
+void slot_job_note_leftovers(struct slot_job *job);
+/* The same, and marks as importing the slots that have keys here but another owner, so that
  * `slotctl check` finds them, if the job has left such keys. */
 void slot_job_report_leftovers(struct slot_job *job);
 

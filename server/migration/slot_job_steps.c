@@ -207,8 +207,19 @@ void slot_job_delete_replaced(struct slot_job *job)
     slot_job_delete_keys(job, &slots);
 }
 
-static void slot_job_verify_in_bus(struct cluster *cluster, int64_t now, void *arg)
+static void slot_job_note_in_bus(struct cluster *cluster, int64_t now, void *slots)
 {
+    handover_note_leftovers(cluster, slots, now);
+}
+
+void slot_job_note_leftovers(struct slot_job *job)
+{
+    slot_job_ask_bus(slot_job_note_in_bus, &job->spec.slots);
+}
+
+static void slot_job_verify_in_bus(struct cluster *cluster, int64_t now, void *slots)
+{
+    handover_note_leftovers(cluster, slots, now);
     cluster_verify_keys(cluster, now);
 }
 
@@ -218,5 +229,5 @@ void slot_job_report_leftovers(struct slot_job *job)
     for (unsigned number = 0; number < SLOT_COUNT && !any; number++)
         any = slot_set_has(&job->spec.slots, number) && slot_job_has_foreign_keys(number);
     if (any && slot_job_may_act())
-        slot_job_ask_bus(slot_job_verify_in_bus, NULL);
+        slot_job_ask_bus(slot_job_verify_in_bus, &job->spec.slots);
 }

@@ -307,6 +307,46 @@ Test(handover, replaced_target_takes_no_more_slots)
     sim_free(sim);
 }
 
+static bool is_leftover(struct sim *sim, unsigned node, unsigned slot)
+{
+    return slot_set_has(&sim_cluster(sim, node)->slots.leftovers, slot);
+}
+
+/* The target is cut off with its claim, and returns after the source has resumed writes. */
+Test(handover, outdated_copy_is_a_leftover_until_it_is_deleted)
+{
+    enum { REPLICA = 1 + PRIMARIES };
+    struct sim *sim = create_cluster(PRIMARIES);
+    struct move move;
+    move_begin(sim, &move, 0, 1);
+    sim_pause(sim, REPLICA);
+    sim_isolate(sim, 1);
+    sim_set_keys(sim, 1, move.slot, true);
+    cr_assert_eq(take_slot(sim, move.slot), HANDOVER_TAKEN);
+    for (unsigned node = 0; node < NODES; node++)
+        sim_cluster(sim, node)->config.require_full_coverage = false;
+    for (int64_t ms = 0; move.result != HANDOVER_KEPT; ms += STEP) {
+        cr_assert_lt(ms, 10 * TIMEOUT);
+        sim_run(sim, STEP);
+        move.result = handover_resolve(
+            sim_cluster(sim, 0), &move.target_id, &move.slots, move.requested, sim_now(sim));
+        sim_apply_effects(sim, 0);
+    }
+    sim_heal(sim);
+    sim_run(sim, 2 * TIMEOUT);
+    sim_resume(sim, REPLICA);
+    sim_run(sim, 2 * TIMEOUT);
+    cr_assert(is_leftover(sim, 1, move.slot) && is_leftover(sim, REPLICA, move.slot));
+    sim_kill(sim, 1);
+    sim_start(sim, 1);
+    sim_run(sim, TIMEOUT);
+    cr_assert(is_leftover(sim, 1, move.slot) && is_leftover(sim, REPLICA, move.slot));
+    sim_set_keys(sim, 1, move.slot, false);
+    sim_run(sim, TIMEOUT);
+    cr_assert_not(is_leftover(sim, 1, move.slot) || is_leftover(sim, REPLICA, move.slot));
+    sim_free(sim);
+}
+
 /* A newer epoch alone does not show that the source has kept its keys. */
 Test(handover, only_a_settled_export_counts_as_resumed)
 {
