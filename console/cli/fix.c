@@ -7,6 +7,7 @@
 enum {
     FIX_ACCEPT_LOSS,
     FIX_RANGE,
+    FIX_MERGE,
     REPAIRS_MAX = 1000,
     OVER_MS = 3000, /* some figures are measured once per second */
 };
@@ -14,7 +15,7 @@ enum {
 struct fix {
     struct cli *cli;
     const struct cli_arguments *arguments;
-    struct slot_set lossy;
+    struct slot_set lossy, merged;
     struct slot_set range; /* empty: not given */
     bool may_evict;        /* the user accepts evictions at the targets of moves */
     bool lost;             /* keys were lost: earlier, or by a repair, as the user had accepted */
@@ -105,12 +106,25 @@ static bool fix_read_lossy(struct fix *fix, const char *value)
     return false;
 }
 
+static bool fix_read_merged(struct fix *fix, const char *value)
+{
+    struct error error;
+    if (value != NULL && strcmp(value, "all") == 0) {
+        slot_set_add_range(&fix->merged, 0, SLOT_COUNT - 1);
+    } else if (value != NULL && !slot_set_parse(bytes_of(value), &fix->merged, &error)) {
+        cli_fail(fix->cli, CLI_USAGE, "--merge: %s, or \"all\"", error.text);
+        return false;
+    }
+    return true;
+}
+
 static bool fix_read_options(struct fix *fix, const struct cli_arguments *arguments)
 {
     const char *range = arguments->values[FIX_RANGE];
     struct error error;
     if (range == NULL || slot_set_parse(bytes_of(range), &fix->range, &error))
-        return fix_read_lossy(fix, arguments->values[FIX_ACCEPT_LOSS]);
+        return fix_read_lossy(fix, arguments->values[FIX_ACCEPT_LOSS]) &&
+               fix_read_merged(fix, arguments->values[FIX_MERGE]);
     cli_fail(fix->cli, CLI_USAGE, "--range: %s", error.text);
     return false;
 }
@@ -233,7 +247,7 @@ static bool fix_repair(struct fix *fix, const struct finding *finding, int *code
             met ? plan_repair_meet_caveat : "");
         return fix_leave(fix, finding, error.text);
     }
-    struct plan_loss accepted = { &fix->lossy, fix_may_evict(fix, finding) };
+    struct plan_loss accepted = { &fix->lossy, fix_may_evict(fix, finding), &fix->merged };
     if (!plan_repair(cli->model, finding, &accepted, &plan, &error))
         return fix_leave_unplanned(fix, finding, error.text);
     if (fix_must_be_named(fix, &plan)) {
@@ -396,7 +410,7 @@ static const struct cli_field fix_fields[] = {
 
 const struct cli_command fix_command = {
     .name = "fix",
-    .usage = "[--accept-loss SLOTS] [--range SLOTS] [FINDING ...]",
+    .usage = "[--accept-loss SLOTS] [--merge SLOTS] [--range SLOTS] [FINDING ...]",
     .summary = "repair what check finds",
     .description =
         "Repairs everything that check finds, or only the named findings. Each repair is shown "
@@ -411,6 +425,11 @@ const struct cli_command fix_command = {
         "and nothing else; slots may follow, as in evictions,0-99. \"all\" allows every loss, "
         "including evictions. With --range, \"evictions\" applies only to findings whose slots are "
         "all in that range.\n"
+        "An atomic migration that fails can leave a copy of a slot behind. It may be outdated, or "
+        "the only one, so fix leaves it alone. --merge moves its keys to the owner, which brings "
+        "back "
+        "any that the owner has deleted. To discard it instead, run CLUSTER FLUSHSLOT on its "
+        "node.\n"
         "Some repairs have side effects: a script is killed, connections are closed, or a node may "
         "use more memory. --yes applies them only if you name the finding. Notes, too, are "
         "repaired only if you name them. If you name hot-slot or hot-key, HOTKEYS or MONITOR runs "
@@ -419,7 +438,9 @@ const struct cli_command fix_command = {
     .options = { [FIX_ACCEPT_LOSS] = { "--accept-loss", "SLOTS|all",
                      "allow key loss in these slots (0-99,200), in all, or only by eviction "
                      "(evictions)" },
-        [FIX_RANGE] = { "--range", "SLOTS", "repair only findings about these slots (0-99,200)" } },
+        [FIX_RANGE] = { "--range", "SLOTS", "repair only findings about these slots (0-99,200)" },
+        [FIX_MERGE] = { "--merge", "SLOTS|all",
+            "move copies of these slots to their owners, even if they may be outdated" } },
     .examples = { { "slotctl -p 7001 fix --dry-run", "Shows what would be done." },
         { "slotctl -p 7001 fix slots-open --yes", "Finishes moves that were interrupted." } },
     .completion = "@findings",

@@ -73,6 +73,7 @@ static const char *const info_texts[] = {
     "module",
     "cluster_slots_exporting",
     "cluster_slot_export_failure",
+    "cluster_leftover_slots",
     "loading",
     "loading_loaded_perc",
     "rdb_last_bgsave_status",
@@ -366,6 +367,16 @@ static void build_read_replicas(
     build_mark_listed_elsewhere(model, primary, unknown, unknown_count, alive);
 }
 
+static void build_read_leftovers(struct model *model, struct model_node *node, struct bytes info)
+{
+    struct slot_set slots = { { 0 } };
+    struct bytes value;
+    if (reply_field(info, "cluster_leftover_slots", &value) && !slot_set_parse(value, &slots, NULL))
+        slot_set_add_range(&slots, 0, SLOT_COUNT - 1);
+    model->cluster_changed |= memcmp(&slots, &node->leftovers, sizeof slots) != 0;
+    node->leftovers = slots;
+}
+
 void model_build_info(struct model *model, int index, struct bytes info, int64_t now)
 {
     struct model_node *node = model->nodes[index];
@@ -375,6 +386,7 @@ void model_build_info(struct model *model, int index, struct bytes info, int64_t
     if (node->figures.replica)
         node->figures.commands_total = node->client_commands;
     build_read_run_id(info, node);
+    build_read_leftovers(model, node, info);
     struct bytes policy;
     if (reply_field(info, "maxmemory_policy", &policy))
         setting_keep(&node->settings, BYTES("maxmemory-policy"), policy);

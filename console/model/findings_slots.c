@@ -1,7 +1,9 @@
 /* What can be wrong with slots. */
 #include "console/model/findings.h"
 
+#include "common/text.h"
 #include "console/model/format.h"
+#include "console/model/key_count.h"
 #include "console/model/model.h"
 #include "console/model/open_slots.h"
 #include "console/model/recovery.h"
@@ -347,6 +349,34 @@ static bool findings_stops_importer(const struct model *model, unsigned slot)
     return true;
 }
 
+/* Only the user can know whether the owner has deleted the keys that it lacks, or has lost them.
+ * copied: the keys of the finding's slots at the holder; 0: not counted. */
+static void findings_advise_on_leftovers(
+    struct finding *finding, const struct model *model, int holder, int64_t copied)
+{
+    char command[sizeof finding->advice], counts[200] = "";
+    struct finding_text name = finding_node_name(model, holder);
+    struct format copied_text, owned_text;
+    int64_t owned = model_key_count_sum(model, finding->slots);
+    if (copied > 0 && owned >= 0)
+        text_print(counts, sizeof counts, "the copy has %s, and the owner has %s. ",
+            format_keys(&copied_text, copied), format_keys(&owned_text, owned));
+    memcpy(command, finding->advice, sizeof command);
+    finding_advise(finding,
+        "%sTo discard the copy, run CLUSTER FLUSHSLOT for each slot on %s, and then fix: keys that "
+        "only the copy has are lost. To merge it, as when the owner has lost its data, run %s "
+        "--merge SLOTS: keys that the owner has deleted come back",
+        counts, name.text, command);
+}
+
+static int64_t findings_count_open_keys(const struct model *model, const struct slot_set *set)
+{
+    int64_t keys = 0;
+    for (unsigned s = 0; s < SLOT_COUNT; s++)
+        keys += slot_set_has(set, s) ? model->open_keys[s] : 0;
+    return keys;
+}
+
 static struct finding *findings_add_open(struct findings *findings, const struct finding_row *row,
     const struct model *model, const struct slot_set *set, unsigned first)
 {
@@ -361,6 +391,12 @@ static struct finding *findings_add_open(struct findings *findings, const struct
             finding_node_name(model, slot->source).text, pronoun,
             finding_node_name(model, slot->migrating_to).text,
             half ? ", which is not importing" : state.text);
+    } else if (open_slots_is_leftover(model, first)) {
+        finding = finding_add(findings, row, model, MODEL_NOBODY,
+            "%s %s open: %s has a copy that may be outdated, because %s has been serving %s",
+            format_slots(set).text, findings_is(set),
+            finding_node_name(model, slot->importing_at).text,
+            finding_node_name(model, slot->owner).text, pronoun);
     } else {
         finding = finding_add(findings, row, model, MODEL_NOBODY,
             "%s %s open: %s is importing %s, but no node is migrating %s there%s",
@@ -374,6 +410,9 @@ static struct finding *findings_add_open(struct findings *findings, const struct
     int target = open_slots_named_target(slot);
     finding->cause = finding_explaining(findings, &model->nodes[target]->id);
     finding_set_repair(finding, model, REPAIR_FINISH_MOVE, MODEL_NOBODY);
+    if (open_slots_is_leftover(model, first))
+        findings_advise_on_leftovers(
+            finding, model, slot->importing_at, findings_count_open_keys(model, set));
     return finding;
 }
 
@@ -400,6 +439,7 @@ static void findings_find_open(
         bool under_way = findings_is_under_way(model, s);
         for (unsigned t = s; t < SLOT_COUNT; t++) {
             if (open_slots_has(model, t) && findings_is_under_way(model, t) == under_way &&
+                open_slots_is_leftover(model, t) == open_slots_is_leftover(model, s) &&
                 findings_is_same_move(&model->slots[s], &model->slots[t])) {
                 slot_set_add(&set, t);
                 slot_set_add(&listed, t);
@@ -409,35 +449,49 @@ static void findings_find_open(
     }
 }
 
+/* outdated: the keys of the node's leftovers, or else its other strays. */
+static void findings_add_stray_keys(struct findings *findings, const struct finding_row *row,
+    const struct model *model, int index, bool outdated)
+{
+    const struct model_node *node = model->nodes[index];
+    struct slot_set set = { { 0 } };
+    int64_t keys = 0;
+    for (size_t k = 0; k < node->stray_count; k++) {
+        unsigned slot = node->strays[k].slot;
+        const struct model_slot *state = &model->slots[slot];
+        if (state->owner == index || state->owner == MODEL_NOBODY || state->denied ||
+            state->second_owner == index || open_slots_has(model, slot) ||
+            (!state->served && recovery_find_successor(model, state->owner) == index))
+            continue; /* the repair of that finding covers these keys */
+        if (slot_set_has(&node->leftovers, slot) != outdated)
+            continue;
+        slot_set_add(&set, slot);
+        keys += node->strays[k].keys;
+    }
+    if (keys == 0)
+        return;
+    struct format count;
+    struct finding *finding = finding_add(findings, row, model, index,
+        "%s has %s in %s, which it doesn't own: %s", finding_node_name(model, index).text,
+        format_keys(&count, keys), format_slots(&set).text,
+        outdated    ? "this copy may be outdated"
+        : keys == 1 ? "clients can't access it"
+                    : "clients can't access them");
+    finding_set_slots(finding, &set);
+    finding_set_repair(finding, model, REPAIR_MOVE_KEYS, index);
+    if (outdated)
+        findings_advise_on_leftovers(finding, model, index, keys);
+}
+
 /* Known only after a count of all keys, see key_count.h. */
 static void findings_find_stray_keys(
     const struct finding_row *row, const struct model *model, struct findings *findings)
 {
     for (int i = 0; i < (int)model->node_count; i++) {
-        const struct model_node *node = model->nodes[i];
-        struct slot_set set = { { 0 } };
-        int64_t keys = 0;
-        if (node->replica) /* it was the primary when they were counted */
+        if (model->nodes[i]->replica) /* it was the primary when they were counted */
             continue;
-        for (size_t k = 0; k < node->stray_count; k++) {
-            unsigned slot = node->strays[k].slot;
-            const struct model_slot *state = &model->slots[slot];
-            if (state->owner == i || state->owner == MODEL_NOBODY || state->denied ||
-                state->second_owner == i || open_slots_has(model, slot) ||
-                (!state->served && recovery_find_successor(model, state->owner) == i))
-                continue; /* the repair of that finding covers these keys */
-            slot_set_add(&set, slot);
-            keys += node->strays[k].keys;
-        }
-        if (keys == 0)
-            continue;
-        struct format count;
-        struct finding *finding = finding_add(findings, row, model, i,
-            "%s has %s in %s, which it doesn't own: clients can't access %s",
-            finding_node_name(model, i).text, format_keys(&count, keys), format_slots(&set).text,
-            keys == 1 ? "it" : "them");
-        finding_set_slots(finding, &set);
-        finding_set_repair(finding, model, REPAIR_MOVE_KEYS, i);
+        findings_add_stray_keys(findings, row, model, i, false);
+        findings_add_stray_keys(findings, row, model, i, true);
     }
 }
 

@@ -236,6 +236,8 @@ struct model_node {
     /* The slots without an owner for which it has reported a key count. They may be among the
      * strays. */
     struct slot_set counted;
+    /* Slots of others in which it has keys that may be outdated. Only slotd reports them. */
+    struct slot_set leftovers;
     struct model_load load;
     char refusal[160];  /* why the primary of this replica refuses it, see refusals.h */
     int64_t changed_at; /* client_now() when a console last announced a change to the node */

@@ -19,6 +19,14 @@ bool open_slots_has(const struct model *model, unsigned slot)
     return open_slots_named_target(&model->slots[slot]) != MODEL_NOBODY;
 }
 
+bool open_slots_is_leftover(const struct model *model, unsigned slot)
+{
+    const struct model_slot *state = &model->slots[slot];
+    return state->importing_at != MODEL_NOBODY && state->owner != MODEL_NOBODY &&
+           state->owner != state->importing_at && state->migrating_to == MODEL_NOBODY &&
+           slot_set_has(&model->nodes[state->importing_at]->leftovers, slot);
+}
+
 /* The primary that the node's shard has now. */
 static int open_slots_primary_of(const struct model *model, int index)
 {

@@ -115,6 +115,7 @@ struct plan {
     double threshold, distance;
     char finding[32]; /* of a repair: the name of the finding's row */
     bool has_price;   /* of a repair: has a cost, which the user must see in its notes */
+    bool merges;      /* of a repair: it moves keys that may be outdated, as the user has asked */
     bool tls;         /* of PLAN_TLS: it is switched on */
     int port_offset;  /* of PLAN_TLS: a new TLS port is this much higher than the plain one */
     int64_t seconds;  /* estimated duration; -1: not known */
@@ -223,6 +224,8 @@ struct plan_loss {
     const struct slot_set *slots; /* whose keys may be lost or overwritten; NULL: none */
     /* The targets of moves may evict keys, which can be of any slot. Implied if `slots` has all. */
     bool evictions;
+    /* Slots whose leftovers (open_slots.h) may be merged, which can undo deletions; NULL: none. */
+    const struct slot_set *merged;
 };
 /* Repairs what the finding says. accepted: NULL if no loss is accepted. If other keys could be
  * lost, the error names them. Keys must already have been counted everywhere (key_count.h). */

@@ -440,6 +440,14 @@ bool plan_check_moves(struct plan *plan, const struct model *model, struct error
             plan_free(plan);
             return false;
         }
+        if (!move.step->resumed &&
+            slot_set_overlaps(move.step->slots, &model->nodes[to]->leftovers)) {
+            plan_free(plan);
+            return error_set(error,
+                "%s has a copy of some of these slots that may be outdated; slotctl check shows "
+                "how to merge or discard it",
+                finding_node_name(model, to).text);
+        }
         for (int n = 0; !move.step->resumed && n < (int)model->node_count; n++) {
             if (plan_primary_of(model, n) == to &&
                 capacity_lacks_database(model->nodes[n], model->nodes[from])) {

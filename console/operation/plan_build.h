@@ -33,7 +33,7 @@ struct plan_step *plan_add_move(
  * told the new owners at once instead of learning them by gossip. */
 void plan_finish_moves(struct plan *plan, const struct model *model);
 /* Whether the guard permits the moves, and the targets of new moves, and their replicas, have all
- * databases that the sources use. Otherwise the plan is freed. */
+ * databases that the sources use, and no leftovers of the slots. Otherwise the plan is freed. */
 bool plan_check_moves(struct plan *plan, const struct model *model, struct error *error);
 /* Notes the nodes that have no room for the keys that they receive, and sets plan->evicts.
  * plan_finish_moves includes this. */

@@ -129,6 +129,15 @@ static bool plan_repair_return_keys(const struct repair *repair, int from, int o
     return true;
 }
 
+static bool plan_repair_may_merge(const struct repair *repair)
+{
+    if (!plan_repair_has_all(repair, repair->accepted.merged))
+        return error_set(repair->error, "%s", repair->finding->advice);
+    repair->plan->merges = true;
+    plan_note(repair->plan, "the copy may be outdated: keys that the owner has deleted come back");
+    return true;
+}
+
 /* Open slots of one finding have the same source and target. */
 static bool plan_repair_finish_move(const struct repair *repair)
 {
@@ -138,6 +147,8 @@ static bool plan_repair_finish_move(const struct repair *repair)
     if (!slot_set_next_range(slots, &first, &last))
         return error_set(repair->error, "the finding has no slots");
     const struct model_slot *slot = &model->slots[first];
+    if (open_slots_is_leftover(model, first) && !plan_repair_may_merge(repair))
+        return false;
     if (slot->migrating_to == MODEL_NOBODY && slot->owner != MODEL_NOBODY &&
         slot->owner != slot->importing_at && !model_node_is_lost(model->nodes[slot->owner]))
         return plan_repair_return_keys(repair, slot->importing_at, slot->owner);
@@ -436,6 +447,9 @@ static bool plan_repair_move_keys(const struct repair *repair)
     int from = model_find_id(model, &finding->repair_node);
     if (from == MODEL_NOBODY)
         return error_set(repair->error, "%s is gone", finding->name);
+    if (slot_set_overlaps(finding->slots, &model->nodes[from]->leftovers) &&
+        !plan_repair_may_merge(repair))
+        return false;
     for (int to = 0; to < (int)model->node_count; to++) {
         struct slot_set set = { { 0 } };
         for (unsigned s = 0; s < SLOT_COUNT; s++)
@@ -729,6 +743,11 @@ static void plan_repair_write_command(const struct plan *plan, struct buffer *ou
     if (moves_keys && strcmp(plan->finding, "slots-open") != 0) /* their slots are open */
         buffer_append_text(out, " slots-open");
     plan_repair_write_loss(plan, out);
+    if (plan->merges) {
+        struct slot_set slots = plan_repair_moved_slots(plan);
+        buffer_append_text(out, " --merge ");
+        format_ranges(&slots, 0, out);
+    }
 }
 
 const struct plan_texts plan_repair_texts = { "repair", plan_repair_write_summary,

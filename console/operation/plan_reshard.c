@@ -71,6 +71,12 @@ static bool plan_reshard_check_slot(const struct reshard *reshard, unsigned s, s
         return error_set(error, "slot %u belongs to %s, which doesn't answer", s,
             model_node_name(model, slot->owner, name, sizeof name));
     }
+    if (open_slots_is_leftover(model, s)) {
+        return error_set(error,
+            "%s has a copy of slot %u that may be outdated; slotctl check shows how to merge or "
+            "discard it",
+            model_node_name(model, slot->importing_at, name, sizeof name), s);
+    }
     if (target == MODEL_NOBODY && successor != MODEL_NOBODY) {
         return error_set(error,
             "slot %u was being moved to a node that is down, whose replica %s may have some of its "

@@ -19,6 +19,7 @@ enum repair_answer {
     REPAIR_REASON,
     REPAIR_SAFELY,
     REPAIR_WITH_LOSS,
+    REPAIR_MERGE,
     REPAIR_REMOVE_NODE,
     REPAIR_SHOW_NODE,
     REPAIR_SHOW_VIEW,
@@ -45,7 +46,8 @@ struct request {
     struct node_id node;
     struct slot_set slots; /* empty: it isn't about slots */
     enum setting setting;
-    bool lossy; /* the user accepts that keys of these slots may be lost */
+    bool lossy;  /* the user accepts that keys of these slots may be lost */
+    bool merges; /* the user wants their leftovers to be merged */
 };
 
 static const struct finding *action_find_again(
@@ -68,7 +70,8 @@ static bool action_plan_repair(
     const struct finding *finding = action_find_again(tui->model, request);
     if (finding == NULL)
         return error_set(error, "the problem has been resolved");
-    struct plan_loss accepted = { request->lossy ? &request->slots : NULL };
+    struct plan_loss accepted = { request->lossy ? &request->slots : NULL,
+        .merged = request->merges ? &request->slots : NULL };
     return plan_repair(tui->model, finding, &accepted, plan, error);
 }
 
@@ -111,6 +114,7 @@ static void action_take_repair(struct tui *tui, void *context, int answer)
     } else if (tasks_may_start(tui->tasks)) {
         struct request *copy = memory_copy(request, sizeof *request);
         copy->lossy = answer == REPAIR_WITH_LOSS;
+        copy->merges = answer == REPAIR_MERGE;
         if (finding != NULL && plan_repair_needs_keys(finding))
             plan_dialog_open_counted_everywhere(tui, "Repair plan", action_plan_repair, copy);
         else
@@ -199,6 +203,10 @@ static void action_add_answers(struct choice_dialog *dialog, const struct model 
     if (finding->repair != REPAIR_NONE && !safe &&
         plan_repair_is_possible(model, finding, &(struct plan_loss){ finding->slots }, &ignored))
         choice_dialog_add_row(dialog, REPAIR_WITH_LOSS, -1, "Repair it and accept the loss");
+    if (finding->repair != REPAIR_NONE && !safe &&
+        plan_repair_is_possible(
+            model, finding, &(struct plan_loss){ .merged = finding->slots }, &ignored))
+        choice_dialog_add_row(dialog, REPAIR_MERGE, -1, "Merge the copy: show the plan");
 }
 
 void action_show_problem(struct tui *tui, const struct finding *finding)

@@ -1,5 +1,6 @@
 /* slotctl moves slots atomically where the nodes can, and shows such moves of others. */
 #include "tests/support/choice.h"
+#include "tests/support/expect_finding.h"
 #include "tests/support/file.h"
 #include "tests/support/scratch.h"
 #include "tests/support/slotctl.h"
@@ -166,6 +167,52 @@ Test(atomic_moves, running_migration_is_shown_cancelled_and_taken_over)
     cr_expect(slotctl_printed("moving the keys with MIGRATE"), "%s", slotctl_output);
     cr_expect_eq(cluster_count_wrong(cluster, "k", KEYS), 0);
     cr_expect(slotctl_finds(options, "migration-failed", "note", "NOPERM"));
+}
+
+/* As after an import whose claim came too late: the node returns with a copy of two slots, in which
+ * their owner has deleted a key. */
+Test(atomic_moves, leftovers_are_merged_only_on_request, LONG_TEST)
+{
+    struct cluster *cluster = cluster_start(2, 0, "%sappendonly yes\nappendfsync always\n", config);
+    struct node *owner = cluster->nodes[0], *holder = cluster->nodes[1];
+    const char *options = scratch_printf("-p %d", node_port(owner));
+    static const char *const keys[] = { "{b}deleted", "{b}same", "{f}deleted" };
+    node_expect(owner, "OK", "SET {b}same value");
+    for (int i = 0; i < 3; i++)
+        leave_key(holder, owner, keys[i], "value");
+    node_kill(holder);
+    const char *path = node_path(holder, "nodes.conf");
+    file_write_text(
+        path, scratch_printf("vars leftoverSlots 3168,3300\n%s", file_read(path, NULL)));
+    node_restart(holder);
+    cluster_wait_ok(cluster, LIMIT);
+
+    cr_expect_eq(slotctl("%s fix slots-open --yes --accept-loss all", options), 1);
+    cr_expect(slotctl_printed("may be outdated") &&
+                  slotctl_printed("the copy has 3 keys, and the owner has 1 key") &&
+                  slotctl_printed("CLUSTER FLUSHSLOT") && slotctl_printed("--merge SLOTS"),
+        "%s", slotctl_output);
+    cr_expect_eq(slotctl("%s reshard --to %s --range 3300 --yes", options, node_id(holder)), 1);
+    cr_expect(slotctl_printed("may be outdated"), "%s", slotctl_output);
+    node_expect(owner, "1", "DBSIZE");
+
+    node_expect(owner, "OK", "ACL SETUSER default -cluster|setslot");
+    cr_expect_eq(slotctl("%s fix slots-open --yes --merge all", options), 1);
+    cr_expect(slotctl_printed("slot 3300 is still open") && slotctl_printed("--merge 3168,3300"),
+        "%s", slotctl_output);
+    node_expect(owner, "OK", "ACL SETUSER default +@all");
+
+    node_expect(holder, "OK", "CLUSTER SETSLOT 3168 STABLE");
+    cr_expect_eq(slotctl("%s fix keys-elsewhere --yes", options), 1, "%s", slotctl_output);
+    cr_expect_eq(slotctl("%s reshard --to %s --range 3168 --yes", options, node_id(holder)), 1);
+    cr_expect(slotctl_printed("may be outdated"), "%s", slotctl_output);
+    node_expect(holder, "OK", "CLUSTER FLUSHSLOT 3168");
+    wait_until(LIMIT, node_info_is(holder, "cluster_leftover_slots", "3300-3300"));
+    cr_expect_eq(slotctl("%s fix slots-open --yes --merge 3300", options), 0, "%s", slotctl_output);
+    cr_expect(slotctl_printed("with 1 key moved"), "%s", slotctl_output);
+    node_expect(owner, "value", "GET {b}deleted");
+    node_expect(owner, "2", "DBSIZE");
+    cr_expect_null(strchr(cluster_nodes_line(holder, holder), '['));
 }
 
 /* Their atomic migrations can lose data, so they are used only on request. begin: the command that
