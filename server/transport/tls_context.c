@@ -6,6 +6,7 @@
 
 #include "common/words.h"
 #include "server/config/config.h"
+#include "server/transport/tls_peer.h"
 #include <dirent.h>
 #include <errno.h>
 #include <fnmatch.h>
@@ -354,6 +355,7 @@ static bool tls_context_create(SSL_CTX **context, X509_STORE *cas, const struct 
     SSL_CTX_set_options(*context, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION);
     SSL_CTX_set_mode(*context, SSL_MODE_RELEASE_BUFFERS);
     SSL_CTX_set1_cert_store(*context, cas);
+    tls_peer_prepare_context(*context);
     /* The ciphers come before the certificate: they can set the security level. */
     return tls_context_set_protocols(*context, error) && tls_context_set_ciphers(*context, error) &&
            tls_context_load_identity(*context, identity, expiry, error);

@@ -11,6 +11,7 @@ struct tls_stream {
      * own worker reads. */
     pthread_mutex_t mutex;
     SSL *ssl;
+    struct tls_peer *peer; /* owned; NULL: no certificate, or an outgoing connection */
     bool established;
     bool ended;            /* the peer has sent close_notify */
     bool owes_byte;        /* the last byte in `unsent` has not been counted as written yet */

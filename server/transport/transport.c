@@ -225,6 +225,7 @@ void transport_close(struct transport *transport)
         SSL_free(tls->ssl);
         buffer_free(&tls->unsent);
         pthread_mutex_destroy(&tls->mutex);
+        free(tls->peer);
         free(tls->failure);
         free(tls);
     }

@@ -62,7 +62,7 @@ bool transport_connect_tls(struct transport *transport, int timeout_ms, struct e
 
 enum transport_name { TRANSPORT_COMMON_NAME, TRANSPORT_URI };
 /* Appends the peer certificate's name number `index` (from 0) of this kind to `name`. False: the
- * peer has shown no certificate, or the certificate has no such name. */
+ * connection is outgoing, the peer has shown no certificate, or that has no such name. */
 bool transport_peer_name(
     const struct transport *transport, enum transport_name kind, int index, struct buffer *name);
 

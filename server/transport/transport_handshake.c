@@ -6,9 +6,9 @@
 #include "server/config/config.h"
 #include "server/sys/clock.h"
 #include "server/transport/tls_context.h"
-#include "server/transport/tls_stream.h"
+#include "server/transport/tls_peer.h"
+#include <ctype.h>
 #include <openssl/err.h>
-#include <openssl/x509v3.h>
 #include <poll.h>
 
 /* ---- Certificates ---- */
@@ -131,10 +131,20 @@ static bool transport_begin_tls(
 /* A resumed session gets a new ticket, so it could outlive its certificate. */
 static bool transport_check_resumed(struct tls_stream *tls)
 {
-    X509 *peer = SSL_session_reused(tls->ssl) ? SSL_get0_peer_certificate(tls->ssl) : NULL;
-    if (!peer || X509_cmp_current_time(X509_get0_notAfter(peer)) > 0)
+    if (!SSL_session_reused(tls->ssl) || !tls->peer || tls->peer->expiry > time(NULL))
         return true;
-    transport_refuse_certificate(tls, peer, X509_V_ERR_CERT_HAS_EXPIRED);
+    struct buffer name = { 0 };
+    struct error error;
+    tls_peer_name(tls->peer, TRANSPORT_COMMON_NAME, 0, &name);
+    for (size_t i = 0; i < name.len; i++)
+        name.data[i] = isprint((unsigned char)name.data[i]) ? name.data[i] : '?';
+    buffer_terminate(&name);
+    ASN1_TIME *until = ASN1_TIME_set(NULL, tls->peer->expiry);
+    error_set(&error, "the certificate (/CN=%.64s) of the resumed session expired on %s", name.data,
+        tls_context_time_text(until).text);
+    tls->failure = memory_copy_text(error.text);
+    ASN1_TIME_free(until);
+    buffer_free(&name);
     return false;
 }
 
@@ -146,6 +156,8 @@ enum transport_progress transport_handshake(
     struct tls_stream *tls = transport->tls;
     ERR_clear_error();
     int result = SSL_do_handshake(tls->ssl);
+    if (result == 1 && role != TRANSPORT_CONNECT)
+        tls_peer_end_handshake(tls);
     if (result == 1 && transport_check_resumed(tls)) {
         tls_stream_use_buffers(tls);
         return TRANSPORT_READY;
@@ -174,49 +186,8 @@ bool transport_connect_tls(struct transport *transport, int timeout_ms, struct e
     }
 }
 
-/* ---- Names of the peer ---- */
-
-static bool transport_common_name(X509 *certificate, int index, struct buffer *name)
-{
-    const X509_NAME *subject = X509_get_subject_name(certificate);
-    int at = -1;
-    do
-        at = X509_NAME_get_index_by_NID(subject, NID_commonName, at);
-    while (at >= 0 && index-- > 0);
-    unsigned char *text;
-    int len = at < 0 ? -1
-                     : ASN1_STRING_to_UTF8(
-                           &text, X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, at)));
-    if (len < 0)
-        return false;
-    buffer_append(name, text, (size_t)len);
-    OPENSSL_free(text);
-    return true;
-}
-
-static bool transport_uri(X509 *certificate, int index, struct buffer *name)
-{
-    GENERAL_NAMES *names = X509_get_ext_d2i(certificate, NID_subject_alt_name, NULL, NULL);
-    bool found = false;
-    for (int i = 0; i < sk_GENERAL_NAME_num(names) && !found; i++) {
-        const GENERAL_NAME *item = sk_GENERAL_NAME_value(names, i);
-        found = item->type == GEN_URI && index-- == 0;
-        if (found)
-            buffer_append(name, ASN1_STRING_get0_data(item->d.uniformResourceIdentifier),
-                (size_t)ASN1_STRING_length(item->d.uniformResourceIdentifier));
-    }
-    GENERAL_NAMES_free(names);
-    return found;
-}
-
 bool transport_peer_name(
     const struct transport *transport, enum transport_name kind, int index, struct buffer *name)
 {
-    X509 *certificate = transport->tls ? SSL_get0_peer_certificate(transport->tls->ssl) : NULL;
-    if (!certificate)
-        return false;
-    bool found = kind == TRANSPORT_URI ? transport_uri(certificate, index, name)
-                                       : transport_common_name(certificate, index, name);
-    ERR_clear_error();
-    return found;
+    return transport->tls && tls_peer_name(transport->tls->peer, kind, index, name);
 }

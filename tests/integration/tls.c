@@ -68,6 +68,8 @@ Test(tls, serves_large_values_pipelines_and_messages)
         cr_assert(i % 500 != 0 || strcmp(tls_client_reply(client), value.data) == 0);
         cr_assert_str_eq(tls_client_reply(client), scratch_printf(":%d\r\n", i + 1));
     }
+    cr_assert(SSL_key_update(client->ssl, SSL_KEY_UPDATE_REQUESTED));
+    cr_assert_str_eq(tls_client_ask(client, "PING"), "+PONG\r\n");
     cr_assert(strstr(tls_client_ask(subscriber, "SUBSCRIBE news"), "subscribe"));
     node_expect(node, "1", "PUBLISH news hello");
     cr_assert(strstr(tls_client_reply(subscriber), "hello"));
@@ -202,6 +204,19 @@ Test(tls, reloads_certificates_without_dropping_connections)
     cr_assert_eq(node_stop(node), 0);
 }
 
+/* Each connection resumes the session of the one before it, and shows no certificate. */
+static void expect_user_after_resumption(const char *user, int version)
+{
+    struct tls_client *client = tls_client_open(port, .certificate = "alice", .version = version);
+    for (int i = 0; i < 3; i++) {
+        if (i > 0)
+            client =
+                tls_client_open(port, .version = version, .session = SSL_get_session(client->ssl));
+        cr_assert(strstr(tls_client_ask(client, "ACL WHOAMI"), user));
+        cr_assert_eq(SSL_session_reused(client->ssl), i > 0);
+    }
+}
+
 Test(tls, logs_clients_in_by_certificate)
 {
     start("requirepass secret\ntls-auth-clients optional\nuser alice on +@all\nuser bob off +@all\n"
@@ -212,7 +227,8 @@ Test(tls, logs_clients_in_by_certificate)
 #define expect_user(name, ...) cr_assert(strstr(tls_ask(port, "ACL WHOAMI", __VA_ARGS__), name))
     expect_user("NOAUTH", .certificate = "alice");
     node_expect(node, "OK", "CONFIG SET tls-auth-clients-user CN");
-    expect_user("alice", .certificate = "alice");
+    expect_user_after_resumption("alice", TLS1_2_VERSION);
+    expect_user_after_resumption("alice", TLS1_3_VERSION);
     expect_user("NOAUTH", .certificate = "bob");
     expect_user("NOAUTH", AS_NODE);
     expect_user("NOAUTH");
@@ -220,9 +236,49 @@ Test(tls, logs_clients_in_by_certificate)
     cr_assert(
         strstr(node_text(node, "ACL LOG"), "tls-cert, context, toplevel, object, , username, bob"));
     node_expect(node, "OK", "CONFIG SET tls-auth-clients-user URI");
+    expect_user_after_resumption("spiffe://x/app", TLS1_3_VERSION);
+    node_expect(node, "OK", "CONFIG SET tls-session-caching no");
     expect_user("spiffe://x/app", .certificate = "alice");
     node_expect(node, "OK", "CONFIG SET tls-auth-clients no"); /* no certificate is verified */
     expect_user("NOAUTH", .certificate = "alice");
+}
+
+Test(tls, a_session_ends_with_its_certificate, VARIANT_TEST)
+{
+    start("");
+    const char *old = "", *new = "";
+    struct tls_client *clients[2];
+    for (long seconds = 2; old[0] != '+' || new[0] != '+'; seconds *= 2) {
+        pki_make("brief", .until = seconds);
+        clients[0] = tls_client_open(port, .certificate = "brief", .version = TLS1_2_VERSION);
+        clients[1] = tls_client_open(port, .certificate = "brief", .version = TLS1_3_VERSION);
+        old = tls_client_ask(clients[0], "PING");
+        new = tls_client_ask(clients[1], "PING");
+    }
+    wait_until(
+        40000, X509_cmp_current_time(X509_get0_notAfter(SSL_get_certificate(clients[0]->ssl))) < 0);
+    for (int i = 0; i < 2; i++) {
+        struct tls_client *late = tls_client_open(port, .version = SSL_version(clients[i]->ssl),
+            .session = SSL_get_session(clients[i]->ssl));
+        cr_assert(SSL_session_reused(late->ssl));
+        cr_assert_str_empty(tls_client_ask(late, "PING"));
+    }
+    wait_until(10000, node_log_has(node, "(/CN=brief) of the resumed session expired on 20"));
+}
+
+/* A ticket is shorter than the certificate, so it can't contain it. */
+Test(tls, keeps_no_certificate_in_a_session_but_the_limit_on_records)
+{
+    start("");
+    struct tls_client *client = tls_client_open(port, AS_NODE);
+    const unsigned char *ticket;
+    size_t len;
+    cr_assert_str_eq(tls_client_ask(client, "SETRANGE k 5000 x"), ":5001\r\n");
+    SSL_SESSION_get0_ticket(SSL_get_session(client->ssl), &ticket, &len);
+    cr_assert(len > 0 && len < (size_t)i2d_X509(SSL_get_certificate(client->ssl), NULL));
+    SSL_CTX *context = SSL_get_SSL_CTX(client->ssl);
+    SSL_CTX_set_tlsext_max_fragment_length(context, TLSEXT_max_fragment_length_512);
+    cr_assert(strstr(tls_ask(port, "GET k", .context = context), "$5001"));
 }
 
 static bool resumes(int version)
@@ -233,6 +289,20 @@ static bool resumes(int version)
         tls_client_open(port, AS_NODE, .version = version, .session = SSL_get_session(first->ssl));
     cr_assert_str_eq(tls_client_ask(second, "PING"), "+PONG\r\n");
     return SSL_session_reused(second->ssl);
+}
+
+/* With TLS 1.2 and no tickets, the node has to remember the session. */
+static bool resumes_from_cache(int others)
+{
+    SSL_CTX *context =
+        SSL_get_SSL_CTX(tls_client_open(port, AS_NODE, .version = TLS1_2_VERSION)->ssl);
+    SSL_CTX_set_options(context, SSL_OP_NO_TICKET);
+    struct tls_client *first = tls_client_open(port, .context = context);
+    cr_assert_str_eq(tls_client_ask(first, "PING"), "+PONG\r\n");
+    for (int i = 0; i < others; i++)
+        expect_accepted(.context = context);
+    return SSL_session_reused(
+        tls_client_open(port, .context = context, .session = SSL_get_session(first->ssl))->ssl);
 }
 
 static const char *chosen_cipher(int version, const char *offered)
@@ -252,6 +322,9 @@ Test(tls, follows_the_directives_for_protocols_ciphers_and_sessions)
     cr_assert_leq(SSL_do_handshake(client->ssl), 0, "the node has renegotiated");
 
     cr_assert(resumes(TLS1_2_VERSION) && resumes(TLS1_3_VERSION));
+    cr_assert(resumes_from_cache(3));
+    node_expect(node, "OK", "CONFIG SET tls-session-cache-size 2");
+    cr_assert_not(resumes_from_cache(3));
     node_expect(node, "OK", "CONFIG SET tls-session-caching no");
     cr_assert(!resumes(TLS1_2_VERSION) && !resumes(TLS1_3_VERSION));
 
