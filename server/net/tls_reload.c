@@ -70,9 +70,11 @@ static bool tls_reload_config_changed(enum config_id id, struct error *error)
     bool ok = tls_context_load(error);
     if (ok)
         atomic_store(&has_failed, false);
-    else if (error)
-        log_write(LOG_WARNING, "Cannot change the TLS configuration: %s", error->text);
-    return ok;
+    if (ok || !error)
+        return ok;
+    error_prefix(error, "Unable to update TLS configuration"); /* as in Redis */
+    log_write(LOG_WARNING, "%s", error->text);
+    return false;
 }
 
 static void tls_reload_append_info(struct buffer *out)

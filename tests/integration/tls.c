@@ -34,7 +34,8 @@ static void start(const char *config)
 static void expect_set_refused(const char *cause, const char *directive, const char *value)
 {
     const char *reply = node_text(node, "CONFIG SET %s %s", directive, value);
-    cr_assert(reply[0] == '-' && strstr(reply, cause), "%s: %s", cause, reply);
+    cr_assert(
+        strstr(reply, "Unable to update TLS") && strstr(reply, cause), "%s: %s", cause, reply);
 }
 
 /* The serial number of the certificate that a new connection is shown. */
