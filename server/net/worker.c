@@ -414,7 +414,7 @@ static void worker_measure_session(const struct session *session, struct session
     figures->memory = sizeof(*connection) + connection->input.capacity + figures->output_memory +
                       connection->reader.capacity * sizeof(struct bytes) + block_memory(session) +
                       channel_memory_of(session) + transaction_memory(session) +
-                      watch_memory(session);
+                      watch_memory(session) + transport_memory(&connection->transport);
 }
 
 /* ---- Starting and stopping ---- */

@@ -147,6 +147,16 @@ ssize_t transport_note_sent(struct transport *transport, ssize_t sent)
     return transport_count_written(tls, tls->batched, transport_drop_sent(tls, sent));
 }
 
+size_t transport_memory(const struct transport *transport)
+{
+    if (!transport->tls)
+        return 0;
+    pthread_mutex_lock(&transport->tls->mutex);
+    size_t memory = transport->tls->unsent.capacity;
+    pthread_mutex_unlock(&transport->tls->mutex);
+    return memory;
+}
+
 /* ---- Reading ---- */
 
 /* Appends the content of all complete records. OpenSSL keeps an incomplete one. */

@@ -34,6 +34,9 @@ ssize_t transport_read(struct transport *transport, struct buffer *in, size_t mo
 ssize_t transport_writev(struct transport *transport, const struct iovec *views, size_t count);
 ssize_t transport_write(struct transport *transport, struct bytes data);
 
+/* The bytes of memory that hold records which the socket has not taken yet. Any thread. */
+size_t transport_memory(const struct transport *transport);
+
 /* The cause of a negative result of these functions, for a message. -EPROTO means that TLS has
  * failed. The text is valid until the transport is closed. */
 const char *transport_strerror(const struct transport *transport, ssize_t result);

@@ -104,12 +104,14 @@ Test(transport, behaves_like_a_socket)
             size_t more = write_some(data + written, sizeof(data) - written);
             written += more;
             refused += more == 0;
+            cr_assert(more > 0 || transport_memory(&near) > 0);
         } else if (is_readable(&far)) {
             ssize_t got = transport_read(&far, &in, 1 + pick_below(pick_below(2) ? 7 : 5000));
             cr_assert(got > 0 || got == -EAGAIN, "%s", transport_strerror(&far, got));
         }
     }
     cr_assert_gt(refused, 0);
+    cr_assert_eq(transport_memory(&near), 0);
     cr_assert(in.len == sizeof(data) && memcmp(in.data, data, sizeof(data)) == 0);
     buffer_free(&in);
     close_pair();
