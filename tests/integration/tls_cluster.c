@@ -20,7 +20,7 @@ static int tls_port(struct node *node)
 
 Test(tls_cluster, replica_syncs_and_follows)
 {
-    const char *files = pki_begin(), *own = pki_make("replica");
+    const char *files = pki_begin(), *own = pki_make("replica", .password = "secret");
     int port = port_reserve();
     struct node *primary = node_start(
         "tls-port %d\nio-threads 2\nrepl-diskless-sync-delay 0\nenable-debug-command yes\n"
@@ -29,12 +29,14 @@ Test(tls_cluster, replica_syncs_and_follows)
         port, files);
     node_expect(primary, "OK", "DEBUG POPULATE 2000 key 1000");
     struct node *replica = node_start("tls-replication yes\ntls-client-cert-file %s\n"
-                                      "tls-client-key-file %s\nreplicaof 127.0.0.1 %d\n%s",
+                                      "tls-client-key-file %s\ntls-client-key-file-pass secret\n"
+                                      "replicaof 127.0.0.1 %d\n%s",
         own, own, node_port(primary), files);
     wait_until(10000, node_log_has(replica, "the peer does not use TLS on this connection"));
     node_expect(replica, "OK", "REPLICAOF 127.0.0.1 %d", port);
     wait_until(20000, node_in_sync(replica, primary));
     cr_assert(strstr(node_text(primary, "CLIENT LIST TYPE replica"), "user=replica"));
+    cr_assert_gt(node_info_number(replica, "tls_client_cert_expires_in_seconds"), 0);
 
     /* Both workers send to the replica, whose socket fills up and drains again. */
     struct writer *writer = writer_start_node(primary, &(struct writer_options){ .keys = 50 });
