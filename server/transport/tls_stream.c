@@ -95,10 +95,12 @@ void tls_stream_explain_failure(struct tls_stream *tls)
     const char *text = code ? ERR_reason_error_string(code) : NULL;
     if (!code && !tls->established && system_error)
         text = strerror(system_error);
-    for (size_t i = 0; i < sizeof(tls_stream_causes) / sizeof(*tls_stream_causes); i++)
-        if (ERR_GET_LIB(code) == ERR_LIB_SSL && ERR_GET_REASON(code) == tls_stream_causes[i].reason)
-            text = tls_stream_causes[i].text;
+    /* Newer versions of OpenSSL add "record layer failure" after the cause. */
+    while ((code = ERR_get_error()) != 0)
+        for (size_t i = 0; i < sizeof(tls_stream_causes) / sizeof(*tls_stream_causes); i++)
+            if (ERR_GET_LIB(code) == ERR_LIB_SSL &&
+                ERR_GET_REASON(code) == tls_stream_causes[i].reason)
+                text = tls_stream_causes[i].text;
     if (!tls->failure)
         tls->failure = memory_copy_text(text ? text : "the peer violated the TLS protocol");
-    ERR_clear_error();
 }
