@@ -1,10 +1,12 @@
 /* What TLS costs in slotd, redis-server and Valkey: CPU time per request and per handshake, the
  * delay that handshakes cause for another client, and memory per idle connection. Each server has
- * one thread for requests. The clients have certificates, and all keys are P-256. The servers are
- * measured in turn, and the results are medians.
+ * one thread for requests. The clients have certificates, whose keys are P-256. They ask for
+ * X25519 as the key exchange, which is OpenSSL's default, whatever the system's openssl.cnf prefers.
+ * The servers are measured in turn, and the results are medians.
  *
  * The cost depends heavily on the version of OpenSSL. So slotd is compared with redis-server with
- * the libraries of this system, and then with Redis 8 and Valkey with those of their packages. */
+ * the libraries of this system, and then with Redis 8 and Valkey with those of their packages.
+ * A third comparison leaves each server with the libraries that it is installed with. */
 #include "tests/support/file.h"
 #include "tests/support/node.h"
 #include "tests/support/pki.h"
@@ -13,6 +15,7 @@
 #include "tests/support/tls_client.h"
 #include "tests/support/wait.h"
 #include <pthread.h>
+#include <signal.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <sys/stat.h>
@@ -21,7 +24,7 @@
 
 TestSuite(bench, .init = nodes_begin, .fini = nodes_end, .timeout = 900);
 
-enum { SERVERS_MAX = 3, ROUNDS_MAX = 25, IDLE_CLIENTS = 500 };
+enum { SERVERS_MAX = 3, ROUNDS_MAX = 25, IDLE_CLIENTS = 500, BUSY_CLIENTS = 50 };
 enum { HANDSHAKES_PER_SECOND = 1000, STORM_THREADS = 4 };
 
 struct server {
@@ -64,22 +67,42 @@ static double measure_idle_memory(struct server *server, int unused)
     return (double)(after - before) / IDLE_CLIENTS / 1000;
 }
 
+static int64_t requests_served(const struct server *server)
+{
+    return node_info_number(server->node, "total_commands_processed");
+}
+
+/* The measurement begins when the handshakes of redis-benchmark are over. */
+static double measure_command(struct server *server, const char *command, int pipeline)
+{
+    int64_t warm = requests_served(server) + 100 * BUSY_CLIENTS * pipeline;
+    FILE *benchmark = popen(scratch_printf("echo $$; exec redis-benchmark %s -p %d -t %s -d 32 "
+                                           "-r 10000 -c %d -n 10000000 -P %d >/dev/null",
+                                pki_options(), server->port, command, BUSY_CLIENTS, pipeline),
+        "r");
+    char pid[32];
+    cr_assert(benchmark && fgets(pid, sizeof(pid), benchmark));
+    wait_until(60000, requests_served(server) > warm);
+    int64_t first = requests_served(server);
+    double before = cpu_us(server);
+    usleep((useconds_t)scale * 250000);
+    double used = cpu_us(server) - before;
+    int64_t count = requests_served(server) - first;
+    kill(atoi(pid), SIGKILL);
+    pclose(benchmark);
+    return used / (double)count;
+}
+
 static double measure_requests(struct server *server, int pipeline)
 {
-    int count = scale * (pipeline == 1 ? 15000 : 150000);
-    const char *output;
-    double before = cpu_us(server);
-    int code = shell_run(300000, &output,
-        "redis-benchmark %s -p %d -q -t set,get -d 32 -r 10000 -n %d -P %d", pki_options(),
-        server->port, count, pipeline);
-    cr_assert_eq(code, 0, "%s", output);
-    return (cpu_us(server) - before) / (2 * count);
+    double set = measure_command(server, "set", pipeline);
+    return (set + measure_command(server, "get", pipeline)) / 2;
 }
 
 /* Each connection also sends one request, so that it gets its session ticket. */
 static double measure_handshakes(struct server *server, int resumes)
 {
-    int count = scale * 100;
+    int count = scale * 200;
     struct tls_client *last = connect_and_ping(server, NULL);
     double before = cpu_us(server);
     for (int i = 0; i < count; i++) {
@@ -92,18 +115,28 @@ static double measure_handshakes(struct server *server, int resumes)
     return (cpu_us(server) - before) / count;
 }
 
-static int64_t storm_end;      /* us; set before the threads start */
+/* Set before the threads start. */
+static int64_t storm_end; /* us */
+static bool storm_resumes;
+
 static atomic_int storm_count; /* handshakes */
 
 static void *make_handshakes(void *server)
 {
+    struct tls_client *last = NULL;
     for (int64_t next = now_us(); now_us() < storm_end; storm_count++) {
-        tls_client_close(connect_and_ping(server, NULL));
+        struct tls_client *client =
+            connect_and_ping(server, last && storm_resumes ? SSL_get_session(last->ssl) : NULL);
+        if (last)
+            tls_client_close(last);
+        last = client;
         next += 1000000 * STORM_THREADS / HANDSHAKES_PER_SECOND;
         int64_t early = next - now_us();
         if (early > 0)
             usleep((useconds_t)early);
     }
+    if (last)
+        tls_client_close(last);
     return NULL;
 }
 
@@ -120,7 +153,7 @@ static double percentile(double *values, size_t count, size_t percent)
 }
 
 /* The 99th percentile of another client's round trips, in ms. */
-static double measure_delay(struct server *server, int unused)
+static double measure_delay(struct server *server, int resumes)
 {
     static double delays[100000];
     size_t count = 0;
@@ -128,6 +161,7 @@ static double measure_delay(struct server *server, int unused)
     struct tls_client *client = connect_and_ping(server, NULL);
     int64_t start = now_us();
     storm_end = start + scale * 700000;
+    storm_resumes = resumes;
     storm_count = 0;
     for (int i = 0; i < STORM_THREADS; i++)
         pthread_create(&threads[i], NULL, make_handshakes, server);
@@ -157,7 +191,8 @@ static const struct row {
     { "us CPU per request, pipeline 16", measure_requests, 16, 0.7, true },
     { "us CPU per full handshake", measure_handshakes, false, 1, true },
     { "us CPU per resumed handshake", measure_handshakes, true, 1, true },
-    { "ms p99 during 1,000 handshakes/s", measure_delay, 0, 5, false },
+    { "ms p99 during full handshakes", measure_delay, false, 5, false },
+    { "ms p99 during resumed handshakes", measure_delay, true, 5, false },
 };
 
 static void print_row(const struct row *row, struct server *servers, int count, int rounds)
@@ -177,13 +212,26 @@ static void print_row(const struct row *row, struct server *servers, int count, 
     double value = row->is_ratio ? medians[0] / best : medians[0];
     printf("   %-7s %s%.2f (at most %.2f)\n", value <= row->limit ? "met" : "NOT MET",
         row->is_ratio ? "ratio " : "", value, row->limit);
+    if (row->measure == measure_delay) {
+        printf("%-34s", "  handshakes per second, of 1,000");
+        for (int i = 0; i < count; i++)
+            printf(" %9.0f", servers[i].rate);
+        printf("\n");
+    }
     fflush(stdout);
+}
+
+/* The clients share the processors with the server, so they save what they can. */
+static int trust_server(X509_STORE_CTX *store, void *arg)
+{
+    return 1;
 }
 
 /* Server 0 is slotd. */
 static void compare(const char *title, struct server *servers, int count)
 {
     const char *files = pki_begin(), *wanted = getenv("BENCH_ROUNDS");
+    const char *only = getenv("BENCH_TLS_ROWS");
     bool quick = getenv("BENCH_QUICK") && getenv("BENCH_QUICK")[0];
     int rounds = wanted && wanted[0] ? atoi(wanted) : quick ? 3 : 5;
     cr_assert(rounds > 0 && rounds <= ROUNDS_MAX, "BENCH_ROUNDS must be 1 to %d", ROUNDS_MAX);
@@ -194,21 +242,28 @@ static void compare(const char *title, struct server *servers, int count)
         servers[i].node = node_start_program(
             servers[i].program, "io-threads 1\ntls-port %d\n%s", servers[i].port, files);
         context = SSL_get_SSL_CTX(tls_client_open(servers[i].port, .certificate = "node")->ssl);
+        cr_assert(SSL_CTX_set1_groups_list(context, "X25519:P-256"));
+        SSL_CTX_set_cert_verify_callback(context, trust_server, NULL);
         printf(" %9s", servers[i].name);
     }
     printf("\n");
     for (const struct row *row = rows; row < rows + sizeof(rows) / sizeof(*rows); row++)
-        print_row(row, servers, count, row->measure == measure_idle_memory ? 1 : rounds);
-    printf("%-34s", "handshakes/s that were reached");
-    for (int i = 0; i < count; i++)
-        printf(" %9.0f", servers[i].rate);
-    printf("\n\n");
+        if (!only || strstr(row->what, only))
+            print_row(row, servers, count, row->measure == measure_idle_memory ? 1 : rounds);
+    printf("\n");
 }
 
 Test(bench, libraries_of_the_system)
 {
     struct server servers[] = { { "slotd" }, { "redis", "redis-server" } };
     compare("TLS, this system's OpenSSL", servers, 2);
+}
+
+Test(bench, libraries_as_installed)
+{
+    struct server servers[] = { { "slotd" }, { "redis 8", node_find_peer("redis") },
+        { "valkey", node_find_peer("valkey") } };
+    compare("TLS, each with its own OpenSSL", servers, 3);
 }
 
 Test(bench, libraries_of_valkey)
