@@ -28,8 +28,11 @@ static bool json_edit_visit(struct json_edit *edit, struct json *value, unsigned
 
 bool json_edit_charge_container(struct json_edit *edit, struct json container)
 {
-    return !edit->search->is_draft || !json_is_shared(container) ||
-           json_search_charge(edit->search, json_count(container));
+    if (!edit->search->is_draft)
+        return true;
+    if (json_is_packed(container))
+        return json_search_charge(edit->search, json_memory(container) / sizeof(struct json));
+    return !json_is_shared(container) || json_search_charge(edit->search, json_count(container));
 }
 
 /* The matches are all inside the container, which has `depth` others around it. */

@@ -33,8 +33,9 @@ bool json_edit_run(struct json_edit *edit, struct json_search *search, struct js
 /* Whether the current value may grow by this many bytes, and get content with this many levels of
  * containers, its own included. If not, the error is set. */
 bool json_edit_allows(struct json_edit *edit, size_t bytes, unsigned depth);
-/* Charges for the copy that changing the container will make, since JSON.MSET may copy a large, shared
- * one for each of its keys. Returns false, with the error set, if that exceeds the limit on work. */
+/* Charges for the copy that changing a shared or packed container will make, since JSON.MSET may make
+ * one for each of its assignments. Returns false, with the error set, if that exceeds the limit on
+ * work. */
 bool json_edit_charge_container(struct json_edit *edit, struct json container);
 
 /* Returns a value of `added` for the current match. Every match after the first gets a copy: a

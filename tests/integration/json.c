@@ -286,7 +286,7 @@ Test(json, the_limit_on_work_is_for_a_whole_request_of_a_client)
 }
 
 /* JSON.MSET copies a shared object before it adds a member, and may do so for each of its keys. */
-Test(json, mset_copies_only_shared_objects_and_is_charged_for_them)
+Test(json, mset_is_charged_for_the_containers_that_it_copies)
 {
     /* This path leaves about 30,000 steps. */
     const char *path = scratch_printf("$[?(@[?(@.%053200d)] || @ == 0)]", 0);
@@ -302,6 +302,11 @@ Test(json, mset_copies_only_shared_objects_and_is_charged_for_them)
     node_expect(node, "OK", "CONFIG SET lazyfree-lazy-user-del no");
     node_expect(node, "1", "DEL copy");
     node_expect(node, "OK", "JSON.MSET a %s 1 large $.new 1", path);
+    /* A packed container is copied for each change. */
+    node_expect(node, "OK", "JSON.MSET a $.n 0 packed $ %s", zeros(1000));
+    node_expect(node, "OK", "JSON.SET packed $[*] %s", zeros(50));
+    node_expect(node, "-ERR the path takes more*", "JSON.MSET a %s 1 packed $[*][0] 1", path);
+    node_expect(node, "OK", "JSON.MSET packed $[*][0] 1");
 }
 
 /* A value that is stored at many matches needs its memory at once, as it does after a reload. */
