@@ -3,7 +3,7 @@
  * receives, which costs more than the rest of a resumed handshake. So a summary replaces the
  * certificate as soon as the peer has proved that it has the key.
  *
- * Sessions of TLS 1.2 stay as they are: other threads can find them in the session cache. */
+ * Sessions that other threads can find in the session cache stay as they are. */
 #include "server/transport/tls_peer.h"
 
 #include "common/memory.h"
@@ -82,6 +82,15 @@ bool tls_peer_name(
 
 /* ---- Sessions without certificates ---- */
 
+enum { SUMMARY_MAX = 4096 }; /* bytes of names; a ticket has a limited size */
+
+/* The cache has the sessions of TLS 1.2, and those of TLS 1.3 if openssl.cnf turns tickets off. */
+static bool tls_peer_may_be_cached(const SSL *ssl)
+{
+    return SSL_version(ssl) != TLS1_3_VERSION ||
+           (SSL_get_options(ssl) & SSL_OP_NO_TICKET && SSL_get_num_tickets(ssl) > 0);
+}
+
 /* Copies what resumption needs. */
 static bool tls_peer_copy_session(SSL_SESSION *to, const SSL_SESSION *from)
 {
@@ -137,7 +146,7 @@ static void tls_peer_note(struct tls_stream *tls)
     }
     tls->peer = tls_peer_summarize(certificate);
     /* A limit on the length of records is part of the session, and no function can copy it. */
-    if (SSL_version(tls->ssl) == TLS1_3_VERSION &&
+    if (!tls_peer_may_be_cached(tls->ssl) && tls->peer->len <= SUMMARY_MAX &&
         SSL_SESSION_get_max_fragment_length(session) == TLSEXT_max_fragment_length_DISABLED)
         tls_peer_strip_session(session, tls->peer);
 }
@@ -173,7 +182,7 @@ static void tls_peer_empty_key(EVP_PKEY *key)
 void tls_peer_end_handshake(struct tls_stream *tls)
 {
     tls_peer_note(tls);
-    if (SSL_version(tls->ssl) != TLS1_3_VERSION)
+    if (tls_peer_may_be_cached(tls->ssl))
         return;
     for (STACK_OF(X509) *chain = SSL_get_peer_cert_chain(tls->ssl); sk_X509_num(chain) > 0;)
         X509_free(sk_X509_pop(chain));

@@ -292,6 +292,16 @@ static bool resumes(int version)
     return SSL_session_reused(second->ssl);
 }
 
+Test(tls, sessions_are_resumed_if_the_system_turns_tickets_off)
+{
+    const char *settings = scratch_printf("%s.cnf", pki_path("system"));
+    file_write_text(settings, "openssl_conf = a\n[a]\nssl_conf = b\n[b]\nsystem_default = c\n"
+                              "[c]\nOptions = -SessionTicket\n");
+    setenv("OPENSSL_CONF", settings, 1);
+    start("");
+    cr_expect(resumes(TLS1_3_VERSION));
+}
+
 /* With TLS 1.2 and no tickets, the node has to remember the session. */
 static bool resumes_from_cache(int others)
 {
