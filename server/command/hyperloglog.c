@@ -92,6 +92,16 @@ static void hyperloglog_end_change(
     buffer_free(&change->hll);
 }
 
+/* Only the sparse form can be corrupt, so the key is still unchanged. */
+static void hyperloglog_fail_change(
+    struct call *call, struct key *key, struct hyperloglog_change *change)
+{
+    if (change->is_copy)
+        buffer_free(&change->hll);
+    hyperloglog_make_raw(call, key);
+    hyperloglog_error_corrupt(call);
+}
+
 /* PFADD key [element ...] */
 static void hyperloglog_pfadd(struct call *call)
 {
@@ -100,21 +110,21 @@ static void hyperloglog_pfadd(struct call *call)
     if (!hyperloglog_is_valid_key(call, &key))
         return;
     struct hyperloglog_change change = hyperloglog_begin_change(call, &key);
-    bool changed = change.is_new, corrupt = false;
-    for (int i = 2; i < call->argc && !corrupt; i++) {
+    bool changed = change.is_new;
+    for (int i = 2; i < call->argc; i++) {
         enum hll_outcome outcome = hll_add(&change.hll, call->argv[i], hyperloglog_sparse_max());
+        if (outcome == HLL_CORRUPT) {
+            hyperloglog_fail_change(call, &key, &change);
+            return;
+        }
         changed |= outcome == HLL_CHANGED;
-        corrupt = outcome == HLL_CORRUPT;
     }
     if (changed)
         hll_forget_cached(change.hll.data);
     hyperloglog_end_change(call, &key, &change, changed);
     if (changed)
         key_notify(call, &key, NOTIFY_STRING, "pfadd");
-    if (corrupt)
-        hyperloglog_error_corrupt(call);
-    else
-        reply_integer(call->reply, changed);
+    reply_integer(call->reply, changed);
 }
 
 /* ---- Counting and merging ---- */
@@ -182,16 +192,15 @@ static void hyperloglog_pfmerge(struct call *call)
     struct key key;
     key_write(call, 1, &key);
     struct hyperloglog_change change = hyperloglog_begin_change(call, &key);
-    bool corrupt = (any_dense && hll_make_dense(&change.hll) == HLL_CORRUPT) ||
-                   !hll_raise_all(&change.hll, registers, hyperloglog_sparse_max());
+    if ((any_dense && hll_make_dense(&change.hll) == HLL_CORRUPT) ||
+        !hll_raise_all(&change.hll, registers, hyperloglog_sparse_max())) {
+        hyperloglog_fail_change(call, &key, &change);
+        return;
+    }
     hll_forget_cached(change.hll.data);
-    hyperloglog_end_change(call, &key, &change, !corrupt);
-    if (!corrupt)
-        key_notify(call, &key, NOTIFY_STRING, "pfadd");
-    if (corrupt)
-        hyperloglog_error_corrupt(call);
-    else
-        reply_ok(call->reply);
+    hyperloglog_end_change(call, &key, &change, true);
+    key_notify(call, &key, NOTIFY_STRING, "pfadd");
+    reply_ok(call->reply);
 }
 
 /* ---- Debugging ---- */

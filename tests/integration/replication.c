@@ -487,6 +487,23 @@ Test(replication, expiring_fields_are_the_same_on_replicas)
     cr_expect_eq(node_integer(replica, "DBSIZE"), node_integer(primary, "DBSIZE"));
 }
 
+/* The command would fail on a replica and in the append-only file, too, and stop both. */
+Test(replication, pfadd_that_fails_halfway_changes_nothing)
+{
+    struct node *node = node_start("appendonly yes\n");
+    /* A sparse HyperLogLog that lacks its last 256 registers. */
+    node_expect(node, "OK", "EVAL %s 1 p",
+        "return redis.call('SET', KEYS[1], 'HYLL\\1' .. string.rep('\\0', 10) .. "
+        "'\\128\\126\\255')");
+    const char *add = "local t = {} for i = 0, 199 do t[i + 1] = i end "
+                      "return redis.pcall('PFADD', KEYS[1], unpack(t))";
+    node_expect(node, "-INVALIDOBJ*", "EVAL %s 1 p", add);
+    node_expect(node, "18", "STRLEN p");
+    node_stop(node);
+    node_restart(node);
+    node_expect(node, "18", "STRLEN p");
+}
+
 /* The field expires after the primary has changed it, and before the replica does. */
 Test(replication, a_late_replica_keeps_the_expiry_of_a_changed_field)
 {
