@@ -20,7 +20,7 @@
  * connected, or found it stopped, until shortly before the start.
  *
  * An elected primary need not have all the data of the node that it replaces. It is only replaced
- * if it has no keys at all.
+ * if it has no keys at all, and its files do not reach the last write that is here.
  *
  * After FLUSHALL the replica has no keys either, and a primary that has only been flushed has not
  * restarted.
@@ -120,7 +120,8 @@ struct lost_data_answer {
 };
 
 /* slotd reports this directly. For a redis-server with an append-only file, only a file that is
- * still empty shows that it has loaded nothing. */
+ * still empty shows that it has loaded nothing. An RDB file without keys, as after FLUSHALL, shows
+ * only by the position that it names. */
 static enum loaded lost_data_find_loaded(struct bytes info)
 {
     struct bytes from = lost_data_find(info, "\nloaded_from:");
@@ -131,8 +132,10 @@ static enum loaded lost_data_find_loaded(struct bytes info)
                                                                     : LOADED_ALL;
     if (lost_data_find_number(info, "\naof_current_size:") > EMPTY_AOF)
         return LOADED_ALL;
-    return lost_data_find_number(info, "\nrdb_last_load_keys_loaded:") > 0 ? LOADED_RDB
-                                                                           : LOADED_NOTHING;
+    bool has_file = lost_data_find_number(info, "\nrdb_last_load_keys_loaded:") > 0 ||
+                    lost_data_find_number(info, "\nrdb_last_load_keys_expired:") > 0 ||
+                    lost_data_find_number(info, "\nsecond_repl_offset:") > 0;
+    return has_file ? LOADED_RDB : LOADED_NOTHING;
 }
 
 /* A save clears the count of changes, and CONFIG RESETSTAT the count of saves. What remains is the
@@ -253,7 +256,12 @@ static enum lack lost_data_find_lack(struct bytes info, const struct lost_data_q
     bool is_same = id[0] && bytes_is(lost_data_find(info, "\nmaster_replid:"), id);
     if (!answer->has_restarted || is_same || answer->loaded == LOADED_ALL)
         return LACK_NO;
-    if (question->is_elected && answer->keys == 0 && answer->is_untouched)
+    int64_t end = answer->loaded == LOADED_AOF
+                      ? lost_data_find_number(info, "\nloaded_offset:")
+                      : lost_data_find_number(info, "\nsecond_repl_offset:") - 1;
+    bool is_behind =
+        answer->loaded == LOADED_NOTHING || end == 0 || !lost_data_ends_by(question, end);
+    if (question->is_elected && answer->keys == 0 && answer->is_untouched && is_behind)
         return LACK_YES;
     bool is_recent = started - question->current_ms < RECENT_MS;
     enum lack lack = LACK_YES;

@@ -1,0 +1,78 @@
+/* How a replica judges a primary that has restarted. */
+#include "server/replication/lost_data.h"
+
+#include "server/persistence/data_set.h"
+#include "server/replication/role.h"
+#include "server/sys/clock.h"
+#include "tests/support/whole_store.h"
+#include <criterion/criterion.h>
+#include <stdio.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#define STREAM "1111111111111111111111111111111111111111"
+#define OTHER "2222222222222222222222222222222222222222"
+
+static const struct stream_position have = { STREAM, 5000 };
+static const struct journal_history history = { STREAM, "", -1 };
+static struct lost_data_question question = {
+    .have = &have, .history = &history, .loaded_id = "", .written_offset = 5000
+};
+
+/* The replica has a key, and was in sync until now. */
+static void begin(void)
+{
+    struct store *store = store_create(1);
+    whole_store_set_text(store, 0, "key", "value");
+    data_set_open(store, NULL);
+    data_set_set_synced_offset(have.offset);
+    question.current_ms = clock_unix_ms();
+}
+
+TestSuite(lost_data, .init = begin, .timeout = 60);
+
+/* For a new process without keys, whose INFO has these lines, too. */
+static enum lost_data judge(const char *lines)
+{
+    struct lost_data_processes processes = { .followed = "old" };
+    struct error error;
+    enum lost_data lost;
+    char info[512];
+    int fds[2];
+    cr_assert_eq(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, fds), 0);
+    int len = snprintf(info, sizeof info, "# Server\r\nrun_id:new\r\n%s\r\n", lines);
+    dprintf(fds[1], "$%d\r\n%s\r\n", len, info);
+    struct primary_socket socket = {
+        .transport.fd = fds[0], .wake = -1, .generation = role_generation()
+    };
+    cr_assert(lost_data_check(&socket, &question, 10000, &processes, &lost, &error));
+    buffer_free(&socket.input);
+    close(fds[0]);
+    close(fds[1]);
+    return lost;
+}
+
+Test(lost_data, empty_rdb_file_of_redis_is_judged_by_its_position)
+{
+    cr_expect_eq(judge("second_repl_offset:-1"), LOST_DATA_SOME);
+    cr_expect_eq(judge("master_replid2:" STREAM "\r\nsecond_repl_offset:1"), LOST_DATA_SOME);
+    cr_expect_eq(judge("master_replid2:" STREAM "\r\nsecond_repl_offset:5042"), LOST_DATA_NONE);
+    cr_expect_eq(judge("master_replid2:" OTHER "\r\nsecond_repl_offset:5042"), LOST_DATA_LATE);
+}
+
+Test(lost_data, rdb_file_whose_keys_have_expired_counts_as_a_file)
+{
+    question.current_ms = 0;
+    cr_expect_eq(judge("rdb_last_load_keys_expired:0"), LOST_DATA_SOME);
+    cr_expect_eq(judge("rdb_last_load_keys_expired:1"), LOST_DATA_LATE);
+}
+
+Test(lost_data, elected_primary_without_keys_stays_if_its_file_is_ahead)
+{
+#define AOF "loaded_from:aof\r\nrdb_last_bgsave_time_sec:-1\r\nloaded_offset:"
+    question.is_elected = true;
+    cr_expect_eq(judge("master_replid2:" OTHER "\r\nsecond_repl_offset:1"), LOST_DATA_SOME);
+    cr_expect_eq(judge("master_replid2:" OTHER "\r\nsecond_repl_offset:5042"), LOST_DATA_LATE);
+    cr_expect_eq(judge(AOF "0"), LOST_DATA_SOME);
+    cr_expect_eq(judge(AOF "5041"), LOST_DATA_LATE);
+}
