@@ -254,15 +254,15 @@ enum full_sync_result full_sync_run(struct primary_socket *socket, struct journa
     uint64_t keys = 0;
     enum full_sync_result result = full_sync_receive_file(socket, timeout_ms, &keys, error);
     full_sync_set_loading(&socket->transport);
-    if (result == FULL_SYNC_DONE && keys < guard.min_keys)
-        result = FULL_SYNC_TOO_SMALL;
+    struct origin origin;
+    origin_read(path, &origin);
+    if (result == FULL_SYNC_DONE && guard.refuses_empty && keys == 0 && origin.is_from_slotd)
+        result = FULL_SYNC_EMPTY;
     if (result == FULL_SYNC_DONE && guard.must_save && !full_sync_keep_data(keys, error))
         result = FULL_SYNC_UNSAVED;
     if (result == FULL_SYNC_DONE) {
-        struct origin origin;
         result = FULL_SYNC_STOPPED;
         if (role_begin_load(generation)) {
-            origin_read(path, &origin);
             *database = origin.database;
             log_write(LOG_NOTICE, "Loading DB in memory");
             result = full_sync_load(journal, position, generation, error) ? FULL_SYNC_DONE

@@ -13,7 +13,7 @@ enum full_sync_result {
     FULL_SYNC_DONE,
     FULL_SYNC_BROKEN,     /* the snapshot is not complete; the old data is still there */
     FULL_SYNC_UNREADABLE, /* this server can't read the snapshot; the old data is still there */
-    FULL_SYNC_TOO_SMALL,  /* the snapshot has too few keys; the old data is still there */
+    FULL_SYNC_EMPTY,      /* the guard has refused the snapshot; the old data is still there */
     FULL_SYNC_UNSAVED,    /* no copy of the old data could be saved; it is still there */
     FULL_SYNC_UNLOADED,   /* the snapshot cannot be loaded; the store is empty */
     FULL_SYNC_STOPPED,    /* the target has changed; the old data is still there */
@@ -21,8 +21,8 @@ enum full_sync_result {
 
 /* What protects the old data. */
 struct full_sync_guard {
-    bool must_save;    /* a copy of it is saved first */
-    uint64_t min_keys; /* a snapshot with fewer keys is not loaded */
+    bool must_save;     /* a copy of it is saved first */
+    bool refuses_empty; /* a snapshot from slotd that has no keys is not loaded */
 };
 
 /* Receives the snapshot that follows +FULLRESYNC, replaces the data by it, and sets the journal to

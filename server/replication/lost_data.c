@@ -25,8 +25,8 @@
  * After FLUSHALL the replica has no keys either, and a primary that has only been flushed has not
  * restarted.
  *
- * A primary that refuses INFO is judged by its reply to PSYNC and by its snapshot, which shows only
- * the loss of most keys: see lost_data_min_keys.
+ * A primary that refuses INFO is only replaced if it is slotd and its snapshot is empty: see
+ * lost_data_may_have_started_empty. A lower key count proves nothing, because keys expire.
  *
  * Apart from all this, keys are replaced without a copy only if the primary is shown to have every
  * write that is here: see lost_data_is_contained. Without permission for INFO nothing is shown. */
@@ -325,17 +325,15 @@ static enum lost_data lost_data_judge(struct bytes info, const struct lost_data_
                                                                         : LOST_DATA_SOME;
 }
 
-/* Offsets only grow while a process runs, so a lower one in another stream shows a restart. It does
- * not show a loss, because Redis begins at 0 after loading an append-only file. */
-uint64_t lost_data_min_keys(
+/* A slotd that loads a file continues at the file's offset, and FLUSHALL and expiry advance it.
+ * Redis and Valkey begin at 0 after loading an append-only file. After a long time without replicas,
+ * no server's RDB file names an offset. */
+bool lost_data_may_have_started_empty(
     const struct lost_data_question *question, const struct stream_position *answer)
 {
-    int64_t highest = question->is_elected ? 0 : question->offset;
-    bool has_data = data_set_synced_offset() >= 0 && data_set_count_keys() > 0;
-    if (!has_data || strcmp(question->have->id, answer->id) == 0 || answer->offset > highest)
-        return 0;
-    bool is_recent = clock_unix_ms() - question->current_ms < RECENT_MS;
-    return is_recent && answer->offset < highest ? (data_set_count_keys() + 1) / 2 : 1;
+    return data_set_synced_offset() >= 0 && data_set_count_keys() > 0 && answer->offset == 0 &&
+           strcmp(question->have->id, answer->id) != 0 &&
+           clock_unix_ms() - question->current_ms < RECENT_MS;
 }
 
 static void lost_data_log_refusal(struct lost_data_processes *processes, const char *line)

@@ -18,7 +18,6 @@ struct lost_data_question {
     const struct journal_history *history; /* its earlier replication ID */
     /* The stream that its append-only file names; empty: none, or there have been writes since. */
     const char *loaded_id;
-    int64_t offset;         /* of this node's journal */
     int64_t written_offset; /* at which the last write from the stream ended; 0: there was none */
     /* Up to here the data came from a file or from clients, so any byte may be the last write. */
     int64_t unseen_offset;
@@ -55,9 +54,8 @@ bool lost_data_check(struct primary_socket *socket, const struct lost_data_quest
     struct error *error);
 
 /* For a primary that has refused INFO, and replied to PSYNC with a full resynchronization at
- * `answer`: if its snapshot has fewer keys than this, it has lost its data. 0: no snapshot would
- * show that. */
-uint64_t lost_data_min_keys(
+ * `answer`. True: it has lost its data if its snapshot is empty and was written by slotd. */
+bool lost_data_may_have_started_empty(
     const struct lost_data_question *question, const struct stream_position *answer);
 
 /* Whether this node has had JSON documents, and its primary can't store any. Any thread. */

@@ -73,7 +73,7 @@ struct primary_link {
     struct lost_data_processes processes; /* of this target */
     enum lost_data doubt;                 /* what was last logged since `doubted_ms` */
     bool must_save;                       /* the primary may lack data that is here */
-    bool had_small_snapshot;              /* the present process has sent one with too few keys */
+    bool had_empty_snapshot;              /* the present process has sent one without keys */
     bool has_followed;                    /* there has been a stream from this target */
     int failed_loads;                     /* consecutive snapshots that could not be loaded */
     char logged[sizeof(((struct error *)0)->text)]; /* the last failure in the log */
@@ -148,7 +148,7 @@ static bool primary_link_continue(struct primary_link *link, const struct stream
 static enum end primary_link_apply(struct primary_link *link, struct error *error)
 {
     link->has_followed = true;
-    link->had_small_snapshot = false;
+    link->had_empty_snapshot = false;
     link->doubted_ms = 0;
     link->processes.lacking[0] = '\0';
     memcpy(link->processes.followed, link->processes.asked, sizeof link->processes.followed);
@@ -213,7 +213,7 @@ static void primary_link_note_stopped(struct primary_link *link)
     int64_t now = clock_unix_ms();
     if (link->has_followed && now - primary_link_current_ms(link) < WATCH_GAP_MS)
         link->stopped_ms = now;
-    link->had_small_snapshot = false;
+    link->had_empty_snapshot = false;
 }
 
 /* The journal has moved without the stream if this node has loaded files, or was a primary. */
@@ -277,12 +277,12 @@ static bool primary_link_is_primary_used(void)
  * during the wait. Returns whether the wait continues. */
 static bool primary_link_hold_back_unasked(struct primary_link *link, struct error *error)
 {
-    bool is_new = !link->had_small_snapshot;
+    bool is_new = !link->had_empty_snapshot;
     bool serves = !is_new &&
                   clock_monotonic_ms() - link->doubted_ms > LOST_DATA_REPLACED_S * 1000 &&
                   primary_link_is_primary_used();
-    link->had_small_snapshot = true;
-    error_set(error, "the primary has restarted without most of the %llu keys of this replica",
+    link->had_empty_snapshot = true;
+    error_set(error, "the primary has restarted without the %llu keys of this replica",
         (unsigned long long)data_set_count_keys());
     return primary_link_hold_back(link, serves ? LOST_DATA_SERVES : LOST_DATA_SOME, is_new, error);
 }
@@ -299,7 +299,7 @@ static bool primary_link_may_sync(
             &link->processes, &lost, error))
         return false;
     link->must_save = lost != LOST_DATA_NONE;
-    if (link->had_small_snapshot && !link->processes.asked[0])
+    if (link->had_empty_snapshot && !link->processes.asked[0])
         return !primary_link_hold_back_unasked(link, error);
     if (lost == LOST_DATA_NONE || lost == LOST_DATA_LATE || !config_is(CONFIG_CLUSTER_ENABLED)) {
         primary_link_set_lost_data(link->target.generation, false);
@@ -319,7 +319,6 @@ static struct lost_data_question primary_link_make_question(struct primary_link 
     return (struct lost_data_question){ .have = have,
         .history = history,
         .loaded_id = journal_offset(journal) == data_set_aof_offset() ? loaded->id : "",
-        .offset = journal_offset(journal),
         .written_offset = link->stream.applier.written_offset,
         .unseen_offset = link->unseen_offset,
         .current_ms = primary_link_current_ms(link),
@@ -370,8 +369,8 @@ static enum end primary_link_full_sync(struct primary_link *link,
     struct full_sync_guard guard = { .must_save = link->must_save };
     if (strcmp(question->have->id, answer->id) == 0 && question->have->offset <= answer->offset)
         guard.must_save = false; /* this is known even without permission for INFO */
-    if (config_is(CONFIG_CLUSTER_ENABLED) && !link->processes.asked[0] && !link->had_small_snapshot)
-        guard.min_keys = lost_data_min_keys(question, answer);
+    if (config_is(CONFIG_CLUSTER_ENABLED) && !link->processes.asked[0] && !link->had_empty_snapshot)
+        guard.refuses_empty = lost_data_may_have_started_empty(question, answer);
     log_write(LOG_NOTICE, "Full resynchronization with the primary: replication ID %s, offset %lld",
         answer->id, (long long)answer->offset);
     primary_link_set_state(link->target.generation, REPLICATION_SYNC);
@@ -393,7 +392,7 @@ static enum end primary_link_full_sync(struct primary_link *link,
         error_prefix(
             error, "cannot load the snapshot of the primary. This replica has no data now");
         return END_UNLOADED;
-    case FULL_SYNC_TOO_SMALL:
+    case FULL_SYNC_EMPTY:
         primary_link_hold_back_unasked(link, error);
         break;
     case FULL_SYNC_UNSAVED:
@@ -527,7 +526,7 @@ static void primary_link_take_target(struct primary_link *link)
     link->failed_loads = 0;
     link->lost_ms = clock_monotonic_ms();
     link->logged[0] = '\0';
-    link->had_small_snapshot = false;
+    link->had_empty_snapshot = false;
     if (node_id_is_set(&before.node) && node_id_equal(&before.node, &link->target.node) &&
         link->target.data == PRIMARY_DATA_SAME) {
         link->target.data = before.data;

@@ -171,11 +171,12 @@ Test(last_copy, primary_without_its_data_is_replaced)
 }
 
 /* The replication user of the Redis manual. */
+static const char *const without_info =
+    "user copy on >secret +psync +replconf +ping\nmasteruser copy\nmasterauth secret\n";
+
 Test(last_copy, primary_without_its_data_is_replaced_although_it_refuses_info, CASE_TEST)
 {
-    struct cluster *cluster = cluster_start(3, 1,
-        "%suser copy on >secret +psync +replconf +ping\nmasteruser copy\nmasterauth secret\n",
-        long_timeout);
+    struct cluster *cluster = cluster_start(3, 1, "%s%s", long_timeout, without_info);
     struct node *primary = cluster->nodes[0], *replica = cluster->nodes[3];
     wait_until(20000, node_in_sync(replica, primary));
     node_expect(primary, "OK", "SET {b1}key v");
@@ -190,6 +191,26 @@ Test(last_copy, primary_without_its_data_is_replaced_although_it_refuses_info, C
     const char *logged = strstr(node_log(replica), "The primary refuses INFO");
     cr_assert_not_null(logged);
     cr_expect_null(strstr(logged + 1, "The primary refuses INFO"));
+}
+
+/* It restarts at offset 0 and without keys, although it has lost nothing. */
+Test(last_copy, flushed_redis_primary_that_refuses_info_is_not_replaced, CASE_TEST)
+{
+    struct cluster *cluster =
+        cluster_start_mixed(1, 1, 1, "%s%sappendonly yes\n", long_timeout, without_info);
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[1];
+    node_expect(primary, "OK", "SET key v");
+    wait_until(20000, node_in_sync(replica, primary));
+    node_wait_aof_rewrite(replica);
+    node_stop(replica);
+    node_expect(primary, "OK", "FLUSHALL");
+    node_stop(primary);
+    node_restart(primary);
+    node_restart(replica);
+    wait_until(20000, node_in_sync(replica, primary) || node_log_has(replica, "delays synchron"));
+    cr_assert_not(node_log_has(replica, "delays synchron"));
+    cr_expect_eq(node_integer(replica, "DBSIZE"), 0);
+    cr_expect(node_log_has(replica, "dump.rdb.replaced-"));
 }
 
 Test(last_copy, primary_without_its_data_is_replaced_with_the_votes_of_redis, CASE_TEST)

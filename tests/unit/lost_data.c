@@ -76,3 +76,13 @@ Test(lost_data, elected_primary_without_keys_stays_if_its_file_is_ahead)
     cr_expect_eq(judge(AOF "0"), LOST_DATA_SOME);
     cr_expect_eq(judge(AOF "5041"), LOST_DATA_LATE);
 }
+
+Test(lost_data, without_info_only_offset_zero_soon_after_the_last_contact_shows_a_loss)
+{
+    cr_expect(lost_data_may_have_started_empty(&question, &(struct stream_position){ OTHER, 0 }));
+    cr_expect_not(
+        lost_data_may_have_started_empty(&question, &(struct stream_position){ OTHER, 4986 }));
+    question.current_ms = 0;
+    cr_expect_not(
+        lost_data_may_have_started_empty(&question, &(struct stream_position){ OTHER, 0 }));
+}
