@@ -421,6 +421,7 @@ static enum end primary_link_sync(struct primary_link *link, struct error *error
     struct journal_history history;
     struct data_set_stream loaded;
     struct lost_data_question question = primary_link_make_question(link, &have, &history, &loaded);
+    /* In this order: a primary that has lost its whole disk has a new ID, and must be replaced. */
     if (!primary_link_may_sync(link, &question, error) ||
         !primary_link_check_identity(link, timeout_ms, error))
         return END_RETRY;
