@@ -187,7 +187,7 @@ bool cluster_reset(struct cluster *cluster, bool hard, int64_t now, struct error
     cluster_forget_all(cluster);
     if (hard)
         cluster_reset_hard(cluster);
-    myself->shard_id = myself->id;
+    myself->shard_id = cluster_random_id(cluster); /* its former shard may be named after it */
     cluster_changed_synced(cluster);
     cluster_end_input(cluster);
     return true;

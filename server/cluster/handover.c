@@ -39,13 +39,18 @@ static bool handover_is_same_shard(const struct cluster_node *one, const struct 
                (node_id_is_set(&one->shard_id) && node_id_equal(&one->shard_id, &other->shard_id)));
 }
 
+static bool handover_is_successor(const struct cluster *cluster, const struct cluster_node *node)
+{
+    return node != cluster->myself && handover_is_same_shard(node, cluster->myself) &&
+           !node->is_separate;
+}
+
 /* The primary that has taken over this node's other slots while it was away; NULL: none. */
 static struct cluster_node *handover_find_successor(const struct cluster *cluster)
 {
     for (size_t i = 0; i < cluster->nodes.count; i++) {
         struct cluster_node *node = cluster->nodes.items[i];
-        if (node != cluster->myself && node_votes(node) &&
-            handover_is_same_shard(node, cluster->myself))
+        if (node_votes(node) && handover_is_successor(cluster, node))
             return node;
     }
     return NULL;
@@ -97,7 +102,8 @@ static bool handover_check_take(const struct cluster *cluster, const struct clus
     if (!handover_check_myself(cluster, error))
         return false;
     const struct cluster_node *successor = handover_find_successor(cluster);
-    if (successor != NULL && successor->has_replaced && successor != source)
+    if (successor != NULL && successor != source &&
+        node_role_has_just_succeeded(cluster, successor))
         return error_set(error, "A failover occurred during slot migration");
     if (waited_ms > HANDOVER_TAKE_MS)
         return error_set(error,
@@ -367,13 +373,10 @@ void handover_find_replaced(
     const struct cluster *cluster, const struct slot_set *slots, struct slot_set *replaced)
 {
     *replaced = (struct slot_set){ 0 };
-    for (unsigned first = 0, last; slot_set_next_range(slots, &first, &last); first = last + 1) {
-        for (unsigned slot = first; slot <= last; slot++) {
-            const struct cluster_node *owner = cluster->slots.owner[slot];
-            if (owner != cluster->myself && handover_is_same_shard(owner, cluster->myself))
+    for (unsigned first = 0, last; slot_set_next_range(slots, &first, &last); first = last + 1)
+        for (unsigned slot = first; slot <= last; slot++)
+            if (handover_is_successor(cluster, cluster->slots.owner[slot]))
                 slot_set_add(replaced, slot);
-        }
-    }
 }
 
 void handover_end(struct cluster *cluster, const struct node_id *target, int64_t now)

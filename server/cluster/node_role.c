@@ -58,6 +58,35 @@ void node_role_tick(struct cluster *cluster)
     outgoing_pong_to_all(cluster);
 }
 
+static void node_role_forget_succession(struct cluster_node *node)
+{
+    node->succeeds = node->is_separate = false;
+    node->succeeded_time = 0;
+}
+
+bool node_role_has_just_succeeded(const struct cluster *cluster, const struct cluster_node *node)
+{
+    enum { TIMEOUTS = 10 };
+    return node->succeeded_time != 0 &&
+           (cluster->now - node->succeeded_time < TIMEOUTS * cluster->config.node_timeout ||
+               health_awaits_successor(cluster));
+}
+
+/* A replica also becomes a primary through CLUSTER RESET, without any data, and Redis keeps its
+ * shard ID then. Unlike a successor, such a node claims none of the shard's slots. */
+static void node_role_check_succession(
+    struct cluster *cluster, struct cluster_node *node, const struct slot_set *claimed)
+{
+    const struct cluster_node *primary = node_shard_primary(cluster->myself);
+    bool has_my_id = node_id_equal(&node->shard_id, &cluster->myself->shard_id);
+    if ((!has_my_id && !node->succeeds) || node == primary || primary == NULL ||
+        primary->slot_count == 0 || slot_set_overlaps(claimed, &primary->slots) ||
+        node_role_has_just_succeeded(cluster, node))
+        return;
+    node_role_forget_succession(node);
+    node->is_separate = has_my_id;
+}
+
 void node_role_become_primary(struct cluster *cluster)
 {
     struct cluster_node *myself = cluster->myself;
@@ -65,7 +94,7 @@ void node_role_become_primary(struct cluster *cluster)
     myself->flags &= ~(unsigned)NODE_REPLICA;
     myself->flags |= NODE_PRIMARY;
     for (size_t i = 0; i < cluster->nodes.count; i++)
-        cluster->nodes.items[i]->succeeds = cluster->nodes.items[i]->has_replaced = false;
+        node_role_forget_succession(cluster->nodes.items[i]);
     cluster_changed_synced(cluster);
 }
 
@@ -78,6 +107,7 @@ void node_role_mark_primary(
     node_set_primary(node, NULL);
     node->flags &= ~(unsigned)NODE_REPLICA;
     node->flags |= NODE_PRIMARY | NODE_MIGRATE_TO;
+    node_role_forget_succession(node);
     node->succeeds = former != NULL && former == node_shard_primary(cluster->myself);
     if (former != NULL)
         ownership_pass_taken(former, node);
@@ -143,6 +173,7 @@ void node_role_received(
 {
     if (!node_id_is_set(&message->primary)) {
         node_role_mark_primary(cluster, node, message->slots);
+        node_role_check_succession(cluster, node, message->slots);
         return;
     }
     struct cluster_node *primary = nodes_find(&cluster->nodes, &message->primary);

@@ -38,6 +38,8 @@ void node_role_received(
 /* The node is a primary now, and claims these slots; nothing if it was one. */
 void node_role_mark_primary(
     struct cluster *cluster, struct cluster_node *node, const struct slot_set *claimed);
+/* Whether the node has taken over slots of this node's shard so recently that more may follow. */
+bool node_role_has_just_succeeded(const struct cluster *cluster, const struct cluster_node *node);
 
 /* Logs that this node stays a primary, although `owner` has taken its last slot. */
 void node_role_log_empty(struct cluster *cluster, const struct cluster_node *owner);

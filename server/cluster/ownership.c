@@ -301,7 +301,7 @@ void ownership_apply_claims(struct cluster *cluster, struct cluster_node *claime
     if (claimer == cluster->myself)
         return;
     /* After a restart with an old nodes.conf, this node may not know it as a replica. */
-    bool is_of_my_shard = node_id_is_set(&claimer->shard_id) &&
+    bool is_of_my_shard = !claimer->is_separate && node_id_is_set(&claimer->shard_id) &&
                           node_id_equal(&claimer->shard_id, &cluster->myself->shard_id);
     claimer->succeeds |= is_of_my_shard;
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
@@ -317,10 +317,10 @@ void ownership_apply_claims(struct cluster *cluster, struct cluster_node *claime
         claimer->defended_time = cluster->now;
         ownership_defend(cluster, epoch);
     }
-    if (is_of_my_shard && losses.lost > 0 && node_votes(cluster->myself)) {
-        claimer->has_replaced = true;
+    if (claimer->succeeds && losses.lost > 0 && claimer->succeeded_time == 0)
+        claimer->succeeded_time = cluster->now;
+    if (is_of_my_shard && losses.lost > 0 && node_votes(cluster->myself))
         health_note_successor(cluster);
-    }
     if (losses.kept > 0)
         cluster_log(cluster, LOG_WARNING,
             "Node %s now owns %u slots for which this node still has keys. The keys are kept, and "

@@ -304,7 +304,43 @@ Test(handover, replaced_target_takes_no_more_slots)
     cr_assert_eq(sim_cluster(sim, 1)->myself->slot_count, 1);
     cr_assert(sim_takes_writes(sim, 1));
     cr_assert_eq(take_slot(sim, 1), HANDOVER_KEPT);
+    sim_run(sim, 10 * TIMEOUT);
+    cr_assert_eq(take_slot(sim, 1), HANDOVER_TAKEN);
     sim_free(sim);
+}
+
+/* The replica of node 1 is reset, joins again, and is given a slot of node 1 without its keys. In
+ * the second round it keeps its shard ID, as Redis does. */
+Test(handover, replica_that_was_reset_is_no_successor)
+{
+    enum { RESET = 1 + PRIMARIES, SLOT = SLOT_COUNT / 2 };
+    for (int round = 0; round < 2; round++) {
+        struct sim *sim = create_cluster(PRIMARIES);
+        struct cluster *primary = sim_cluster(sim, 1), *reset = sim_cluster(sim, RESET);
+        struct slot_set slots = { 0 }, replaced;
+        reset->myself->shard_id = reset->myself->id; /* as if it had founded the shard */
+        cr_assert(cluster_reset(reset, false, sim_now(sim), NULL));
+        cr_assert_not(node_id_equal(&reset->myself->shard_id, &reset->myself->id));
+        if (round == 1)
+            reset->myself->shard_id = primary->myself->shard_id;
+        sim_apply_effects(sim, RESET);
+        cr_assert(cluster_meet(reset, BYTES("10.0.0.2"), 7000, 17000, sim_now(sim), NULL));
+        sim_apply_effects(sim, RESET);
+        sim_run(sim, 3 * TIMEOUT);
+        slot_set_add(&slots, SLOT);
+        slot_set_add(sim_granted(sim), SLOT);
+        sim_set_keys(sim, 1, SLOT, true);
+        cr_assert_eq(handover_take(reset, cluster_my_id(primary), &slots, 0, sim_now(sim), NULL),
+            HANDOVER_TAKEN);
+        sim_apply_effects(sim, RESET);
+        sim_run(sim, TIMEOUT);
+        cr_assert_not(slot_set_has(&primary->myself->slots, SLOT));
+        cr_expect(sim_has_keys(sim, 1, SLOT));
+        handover_find_replaced(primary, &slots, &replaced);
+        cr_expect(slot_set_is_empty(&replaced));
+        cr_expect_eq(take_slot(sim, 0), HANDOVER_TAKEN);
+        sim_free(sim);
+    }
 }
 
 static bool is_leftover(struct sim *sim, unsigned node, unsigned slot)
