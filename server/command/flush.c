@@ -334,6 +334,11 @@ void flush_flushslot(struct call *call)
     }
     if (!flush_parse_mode(call, 3, &lazily))
         return;
+    struct error error;
+    if (call_from_client(call) && !slot_job_check_decided(number, &error)) {
+        reply_error(call->reply, "%s", error.text);
+        return;
+    }
     struct flush *flush = memory_alloc_zeroed(1, sizeof(*flush));
     flush->slot_count = store_databases(call->store);
     flush->slots = memory_alloc(flush->slot_count * sizeof(*flush->slots));

@@ -297,16 +297,25 @@ static void import_resolve_in_bus(struct cluster *cluster, int64_t now, void *ar
         cluster, &question->spec->source, &question->spec->slots, &question->wait, now);
 }
 
+static void import_set_undecided(struct slot_job *job, bool undecided)
+{
+    slot_job_lock();
+    job->undecided = undecided;
+    slot_job_unlock();
+}
+
 /* False: this node may not act any more. */
 static bool import_resolve(struct slot_job *job)
 {
-    struct import_question question = { .spec = &job->spec };
+    struct import_question question = { .spec = &job->spec, .result = HANDOVER_UNKNOWN };
+    import_set_undecided(job, true);
     for (; slot_job_may_act(); slot_job_sleep(job, TICK_MS)) {
         slot_job_ask_bus(import_resolve_in_bus, &question);
         if (question.result != HANDOVER_UNKNOWN)
-            return true;
+            break;
     }
-    return false;
+    import_set_undecided(job, false);
+    return question.result != HANDOVER_UNKNOWN;
 }
 
 /* If all keys had arrived, the former primary may have taken the slots, and the source may have
@@ -351,6 +360,7 @@ void import_confirm(struct slot_job *job)
 {
     slot_job_lock();
     struct import_question question = { .spec = &job->spec, .end_epoch = job->end_epoch };
+    job->undecided = true; /* before the keys are reported */
     slot_job_unlock();
     slot_job_note_leftovers(job); /* in case this node restarts or is replaced before the result */
     if (!import_resolve(job))

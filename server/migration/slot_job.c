@@ -266,6 +266,19 @@ void slot_job_sleep(struct slot_job *job, int ms)
 
 /* ---- States ---- */
 
+bool slot_job_check_decided(unsigned slot, struct error *error)
+{
+    bool undecided = false;
+    slot_job_lock();
+    for (const struct slot_job *job = newest; job && !undecided; job = job->next)
+        undecided = job->undecided && slot_set_has(&job->spec.slots, slot);
+    slot_job_unlock();
+    return !undecided || error_set(error,
+                             "The migration of slot %u is still undecided, so these keys may "
+                             "become the only copy. Try again later",
+                             slot);
+}
+
 const char *slot_job_state_name(enum slot_job_state state)
 {
     static const char *const names[] = {

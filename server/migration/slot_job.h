@@ -62,6 +62,7 @@ struct slot_job {
     bool open;          /* it is recorded in the data set; written with its slots locked, too */
     bool complete;      /* an open import: all its keys have arrived */
     bool unconfirmed;   /* an import has succeeded on the primary, whose claim has not been heard */
+    bool undecided;     /* an import: its thread is finding out whether its keys are needed */
     uint64_t end_epoch; /* the current epoch when it was first seen as unconfirmed; 0: not yet */
     int fd;             /* the socket of its thread, which slot_job_stop shuts down; -1: none */
     struct buffer outbox; /* an import's messages that the session's worker has yet to send */
@@ -121,6 +122,8 @@ void slot_job_stop_all(
     const struct slot_set *slots, const char *reason); /* that have one of them */
 /* For CLUSTER SETSLOT. False, with the text of the reply: a job has the slot. */
 bool slot_job_check_unused(unsigned slot, struct error *error);
+/* For CLUSTER FLUSHSLOT. False, with the text of the reply: an undecided import has the slot. */
+bool slot_job_check_decided(unsigned slot, struct error *error);
 const char *slot_job_state_name(enum slot_job_state state);
 /* Appends "0-9 20-29". */
 void slot_job_append_ranges(struct buffer *out, const struct slot_set *slots);

@@ -927,6 +927,9 @@ Test(atomic_migration, successor_deletes_its_copy_if_the_source_keeps_the_slots,
     bool is_taken = take_unannounced(cluster, target, replica, true);
     wait_until(LIMIT, node_has_role(replica, "master"));
     wait_until(LIMIT, !is_taken || node_info_is(replica, "cluster_leftover_slots", "3300-3300"));
+    if (is_taken)
+        node_expect(replica, "-ERR The migration of slot 3300 is still undecided*",
+            "CLUSTER FLUSHSLOT 3300");
     node_expect(source, "OK", "CONFIG SET cluster-node-timeout 3000");
     await_job(source, "failed");
     node_expect(replica, "OK", "CONFIG SET cluster-node-timeout 3000");
