@@ -738,9 +738,13 @@ static void plan_repair_write_loss(const struct plan *plan, struct buffer *out)
 static void plan_repair_write_command(const struct plan *plan, struct buffer *out)
 {
     bool gives_up = plan->step_count > 0 && plan->steps[0].kind == PLAN_GIVE_UP;
-    buffer_printf(out, "fix %s%s", plan->finding, gives_up ? " keys-elsewhere" : "");
-    bool moves_keys = gives_up || strcmp(plan->finding, "keys-elsewhere") == 0;
-    if (moves_keys && strcmp(plan->finding, "slots-open") != 0) /* their slots are open */
+    bool is_elsewhere = strcmp(plan->finding, "keys-elsewhere") == 0;
+    /* A move of such keys that fails may leave their slots open or closed. */
+    bool moves_keys =
+        gives_up || is_elsewhere || (plan->step_count > 0 && plan->steps[0].left_behind);
+    buffer_printf(
+        out, "fix %s%s", plan->finding, moves_keys && !is_elsewhere ? " keys-elsewhere" : "");
+    if (moves_keys && strcmp(plan->finding, "slots-open") != 0)
         buffer_append_text(out, " slots-open");
     plan_repair_write_loss(plan, out);
     if (plan->merges) {

@@ -198,7 +198,8 @@ Test(atomic_moves, leftovers_are_merged_only_on_request, LONG_TEST)
 
     node_expect(owner, "OK", "ACL SETUSER default -cluster|setslot");
     cr_expect_eq(slotctl("%s fix slots-open --yes --merge all", options), 1);
-    cr_expect(slotctl_printed("slot 3300 is still open") && slotctl_printed("--merge 3168,3300"),
+    cr_expect(slotctl_printed("slot 3300 is still open") &&
+                  slotctl_printed("fix slots-open keys-elsewhere --merge 3168,3300"),
         "%s", slotctl_output);
     node_expect(owner, "OK", "ACL SETUSER default +@all");
 

@@ -395,9 +395,10 @@ Test(console_repairs, a_resumed_repair_accepts_the_same_loss)
         model, "0-5460", scratch_printf("10923-16383 [7-<-%s]", fake_cluster_id(0)));
     const struct finding *open = fake_cluster_finding(model, "slots-open");
     cr_assert_not_null(open);
-    static const char *const commands[] = { "fix slots-open", "fix slots-open --accept-loss 7",
-        "fix slots-open --accept-loss evictions --range 7",
-        "fix slots-open --accept-loss evictions,7 --range 7" };
+    static const char *const commands[] = { "fix slots-open keys-elsewhere",
+        "fix slots-open keys-elsewhere --accept-loss 7",
+        "fix slots-open keys-elsewhere --accept-loss evictions --range 7",
+        "fix slots-open keys-elsewhere --accept-loss evictions,7 --range 7" };
     json_t *abouts[4];
     for (int i = 0; i < 4; i++) {
         struct plan_loss accepted = { i % 2 == 1 ? open->slots : NULL, .evictions = i >= 2 };
