@@ -349,6 +349,41 @@ static bool findings_stops_importer(const struct model *model, unsigned slot)
     return true;
 }
 
+/* Why a copy of the owner's slots may be, or become, the only one; NULL: there is no such reason.
+ * INFO doesn't say which slots are being exported, and an export that a restart or a failover has
+ * interrupted is resumed only when the cluster is up. */
+static const char *findings_why_copy_is_needed(const struct model_node *owner)
+{
+    if (model_node_is_lost(owner) || !finding_has_figures(owner))
+        return "doesn't answer, so this may be the only copy";
+    if (owner->figures.loading || !owner->says_ok)
+        return "isn't serving its slots, so this may be the only copy";
+    if (owner->figures.exporting_slots > 0 || owner->figures.export_memory > 0)
+        return "is still migrating slots, and may delete its own keys when that ends";
+    return NULL;
+}
+
+/* Withdraws the repair if it is too early to choose. Returns whether it is. */
+static bool findings_advise_keeping(
+    struct finding *finding, const struct model *model, int64_t copied)
+{
+    struct format keys;
+    for (unsigned s = 0; s < SLOT_COUNT; s++) {
+        int owner = model->slots[s].owner;
+        const char *why = slot_set_has(finding->slots, s)
+                              ? findings_why_copy_is_needed(model->nodes[owner])
+                              : NULL;
+        if (why == NULL)
+            continue;
+        finding->repair = REPAIR_NONE;
+        finding_advise(finding, "wait, and keep the copy%s%s%s: %s %s", copied > 0 ? " (" : "",
+            copied > 0 ? format_keys(&keys, copied) : "", copied > 0 ? ")" : "",
+            finding_node_name(model, owner).text, why);
+        return true;
+    }
+    return false;
+}
+
 /* Only the user can know whether the owner has deleted the keys that it lacks, or has lost them.
  * copied: the keys of the finding's slots at the holder; 0: not counted. */
 static void findings_advise_on_leftovers(
@@ -357,6 +392,8 @@ static void findings_advise_on_leftovers(
     char command[sizeof finding->advice], counts[200] = "";
     struct finding_text name = finding_node_name(model, holder);
     struct format copied_text, owned_text;
+    if (findings_advise_keeping(finding, model, copied))
+        return;
     int64_t owned = model_key_count_sum(model, finding->slots);
     if (copied > 0 && owned >= 0)
         text_print(counts, sizeof counts, "the copy has %s, and the owner has %s. ",
@@ -365,16 +402,19 @@ static void findings_advise_on_leftovers(
     finding_advise(finding,
         "%sTo discard the copy, run CLUSTER FLUSHSLOT for each slot on %s, and then fix: keys that "
         "only the copy has are lost. To merge it, as when the owner has lost its data, run %s "
-        "--merge SLOTS: keys that the owner has deleted come back",
-        counts, name.text, command);
+        "--merge SLOTS: keys that the owner has deleted come back. INFO on %s lists the slots of "
+        "all its copies as cluster_leftover_slots",
+        counts, name.text, command, name.text);
 }
 
-static int64_t findings_count_open_keys(const struct model *model, const struct slot_set *set)
+/* If the owner is down, the holder's keys have been counted only as strays. */
+static int64_t findings_count_open_keys(
+    const struct model *model, int holder, const struct slot_set *set)
 {
     int64_t keys = 0;
     for (unsigned s = 0; s < SLOT_COUNT; s++)
         keys += slot_set_has(set, s) ? model->open_keys[s] : 0;
-    return keys;
+    return keys > 0 ? keys : model_node_count_strays(model->nodes[holder], set);
 }
 
 static struct finding *findings_add_open(struct findings *findings, const struct finding_row *row,
@@ -411,8 +451,8 @@ static struct finding *findings_add_open(struct findings *findings, const struct
     finding->cause = finding_explaining(findings, &model->nodes[target]->id);
     finding_set_repair(finding, model, REPAIR_FINISH_MOVE, MODEL_NOBODY);
     if (open_slots_is_leftover(model, first))
-        findings_advise_on_leftovers(
-            finding, model, slot->importing_at, findings_count_open_keys(model, set));
+        findings_advise_on_leftovers(finding, model, slot->importing_at,
+            findings_count_open_keys(model, slot->importing_at, set));
     return finding;
 }
 

@@ -569,6 +569,19 @@ static struct finding_text recovery_name_lost_replicas(
     return text;
 }
 
+/* Continues "no other node has its keys". Empty: no node has leftovers of the primary's slots. */
+static struct finding_text recovery_describe_leftovers(const struct model *model, int primary)
+{
+    struct finding_text text = { "" };
+    for (int i = 0; i < (int)model->node_count && text.text[0] == '\0'; i++)
+        if (i != primary &&
+            slot_set_overlaps(&model->nodes[i]->leftovers, &model->nodes[primary]->slots))
+            text_print(text.text, sizeof text.text,
+                ", except for copies of some slots that may be outdated, such as on %s",
+                finding_node_name(model, i).text);
+    return text;
+}
+
 /* No replica that answers has the data. If the primary saves nothing, it comes back empty, and its
  * replicas would copy that. */
 static void recovery_advise_start(const struct model *model, int primary,
@@ -586,10 +599,11 @@ static void recovery_advise_start(const struct model *model, int primary,
     if (recovery->lost_replica == MODEL_NOBODY && recovery->disk == RECOVERY_DISK_EMPTY)
         text_print(text, size,
             "start %s again to serve these slots. Its keys are lost: it saves nothing to disk, and "
-            "no other node has them%s",
-            name.text, copy.text);
+            "no other node has them%s%s",
+            name.text, copy.text, recovery_describe_leftovers(model, primary).text);
     else if (recovery->lost_replica == MODEL_NOBODY)
-        text_print(text, size, "%s: no other node has its keys%s", start.text, copy.text);
+        text_print(text, size, "%s: no other node has its keys%s%s", start.text, copy.text,
+            recovery_describe_leftovers(model, primary).text);
     else if (recovery->disk == RECOVERY_DISK_EMPTY)
         text_print(text, size,
             "%s and let it take over before you start %s, which saves nothing to disk and would "

@@ -387,6 +387,47 @@ static const char *first_command(const struct plan *plan, const char *direction)
     return line;
 }
 
+static void expect_copy_is_kept(const char *kind, const char *why)
+{
+    struct plan plan;
+    struct error error;
+    const struct finding *finding = fake_cluster_finding(model, kind);
+    cr_assert_not_null(finding);
+    cr_expect_str_eq(
+        finding->advice, scratch_printf("wait, and keep the copy (2 keys): 7002 %s", why));
+    struct plan_loss accepted = { finding->slots, .merged = finding->slots };
+    expect_plan_refused(plan_repair(model, finding, &accepted, &plan, &error), &error, why);
+}
+
+/* 7003 has a copy of a slot of 7002. The slot is marked as importing in the second round. */
+Test(console_repairs, a_copy_that_may_become_the_only_one_is_kept)
+{
+    for (int is_open = 0; is_open < 2; is_open++) {
+        const char *kind = is_open ? "slots-open" : "keys-elsewhere";
+        teardown();
+        setup();
+        fake_cluster_create(model, "0-5460",
+            is_open ? scratch_printf("10923-16383 [6000-<-%s]", fake_cluster_id(1))
+                    : "10923-16383");
+        model_build_info(model, fake_cluster_find(model, 7003),
+            BYTES("cluster_leftover_slots:6000-6000\r\n"), 1000);
+        fake_cluster_say_keys(model, 7003, 6000, 2);
+        fake_cluster_update(model);
+        cr_expect_not_null(strstr(fake_cluster_finding(model, kind)->advice, "FLUSHSLOT"));
+
+        model->nodes[fake_cluster_find(model, 7002)]->figures.exporting_slots = 1;
+        fake_cluster_update(model);
+        expect_copy_is_kept(
+            kind, "is still migrating slots, and may delete its own keys when that ends");
+
+        fake_cluster_report_failed(model, 7002, true);
+        fake_cluster_silence(model, 7002);
+        expect_copy_is_kept(kind, "doesn't answer, so this may be the only copy");
+        const char *advice = fake_cluster_finding(model, "slots-not-served")->advice;
+        cr_expect_not_null(strstr(advice, "may be outdated, such as on 7003"), "%s", advice);
+    }
+}
+
 Test(console_repairs, a_resumed_repair_accepts_the_same_loss)
 {
     struct plan plan;
