@@ -141,9 +141,11 @@ static int resume_run_lines(struct cli *cli, const struct operation_entry *entry
     snprintf(name, sizeof name, "operation %u", entry->number);
     code = batch_run_lines(cli, name, lines);
     json_decref(lines);
-    /* Perhaps a command named a node that is gone, or one that is already in the new cluster. */
-    if (code != CLI_DONE && code != CLI_NOT_CONFIRMED && !back &&
-        operation_about_is_reached(entry->about, cli->model)) {
+    /* Perhaps a command named a node that is gone, has never joined, or is already in the new
+     * cluster. */
+    if (code != CLI_DONE && code != CLI_NOT_CONFIRMED &&
+        (back ? operation_about_is_as_before(entry->about, cli->model)
+              : operation_about_is_reached(entry->about, cli->model))) {
         cli_print(cli, "the cluster has already reached the intended state\n");
         cli->error[0] = '\0';
         code = CLI_DONE;

@@ -501,7 +501,7 @@ static bool operation_about_is_step_undone(const json_t *step, const struct mode
     if (strcmp(name, "failover") == 0)
         return node != MODEL_NOBODY && model->nodes[node]->replica && peer != MODEL_NOBODY &&
                !model->nodes[peer]->replica;
-    if (strcmp(name, "meet") == 0 || strcmp(name, "replicate") == 0)
+    if (strcmp(name, "meet") == 0 || strcmp(name, "replicate") == 0 || strcmp(name, "new-id") == 0)
         return node == MODEL_NOBODY;
     return strcmp(name, "agree") == 0 || strcmp(name, "sync") == 0 || strcmp(name, "login") == 0;
 }

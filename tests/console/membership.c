@@ -83,6 +83,19 @@ static void a_node_changes_its_id_between_clusters(void)
 
 TEST_BOTH(console_membership, a_node_changes_its_id_between_clusters)
 
+Test(console_membership, an_addition_that_stopped_before_its_meet_can_be_undone)
+{
+    int port = cluster_first_port(start_cluster());
+    struct node *node = node_start("cluster-enabled yes\n");
+    node_expect(node, "OK", "CLUSTER SET-CONFIG-EPOCH 7"); /* so it gets a new ID first */
+    node_expect(node, "OK", "ACL SETUSER default -cluster|meet");
+    cr_assert_eq(slotctl("-p %d --yes add %s --to %d", port, node_address(node), port), 1, "%s",
+        slotctl_output);
+    cr_expect_eq(slotctl("-p %d --yes resume 1 --back", port), 0, "%s", slotctl_output);
+    slotctl("-p %d resume", port);
+    cr_expect(slotctl_printed("no operation was interrupted"), "%s", slotctl_output);
+}
+
 Test(console_membership, a_node_that_would_evict_keys_does_not_take_over)
 {
     struct cluster *cluster = start_cluster();
