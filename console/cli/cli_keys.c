@@ -262,7 +262,9 @@ static bool cli_keys_find_room(struct cli_keys *keys, struct bytes name, struct 
     int64_t need = cli_room_need(name, payload);
     if (cli_room_take(keys->room, &id, need))
         return true;
-    if (cli_keys_finish(keys) && !cli_room_ask(keys->room, &id, need, &why))
+    struct cli_key_list key = { 0 };
+    cli_key_list_add(&key, name);
+    if (cli_keys_finish(keys) && !cli_room_ask(keys->room, &id, key.names, need, &why))
         cli_keys_keep_failure(keys, why.text);
     return keys->failure[0] == '\0';
 }

@@ -137,10 +137,10 @@ bool cli_room_take(struct cli_room *room, const struct node_id *id, int64_t need
 
 /* Sets the node's budget from its reply to INFO. */
 static bool cli_room_read_info(
-    struct cli_room_node *node, struct bytes info, int64_t need, struct error *why)
+    struct cli_room_node *node, struct bytes info, const char *key, int64_t need, struct error *why)
 {
     struct bytes policy;
-    struct format size;
+    struct format size, needed;
     int64_t max = reply_field_number(info, "maxmemory", 0);
     int64_t left = max - reply_field_number(info, "used_memory", 0) +
                    reply_field_number(info, "mem_not_counted_for_evict", 0);
@@ -155,12 +155,15 @@ static bool cli_room_read_info(
         return error_set(why, "%s has evicted keys: raise its maxmemory", node->name);
     return !node->limited || left - RESERVE >= need ||
            error_set(why,
-               "stopped, because %s has only %s left below its maxmemory, and would evict keys: "
-               "raise its maxmemory, or add --accept-loss",
-               node->name, format_bytes(&size, left > 0 ? left : 0));
+               "stopped, because %s has only %s left below its maxmemory, and might evict keys: "
+               "the key %s is estimated to need up to %s while it is written. Raise the maxmemory, "
+               "or add --accept-loss",
+               node->name, format_bytes(&size, left > 0 ? left : 0), key,
+               format_bytes(&needed, need + RESERVE));
 }
 
-bool cli_room_ask(struct cli_room *room, const struct node_id *id, int64_t need, struct error *why)
+bool cli_room_ask(struct cli_room *room, const struct node_id *id, const char *key, int64_t need,
+    struct error *why)
 {
     struct cli_room_node *node = cli_room_find(room, id);
     struct bytes argv[] = { BYTES("INFO") }, info;
@@ -169,7 +172,7 @@ bool cli_room_ask(struct cli_room *room, const struct node_id *id, int64_t need,
     if (reply == NULL)
         return false;
     bool ok = !reply_is_error(reply) && reply_text(reply, &info)
-                  ? cli_room_read_info(node, info, need, why)
+                  ? cli_room_read_info(node, info, key, need, why)
                   : error_set(why, "%s refuses INFO, so its free memory isn't known", node->name);
     freeReplyObject(reply);
     return ok;

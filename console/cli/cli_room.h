@@ -48,8 +48,9 @@ int64_t cli_room_need(struct bytes name, struct bytes payload);
 /* Takes the bytes from the room of a node. False: its budget doesn't cover them. */
 bool cli_room_take(struct cli_room *room, const struct node_id *id, int64_t need);
 /* Asks the node how much is left, and takes the bytes. All earlier writes must have been answered.
- * False: the key must not be written. */
-bool cli_room_ask(struct cli_room *room, const struct node_id *id, int64_t need, struct error *why);
+ * False: the key must not be written. `key` is its name as the error shows it. */
+bool cli_room_ask(struct cli_room *room, const struct node_id *id, const char *key, int64_t need,
+    struct error *why);
 
 /* Prints which nodes have evicted keys since cli_room_begin. If any have, returns false and sets
  * `why`. */

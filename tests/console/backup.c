@@ -584,7 +584,9 @@ static void restore_and_import_evict_no_keys_unasked(void)
         node_expect(node, "50", "DBSIZE");
     }
     cr_expect_eq(slotctl("-p %d --yes %s --match '*'", port, commands[1]), 1);
-    cr_expect(slotctl_printed("stopped, because"), "%s", slotctl_output);
+    cr_expect(slotctl_printed("stopped, because") && slotctl_printed("{a}new") &&
+                  slotctl_printed("is estimated to need up to"),
+        "%s", slotctl_output);
     cr_expect_gt(node_integer(node, "DBSIZE"), 50);
     cr_expect_eq(node_info_number(node, "evicted_keys"), 0);
     for (int i = 0; i < 2; i++) {
