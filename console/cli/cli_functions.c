@@ -1,6 +1,8 @@
 #include "console/cli/cli_functions.h"
 
 #include "console/cli/cli_nodes.h"
+#include "console/client/reply.h"
+#include <ctype.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -10,32 +12,55 @@ static bool cli_functions_are_known(const char *error)
     return strstr(error, "Library '") != NULL && strstr(error, "already exists") != NULL;
 }
 
-bool cli_functions_load(
-    struct cli *cli, const struct buffer *codes, size_t count, bool replace, struct cli_keys *keys)
+struct bytes cli_functions_name(struct bytes code)
+{
+    size_t line = 0, len = 0;
+    while (line < code.len && code.data[line] != '\n')
+        line++;
+    const char *name = line > 0 ? memmem(code.data, line, "name=", 5) : NULL;
+    if (name == NULL)
+        return (struct bytes){ code.data, line };
+    name += 5;
+    while (name + len < code.data + line && !isspace((unsigned char)name[len]))
+        len++;
+    return (struct bytes){ name, len };
+}
+
+bool cli_functions_load(struct cli *cli, const struct buffer *codes, size_t count, bool replace,
+    struct cli_keys *keys, struct error *refusal)
 {
     struct bytes argv[4] = { BYTES("FUNCTION"), BYTES("LOAD"), BYTES("REPLACE") };
     struct cli_nodes nodes = { 0 };
-    size_t argc = replace ? 3 : 2, known = 0;
+    struct cli_key_list refused = { 0 };
+    size_t argc = replace ? 3 : 2, known = 0, loaded = 0;
     if (count > 0 && cli_nodes_choose_primaries(cli, &nodes) != CLI_DONE)
         snprintf(keys->failure, sizeof keys->failure, "%.399s", cli->error);
     for (size_t i = 0; i < count && keys->failure[0] == '\0'; i++) {
+        const struct cli_node *failed = NULL;
         bool there = false;
         argv[argc] = buffer_bytes(&codes[i]);
         cli_nodes_ask(cli, &nodes, argv, argc + 1);
-        for (size_t j = 0; j < nodes.count; j++) {
-            const char *error = nodes.items[j].error;
-            there |= cli_functions_are_known(error);
-            if (error[0] != '\0' && !cli_functions_are_known(error) && keys->failure[0] == '\0')
-                snprintf(keys->failure, sizeof keys->failure,
-                    "%s: a function library can't be loaded: %.250s", nodes.items[j].name, error);
+        for (size_t j = 0; j < nodes.count; j++)
+            if (cli_functions_are_known(nodes.items[j].error))
+                there = true;
+            else if (nodes.items[j].error[0] != '\0' && failed == NULL)
+                failed = &nodes.items[j];
+        if (failed == NULL) {
+            ++*(there ? &known : &loaded);
+        } else if (refusal != NULL && reply_is_error(failed->reply)) {
+            cli_key_list_add(&refused, cli_functions_name(argv[argc]));
+            error_set(refusal, "function libraries refused: %s\n%s: %.200s", refused.names,
+                failed->name, failed->error);
+        } else {
+            snprintf(keys->failure, sizeof keys->failure,
+                "%s: a function library can't be loaded: %.250s", failed->name, failed->error);
         }
-        known += there;
     }
     cli_nodes_free(&nodes);
     cli_set(cli, "functions", json_integer((json_int_t)count));
     if (count > 0)
-        cli_print(
-            cli, "function libraries: %zu restored, %zu already existed\n", count - known, known);
+        cli_print(cli, "function libraries: %zu restored, %zu already existed%s%s\n", loaded, known,
+            refused.count > 0 ? "; refused: " : "", refused.names);
     return keys->failure[0] == '\0';
 }
 

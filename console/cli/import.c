@@ -185,12 +185,13 @@ static int import_copy_all(void *context)
     struct cli *cli = import->cli;
     struct format size, count;
     struct cli_keys total;
-    struct error evictions;
+    struct error evictions, refusal = { "" };
     cli_keys_init(&total, cli, import->replace);
     cli_room_begin(&import->room);
     struct import_follow *follow = import->follow ? import_follow_start(import) : NULL;
     if (import->failure[0] == '\0' &&
-        cli_functions_load(cli, import->codes, import->code_count, import->replace, &total))
+        cli_functions_load(cli, import->codes, import->code_count, import->replace, &total,
+            import->follow ? NULL : &refusal))
         import_copy_attempts(import, &total);
     else
         import_keep_failure(import, total.failure);
@@ -215,7 +216,7 @@ static int import_copy_all(void *context)
     if (import->failure[0] == '\0' && total.refused.count > 0)
         return cli_keys_fail_refused(cli, &total);
     if (import->failure[0] == '\0')
-        return CLI_DONE;
+        return refusal.text[0] == '\0' ? CLI_DONE : cli_fail(cli, CLI_PROBLEM, "%s", refusal.text);
     if (import->follow)
         return cli_fail(cli, CLI_PROBLEM,
             "%s\nDon't switch over: the cluster may be missing writes. To start again, repeat the "

@@ -35,6 +35,7 @@ struct import {
     size_t owner_count;                     /* the first sources, which have slots */
     struct node_id ids[IMPORT_SOURCES_MAX]; /* of all sources, if the source is a cluster */
     size_t source_count;
+    struct node_id named;    /* the node that the user has named, or its primary */
     struct error caveat;     /* for the plan: a replica that could not be checked; or empty */
     struct buffer owners;    /* owned; text: which of them has which slots */
     struct slot_set owned;   /* the slots that any of them has */
@@ -98,7 +99,8 @@ void import_open_source(struct import *import, const struct address *address, un
 /* --- import_functions.c --- */
 
 /* Replaces import->codes by the function libraries that any of import->sources has now. Of
- * different libraries with one name, it keeps the first and reports the others. */
+ * different libraries with one name, it keeps that of import->named, or else the first, and
+ * reports the others. */
 void import_read_functions(struct import *import);
 void import_free_functions(struct import *import);
 

@@ -67,7 +67,10 @@ void import_read_functions(struct import *import)
     if (import->match != NULL || import->old)
         return;
     json_t *seen = json_object();
-    for (size_t i = 0; i < import->source_count && import->failure[0] == '\0'; i++)
-        import_read_libraries(import, &import->sources[i], seen);
+    size_t count = import->source_count, first = 0;
+    while (first < count && !node_id_equal(&import->ids[first], &import->named))
+        first++;
+    for (size_t i = 0; i < count && import->failure[0] == '\0'; i++)
+        import_read_libraries(import, &import->sources[(first + i) % count], seen);
     json_decref(seen);
 }

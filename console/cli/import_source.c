@@ -251,6 +251,9 @@ void import_find_primaries(struct import *import)
     import->owners.len = 0;
     if (!import_read_view(import, &view))
         return;
+    const struct model_view_node *own = model_view_own(&view);
+    if (!node_id_is_set(&import->named))
+        import->named = own->flags & NODE_REPLICA ? own->primary : own->id;
     import->owned = (struct slot_set){ 0 };
     import_add_owned(&view, &import->owned);
     import_write_owners(&view, &import->owners);

@@ -230,7 +230,8 @@ static void restore_write_keys(void *context, struct cli_keys *keys)
 
 /* --- the result --- */
 
-static int restore_report(struct restore *restore, const struct cli_keys *keys)
+static int restore_report(
+    struct restore *restore, const struct cli_keys *keys, const struct error *refusal)
 {
     struct cli *cli = restore->cli;
     struct format count, bytes;
@@ -270,21 +271,22 @@ static int restore_report(struct restore *restore, const struct cli_keys *keys)
             format_count(&count, restore->too_large.count),
             restore->too_large.count == 1 ? "" : "s", restore->too_large.names,
             format_bytes(&bytes, (int64_t)restore->largest));
-    return CLI_DONE;
+    return refusal->text[0] == '\0' ? CLI_DONE : cli_fail(cli, CLI_PROBLEM, "%s", refusal->text);
 }
 
 static int restore_write(void *context)
 {
     struct restore *restore = context;
     struct cli_keys keys;
+    struct error refusal = { "" };
     cli_keys_init(&keys, restore->cli, restore->replace);
     keys.room = &restore->room;
     cli_room_begin(keys.room);
     /* Functions come first: an application may call them as soon as it finds its keys. */
-    if (cli_functions_load(
-            restore->cli, restore->functions, restore->function_count, restore->replace, &keys))
+    if (cli_functions_load(restore->cli, restore->functions, restore->function_count,
+            restore->replace, &keys, &refusal))
         cli_keys_write_all(&keys, restore_write_keys, restore);
-    return restore_report(restore, &keys);
+    return restore_report(restore, &keys, &refusal);
 }
 
 static int restore_do(struct restore *restore)

@@ -3,6 +3,7 @@
 #include "common/crc64.h"
 #include "common/glob.h"
 #include "common/memory.h"
+#include "console/cli/cli_functions.h"
 #include "console/cli/restore.h"
 #include "console/client/client.h"
 #include "console/model/format.h"
@@ -11,7 +12,6 @@
 
 enum {
     LOOK_KEYS = 500, /* read between two checks for answers and signals */
-    FUNCTIONS_MAX = 1000,
 };
 
 void restore_show_progress(struct restore *restore, const char *what, int64_t bytes)
@@ -51,14 +51,26 @@ unsigned restore_database(struct restore *restore, const struct cli_rdb *input)
     return cli_databases_find(&restore->databases, restore->cli, input->database)->target;
 }
 
-/* Every shard has the same libraries. */
-static void restore_add_function(struct restore *restore, struct bytes code)
+/* Shards usually have the same libraries. Of different ones with one name, the first is kept. */
+static void restore_add_function(
+    struct restore *restore, const struct restore_file *file, struct bytes code)
 {
-    for (size_t i = 0; i < restore->function_count; i++)
-        if (bytes_equal(buffer_bytes(&restore->functions[i]), code))
-            return;
-    if (restore->match.data != NULL || restore->function_count == FUNCTIONS_MAX)
+    struct bytes name = cli_functions_name(code);
+    if (restore->match.data != NULL)
         return;
+    for (size_t i = 0; i < restore->function_count; i++) {
+        struct bytes kept = buffer_bytes(&restore->functions[i]);
+        if (!bytes_equal(cli_functions_name(kept), name))
+            continue;
+        if (!bytes_equal(kept, code)) {
+            cli_progress_end(restore->cli);
+            cli_announce(restore->cli,
+                "the files have different versions of the function library %.*s: that of %s is not "
+                "restored",
+                BYTES_SHOWN(name, 80), file->path);
+        }
+        return;
+    }
     size_t size = (restore->function_count + 1) * sizeof *restore->functions;
     restore->functions = memory_resize(restore->functions, size);
     struct buffer *library = &restore->functions[restore->function_count++];
@@ -122,7 +134,7 @@ static bool restore_check_records(struct restore *restore, const struct restore_
         if (record.kind == RDB_RECORD_END)
             return true;
         if (record.kind == RDB_RECORD_FUNCTION)
-            restore_add_function(restore, record.value);
+            restore_add_function(restore, file, record.value);
         if (record.kind == RDB_RECORD_MODULE)
             restore_add_module(restore, record.name);
         if (record.kind != RDB_RECORD_KEY)

@@ -457,6 +457,28 @@ Test(console_backup, import_copies_the_libraries_of_all_primaries)
         0, "%s", slotctl_output);
     cr_expect(slotctl_printed("versions of the function library both"), "%s", slotctl_output);
     cr_expect(node_info_is(node, "number_of_libraries", "3"));
+    node_expect(node, "0", "FCALL both 0");
+
+    /* The library "first" has another name on the second primary. */
+    node_expect(source->nodes[1], "renamed", "FUNCTION LOAD %s",
+        scratch_printf(code, "renamed", "first", 1));
+    node_expect(source->nodes[0], "OK", "SET b value");
+    cr_assert_eq(slotctl("-p %d backup %s", cluster_first_port(source), folder("b")), 0, "%s",
+        slotctl_output);
+    const char *commands[] = { scratch_printf("restore %s", folder("b")),
+        scratch_printf("import %s", node_address(source->nodes[1])) };
+    for (int i = 0; i < 2; i++) {
+        node_expect(node, "OK", "FLUSHALL");
+        node_expect(node, "OK", "FUNCTION FLUSH");
+        cr_expect_eq(
+            slotctl("-p %d --yes %s", node_port(node), commands[i]), 1, "%s", slotctl_output);
+        cr_expect(slotctl_printed("versions of the function library both") &&
+                      slotctl_printed("3 restored, 0 already existed; refused: ") &&
+                      slotctl_printed("Function first already exists"),
+            "%s", slotctl_output);
+        node_expect(node, "value", "GET b");
+    }
+    node_expect(node, "1", "FCALL both 0");
 }
 
 Test(console_backup, full_disk_leaves_nothing_behind)
