@@ -1,5 +1,8 @@
 /* remove: takes a node out of the cluster. */
 #include "console/cli/cli_plan.h"
+#include "console/operation/plan_remove.h"
+
+enum { REMOVE_ACCEPT_LOSS };
 
 static int remove_run(struct cli *cli, const struct cli_arguments *arguments)
 {
@@ -8,20 +11,28 @@ static int remove_run(struct cli *cli, const struct cli_arguments *arguments)
     int node, code = cli_read_node(cli, arguments, &node);
     if (code != CLI_DONE)
         return code;
-    return plan_remove(cli->model, node, &plan, &error)
-               ? cli_plan_run(cli, &plan)
-               : cli_fail(cli, CLI_PROBLEM, "%s", error.text);
+    if (!plan_remove(cli->model, node, &plan, &error))
+        return cli_fail(cli, CLI_PROBLEM, "%s", error.text);
+    if (arguments->values[REMOVE_ACCEPT_LOSS] != NULL ||
+        plan_remove_check_members(cli->model, node, &error))
+        return cli_plan_run(cli, &plan);
+    plan_free(&plan);
+    return cli_fail(cli, CLI_PROBLEM, "%s", error.text);
 }
 
 const struct cli_command remove_command = {
     .name = "remove",
-    .usage = "NODE",
+    .usage = "NODE [--accept-loss]",
     .summary = "remove a node without slots from the cluster",
     .description =
         "The node must have no slots and no replicas; rebalance --weight NODE=0 moves its slots "
         "away. The node forgets the cluster and, if it was a replica, deletes its data; the other "
         "nodes forget the node. A node that is down can be removed too. If another node is down, "
-        "and thus can't forget it, the removed node gets a new ID.",
+        "and thus can't forget it, the removed node gets a new ID. In a cluster with Redis "
+        "nodes, a running node is then removed only with --accept-loss.",
+    .options = { [REMOVE_ACCEPT_LOSS] = { "--accept-loss", NULL,
+                     "remove it although a member is down; don't reuse its address until that "
+                     "member has forgotten it" } },
     .examples = { { "slotctl -p 7001 remove 7006", "Removes the node on port 7006." } },
     .words_min = 1,
     .words_max = 1,

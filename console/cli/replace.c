@@ -12,6 +12,7 @@
 #include "console/model/poll.h"
 #include "console/model/replica_json.h"
 #include "console/operation/operation_about.h"
+#include "console/operation/plan_remove.h"
 #include <stdio.h>
 
 enum { FOLLOW_MS = 30000 };
@@ -21,7 +22,7 @@ struct replacement {
     struct cli *cli;
     struct node_id old;
     struct address address; /* of the new node */
-    bool accepts_loss;      /* see plan_rejoin */
+    bool accepts_loss;      /* see plan_rejoin and plan_remove_check_members */
     bool is_idle;           /* the old node is a running primary without slots */
     bool keeps_keys;        /* the user has confirmed that a returning node serves its slots */
 };
@@ -91,6 +92,8 @@ static int replace_remove(struct replacement *replacement)
     int old = model_find_id(model, &replacement->old);
     if (old == MODEL_NOBODY)
         return CLI_DONE;
+    if (!replacement->accepts_loss && !plan_remove_check_members(model, old, &error))
+        return cli_fail(cli, CLI_PROBLEM, "%s", error.text);
     return plan_remove(model, old, &plan, &error) ? cli_plan_run(cli, &plan)
                                                   : cli_fail(cli, CLI_PROBLEM, "%s", error.text);
 }
@@ -180,7 +183,12 @@ static int replace_check_idle(struct replacement *replacement)
 /* Finds out whether the new node can join, unless it has already joined. */
 static int replace_check(struct replacement *replacement)
 {
+    struct cli *cli = replacement->cli;
     struct plan plan;
+    struct error error;
+    if (!replacement->accepts_loss && !plan_remove_check_members(cli->model,
+                                          model_find_id(cli->model, &replacement->old), &error))
+        return cli_fail(cli, CLI_PROBLEM, "%s", error.text);
     if (replace_has_reset(replacement))
         return CLI_DONE;
     if (replacement->is_idle)
@@ -388,7 +396,7 @@ const struct cli_command replace_command = {
     .options = { [REPLACE_ACCEPT_LOSS] = { "--accept-loss", NULL,
                      "let a node rejoin although newer keys may be lost: its own, those of a node "
                      "that is outdated or doesn't answer, or those in files that it hasn't "
-                     "loaded" } },
+                     "loaded; with Redis, replace a running node although a member is down" } },
     .examples = { { "slotctl -p 7001 replace 7003 10.0.0.9:7001",
         "Replaces the node on port 7003 with one on another host." } },
     .words_min = 2,

@@ -151,6 +151,34 @@ static void findings_advise_successor(
         finding_node_name(model, primary).text, command);
 }
 
+/* A member that was down when a primary was removed still has its ID, with the slots that it had.
+ * Returns false unless nodes that have forgotten the ID claim all slots of the finding. */
+static bool findings_advise_on_old_id(struct finding *finding, const struct model *model, int old)
+{
+    int second = MODEL_NOBODY, member = 0;
+    int64_t age;
+    if (model->nodes[old]->address.port != 0)
+        return false;
+    for (unsigned s = 0; s < SLOT_COUNT; s++) {
+        if (!slot_set_has(finding->slots, s))
+            continue;
+        second = model->slots[s].second_owner;
+        if (second == MODEL_NOBODY ||
+            model_opinion(model, second, old, &age) != MODEL_THINKS_NOTHING)
+            return false;
+    }
+    while (member < (int)model->node_count && model_find_line(model, member, old) == NULL)
+        member++;
+    if (second == MODEL_NOBODY || member == (int)model->node_count)
+        return false;
+    finding_advise(finding,
+        "%s serves these slots, and has forgotten this ID. Before the ID spreads, run CLUSTER "
+        "FORGET %s on %s and on any other node that still lists it",
+        finding_node_name(model, second).text, model->nodes[old]->id.text,
+        finding_node_name(model, member).text);
+    return true;
+}
+
 /* What can be done about a primary that is lost. */
 static void findings_advise_takeover(struct finding *finding, const struct model *model, int index)
 {
@@ -159,7 +187,7 @@ static void findings_advise_takeover(struct finding *finding, const struct model
     int stuck = findings_stuck_node(model, primary);
     int successor = recovery_find_successor(model, index);
     bool automatic = recovery_is_automatic(model, index, &recovery);
-    if (primary->health == MODEL_HIDDEN)
+    if (primary->health == MODEL_HIDDEN || findings_advise_on_old_id(finding, model, index))
         return;
     if (finding_has_just_returned(primary))
         finding_advise(finding, "wait: the other nodes will soon mark it as reachable");
@@ -282,7 +310,8 @@ static void findings_add_claimed_twice(struct findings *findings, const struct f
         finding_node_name(model, to).text, finding_node_name(model, second).text,
         slot_set_count(set) == 1 ? "it" : "them");
     finding_set_slots(finding, set);
-    finding_set_repair(finding, model, REPAIR_SECOND_OWNER, to);
+    if (!findings_advise_on_old_id(finding, model, owner))
+        finding_set_repair(finding, model, REPAIR_SECOND_OWNER, to);
 }
 
 static void findings_find_claimed_twice(

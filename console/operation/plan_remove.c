@@ -1,10 +1,13 @@
 /* Plans for removing a node, which must have no slots and no replicas. */
+#include "console/operation/plan_remove.h"
+
 #include "common/slot.h"
 #include "console/model/guard.h"
 #include "console/model/open_slots.h"
 #include "console/model/replica_json.h"
 #include "console/operation/plan_build.h"
 #include "console/operation/plan_text.h"
+#include <string.h>
 
 /* A replica without an address never returns under its ID, so it needs no primary. */
 static bool plan_remove_check(const struct model *model, int index, struct error *error)
@@ -51,6 +54,31 @@ static void plan_remove_note_json(struct plan *plan, const struct model *model, 
     }
 }
 
+static bool plan_remove_has_redis(const struct model *model)
+{
+    for (size_t i = 0; i < model->node_count; i++)
+        if (strncmp(model->nodes[i]->figures.version, "redis ", 6) == 0 ||
+            strncmp(model->nodes[i]->last_seen.version, "redis ", 6) == 0)
+            return true;
+    return false;
+}
+
+bool plan_remove_check_members(const struct model *model, int node, struct error *error)
+{
+    if (model_node_is_lost(model->nodes[node]) || !plan_remove_has_redis(model))
+        return true;
+    for (int i = 0; i < (int)model->node_count; i++)
+        if (node_id_is_set(&model->nodes[i]->id) && model_node_is_lost(model->nodes[i]))
+            return error_set(error,
+                "%s is down and can't forget %s. With Redis, a shard can lose all its keys if that "
+                "member returns while another node has the address of the removed one. Start or "
+                "remove the member first. Or run the command with --accept-loss, and don't reuse "
+                "the address until the member is back and has forgotten the ID %s",
+                finding_node_name(model, i).text, finding_node_name(model, node).text,
+                model->nodes[node]->id.text);
+    return true;
+}
+
 bool plan_remove(const struct model *model, int node, struct plan *plan, struct error *error)
 {
     char name[64];
@@ -78,6 +106,12 @@ bool plan_remove(const struct model *model, int node, struct plan *plan, struct 
                 model_node_name(model, (int)i, name, sizeof name));
         }
     }
+    if (stays_known && plan_remove_has_redis(model))
+        plan_note(plan,
+            "don't reuse the node's address until every unreachable member is removed, or is back "
+            "and has run CLUSTER FORGET %s: with Redis, a shard could lose all its keys",
+            model->nodes[node]->id.text);
+    plan->steps[0].accepts_loss = !plan_remove_check_members(model, node, NULL);
     /* See plan_add_new_id. It comes last, so that an interrupted run still finds the node. */
     if (stays_known && !model_node_is_lost(model->nodes[node]))
         plan_add_step(plan, PLAN_NEW_ID, removed, PLAN_NO_NODE);
@@ -96,7 +130,8 @@ static void plan_remove_write_summary(const struct plan *plan, struct buffer *ou
 
 static void plan_remove_write_command(const struct plan *plan, struct buffer *out)
 {
-    buffer_printf(out, "remove %s", plan->nodes[0].id.text);
+    buffer_printf(out, "remove %s%s", plan->nodes[0].id.text,
+        plan->steps[0].accepts_loss ? " --accept-loss" : "");
 }
 
 const struct plan_texts plan_remove_texts = { "remove", plan_remove_write_summary,

@@ -207,9 +207,11 @@ static bool step_find_entry(const struct operation *operation, struct address *f
 struct client_command step_command_line(const struct operation *operation, int node)
 {
     struct address found[CLIENT_COMMAND_NODES] = { operation->plan.nodes[node].address };
-    size_t count = 1;
+    size_t count = found[0].port != 0 ? 1 : 0; /* it may have lost its address */
     while (count < CLIENT_COMMAND_NODES && step_find_entry(operation, found, count))
         count++;
+    if (count == 0)
+        return (struct client_command){ "slotctl -h HOST:PORT" };
     return client_command_any(operation->client, found, count);
 }
 

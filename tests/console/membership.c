@@ -69,7 +69,17 @@ static void a_node_changes_its_id_between_clusters(void)
         "%s", slotctl_output);
     const char *id = node_text(node, "CLUSTER MYID");
     node_stop(down);
-    cr_assert_eq(slotctl("-p %d --yes remove %d", port, node_port(node)), 0, "%s", slotctl_output);
+    bool redis = strstr(node_text(node, "INFO server"), "slotd_version:") == NULL &&
+                 strstr(node_text(node, "INFO server"), "valkey_version:") == NULL;
+    for (int i = 0; i < 2 && redis; i++) {
+        cr_expect_eq(slotctl("-p %d --yes %s %d %s", port, i == 0 ? "remove" : "replace",
+                         node_port(node), i == 0 ? "" : "127.0.0.1:1"),
+            1, "%s", slotctl_output);
+        cr_expect(slotctl_printed("don't reuse the address"), "%s", slotctl_output);
+    }
+    cr_assert_eq(
+        slotctl("-p %d --yes remove %d %s", port, node_port(node), redis ? "--accept-loss" : ""), 0,
+        "%s", slotctl_output);
     cr_expect_str_neq(node_text(node, "CLUSTER MYID"), id);
 
     node_expect(node, "OK", "CLUSTER SET-CONFIG-EPOCH 7"); /* as after a soft CLUSTER RESET */

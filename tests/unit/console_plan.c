@@ -4,6 +4,7 @@
 #include "console/model/build.h"
 #include "console/model/merge.h"
 #include "console/operation/operation_about.h"
+#include "console/operation/plan_remove.h"
 #include "tests/support/expect_plan.h"
 #include "tests/support/fake_cluster.h"
 #include "tests/support/scratch.h"
@@ -297,6 +298,45 @@ Test(console_plan, remove_refuses_a_node_with_slots)
     cr_assert_eq(plan.node_count, 5);
     expect_plan_summary(&plan, "remove A 7004 from the cluster");
     expect_plan_command(&plan, "remove %s", fake_cluster_id(3));
+}
+
+Test(console_plan, with_redis_only_dead_nodes_are_removed_while_a_member_is_down)
+{
+    fake_cluster_create(model, "0-5460", "10923-16383");
+    fake_cluster_silence(model, 7005);
+    cr_expect(plan_remove_check_members(model, node_at(7004), &error));
+    model_build_info(model, node_at(7002), BYTES("redis_version:7.0.15\r\n"), 1000);
+    cr_expect_not(plan_remove_check_members(model, node_at(7004), &error));
+    cr_assert(plan_remove(model, node_at(7004), &plan, &error), "%s", error.text);
+    expect_plan_command(&plan, "remove %s --accept-loss", fake_cluster_id(3));
+    cr_expect_not_null(strstr(plan.notes, "don't reuse"), "%s", plan.notes);
+    fake_cluster_silence(model, 7004);
+    cr_expect(plan_remove_check_members(model, node_at(7004), &error));
+}
+
+/* Only 7002 knows the ID, which has no address, and the slots of 7001 with a higher epoch. */
+Test(console_plan, an_old_id_without_an_address_is_to_be_forgotten)
+{
+    static const char *const kinds[] = { "slots-not-served", "slots-claimed-twice" };
+    for (int i = 0; i < 2; i++) {
+        const char *view =
+            scratch_printf("%s 127.0.0.1:7001@17001 %smaster - 0 0 4 connected %s\n"
+                           "%s 127.0.0.1:7002@17002 %smaster - 0 0 2 connected 100-16383\n%s%s",
+                fake_cluster_id(0), i == 0 ? "myself," : "", i == 0 ? "0-99" : "",
+                fake_cluster_id(1), i == 1 ? "myself," : "", i == 1 ? fake_cluster_id(2) : "",
+                i == 1 ? " :0@0 master,noaddr - 1 1 30 disconnected 0-99\n" : "");
+        cr_assert(model_build_view(model, fake_cluster_add(model, "127.0.0.1", 7001 + i),
+            bytes_of(view), 1000, 1700000000000));
+    }
+    fake_cluster_update(model);
+    for (int i = 0; i < 2; i++) {
+        const struct finding *finding = fake_cluster_finding(model, kinds[i]);
+        cr_assert_not_null(finding, "%s", kinds[i]);
+        cr_expect_eq(finding->repair, REPAIR_NONE);
+        cr_expect_not_null(
+            strstr(finding->advice, scratch_printf("FORGET %s on 7002", fake_cluster_id(2))), "%s",
+            finding->advice);
+    }
 }
 
 /* Removing a node deletes its data. */

@@ -1,0 +1,12 @@
+/* The check that accompanies plan_remove, and that the user can override. */
+#ifndef CONSOLE_OPERATION_PLAN_REMOVE_H
+#define CONSOLE_OPERATION_PLAN_REMOVE_H
+
+#include "console/operation/plan.h"
+
+/* Fails if the node is running, another member is down, and the cluster has Redis nodes. When a
+ * Redis node returns, it can give the old ID and its slots the config epoch of whichever node has
+ * the address by then. The owner of these slots would then lose its keys. */
+bool plan_remove_check_members(const struct model *model, int node, struct error *error);
+
+#endif
