@@ -12,11 +12,12 @@ enum { IN_DEFAULT = 1, IN_ALL = 2, IN_EVERYTHING = 4 };
 static const struct section {
     const char *name, *title;
     unsigned groups;
+    bool is_collected_first; /* or used_memory would include the text of the sections before it */
 } info_sections[] = {
     { "server", "Server", IN_DEFAULT | IN_ALL | IN_EVERYTHING },
     { "tls", "TLS", IN_DEFAULT | IN_ALL | IN_EVERYTHING },
     { "clients", "Clients", IN_DEFAULT | IN_ALL | IN_EVERYTHING },
-    { "memory", "Memory", IN_DEFAULT | IN_ALL | IN_EVERYTHING },
+    { "memory", "Memory", IN_DEFAULT | IN_ALL | IN_EVERYTHING, .is_collected_first = true },
     { "persistence", "Persistence", IN_DEFAULT | IN_ALL | IN_EVERYTHING },
     { "threads", "Threads", IN_ALL | IN_EVERYTHING },
     { "stats", "Stats", IN_DEFAULT | IN_ALL | IN_EVERYTHING },
@@ -40,13 +41,11 @@ void info_append_section(const char *section, struct buffer *out)
     info_append_own(section, out);
 }
 
-static void info_append_titled_section(struct buffer *out, const struct section *section)
+static void info_append_titled_section(
+    struct buffer *out, const struct section *section, struct bytes lines)
 {
-    struct buffer lines = { 0 };
-    info_append_section(section->name, &lines);
     buffer_printf(out, "%s# %s\r\n", out->len ? "\r\n" : "", section->title);
-    info_append_ordered(out, section->name, buffer_bytes(&lines));
-    buffer_free(&lines);
+    info_append_ordered(out, section->name, lines);
 }
 
 /* Whether the client's word is the name of this section or of a group that contains it. */
@@ -62,16 +61,28 @@ static bool info_word_means_section(struct bytes word, const struct section *sec
     return bytes_is(word, section->name);
 }
 
+static bool info_is_wanted(const struct call *call, const struct section *section)
+{
+    bool wanted = call->argc == 1 && section->groups & IN_DEFAULT;
+    for (int i = 1; !wanted && i < call->argc; i++)
+        wanted = info_word_means_section(call->argv[i], section);
+    return wanted;
+}
+
 /* INFO [section ...] */
 static void info_command(struct call *call)
 {
-    struct buffer text = { 0 };
+    struct buffer text = { 0 }, lines[SECTIONS] = { 0 };
+    for (size_t s = 0; s < SECTIONS; s++)
+        if (info_sections[s].is_collected_first && info_is_wanted(call, &info_sections[s]))
+            info_append_section(info_sections[s].name, &lines[s]);
     for (size_t s = 0; s < SECTIONS; s++) {
-        bool wanted = call->argc == 1 && info_sections[s].groups & IN_DEFAULT;
-        for (int i = 1; !wanted && i < call->argc; i++)
-            wanted = info_word_means_section(call->argv[i], &info_sections[s]);
-        if (wanted)
-            info_append_titled_section(&text, &info_sections[s]);
+        if (!info_is_wanted(call, &info_sections[s]))
+            continue;
+        if (!info_sections[s].is_collected_first)
+            info_append_section(info_sections[s].name, &lines[s]);
+        info_append_titled_section(&text, &info_sections[s], buffer_bytes(&lines[s]));
+        buffer_free(&lines[s]);
     }
     reply_verbatim(call->reply, "txt", text.len ? buffer_bytes(&text) : BYTES(""));
     buffer_free(&text);

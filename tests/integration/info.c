@@ -187,6 +187,17 @@ Test(info, has_the_memory_of_the_scripting_engine_and_the_allocator)
     cr_expect_null(info_field(text, "cluster_state"));
 }
 
+static int64_t used_memory(struct node *node, const char *sections)
+{
+    return info_number(node_text(node, scratch_printf("INFO %s", sections)), "used_memory");
+}
+
+Test(info, used_memory_does_not_include_the_other_sections)
+{
+    struct node *node = node_start("");
+    wait_until(10000, llabs(used_memory(node, "default") - used_memory(node, "memory")) < 512);
+}
+
 Test(info, listeners_are_named)
 {
     struct node *node = node_start("unixsocket node.sock\n");
