@@ -102,7 +102,7 @@ static double measure_requests(struct server *server, int pipeline)
 /* Each connection also sends one request, so that it gets its session ticket. */
 static double measure_handshakes(struct server *server, int resumes)
 {
-    int count = scale * 200;
+    int count = scale * 20;
     struct tls_client *last = connect_and_ping(server, NULL);
     double before = cpu_us(server);
     for (int i = 0; i < count; i++) {
@@ -184,24 +184,27 @@ static const struct row {
     int argument;
     double limit;
     bool is_ratio; /* the limit is for slotd's figure divided by the best of the others */
+    /* Measurements of each server in a round. The speed of a shared machine can change by a third
+     * within a second, so the turns are short where that is possible. */
+    int turns;
 } rows[] = {
     /* Memory comes first: later, the servers would reuse what they have freed. */
-    { "kB per idle connection", measure_idle_memory, 0, 0.5, true },
-    { "us CPU per request, pipeline 1", measure_requests, 1, 0.7, true },
-    { "us CPU per request, pipeline 16", measure_requests, 16, 0.7, true },
-    { "us CPU per full handshake", measure_handshakes, false, 1, true },
-    { "us CPU per resumed handshake", measure_handshakes, true, 1, true },
-    { "ms p99 during full handshakes", measure_delay, false, 5, false },
-    { "ms p99 during resumed handshakes", measure_delay, true, 5, false },
+    { "kB per idle connection", measure_idle_memory, 0, 0.5, true, 1 },
+    { "us CPU per request, pipeline 1", measure_requests, 1, 0.7, true, 1 },
+    { "us CPU per request, pipeline 16", measure_requests, 16, 0.7, true, 1 },
+    { "us CPU per full handshake", measure_handshakes, false, 1, true, 20 },
+    { "us CPU per resumed handshake", measure_handshakes, true, 1, true, 20 },
+    { "ms p99 during full handshakes", measure_delay, false, 5, false, 1 },
+    { "ms p99 during resumed handshakes", measure_delay, true, 5, false, 1 },
 };
 
 static void print_row(const struct row *row, struct server *servers, int count, int rounds)
 {
-    double values[SERVERS_MAX][ROUNDS_MAX], medians[SERVERS_MAX], best = 1e18;
+    double values[SERVERS_MAX][ROUNDS_MAX] = { 0 }, medians[SERVERS_MAX], best = 1e18;
     for (int round = 0; round < rounds; round++)
-        for (int turn = 0; turn < count; turn++) {
+        for (int turn = 0; turn < row->turns * count; turn++) {
             int i = (round + turn) % count;
-            values[i][round] = row->measure(&servers[i], row->argument);
+            values[i][round] += row->measure(&servers[i], row->argument) / row->turns;
         }
     printf("%-34s", row->what);
     for (int i = 0; i < count; i++) {
