@@ -487,7 +487,7 @@ struct bus *bus_create(struct event_base *base, const struct bus_handler *handle
 bool bus_listen(struct bus *bus, const char *bind, int port, int backlog, struct error *error)
 {
     int fds[LISTENERS_MAX];
-    int count = socket_listen(bind, port, backlog, fds, LISTENERS_MAX, error);
+    int count = socket_listen(bind, port, backlog, NULL, fds, LISTENERS_MAX, error);
     if (count < 0)
         return error_prefix(error, "cluster bus");
     for (int i = 0; i < count; i++) {

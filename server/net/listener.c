@@ -15,6 +15,7 @@
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <stdlib.h>
+#include <sys/param.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/un.h>
@@ -25,7 +26,8 @@ enum {
     ADDRESSES_MAX = 31, /* of `bind` */
     LISTENERS_MAX = 2 * ADDRESSES_MAX + 1,
     PAUSE_MS = 100,
-    SPARE_HANDSHAKES = 8, /* beyond maxclients, so that refused clients are told why */
+    KEEPALIVE_MAX_S = 32767, /* the kernel's limit */
+    SPARE_HANDSHAKES = 8,    /* beyond maxclients, so that refused clients are told why */
 };
 
 enum listener_kind { LISTENER_PLAIN, LISTENER_TLS, LISTENER_UNIX };
@@ -73,19 +75,6 @@ static void listener_reject(struct transport transport, const char *why)
 static bool listener_is_protected(bool loopback)
 {
     return config_is(CONFIG_PROTECTED_MODE) && !loopback && acl_default_is_nopass();
-}
-
-static void listener_set_options(int fd)
-{
-    int one = 1, keepalive = (int)config_number(CONFIG_TCP_KEEPALIVE);
-    setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &one, sizeof(one));
-    if (keepalive > 0) {
-        int interval = keepalive / 3 > 0 ? keepalive / 3 : 1, probes = 3;
-        setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &one, sizeof(one));
-        setsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, &keepalive, sizeof(keepalive));
-        setsockopt(fd, IPPROTO_TCP, TCP_KEEPINTVL, &interval, sizeof(interval));
-        setsockopt(fd, IPPROTO_TCP, TCP_KEEPCNT, &probes, sizeof(probes));
-    }
 }
 
 static void listener_admit(
@@ -139,8 +128,6 @@ static void listener_limit_handshakes(void)
 static void listener_take(int fd, const struct sockaddr_storage *address, enum listener_kind kind)
 {
     listener_limit_handshakes();
-    if (kind != LISTENER_UNIX)
-        listener_set_options(fd);
     if (kind == LISTENER_TLS)
         tls_threads_add(fd, listener_admit_after_handshake);
     else
@@ -255,15 +242,37 @@ static int listener_port(enum listener_kind kind)
     return (int)config_number(kind == LISTENER_TLS ? CONFIG_TLS_PORT : CONFIG_PORT);
 }
 
+/* Accepted sockets inherit these options from the listening one. */
+static void listener_set_options(int fd)
+{
+    int seconds = (int)MIN(config_number(CONFIG_TCP_KEEPALIVE), KEEPALIVE_MAX_S);
+    int one = 1, keeps_alive = seconds > 0, interval = MAX(seconds / 3, 1), probes = 3;
+    setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &one, sizeof(one));
+    if (keeps_alive) {
+        setsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, &seconds, sizeof(seconds));
+        setsockopt(fd, IPPROTO_TCP, TCP_KEEPINTVL, &interval, sizeof(interval));
+        setsockopt(fd, IPPROTO_TCP, TCP_KEEPCNT, &probes, sizeof(probes));
+    }
+    setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &keeps_alive, sizeof(keeps_alive));
+}
+
+static bool listener_keepalive_changed(enum config_id id, struct error *error)
+{
+    for (unsigned kind = 0; kind < TCP_KINDS; kind++)
+        for (int i = 0; i < tcp[kind].count; i++)
+            listener_set_options(tcp[kind].fds[i]);
+    return true;
+}
+
 /* Opens the sockets of `bind` and one of the ports; none for port 0 or an empty `bind`. */
 static bool listener_bind(enum listener_kind kind, struct sockets *sockets, struct error *error)
 {
     int port = listener_port(kind), backlog = (int)config_number(CONFIG_TCP_BACKLOG);
     char *bind = config_text(CONFIG_BIND);
     sockets->port = port;
-    sockets->count = port && bind[0]
-                         ? socket_listen(bind, port, backlog, sockets->fds, ADDRESSES_MAX, error)
-                         : 0;
+    sockets->count = port && bind[0] ? socket_listen(bind, port, backlog, listener_set_options,
+                                           sockets->fds, ADDRESSES_MAX, error)
+                                     : 0;
     free(bind);
     return sockets->count >= 0;
 }
@@ -367,6 +376,7 @@ bool listener_open(struct event_base *base, struct error *error)
     config_on_change(CONFIG_BIND, listener_config_changed);
     config_on_change(CONFIG_PORT, listener_config_changed);
     config_on_change(CONFIG_TLS_PORT, listener_config_changed);
+    config_on_change(CONFIG_TCP_KEEPALIVE, listener_keepalive_changed);
     bool ok = listener_open_tcp(base, error) &&
               (!path[0] || listener_open_unix(base, path, backlog, error));
     free(path);

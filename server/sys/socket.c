@@ -11,7 +11,8 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-static int socket_open_tcp(const char *host, int port, int backlog, struct error *error)
+static int socket_open_tcp(
+    const char *host, int port, int backlog, void (*prepare)(int fd), struct error *error)
 {
     char service[8];
     snprintf(service, sizeof(service), "%d", port);
@@ -38,6 +39,8 @@ static int socket_open_tcp(const char *host, int port, int backlog, struct error
     if (fd >= 0 && mark && setsockopt(fd, SOL_SOCKET, SO_MARK, &mark, sizeof(mark)) < 0)
         log_write(LOG_WARNING, "Cannot set socket-mark-id for port %d to %u: %s", port, mark,
             strerror(errno));
+    if (fd >= 0 && prepare)
+        prepare(fd);
     if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &one, sizeof(one)) < 0 ||
         bind(fd, info->ai_addr, info->ai_addrlen) < 0 || listen(fd, backlog) < 0) {
         error_set(error, "Failed listening on port %d (address %s): %s%s", port, host ? host : "*",
@@ -57,8 +60,8 @@ static bool socket_may_fail(bool optional)
                            errno == EPROTONOSUPPORT || errno == ESOCKTNOSUPPORT);
 }
 
-int socket_listen(
-    const char *addresses, int port, int backlog, int *fds, int max, struct error *error)
+int socket_listen(const char *addresses, int port, int backlog, void (*prepare)(int fd), int *fds,
+    int max, struct error *error)
 {
     struct words words;
     if (!words_split(bytes_of(addresses), &words)) {
@@ -72,7 +75,7 @@ int socket_listen(
         snprintf(host, sizeof(host), "%.*s", (int)(words.items[i].len - optional),
             words.items[i].data + optional);
         errno = 0;
-        int fd = socket_open_tcp(host, port, backlog, error);
+        int fd = socket_open_tcp(host, port, backlog, prepare, error);
         if (fd >= 0) {
             fds[count++] = fd;
         } else if (!socket_may_fail(optional)) {

@@ -9,9 +9,10 @@
 /* Opens non-blocking listening sockets on the addresses of `bind`: words separated by spaces, "-"
  * before an address that this machine need not have, "*" for all IPv4 addresses, "::*" for all IPv6
  * ones. Writes at most max descriptors to fds and returns their number, or -1 with an error that
- * names address, port and reason. The caller closes them. */
-int socket_listen(
-    const char *addresses, int port, int backlog, int *fds, int max, struct error *error);
+ * names address, port and reason. The caller closes them. `prepare` may be NULL; it is called for
+ * each socket before that listens, to set options that accepted sockets inherit. */
+int socket_listen(const char *addresses, int port, int backlog, void (*prepare)(int fd), int *fds,
+    int max, struct error *error);
 
 /* Binds a socket of the address family to bind-source-addr, before connect. If that is not possible
  * (the machine does not have the address, or it has another family), the system chooses the address

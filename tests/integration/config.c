@@ -7,6 +7,8 @@
 #include "tests/support/shell.h"
 #include "tests/support/wait.h"
 #include <limits.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <stdlib.h>
 #include <sys/prctl.h>
 #include <sys/stat.h>
@@ -418,4 +420,37 @@ Test(config, version_option_names_the_version_of_redis)
     const char *version;
     cr_expect_eq(shell_run(5000, &version, "'%s' --version", server_path()), 0);
     cr_expect_eq(strncmp(version, "Redis server v=7.0.15 ", 22), 0, "%s", version);
+}
+
+/* Seconds until the node's side of a new connection sends a keepalive probe; 0: it never does.
+ * Source: Linux, Documentation/networking/proc_net_tcp.rst. */
+static long keepalive_of_new_connection(struct node *node)
+{
+    struct raw *raw = raw_open(node_port(node));
+    struct sockaddr_in own;
+    cr_assert(getsockname(raw_fd(raw), (struct sockaddr *)&own, &(socklen_t){ sizeof(own) }) == 0);
+    FILE *table = fopen("/proc/net/tcp", "r");
+    cr_assert_not_null(table);
+    long seconds = -1;
+    for (char line[256]; seconds < 0 && fgets(line, sizeof(line), table);) {
+        unsigned from, to, state, timer;
+        unsigned long ticks;
+        if (sscanf(line, "%*d: %*x:%x %*x:%x %x %*x:%*x %x:%lx", &from, &to, &state, &timer,
+                &ticks) == 5 &&
+            (int)from == node_port(node) && to == ntohs(own.sin_port) && state == TCP_ESTABLISHED)
+            seconds = timer == 2 ? (long)ticks / sysconf(_SC_CLK_TCK) : 0;
+    }
+    fclose(table);
+    raw_close(raw);
+    return seconds;
+}
+
+Test(config, tcp_keepalive_applies_to_new_connections)
+{
+    struct node *node = node_start("tcp-keepalive 1000\n");
+    wait_until(10000, (keepalive_of_new_connection(node) + 50) / 100 == 10);
+    node_expect(node, "OK", "CONFIG SET tcp-keepalive 100000");
+    wait_until(10000, keepalive_of_new_connection(node) / 100 == 327);
+    node_expect(node, "OK", "CONFIG SET tcp-keepalive 0");
+    wait_until(10000, keepalive_of_new_connection(node) == 0);
 }
