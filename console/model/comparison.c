@@ -337,6 +337,8 @@ static bool comparison_of_users(const struct comparison *comparison)
     return complete;
 }
 
+/* A finding that hasn't lasted long enough to count is there all the same. At the start of a
+ * recording, that is true even of old ones. */
 static bool comparison_has_finding(const struct model *model, const struct finding *finding)
 {
     for (size_t i = 0; i < model->findings.count; i++) {
@@ -345,7 +347,7 @@ static bool comparison_has_finding(const struct model *model, const struct findi
             node_id_equal(&other->node, &finding->node))
             return true;
     }
-    return false;
+    return findings_find(&model->findings, finding) != NULL;
 }
 
 static void comparison_of_findings(const struct comparison *comparison)
@@ -357,8 +359,8 @@ static void comparison_of_findings(const struct comparison *comparison)
             !comparison_has_finding(comparison->before, after->items[i]))
             comparison_add(comparison, "findings", "new %s: %s",
                 findings_severity_text(after->items[i]->severity), after->items[i]->text);
-    for (size_t i = 0; i < before->count; i++)
-        if (before->items[i]->cause == NULL &&
+    for (size_t i = 0; i < before->total; i++)
+        if (before->items[i]->cause == NULL && !before->items[i]->under_way &&
             !comparison_has_finding(comparison->after, before->items[i]))
             comparison_add(comparison, "findings", "resolved: %s", before->items[i]->text);
 }

@@ -8,6 +8,7 @@
 #include "console/model/build.h"
 #include "console/model/recording.h"
 #include "tests/support/fake_cluster.h"
+#include "tests/support/scratch.h"
 #include <criterion/criterion.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -57,6 +58,26 @@ Test(console_comparison, equal_models_have_no_difference)
     create(before, "0-5460", "10923-16383");
     create(after, "0-5460", "10923-16383");
     expect_said("");
+}
+
+/* At the start of a recording, even an old finding hasn't lasted long enough to count. */
+Test(console_comparison, a_finding_that_does_not_count_yet_is_compared_too)
+{
+    const char *open = scratch_printf("0-5460 [5->-%s]", fake_cluster_id(1));
+    create(before, open, "10923-16383");
+    create(after, open, "10923-16383");
+    findings_free(&before->findings);
+    findings_update(before, before->merged_at, before->merged_wall);
+    cr_assert_null(fake_cluster_finding(before, "slots-open"));
+    cr_assert_not_null(fake_cluster_finding(after, "slots-open"));
+    expect_said("");
+
+    model_build_free(after);
+    after = model_build_new();
+    create(after, "0-5460", "10923-16383");
+    said.len = 0;
+    expect_said("findings: resolved: slot 5 is open: 7001 is migrating it to 7002, which is not "
+                "importing\n");
 }
 
 static struct model_node *node_at(struct model *model, int port)
