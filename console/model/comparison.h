@@ -29,9 +29,9 @@ extern const char comparison_caveat[];
  * date, as in "2026-12-23 02:00". */
 bool comparison_read_time(const char *text, int64_t latest, int64_t *wall, struct error *error);
 /* Parses two such times, either of which may be NULL. On entry, *since and *until are the start and
- * end of the recording. Times without a date are placed on the days that fit the recording, or
- * are nearest to it; but a start is never placed on the day after the end. A start after the end
- * is an error. */
+ * end of the recording. An end without a date is the last such time in the recording, or else the
+ * next one after it. A start without a date is the last such time before the end. It is an error if
+ * the start is after the end, or if that time later on the same day is nearer to the recording. */
 bool comparison_read_span(
     const char *from, const char *to, int64_t *since, int64_t *until, struct error *error);
 
