@@ -1,10 +1,12 @@
 /* check: finds what is wrong with the cluster, and names the commands that repair it. */
+#include "common/text.h"
 #include "console/cli/cli_findings.h"
 #include "console/cli/resume.h"
 #include "console/client/client.h"
 #include "console/model/lost_keys.h"
 #include "console/model/poll.h"
 #include "console/model/verdict.h"
+#include <string.h>
 
 enum { CHECK_HOT_KEYS, CHECK_QUIET, CHECK_DISMISS };
 
@@ -35,6 +37,23 @@ static bool check_has_load_to_report(const struct model *model)
     return false;
 }
 
+/* "16384 of 16384 slots served". A running owner doesn't serve its slots while its cluster_state is
+ * fail, so then the line says only that they have one. */
+static struct finding_text check_describe_slots(const struct model *model)
+{
+    struct finding_text text;
+    unsigned failing = 0;
+    for (size_t i = 0; i < model->findings.count; i++)
+        failing += strcmp(model->findings.items[i]->row->name, "cluster-state-fail") == 0;
+    if (failing == 0)
+        text_print(text.text, sizeof text.text, "%u of %d slots served", model->served, SLOT_COUNT);
+    else
+        text_print(text.text, sizeof text.text,
+            "%u of %d slots have a running owner, but cluster_state is fail on %u node%s",
+            model->served, SLOT_COUNT, failing, failing == 1 ? "" : "s");
+    return text;
+}
+
 static int check_run(struct cli *cli, const struct cli_arguments *arguments)
 {
     if (arguments->values[CHECK_DISMISS] != NULL)
@@ -55,10 +74,9 @@ static int check_run(struct cli *cli, const struct cli_arguments *arguments)
     const char *verdict = model_level_text(model->verdict.level);
     for (size_t i = 0; i < findings->count; i++)
         check_print_finding(cli, findings->items[i]);
-    cli_print(cli, "%s  %zu node%s, %u of %d slots served: %u problem%s, %u warning%s\n", verdict,
-        model->node_count, model->node_count == 1 ? "" : "s", model->served, SLOT_COUNT,
-        findings->problems, findings->problems == 1 ? "" : "s", findings->warnings,
-        findings->warnings == 1 ? "" : "s");
+    cli_print(cli, "%s  %zu node%s, %s: %u problem%s, %u warning%s\n", verdict, model->node_count,
+        model->node_count == 1 ? "" : "s", check_describe_slots(model).text, findings->problems,
+        findings->problems == 1 ? "" : "s", findings->warnings, findings->warnings == 1 ? "" : "s");
     resume_print_hint(cli, model);
     cli_set(cli, "verdict", json_string(verdict));
     cli_set(cli, "problems", json_integer(findings->problems));

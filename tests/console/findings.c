@@ -27,6 +27,8 @@ static void finds_trouble_with_slots(void)
     node_expect(a, "OK", "CLUSTER DELSLOTS 100");
     expect_found(port, "slots-lost", "problem", "slot 100 has no owner");
     expect_found(port, "cluster-state-fail", "problem", "refuses commands");
+    wait_until(
+        30000, (slotctl("-p %d check", port), slotctl_printed("but cluster_state is fail on")));
     for (int i = 1; i < cluster->count; i++)
         node_expect(cluster->nodes[i], "*", "CLUSTER DELSLOTS 100");
     expect_found(port, "slots-without-owner", "problem", "slot 100 has no owner");
