@@ -205,9 +205,9 @@ static void findings_advise_takeover(struct finding *finding, const struct model
             "check the process of %s: %s. Don't kill it: the newest keys may exist only in its "
             "memory",
             finding_node_name(model, stuck).text, finding_stuck_reasons);
-    else if (automatic && primary->unnoticed && takeover_time_left(model, primary) == 0)
-        finding_advise(finding,
-            "no node suspects it, so no replica will be elected yet. If it is running, %s",
+    else if (automatic && takeover_time_left(model, primary) == 0)
+        finding_advise(finding, "%s, so no replica will be elected yet. If it is running, %s",
+            primary->unnoticed ? "no node suspects it" : "too few nodes suspect it",
             findings_announce_advice);
     else if (automatic)
         finding_advise(

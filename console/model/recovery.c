@@ -46,24 +46,6 @@ static bool recovery_may_have_data(const struct model *model, const struct model
                !model_node_is_slotd(replica));
 }
 
-/* How many milliseconds the primary has been lost. If this console has never had an answer from it,
- * this is derived from the newest pong that another node has received. */
-static int64_t recovery_lost_for(const struct model *model, const struct model_node *primary)
-{
-    int64_t noticed = primary->lost_at != 0 ? model->merged_at - primary->lost_at : 0,
-            newest = INT64_MAX;
-    int index = model_find_id(model, &primary->id);
-    for (int i = 0; primary->heard_at == 0 && i < (int)model->node_count; i++) {
-        int64_t age;
-        model_opinion(model, i, index, &age);
-        if (model->nodes[i]->contact == MODEL_ANSWERED && age >= 0) {
-            age += model->nodes[i]->clock_ahead;
-            newest = age < newest ? age : newest;
-        }
-    }
-    return newest != INT64_MAX && newest > noticed ? newest : noticed;
-}
-
 struct model_last_seen recovery_last_known(const struct model_node *node)
 {
     if (node->figures_at == 0)
@@ -113,7 +95,7 @@ static enum recovery_copy recovery_copy_of(
     bool was_connected = figures->link_up || figures->link_down_for >= 0;
     bool to_the_end =
         figures->link_up || (was_connected && figures->link_down_for * 1000 <=
-                                                  recovery_lost_for(model, primary) + SLACK_MS);
+                                                  takeover_lost_for(model, primary) + SLACK_MS);
     if (replica->figures_at == 0) /* the user may not see them */
         return RECOVERY_OLD_COPY;
     to_the_end &= !recovery_may_be_overwritten(primary, replica);
@@ -540,7 +522,7 @@ struct finding_text recovery_advise_return(const struct model *model, int index)
     else if (finding_has_figures(other) && recovery_lacks_most(node, other->figures.keys))
         why = "lacks most of the keys that it had";
     else if (finding_has_figures(other) && other->figures.uptime >= 0 &&
-             other->figures.uptime * 1000 <= recovery_lost_for(model, node) + SLACK_MS)
+             other->figures.uptime * 1000 <= takeover_lost_for(model, node) + SLACK_MS)
         why = "may have been restarted with older data since it failed";
     if (why != NULL)
         text_print(text.text, sizeof text.text,

@@ -33,7 +33,7 @@ struct recovery {
     enum recovery_disk disk;
     bool evicts;    /* as a primary, `replica` would evict more than a small part of its keys */
     bool has_ended; /* the primary's host confirms it; otherwise it may still accept writes */
-    bool has_votes; /* most primaries answer, so a replica can be elected */
+    bool has_votes; /* a replica can be elected, see takeover_can_be_elected() */
     /* The replica should take over before the primary is restarted, which has or may have less
      * data. */
     bool takes_over;

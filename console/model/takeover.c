@@ -6,7 +6,13 @@ enum {
     ELECTION_TIMEOUTS = 3,   /* node timeouts after which an election would have ended */
 };
 
-bool takeover_can_be_elected(const struct model *model, const struct model_node *primary)
+static bool takeover_is_replica_of(const struct model_node *node, const struct model_node *primary)
+{
+    return node->replica && node_id_equal(&node->primary, &primary->id) &&
+           !model_node_is_lost(node);
+}
+
+static bool takeover_has_majority(const struct model *model, const struct model_node *primary)
 {
     unsigned primaries = 0, lost = 0;
     for (size_t i = 0; i < model->node_count; i++) {
@@ -14,6 +20,79 @@ bool takeover_can_be_elected(const struct model *model, const struct model_node 
         lost += model->nodes[i]->slot_count > 0 && model_node_is_lost(model->nodes[i]);
     }
     return 2 * lost < primaries && primary->slot_count > 0;
+}
+
+/* Whether the voter doesn't know the primary, or none of its replicas. A node votes only if it
+ * knows both the candidate and its primary. */
+static bool takeover_has_forgotten(
+    const struct model *model, int voter, const struct model_node *primary)
+{
+    bool has_replica = false;
+    if (!model->nodes[voter]->has_view)
+        return false;
+    if (model_find_line(model, voter, model_find_id(model, &primary->id)) == NULL)
+        return true;
+    for (int i = 0; i < (int)model->node_count; i++) {
+        if (!takeover_is_replica_of(model->nodes[i], primary))
+            continue;
+        if (model_find_line(model, voter, i) != NULL)
+            return false;
+        has_replica = true;
+    }
+    return has_replica;
+}
+
+bool takeover_can_be_elected(const struct model *model, const struct model_node *primary)
+{
+    unsigned primaries = 0, votes = 0;
+    for (int i = 0; i < (int)model->node_count; i++) {
+        if (model->nodes[i]->slot_count == 0)
+            continue;
+        primaries++;
+        votes += !model_node_is_lost(model->nodes[i]) && !takeover_has_forgotten(model, i, primary);
+    }
+    return 2 * votes > primaries && primary->slot_count > 0;
+}
+
+/* Milliseconds since any node that answers last got a pong from this one; -1: none has got one. */
+static int64_t takeover_pong_age(const struct model *model, const struct model_node *node)
+{
+    int64_t newest = INT64_MAX;
+    int index = model_find_id(model, &node->id);
+    for (int i = 0; i < (int)model->node_count; i++) {
+        int64_t age;
+        model_opinion(model, i, index, &age);
+        if (model->nodes[i]->contact == MODEL_ANSWERED && age >= 0) {
+            age += model->nodes[i]->clock_ahead;
+            newest = age < newest ? age : newest;
+        }
+    }
+    return newest == INT64_MAX ? -1 : newest > 0 ? newest : 0;
+}
+
+int64_t takeover_lost_for(const struct model *model, const struct model_node *node)
+{
+    int64_t noticed = node->lost_at != 0 ? model->merged_at - node->lost_at : 0,
+            age = node->heard_at == 0 ? takeover_pong_age(model, node) : -1;
+    return age > noticed ? age : noticed;
+}
+
+/* For how many milliseconds all replicas that answer have been disconnected from the primary; 0:
+ * one is connected, or none answers. */
+static int64_t takeover_disconnected_for(
+    const struct model *model, const struct model_node *primary)
+{
+    int64_t least = INT64_MAX;
+    for (size_t i = 0; i < model->node_count; i++) {
+        const struct model_figures *figures = &model->nodes[i]->figures;
+        if (!takeover_is_replica_of(model->nodes[i], primary))
+            continue;
+        int64_t seconds = figures->link_down_for >= 0 ? figures->link_down_for : figures->uptime;
+        if (figures->link_up || seconds <= 0)
+            return 0;
+        least = seconds < least ? seconds : least;
+    }
+    return least != INT64_MAX ? least * 1000 : 0;
 }
 
 /* The longest node timeout of all: the lost primary may never have told us its own, and the other
@@ -28,15 +107,24 @@ static int64_t takeover_node_timeout(const struct model *model)
     return longest > 0 ? longest : NODE_TIMEOUT_MS;
 }
 
+/* A replica may have been disconnected long before its primary failed, so that time counts only if
+ * there is no other evidence. */
 int64_t takeover_time_left(const struct model *model, const struct model_node *primary)
 {
-    int64_t left =
-        primary->lost_at + ELECTION_TIMEOUTS * takeover_node_timeout(model) - model->merged_at;
+    int64_t waited = takeover_lost_for(model, primary);
+    if (primary->heard_at == 0 && takeover_pong_age(model, primary) < 0) {
+        int64_t disconnected = takeover_disconnected_for(model, primary);
+        waited = disconnected > waited ? disconnected : waited;
+    }
+    int64_t left = ELECTION_TIMEOUTS * takeover_node_timeout(model) - waited;
     return left > 0 ? left : 0;
 }
 
 bool takeover_is_overdue(const struct model *model, const struct model_node *primary)
 {
-    return primary->health == MODEL_FAILED && primary->contact >= MODEL_NO_ANSWER &&
-           takeover_can_be_elected(model, primary) && takeover_time_left(model, primary) == 0;
+    bool is_down = primary->health == MODEL_FAILED ||
+                   (primary->health == MODEL_SILENT && !primary->unnoticed &&
+                       takeover_disconnected_for(model, primary) > 0);
+    return is_down && primary->contact >= MODEL_NO_ANSWER &&
+           takeover_has_majority(model, primary) && takeover_time_left(model, primary) == 0;
 }

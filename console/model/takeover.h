@@ -6,13 +6,17 @@
 
 #include "console/model/model.h"
 
-/* Whether a replica of this lost primary can be elected: most primaries answer, and it has slots.
- * Primaries that don't answer may be healthy, and only unreachable from here. */
+/* Whether a replica of this lost primary can be elected: it has slots, and most primaries answer
+ * and know both it and one of its replicas. Primaries that don't answer may be healthy, and only
+ * unreachable from here. */
 bool takeover_can_be_elected(const struct model *model, const struct model_node *primary);
+/* How many milliseconds the node has been lost. If this console has never had an answer from it,
+ * this is derived from the newest pong that another node has received. */
+int64_t takeover_lost_for(const struct model *model, const struct model_node *node);
 /* Milliseconds until a replica of this lost primary should have been elected; 0: the time is up. */
 int64_t takeover_time_left(const struct model *model, const struct model_node *primary);
-/* Whether that time is up although a replica could have been elected: the other nodes report the
- * primary as failed, and it doesn't answer us either. */
+/* Whether that time is up although most primaries answer. The primary doesn't answer us, and either
+ * the other nodes report it as failed, or some suspect it and its replicas are disconnected. */
 bool takeover_is_overdue(const struct model *model, const struct model_node *primary);
 
 #endif

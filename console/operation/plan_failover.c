@@ -30,6 +30,10 @@ struct finding_text plan_failover_advice(const struct model *model, int replica)
         text_print(advice.text, sizeof advice.text,
             "if %s stays down, the other primaries will elect a replica within %s",
             primary_name.text, format_duration(&left, left_ms));
+    else if (primary->slot_count > 0 && !takeover_can_be_elected(model, primary))
+        text_print(advice.text, sizeof advice.text,
+            "too few primaries can vote, so only failover --takeover can promote a replica; "
+            "slotctl check explains how to recover it without losing keys");
     else
         text_print(advice.text, sizeof advice.text,
             "slotctl check explains how to recover it without losing keys");

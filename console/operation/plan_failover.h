@@ -5,8 +5,8 @@
 #include "console/model/recovery.h"
 #include "console/operation/plan.h"
 
-/* What to do so that this replica's primary comes back, or is replaced. A forced failover is named
- * only where a replica should have been elected already. */
+/* What to do so that this replica's primary comes back, or is replaced. A takeover is named only
+ * where no replica can be elected. */
 struct finding_text plan_failover_advice(const struct model *model, int replica);
 /* plan_failover where the user has accepted that a replica that is down may have more keys, and
  * that keys may be evicted. least: what the replica that takes over must have regardless. */

@@ -84,7 +84,8 @@ static void action_failover_confirm(struct tui *tui, int node, const enum plan_f
     struct choice_dialog *dialog = choice_dialog_new("Confirm the failover");
     struct error error;
     int primary = model_find_id(model, &model->nodes[node]->primary);
-    bool may_force = primary != MODEL_NOBODY && takeover_is_overdue(model, model->nodes[primary]);
+    bool may_force = primary != MODEL_NOBODY && takeover_is_overdue(model, model->nodes[primary]) &&
+                     takeover_can_be_elected(model, model->nodes[primary]);
     choice_dialog_add_row(dialog, CHOICE_NOTHING, -1, "Don't change anything");
     if (!action_failover_offer(
             tui, dialog, node, only != NULL ? *only : PLAN_FAILOVER_PLAIN, &error))

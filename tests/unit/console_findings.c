@@ -450,6 +450,52 @@ Test(console_findings, waiting_is_no_advice_if_no_node_ever_suspects_the_primary
     cr_expect_not_null(strstr(advice, "cluster-announce-ip"), "%s", advice);
 }
 
+/* A new console, which has only just noticed that 7001 is down. Some nodes suspect it, but it is
+ * never marked as failed. pong_age is in seconds; 0: no node has had a pong. */
+static const struct finding *find_suspected(int pong_age, const char *replica_info)
+{
+    enum { NOW = 21000 };
+    const int64_t wall = 1700000020000;
+    struct model_node *dead = model->nodes[fake_cluster_find(model, 7001)];
+    for (int port = 7002; port <= 7005; port++) {
+        int index = fake_cluster_find(model, port);
+        struct model_view_line *line = &model->nodes[index]->view.lines[0];
+        ((struct model_view_node *)(uintptr_t)line->node)->flags |= NODE_PFAIL;
+        line->pong_received = pong_age > 0 ? model->nodes[index]->view_wall - pong_age * 1000 : 0;
+        if (port >= 7004)
+            model_build_info(model, index,
+                bytes_of(scratch_printf(
+                    "role:slave\r\n%s\r\ndb0:keys=5461,expires=0\r\n", replica_info)),
+                NOW);
+    }
+    dead->heard_at = 0;
+    dead->lost_at = NOW;
+    model_merge(model, NOW, wall, 60000, NULL);
+    return fake_cluster_finding(model, "slots-not-served");
+}
+
+Test(console_findings, waiting_ends_although_each_check_is_a_new_process)
+{
+    static const struct {
+        int pong_age;
+        const char *info, *advice;
+    } cases[] = {
+        { 10, "master_link_down_since_seconds:10", "wait: " },
+        { 10, "master_link_down_since_seconds:90", "wait: " },
+        { 90, "master_link_down_since_seconds:90", "fix slots-not-served" },
+        { 0, "master_link_down_since_seconds:10", "wait: " },
+        { 0, "master_link_down_since_seconds:90", "fix slots-not-served" },
+        { 0, "master_link_down_since_seconds:-1\r\nuptime_in_seconds:90", "fix slots-not-served" },
+        { 90, "master_link_status:up", "too few nodes suspect it" },
+    };
+    fake_cluster_create(model, "0-5460", "10923-16383");
+    fake_cluster_silence(model, 7001);
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        const char *advice = find_suspected(cases[i].pong_age, cases[i].info)->advice;
+        cr_expect_not_null(strstr(advice, cases[i].advice), "case %zu: %s", i, advice);
+    }
+}
+
 Test(console_findings, a_failed_replica_that_still_replicates_has_a_wrong_address)
 {
     fake_cluster_create(model, "0-5460", "10923-16383");

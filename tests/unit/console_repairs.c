@@ -123,6 +123,37 @@ static void forget(int forgotten, unsigned viewers)
     }
 }
 
+/* Nodes vote only for a replica that they know, of a primary that they know. */
+Test(console_repairs, a_forgotten_primary_that_is_down_is_replaced_without_a_vote)
+{
+    struct plan plan;
+    struct error error;
+    fake_cluster_create(model, "0-5460", "10923-16383");
+    setting_keep(&model->nodes[0]->settings, BYTES("appendonly"), BYTES("no"));
+    setting_keep(&model->nodes[0]->settings, BYTES("save"), BYTES(""));
+    forget(0, 0x02); /* one of the two votes is missing */
+    fake_cluster_silence(model, 7001);
+    const struct finding *lost = fake_cluster_finding(model, "slots-not-served");
+    cr_assert_eq(lost->repair, REPAIR_FAILOVER, "%s", lost->advice);
+    cr_assert(plan_repair(model, lost, &(struct plan_loss){ lost->slots }, &plan, &error), "%s",
+        error.text);
+    cr_expect_eq(plan.mode, PLAN_FAILOVER_TAKEOVER);
+    plan_free(&plan);
+    cr_assert_not(
+        plan_failover(model, fake_cluster_find(model, 7005), PLAN_FAILOVER_PLAIN, &plan, &error));
+    cr_expect_not_null(strstr(error.text, "--takeover"), "%s", error.text);
+
+    forget(0, 0);
+    struct model_view *view = &model->nodes[fake_cluster_find(model, 7002)]->view;
+    for (size_t gone = 1; gone <= 2; gone++) {
+        view->line_count -= gone; /* the last two are the replicas */
+        fake_cluster_silence(model, 7001);
+        lost = fake_cluster_finding(model, "slots-not-served");
+        cr_expect_eq(lost->repair, gone == 2 ? REPAIR_FAILOVER : REPAIR_NONE, "%s", lost->advice);
+        view->line_count += gone;
+    }
+}
+
 Test(console_repairs, a_forgotten_primary_is_why_the_others_refuse_commands)
 {
     fake_cluster_create(model, "0-5460", "10923-16383");
