@@ -48,7 +48,6 @@ void full_sync_open(void)
 struct transfer {
     struct primary_socket *socket;
     int file;
-    int timeout_ms;
     int64_t length; /* -1: a mark says where it ends */
     char mark[MARK_LEN];
     int64_t received;
@@ -135,7 +134,7 @@ static bool full_sync_receive(struct transfer *transfer)
 {
     bool done = false;
     char line[PRIMARY_LINE_MAX];
-    if (!primary_socket_read_line(transfer->socket, line, transfer->timeout_ms, transfer->error) ||
+    if (!primary_socket_read_line(transfer->socket, line, transfer->error) ||
         !full_sync_parse_length(transfer, line))
         return false;
     for (;;) {
@@ -144,13 +143,13 @@ static bool full_sync_receive(struct transfer *transfer)
         if (done)
             return true;
         switch (primary_socket_receive(
-            transfer->socket, CHUNK, transfer->timeout_ms, transfer->error)) {
+            transfer->socket, CHUNK, PRIMARY_REPL_TIMEOUT, transfer->error)) {
         case PRIMARY_BROKEN:
             return false;
         case PRIMARY_NOTHING:
             return error_set(transfer->error,
                 "no data has arrived for %d ms while receiving the snapshot (repl-timeout)",
-                transfer->timeout_ms);
+                primary_socket_timeout_ms());
         case PRIMARY_GOT:
             break;
         }
@@ -159,9 +158,9 @@ static bool full_sync_receive(struct transfer *transfer)
 
 /* *keys: in the snapshot. */
 static enum full_sync_result full_sync_receive_file(
-    struct primary_socket *socket, int timeout_ms, uint64_t *keys, struct error *error)
+    struct primary_socket *socket, uint64_t *keys, struct error *error)
 {
-    struct transfer transfer = { .socket = socket, .timeout_ms = timeout_ms, .error = error };
+    struct transfer transfer = { .socket = socket, .error = error };
     transfer.file = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0644);
     if (transfer.file < 0) {
         error_set(error, "cannot create the file %s for the snapshot of the primary: %s", path,
@@ -249,10 +248,10 @@ static bool full_sync_keep_data(uint64_t keys, struct error *error)
 
 enum full_sync_result full_sync_run(struct primary_socket *socket, struct journal *journal,
     const struct stream_position *position, uint64_t generation, struct full_sync_guard guard,
-    int timeout_ms, int *database, struct error *error)
+    int *database, struct error *error)
 {
     uint64_t keys = 0;
-    enum full_sync_result result = full_sync_receive_file(socket, timeout_ms, &keys, error);
+    enum full_sync_result result = full_sync_receive_file(socket, &keys, error);
     full_sync_set_loading(&socket->transport);
     struct origin origin;
     origin_read(path, &origin);

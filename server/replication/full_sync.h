@@ -27,10 +27,10 @@ struct full_sync_guard {
 
 /* Receives the snapshot that follows +FULLRESYNC, replaces the data by it, and sets the journal to
  * `position`. *database: the one that is selected in the stream at that position, or -1. Returns when
- * all is done; timeout_ms is an inactivity timeout. */
+ * all is done. */
 enum full_sync_result full_sync_run(struct primary_socket *socket, struct journal *journal,
     const struct stream_position *position, uint64_t generation, struct full_sync_guard guard,
-    int timeout_ms, int *database, struct error *error);
+    int *database, struct error *error);
 
 /* Call ten times per second, from any thread but always the same one: a primary that waits while
  * its snapshot is loaded gets an empty line as a keepalive. */

@@ -10,7 +10,6 @@
 
 struct talk {
     struct primary_socket *socket;
-    int timeout_ms;
     char line[PRIMARY_LINE_MAX]; /* the last reply */
     struct error *error;
 };
@@ -22,10 +21,9 @@ static bool handshake_ask_bytes(struct talk *talk, const struct bytes *argv, siz
 {
     struct buffer request = { 0 };
     resp_write_command(&request, argv, argc);
-    bool ok =
-        primary_socket_send(talk->socket, buffer_bytes(&request), talk->timeout_ms, talk->error);
+    bool ok = primary_socket_send(talk->socket, buffer_bytes(&request), talk->error);
     buffer_free(&request);
-    return ok && primary_socket_read_line(talk->socket, talk->line, talk->timeout_ms, talk->error);
+    return ok && primary_socket_read_line(talk->socket, talk->line, talk->error);
 }
 
 /* The same with texts, which end with NULL. */
@@ -132,17 +130,17 @@ static enum handshake_result handshake_read_answer(struct talk *talk,
     return failover && line[0] == '-' ? HANDSHAKE_REFUSED : HANDSHAKE_FAILED;
 }
 
-bool handshake_begin(struct primary_socket *socket, int timeout_ms, struct error *error)
+bool handshake_begin(struct primary_socket *socket, struct error *error)
 {
-    struct talk talk = { .socket = socket, .timeout_ms = timeout_ms, .error = error };
+    struct talk talk = { .socket = socket, .error = error };
     return handshake_log_in(&talk) && handshake_introduce(&talk);
 }
 
 enum handshake_result handshake_synchronize(struct primary_socket *socket,
     const struct primary_target *target, const struct stream_position *have,
-    struct stream_position *answer, int timeout_ms, struct error *error)
+    struct stream_position *answer, struct error *error)
 {
-    struct talk talk = { .socket = socket, .timeout_ms = timeout_ms, .error = error };
+    struct talk talk = { .socket = socket, .error = error };
     bool known = have->id[0];
     char offset[NUMBER_TEXT_MAX];
     snprintf(offset, sizeof(offset), "%lld", known ? (long long)have->offset + 1 : -1LL);

@@ -20,11 +20,11 @@ enum handshake_result {
     HANDSHAKE_REFUSED,  /* with an error: the target of a failover does not become a primary */
 };
 
-/* Logs in, and says who this replica is. timeout_ms is an inactivity timeout. */
-bool handshake_begin(struct primary_socket *socket, int timeout_ms, struct error *error);
+/* Logs in, and says who this replica is. */
+bool handshake_begin(struct primary_socket *socket, struct error *error);
 /* Then PSYNC. have: the position from which this node can continue. */
 enum handshake_result handshake_synchronize(struct primary_socket *socket,
     const struct primary_target *target, const struct stream_position *have,
-    struct stream_position *answer, int timeout_ms, struct error *error);
+    struct stream_position *answer, struct error *error);
 
 #endif

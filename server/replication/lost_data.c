@@ -350,8 +350,7 @@ static void lost_data_log_refusal(struct lost_data_processes *processes, const c
 }
 
 bool lost_data_check(struct primary_socket *socket, const struct lost_data_question *question,
-    int timeout_ms, struct lost_data_processes *processes, enum lost_data *lost,
-    struct error *error)
+    struct lost_data_processes *processes, enum lost_data *lost, struct error *error)
 {
     struct buffer request = { 0 };
     struct buffer *input = &socket->input;
@@ -361,8 +360,8 @@ bool lost_data_check(struct primary_socket *socket, const struct lost_data_quest
     processes->may_have_json = true;
     processes->asked[0] = '\0';
     resp_write_command(&request, (struct bytes[]){ BYTES("INFO") }, 1);
-    bool ok = primary_socket_send(socket, buffer_bytes(&request), timeout_ms, error) &&
-              primary_socket_read_line(socket, line, timeout_ms, error);
+    bool ok = primary_socket_send(socket, buffer_bytes(&request), error) &&
+              primary_socket_read_line(socket, line, error);
     buffer_free(&request);
     if (ok)
         lost_data_log_refusal(processes, line);
@@ -371,12 +370,13 @@ bool lost_data_check(struct primary_socket *socket, const struct lost_data_quest
     if (len < 0 || len > INFO_MAX)
         return error_set(error, "unexpected reply to INFO from the primary: %s", line);
     while (input->len < (size_t)len + 2) {
-        switch (primary_socket_receive(socket, (size_t)len + 2 - input->len, timeout_ms, error)) {
+        switch (primary_socket_receive(
+            socket, (size_t)len + 2 - input->len, PRIMARY_REPL_TIMEOUT, error)) {
         case PRIMARY_BROKEN:
             return false;
         case PRIMARY_NOTHING:
-            return error_set(
-                error, "the primary did not reply to INFO within %d ms (repl-timeout)", timeout_ms);
+            return error_set(error, "the primary did not reply to INFO within %d ms (repl-timeout)",
+                primary_socket_timeout_ms());
         case PRIMARY_GOT:
             break;
         }

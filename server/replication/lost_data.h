@@ -50,8 +50,7 @@ enum lost_data {
  *
  * False: the connection is broken, with an error. */
 bool lost_data_check(struct primary_socket *socket, const struct lost_data_question *question,
-    int timeout_ms, struct lost_data_processes *processes, enum lost_data *lost,
-    struct error *error);
+    struct lost_data_processes *processes, enum lost_data *lost, struct error *error);
 
 /* For a primary that has refused INFO, and replied to PSYNC with a full resynchronization at
  * `answer`. True: it has lost its data if its snapshot is empty and was written by slotd. */

@@ -51,7 +51,7 @@ enum {
 static struct store *store;
 static struct journal *journal;
 static int first_database;
-static int wake = -1; /* an eventfd: there is a new target, or the thread has to end */
+static int wake = -1; /* an eventfd: there is a new target or timeout, or the thread has to end */
 
 /* Guarded by mutex. */
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
@@ -295,8 +295,7 @@ static bool primary_link_may_sync(
     enum lost_data lost;
     char before[sizeof(link->processes.lacking)];
     memcpy(before, link->processes.lacking, sizeof(before));
-    if (!lost_data_check(&link->socket, question, (int)config_number(CONFIG_REPL_TIMEOUT) * 1000,
-            &link->processes, &lost, error))
+    if (!lost_data_check(&link->socket, question, &link->processes, &lost, error))
         return false;
     link->must_save = lost != LOST_DATA_NONE;
     if (link->had_empty_snapshot && !link->processes.asked[0])
@@ -328,20 +327,19 @@ static struct lost_data_question primary_link_make_question(struct primary_link 
 
 /* In a cluster, another node may have taken the primary's address. False: it has, or the connection
  * is lost. A refusal of CLUSTER MYID counts as the right ID. */
-static bool primary_link_check_identity(
-    struct primary_link *link, int timeout_ms, struct error *error)
+static bool primary_link_check_identity(struct primary_link *link, struct error *error)
 {
     static const char request[] = "*2\r\n$7\r\nCLUSTER\r\n$4\r\nMYID\r\n";
     const struct node_id *expected = &link->target.node;
     char line[PRIMARY_LINE_MAX];
     if (!node_id_is_set(expected) || data_set_count_keys() == 0)
         return true;
-    if (!primary_socket_send(&link->socket, bytes_of(request), timeout_ms, error) ||
-        !primary_socket_read_line(&link->socket, line, timeout_ms, error))
+    if (!primary_socket_send(&link->socket, bytes_of(request), error) ||
+        !primary_socket_read_line(&link->socket, line, error))
         return false;
     if (line[0] != '$' && !strstr(line, "cluster support disabled"))
         return true;
-    if (line[0] == '$' && !primary_socket_read_line(&link->socket, line, timeout_ms, error))
+    if (line[0] == '$' && !primary_socket_read_line(&link->socket, line, error))
         return false;
     return strcmp(line, expected->text) == 0 ||
            error_set(error,
@@ -375,8 +373,8 @@ static enum end primary_link_full_sync(struct primary_link *link,
         answer->id, (long long)answer->offset);
     primary_link_set_state(link->target.generation, REPLICATION_SYNC);
     primary_link_set_sync_progress(0, 0);
-    switch (full_sync_run(&link->socket, journal, answer, link->target.generation, guard,
-        (int)config_number(CONFIG_REPL_TIMEOUT) * 1000, &database, error)) {
+    switch (full_sync_run(
+        &link->socket, journal, answer, link->target.generation, guard, &database, error)) {
     case FULL_SYNC_DONE:
         link->stream.applier.written_offset = 0;
         link->unseen_offset = answer->offset;
@@ -407,11 +405,10 @@ static enum end primary_link_full_sync(struct primary_link *link,
 
 static enum end primary_link_sync(struct primary_link *link, struct error *error)
 {
-    int timeout_ms = (int)config_number(CONFIG_REPL_TIMEOUT) * 1000;
     struct stream_position have = primary_link_get_position(link), answer;
     enum end end = END_RETRY;
     primary_link_set_state(link->target.generation, REPLICATION_HANDSHAKE);
-    if (!handshake_begin(&link->socket, timeout_ms, error)) {
+    if (!handshake_begin(&link->socket, error)) {
         if (strstr(error->text, "-LOADING")) {
             link->loading_ms = clock_monotonic_ms();
             primary_link_note_stopped(link);
@@ -422,12 +419,10 @@ static enum end primary_link_sync(struct primary_link *link, struct error *error
     struct data_set_stream loaded;
     struct lost_data_question question = primary_link_make_question(link, &have, &history, &loaded);
     /* In this order: a primary that has lost its whole disk has a new ID, and must be replaced. */
-    if (!primary_link_may_sync(link, &question, error) ||
-        !primary_link_check_identity(link, timeout_ms, error))
+    if (!primary_link_may_sync(link, &question, error) || !primary_link_check_identity(link, error))
         return END_RETRY;
     struct stream_position from = primary_link_trusted_position(link, &have);
-    switch (
-        handshake_synchronize(&link->socket, &link->target, &from, &answer, timeout_ms, error)) {
+    switch (handshake_synchronize(&link->socket, &link->target, &from, &answer, error)) {
     case HANDSHAKE_CONTINUE:
         if (!primary_link_continue(link, &have, &answer))
             return END_RETRY;
@@ -452,7 +447,7 @@ static enum end primary_link_sync(struct primary_link *link, struct error *error
 static enum end primary_link_connect(struct primary_link *link, struct error *error)
 {
     const struct primary_target *target = &link->target;
-    int timeout_ms = (int)config_number(CONFIG_REPL_TIMEOUT) * 1000;
+    int timeout_ms = primary_socket_timeout_ms();
     link->connected_ms = 0;
     link->stream.is_first_awaited = false;
     link->socket = (struct primary_socket){
@@ -563,20 +558,27 @@ static void *primary_link_run(void *arg)
 
 /* ---- Start and end ---- */
 
+static void primary_link_wake(void)
+{
+    uint64_t one = 1;
+    if (write(wake, &one, sizeof(one)) < 0)
+        return; /* the eventfd's counter is full: the thread wakes anyway */
+}
+
+static bool primary_link_timeout_changed(enum config_id id, struct error *error)
+{
+    primary_link_wake();
+    return true;
+}
+
 void primary_link_open(struct store *the_store, struct journal *the_journal, int database)
 {
     first_database = database;
     store = the_store;
     journal = the_journal;
     wake = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
+    config_on_change(CONFIG_REPL_TIMEOUT, primary_link_timeout_changed);
     full_sync_open();
-}
-
-static void primary_link_wake(void)
-{
-    uint64_t one = 1;
-    if (write(wake, &one, sizeof(one)) < 0)
-        return; /* the eventfd's counter is full: the thread wakes anyway */
 }
 
 void primary_link_retarget(uint64_t generation, bool replica)

@@ -9,6 +9,7 @@
 #include "server/sys/clock.h"
 #include "server/sys/socket.h"
 #include <errno.h>
+#include <limits.h>
 #include <netdb.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
@@ -104,12 +105,20 @@ static void primary_socket_set_options(int fd)
     setsockopt(fd, IPPROTO_TCP, TCP_KEEPCNT, &probes, sizeof(probes));
 }
 
+int primary_socket_timeout_ms(void)
+{
+    int64_t ms = config_number(CONFIG_REPL_TIMEOUT) * 1000;
+    return ms < INT_MAX ? (int)ms : INT_MAX;
+}
+
 /* Waits for events of poll(2) on the socket. */
 static enum primary_input primary_socket_wait(
     struct primary_socket *socket, short events, int timeout_ms, struct error *error)
 {
-    int64_t end = clock_monotonic_ms() + timeout_ms;
+    int64_t start = clock_monotonic_ms();
     for (;;) {
+        int64_t end =
+            start + (timeout_ms == PRIMARY_REPL_TIMEOUT ? primary_socket_timeout_ms() : timeout_ms);
         if (role_generation() != socket->generation) {
             error_set(error, "the replica was told to follow another primary");
             return PRIMARY_BROKEN;
@@ -265,8 +274,7 @@ static bool primary_socket_take_line(struct buffer *input, char *line)
     return true;
 }
 
-bool primary_socket_read_line(
-    struct primary_socket *socket, char *line, int timeout_ms, struct error *error)
+bool primary_socket_read_line(struct primary_socket *socket, char *line, struct error *error)
 {
     for (;;) {
         while (primary_socket_take_line(&socket->input, line))
@@ -275,12 +283,12 @@ bool primary_socket_read_line(
         if (socket->input.len >= PRIMARY_LINE_MAX)
             return error_set(
                 error, "the primary sent a line of more than %d bytes", PRIMARY_LINE_MAX);
-        switch (primary_socket_receive(socket, PRIMARY_LINE_MAX, timeout_ms, error)) {
+        switch (primary_socket_receive(socket, PRIMARY_LINE_MAX, PRIMARY_REPL_TIMEOUT, error)) {
         case PRIMARY_BROKEN:
             return false;
         case PRIMARY_NOTHING:
-            return error_set(
-                error, "Timeout connecting to the PRIMARY: no answer within %d ms", timeout_ms);
+            return error_set(error, "Timeout connecting to the PRIMARY: no answer within %d ms",
+                primary_socket_timeout_ms());
         case PRIMARY_GOT:
             break;
         }
@@ -293,8 +301,7 @@ ssize_t primary_socket_try_send(struct primary_socket *socket, struct bytes data
     return sent == -EAGAIN ? 0 : sent;
 }
 
-bool primary_socket_send(
-    struct primary_socket *socket, struct bytes data, int timeout_ms, struct error *error)
+bool primary_socket_send(struct primary_socket *socket, struct bytes data, struct error *error)
 {
     while (data.len > 0) {
         ssize_t sent = primary_socket_try_send(socket, data);
@@ -304,12 +311,13 @@ bool primary_socket_send(
         data = (struct bytes){ data.data + sent, data.len - (size_t)sent };
         if (data.len == 0)
             break;
-        enum primary_input ready = primary_socket_wait(socket, POLLOUT, timeout_ms, error);
+        enum primary_input ready =
+            primary_socket_wait(socket, POLLOUT, PRIMARY_REPL_TIMEOUT, error);
         if (ready == PRIMARY_BROKEN)
             return false;
         if (ready == PRIMARY_NOTHING)
-            return error_set(
-                error, "the primary has not read any data for %d ms (repl-timeout)", timeout_ms);
+            return error_set(error, "the primary has not read any data for %d ms (repl-timeout)",
+                primary_socket_timeout_ms());
     }
     return true;
 }

@@ -8,7 +8,11 @@
 #include "server/transport/transport.h"
 #include <sys/types.h>
 
-enum { PRIMARY_LINE_MAX = 1024 };
+enum {
+    PRIMARY_LINE_MAX = 1024,
+    PRIMARY_REPL_TIMEOUT =
+        INT32_MIN, /* as a timeout: repl-timeout, even if that changes meanwhile */
+};
 
 struct primary_socket {
     struct transport transport;
@@ -22,6 +26,8 @@ enum primary_input {
     PRIMARY_NOTHING, /* the timeout has expired */
     PRIMARY_BROKEN,  /* the connection is lost, or the target has changed; with an error */
 };
+
+int primary_socket_timeout_ms(void); /* repl-timeout */
 
 /* Sleeps until the target of this generation changes, but at most this long; -1: without a limit.
  * wake: the thread's eventfd. */
@@ -56,12 +62,10 @@ enum primary_input primary_socket_receive(
 /* After a call of primary_socket_receive has appended `got` bytes: whether more have arrived. */
 bool primary_socket_has_more(const struct primary_socket *socket, size_t got, size_t most);
 /* Reads the next line, without its end and zero-terminated, into `line`, which has PRIMARY_LINE_MAX
- * bytes. Empty lines are skipped: the primary sends them as a keepalive. timeout_ms is an
- * inactivity timeout. */
-bool primary_socket_read_line(
-    struct primary_socket *socket, char *line, int timeout_ms, struct error *error);
-bool primary_socket_send(
-    struct primary_socket *socket, struct bytes data, int timeout_ms, struct error *error);
+ * bytes. Empty lines are skipped: the primary sends them as a keepalive. This function and the next
+ * fail after repl-timeout without progress. */
+bool primary_socket_read_line(struct primary_socket *socket, char *line, struct error *error);
+bool primary_socket_send(struct primary_socket *socket, struct bytes data, struct error *error);
 /* Sends what the socket takes without waiting. Returns the number of bytes, or -errno if the
  * connection is lost. The next call must continue with the bytes that were not sent. */
 ssize_t primary_socket_try_send(struct primary_socket *socket, struct bytes data);

@@ -489,6 +489,11 @@ Test(psync_replica, silent_primary_is_left_after_repl_timeout)
     node_expect(replica, "OK", "CONFIG SET repl-timeout 2");
     wait_until(10000, !link_has_status(replica, "up"));
     cr_expect_eq(strncmp(fake_primary_handshake(fake), "PSYNC " HISTORY_A, 46), 0);
+    /* A new value applies to a handshake that is already waiting for a reply. */
+    node_expect(replica, "OK", "CONFIG SET repl-timeout 100000");
+    fake_primary_handshake(fake);
+    node_expect(replica, "OK", "CONFIG SET repl-timeout 1");
+    wait_until(10000, node_log_has(replica, "no answer within 1000 ms"));
     fake_primary_close(fake);
 }
 
