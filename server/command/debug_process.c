@@ -6,6 +6,7 @@
 #include "server/config/config.h"
 #include "server/dispatch/async_reply.h"
 #include "server/net/output.h"
+#include "server/replication/dual_channel.h"
 #include "server/sys/log.h"
 #include "server/sys/periodic.h"
 #include "server/sys/restart.h"
@@ -118,6 +119,13 @@ static void debug_leak(struct call *call)
 static void debug_pause_cron(struct call *call)
 {
     periodic_pause(debug_is_on(call->argv[2]));
+    reply_ok(call->reply);
+}
+
+/* DEBUG PAUSE-AFTER-FORK 0 | 1. The name is from Valkey, which makes its snapshots with fork. */
+static void debug_pause_after_fork(struct call *call)
+{
+    dual_channel_set_debug_stop(debug_is_on(call->argv[2]));
     reply_ok(call->reply);
 }
 
@@ -234,6 +242,9 @@ const struct debug_subcommand debug_process_subcommands[] = {
         "values." },
     { "pause-cron", debug_pause_cron, 3, 3, "PAUSE-CRON <0|1>",
         "    With 1, pauses the periodic tasks, which otherwise run ten times per second." },
+    { "pause-after-fork", debug_pause_after_fork, 3, 3, "PAUSE-AFTER-FORK <0|1>",
+        "    With 1, the process stops until SIGCONT when the snapshot of a dual-channel sync has "
+        "begun." },
     { "replybuffer", debug_replybuffer, 4, 4,
         "REPLYBUFFER PEAK-RESET-TIME <milliseconds|NEVER|RESET>",
         "    Sets how long a client must be idle before its reply buffer is freed." },

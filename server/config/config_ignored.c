@@ -40,7 +40,6 @@ static const struct {
         "a node that cannot write its cluster-config-file always exits, as with sync" },
     { "cluster-manual-failover-timeout", "the timeout of a manual failover is always 5 seconds" },
     { "crash-memcheck-enabled", "a crash leaves a core file if the system is configured for it" },
-    { "dual-channel-replication-enabled", "a full resynchronization always uses one connection" },
     { "dynamic-hz", "periodic tasks run ten times per second, or once per second while there is "
                     "nothing to do" },
     { "enable-debug-assert", "additional checks are compiled in by make VARIANT=debug" },
@@ -74,10 +73,8 @@ static const struct {
     { "repl-diskless-load",
         "a replica always receives the whole snapshot before it replaces its data" },
     { "repl-diskless-sync", "a full resynchronization is always streamed, except to clients that "
-                            "need its length first" },
+                            "need its length first; no only disables dual-channel replication" },
     { "repl-mptcp", "connections use plain TCP" },
-    { "replica-full-sync-buffer-limit",
-        "the primary buffers the writes during a full resynchronization" },
     { "replica-ignore-disk-write-errors",
         "a replica always continues to replicate if its disk fails" },
     { "replica-lazy-flush", "large values are always freed in the background" },

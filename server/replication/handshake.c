@@ -95,6 +95,8 @@ static bool handshake_introduce(struct talk *talk)
     char *ip = config_text(CONFIG_REPLICA_ANNOUNCE_IP);
     bool ok = !ip[0] || ASK(talk, "REPLCONF", "ip-address", ip);
     free(ip);
+    if (ok && config_is(CONFIG_DUAL_CHANNEL_REPLICATION_ENABLED))
+        ok = ASK(talk, "REPLCONF", "capa", "dual-channel");
     /* Valkey 9 writes the snapshot in the newest format that the announced version supports. */
     return ok && ASK(talk, "REPLCONF", "capa", "eof", "capa", "psync2") &&
            ASK(talk, "REPLCONF", "version", "9.1.0");
@@ -119,6 +121,8 @@ static enum handshake_result handshake_read_answer(struct talk *talk,
     const char *line = talk->line;
     if (handshake_starts_with(line, full) && handshake_parse_full_sync(line + strlen(full), answer))
         return HANDSHAKE_FULL;
+    if (strcmp(line, "+DUALCHANNELSYNC") == 0)
+        return HANDSHAKE_DUAL_CHANNEL;
     if (handshake_starts_with(line, on) && have->id[0]) {
         const char *id = line + strlen(on);
         *answer = *have;
@@ -149,4 +153,61 @@ enum handshake_result handshake_synchronize(struct primary_socket *socket,
                                      : ASK(&talk, "PSYNC", id, offset);
     return answered ? handshake_read_answer(&talk, have, target->failover, answer)
                     : HANDSHAKE_FAILED;
+}
+
+/* ---- Dual-channel sync ---- */
+
+static bool handshake_expect_ok(const struct talk *talk, const char *request)
+{
+    return talk->line[0] == '+' ||
+           error_set(talk->error, "the primary replied to %s with %s", request, talk->line);
+}
+
+/* "$ENDOFF:<offset> <id> <database> <client ID>". The snapshot names the database, too. */
+static bool handshake_parse_snapshot_start(
+    const char *line, struct stream_position *position, int64_t *client_id)
+{
+    static const char start[] = "$ENDOFF:";
+    if (!handshake_starts_with(line, start))
+        return false;
+    const char *offset = line + strlen(start), *id = strchr(offset, ' ');
+    if (!id || strcspn(id + 1, " ") != JOURNAL_ID_LEN)
+        return false;
+    snprintf(position->id, sizeof(position->id), "%.*s", JOURNAL_ID_LEN, id + 1);
+    return number_parse((struct bytes){ offset, (size_t)(id - offset) }, &position->offset) &&
+           position->offset >= 0 && position->offset < INT64_MAX &&
+           number_parse(bytes_of(strrchr(id, ' ') + 1), client_id);
+}
+
+bool handshake_request_snapshot(struct primary_socket *socket, struct stream_position *position,
+    int64_t *client_id, struct error *error)
+{
+    struct talk talk = { .socket = socket, .error = error };
+    if (!handshake_begin(socket, error) ||
+        !ASK(&talk, "REPLCONF", "rdb-only", "1", "rdb-channel", "1") ||
+        !handshake_expect_ok(&talk, "REPLCONF rdb-channel") || !ASK(&talk, "SYNC"))
+        return false;
+    return handshake_parse_snapshot_start(talk.line, position, client_id) ||
+           error_set(error, "the primary replied to SYNC with %s", talk.line);
+}
+
+bool handshake_name_snapshot(struct primary_socket *socket, int64_t client_id, struct error *error)
+{
+    struct talk talk = { .socket = socket, .error = error };
+    char id[NUMBER_TEXT_MAX];
+    snprintf(id, sizeof(id), "%lld", (long long)client_id);
+    return ASK(&talk, "REPLCONF", "set-rdb-client-id", id) &&
+           handshake_expect_ok(&talk, "REPLCONF set-rdb-client-id");
+}
+
+bool handshake_request_stream(
+    struct primary_socket *socket, const struct stream_position *position, struct error *error)
+{
+    struct stream_position answer;
+    enum handshake_result result =
+        handshake_synchronize(socket, &(struct primary_target){ 0 }, position, &answer, error);
+    if (result == HANDSHAKE_FAILED)
+        return false;
+    return (result == HANDSHAKE_CONTINUE && strcmp(answer.id, position->id) == 0) ||
+           error_set(error, "the primary no longer has the stream that follows its snapshot");
 }

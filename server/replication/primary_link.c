@@ -18,6 +18,7 @@
 #include "server/cluster/current_view.h"
 #include "server/config/config.h"
 #include "server/persistence/data_set.h"
+#include "server/replication/dual_channel.h"
 #include "server/replication/failover.h"
 #include "server/replication/full_sync.h"
 #include "server/replication/handshake.h"
@@ -37,7 +38,6 @@
 #include <unistd.h>
 
 enum {
-    CONNECT_MS = 10 * 1000,
     RETRY_MS = 1000,
     RETRY_SOON_MS = 100, /* the same within SOON_MS after `lost_ms` */
     SOON_MS = 5000,
@@ -359,27 +359,40 @@ static struct stream_position primary_link_trusted_position(
     return (struct stream_position){ "", 0 };
 }
 
-static enum end primary_link_full_sync(struct primary_link *link,
-    const struct lost_data_question *question, const struct stream_position *answer,
-    struct error *error)
+static struct full_sync_guard primary_link_make_guard(const struct primary_link *link,
+    const struct lost_data_question *question, const struct stream_position *answer)
 {
-    int database = -1;
     struct full_sync_guard guard = { .must_save = link->must_save };
     if (strcmp(question->have->id, answer->id) == 0 && question->have->offset <= answer->offset)
         guard.must_save = false; /* this is known even without permission for INFO */
     if (config_is(CONFIG_CLUSTER_ENABLED) && !link->processes.asked[0] && !link->had_empty_snapshot)
         guard.refuses_empty = lost_data_may_have_started_empty(question, answer);
-    log_write(LOG_NOTICE, "Full resynchronization with the primary: replication ID %s, offset %lld",
-        answer->id, (long long)answer->offset);
+    return guard;
+}
+
+/* channel: of a dual-channel sync, which is ended here. NULL: the snapshot follows on the link's socket. */
+static enum end primary_link_full_sync(struct primary_link *link,
+    const struct lost_data_question *question, struct dual_channel *channel,
+    const struct stream_position *answer, struct error *error)
+{
+    int database = -1;
+    struct full_sync_guard guard = primary_link_make_guard(link, question, answer);
+    log_write(LOG_NOTICE,
+        "Full resynchronization with the primary%s: replication ID %s, offset %lld",
+        channel ? " on two connections" : "", answer->id, (long long)answer->offset);
     primary_link_set_state(link->target.generation, REPLICATION_SYNC);
     primary_link_set_sync_progress(0, 0);
-    switch (full_sync_run(
-        &link->socket, journal, answer, link->target.generation, guard, &database, error)) {
+    enum full_sync_result result = full_sync_run(channel ? &channel->snapshot : &link->socket,
+        journal, answer, link->target.generation, guard, &database, error);
+    if (channel)
+        dual_channel_end(channel);
+    switch (result) {
     case FULL_SYNC_DONE:
         link->stream.applier.written_offset = 0;
         link->unseen_offset = answer->offset;
         applier_reset(&link->stream.applier, database >= 0 ? database : 0);
         link->stream.is_first_awaited = link->socket.input.len == 0;
+        primary_link_set_behind(link->socket.input.len > 0);
         primary_link_set_connected(link);
         return END_RETRY;
     case FULL_SYNC_UNREADABLE:
@@ -421,6 +434,7 @@ static enum end primary_link_sync(struct primary_link *link, struct error *error
     /* In this order: a primary that has lost its whole disk has a new ID, and must be replaced. */
     if (!primary_link_may_sync(link, &question, error) || !primary_link_check_identity(link, error))
         return END_RETRY;
+    struct dual_channel channel;
     struct stream_position from = primary_link_trusted_position(link, &have);
     switch (handshake_synchronize(&link->socket, &link->target, &from, &answer, error)) {
     case HANDSHAKE_CONTINUE:
@@ -428,7 +442,11 @@ static enum end primary_link_sync(struct primary_link *link, struct error *error
             return END_RETRY;
         break;
     case HANDSHAKE_FULL:
-        end = primary_link_full_sync(link, &question, &answer, error);
+        end = primary_link_full_sync(link, &question, NULL, &answer, error);
+        break;
+    case HANDSHAKE_DUAL_CHANNEL:
+        if (dual_channel_begin(&channel, &link->socket, &link->target, &answer, error))
+            end = primary_link_full_sync(link, &question, &channel, &answer, error);
         break;
     case HANDSHAKE_REFUSED:
         failover_refused(error->text);
@@ -447,7 +465,6 @@ static enum end primary_link_sync(struct primary_link *link, struct error *error
 static enum end primary_link_connect(struct primary_link *link, struct error *error)
 {
     const struct primary_target *target = &link->target;
-    int timeout_ms = primary_socket_timeout_ms();
     link->connected_ms = 0;
     link->stream.is_first_awaited = false;
     link->socket = (struct primary_socket){
@@ -455,8 +472,7 @@ static enum end primary_link_connect(struct primary_link *link, struct error *er
     };
     primary_link_set_state(link->target.generation, REPLICATION_CONNECTING);
     enum end end = END_RETRY;
-    if (primary_socket_open(&link->socket, target->host, target->port,
-            timeout_ms < CONNECT_MS ? timeout_ms : CONNECT_MS, error))
+    if (primary_socket_open(&link->socket, target->host, target->port, error))
         end = primary_link_sync(link, error);
     else if (strstr(error->text, strerror(ECONNREFUSED)))
         primary_link_note_stopped(link);

@@ -21,6 +21,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+enum { CONNECT_MS = 10 * 1000 };
+
 /* The connection as other threads may see and break it; guarded by mutex. */
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
 static int open_fd = -1;
@@ -151,7 +153,8 @@ static bool primary_socket_connect(
     int failed = 0;
     socklen_t size = sizeof(failed);
     primary_socket_set_options(to->transport.fd);
-    primary_socket_publish(to->transport.fd, false); /* not described until it is connected */
+    if (!to->is_for_snapshot)
+        primary_socket_publish(to->transport.fd, false); /* not described until it is connected */
     socket_bind_source(to->transport.fd, address->ai_family);
     if (connect(to->transport.fd, address->ai_addr, address->ai_addrlen) == 0)
         return true;
@@ -198,9 +201,10 @@ static bool primary_socket_start_tls(struct primary_socket *to, int timeout_ms, 
     }
 }
 
-bool primary_socket_open(
-    struct primary_socket *to, const char *host, int port, int timeout_ms, struct error *error)
+bool primary_socket_open(struct primary_socket *to, const char *host, int port, struct error *error)
 {
+    int timeout_ms =
+        primary_socket_timeout_ms() < CONNECT_MS ? primary_socket_timeout_ms() : CONNECT_MS;
     char service[8];
     snprintf(service, sizeof(service), "%d", port);
     struct addrinfo hints = { .ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICSERV };
@@ -221,13 +225,15 @@ bool primary_socket_open(
     if (to->transport.fd >= 0 && config_is(CONFIG_TLS_REPLICATION) &&
         !primary_socket_start_tls(to, timeout_ms, error))
         primary_socket_close(to);
-    primary_socket_publish(to->transport.fd, to->transport.tls != NULL);
+    if (!to->is_for_snapshot)
+        primary_socket_publish(to->transport.fd, to->transport.tls != NULL);
     return to->transport.fd >= 0;
 }
 
 void primary_socket_close(struct primary_socket *socket)
 {
-    primary_socket_publish(-1, false);
+    if (!socket->is_for_snapshot)
+        primary_socket_publish(-1, false);
     transport_close(&socket->transport);
     buffer_free(&socket->input);
 }

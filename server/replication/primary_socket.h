@@ -19,6 +19,7 @@ struct primary_socket {
     int wake;            /* the thread's eventfd; when it is readable the target may have changed */
     uint64_t generation; /* of the target */
     struct buffer input; /* received bytes that are not processed yet */
+    bool is_for_snapshot; /* the second connection of a dual-channel sync: others don't see it */
 };
 
 enum primary_input {
@@ -33,10 +34,9 @@ int primary_socket_timeout_ms(void); /* repl-timeout */
  * wake: the thread's eventfd. */
 void primary_socket_sleep(int wake, uint64_t generation, int64_t ms);
 
-/* Tries all addresses of the host, each for at most timeout_ms. With tls-replication, the handshake
- * follows, for as long again. */
+/* Tries all addresses of the host, each for repl-timeout or ten seconds, whichever is shorter. With tls-replication, the handshake follows, for as long again. */
 bool primary_socket_open(
-    struct primary_socket *socket, const char *host, int port, int timeout_ms, struct error *error);
+    struct primary_socket *socket, const char *host, int port, struct error *error);
 /* Whether the thread is waiting for a name server, which can't be interrupted. If the target
  * changes meanwhile, primary_socket_open fails after the lookup. Any thread. */
 bool primary_socket_looks_up_name(void);

@@ -2,6 +2,7 @@
  *
  *   partial sync   If the backlog still has everything after that offset, the replica gets it.
  *   full sync      Otherwise it gets a snapshot, then the stream from the snapshot's moment on.
+ *   dual channel   Or it is told to request the snapshot on a second connection (README.md).
  *
  * The snapshot goes through a queue in memory (snapshot/snapshot_queue.h). It is written to a file
  * first only for a replica that has not sent REPLCONF capa eof. */
@@ -20,6 +21,7 @@
 #include "server/replication/replicas.h"
 #include "server/replication/replication.h"
 #include "server/replication/role.h"
+#include "server/replication/stream_hold.h"
 #include "server/request/condition.h"
 #include "server/script/libraries.h"
 #include "server/snapshot/rdb_write.h"
@@ -56,9 +58,14 @@ static bool psync_on_snapshot_begin(void *context, struct error *error)
     struct journal *journal = replicas_journal();
     struct journal_history history = journal_history(journal);
     replica->offset = journal_offset(journal);
+    memcpy(replica->id, history.id, sizeof(replica->id));
+    if (replica->is_snapshot_channel) {
+        replica->database = replication_stream_database();
+        stream_hold_add(replica->session_id, journal_reader_open(journal, JOURNAL_NOW, NULL, NULL));
+        return true;
+    }
     replica->reader = journal_reader_open(journal, JOURNAL_NOW, psync_on_data, replica);
     journal_reader_end_with_history(replica->reader);
-    memcpy(replica->id, history.id, sizeof(replica->id));
     return true;
 }
 
@@ -122,9 +129,12 @@ static void psync_begin_full(struct session *session, struct replica *replica)
         psync_begin_without_keys(replica);
         return;
     }
+    bool is_behind_another = replicas_are_sent_snapshot();
     replicas_schedule_snapshot(replica, clock_monotonic_ms() + delay);
     log_write(LOG_NOTICE, "Replica %s:%d needs a full resynchronization%s", replica->ip,
         replica->port, delay > 0 ? ", which starts after repl-diskless-sync-delay" : "");
+    if (is_behind_another)
+        log_write(LOG_NOTICE, "Current BGSAVE has socket target. Waiting for next BGSAVE for SYNC");
 }
 
 /* ---- Partial sync ---- */
@@ -146,8 +156,13 @@ static bool psync_begin_partial(
         replica->capabilities & REPLICA_PSYNC2 ? "CONTINUE %s" : "CONTINUE", history.id);
     reply_simple(&session->reply, line);
     replica->announced = true;
-    replica_set_state(replica, REPLICA_ONLINE);
-    gate_follower_advance(replica->follower, psync->offset - 1);
+    if (replica->snapshot_client) { /* it has no data yet, so its offset must not count for WAIT */
+        replica_set_state(replica, REPLICA_BUFFERING);
+        stream_hold_release(replica->snapshot_client);
+    } else {
+        replica_set_state(replica, REPLICA_ONLINE);
+        gate_follower_advance(replica->follower, psync->offset - 1);
+    }
     replicas_count_event(REPLICAS_PARTIAL_SYNC);
     log_write(LOG_NOTICE, "Partial resynchronization of replica %s:%d from offset %lld",
         replica->ip, replica->port, (long long)psync->offset);
@@ -190,6 +205,11 @@ static void psync_log_refusal(const struct replica *replica, const struct psync 
 {
     struct journal_history history = journal_history(replicas_journal());
     struct journal_backlog backlog = journal_backlog(replicas_journal());
+    if (strcmp(psync->id, history.id) == 0 && psync->offset < backlog.first_offset)
+        log_write(LOG_NOTICE,
+            "Unable to partial resync with replica %s:%d for lack of backlog. A larger "
+            "repl-backlog-size would have avoided that",
+            replica->ip, replica->port);
     log_write(LOG_NOTICE,
         "Partial resynchronization not possible for replica %s:%d: it requested replication ID %s "
         "and offset %lld. The backlog has %lld bytes from offset %lld. The replication ID is %s, "
@@ -199,10 +219,20 @@ static void psync_log_refusal(const struct replica *replica, const struct psync 
         (long long)history.second_offset);
 }
 
+/* The connection is that of a client again, until it sends the next PSYNC. */
+static void psync_offer_dual_channel(struct session *session, struct replica *replica)
+{
+    replica_set_state(replica, REPLICA_INTRODUCED);
+    replica->awaits_snapshot = true;
+    reply_simple(&session->reply, "DUALCHANNELSYNC");
+}
+
 static void psync_attach(struct session *session, const struct psync *psync)
 {
     struct replica *replica = replica_of(session);
     bool wants_all = psync->old || strcmp(psync->id, "?") == 0;
+    replica->is_snapshot_channel &= psync->old && !replica->no_keys;
+    replica->rdb_only |= replica->is_snapshot_channel;
     if (!psync_may_attach(session, replica))
         return;
     replica->old = psync->old;
@@ -213,6 +243,10 @@ static void psync_attach(struct session *session, const struct psync *psync)
     if (!wants_all) {
         replicas_count_event(REPLICAS_PARTIAL_REFUSED);
         psync_log_refusal(replica, psync);
+    }
+    if (replica->capabilities & REPLICA_DUAL_CHANNEL && !psync->old) {
+        psync_offer_dual_channel(session, replica);
+        return;
     }
     psync_begin_full(session, replica);
     psync_take_connection(session);

@@ -3,7 +3,9 @@
 #include "server/replication/replconf.h"
 
 #include "common/number.h"
+#include "server/config/config.h"
 #include "server/replication/replica.h"
+#include "server/replication/stream_hold.h"
 
 static bool replconf_set_port(struct call *call, struct replica *replica, struct bytes value)
 {
@@ -43,17 +45,47 @@ static bool replconf_set_capability(struct call *call, struct replica *replica, 
         replica->capabilities |= REPLICA_EOF;
     else if (bytes_is(value, "psync2"))
         replica->capabilities |= REPLICA_PSYNC2;
+    else if (bytes_is(value, "dual-channel") &&
+             config_is(CONFIG_DUAL_CHANNEL_REPLICATION_ENABLED) &&
+             config_is(CONFIG_REPL_DISKLESS_SYNC))
+        replica->capabilities |= REPLICA_DUAL_CHANNEL;
     return true; /* unknown capabilities are ignored */
 }
 
-static bool replconf_set_rdb_only(struct call *call, struct replica *replica, struct bytes value)
+static bool replconf_parse_flag(struct call *call, struct bytes value, bool *flag)
 {
     int64_t on;
     if (!number_parse(value, &on) || on < 0 || on > 1) {
         reply_error(call->reply, "value is out of range, value must between 0 and 1");
         return false;
     }
-    replica->rdb_only = on;
+    *flag = on;
+    return true;
+}
+
+static bool replconf_set_rdb_only(struct call *call, struct replica *replica, struct bytes value)
+{
+    return replconf_parse_flag(call, value, &replica->rdb_only);
+}
+
+static bool replconf_set_rdb_channel(struct call *call, struct replica *replica, struct bytes value)
+{
+    return replconf_parse_flag(call, value, &replica->is_snapshot_channel);
+}
+
+static bool replconf_set_snapshot_client(
+    struct call *call, struct replica *replica, struct bytes value)
+{
+    int64_t id;
+    if (!number_parse(value, &id)) {
+        reply_error(call->reply, "value is not an integer or out of range");
+        return false;
+    }
+    if (!stream_hold_exists((uint64_t)id)) {
+        reply_error(call->reply, "Unrecognized RDB client id %lld", (long long)id);
+        return false;
+    }
+    replica->snapshot_client = (uint64_t)id;
     return true;
 }
 
@@ -84,6 +116,8 @@ static const struct {
     { "ip-address", replconf_set_ip },
     { "capa", replconf_set_capability },
     { "rdb-only", replconf_set_rdb_only },
+    { "rdb-channel", replconf_set_rdb_channel },
+    { "set-rdb-client-id", replconf_set_snapshot_client },
     { "rdb-filter-only", replconf_set_filter },
     { "version", replconf_set_version },
 };

@@ -3,8 +3,10 @@
 
 #include "common/memory.h"
 #include "server/net/connection.h"
+#include "server/persistence/persistence.h"
 #include "server/replication/replica_output.h"
 #include "server/replication/replicas.h"
+#include "server/replication/stream_hold.h"
 #include "server/request/executor.h"
 #include "server/sys/clock.h"
 #include "server/sys/log.h"
@@ -41,8 +43,11 @@ struct replica *replica_of(struct session *session)
 void replica_free(struct replica *replica)
 {
     replicas_remove(replica); /* so that no worker requests a snapshot for it any more */
-    if (replica->queue)
+    if (replica->queue) {
+        snapshot_queue_cancel(replica->queue, persistence_snapshotter());
         snapshot_queue_close(replica->queue); /* from now on only this thread uses the reader */
+        stream_hold_release(replica->session_id);
+    }
     replica_output_forget(replica);
     journal_reader_close(replica->reader);
     gate_follower_remove(replica->follower);
@@ -73,7 +78,7 @@ void replica_acknowledge(struct replica *replica, int64_t offset, int64_t fsynce
     replica->ack_ms = clock_monotonic_ms();
     replica->tells_fsynced = fsynced >= 0;
     replicas_unlock();
-    if (replica->state == REPLICA_LOADING) {
+    if (replica->state == REPLICA_LOADING || replica->state == REPLICA_BUFFERING) {
         replica_set_state(replica, REPLICA_ONLINE);
         log_write(LOG_NOTICE, "Replica %s:%d has loaded the snapshot and is online", replica->ip,
             replica->port);

@@ -15,11 +15,13 @@ enum replica_state {
     REPLICA_INTRODUCED, /* has sent REPLCONF, but not PSYNC or SYNC: counts as a client */
     REPLICA_WAITING,    /* waits for the first bytes of its snapshot */
     REPLICA_SENDING,    /* the snapshot is being sent */
+    REPLICA_BUFFERING,  /* gets the journal while another connection carries its snapshot */
     REPLICA_LOADING,    /* has the whole snapshot; gets the journal when it sends REPLCONF ACK */
     REPLICA_ONLINE,     /* gets the journal */
 };
 
-enum replica_capability { REPLICA_EOF = 1, REPLICA_PSYNC2 = 2 }; /* REPLCONF capa */
+/* REPLCONF capa */
+enum replica_capability { REPLICA_EOF = 1, REPLICA_PSYNC2 = 2, REPLICA_DUAL_CHANNEL = 4 };
 
 struct replica {
     struct replica *next, **previous; /* in the list of replicas.c, under its lock */
@@ -33,7 +35,8 @@ struct replica {
     enum replica_state state;
     char ip[REPLICA_IP_MAX];
     int port;
-    int64_t ack_ms; /* monotonic: its last sign of life */
+    bool is_snapshot_channel; /* of a dual-channel sync: it has a stream_hold.h, not a reader */
+    int64_t ack_ms;           /* monotonic: its last sign of life */
     struct gate_follower
         *follower;                 /* the offset that it has acknowledged; from REPLICA_ONLINE on */
     struct gate_follower *fsynced; /* the offset that is on its disk, if it says so */
@@ -45,13 +48,15 @@ struct replica {
         *_Atomic queue; /* NULL: no snapshot was requested, or all of it is sent */
 
     /* Only for the worker. */
-    unsigned capabilities; /* of enum replica_capability */
-    bool rdb_only;         /* wants the snapshot and nothing else */
-    bool no_keys;          /* wants a snapshot without keys, then the journal */
-    bool no_functions;     /* the same for functions; only with no_keys */
-    bool old;              /* sent SYNC: no line before the snapshot, no acknowledgements */
-    bool announced;        /* the snapshot has begun: the last three fields may be read */
-    struct buffer head;    /* bytes that are sent before anything else */
+    unsigned capabilities;    /* of enum replica_capability */
+    bool rdb_only;            /* wants the snapshot and nothing else */
+    bool no_keys;             /* wants a snapshot without keys, then the journal */
+    bool no_functions;        /* the same for functions; only with no_keys */
+    bool awaits_snapshot;     /* was told to request its snapshot on another connection */
+    uint64_t snapshot_client; /* the client ID of that connection; 0: there is none */
+    bool old;                 /* sent SYNC: no line before the snapshot, no acknowledgements */
+    bool announced;           /* the snapshot has begun: the last four fields may be read */
+    struct buffer head;       /* bytes that are sent before anything else */
     size_t head_sent;
     size_t bytes_in;     /* received on its connection, at the last check */
     int64_t progress_ms; /* monotonic: when bytes were sent to it */
@@ -67,6 +72,7 @@ struct replica {
     struct journal_reader *reader;
     char id[JOURNAL_ID_LEN + 1]; /* replication ID and offset of the snapshot */
     int64_t offset;
+    int database; /* that is selected in the stream at that offset */
 };
 
 /* The replica of the session; creates it if there is none. */

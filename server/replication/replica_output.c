@@ -3,7 +3,9 @@
 #include "server/replication/replica_output.h"
 
 #include "server/net/worker.h"
+#include "server/replication/dual_channel.h"
 #include "server/replication/replicas.h"
+#include "server/replication/stream_hold.h"
 #include "server/sys/clock.h"
 #include "server/sys/log.h"
 #include <errno.h>
@@ -52,9 +54,14 @@ static enum progress replica_output_write_head(struct session *session)
 void replica_output_announce(struct replica *replica)
 {
     replica->announced = true;
-    if (!replica->old)
+    if (replica->is_snapshot_channel) {
+        buffer_printf(&replica->head, "$ENDOFF:%lld %s %d %llu\r\n", (long long)replica->offset,
+            replica->id, replica->database, (unsigned long long)replica->session_id);
+        dual_channel_debug_stop();
+    } else if (!replica->old) {
         buffer_printf(
             &replica->head, "+FULLRESYNC %s %lld\r\n", replica->id, (long long)replica->offset);
+    }
 }
 
 /* As in Redis, a replica that was told the length of the snapshot gets the journal at once. */
@@ -69,6 +76,7 @@ static bool replica_output_close_snapshot(struct replica *replica)
 {
     snapshot_queue_close(replica->queue);
     replica->queue = NULL;
+    stream_hold_start_timeout(replica->session_id);
     log_write(LOG_NOTICE, "Sent the snapshot to replica %s:%d", replica->ip, replica->port);
     if (!replica->rdb_only)
         replica_output_end_snapshot(replica);
@@ -132,8 +140,9 @@ static enum progress replica_output_write_journal(
 /* Whether it gets the journal now. A Redis replica wants it only after its REPLCONF ACK. */
 static bool replica_output_wants_journal(const struct replica *replica)
 {
-    return !replica->queue && (replica->state == REPLICA_ONLINE ||
-                                  (replica->state == REPLICA_LOADING && replica->old));
+    return !replica->queue &&
+           (replica->state == REPLICA_ONLINE || replica->state == REPLICA_BUFFERING ||
+               (replica->state == REPLICA_LOADING && replica->old));
 }
 
 static enum progress replica_output_write_next(
@@ -181,7 +190,11 @@ static bool replica_output_write(struct session *session, bool *more)
 static void replica_output_closed(struct session *session)
 {
     struct replica *replica = session->replica;
-    if (session->flags & SESSION_REPLICA)
+    if (replica->queue)
+        log_write(LOG_WARNING,
+            "Background RDB transfer error: replica %s:%d has not received the whole snapshot",
+            replica->ip, replica->port);
+    if (session->flags & SESSION_REPLICA && (replica->queue || !replica->is_snapshot_channel))
         log_write(LOG_NOTICE, "Connection with replica %s:%d lost", replica->ip, replica->port);
     session->replica = NULL;
     session->flags &= ~(unsigned)SESSION_REPLICA;
@@ -191,7 +204,7 @@ static void replica_output_closed(struct session *session)
 static size_t replica_output_left(const struct session *session)
 {
     const struct replica *replica = session->replica;
-    return replica->announced ? (size_t)journal_reader_lag(replica->reader) : 0;
+    return replica->announced && replica->reader ? (size_t)journal_reader_lag(replica->reader) : 0;
 }
 
 const struct connection_stream replica_output = { replica_output_write, replica_output_left,

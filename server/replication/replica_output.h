@@ -9,7 +9,7 @@
 extern const struct connection_stream replica_output;
 
 /* The snapshot has begun, and its replication ID and offset are known: queues the line
- * +FULLRESYNC. */
+ * +FULLRESYNC, or $ENDOFF in a dual-channel sync. */
 void replica_output_announce(struct replica *replica);
 /* All of the snapshot is sent, or queued: the journal follows, at once or when the replica has
  * loaded the snapshot. */

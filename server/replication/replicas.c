@@ -7,6 +7,7 @@
 #include "server/config/config.h"
 #include "server/net/connection.h"
 #include "server/replication/psync.h"
+#include "server/replication/stream_hold.h"
 #include "server/request/condition.h"
 #include "server/request/executor.h"
 #include "server/request/pause.h"
@@ -119,23 +120,35 @@ static size_t replicas_count_attached(void)
     return count;
 }
 
-void replicas_add(struct replica *replica)
+/* These two need the mutex. */
+static void replicas_link(struct replica *replica)
 {
-    pthread_mutex_lock(&mutex);
+    replica->next = NULL;
     replica->previous = replicas.last;
     *replicas.last = replica;
     replicas.last = &replica->next;
+}
+
+static void replicas_unlink(struct replica *replica)
+{
+    *replica->previous = replica->next;
+    if (replica->next)
+        replica->next->previous = replica->previous;
+    else
+        replicas.last = replica->previous;
+}
+
+void replicas_add(struct replica *replica)
+{
+    pthread_mutex_lock(&mutex);
+    replicas_link(replica);
     pthread_mutex_unlock(&mutex);
 }
 
 void replicas_remove(struct replica *replica)
 {
     pthread_mutex_lock(&mutex);
-    *replica->previous = replica->next;
-    if (replica->next)
-        replica->next->previous = replica->previous;
-    else
-        replicas.last = replica->previous;
+    replicas_unlink(replica);
     if (replica->state != REPLICA_INTRODUCED && replicas_count_attached() == 0)
         replicas.empty_since = clock_monotonic_ms();
     pthread_mutex_unlock(&mutex);
@@ -183,6 +196,16 @@ void replicas_schedule_snapshot(struct replica *replica, int64_t monotonic_ms)
     pthread_mutex_unlock(&mutex);
 }
 
+bool replicas_are_sent_snapshot(void)
+{
+    bool any = false;
+    pthread_mutex_lock(&mutex);
+    for (const struct replica *replica = replicas.first; replica; replica = replica->next)
+        any |= replica->queue != NULL;
+    pthread_mutex_unlock(&mutex);
+    return any;
+}
+
 bool replicas_attach(struct replica *replica, struct error *error)
 {
     pthread_mutex_lock(&mutex);
@@ -196,6 +219,8 @@ bool replicas_attach(struct replica *replica, struct error *error)
             journal_history_renew(journal);
             journal_backlog_start(journal);
         }
+        replicas_unlink(replica); /* INFO lists them in the order in which they have attached */
+        replicas_link(replica);
         replica->state = REPLICA_WAITING;
         replica->ack_ms = replica->progress_ms = clock_monotonic_ms();
     }
@@ -211,6 +236,7 @@ static void replicas_get_status(
 {
     out->port = replica->port;
     out->state = replica->state;
+    out->is_snapshot_channel = replica->is_snapshot_channel;
     out->lag_ms = now - replica->ack_ms;
     out->offset = replica->follower ? gate_follower_offset(replica->follower) : 0;
     memcpy(out->ip, replica->ip, sizeof(out->ip));
@@ -366,12 +392,13 @@ void replicas_log_lagging(void)
 
 /* ---- Ten times per second, in each worker ---- */
 
-/* A connection that has sent only REPLCONF has the limits of a client. */
-static void replicas_check_introduced(struct session *session, int64_t now_unix)
+/* A connection that has sent only REPLCONF has the limits of a client, but may be idle while it waits for a snapshot on another connection. */
+static void replicas_check_introduced(
+    struct session *session, const struct replica *replica, int64_t now_unix)
 {
     int64_t timeout = config_number(CONFIG_TIMEOUT) * 1000;
     int64_t most = config_number(CONFIG_OUTPUT_LIMIT_NORMAL_HARD);
-    if (timeout > 0 && now_unix - session->active_ms > timeout) {
+    if (timeout > 0 && !replica->awaits_snapshot && now_unix - session->active_ms > timeout) {
         connection_close(connection_of(session));
     } else if (most > 0 && reply_size(&session->reply) > (size_t)most) {
         counter_add(&session->executor->counters.closed_for_output, 1);
@@ -379,12 +406,11 @@ static void replicas_check_introduced(struct session *session, int64_t now_unix)
     }
 }
 
-static bool replicas_is_over_limit(struct replica *replica, int64_t now)
+static struct journal_limit replicas_output_limit(void)
 {
-    struct journal_limit limit = { .hard = config_number(CONFIG_OUTPUT_LIMIT_REPLICA_HARD),
+    return (struct journal_limit){ .hard = config_number(CONFIG_OUTPUT_LIMIT_REPLICA_HARD),
         .soft = config_number(CONFIG_OUTPUT_LIMIT_REPLICA_SOFT),
         .soft_ms = config_number(CONFIG_OUTPUT_LIMIT_REPLICA_SECONDS) * 1000 };
-    return journal_reader_over_limit(replica->reader, &limit, now);
 }
 
 /* Any byte is a sign of life: a replica that loads its snapshot sends empty lines. */
@@ -417,9 +443,12 @@ static const char *replicas_find_fault(struct replica *replica, int64_t now)
         return "it has stopped reading the snapshot (repl-timeout)";
     if (acknowledges && now - replica->ack_ms > timeout)
         return "it has not sent any data within repl-timeout";
-    if (replica->announced && journal_reader_is_cut(replica->reader))
+    if (!replica->announced || !replica->reader)
+        return NULL;
+    if (journal_reader_is_cut(replica->reader))
         return "the replication ID has changed";
-    if (replica->announced && replicas_is_over_limit(replica, now)) {
+    struct journal_limit limit = replicas_output_limit();
+    if (journal_reader_over_limit(replica->reader, &limit, now)) {
         counter_add(&replica->executor->counters.closed_for_output, 1);
         return "its output buffer has exceeded client-output-buffer-limit replica";
     }
@@ -430,7 +459,7 @@ static void replicas_check_one(struct session *session, struct replica *replica,
 {
     replicas_update_ack_time(session, replica, now);
     if (replica->state == REPLICA_INTRODUCED) {
-        replicas_check_introduced(session, clock_unix_ms());
+        replicas_check_introduced(session, replica, clock_unix_ms());
         return;
     }
     if (replica->state == REPLICA_WAITING)
@@ -486,11 +515,29 @@ static void replicas_stop_unused_backlog(int64_t now)
         (long long)(ttl / 1000));
 }
 
+/* A snapshot is useless without the stream after it. */
+static void replicas_check_holds(struct executor *executor, int64_t now)
+{
+    struct journal_limit limit = replicas_output_limit();
+    uint64_t id = stream_hold_expire(&limit, now);
+    if (id == 0)
+        return;
+    pthread_mutex_lock(&mutex);
+    for (struct replica *replica = replicas.first; replica; replica = replica->next) {
+        if (replica->session_id != id)
+            continue;
+        counter_add(&executor->counters.closed_for_output, 1);
+        replica_request_close(replica);
+    }
+    pthread_mutex_unlock(&mutex);
+}
+
 static void replicas_tick(struct executor *executor, unsigned worker, unsigned workers)
 {
     static const struct bytes ping = { "PING", 4 };
     int64_t now = clock_monotonic_ms();
     bool pinged = false;
+    replicas_check_holds(executor, now);
     replicas_check_minimum();
     if (condition_all() & (CONDITION_REPLICA | CONDITION_LOADING))
         return;

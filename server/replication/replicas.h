@@ -37,6 +37,7 @@ struct replica_status {
     char ip[REPLICA_IP_MAX];
     int port;
     enum replica_state state;
+    bool is_snapshot_channel;
     int64_t offset; /* acknowledged; 0: nothing yet */
     int64_t lag_ms; /* since its last sign of life */
 };
@@ -68,6 +69,8 @@ bool replicas_attach(struct replica *replica, struct error *error);
  * another replica is already waiting, so that both share one snapshot; or now if
  * repl-diskless-sync-max-replicas wait. In the replica's worker. */
 void replicas_schedule_snapshot(struct replica *replica, int64_t monotonic_ms);
+/* Whether a snapshot is being made for a replica. */
+bool replicas_are_sent_snapshot(void);
 /* Closes all connections. The replicas will come back and learn what has changed. */
 void replicas_close_all(const char *reason);
 /* This node has become a primary. Its replicas have to come back to learn the new replication ID;

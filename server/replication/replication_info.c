@@ -1,11 +1,13 @@
 #include "server/replication/replication_info.h"
 
 #include "server/config/config.h"
+#include "server/replication/dual_channel.h"
 #include "server/replication/failover.h"
 #include "server/replication/primary_link_status.h"
 #include "server/replication/primary_socket.h"
 #include "server/replication/replicas.h"
 #include "server/replication/role.h"
+#include "server/replication/stream_hold.h"
 #include "server/request/condition.h"
 #include "server/request/info.h"
 #include "server/stats/stats.h"
@@ -23,6 +25,7 @@ static struct journal *journal; /* set by replication_info_open */
  * throughout. */
 static const char *const replication_info_replica_states[] = { [REPLICA_WAITING] = "wait_bgsave",
     [REPLICA_SENDING] = "wait_bgsave",
+    [REPLICA_BUFFERING] = "bg_transfer",
     [REPLICA_LOADING] = "online", /* Redis calls a replica that loads its snapshot online, too */
     [REPLICA_ONLINE] = "online" };
 
@@ -66,6 +69,8 @@ static void replication_info_add_link(struct buffer *out, const struct primary_t
         up ? replication_info_seconds_since(link.last_io_ms) : -1LL, syncs);
     buffer_printf(out, "slave_read_repl_offset:%lld\r\nslave_repl_offset:%lld\r\n",
         offset + (long long)primary_link_unapplied(), offset);
+    buffer_printf(out, "replicas_repl_buffer_size:%zu\r\nreplicas_repl_buffer_peak:%zu\r\n",
+        dual_channel_buffered(), dual_channel_buffered_peak());
     if (syncs)
         replication_info_add_sync(out, &link);
     if (!up)
@@ -76,6 +81,13 @@ static void replication_info_add_link(struct buffer *out, const struct primary_t
     buffer_printf(out, "slave_priority:%lld\r\nslave_read_only:%d\r\nreplica_announced:%d\r\n",
         (long long)config_number(CONFIG_REPLICA_PRIORITY), config_is(CONFIG_REPLICA_READ_ONLY),
         config_is(CONFIG_REPLICA_ANNOUNCED));
+}
+
+static const char *replication_info_replica_type(const struct replica_status *replica)
+{
+    if (replica->is_snapshot_channel)
+        return "rdb-channel";
+    return replica->state == REPLICA_BUFFERING ? "main-channel" : "replica";
 }
 
 static void replication_info_add_replicas(struct buffer *out)
@@ -89,13 +101,12 @@ static void replication_info_add_replicas(struct buffer *out)
             out, "min_slaves_good_slaves:%zu\r\n", replicas_count(max_lag * 1000 + 999).good);
     for (size_t i = 0; i < count; i++) {
         const struct replica_status *replica = &replicas[i];
-        buffer_printf(out, "slave%zu:ip=%s,port=%d,state=%s,offset=%lld,lag=%lld\r\n", i,
+        buffer_printf(out, "slave%zu:ip=%s,port=%d,state=%s,offset=%lld,lag=%lld,type=%s\r\n", i,
             replica->ip, replica->port, replication_info_replica_states[replica->state],
-            (long long)replica->offset, (long long)(replica->lag_ms / 1000));
+            (long long)replica->offset, (long long)(replica->lag_ms / 1000),
+            replication_info_replica_type(replica));
     }
-    /* Counts replicas between the two connections of Valkey's dual-channel sync, which slotd never
-     * offers. */
-    buffer_printf(out, "replicas_waiting_psync:0\r\n");
+    buffer_printf(out, "replicas_waiting_psync:%zu\r\n", stream_hold_count());
     free(replicas);
 }
 
@@ -148,6 +159,9 @@ static void replication_info_add_memory(struct buffer *out)
     buffer_printf(out, "mem_replication_backlog:%zu\r\nmem_total_replication_buffers:%zu\r\n",
         backlog.active ? own : 0, kept);
     buffer_printf(out, "mem_clients_slaves:%zu\r\n", kept - own);
+    size_t buffered = dual_channel_buffered(); /* under the names of Valkey and of Redis 8 */
+    buffer_printf(out, "mem_replicas_repl_buffer:%zu\r\nmem_replica_full_sync_buffer:%zu\r\n",
+        buffered, buffered);
 }
 
 /* A replica serves its old data while it receives new ones. */

@@ -265,6 +265,11 @@ enum snapshot_queue_state snapshot_queue_state(struct snapshot_queue *queue, str
     return state;
 }
 
+void snapshot_queue_cancel(struct snapshot_queue *queue, struct snapshotter *snapshotter)
+{
+    snapshotter_cancel_one(snapshotter, &queue->target, "the replica closed the connection");
+}
+
 void snapshot_queue_close(struct snapshot_queue *queue)
 {
     pthread_mutex_lock(&queue->mutex);

@@ -1,5 +1,6 @@
 /* The replication protocol, byte for byte: the test is a replica of the node. In psync_replica.c it
  * is the primary. */
+#include "tests/support/choice.h"
 #include "tests/support/file.h"
 #include "tests/support/node.h"
 #include "tests/support/raw.h"
@@ -326,6 +327,54 @@ Test(psync, snapshot_begins_when_enough_replicas_wait)
     parse_full_resync(read_line(second, 10000));
     raw_close(first);
     raw_close(second);
+}
+
+/* Gets a whole snapshot on a second connection. Returns the client ID of that connection. */
+static long long fetch_snapshot(struct node *primary, struct full_resync *resync)
+{
+    struct raw *raw = open_replica(primary);
+    long long client_id;
+    raw_expect(raw, "+OK\r\n", "REPLCONF rdb-only 1 rdb-channel 1");
+    raw_send_text(raw, "SYNC\r\n");
+    const char *line = read_line(raw, 10000);
+    cr_assert_eq(sscanf(line, "$ENDOFF:%lld %40s 0 %lld", &resync->offset, resync->id, &client_id),
+        3, "%s", line);
+    cr_assert(raw_wait_closed(raw, 10000));
+    raw_close(raw);
+    return client_id;
+}
+
+/* The stream after the snapshot is kept although the backlog is smaller, but only up to the limit
+ * of a replica. The replica's offset counts only when it has loaded the snapshot. */
+Test(psync, dual_channel_sync_keeps_the_stream_until_it_is_requested, VARIANT_TEST)
+{
+    struct node *primary = start_primary("dual-channel-replication-enabled yes\nrepl-backlog-size "
+                                         "16kb\nclient-output-buffer-limit replica 1mb 0 0\n");
+    struct raw *raw = open_replica(primary);
+    struct full_resync resync;
+    raw_expect(raw, "+OK\r\n", "REPLCONF capa dual-channel");
+    raw_expect(raw, "+DUALCHANNELSYNC\r\n", "PSYNC ? -1");
+    long long client_id = fetch_snapshot(primary, &resync);
+    node_expect(primary, "OK", "SET large %s", scratch_printf("%*s", 2000000, "v"));
+    wait_until(10000, node_info_number(primary, "replicas_waiting_psync") == 0);
+    raw_expect(raw, scratch_printf("-ERR Unrecognized RDB client id %lld\r\n", client_id),
+        scratch_printf("REPLCONF set-rdb-client-id %lld", client_id));
+
+    node_expect(primary, "OK", "FLUSHALL");
+    client_id = fetch_snapshot(primary, &resync);
+    node_expect(primary, "OK", "SET k 1");
+    for (int i = 0; i < 4; i++)
+        node_expect(primary, "OK", "SET large %s", scratch_printf("%*s", 100000, "v"));
+    cr_expect_eq(node_info_number(primary, "replicas_waiting_psync"), 1);
+    raw_expect(raw, "+OK\r\n", scratch_printf("REPLCONF set-rdb-client-id %lld", client_id));
+    raw_send_text(raw, scratch_printf("PSYNC %s %lld\r\n", resync.id, resync.offset + 1));
+    expect_stream(raw, scratch_printf("+CONTINUE %s\r\n" SELECT_0 SET_K("1"), resync.id));
+    cr_expect_eq(node_info_number(primary, "replicas_waiting_psync"), 0);
+    cr_expect_not_null(
+        strstr(node_text(primary, "INFO replication"), "state=bg_transfer,offset=0,"));
+    raw_send_text(raw, scratch_printf("REPLCONF ACK %lld\r\n", resync.offset));
+    wait_until(10000, is_online(primary));
+    raw_close(raw);
 }
 
 Test(psync, snapshot_begins_when_the_delay_is_lowered)

@@ -51,6 +51,30 @@ Test(replication, full_sync_loses_no_write)
     writer_free(writer);
 }
 
+/* The snapshot is slow until the end. The first attempt loses the connection for the stream. */
+Test(replication, dual_channel_sync_buffers_writes_in_the_replica)
+{
+    static const char config[] = "dual-channel-replication-enabled yes\n";
+    struct node *primary = node_start("%srdb-key-save-delay 100000\n", config);
+    struct node *replica = node_start("%sreplica-full-sync-buffer-limit 100000\n", config);
+    write_keys_of_size(primary, "k", 2000, 10);
+    node_expect(replica, "OK", "SET old 1");
+    node_expect(replica, "OK", "REPLICAOF 127.0.0.1 %d", node_port(primary));
+    wait_until(20000, node_info_number(replica, "master_sync_in_progress") == 1);
+    node_expect(replica, "1", "CLIENT KILL TYPE master");
+    wait_until(20000, partial_syncs(primary) == 2);
+    node_expect(replica, "1", "GET old");
+    write_keys_of_size(primary, "during", 200, 1000);
+    wait_until(20000, node_info_number(replica, "replicas_repl_buffer_size") == 100000);
+    cr_expect_eq(node_info_number(replica, "mem_replicas_repl_buffer"), 100000);
+    node_expect(primary, "OK", "CONFIG SET rdb-key-save-delay 0");
+    wait_until(20000, node_in_sync(replica, primary));
+    cr_expect(node_same_data(primary, replica));
+    cr_expect_eq(full_syncs(primary), 2);
+    cr_expect_eq(node_info_number(replica, "replicas_repl_buffer_size"), 0);
+    cr_expect_eq(node_info_number(replica, "replicas_repl_buffer_peak"), 100000);
+}
+
 /* Empty slots take no memory, in any of the 16 databases. */
 Test(replication, empty_replica_is_as_small_as_its_primary)
 {

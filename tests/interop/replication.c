@@ -1,4 +1,5 @@
 /* slotd and redis-server replicate from each other, outside a cluster. */
+#include "tests/support/choice.h"
 #include "tests/support/file.h"
 #include "tests/support/node.h"
 #include "tests/support/scratch.h"
@@ -209,6 +210,27 @@ Test(replication, slotd_replicates_from_valkey_9)
 Test(replication, valkey_9_replicates_from_slotd)
 {
     follow_newer(NULL, node_find_peer("valkey"), "rdb-format valkey\n");
+}
+
+/* slotd is the replica of one Valkey, and the primary of another. The stream has no SELECT after
+ * the second snapshot. */
+Test(replication, dual_channel_sync_works_with_valkey_9_on_either_side, VARIANT_TEST)
+{
+    static const char config[] =
+        "repl-diskless-sync-delay 0\ndual-channel-replication-enabled yes\n";
+    struct node *chain[] = { node_start_program(node_find_peer("valkey"), "%s", config),
+        node_start("%s", config), node_start_program(node_find_peer("valkey"), "%s", config) };
+    node_expect(chain[0], "OK", "SELECT 7");
+    node_expect(chain[0], "1", "INCR n");
+    for (int i = 1; i < 3; i++) {
+        node_expect(chain[i], "OK", "REPLICAOF 127.0.0.1 %d", node_port(chain[i - 1]));
+        wait_until(20000, node_in_sync(chain[i], chain[0]));
+        cr_expect_geq(node_info_number(chain[i - 1], "sync_partial_ok"), 1);
+        node_expect(chain[0], "*", "INCR n");
+        wait_until(20000, node_in_sync(chain[i], chain[0]));
+    }
+    node_expect(chain[2], "OK", "SELECT 7");
+    node_expect(chain[2], "3", "GET n");
 }
 
 static bool saves_version(struct node *node, const char *header)
