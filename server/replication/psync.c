@@ -14,7 +14,6 @@
 #include "server/dispatch/async_reply.h"
 #include "server/dispatch/dispatch.h"
 #include "server/net/connection.h"
-#include "server/persistence/persistence.h"
 #include "server/replication/failover.h"
 #include "server/replication/primary_link_status.h"
 #include "server/replication/replica_output.h"
@@ -69,7 +68,7 @@ static bool psync_on_snapshot_begin(void *context, struct error *error)
     return true;
 }
 
-void psync_request_snapshot(struct replica *replica)
+struct snapshot_target *psync_prepare_snapshot(struct replica *replica)
 {
     struct snapshot_queue *queue =
         snapshot_queue_create(&(struct snapshot_queue_options){ .limit = QUEUE_LIMIT,
@@ -79,7 +78,7 @@ void psync_request_snapshot(struct replica *replica)
             .notify = psync_on_data,
             .context = replica });
     replica->queue = queue;
-    snapshotter_request(persistence_snapshotter(), snapshot_queue_target(queue));
+    return snapshot_queue_target(queue);
 }
 
 /* Writes a snapshot without keys. */

@@ -6,7 +6,8 @@
 #include "server/request/call.h"
 
 void psync_run(struct call *call); /* the commands PSYNC and SYNC */
-/* Requests the snapshot for a replica that waits for one. Any worker, under replicas_lock(). */
-void psync_request_snapshot(struct replica *replica);
+/* Creates the queue for the snapshot of the replica, and returns the target to request it with.
+ * Under replicas_lock(). */
+struct snapshot_target *psync_prepare_snapshot(struct replica *replica);
 
 #endif

@@ -6,6 +6,7 @@
 #include "common/memory.h"
 #include "server/config/config.h"
 #include "server/net/connection.h"
+#include "server/persistence/persistence.h"
 #include "server/replication/psync.h"
 #include "server/replication/stream_hold.h"
 #include "server/request/condition.h"
@@ -161,15 +162,21 @@ static void replicas_request_snapshots(int64_t now)
 {
     if (pause_is_for(PAUSE_SHUTDOWN))
         return;
+    struct snapshot_target *targets = NULL;
     int64_t latest = now + config_number(CONFIG_REPL_DISKLESS_SYNC_DELAY) * 1000;
     for (struct replica *replica = replicas.first; replica; replica = replica->next) {
         if (replica->state != REPLICA_WAITING || replica->start_ms == 0 || replica->queue)
             continue;
         if (replica->start_ms > latest) /* the delay has been lowered */
             replica->start_ms = latest;
-        if (now >= replica->start_ms)
-            psync_request_snapshot(replica);
+        if (now < replica->start_ms)
+            continue;
+        struct snapshot_target *target = psync_prepare_snapshot(replica);
+        target->next = targets;
+        targets = target;
     }
+    if (targets)
+        snapshotter_request_all(persistence_snapshotter(), targets);
 }
 
 void replicas_schedule_snapshot(struct replica *replica, int64_t monotonic_ms)

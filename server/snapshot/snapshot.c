@@ -283,17 +283,25 @@ static void snapshot_start_thread(struct snapshotter *snapshotter)
 void snapshotter_request(struct snapshotter *snapshotter, struct snapshot_target *target)
 {
     target->next = NULL;
+    snapshotter_request_all(snapshotter, target);
+}
+
+void snapshotter_request_all(struct snapshotter *snapshotter, struct snapshot_target *targets)
+{
     pthread_mutex_lock(&snapshotter->mutex);
     snapshot_start_thread(snapshotter);
     bool stopping = snapshotter->stopping, started = snapshotter->started && !stopping;
     if (started) {
-        *snapshotter->waiting_end = target;
-        snapshotter->waiting_end = &target->next;
+        *snapshotter->waiting_end = targets;
+        while (*snapshotter->waiting_end)
+            snapshotter->waiting_end = &(*snapshotter->waiting_end)->next;
         pthread_cond_signal(&snapshotter->wanted);
     }
     pthread_mutex_unlock(&snapshotter->mutex);
-    if (!started) {
+    while (!started && targets) {
+        struct snapshot_target *target = targets;
         struct error error;
+        targets = target->next;
         error_set(
             &error, stopping ? "the server is shutting down" : "cannot start the snapshot thread");
         target->finish(target->context, &error);

@@ -70,6 +70,8 @@ void snapshotter_set_compress(struct snapshotter *snapshotter, bool compress);
 /* Adds a target to the next snapshot and returns at once. Any thread, also within a turn. But never
  * wait within a turn for a snapshot to finish: the snapshot waits for the turn to end. */
 void snapshotter_request(struct snapshotter *snapshotter, struct snapshot_target *target);
+/* The same for a list of targets, linked by `next`, which are to share one snapshot. */
+void snapshotter_request_all(struct snapshotter *snapshotter, struct snapshot_target *targets);
 /* Fails all targets, also those that wait for the next snapshot, with "reason". Their finish is
  * called soon in the snapshotter's thread. Any thread. */
 void snapshotter_cancel(struct snapshotter *snapshotter, const char *reason);

@@ -325,6 +325,7 @@ Test(psync, snapshot_begins_when_enough_replicas_wait)
     raw_send_text(second, "PSYNC ? -1\r\n");
     parse_full_resync(read_line(first, 10000));
     parse_full_resync(read_line(second, 10000));
+    cr_expect_leq(node_info_number(primary, "total_forks"), 1, "they share no snapshot");
     raw_close(first);
     raw_close(second);
 }
