@@ -135,9 +135,17 @@ void block_on_keys(struct call *call, const struct block_wish *wish)
     waiter->memory += request_size;
     waiter->async_reply = async_reply_begin(call);
     call->session->waiter = waiter;
+    call->still_waits = true;
+    waiter->request_size = call_request_size(call);
     block_waiter_register(waiter);
     block_find_slots(call, waiter);
     block_join_queues(call, waiter, wish);
+}
+
+void block_count_later(const struct call *call, uint64_t ticks)
+{
+    struct block_waiter *waiter = call->session->waiter;
+    waiter->ticks = ticks;
 }
 
 void block_on_any(struct call *call, int first, int count, enum type_id type, int64_t timeout_ms)
@@ -255,7 +263,7 @@ static void block_check_slot(struct block_waiter *waiter)
             reply_error(&session->reply, "CLUSTERDOWN The cluster is down");
         else
             redirect_is_served(session, &session->reply, &redirect);
-        block_waiter_leave_queues(waiter);
+        block_waiter_leave_queues(waiter, waiter->home);
     }
     block_waiter_unlock_slots(waiter);
     if (ends)

@@ -151,7 +151,8 @@ static void block_try_again(struct executor *executor, struct block_waiter *wait
         return;
     }
     waiter->outcome = BLOCK_SERVED;
-    block_waiter_leave_queues(waiter);
+    waiter->was_refused = call.refused;
+    block_waiter_leave_queues(waiter, executor);
     atomic_store(&waiter->state, BLOCK_OVER);
     block_waiter_reply_served(waiter, executor);
     push_serve_reply(executor, NULL);

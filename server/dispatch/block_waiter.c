@@ -7,6 +7,7 @@
 #include "server/dispatch/async_reply.h"
 #include "server/dispatch/dispatch.h"
 #include "server/dispatch/redirect.h"
+#include "server/stats/slot_stats.h"
 #include <pthread.h>
 #include <sched.h>
 #include <stdlib.h>
@@ -113,10 +114,16 @@ void block_waiter_unlock_slots(struct block_waiter *waiter)
     store_unlock_many(waiter->slots, waiter->slot_count);
 }
 
-void block_waiter_leave_queues(struct block_waiter *waiter)
+void block_waiter_leave_queues(struct block_waiter *waiter, struct executor *here)
 {
     for (size_t i = 0; i < waiter->place_count; i++)
         block_queue_remove(&waiter->places[i], waiter->also_gone);
+    if (!waiter->async_reply || waiter->was_refused)
+        return;
+    counter_add(&here->commands[waiter->entry->id].calls, 1);
+    counter_add(&here->commands[waiter->entry->id].ticks, waiter->ticks);
+    counter_add(&here->counters.commands, 1);
+    slot_stats_note_blocked(here->store, waiter->slots[0], waiter->ticks, waiter->request_size);
 }
 
 bool block_waiter_claim(struct block_waiter *waiter, int to)
@@ -151,7 +158,7 @@ void block_waiter_leave(void *arg)
         return;
     }
     atomic_store(&waiter->state, BLOCK_OVER);
-    block_waiter_leave_queues(waiter);
+    block_waiter_leave_queues(waiter, waiter->home);
     block_waiter_unlock_slots(waiter);
     if (waiter->queued.wake)
         slot_queue_leave(&waiter->queued);
@@ -232,6 +239,7 @@ static void block_waiter_finish(struct session *session, void *arg)
     if (session) {
         session->waiter = NULL;
         block_waiter_write_reply(session, waiter);
+        session->commands += !waiter->was_refused;
     }
     block_waiter_free(waiter);
 }

@@ -33,13 +33,16 @@ struct block_waiter {
     const struct command_entry *entry;
     struct bytes *argv; /* owned, one allocation with the bytes */
     int argc;
-    size_t memory;     /* bytes */
-    enum type_id type; /* of value that it waits for */
-    bool also_gone;    /* a key that is removed ends the wait, too */
-    bool polls;        /* its command is also tried again regularly */
-    bool as_primary;   /* this node was a primary when the wait began */
-    int64_t deadline;  /* monotonic ms; 0: none */
-    size_t heap_at;    /* 1 + its place among the deadlines of its thread; 0: none */
+    uint64_t ticks;      /* of the first run of its command, which are not counted yet */
+    size_t request_size; /* likewise */
+    bool was_refused;    /* its user has lost the permission: it counts as rejected instead */
+    size_t memory;       /* bytes */
+    enum type_id type;   /* of value that it waits for */
+    bool also_gone;      /* a key that is removed ends the wait, too */
+    bool polls;          /* its command is also tried again regularly */
+    bool as_primary;     /* this node was a primary when the wait began */
+    int64_t deadline;    /* monotonic ms; 0: none */
+    size_t heap_at;      /* 1 + its place among the deadlines of its thread; 0: none */
     struct block_waiter *next, **previous;             /* all waiters of its thread */
     struct block_waiter *next_by_id, **previous_by_id; /* in the index by session ID */
     struct slot_waiter queued;                         /* for block_waiter_leave */
@@ -71,8 +74,8 @@ size_t block_waiter_timeout_count(void);
 /* Locks all its slots. False: a long script holds one of them, perhaps one of this thread. */
 bool block_waiter_lock_slots(struct block_waiter *waiter);
 void block_waiter_unlock_slots(struct block_waiter *waiter);
-/* Takes it out of all queues. Its slots are locked. */
-void block_waiter_leave_queues(struct block_waiter *waiter);
+/* Takes it out of all queues, and counts its command in `here`, the caller's executor. Its slots are locked. */
+void block_waiter_leave_queues(struct block_waiter *waiter, struct executor *here);
 
 /* Moves the state on from BLOCK_WAITING; waits while the command is being tried. False: another
  * thread has ended the wait. */

@@ -125,9 +125,14 @@ static uint64_t dispatch_run_call(struct call *call)
     if (__builtin_expect(ticks > slow_ticks, 0))
         dispatch_note_slow(call, clock_ticks_to_us(ticks));
     call_journal(call);
-    counter_add(&counter->calls, 1);
-    counter_add(&counter->ticks, ticks);
-    counter_add(&executor->counters.commands, 1);
+    if (__builtin_expect(call->still_waits, 0)) {
+        block_count_later(call, ticks);
+    } else {
+        counter_add(&counter->calls, 1);
+        counter_add(&counter->ticks, ticks);
+        counter_add(&executor->counters.commands, 1);
+        call->session->commands++;
+    }
     if (__builtin_expect(call->reply->errors != call->errors, 0)) {
         counter_add(&counter->failed, 1);
         if (!call->error_counted) {
@@ -142,7 +147,6 @@ static uint64_t dispatch_run_call(struct call *call)
         (call->entry->command->flags & (CMD_READONLY | CMD_SKIP_MONITOR)) == CMD_READONLY)
         tracking_remember(call->session, call);
     monitor_note(call);
-    call->session->commands++;
     if (!call->in_exec)
         call->session->last_command = call->entry->id + 1;
     return ticks;
@@ -156,7 +160,7 @@ __attribute__((noinline)) static void dispatch_run_metered(struct call *call, un
     if (call->wants != DECLARED_SLOTS)
         return;
     size_t reply_bytes = reply_size(call->reply) - before;
-    if (meters & METER_SLOTS)
+    if (meters & METER_SLOTS && !call->still_waits)
         slot_stats_note(call, ticks, reply_bytes);
     if (meters & METER_HOTKEYS)
         hotkeys_note(call, ticks, reply_bytes);
@@ -188,6 +192,7 @@ void dispatch_try_again(struct call *call)
     struct command_counter *counter = &executor->commands[call->entry->id];
     if (!acl_allows_request(call->session, call->entry, call->argv, call->argc)) {
         dispatch_count_refusal(executor, call->session, call->entry);
+        call->refused = true;
         return;
     }
     call->errors = call->reply->errors;

@@ -48,7 +48,7 @@ struct call {
     uint32_t errors; /* errors in the reply when the command began */
     /* A blocked client's command that is tried again: see block.h. */
     struct block_waiter *waiter; /* NULL: none */
-    bool still_waits;            /* there is still nothing for it */
+    bool still_waits;            /* there is nothing for it; also after its first run */
 };
 
 /* --- Effects: what the journal gets. ---

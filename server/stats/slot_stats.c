@@ -81,6 +81,17 @@ void slot_stats_note(const struct call *call, uint64_t ticks, size_t reply_bytes
     slot_stats_add(&stats->bytes_out, is_exec ? 0 : reply_bytes, is_shared);
 }
 
+void slot_stats_note_blocked(
+    struct store *store, const struct slot *slot, uint64_t ticks, size_t bytes_in)
+{
+    if (!slot_stats_are_on())
+        return;
+    struct slot_counters *stats = &slot_stats_counters[store_slot_number(store, slot)];
+    slot_stats_add(&stats->ticks, ticks, true);
+    slot_stats_add(&stats->commands, 1, true);
+    slot_stats_add(&stats->bytes_in, bytes_in, true);
+}
+
 void slot_stats_note_later(const struct call *call, uint64_t ticks, size_t bytes_out)
 {
     if (!slot_stats_are_on() || !call->slot)

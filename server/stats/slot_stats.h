@@ -25,6 +25,9 @@ void slot_stats_init(void);
 /* Counts a command that has run for this many ticks. If there is only one database, the slot is
  * locked. */
 void slot_stats_note(const struct call *call, uint64_t ticks, size_t reply_bytes);
+/* The same for a blocked command that has ended, with the time of its first run. The slot is locked. Does nothing while the counters are off. */
+void slot_stats_note_blocked(
+    struct store *store, const struct slot *slot, uint64_t ticks, size_t bytes_in);
 /* Counts what a command causes beyond that: serving it after it has blocked, or messages to
  * subscribers. Does nothing while the counters are off. */
 void slot_stats_note_later(const struct call *call, uint64_t ticks, size_t bytes_out);

@@ -77,8 +77,13 @@ Test(slot_stats, scripts_messages_and_blocked_clients_count_for_their_slot)
     client_queue(client, "BLPOP b 0");
     client_flush(client);
     node_wait_blocked(node, 1);
+    cr_expect_eq(slot_number(node, B, "commands"), 0); /* it counts when it ends */
+    cr_expect_null(node_info(node, "cmdstat_blpop"));
     node_expect(node, "1", "LPUSH b v");
     client_expect_next(client, "[b, v]");
+    cr_expect_eq(slot_number(node, B, "commands"), 2);
+    cr_expect_eq(slot_number(node, B, "network-bytes-in"), 2 * 29);
+    cr_expect_not_null(strstr(node_info(node, "cmdstat_blpop"), "calls=1,"));
     cr_expect_eq(slot_number(node, B, "network-bytes-out"), 4 + 18);
 
     client_expect(client, "[ssubscribe, c, 1]", "SSUBSCRIBE c");
