@@ -124,6 +124,7 @@ static uint64_t dispatch_run_call(struct call *call)
     uint64_t ticks = clock_ticks() - start;
     if (__builtin_expect(ticks > slow_ticks, 0))
         dispatch_note_slow(call, clock_ticks_to_us(ticks));
+    executor->run.metered.effect_bytes = executor->run.effects.len;
     call_journal(call);
     if (__builtin_expect(call->still_waits, 0)) {
         block_count_later(call, ticks);
@@ -155,13 +156,13 @@ static uint64_t dispatch_run_call(struct call *call)
 /* Not inlined, so that requests without meters need not save registers. */
 __attribute__((noinline)) static void dispatch_run_metered(struct call *call, unsigned meters)
 {
-    size_t before = reply_size(call->reply);
+    size_t before = reply_size(call->reply), effects_before = call->executor->run.effects.len;
     uint64_t ticks = dispatch_run_call(call);
     if (call->wants != DECLARED_SLOTS)
         return;
     size_t reply_bytes = reply_size(call->reply) - before;
     if (meters & METER_SLOTS && !call->still_waits)
-        slot_stats_note(call, ticks, reply_bytes);
+        slot_stats_note(call, ticks, reply_bytes, effects_before);
     if (meters & METER_HOTKEYS)
         hotkeys_note(call, ticks, reply_bytes);
 }
@@ -196,13 +197,14 @@ void dispatch_try_again(struct call *call)
         return;
     }
     call->errors = call->reply->errors;
-    size_t reply_before = reply_size(call->reply);
+    size_t reply_before = reply_size(call->reply), effects_before = executor->run.effects.len;
     uint64_t start = clock_ticks();
     call->entry->command->run(call);
     uint64_t ticks = clock_ticks() - start;
     counter_add(&counter->ticks, ticks);
+    size_t replicated = slot_stats_replicated(call, executor->run.effects.len - effects_before);
     call_journal(call);
-    slot_stats_note_later(call, ticks, reply_size(call->reply) - reply_before);
+    slot_stats_note_later(call, ticks, reply_size(call->reply) - reply_before + replicated);
     if (!call->still_waits)
         commandlog_note(call, ticks, reply_size(call->reply) - reply_before);
     if (call->reply->errors == call->errors)

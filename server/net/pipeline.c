@@ -238,6 +238,8 @@ static void pipeline_make_request(
     request->argc = (int)reader->argc;
     request->raw =
         *start == '*' ? (struct bytes){ start, (size_t)(end - start) } : (struct bytes){ 0 };
+    if (request->raw.len == 0)
+        connection->session.inline_size = (size_t)(end - start);
 }
 
 static void pipeline_add_request(struct worker *worker, struct pipeline *pipeline,

@@ -62,6 +62,7 @@ void replica_set_state(struct replica *replica, enum replica_state state)
 {
     replicas_lock();
     replica->state = state;
+    replicas_update_slot_stats();
     replica->ack_ms = replica->progress_ms = clock_monotonic_ms();
     if (state == REPLICA_ONLINE && !replica->follower) {
         replica->follower = gate_follower_add(replicas_gate(), 0);

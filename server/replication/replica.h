@@ -35,6 +35,7 @@ struct replica {
     enum replica_state state;
     char ip[REPLICA_IP_MAX];
     int port;
+    bool rdb_only;            /* wants the snapshot and nothing else */
     bool is_snapshot_channel; /* of a dual-channel sync: it has a stream_hold.h, not a reader */
     int64_t ack_ms;           /* monotonic: its last sign of life */
     struct gate_follower
@@ -49,7 +50,6 @@ struct replica {
 
     /* Only for the worker. */
     unsigned capabilities;    /* of enum replica_capability */
-    bool rdb_only;            /* wants the snapshot and nothing else */
     bool no_keys;             /* wants a snapshot without keys, then the journal */
     bool no_functions;        /* the same for functions; only with no_keys */
     bool awaits_snapshot;     /* was told to request its snapshot on another connection */

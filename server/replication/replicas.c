@@ -12,6 +12,7 @@
 #include "server/request/condition.h"
 #include "server/request/executor.h"
 #include "server/request/pause.h"
+#include "server/stats/slot_stats.h"
 #include "server/sys/clock.h"
 #include "server/sys/log.h"
 #include "server/sys/periodic.h"
@@ -121,6 +122,14 @@ static size_t replicas_count_attached(void)
     return count;
 }
 
+void replicas_update_slot_stats(void)
+{
+    size_t count = 0;
+    for (const struct replica *replica = replicas.first; replica; replica = replica->next)
+        count += replica->state >= REPLICA_SENDING && !replica->rdb_only;
+    slot_stats_set_replicas(count);
+}
+
 /* These two need the mutex. */
 static void replicas_link(struct replica *replica)
 {
@@ -150,6 +159,7 @@ void replicas_remove(struct replica *replica)
 {
     pthread_mutex_lock(&mutex);
     replicas_unlink(replica);
+    replicas_update_slot_stats();
     if (replica->state != REPLICA_INTRODUCED && replicas_count_attached() == 0)
         replicas.empty_since = clock_monotonic_ms();
     pthread_mutex_unlock(&mutex);

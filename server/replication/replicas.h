@@ -32,6 +32,9 @@ void replicas_unlock(void);
 void replicas_add(struct replica *replica);
 void replicas_remove(struct replica *replica);
 
+/* After a change of state; the caller holds the lock. */
+void replicas_update_slot_stats(void);
+
 /* A copy of what others may know about a replica. */
 struct replica_status {
     char ip[REPLICA_IP_MAX];

@@ -274,7 +274,7 @@ bool call_lock_slots(struct call *call, struct slot **slots, size_t *count)
 
 /* ---- Errors and arguments ---- */
 
-size_t call_request_size(const struct call *call)
+static size_t call_resp_size(const struct call *call)
 {
     if (call->raw.len > 0)
         return call->raw.len;
@@ -284,6 +284,17 @@ size_t call_request_size(const struct call *call)
     for (int i = 0; i < call->argc; i++)
         size += MARKS + number_format(digits, (int64_t)call->argv[i].len) + call->argv[i].len;
     return size;
+}
+
+size_t call_request_size(const struct call *call)
+{
+    bool is_inline = call->raw.len == 0 && !call->in_exec && call->session->inline_size > 0;
+    return is_inline ? call->session->inline_size : call_resp_size(call);
+}
+
+size_t call_journaled_request_size(const struct call *call)
+{
+    return call->changed && !call->effects_replaced && !call->no_effect ? call_resp_size(call) : 0;
 }
 
 struct bytes *call_copy_args(const struct bytes *argv, int argc, size_t *size)

@@ -99,6 +99,7 @@ struct command_run {
     /* The commands of the transaction or script so far: see stats/slot_stats.c. */
     struct metered {
         uint64_t script_ticks, exec_ticks;
+        size_t effect_bytes;     /* in `effects` when the last command had run */
         const struct slot *slot; /* of the last one with keys */
         bool several_slots;
     } metered;

@@ -66,7 +66,8 @@ struct session {
     char peer[64], local[64]; /* address:port, written once before anyone else sees the session */
     int64_t created_ms, active_ms; /* Unix time */
     unsigned last_command;         /* 1 + id of the last command, for CLIENT LIST; 0: none yet */
-    uint64_t commands; /* that have run, including those of its transactions and scripts */
+    uint64_t commands;  /* that have run, including those of its transactions and scripts */
+    size_t inline_size; /* bytes of its last inline request, which runs as soon as it is parsed */
     struct block_waiter *waiter;   /* while it waits for keys: see block.h */
     struct suspension *suspension; /* of its suspended request: see suspension.h; NULL: none */
     struct queued_session *queued; /* while it waits for slots that scripts hold: see below */

@@ -10,6 +10,8 @@ static struct slot_counters {
     _Atomic uint64_t ticks, bytes_in, bytes_out, commands;
 } slot_stats_counters[SLOT_COUNT];
 
+static atomic_size_t slot_stats_replicas;
+
 static bool slot_stats_apply_config(enum config_id id, struct error *error)
 {
     stats_set_meter(METER_SLOTS,
@@ -36,6 +38,17 @@ static struct slot_counters *slot_stats_of(const struct call *call, const struct
     return &slot_stats_counters[store_slot_number(call->store, slot)];
 }
 
+void slot_stats_set_replicas(size_t count)
+{
+    atomic_store(&slot_stats_replicas, count);
+}
+
+size_t slot_stats_replicated(const struct call *call, size_t effect_bytes)
+{
+    size_t replicas = atomic_load_explicit(&slot_stats_replicas, memory_order_relaxed);
+    return replicas > 0 ? replicas * (effect_bytes + call_journaled_request_size(call)) : 0;
+}
+
 /* Returns the part of `ticks` that the commands of this script or transaction have not counted. */
 static uint64_t slot_stats_own_ticks(const struct call *call, uint64_t ticks)
 {
@@ -52,16 +65,20 @@ static uint64_t slot_stats_own_ticks(const struct call *call, uint64_t ticks)
 
 /* The commands of a script or transaction count for their own slots. The rest of its time, such as
  * that in Lua, counts for the slot of its declared keys, or else for the only one it has used. */
-void slot_stats_note(const struct call *call, uint64_t ticks, size_t reply_bytes)
+void slot_stats_note(
+    const struct call *call, uint64_t ticks, size_t reply_bytes, size_t effects_before)
 {
     struct metered *metered = &call->executor->run.metered;
     const struct slot *slot = call->slot;
     bool is_exec = call->entry->command->flags & CMD_EXEC;
+    bool runs_others = is_exec || call->entry->command->runs_script;
+    size_t effect_bytes =
+        metered->effect_bytes > effects_before ? metered->effect_bytes - effects_before : 0;
     if (slot) {
         metered->several_slots |=
             metered->slot && slot_stats_of(call, metered->slot) != slot_stats_of(call, slot);
         metered->slot = slot;
-    } else if ((is_exec || call->entry->command->runs_script) && !metered->several_slots) {
+    } else if (runs_others && !metered->several_slots) {
         slot = metered->slot;
     }
     ticks = slot_stats_own_ticks(call, ticks);
@@ -73,6 +90,8 @@ void slot_stats_note(const struct call *call, uint64_t ticks, size_t reply_bytes
     bool is_shared = store_databases(call->store) > 1 || !call->slot;
     slot_stats_add(&stats->ticks, ticks, is_shared);
     slot_stats_add(&stats->commands, 1, is_shared);
+    if (!runs_others)
+        slot_stats_add(&stats->bytes_out, slot_stats_replicated(call, effect_bytes), is_shared);
     if (call->in_script)
         return;
     /* EXEC stands for MULTI, too, and its reply consists of those that were counted. */

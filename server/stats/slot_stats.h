@@ -23,8 +23,13 @@ static inline bool slot_stats_are_on(void)
 /* Applies the directive now and when it changes; before any thread runs. */
 void slot_stats_init(void);
 /* Counts a command that has run for this many ticks. If there is only one database, the slot is
- * locked. */
-void slot_stats_note(const struct call *call, uint64_t ticks, size_t reply_bytes);
+ * locked. effects_before: the length of the executor's effects when it began. */
+void slot_stats_note(
+    const struct call *call, uint64_t ticks, size_t reply_bytes, size_t effects_before);
+/* The number of replicas that get the journal. Any thread. */
+void slot_stats_set_replicas(size_t count);
+/* The bytes that they are sent for a command that has run, and has added these bytes of effects. */
+size_t slot_stats_replicated(const struct call *call, size_t effect_bytes);
 /* The same for a blocked command that has ended, with the time of its first run. The slot is locked. Does nothing while the counters are off. */
 void slot_stats_note_blocked(
     struct store *store, const struct slot *slot, uint64_t ticks, size_t bytes_in);

@@ -1,5 +1,6 @@
 /* CLUSTER SLOT-STATS: the numbers for each slot, their order, and errors. */
 #include "tests/support/node.h"
+#include "tests/support/raw.h"
 #include "tests/support/scratch.h"
 #include "tests/support/wait.h"
 #include <stdlib.h>
@@ -63,6 +64,18 @@ Test(slot_stats, time_and_network_bytes_are_counted)
     node_expect(node, "0123456789", "GET a");
     node_expect(node, "OK", "CONFIG SET cluster-slot-stats-enabled yes");
     cr_expect_eq(slot_number(node, A, "network-bytes-in"), 0);
+
+    /* An inline request, with a replica. GETSET is replicated as SET, which has 27 bytes. */
+    struct raw *raw = raw_open(node_port(node)), *replica = raw_open(node_port(node));
+    raw_send_text(replica, "SYNC\r\n");
+    wait_until(10000, strstr(node_text(node, "INFO replication"), "state=online"));
+    raw_expect(raw, "+OK\r\n", "SET b 1");
+    cr_expect_eq(slot_number(node, B, "network-bytes-in"), 9);
+    cr_expect_eq(slot_number(node, B, "network-bytes-out"), 5 + 27);
+    node_expect(node, "1", "GETSET b 2");
+    cr_expect_eq(slot_number(node, B, "network-bytes-out"), 5 + 27 + 7 + 27);
+    raw_close(raw);
+    raw_close(replica);
 }
 
 Test(slot_stats, scripts_messages_and_blocked_clients_count_for_their_slot)
