@@ -2,6 +2,7 @@
 #include "server/config/config.h"
 #include "common/glob.h"
 #include "server/acl/acl_log.h"
+#include "server/cluster/bus_thread.h"
 #include "server/dispatch/async_reply.h"
 #include "server/persistence/aof_switch.h"
 #include "server/request/command_rows.h"
@@ -70,20 +71,43 @@ static void config_command_reply_ok(void *async_reply)
     async_reply_send_result(async_reply, NULL);
 }
 
-/* Replies +OK. After a change of appendonly the reply waits until the append-only file has been
- * switched off, if that is still in progress. */
-static void config_command_reply_when_set(struct call *call)
+static void config_command_reply_after_aof(void *async_reply)
 {
-    bool waits = false;
-    for (int i = 2; i < call->argc; i += 2)
-        waits = waits || bytes_is(call->argv[i], "appendonly");
-    if (!waits || !async_reply_is_possible(call) || !aof_switch_is_busy()) {
-        reply_ok(call->reply);
-        return;
-    }
-    struct async_reply *async_reply = async_reply_begin(call);
     if (!aof_switch_wait(config_command_reply_ok, async_reply))
         config_command_reply_ok(async_reply);
+}
+
+/* Whether CONFIG SET names a directive that matches the pattern. */
+static bool config_command_sets(const struct call *call, const char *pattern)
+{
+    for (int i = 2; i < call->argc; i += 2)
+        if (glob_matches(bytes_of(pattern), call->argv[i], true))
+            return true;
+    return false;
+}
+
+/* The bus thread runs its tasks in order, so it has read the directives before this one. */
+static void config_command_pass_bus(struct cluster *cluster, int64_t now, void *arg)
+{
+}
+
+/* Replies +OK. After a change of appendonly the reply waits until the append-only file has been
+ * switched off, if that is still in progress. After a change of what this node announces, it waits
+ * until CLUSTER NODES shows that; the bus thread starts only when the data is loaded. */
+static void config_command_reply_when_set(struct call *call)
+{
+    bool waits_for_aof = config_command_sets(call, "appendonly") && aof_switch_is_busy();
+    bool waits_for_bus = config_is(CONFIG_CLUSTER_ENABLED) &&
+                         !(condition_all() & CONDITION_LOADING) &&
+                         config_command_sets(call, "cluster-announce-*");
+    void (*reply)(void *async_reply) =
+        waits_for_aof ? config_command_reply_after_aof : config_command_reply_ok;
+    if (!(waits_for_aof || waits_for_bus) || !async_reply_is_possible(call))
+        reply_ok(call->reply);
+    else if (waits_for_bus)
+        bus_thread_post(config_command_pass_bus, reply, async_reply_begin(call));
+    else
+        reply(async_reply_begin(call));
 }
 
 /* CONFIG SET directive value [directive value ...] */

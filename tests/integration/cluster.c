@@ -677,6 +677,7 @@ Test(cluster, announced_address_can_be_set_and_taken_back)
     struct cluster *cluster = cluster_start(3, 0, "bind 0.0.0.0\n");
     struct node *node = cluster->nodes[1];
     node_expect(node, "OK", "CONFIG SET cluster-announce-ip 127.0.0.9");
+    cr_expect_not_null(strstr(node_text(node, "CLUSTER NODES"), " 127.0.0.9:"));
     wait_until(15000, all_see_address(cluster, node, "127.0.0.9"));
     node_expect(node, "OK", "CONFIG SET cluster-announce-ip %s", "");
     wait_until(15000, all_see_address(cluster, node, "127.0.0.1"));
