@@ -127,6 +127,10 @@ static void config_command_set(struct call *call)
     struct config_pair *pairs = memory_alloc(count * sizeof(*pairs));
     for (size_t i = 0; i < count; i++)
         pairs[i] = (struct config_pair){ call->argv[2 + 2 * i], call->argv[3 + 2 * i] };
+    if (call->in_exec && async_reply_is_possible(call) && config_command_sets(call, "appendonly")) {
+        aof_switch_hold();
+        call->executor->post(call->executor, aof_switch_release, NULL); /* after the transaction */
+    }
     struct error error;
     enum config_outcome outcome = config_change(pairs, count,
         permission_has(call->session, CONFIG_ENABLE_PROTECTED_CONFIGS), &culprit, &error);

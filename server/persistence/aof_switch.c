@@ -22,6 +22,8 @@ static bool aof_switch_may_start(struct error *error)
 static pthread_mutex_t jobs_mutex = PTHREAD_MUTEX_INITIALIZER;
 static unsigned jobs;
 static struct callback *callbacks;
+static unsigned holds;   /* see aof_switch_hold */
+static bool is_off_held; /* one of the jobs has not been started because of them */
 
 void aof_switch_open(struct aof *the_aof)
 {
@@ -139,7 +141,30 @@ static void aof_switch_begin_job(void (*job)(void *arg))
 
 void aof_switch_off_soon(void)
 {
-    aof_switch_begin_job(aof_switch_off_job);
+    pthread_mutex_lock(&jobs_mutex);
+    bool is_held = holds > 0;
+    jobs += is_held && !is_off_held;
+    is_off_held |= is_held;
+    pthread_mutex_unlock(&jobs_mutex);
+    if (!is_held)
+        aof_switch_begin_job(aof_switch_off_job);
+}
+
+void aof_switch_hold(void)
+{
+    pthread_mutex_lock(&jobs_mutex);
+    holds++;
+    pthread_mutex_unlock(&jobs_mutex);
+}
+
+void aof_switch_release(void *unused)
+{
+    pthread_mutex_lock(&jobs_mutex);
+    bool starts = --holds == 0 && is_off_held;
+    is_off_held &= !starts;
+    pthread_mutex_unlock(&jobs_mutex);
+    if (starts)
+        thread_pool_run(0, aof_switch_off_job, NULL);
 }
 
 void aof_switch_renew_soon(void)

@@ -17,6 +17,10 @@ void aof_switch_open(struct aof *aof);
  * still no. */
 bool aof_switch_on(struct error *error);
 void aof_switch_off_soon(void);
+/* Between these two, aof_switch_off_soon does not begin its work. So a transaction can turn the
+ * file on again without finding it half stopped. */
+void aof_switch_hold(void);
+void aof_switch_release(void *unused);
 /* For an AOF that can't be written while the journal keeps more and more bytes for it, as on a
  * replica, whose primary keeps writing. Discards these bytes: a job restarts the AOF, with a
  * rewrite as soon as there is room. The present files stay as they are until then. Does nothing

@@ -22,6 +22,11 @@ Test(waitaof, waits_for_the_local_fsync)
     node_expect(node, "-ERR WAITAOF cannot be used when numlocal is set but appendonly is *",
         "WAITAOF 1 0 0");
     node_expect(node, "OK", "CONFIG SET appendonly yes");
+    node_expect(node, "OK", "MULTI");
+    node_expect(node, "QUEUED", "CONFIG SET appendonly no");
+    node_expect(node, "QUEUED", "SETRANGE long 8000000 x"); /* takes a moment */
+    node_expect(node, "QUEUED", "CONFIG SET appendonly yes");
+    node_expect(node, "[OK, 8000001, OK]", "EXEC");
     node_expect(node, "OK", "SET k y");
     node_expect(node, "[1, 0]", "WAITAOF 1 0 10000");
 }
