@@ -161,7 +161,8 @@ static void stream_xclaim(struct call *call)
     if (!group || !stream_claim_parse_min_idle(call, "XCLAIM", &args.min_idle) ||
         !stream_claim_parse_xclaim(call, &args))
         return;
-    struct stream_consumer *consumer = stream_ensure_consumer(call, &key, group, call->argv[3]);
+    struct stream_consumer *consumer =
+        stream_ensure_consumer(call, &key, group, call->argv[3], false);
     bool moved = args.has_last_id && stream_id_compare(args.last_id, group->last_id) > 0;
     if (moved)
         group->last_id = args.last_id;
@@ -256,7 +257,8 @@ static void stream_xautoclaim(struct call *call)
     struct stream_group *group = stream_claim_find_group(call, &key);
     if (!group)
         return;
-    struct stream_consumer *consumer = stream_ensure_consumer(call, &key, group, call->argv[3]);
+    struct stream_consumer *consumer =
+        stream_ensure_consumer(call, &key, group, call->argv[3], false);
     size_t attempts = (size_t)args.count * ATTEMPTS, count, done = 0, deleted_count = 0,
            claimed = 0;
     struct stream_id *ids = stream_claim_copy_ids(group, args.from, attempts, &count);

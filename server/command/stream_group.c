@@ -147,7 +147,7 @@ static void stream_xgroup_createconsumer(struct call *call)
         return;
     bool exists = stream_consumer_find(group, call->argv[4]);
     if (!exists)
-        stream_ensure_consumer(call, &key, group, call->argv[4]);
+        stream_ensure_consumer(call, &key, group, call->argv[4], false);
     reply_integer(call->reply, !exists);
 }
 

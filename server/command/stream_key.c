@@ -144,18 +144,19 @@ void stream_error_no_group(struct call *call, const struct key *key, struct byte
 
 /* ---- Groups ---- */
 
-struct stream_consumer *stream_ensure_consumer(
-    struct call *call, struct key *key, struct stream_group *group, struct bytes name)
+struct stream_consumer *stream_ensure_consumer(struct call *call, struct key *key,
+    struct stream_group *group, struct bytes name, bool claim_follows)
 {
     struct stream_consumer *consumer = stream_consumer_find(group, name);
     if (!consumer) {
         consumer = stream_consumer_add(group, name);
         call_changed(call);
         key_notify(call, key, NOTIFY_STREAM, "xgroup-createconsumer");
-        call_effect(call,
-            (struct bytes[]){
-                BYTES("XGROUP"), BYTES("CREATECONSUMER"), key->name, group->name, name },
-            5);
+        if (!claim_follows)
+            call_effect(call,
+                (struct bytes[]){
+                    BYTES("XGROUP"), BYTES("CREATECONSUMER"), key->name, group->name, name },
+                5);
     }
     consumer->seen_ms = call->now;
     return consumer;

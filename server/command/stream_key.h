@@ -52,9 +52,9 @@ void stream_error_no_group(struct call *call, const struct key *key, struct byte
 /* --- Groups. --- */
 
 /* Returns the consumer, and notes that it was seen now. Creates it if needed, which is journaled
- * and published as an event. */
-struct stream_consumer *stream_ensure_consumer(
-    struct call *call, struct key *key, struct stream_group *group, struct bytes name);
+ * and published as an event. claim_follows: the caller journals an XCLAIM for this consumer, which creates it, too. */
+struct stream_consumer *stream_ensure_consumer(struct call *call, struct key *key,
+    struct stream_group *group, struct bytes name, bool claim_follows);
 /* Journals the state of a pending entry as an XCLAIM with the same outcome on every replica. */
 void stream_effect_claim(struct call *call, const struct key *key, const struct stream_group *group,
     struct stream_id id, struct bytes consumer, const struct stream_pending *pending);

@@ -336,8 +336,10 @@ static bool stream_read_for_group(
     if (args->claims && !history)
         idle = stream_pending_find_idle(
             stream, group, call->now - args->min_idle_ms, args->count, &idle_count);
-    struct stream_consumer *consumer = stream_ensure_consumer(call, key, group, args->consumer);
-    if (!history && !idle && !stream_read_has_later(stream, group->last_id))
+    bool has_new = !history && stream_read_has_later(stream, group->last_id);
+    struct stream_consumer *consumer = stream_ensure_consumer(
+        call, key, group, args->consumer, idle_count > 0 || (has_new && !args->no_ack));
+    if (!history && !idle && !has_new)
         return false;
     stream_read_begin_reply(call, key);
     if (history) {

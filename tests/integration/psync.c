@@ -187,6 +187,15 @@ Test(psync, select_follows_multi_and_implicit_deletions_may_be_unlink)
         "redis.call('spop', KEYS[1], 1) return redis.call('spop', KEYS[2], 1)");
     expect_stream(raw, "*1\r\n$5\r\nMULTI\r\n" SELECT_0 "*2\r\n$6\r\nUNLINK\r\n$1\r\na\r\n"
                        "*2\r\n$6\r\nUNLINK\r\n$1\r\nb\r\n*1\r\n$4\r\nEXEC\r\n");
+    /* XCLAIM creates the consumer, so no XGROUP CREATECONSUMER precedes it. */
+    node_expect(primary, "1-1", "XADD s 1-1 f v");
+    node_expect(primary, "OK", "XGROUP CREATE s g 0");
+    node_expect(primary, "[[s, *", "XREADGROUP GROUP g c STREAMS s >");
+    const char *line;
+    do
+        line = read_line(raw, 10000);
+    while (strcmp(line, "XCLAIM") != 0 && strcmp(line, "CREATECONSUMER") != 0);
+    cr_expect_str_eq(line, "XCLAIM");
     raw_close(raw);
 }
 
