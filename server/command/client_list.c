@@ -7,6 +7,7 @@
 #include "server/dispatch/async_reply.h"
 #include "server/dispatch/client_info.h"
 #include "server/replication/primary_socket.h"
+#include "server/replication/replicas.h"
 #include "server/stats/client_memory.h"
 
 #include "common/memory.h"
@@ -138,6 +139,13 @@ static void client_list_scan(void *arg)
         search->executor, client_list_handle_session, client_list_finish, search);
 }
 
+/* Whether the arguments are TYPE replica, and nothing else. */
+static bool client_list_names_all_replicas(const struct call *call)
+{
+    return call->argc == 4 && bytes_is(call->argv[2], "type") &&
+           (bytes_is(call->argv[3], "replica") || bytes_is(call->argv[3], "slave"));
+}
+
 static void client_list_start(struct call *call, bool kills)
 {
     struct client_filter *filter = client_filter_parse(call, kills);
@@ -162,6 +170,8 @@ static void client_list_start(struct call *call, bool kills)
     search->async_reply = async_reply_begin(call);
     search->executor = call->executor;
     client_list_handle_primary(search);
+    if (kills && call->in_exec && client_list_names_all_replicas(call))
+        replicas_stop_sending();         /* the workers close them only after the transaction */
     client_memory_evict(call->executor); /* clients above maxmemory-clients are not shown */
     if (!client_memory_wait(client_list_scan, search))
         client_list_scan(search);

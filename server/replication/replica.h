@@ -46,7 +46,8 @@ struct replica {
     /* Set by any worker, under replicas_lock(). */
     int64_t start_ms; /* monotonic: when its snapshot is to be requested */
     struct snapshot_queue
-        *_Atomic queue; /* NULL: no snapshot was requested, or all of it is sent */
+        *_Atomic queue;      /* NULL: no snapshot was requested, or all of it is sent */
+    _Atomic bool is_stopped; /* see replicas_stop_sending */
 
     /* Only for the worker. */
     unsigned capabilities;    /* of enum replica_capability */

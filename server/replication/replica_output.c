@@ -140,7 +140,7 @@ static enum progress replica_output_write_journal(
 /* Whether it gets the journal now. A Redis replica wants it only after its REPLCONF ACK. */
 static bool replica_output_wants_journal(const struct replica *replica)
 {
-    return !replica->queue &&
+    return !replica->queue && !replica->is_stopped &&
            (replica->state == REPLICA_ONLINE || replica->state == REPLICA_BUFFERING ||
                (replica->state == REPLICA_LOADING && replica->old));
 }

@@ -26,6 +26,8 @@ static bool replica_output_send_rest(struct replica *replica)
 {
     struct iovec views[VIEWS];
     size_t count = journal_reader_peek(replica->reader, views, VIEWS), wanted = 0;
+    if (replica->is_stopped)
+        return false;
     if (count == 0)
         return !journal_reader_is_cut(replica->reader);
     for (size_t i = 0; i < count; i++)

@@ -104,6 +104,15 @@ void replicas_close_all(const char *reason)
         log_write(LOG_NOTICE, "Closing the connections to %zu replicas: %s", count, reason);
 }
 
+void replicas_stop_sending(void)
+{
+    pthread_mutex_lock(&mutex);
+    for (struct replica *replica = replicas.first; replica; replica = replica->next)
+        if (replica->state >= REPLICA_BUFFERING)
+            replica->is_stopped = true;
+    pthread_mutex_unlock(&mutex);
+}
+
 void replicas_restart_history(void)
 {
     pthread_mutex_lock(&mutex);

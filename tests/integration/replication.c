@@ -167,6 +167,20 @@ Test(replication, client_list_shows_what_waits_for_a_replica)
     wait_until(20000, node_info_number(primary, "mem_clients_slaves") < 10 * SIZE);
 }
 
+Test(replication, replicas_killed_in_a_transaction_miss_its_writes)
+{
+    struct node *primary = node_start("");
+    struct node *replica = node_start_replica(primary, "");
+    wait_until(20000, node_integer(primary, "WAIT 1 10") == 1);
+    node_expect(primary, "OK", "MULTI");
+    node_expect(primary, "QUEUED", "CLIENT KILL TYPE replica");
+    node_expect(primary, "QUEUED", "SET k v");
+    node_expect(primary, "QUEUED", "CONFIG SET requirepass secret"); /* it can't come back */
+    node_expect(primary, "[1, OK, OK]", "EXEC");
+    wait_until(20000, node_info_is(replica, "master_link_status", "down"));
+    node_expect(replica, "(nil)", "GET k");
+}
+
 /* The replica has missed more than the backlog holds. */
 Test(replication, small_backlog_causes_a_full_sync)
 {
