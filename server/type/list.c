@@ -612,9 +612,18 @@ static bool list_is_half_a_pack(const struct list *list)
                           : list->count <= (size_t)list->fill / 2;
 }
 
+/* Whether a listpack has no room for the value as an additional element. */
+static bool list_is_full_pack(const struct list *list, struct bytes value)
+{
+    size_t size = list->root.chunk->size + value.len;
+    return list->fill < 0 ? size > list_chunk_size_limit(list)
+                          : size > SAFE_SIZE || list->count >= (size_t)list->fill;
+}
+
+/* Valkey chooses the encoding as if the value were added. */
 void list_replace(struct list *list, size_t index, struct bytes value)
 {
-    bool was_large = !list_is_listpack(list);
+    bool was_large = !list_is_listpack(list) || list_is_full_pack(list, value);
     list_edit_at(&(struct edit){ .list = list, .kind = EDIT_REPLACE, .value = value }, index);
     list->was_large = was_large && !list_is_half_a_pack(list);
     list_compress_around(list, index);
