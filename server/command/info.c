@@ -32,6 +32,7 @@ static const struct section {
     { "cluster_info", "Cluster Info", IN_ALL | IN_EVERYTHING },
     { "scriptingengines", "Scripting Engines", IN_ALL | IN_EVERYTHING },
     { "keyspace", "Keyspace", IN_DEFAULT | IN_ALL | IN_EVERYTHING },
+    { "debug", "Debug", 0 },
 };
 enum { SECTIONS = sizeof(info_sections) / sizeof(info_sections[0]) };
 

@@ -78,7 +78,11 @@ static void worker_free_closed(struct worker *worker)
  * its way to the replicas, and other threads are woken only for what is left then. */
 static void worker_send_replies(struct worker *worker)
 {
-    aof_write_turn(worker->aof);
+    if (aof_is_on(worker->aof)) {
+        uint64_t start = clock_ticks();
+        aof_write_turn(worker->aof);
+        atomic_fetch_add_explicit(&worker->aof_ticks, clock_ticks() - start, memory_order_relaxed);
+    }
     shared.send_first();
     journal_wake(shared.journal);
     output_flush(worker);
@@ -269,7 +273,9 @@ static void worker_on_tick(evutil_socket_t fd, short what, void *arg)
     struct worker *worker = arg;
     uint64_t start = clock_ticks();
     worker_tick(worker);
-    counter_add(&worker->executor->counters.busy_ticks, clock_ticks() - start);
+    uint64_t ticks = clock_ticks() - start;
+    counter_add(&worker->executor->counters.busy_ticks, ticks);
+    atomic_fetch_add_explicit(&worker->periodic_ticks, ticks, memory_order_relaxed);
 }
 
 /* Ends the rest if there was an event: the next tick comes in 100 ms then. The offsets that
@@ -435,6 +441,44 @@ static void worker_wake(void *arg)
     worker_post(arg, worker_do_nothing, NULL);
 }
 
+static void worker_raise(_Atomic uint64_t *maximum, uint64_t value)
+{
+    if (value > atomic_load_explicit(maximum, memory_order_relaxed))
+        atomic_store_explicit(maximum, value, memory_order_relaxed);
+}
+
+static void worker_count_turn(struct worker *worker, uint64_t ticks, uint64_t commands)
+{
+    counter_add(&worker->executor->counters.turns, 1);
+    counter_add(&worker->executor->counters.busy_ticks, ticks);
+    worker_raise(&worker->longest_turn, ticks);
+    worker_raise(&worker->most_commands, commands);
+}
+
+static void worker_append_debug_info(struct buffer *out)
+{
+    uint64_t aof = 0, periodic = 0;
+    _Atomic uint64_t longest = 0, most = 0;
+    for (unsigned i = 0; i < shared.workers; i++) {
+        aof += workers[i].aof_ticks;
+        periodic += workers[i].periodic_ticks;
+        worker_raise(&longest, workers[i].longest_turn);
+        worker_raise(&most, workers[i].most_commands);
+    }
+    buffer_printf(out, "eventloop_duration_aof_sum:%llu\r\neventloop_duration_cron_sum:%llu\r\n",
+        (unsigned long long)clock_ticks_to_us(aof),
+        (unsigned long long)clock_ticks_to_us(periodic));
+    buffer_printf(out, "eventloop_duration_max:%llu\r\neventloop_cmd_per_cycle_max:%llu\r\n",
+        (unsigned long long)clock_ticks_to_us(longest), (unsigned long long)most);
+}
+
+static void worker_reset_debug_info(void)
+{
+    for (unsigned i = 0; i < shared.workers; i++)
+        workers[i].aof_ticks = workers[i].periodic_ticks = workers[i].longest_turn =
+            workers[i].most_commands = 0;
+}
+
 static void *worker_run(void *arg)
 {
     struct worker *worker = arg;
@@ -447,14 +491,14 @@ static void *worker_run(void *arg)
     while (!atomic_load_explicit(&stopping, memory_order_relaxed)) {
         bool must_go_on = suspension_any_ready(worker->executor);
         event_base_loop(worker->base, EVLOOP_ONCE | (must_go_on ? EVLOOP_NONBLOCK : 0));
-        uint64_t start = clock_ticks();
+        uint64_t start = clock_ticks(), commands = worker->executor->counters.commands;
         input_read(worker);
         worker_free_closed(worker); /* requests of this turn must not find these clients */
         worker_check_rest(worker);
         size_t found = worker->ready.count;
         worker_run_turn(worker);
-        counter_add(&worker->executor->counters.turns, 1);
-        counter_add(&worker->executor->counters.busy_ticks, clock_ticks() - start);
+        worker_count_turn(
+            worker, clock_ticks() - start, worker->executor->counters.commands - commands);
         if (worker->flush.count == 0 && !suspension_any_ready(worker->executor))
             wakeup_delay_sleep(&worker->delay, found);
     }
@@ -540,6 +584,8 @@ static void worker_info_cpu(struct buffer *out)
 bool workers_open(const struct workers_config *config, struct error *error)
 {
     shared = *config;
+    info_register("debug", worker_append_debug_info);
+    stats_on_reset(worker_reset_debug_info);
     info_register("clients", worker_info_clients);
     info_register("stats", worker_info_stats);
     info_register("threads", worker_info_threads);

@@ -46,6 +46,8 @@ struct worker {
     int64_t turn_offset;   /* of the journal, when the requests of this turn began to run */
     unsigned lease_losses; /* write_lease_losses() at that time */
     int64_t went_on_us;    /* monotonic time when a suspended request last ran */
+    /* For INFO debug: clock ticks, and the maxima of one turn. Any thread reads and resets them. */
+    _Atomic uint64_t aof_ticks, periodic_ticks, longest_turn, most_commands;
 };
 
 /* What all workers share. It is set once before they start. */

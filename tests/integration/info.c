@@ -107,6 +107,13 @@ Test(info, counts_expiry_failed_saves_and_the_time_of_event_loops)
     for (int i = 0; i < 3; i++)
         wait_until(
             10000, node_info_number(node, fields[i]) - info_number(before, fields[i]) >= least[i]);
+    wait_until(
+        10000, info_number(node_text(node, "INFO debug"), "eventloop_duration_max") >= 15000);
+    const char *debug = node_text(node, "INFO debug");
+    cr_expect_geq(info_number(debug, "eventloop_cmd_per_cycle_max"), 1);
+    cr_expect_eq(info_number(debug, "eventloop_duration_aof_sum"), 0);
+    wait_until(
+        10000, info_number(node_text(node, "INFO debug"), "eventloop_duration_cron_sum") > 0);
     wait_until(10000, node_info_number(node, "instantaneous_eventloop_cycles_per_sec") > 0);
     wait_until(10000, node_info_number(node, "instantaneous_eventloop_duration_usec") > 0);
     wait_until(10000, atof(node_info(node, "used_active_time_main_thread")) > 0);
