@@ -11,6 +11,7 @@
 #include "server/config/config.h"
 #include "server/dispatch/redirect.h"
 #include "server/dispatch/slot_scan.h"
+#include "server/replication/replication.h"
 #include "server/request/command_rows.h"
 #include "server/request/help.h"
 
@@ -142,10 +143,17 @@ static void cluster_command_getkeysinslot(struct call *call)
 
 /* ---- SLOTS ---- */
 
-/* Whether clients can read from this replica: it is reachable and has data. */
-static bool cluster_command_is_useful_replica(const struct cluster_view_node *node)
+/* The view is not published anew when this node's own offset changes. */
+static uint64_t cluster_command_offset(const struct cluster_view *view, uint16_t index)
 {
-    return !(node->flags & NODE_FAIL) && node->offset != 0;
+    return index == view->myself ? (uint64_t)replication_status().offset
+                                 : view->nodes[index].offset;
+}
+
+/* Whether clients can read from this replica: it is reachable and has data. */
+static bool cluster_command_is_useful_replica(const struct cluster_view *view, uint16_t index)
+{
+    return !(view->nodes[index].flags & NODE_FAIL) && cluster_command_offset(view, index) != 0;
 }
 
 static void cluster_command_reply_slots_node(
@@ -177,17 +185,18 @@ static void cluster_command_reply_slots_range(
     struct call *call, const struct cluster_view *view, unsigned first, unsigned last)
 {
     uint16_t owner = view->owner[first];
-    size_t replicas = 0;
-    for (uint16_t i = 0; i < view->node_count; i++)
-        replicas +=
-            view->nodes[i].primary == owner && cluster_command_is_useful_replica(&view->nodes[i]);
-    reply_array(call->reply, 3 + replicas);
+    size_t count = 3;
+    struct reply_mark mark = reply_deferred(call->reply);
     reply_integer(call->reply, first);
     reply_integer(call->reply, last);
     cluster_command_reply_slots_node(call, &view->nodes[owner]);
-    for (uint16_t i = 0; i < view->node_count; i++)
-        if (view->nodes[i].primary == owner && cluster_command_is_useful_replica(&view->nodes[i]))
-            cluster_command_reply_slots_node(call, &view->nodes[i]);
+    for (uint16_t i = 0; i < view->node_count; i++) {
+        if (view->nodes[i].primary != owner || !cluster_command_is_useful_replica(view, i))
+            continue;
+        cluster_command_reply_slots_node(call, &view->nodes[i]);
+        count++;
+    }
+    reply_deferred_array(call->reply, mark, count);
 }
 
 static void cluster_command_slots(struct call *call)
@@ -216,7 +225,7 @@ static const char *cluster_command_health(const struct cluster_view *view, uint1
     if (node->flags & (NODE_FAIL | NODE_PFAIL))
         return "fail";
     bool is_replica = node->flags & NODE_REPLICA;
-    return is_replica && node->offset == 0 ? "loading" : "online";
+    return is_replica && cluster_command_offset(view, index) == 0 ? "loading" : "online";
 }
 
 static void cluster_command_reply_shard_node(
@@ -248,7 +257,7 @@ static void cluster_command_reply_shard_node(
     reply_bulk_text(reply, "role");
     reply_bulk_text(reply, node->flags & NODE_REPLICA ? "replica" : "master");
     reply_bulk_text(reply, "replication-offset");
-    reply_integer(reply, (int64_t)node->offset);
+    reply_integer(reply, (int64_t)cluster_command_offset(view, index));
     reply_bulk_text(reply, "health");
     reply_bulk_text(reply, cluster_command_health(view, index));
 }

@@ -167,6 +167,14 @@ static bool knows_offset_of(struct node *node, struct node *primary)
                scratch_printf("replication-offset, %s,", offset)) != NULL;
 }
 
+Test(failover, a_node_shows_its_own_offset_at_once)
+{
+    struct node *node = node_start_owner("appendonly yes\n");
+    node_expect(node, "OK", "SET k v");
+    cr_expect_gt(node_info_number(node, "master_repl_offset"), 0);
+    cr_expect(knows_offset_of(node, node));
+}
+
 /* Its replica lacks writes, so it has the node timeout to come back with them. */
 Test(failover, restarted_primary_keeps_writes_that_its_replica_lacks)
 {
