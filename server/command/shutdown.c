@@ -22,6 +22,7 @@
 #include "server/config/config.h"
 #include "server/dispatch/async_reply.h"
 #include "server/dispatch/busy_scripts.h"
+#include "server/net/listener.h"
 #include "server/net/output.h"
 #include "server/net/worker.h"
 #include "server/persistence/aof_switch.h"
@@ -225,7 +226,7 @@ static bool shutdown_waits_for_script(const struct shutdown *now, bool in_time)
 }
 
 /* Exits in the middle of scripts. Their writes are lost with them: none of these is in the journal,
- * and no client receives a reply, even if its script ends while the AOF is being closed. */
+ * and no client receives a reply, even if its script ends while the AOF is being closed. In the main thread. */
 static void shutdown_exit_now(void)
 {
     struct error error;
@@ -234,6 +235,7 @@ static void shutdown_exit_now(void)
     if (!aof_switch_off(&error))
         log_write(LOG_WARNING, "%s", error.text);
     pidfile_remove();
+    listener_close(); /* so that a client that sees its connection end is not accepted again */
     _exit(exit_status);
 }
 

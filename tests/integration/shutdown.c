@@ -49,12 +49,14 @@ static struct client *begin_script(struct node *node, const char *before)
 /* SIGTERM, which comes first, waits for the script. */
 static void check_nosave(const char *before)
 {
-    struct node *node = node_start("shutdown-timeout 3600\n");
+    struct node *node = node_start("shutdown-timeout 3600\nunixsocket socket\n");
+    cr_assert_eq(access(node_path(node, "socket"), F_OK), 0);
     struct client *script = begin_script(node, before);
     kill(node_pid(node), SIGTERM);
     wait_until(10000, node_log_has(node, "Received SIGTERM"));
     cr_expect_null(node_try(node, "SHUTDOWN NOSAVE"));
     node_wait_exit(node, 10000);
+    cr_expect_neq(access(node_path(node, "socket"), F_OK), 0);
     client_close(script);
 }
 
