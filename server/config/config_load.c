@@ -169,7 +169,8 @@ static bool config_load_directive(
         return count == 2 || error_set(error, "wrong number of arguments");
     if (!row)
         return error_set(error,
-            "Unknown directive '%.*s': slotd " SLOTD_VERSION " does not support it",
+            "Bad directive or wrong number of arguments: slotd " SLOTD_VERSION
+            " has no directive '%.*s'",
             (int)(words[0].len < 64 ? words[0].len : 64), words[0].data);
     if (count < 2 && !(row->flags & DIRECTIVE_WORDS))
         return error_set(error, "wrong number of arguments");

@@ -473,7 +473,7 @@ static bool config_parse_replicaof(const struct directive *row, const struct byt
     if (bytes_is(words[0], "no") && bytes_is(words[1], "one"))
         return config_copy_text(value, BYTES(""), error);
     if (!number_parse(words[1], &port) || port < 0 || port > 65535)
-        return error_set(error, "Invalid master port");
+        return error_set(error, "Invalid primary port");
     return config_join_words(value, words, count, error);
 }
 

@@ -324,7 +324,7 @@ Test(config, errors_name_the_line_and_the_reason)
         unsigned line;
         const char *reason;
     } rows[] = {
-        { "port 1\nfoo bar\n", 2, "Unknown directive 'foo'" },
+        { "port 1\nfoo bar\n", 2, "has no directive 'foo'" },
         { "port\n", 1, "wrong number of arguments" },
         { "port 1 2\n", 1, "wrong number of arguments" },
         { "\n\nport abc\n", 3, "argument couldn't be parsed into an integer" },
@@ -346,7 +346,7 @@ Test(config, errors_name_the_line_and_the_reason)
             "Wrong number of arguments in buffer limit" },
         { "client-output-buffer-limit other 1 2 3\n", 1, "Invalid client class" },
         { "client-output-buffer-limit normal 1 2 x\n", 1, "Error in hard, soft or soft_seconds" },
-        { "replicaof 1.2.3.4 65536\n", 1, "Invalid master port" },
+        { "replicaof 1.2.3.4 65536\n", 1, "Invalid primary port" },
         { "dir /nonexistent\n", 1, "No such file or directory" },
         { "io-threads 9\n", 1, "argument must be between 1 and 8 inclusive" },
         { "include\n", 1, "wrong number of arguments" },
