@@ -128,6 +128,8 @@ static enum progress replica_output_write_journal(
     if (journal_reader_is_cut(replica->reader))
         return BROKEN;
     size_t count = journal_reader_peek(replica->reader, views, VIEWS);
+    if (replica->is_stopped) /* checked again, because the views may have been written since */
+        return WROTE_ALL;
     *empty = count == 0 && journal_reader_wait(replica->reader);
     if (count == 0)
         return WROTE_ALL;

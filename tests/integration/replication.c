@@ -173,10 +173,10 @@ Test(replication, replicas_killed_in_a_transaction_miss_its_writes)
     struct node *replica = node_start_replica(primary, "");
     wait_until(20000, node_integer(primary, "WAIT 1 10") == 1);
     node_expect(primary, "OK", "MULTI");
+    node_expect(primary, "QUEUED", "CONFIG SET requirepass secret"); /* it can't come back */
     node_expect(primary, "QUEUED", "CLIENT KILL TYPE replica");
     node_expect(primary, "QUEUED", "SET k v");
-    node_expect(primary, "QUEUED", "CONFIG SET requirepass secret"); /* it can't come back */
-    node_expect(primary, "[1, OK, OK]", "EXEC");
+    node_expect(primary, "[OK, 1, OK]", "EXEC");
     wait_until(20000, node_info_is(replica, "master_link_status", "down"));
     node_expect(replica, "(nil)", "GET k");
 }
