@@ -84,7 +84,7 @@ static bool handshake_log_in(struct talk *talk)
 }
 
 /* Errors are ignored: a primary that does not know an option can do without it. */
-static bool handshake_introduce(struct talk *talk)
+static bool handshake_introduce(struct talk *talk, bool offers_dual_channel)
 {
     char port[NUMBER_TEXT_MAX];
     int64_t announced = config_number(CONFIG_REPLICA_ANNOUNCE_PORT);
@@ -95,7 +95,7 @@ static bool handshake_introduce(struct talk *talk)
     char *ip = config_text(CONFIG_REPLICA_ANNOUNCE_IP);
     bool ok = !ip[0] || ASK(talk, "REPLCONF", "ip-address", ip);
     free(ip);
-    if (ok && config_is(CONFIG_DUAL_CHANNEL_REPLICATION_ENABLED))
+    if (ok && offers_dual_channel)
         ok = ASK(talk, "REPLCONF", "capa", "dual-channel");
     /* Valkey 9 writes the snapshot in the newest format that the announced version supports. */
     return ok && ASK(talk, "REPLCONF", "capa", "eof", "capa", "psync2") &&
@@ -134,10 +134,10 @@ static enum handshake_result handshake_read_answer(struct talk *talk,
     return failover && line[0] == '-' ? HANDSHAKE_REFUSED : HANDSHAKE_FAILED;
 }
 
-bool handshake_begin(struct primary_socket *socket, struct error *error)
+bool handshake_begin(struct primary_socket *socket, bool offers_dual_channel, struct error *error)
 {
     struct talk talk = { .socket = socket, .error = error };
-    return handshake_log_in(&talk) && handshake_introduce(&talk);
+    return handshake_log_in(&talk) && handshake_introduce(&talk, offers_dual_channel);
 }
 
 enum handshake_result handshake_synchronize(struct primary_socket *socket,
@@ -183,7 +183,7 @@ bool handshake_request_snapshot(struct primary_socket *socket, struct stream_pos
     int64_t *client_id, struct error *error)
 {
     struct talk talk = { .socket = socket, .error = error };
-    if (!handshake_begin(socket, error) ||
+    if (!handshake_begin(socket, true, error) ||
         !ASK(&talk, "REPLCONF", "rdb-only", "1", "rdb-channel", "1") ||
         !handshake_expect_ok(&talk, "REPLCONF rdb-channel") || !ASK(&talk, "SYNC"))
         return false;

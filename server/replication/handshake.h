@@ -22,7 +22,7 @@ enum handshake_result {
 };
 
 /* Logs in, and says who this replica is. */
-bool handshake_begin(struct primary_socket *socket, struct error *error);
+bool handshake_begin(struct primary_socket *socket, bool offers_dual_channel, struct error *error);
 /* Then PSYNC. have: the position from which this node can continue. */
 enum handshake_result handshake_synchronize(struct primary_socket *socket,
     const struct primary_target *target, const struct stream_position *have,

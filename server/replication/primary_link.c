@@ -74,6 +74,7 @@ struct primary_link {
     enum lost_data doubt;                 /* what was last logged since `doubted_ms` */
     bool must_save;                       /* the primary may lack data that is here */
     bool had_empty_snapshot;              /* the present process has sent one without keys */
+    bool lacks_sync;                      /* SYNC was refused: use one connection for now */
     bool has_followed;                    /* there has been a stream from this target */
     int failed_loads;                     /* consecutive snapshots that could not be loaded */
     char logged[sizeof(((struct error *)0)->text)]; /* the last failure in the log */
@@ -148,6 +149,7 @@ static bool primary_link_continue(struct primary_link *link, const struct stream
 static enum end primary_link_apply(struct primary_link *link, struct error *error)
 {
     link->has_followed = true;
+    link->lacks_sync = false;
     link->had_empty_snapshot = false;
     link->doubted_ms = 0;
     link->processes.lacking[0] = '\0';
@@ -421,7 +423,9 @@ static enum end primary_link_sync(struct primary_link *link, struct error *error
     struct stream_position have = primary_link_get_position(link), answer;
     enum end end = END_RETRY;
     primary_link_set_state(link->target.generation, REPLICATION_HANDSHAKE);
-    if (!handshake_begin(&link->socket, error)) {
+    bool offers_dual_channel =
+        config_is(CONFIG_DUAL_CHANNEL_REPLICATION_ENABLED) && !link->lacks_sync;
+    if (!handshake_begin(&link->socket, offers_dual_channel, error)) {
         if (strstr(error->text, "-LOADING")) {
             link->loading_ms = clock_monotonic_ms();
             primary_link_note_stopped(link);
@@ -447,6 +451,8 @@ static enum end primary_link_sync(struct primary_link *link, struct error *error
     case HANDSHAKE_DUAL_CHANNEL:
         if (dual_channel_begin(&channel, &link->socket, &link->target, &answer, error))
             end = primary_link_full_sync(link, &question, &channel, &answer, error);
+        else
+            link->lacks_sync = strstr(error->text, "-NOPERM") != NULL;
         break;
     case HANDSHAKE_REFUSED:
         failover_refused(error->text);
@@ -545,7 +551,7 @@ static void primary_link_take_target(struct primary_link *link)
         return;
     }
     link->doubted_ms = link->loading_ms = link->stopped_ms = 0;
-    link->has_followed = false;
+    link->has_followed = link->lacks_sync = false;
     link->processes = (struct lost_data_processes){ "", "", "" };
 }
 

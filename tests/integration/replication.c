@@ -1,5 +1,6 @@
 /* Replicas outside a cluster: full and partial syncs, replicas of replicas, WAIT,
  * min-replicas-to-write, expiry, passwords and FAILOVER. */
+#include "tests/support/choice.h"
 #include "tests/support/cluster.h"
 #include "tests/support/file.h"
 #include "tests/support/raw.h"
@@ -73,6 +74,19 @@ Test(replication, dual_channel_sync_buffers_writes_in_the_replica)
     cr_expect_eq(full_syncs(primary), 2);
     cr_expect_eq(node_info_number(replica, "replicas_repl_buffer_size"), 0);
     cr_expect_eq(node_info_number(replica, "replicas_repl_buffer_peak"), 100000);
+}
+
+/* The user of the Redis manual may run PSYNC, but the second connection needs SYNC. */
+Test(replication, dual_channel_sync_is_given_up_without_permission, VARIANT_TEST)
+{
+    static const char config[] = "dual-channel-replication-enabled yes\nmasteruser copy\n"
+                                 "masterauth secret\nuser copy on >secret +psync +replconf +ping\n";
+    struct node *primary = node_start("%s", config);
+    node_expect(primary, "OK", "SET k v");
+    struct node *replica = node_start_replica(primary, "%s", config);
+    wait_until(20000, node_in_sync(replica, primary));
+    node_expect(replica, "v", "GET k");
+    cr_expect(node_log_has(replica, "replied to SYNC with -NOPERM"));
 }
 
 /* Empty slots take no memory, in any of the 16 databases. */
