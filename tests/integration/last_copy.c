@@ -174,9 +174,8 @@ Test(last_copy, primary_without_its_data_is_replaced)
 static const char *const without_info =
     "user copy on >secret +psync +replconf +ping\nmasteruser copy\nmasterauth secret\n";
 
-Test(last_copy, primary_without_its_data_is_replaced_although_it_refuses_info, CASE_TEST)
+static void restart_empty_primary_without_info(struct cluster *cluster)
 {
-    struct cluster *cluster = cluster_start(3, 1, "%s%s", long_timeout, without_info);
     struct node *primary = cluster->nodes[0], *replica = cluster->nodes[3];
     wait_until(20000, node_in_sync(replica, primary));
     node_expect(primary, "OK", "SET {b1}key v");
@@ -191,6 +190,23 @@ Test(last_copy, primary_without_its_data_is_replaced_although_it_refuses_info, C
     const char *logged = strstr(node_log(replica), "The primary refuses INFO");
     cr_assert_not_null(logged);
     cr_expect_null(strstr(logged + 1, "The primary refuses INFO"));
+}
+
+Test(last_copy, primary_without_its_data_is_replaced_although_it_refuses_info, CASE_TEST)
+{
+    restart_empty_primary_without_info(cluster_start(3, 1, "%s%s", long_timeout, without_info));
+}
+
+Test(last_copy, empty_snapshot_is_refused_in_a_dual_channel_sync, VARIANT_TEST)
+{
+    struct cluster *cluster = cluster_start(3, 1,
+        "%sdual-channel-replication-enabled yes\nmasteruser copy\nmasterauth secret\n"
+        "user copy on >secret +psync +sync +replconf +ping\n",
+        long_timeout);
+    restart_empty_primary_without_info(cluster);
+    const char *log = node_log(cluster->nodes[3]);
+    cr_expect_not_null(strstr(log, "with the primary on two connections"));
+    cr_expect_null(strstr(log, "Full resynchronization with the primary:"));
 }
 
 /* It restarts at offset 0 and without keys, although it has lost nothing. */
