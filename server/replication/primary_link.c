@@ -14,20 +14,17 @@
  *   Any other failure.                               After a second. */
 #include "server/replication/primary_link.h"
 
-#include "server/cluster/bus_thread.h"
-#include "server/cluster/current_view.h"
 #include "server/config/config.h"
 #include "server/persistence/data_set.h"
 #include "server/replication/dual_channel.h"
 #include "server/replication/failover.h"
 #include "server/replication/full_sync.h"
 #include "server/replication/handshake.h"
-#include "server/replication/lost_data.h"
+#include "server/replication/primary_check.h"
 #include "server/replication/primary_link_status.h"
 #include "server/replication/primary_stream.h"
 #include "server/replication/replicas.h"
 #include "server/replication/role.h"
-#include "server/request/condition.h"
 #include "server/sys/clock.h"
 #include "server/sys/log.h"
 #include "server/sys/thread.h"
@@ -42,9 +39,6 @@ enum {
     RETRY_SOON_MS = 100, /* the same within SOON_MS after `lost_ms` */
     SOON_MS = 5000,
     RETRY_MAX_MS = 60 * 1000,
-    TAKE_OVER_MS = 60 * 1000, /* for a primary that has lost its data, at least */
-    JUST_NOW_MS = 2000,
-    WATCH_GAP_MS = 30 * 1000, /* between two attempts that find the primary stopped, at most */
 };
 
 /* Set by primary_link_open. */
@@ -57,28 +51,6 @@ static int wake = -1; /* an eventfd: there is a new target or timeout, or the th
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
 static bool started, stopping;
 static pthread_t thread;
-
-/* Used by the thread only. */
-struct primary_link {
-    struct primary_target target;
-    struct primary_socket socket;
-    struct primary_stream stream;
-    struct stream_position last; /* where the last connection ended; id empty: there was none */
-    int64_t connected_ms;        /* monotonic: when the stream began; 0: it has not */
-    int64_t lost_ms;             /* monotonic: when the last stream ended, or the primary was set */
-    int64_t loading_ms;    /* monotonic: when the primary last answered with -LOADING; 0: never */
-    int64_t doubted_ms;    /* monotonic: since when the primary lacks data; 0: it does not */
-    int64_t stopped_ms;    /* Unix: until when the primary is known to have taken no more writes */
-    int64_t unseen_offset; /* see struct lost_data_question */
-    struct lost_data_processes processes; /* of this target */
-    enum lost_data doubt;                 /* what was last logged since `doubted_ms` */
-    bool must_save;                       /* the primary may lack data that is here */
-    bool had_empty_snapshot;              /* the present process has sent one without keys */
-    bool lacks_sync;                      /* SYNC was refused: use one connection for now */
-    bool has_followed;                    /* there has been a stream from this target */
-    int failed_loads;                     /* consecutive snapshots that could not be loaded */
-    char logged[sizeof(((struct error *)0)->text)]; /* the last failure in the log */
-};
 
 /* ---- One connection ---- */
 
@@ -176,179 +148,6 @@ static enum end primary_link_apply(struct primary_link *link, struct error *erro
     return END_RETRY;
 }
 
-/* Asks the cluster's state machine at once whether this node should take over now. */
-static void primary_link_check_election(struct cluster *cluster, int64_t now, void *arg)
-{
-    cluster_tick(cluster, now);
-}
-
-/* Long enough for a second election, which begins four node timeouts after the first. */
-static int64_t primary_link_take_over_ms(void)
-{
-    int64_t two_elections = 6 * config_number(CONFIG_CLUSTER_NODE_TIMEOUT);
-    return two_elections > TAKE_OVER_MS ? two_elections : TAKE_OVER_MS;
-}
-
-/* Whether the replica has waited long enough to take the primary's place. While there is no
- * majority, it could not have been elected. */
-static bool primary_link_has_waited(struct primary_link *link, int64_t now)
-{
-    if (condition_all() & CONDITION_CLUSTER_DOWN)
-        link->doubted_ms = now;
-    return now - link->doubted_ms >= primary_link_take_over_ms();
-}
-
-/* When this node is last known to have had all data, in Unix ms. */
-static int64_t primary_link_current_ms(const struct primary_link *link)
-{
-    int64_t current = data_set_current_ms();
-    int64_t received = clock_unix_ms() - (clock_monotonic_ms() - link->stream.received_ms);
-    if (link->stream.received_ms && received > current)
-        current = received;
-    return link->stopped_ms > current ? link->stopped_ms : current;
-}
-
-/* The primary refuses connections, or is loading. The data here stays current as long as that
- * lasts. */
-static void primary_link_note_stopped(struct primary_link *link)
-{
-    int64_t now = clock_unix_ms();
-    if (link->has_followed && now - primary_link_current_ms(link) < WATCH_GAP_MS)
-        link->stopped_ms = now;
-    link->had_empty_snapshot = false;
-}
-
-/* The journal has moved without the stream if this node has loaded files, or was a primary. */
-static void primary_link_note_unseen(struct primary_link *link)
-{
-    int64_t offset = journal_offset(journal);
-    if (offset == link->last.offset)
-        return;
-    link->stream.applier.written_offset = 0;
-    link->unseen_offset = offset == data_set_aof_offset() ? data_set_aof_last_write() : offset;
-}
-
-static void primary_link_log_doubt(enum lost_data lost, int64_t left_ms, const struct error *why)
-{
-    bool stands = lost == LOST_DATA_SOME && !config_is(CONFIG_CLUSTER_REPLICA_NO_FAILOVER);
-    const char *advice = "cluster-replica-no-failover keeps it from taking over. To promote it";
-    if (stands)
-        advice = "If the majority of the primaries cannot vote";
-    else if (lost == LOST_DATA_SERVES)
-        advice = "It does not take over, because clients may have written to the primary since. It "
-                 "will save a copy of its data and then synchronize. To keep its data instead of "
-                 "those writes";
-    log_write(LOG_WARNING,
-        "To keep its data, this replica delays synchronization for %d seconds%s: %s. %s, run "
-        "CLUSTER FAILOVER TAKEOVER on this replica",
-        (int)(left_ms / 1000), stands ? " and tries to take over" : "", why->text, advice);
-}
-
-/* The primary lacks data, and `why` says so. is_new: this process was not known to. Returns whether
- * synchronization still has to wait. */
-static bool primary_link_hold_back(
-    struct primary_link *link, enum lost_data lost, bool is_new, const struct error *why)
-{
-    int64_t now = clock_monotonic_ms();
-    if (link->doubted_ms == 0 || is_new) {
-        link->doubted_ms = now;
-        link->doubt = LOST_DATA_NONE;
-    }
-    bool waits = !primary_link_has_waited(link, now);
-    if (waits && lost != link->doubt)
-        primary_link_log_doubt(lost, link->doubted_ms + primary_link_take_over_ms() - now, why);
-    link->doubt = lost;
-    primary_link_set_lost_data(link->target.generation, waits && lost == LOST_DATA_SOME);
-    if (waits)
-        bus_thread_post(primary_link_check_election, NULL, NULL);
-    return waits;
-}
-
-/* Whether the offset that the primary announces on the bus shows that it has taken writes. */
-static bool primary_link_is_primary_used(void)
-{
-    const struct cluster_view *view = current_view_hold();
-    uint16_t primary = view->nodes[view->myself].primary;
-    bool is_used =
-        primary != CLUSTER_NO_NODE && view->nodes[primary].offset > LOST_DATA_CONTROL_BYTES;
-    current_view_release(view);
-    return is_used;
-}
-
-/* The primary refuses INFO, and its snapshot has shown the loss. It is not asked for another one
- * during the wait. Returns whether the wait continues. */
-static bool primary_link_hold_back_unasked(struct primary_link *link, struct error *error)
-{
-    bool is_new = !link->had_empty_snapshot;
-    bool serves = !is_new &&
-                  clock_monotonic_ms() - link->doubted_ms > LOST_DATA_REPLACED_S * 1000 &&
-                  primary_link_is_primary_used();
-    link->had_empty_snapshot = true;
-    error_set(error, "the primary has restarted without the %llu keys of this replica",
-        (unsigned long long)data_set_count_keys());
-    return primary_link_hold_back(link, serves ? LOST_DATA_SERVES : LOST_DATA_SOME, is_new, error);
-}
-
-/* In a cluster a replica replaces a primary that has lost its data (election.c), or an operator
- * does it. So it keeps its data for as long as that may take, and does not synchronize. */
-static bool primary_link_may_sync(
-    struct primary_link *link, const struct lost_data_question *question, struct error *error)
-{
-    enum lost_data lost;
-    char before[sizeof(link->processes.lacking)];
-    memcpy(before, link->processes.lacking, sizeof(before));
-    if (!lost_data_check(&link->socket, question, &link->processes, &lost, error))
-        return false;
-    link->must_save = lost != LOST_DATA_NONE;
-    if (link->had_empty_snapshot && !link->processes.asked[0])
-        return !primary_link_hold_back_unasked(link, error);
-    if (lost == LOST_DATA_NONE || lost == LOST_DATA_LATE || !config_is(CONFIG_CLUSTER_ENABLED)) {
-        primary_link_set_lost_data(link->target.generation, false);
-        return true;
-    }
-    return !primary_link_hold_back(link, lost, strcmp(before, link->processes.lacking) != 0, error);
-}
-
-/* `history` and `loaded` are filled in, and must live as long as the result. */
-static struct lost_data_question primary_link_make_question(struct primary_link *link,
-    const struct stream_position *have, struct journal_history *history,
-    struct data_set_stream *loaded)
-{
-    primary_link_note_unseen(link);
-    *history = journal_history(journal);
-    *loaded = data_set_aof_stream();
-    return (struct lost_data_question){ .have = have,
-        .history = history,
-        .loaded_id = journal_offset(journal) == data_set_aof_offset() ? loaded->id : "",
-        .written_offset = link->stream.applier.written_offset,
-        .unseen_offset = link->unseen_offset,
-        .current_ms = primary_link_current_ms(link),
-        .was_loading = link->loading_ms && clock_monotonic_ms() - link->loading_ms < JUST_NOW_MS,
-        .is_elected = link->target.data == PRIMARY_DATA_ELECTED && !link->has_followed };
-}
-
-/* In a cluster, another node may have taken the primary's address. False: it has, or the connection
- * is lost. A refusal of CLUSTER MYID counts as the right ID. */
-static bool primary_link_check_identity(struct primary_link *link, struct error *error)
-{
-    static const char request[] = "*2\r\n$7\r\nCLUSTER\r\n$4\r\nMYID\r\n";
-    const struct node_id *expected = &link->target.node;
-    char line[PRIMARY_LINE_MAX];
-    if (!node_id_is_set(expected) || data_set_count_keys() == 0)
-        return true;
-    if (!primary_socket_send(&link->socket, bytes_of(request), error) ||
-        !primary_socket_read_line(&link->socket, line, error))
-        return false;
-    if (line[0] != '$' && !strstr(line, "cluster support disabled"))
-        return true;
-    if (line[0] == '$' && !primary_socket_read_line(&link->socket, line, error))
-        return false;
-    return strcmp(line, expected->text) == 0 ||
-           error_set(error,
-               "the server at this address is not node %s, so this replica keeps its data",
-               expected->text);
-}
-
 /* The position to name in PSYNC. Other servers skip the JSON commands that they don't know, but
  * count them in their offset. */
 static struct stream_position primary_link_trusted_position(
@@ -361,24 +160,13 @@ static struct stream_position primary_link_trusted_position(
     return (struct stream_position){ "", 0 };
 }
 
-static struct full_sync_guard primary_link_make_guard(const struct primary_link *link,
-    const struct lost_data_question *question, const struct stream_position *answer)
-{
-    struct full_sync_guard guard = { .must_save = link->must_save };
-    if (strcmp(question->have->id, answer->id) == 0 && question->have->offset <= answer->offset)
-        guard.must_save = false; /* this is known even without permission for INFO */
-    if (config_is(CONFIG_CLUSTER_ENABLED) && !link->processes.asked[0] && !link->had_empty_snapshot)
-        guard.refuses_empty = lost_data_may_have_started_empty(question, answer);
-    return guard;
-}
-
 /* channel: of a dual-channel sync, which is ended here. NULL: the snapshot follows on the link's socket. */
 static enum end primary_link_full_sync(struct primary_link *link,
     const struct lost_data_question *question, struct dual_channel *channel,
     const struct stream_position *answer, struct error *error)
 {
     int database = -1;
-    struct full_sync_guard guard = primary_link_make_guard(link, question, answer);
+    struct full_sync_guard guard = primary_check_make_guard(link, question, answer);
     log_write(LOG_NOTICE,
         "Full resynchronization with the primary%s: replication ID %s, offset %lld",
         channel ? " on two connections" : "", answer->id, (long long)answer->offset);
@@ -406,7 +194,7 @@ static enum end primary_link_full_sync(struct primary_link *link,
             error, "cannot load the snapshot of the primary. This replica has no data now");
         return END_UNLOADED;
     case FULL_SYNC_EMPTY:
-        primary_link_hold_back_unasked(link, error);
+        primary_check_hold_back_unasked(link, error);
         break;
     case FULL_SYNC_UNSAVED:
         error_prefix(error, "cannot save the data of this replica before replacing it");
@@ -428,15 +216,16 @@ static enum end primary_link_sync(struct primary_link *link, struct error *error
     if (!handshake_begin(&link->socket, offers_dual_channel, error)) {
         if (strstr(error->text, "-LOADING")) {
             link->loading_ms = clock_monotonic_ms();
-            primary_link_note_stopped(link);
+            primary_check_note_stopped(link);
         }
         return END_RETRY;
     }
     struct journal_history history;
     struct data_set_stream loaded;
-    struct lost_data_question question = primary_link_make_question(link, &have, &history, &loaded);
+    struct lost_data_question question =
+        primary_check_make_question(link, &have, &history, &loaded);
     /* In this order: a primary that has lost its whole disk has a new ID, and must be replaced. */
-    if (!primary_link_may_sync(link, &question, error) || !primary_link_check_identity(link, error))
+    if (!primary_check_may_sync(link, &question, error) || !primary_check_identity(link, error))
         return END_RETRY;
     struct dual_channel channel;
     struct stream_position from = primary_link_trusted_position(link, &have);
@@ -481,7 +270,7 @@ static enum end primary_link_connect(struct primary_link *link, struct error *er
     if (primary_socket_open(&link->socket, target->host, target->port, error))
         end = primary_link_sync(link, error);
     else if (strstr(error->text, strerror(ECONNREFUSED)))
-        primary_link_note_stopped(link);
+        primary_check_note_stopped(link);
     primary_socket_close(&link->socket);
     primary_link_set_state(
         link->target.generation, end == END_GIVEN_UP ? REPLICATION_NONE : REPLICATION_CONNECT);

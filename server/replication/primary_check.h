@@ -1,0 +1,52 @@
+/* The state of the thread of primary_link.c, and its checks of a primary before any data is replaced. For that thread only. */
+#ifndef SERVER_REPLICATION_PRIMARY_CHECK_H
+#define SERVER_REPLICATION_PRIMARY_CHECK_H
+
+#include "server/persistence/data_set.h"
+#include "server/replication/full_sync.h"
+#include "server/replication/lost_data.h"
+#include "server/replication/primary_stream.h"
+#include "server/replication/role.h"
+
+struct primary_link {
+    struct primary_target target;
+    struct primary_socket socket;
+    struct primary_stream stream;
+    struct stream_position last; /* where the last connection ended; id empty: there was none */
+    int64_t connected_ms;        /* monotonic: when the stream began; 0: it has not */
+    int64_t lost_ms;             /* monotonic: when the last stream ended, or the primary was set */
+    int64_t loading_ms;    /* monotonic: when the primary last answered with -LOADING; 0: never */
+    int64_t doubted_ms;    /* monotonic: since when the primary lacks data; 0: it does not */
+    int64_t stopped_ms;    /* Unix: until when the primary is known to have taken no more writes */
+    int64_t unseen_offset; /* see struct lost_data_question */
+    struct lost_data_processes processes; /* of this target */
+    enum lost_data doubt;                 /* what was last logged since `doubted_ms` */
+    bool must_save;                       /* the primary may lack data that is here */
+    bool had_empty_snapshot;              /* the present process has sent one without keys */
+    bool lacks_sync;                      /* SYNC was refused: use one connection for now */
+    bool has_followed;                    /* there has been a stream from this target */
+    int failed_loads;                     /* consecutive snapshots that could not be loaded */
+    char logged[sizeof(((struct error *)0)->text)]; /* the last failure in the log */
+};
+
+/* The primary refuses connections, or is loading. The data here stays current as long as that
+ * lasts. */
+void primary_check_note_stopped(struct primary_link *link);
+/* The primary refuses INFO, and its snapshot has shown the loss. It is not asked for another one
+ * during the wait. Returns whether the wait continues. */
+bool primary_check_hold_back_unasked(struct primary_link *link, struct error *error);
+/* In a cluster a replica replaces a primary that has lost its data (election.c), or an operator
+ * does it. So it keeps its data for as long as that may take, and does not synchronize. */
+bool primary_check_may_sync(
+    struct primary_link *link, const struct lost_data_question *question, struct error *error);
+/* `history` and `loaded` are filled in, and must live as long as the result. */
+struct lost_data_question primary_check_make_question(struct primary_link *link,
+    const struct stream_position *have, struct journal_history *history,
+    struct data_set_stream *loaded);
+/* In a cluster, another node may have taken the primary's address. False: it has, or the connection
+ * is lost. A refusal of CLUSTER MYID counts as the right ID. */
+bool primary_check_identity(struct primary_link *link, struct error *error);
+struct full_sync_guard primary_check_make_guard(const struct primary_link *link,
+    const struct lost_data_question *question, const struct stream_position *answer);
+
+#endif
