@@ -26,6 +26,7 @@ enum { CONNECT_MS = 10 * 1000 };
 /* The connection as other threads may see and break it; guarded by mutex. */
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
 static int open_fd = -1;
+static int snapshot_fd = -1; /* the second connection of a dual-channel sync */
 static struct primary_connection described;
 
 static atomic_bool looks_up; /* see primary_socket_looks_up_name */
@@ -49,12 +50,12 @@ bool primary_socket_looks_up_name(void)
     return atomic_load(&looks_up);
 }
 
-static void primary_socket_publish(int fd, bool tls)
+/* The mutex is held. */
+static void primary_socket_set_open(int fd, bool tls)
 {
     struct sockaddr_storage peer, local;
     socklen_t peer_size = sizeof(peer), local_size = sizeof(local);
     bool loopback;
-    pthread_mutex_lock(&mutex);
     open_fd = fd;
     described = (struct primary_connection){ 0 };
     if (fd >= 0 && getpeername(fd, (struct sockaddr *)&peer, &peer_size) == 0 &&
@@ -65,6 +66,15 @@ static void primary_socket_publish(int fd, bool tls)
         socket_name(&peer, described.peer, sizeof(described.peer), &loopback);
         socket_name(&local, described.local, sizeof(described.local), &loopback);
     }
+}
+
+static void primary_socket_publish(const struct primary_socket *socket, int fd, bool tls)
+{
+    pthread_mutex_lock(&mutex);
+    if (socket->is_for_snapshot)
+        snapshot_fd = fd;
+    else
+        primary_socket_set_open(fd, tls);
     pthread_mutex_unlock(&mutex);
 }
 
@@ -76,22 +86,36 @@ bool primary_socket_describe(struct primary_connection *connection)
     return connection->id != 0;
 }
 
+/* The thread may be waiting on either connection. The mutex is held. */
+static bool primary_socket_shut_down(void)
+{
+    if (snapshot_fd >= 0)
+        shutdown(snapshot_fd, SHUT_RDWR);
+    return shutdown(open_fd, SHUT_RDWR) == 0;
+}
+
 bool primary_socket_break(const char *address)
 {
     pthread_mutex_lock(&mutex);
     bool broken = described.id != 0 && (!address || strcmp(address, described.peer) == 0) &&
-                  shutdown(open_fd, SHUT_RDWR) == 0;
+                  primary_socket_shut_down();
     pthread_mutex_unlock(&mutex);
     return broken;
 }
 
-bool primary_socket_break_stalled(void)
+static bool primary_socket_is_stalled(int fd)
 {
     struct tcp_info info;
     socklen_t size = sizeof(info);
+    return fd >= 0 && getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &size) == 0 &&
+           info.tcpi_retransmits > 0;
+}
+
+bool primary_socket_break_stalled(void)
+{
     pthread_mutex_lock(&mutex);
-    bool broken = open_fd >= 0 && getsockopt(open_fd, IPPROTO_TCP, TCP_INFO, &info, &size) == 0 &&
-                  info.tcpi_retransmits > 0 && shutdown(open_fd, SHUT_RDWR) == 0;
+    bool broken = (primary_socket_is_stalled(open_fd) || primary_socket_is_stalled(snapshot_fd)) &&
+                  primary_socket_shut_down();
     pthread_mutex_unlock(&mutex);
     return broken;
 }
@@ -153,8 +177,7 @@ static bool primary_socket_connect(
     int failed = 0;
     socklen_t size = sizeof(failed);
     primary_socket_set_options(to->transport.fd);
-    if (!to->is_for_snapshot)
-        primary_socket_publish(to->transport.fd, false); /* not described until it is connected */
+    primary_socket_publish(to, to->transport.fd, false); /* not described until it is connected */
     socket_bind_source(to->transport.fd, address->ai_family);
     if (connect(to->transport.fd, address->ai_addr, address->ai_addrlen) == 0)
         return true;
@@ -225,15 +248,13 @@ bool primary_socket_open(struct primary_socket *to, const char *host, int port, 
     if (to->transport.fd >= 0 && config_is(CONFIG_TLS_REPLICATION) &&
         !primary_socket_start_tls(to, timeout_ms, error))
         primary_socket_close(to);
-    if (!to->is_for_snapshot)
-        primary_socket_publish(to->transport.fd, to->transport.tls != NULL);
+    primary_socket_publish(to, to->transport.fd, to->transport.tls != NULL);
     return to->transport.fd >= 0;
 }
 
 void primary_socket_close(struct primary_socket *socket)
 {
-    if (!socket->is_for_snapshot)
-        primary_socket_publish(-1, false);
+    primary_socket_publish(socket, -1, false);
     transport_close(&socket->transport);
     buffer_free(&socket->input);
 }

@@ -19,7 +19,7 @@ struct primary_socket {
     int wake;            /* the thread's eventfd; when it is readable the target may have changed */
     uint64_t generation; /* of the target */
     struct buffer input; /* received bytes that are not processed yet */
-    bool is_for_snapshot; /* the second connection of a dual-channel sync: others don't see it */
+    bool is_for_snapshot; /* the second connection of a dual-channel sync: broken with the first */
 };
 
 enum primary_input {

@@ -52,15 +52,20 @@ Test(replication, full_sync_loses_no_write)
     writer_free(writer);
 }
 
-/* The snapshot is slow until the end. The first attempt loses the connection for the stream. */
+/* The snapshot is slow until the end. The connection for the stream is killed before the first snapshot, and during the second. */
 Test(replication, dual_channel_sync_buffers_writes_in_the_replica)
 {
     static const char config[] = "dual-channel-replication-enabled yes\n";
-    struct node *primary = node_start("%srdb-key-save-delay 100000\n", config);
+    struct node *primary =
+        node_start("%srdb-key-save-delay 100000\nrepl-diskless-sync-delay 3600\n", config);
     struct node *replica = node_start("%sreplica-full-sync-buffer-limit 100000\n", config);
     write_keys_of_size(primary, "k", 2000, 10);
     node_expect(replica, "OK", "SET old 1");
     node_expect(replica, "OK", "REPLICAOF 127.0.0.1 %d", node_port(primary));
+    wait_until(20000, full_syncs(primary) == 1);
+    node_expect(replica, "1", "CLIENT KILL TYPE master");
+    wait_until(20000, full_syncs(primary) == 2);
+    node_expect(primary, "OK", "CONFIG SET repl-diskless-sync-delay 0");
     wait_until(20000, node_info_number(replica, "master_sync_in_progress") == 1);
     node_expect(replica, "1", "CLIENT KILL TYPE master");
     wait_until(20000, partial_syncs(primary) == 2);
@@ -71,7 +76,7 @@ Test(replication, dual_channel_sync_buffers_writes_in_the_replica)
     node_expect(primary, "OK", "CONFIG SET rdb-key-save-delay 0");
     wait_until(20000, node_in_sync(replica, primary));
     cr_expect(node_same_data(primary, replica));
-    cr_expect_eq(full_syncs(primary), 2);
+    cr_expect_eq(full_syncs(primary), 3);
     cr_expect_eq(node_info_number(replica, "replicas_repl_buffer_size"), 0);
     cr_expect_eq(node_info_number(replica, "replicas_repl_buffer_peak"), 100000);
 }
