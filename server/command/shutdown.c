@@ -226,7 +226,8 @@ static bool shutdown_waits_for_script(const struct shutdown *now, bool in_time)
 }
 
 /* Exits in the middle of scripts. Their writes are lost with them: none of these is in the journal,
- * and no client receives a reply, even if its script ends while the AOF is being closed. In the main thread. */
+ * and no client receives a reply, even if its script ends while the AOF is being closed. In the
+ * main thread. */
 static void shutdown_exit_now(void)
 {
     struct error error;

@@ -52,7 +52,8 @@ void stream_error_no_group(struct call *call, const struct key *key, struct byte
 /* --- Groups. --- */
 
 /* Returns the consumer, and notes that it was seen now. Creates it if needed, which is journaled
- * and published as an event. claim_follows: the caller journals an XCLAIM for this consumer, which creates it, too. */
+ * and published as an event. claim_follows: the caller journals an XCLAIM for this consumer, which
+ * creates it, too. */
 struct stream_consumer *stream_ensure_consumer(struct call *call, struct key *key,
     struct stream_group *group, struct bytes name, bool claim_follows);
 /* Journals the state of a pending entry as an XCLAIM with the same outcome on every replica. */

@@ -50,7 +50,8 @@ void block_on_any(struct call *call, int first, int count, enum type_id type, in
 bool block_find_any(
     struct call *call, int first, int count, enum type_id type, struct key *key, bool *wrong);
 
-/* For dispatch: the command has begun to wait after this time. It is counted when it ends. Its slots are still locked. */
+/* For dispatch: the command has begun to wait after this time. It is counted when it ends. Its
+ * slots are still locked. */
 void block_count_later(const struct call *call, uint64_t ticks);
 
 /* Whether the command may wait: not within EXEC or a script, nor in the primary's stream. */

@@ -74,7 +74,8 @@ size_t block_waiter_timeout_count(void);
 /* Locks all its slots. False: a long script holds one of them, perhaps one of this thread. */
 bool block_waiter_lock_slots(struct block_waiter *waiter);
 void block_waiter_unlock_slots(struct block_waiter *waiter);
-/* Takes it out of all queues, and counts its command in `here`, the caller's executor. Its slots are locked. */
+/* Takes it out of all queues, and counts its command in `here`, the caller's executor. Its slots
+ * are locked. */
 void block_waiter_leave_queues(struct block_waiter *waiter, struct executor *here);
 
 /* Moves the state on from BLOCK_WAITING; waits while the command is being tried. False: another

@@ -53,7 +53,8 @@ enum dispatch_result dispatch_run(struct executor *executor, struct request *req
 /* For EXEC and scripts: runs one command whose slots are locked and that may run. Measures it, and
  * journals its effects. */
 void dispatch_call(struct call *call);
-/* The same for a blocked client's command that is tried again: its time is counted, but not the call. */
+/* The same for a blocked client's command that is tried again: its time is counted, but not the
+ * call. */
 void dispatch_try_again(struct call *call);
 
 #endif

@@ -32,7 +32,8 @@ enum handshake_result handshake_synchronize(struct primary_socket *socket,
  * waits for the snapshot to begin. *client_id: by which the primary knows that connection. */
 bool handshake_request_snapshot(struct primary_socket *socket, struct stream_position *position,
     int64_t *client_id, struct error *error);
-/* On the first connection: says which snapshot belongs to it, and requests the stream after that. */
+/* On the first connection: says which snapshot belongs to it, and requests the stream after
+ * that. */
 bool handshake_name_snapshot(struct primary_socket *socket, int64_t client_id, struct error *error);
 bool handshake_request_stream(
     struct primary_socket *socket, const struct stream_position *position, struct error *error);

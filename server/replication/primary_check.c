@@ -1,4 +1,5 @@
-/* lost_data.c decides whether the primary lacks data. This file keeps what is known about the primary from one connection to the next, and decides how long the replica waits. */
+/* lost_data.c decides whether the primary lacks data. This file keeps what is known about the
+ * primary from one connection to the next, and decides how long the replica waits. */
 #include "server/replication/primary_check.h"
 
 #include "server/cluster/bus_thread.h"

@@ -1,4 +1,5 @@
-/* The state of the thread of primary_link.c, and its checks of a primary before any data is replaced. For that thread only. */
+/* The state of the thread of primary_link.c, and its checks of a primary before any data is
+ * replaced. For that thread only. */
 #ifndef SERVER_REPLICATION_PRIMARY_CHECK_H
 #define SERVER_REPLICATION_PRIMARY_CHECK_H
 

@@ -160,7 +160,8 @@ static struct stream_position primary_link_trusted_position(
     return (struct stream_position){ "", 0 };
 }
 
-/* channel: of a dual-channel sync, which is ended here. NULL: the snapshot follows on the link's socket. */
+/* channel: of a dual-channel sync, which is ended here. NULL: the snapshot follows on the link's
+ * socket. */
 static enum end primary_link_full_sync(struct primary_link *link,
     const struct lost_data_question *question, struct dual_channel *channel,
     const struct stream_position *answer, struct error *error)

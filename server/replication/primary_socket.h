@@ -34,7 +34,8 @@ int primary_socket_timeout_ms(void); /* repl-timeout */
  * wake: the thread's eventfd. */
 void primary_socket_sleep(int wake, uint64_t generation, int64_t ms);
 
-/* Tries all addresses of the host, each for repl-timeout or ten seconds, whichever is shorter. With tls-replication, the handshake follows, for as long again. */
+/* Tries all addresses of the host, each for repl-timeout or ten seconds, whichever is shorter. With
+ * tls-replication, the handshake follows, for as long again. */
 bool primary_socket_open(
     struct primary_socket *socket, const char *host, int port, struct error *error);
 /* Whether the thread is waiting for a name server, which can't be interrupted. If the target

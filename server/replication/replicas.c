@@ -418,7 +418,8 @@ void replicas_log_lagging(void)
 
 /* ---- Ten times per second, in each worker ---- */
 
-/* A connection that has sent only REPLCONF has the limits of a client, but may be idle while it waits for a snapshot on another connection. */
+/* A connection that has sent only REPLCONF has the limits of a client, but may be idle while it
+ * waits for a snapshot on another connection. */
 static void replicas_check_introduced(
     struct session *session, const struct replica *replica, int64_t now_unix)
 {

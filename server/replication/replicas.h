@@ -74,7 +74,8 @@ bool replicas_attach(struct replica *replica, struct error *error);
 void replicas_schedule_snapshot(struct replica *replica, int64_t monotonic_ms);
 /* Whether a snapshot is being made for a replica. */
 bool replicas_are_sent_snapshot(void);
-/* The replicas that have their snapshot get no more of the journal. The caller has to close their connections. */
+/* The replicas that have their snapshot get no more of the journal. The caller has to close their
+ * connections. */
 void replicas_stop_sending(void);
 /* Closes all connections. The replicas will come back and learn what has changed. */
 void replicas_close_all(const char *reason);

@@ -94,7 +94,8 @@ bool call_lock_slots(struct call *call, struct slot **slots, size_t *count);
  * bytes. */
 struct bytes *call_copy_args(const struct bytes *argv, int argc, size_t *size);
 
-/* The size of the request: the bytes received or, in a transaction or script, the bytes that it would have as RESP. */
+/* The size of the request: the bytes received or, in a transaction or script, the bytes that it
+ * would have as RESP. */
 size_t call_request_size(const struct call *call);
 /* After the command has run: its size as RESP if the request itself is journaled, otherwise 0. */
 size_t call_journaled_request_size(const struct call *call);

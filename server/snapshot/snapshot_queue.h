@@ -47,7 +47,8 @@ void snapshot_queue_advance(struct snapshot_queue *queue, size_t len);
 bool snapshot_queue_has_begun(struct snapshot_queue *queue);
 /* error may be NULL; it is set for SNAPSHOT_QUEUE_FAILED. */
 enum snapshot_queue_state snapshot_queue_state(struct snapshot_queue *queue, struct error *error);
-/* Before giving up: ends a running snapshot that is for this queue alone and without `measure`. Otherwise it goes on until its next write. */
+/* Before giving up: ends a running snapshot that is for this queue alone and without `measure`.
+ * Otherwise it goes on until its next write. */
 void snapshot_queue_cancel(struct snapshot_queue *queue, struct snapshotter *snapshotter);
 /* The consumer is finished. If the snapshotter still writes, that fails. */
 void snapshot_queue_close(struct snapshot_queue *queue);

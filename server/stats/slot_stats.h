@@ -30,7 +30,8 @@ void slot_stats_note(
 void slot_stats_set_replicas(size_t count);
 /* The bytes that they are sent for a command that has run, and has added these bytes of effects. */
 size_t slot_stats_replicated(const struct call *call, size_t effect_bytes);
-/* The same for a blocked command that has ended, with the time of its first run. The slot is locked. Does nothing while the counters are off. */
+/* The same for a blocked command that has ended, with the time of its first run. The slot is
+ * locked. Does nothing while the counters are off. */
 void slot_stats_note_blocked(
     struct store *store, const struct slot *slot, uint64_t ticks, size_t bytes_in);
 /* Counts what a command causes beyond that: serving it after it has blocked, or messages to

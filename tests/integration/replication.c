@@ -52,7 +52,8 @@ Test(replication, full_sync_loses_no_write)
     writer_free(writer);
 }
 
-/* The snapshot is slow until the end. The connection for the stream is killed before the first snapshot, and during the second. */
+/* The snapshot is slow until the end. The connection for the stream is killed before the first
+ * snapshot, and during the second. */
 Test(replication, dual_channel_sync_buffers_writes_in_the_replica)
 {
     static const char config[] = "dual-channel-replication-enabled yes\n";
