@@ -45,7 +45,7 @@ static enum lost_data judge(const char *lines)
     struct primary_socket socket = {
         .transport.fd = fds[0], .wake = -1, .generation = role_generation()
     };
-    cr_assert(lost_data_check(&socket, &question, 10000, &processes, &lost, &error));
+    cr_assert(lost_data_check(&socket, &question, &processes, &lost, &error));
     buffer_free(&socket.input);
     close(fds[0]);
     close(fds[1]);
