@@ -299,8 +299,8 @@ Test(json, mset_is_charged_for_the_containers_that_it_copies)
     node_expect(node, "1", "COPY large copy");
     node_expect(node, "-ERR the path takes more than 20*", "JSON.MSET a %s 1 large $.new 1", path);
     node_expect(node, "60000", "JSON.OBJLEN large");
-    node_expect(node, "OK", "CONFIG SET lazyfree-lazy-user-del no");
     node_expect(node, "1", "DEL copy");
+    wait_until(10000, node_info_number(node, "lazyfree_pending_objects") == 0);
     node_expect(node, "OK", "JSON.MSET a %s 1 large $.new 1", path);
     /* A packed container is copied for each change. */
     node_expect(node, "OK", "JSON.MSET a $.n 0 packed $ %s", zeros(1000));
