@@ -176,7 +176,8 @@ bool aof_start_with_rewrite(struct aof *aof, struct error *error)
 {
     char kept[AOF_NAME_MAX + 1];
     pthread_mutex_lock(&aof->files_mutex);
-    bool good = aof_files_keep_unread(&aof->files, kept, error) &&
+    bool good = aof_files_reopen(&aof->files, &aof->manifest, error) &&
+                aof_files_keep_unread(&aof->files, kept, error) &&
                 aof_files_enter(&aof->files, true, error) &&
                 aof_files_read_once(&aof->files, &aof->manifest, error);
     if (good)
@@ -242,6 +243,16 @@ bool aof_stop(struct aof *aof, int limit_ms, struct error *error)
 bool aof_is_on(const struct aof *aof)
 {
     return atomic_load_explicit(&aof->on, memory_order_relaxed);
+}
+
+bool aof_dir_has_changed(const struct aof *aof)
+{
+    return aof_is_on(aof) && aof_files_dir_has_changed(&aof->files);
+}
+
+bool aof_is_gone(const struct aof *aof)
+{
+    return aof_is_on(aof) && aof_files_are_gone(&aof->files);
 }
 
 void aof_set_policy(struct aof *aof, enum config_fsync policy)

@@ -28,7 +28,7 @@
 struct aof;
 
 struct aof_options {
-    const char *dir;      /* the node's working directory; only aof_create uses it */
+    const char *dir;      /* the node's directory; aof_start_with_rewrite looks it up again */
     const char *dirname;  /* appenddirname: one name, no path */
     const char *filename; /* appendfilename: likewise */
     enum config_fsync policy;
@@ -94,7 +94,8 @@ bool aof_load(struct aof *aof, const struct aof_loader *loader, struct aof_load_
 bool aof_start(struct aof *aof, struct error *error);
 /* For CONFIG SET appendonly yes, and after a full sync: the AOF is on, but nothing is written
  * before aof_rewrite_begin. The old files stay as they are until aof_rewrite_finish. Files that
- * this process has neither loaded nor written are kept in a renamed directory. Blocks. */
+ * this process has neither loaded nor written are kept in a renamed directory. Uses the
+ * directory that options.dir names now, and creates appenddirname if it is missing. Blocks. */
 bool aof_start_with_rewrite(struct aof *aof, struct error *error);
 /* Writes and fsyncs what the journal holds, then ends the writer's thread; aborts a rewrite that is
  * running. The files stay loadable. Opens the gate for all waiting replies. Blocks, at most
@@ -104,6 +105,11 @@ bool aof_start_with_rewrite(struct aof *aof, struct error *error);
 bool aof_stop(struct aof *aof, int limit_ms, struct error *error);
 
 bool aof_is_on(const struct aof *aof); /* from aof_start* until aof_stop; any thread */
+/* Whether the AOF is on and a restart would not find its files: because options.dir now names
+ * another directory, or because appenddirname was deleted or replaced. No other thread may start or
+ * stop the AOF meanwhile. Two calls of stat. */
+bool aof_dir_has_changed(const struct aof *aof);
+bool aof_is_gone(const struct aof *aof);
 void aof_set_policy(struct aof *aof, enum config_fsync policy);
 void aof_set_load_truncated(struct aof *aof, bool load_truncated);
 /* Whether lines like "#TS:SECONDS" in the increments say when the commands were written. */

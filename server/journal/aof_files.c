@@ -37,6 +37,29 @@ static char *aof_files_join_name(const char *a, const char *b, const char *c)
     return buffer.data;
 }
 
+/* Opens given_dir in place of dir_fd. A failure changes nothing. */
+static bool aof_files_open_dir(struct aof_files *files, struct error *error)
+{
+    const char *given = files->given_dir;
+    int fd = open(given, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (fd < 0)
+        return error_set(error, "cannot open the directory %s: %s", given, strerror(errno));
+    char *dir = realpath(given, NULL);
+    if (dir == NULL) {
+        int saved = errno;
+        close(fd);
+        return error_set(error, "cannot resolve the path of %s: %s", given, strerror(saved));
+    }
+    if (files->dir_fd >= 0)
+        close(files->dir_fd);
+    free(files->dir);
+    files->dir_fd = fd;
+    files->dir = dir;
+    snprintf(files->base_path, sizeof files->base_path, "%s/%s/%s", dir, files->dirname,
+        files->temporary_base);
+    return true;
+}
+
 bool aof_files_open(struct aof_files *files, const char *dir, const char *dirname,
     const char *filename, struct error *error)
 {
@@ -49,38 +72,67 @@ bool aof_files_open(struct aof_files *files, const char *dir, const char *dirnam
             "appendfilename '%s' must be a file name without a path, of at most %d bytes", filename,
             AOF_PREFIX_MAX);
     }
-    files->dir_fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (files->dir_fd < 0)
-        return error_set(error, "cannot open the directory %s: %s", dir, strerror(errno));
-    files->dir = realpath(dir, NULL);
-    if (files->dir == NULL) {
-        int saved = errno;
-        close(files->dir_fd);
-        return error_set(error, "cannot resolve the path of %s: %s", dir, strerror(saved));
-    }
+    files->given_dir = memory_copy_text(dir);
     files->dirname = memory_copy_text(dirname);
     files->filename = memory_copy_text(filename);
     files->temporary_manifest = aof_files_join_name("temp-", filename, ".manifest");
     files->temporary_increment = aof_files_join_name("temp-", filename, ".incr");
     files->temporary_base = aof_files_join_name("temp-rewriteaof-", filename, ".base");
-    char *inside = aof_files_join_name(files->dir, "/", dirname);
-    files->base_path = aof_files_join_name(inside, "/", files->temporary_base);
-    free(inside);
-    return true;
+    if (aof_files_open_dir(files, error))
+        return true;
+    aof_files_close(files);
+    return false;
 }
 
 void aof_files_close(struct aof_files *files)
 {
     if (files->fd >= 0)
         close(files->fd);
-    close(files->dir_fd);
+    if (files->dir_fd >= 0)
+        close(files->dir_fd);
+    free(files->given_dir);
     free(files->dir);
     free(files->dirname);
     free(files->filename);
     free(files->temporary_manifest);
     free(files->temporary_increment);
     free(files->temporary_base);
-    free(files->base_path);
+}
+
+/* Whether `name` in the directory `at` is missing, or is another file than the open one. */
+static bool aof_files_is_replaced(int at, const char *name, int fd)
+{
+    struct stat named, opened;
+    if (fstatat(at, name, &named, 0) != 0)
+        return errno == ENOENT;
+    return fstat(fd, &opened) == 0 &&
+           (named.st_dev != opened.st_dev || named.st_ino != opened.st_ino);
+}
+
+bool aof_files_dir_has_changed(const struct aof_files *files)
+{
+    return aof_files_is_replaced(AT_FDCWD, files->given_dir, files->dir_fd);
+}
+
+bool aof_files_are_gone(const struct aof_files *files)
+{
+    return files->fd >= 0 && aof_files_is_replaced(files->dir_fd, files->dirname, files->fd);
+}
+
+bool aof_files_reopen(struct aof_files *files, struct aof_manifest *manifest, struct error *error)
+{
+    bool has_changed = aof_files_dir_has_changed(files);
+    if (!has_changed && !aof_files_are_gone(files))
+        return true;
+    if (has_changed && !aof_files_open_dir(files, error))
+        return false;
+    if (files->fd >= 0)
+        close(files->fd);
+    files->fd = -1;
+    files->manifest_read = false;
+    aof_manifest_free(manifest);
+    *manifest = (struct aof_manifest){ 0 };
+    return true;
 }
 
 bool aof_files_enter(struct aof_files *files, bool create, struct error *error)

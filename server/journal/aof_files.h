@@ -1,26 +1,35 @@
 /* The directory of a multi-part AOF: the names of its files, reading the manifest, and replacing it
- * so that a crash at any moment leaves a complete set of files. Directories are opened once, so a
- * later CONFIG SET dir does not matter. All functions block on the disk, and the caller must ensure
- * that only one thread at a time calls them. */
+ * so that a crash at any moment leaves a complete set of files. The directories stay open; only
+ * aof_files_reopen replaces them. All functions block on the disk, and the caller must ensure that
+ * only one thread at a time calls them. */
 #ifndef SERVER_JOURNAL_AOF_FILES_H
 #define SERVER_JOURNAL_AOF_FILES_H
 
 #include "server/journal/aof_manifest.h"
+#include <limits.h>
 
 struct aof_files {
-    char *dir;      /* absolute path of the node's directory */
-    char *dirname;  /* appenddirname */
-    char *filename; /* appendfilename, the prefix of all names */
-    int dir_fd;     /* of dir */
-    int fd;         /* of dir/dirname; -1: not opened yet */
+    char *given_dir; /* the node's directory as given; may be relative to the working directory */
+    char *dir;       /* its absolute path when it was opened */
+    char *dirname;   /* appenddirname */
+    char *filename;  /* appendfilename, the prefix of all names */
+    int dir_fd;      /* of dir */
+    int fd;          /* of dir/dirname; -1: not opened yet */
     char *temporary_manifest, *temporary_increment, *temporary_base; /* names in dirname */
-    char *base_path;    /* temporary_base as an absolute path */
-    bool manifest_read; /* by aof_files_read_once */
+    char base_path[PATH_MAX + 2 * (AOF_NAME_MAX + 1)]; /* temporary_base as an absolute path */
+    bool manifest_read;                                /* by aof_files_read_once */
 };
 
 bool aof_files_open(struct aof_files *files, const char *dir, const char *dirname,
     const char *filename, struct error *error);
 void aof_files_close(struct aof_files *files);
+/* Whether given_dir now names another directory than dir_fd, and dirname another one than fd (or
+ * none). These two only read, so they may run beside other functions while both are open. */
+bool aof_files_dir_has_changed(const struct aof_files *files);
+bool aof_files_are_gone(const struct aof_files *files);
+/* In either case, opens given_dir again if needed, closes fd, and forgets the manifest, so that the
+ * files that are there now count as unread. Deletes nothing. A failure changes nothing. */
+bool aof_files_reopen(struct aof_files *files, struct aof_manifest *manifest, struct error *error);
 
 /* Opens dir/dirname. If it does not exist, it is created with `create`; otherwise the result is
  * true and fd stays -1. */

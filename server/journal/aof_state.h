@@ -14,7 +14,7 @@ struct aof_watch {
 };
 
 struct aof {
-    struct aof_files files; /* files_mutex; the names never change */
+    struct aof_files files; /* files_mutex; names and directories are fixed while it is on */
     struct journal *journal;
     bool (*snapshot_runs)(void); /* may be NULL */
     struct gate *gate;

@@ -30,12 +30,35 @@ void aof_switch_open(struct aof *the_aof)
     aof = the_aof;
 }
 
+static bool aof_switch_try_lock(struct error *error)
+{
+    return pthread_mutex_trylock(&switch_mutex) == 0 ||
+           error_set(
+               error, "the append-only file is being enabled or disabled. Try again in a moment");
+}
+
+bool aof_switch_check_dir(struct error *error)
+{
+    if (!aof_switch_try_lock(error))
+        return false;
+    bool has_changed = aof_dir_has_changed(aof);
+    pthread_mutex_unlock(&switch_mutex);
+    return !has_changed ||
+           error_set(error,
+               "the append-only file is in use and would stay in the old directory. "
+               "Turn appendonly off first, in a separate command outside a transaction, "
+               "and wait for the end of any AOF rewrite");
+}
+
 bool aof_switch_on(struct error *error)
 {
-    if (pthread_mutex_trylock(&switch_mutex) != 0)
-        return error_set(
-            error, "the append-only file is being enabled or disabled. Try again in a moment");
+    if (!aof_switch_try_lock(error))
+        return false;
     bool ok = aof_is_on(aof) || (aof_switch_may_start(error) && aof_start_with_rewrite(aof, error));
+    if (ok && aof_is_gone(aof)) /* it has not been stopped yet, as in a transaction */
+        ok = error_set(error,
+            "the directory of the append-only file was deleted or replaced, and "
+            "the file is still being disabled. Try again in a moment, outside a transaction");
     pthread_mutex_unlock(&switch_mutex);
     return ok;
 }

@@ -475,6 +475,8 @@ static bool persistence_config_changed(enum config_id id, struct error *error)
         snapshotter_set_compress(snapshotter, config_is(id));
     else if (id == CONFIG_STOP_WRITES_ON_BGSAVE_ERROR || id == CONFIG_SAVE)
         rdb_save_config_changed();
+    else if (id == CONFIG_DIR)
+        return aof_switch_check_dir(error);
     else if (id == CONFIG_APPENDONLY && config_is(id))
         return persistence_turn_on_aof(error);
     else if (id == CONFIG_APPENDONLY && aof_is_on(aof))
@@ -533,7 +535,7 @@ bool persistence_open(struct store *store, struct journal *the_journal,
                    .moment = persistence_fill_preamble });
     static const enum config_id watched[] = { CONFIG_APPENDFSYNC, CONFIG_AOF_LOAD_TRUNCATED,
         CONFIG_AOF_TIMESTAMP_ENABLED, CONFIG_RDBCOMPRESSION, CONFIG_APPENDONLY,
-        CONFIG_STOP_WRITES_ON_BGSAVE_ERROR, CONFIG_SAVE };
+        CONFIG_STOP_WRITES_ON_BGSAVE_ERROR, CONFIG_SAVE, CONFIG_DIR };
     for (size_t i = 0; i < sizeof(watched) / sizeof(*watched); i++)
         config_on_change(watched[i], persistence_config_changed);
     periodic_add(persistence_tick, false);

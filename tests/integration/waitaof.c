@@ -2,7 +2,10 @@
 #include "tests/support/node.h"
 #include "tests/support/raw.h"
 #include "tests/support/wait.h"
+#include <glob.h>
+#include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 
 TestSuite(waitaof, .init = nodes_begin, .fini = nodes_end, .timeout = 60);
 
@@ -93,4 +96,50 @@ Test(waitaof, ends_when_the_aof_or_the_primary_role_ends)
             node_expect(node, "OK", "CONFIG SET appendonly yes");
     }
     raw_close(raw);
+}
+
+/* Turns the AOF on, and expects that the two keys survive a kill. */
+static void expect_aof_keeps_keys(struct node *node)
+{
+    node_expect(node, "OK", "CONFIG SET appendonly yes");
+    node_expect(node, "OK", "SET later v");
+    node_expect(node, "[1, 0]", "WAITAOF 1 0 20000");
+    node_expect(node, "OK", "CONFIG REWRITE");
+    node_kill(node);
+    node_restart(node);
+    node_expect(node, "2", "EXISTS k later");
+}
+
+Test(waitaof, the_file_follows_dir_and_is_not_left_behind)
+{
+    struct node *node = node_start(
+        "cluster-enabled no\nappendonly yes\nappendfsync always\nenable-protected-configs yes\n");
+    const char *dir = node_path(node, "new"),
+               *foreign = "new/appendonlydir/appendonly.aof.1.incr.aof";
+    cr_assert(mkdir(dir, 0755) == 0 && mkdir(node_path(node, "new/appendonlydir"), 0755) == 0);
+    FILE *file = fopen(node_path(node, foreign), "w");
+    cr_assert(file && fputs("the data of another server", file) >= 0 && fclose(file) == 0);
+    node_expect(node, "OK", "SET k v");
+    cr_assert(strstr(node_text(node, "CONFIG SET dir %s", dir), "Turn appendonly off first"));
+    node_expect(node, "OK", "CONFIG SET dir .");
+    node_expect(node, "OK", "CONFIG SET appendonly no");
+    node_expect(node, "OK", "CONFIG SET dir %s", dir);
+    expect_aof_keeps_keys(node);
+    glob_t kept;
+    cr_assert_eq(
+        glob(node_path(node, "new/appendonlydir.replaced-*/*.incr.aof"), 0, NULL, &kept), 0);
+    globfree(&kept);
+}
+
+Test(waitaof, a_missing_directory_is_created_again)
+{
+    struct node *node = node_start("cluster-enabled no\nappendonly yes\nappendfsync always\n");
+    node_expect(node, "OK", "SET k v");
+    cr_assert_eq(rename(node_path(node, "appendonlydir"), node_path(node, "gone")), 0);
+    node_expect(node, "OK", "MULTI");
+    node_expect(node, "QUEUED", "CONFIG SET appendonly no");
+    node_expect(node, "QUEUED", "CONFIG SET appendonly yes");
+    cr_assert(strstr(node_text(node, "EXEC"), "was deleted or replaced"));
+    node_expect(node, "OK", "CONFIG SET appendonly no"); /* waits until it is off */
+    expect_aof_keeps_keys(node);
 }
