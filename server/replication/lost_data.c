@@ -121,7 +121,8 @@ struct lost_data_answer {
 
 /* slotd reports this directly. For a redis-server with an append-only file, only a file that is
  * still empty shows that it has loaded nothing. An RDB file without keys, as after FLUSHALL, shows
- * only by the position that it names. */
+ * only by the position that it names. A replica that is promoted without any data reports the
+ * position 1. */
 static enum loaded lost_data_find_loaded(struct bytes info)
 {
     struct bytes from = lost_data_find(info, "\nloaded_from:");
@@ -134,7 +135,7 @@ static enum loaded lost_data_find_loaded(struct bytes info)
         return LOADED_ALL;
     bool has_file = lost_data_find_number(info, "\nrdb_last_load_keys_loaded:") > 0 ||
                     lost_data_find_number(info, "\nrdb_last_load_keys_expired:") > 0 ||
-                    lost_data_find_number(info, "\nsecond_repl_offset:") > 0;
+                    lost_data_find_number(info, "\nsecond_repl_offset:") > 1;
     return has_file ? LOADED_RDB : LOADED_NOTHING;
 }
 

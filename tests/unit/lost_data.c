@@ -32,9 +32,8 @@ static void begin(void)
 TestSuite(lost_data, .init = begin, .timeout = 60);
 
 /* For a new process without keys, whose INFO has these lines, too. */
-static enum lost_data judge(const char *lines)
+static enum lost_data judge_with(struct lost_data_processes processes, const char *lines)
 {
-    struct lost_data_processes processes = { .followed = "old" };
     struct error error;
     enum lost_data lost;
     char info[512];
@@ -52,6 +51,11 @@ static enum lost_data judge(const char *lines)
     return lost;
 }
 
+static enum lost_data judge(const char *lines)
+{
+    return judge_with((struct lost_data_processes){ .followed = "old" }, lines);
+}
+
 Test(lost_data, empty_rdb_file_of_redis_is_judged_by_its_position)
 {
     cr_expect_eq(judge("second_repl_offset:-1"), LOST_DATA_SOME);
@@ -65,6 +69,16 @@ Test(lost_data, rdb_file_whose_keys_have_expired_counts_as_a_file)
     question.current_ms = 0;
     cr_expect_eq(judge("rdb_last_load_keys_expired:0"), LOST_DATA_SOME);
     cr_expect_eq(judge("rdb_last_load_keys_expired:1"), LOST_DATA_LATE);
+}
+
+/* A replica that has never synchronized reports this offset after its promotion. */
+Test(lost_data, promotion_at_offset_0_is_no_sign_of_a_file)
+{
+    question.is_elected = true;
+    question.current_ms = INT64_MAX;
+    struct lost_data_processes restarted = { 0 };
+    cr_expect_eq(
+        judge_with(restarted, "master_replid2:" OTHER "\r\nsecond_repl_offset:1"), LOST_DATA_SOME);
 }
 
 Test(lost_data, elected_primary_without_keys_stays_if_its_file_is_ahead)
