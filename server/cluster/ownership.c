@@ -293,6 +293,19 @@ void ownership_read_release(struct cluster *cluster, struct cluster_node *source
         ownership_defend(cluster, epoch);
 }
 
+/* Whether the claim takes all slots of this node's shard at once, as a failover does. */
+static bool ownership_takes_whole_shard(
+    const struct cluster *cluster, uint64_t epoch, const struct slot_set *claimed)
+{
+    const struct cluster_node *primary = node_shard_primary(cluster->myself);
+    if (primary == NULL || primary->slot_count == 0 || epoch <= primary->config_epoch)
+        return false;
+    for (size_t i = 0; i < SLOT_BITMAP_SIZE; i++)
+        if ((primary->slots.bits[i] & ~claimed->bits[i]) != 0)
+            return false;
+    return true;
+}
+
 void ownership_apply_claims(struct cluster *cluster, struct cluster_node *claimer, uint64_t epoch,
     const struct slot_set *claimed)
 {
@@ -300,6 +313,8 @@ void ownership_apply_claims(struct cluster *cluster, struct cluster_node *claime
     bool any_taken = false;
     if (claimer == cluster->myself)
         return;
+    if (claimer->is_separate && ownership_takes_whole_shard(cluster, epoch, claimed))
+        claimer->is_separate = false; /* it has rejoined the shard while this node was away */
     /* After a restart with an old nodes.conf, this node may not know it as a replica. */
     bool is_of_my_shard = !claimer->is_separate && node_id_is_set(&claimer->shard_id) &&
                           node_id_equal(&claimer->shard_id, &cluster->myself->shard_id);

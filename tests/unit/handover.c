@@ -343,6 +343,29 @@ Test(handover, replica_that_was_reset_is_no_successor)
     }
 }
 
+/* Node 1 has taken its replica for a separate shard, and is away when that one takes over. */
+Test(handover, node_that_was_reset_can_become_a_successor)
+{
+    enum { RESET = 1 + PRIMARIES, SLOT = SLOT_COUNT / 2 };
+    struct sim *sim = create_cluster(PRIMARIES);
+    struct cluster_node *seen = sim_node_seen_by(sim, 1, RESET);
+    sim_set_keys(sim, 1, SLOT, true);
+    sim_isolate(sim, 1);
+    sim_run(sim, TIMEOUT / 2);
+    sim_reset_connections(sim, 1);
+    cr_assert(
+        cluster_failover(sim_cluster(sim, RESET), CLUSTER_FAILOVER_TAKEOVER, sim_now(sim), NULL));
+    sim_apply_effects(sim, RESET);
+    sim_run(sim, TIMEOUT);
+    node_set_primary(seen, NULL);
+    seen->flags = (seen->flags & ~(unsigned)NODE_REPLICA) | NODE_PRIMARY;
+    seen->is_separate = true;
+    sim_heal(sim);
+    sim_run(sim, 3 * TIMEOUT);
+    cr_expect_eq(sim_cluster(sim, 1)->myself->primary, seen);
+    sim_free(sim);
+}
+
 static bool is_leftover(struct sim *sim, unsigned node, unsigned slot)
 {
     return slot_set_has(&sim_cluster(sim, node)->slots.leftovers, slot);
