@@ -12,6 +12,7 @@
 #include "server/dispatch/async_reply.h"
 #include "server/dispatch/busy_scripts.h"
 #include "server/migration/slot_job.h"
+#include "server/persistence/persistence.h"
 
 #include "common/memory.h"
 #include "common/number.h"
@@ -26,8 +27,8 @@ struct cluster_admin {
     struct async_reply *async_reply;
     cluster_admin_fn *run;
     bool ok;
-    bool again;   /* it has to wait for something: run it again */
-    bool deletes; /* the reply waits until the keys that the command deletes are gone */
+    bool again;     /* it has to wait for something: run it again */
+    bool has_reset; /* CLUSTER RESET: the reply waits until the keys are gone */
     struct error error;
     struct reply reply; /* used if ok is set; empty: +OK */
     /* Parsed arguments; `id` is a copy of what the client wrote. */
@@ -77,12 +78,15 @@ static void cluster_admin_keep_waiting(struct cluster *cluster, int64_t now, voi
 static void cluster_admin_finish(void *arg)
 {
     struct cluster_admin *job = arg;
-    if (job->again)
+    if (job->again) {
         bus_thread_post_later(cluster_admin_run, cluster_admin_finish, job);
-    else if (job->deletes && bus_thread_is_emptying())
+    } else if (job->has_reset && bus_thread_is_emptying()) {
         bus_thread_post_later(cluster_admin_keep_waiting, cluster_admin_finish, job);
-    else
+    } else {
+        if (job->has_reset)
+            aof_rewrite_request(persistence_aof()); /* its base names the former shard */
         async_reply_finish(job->async_reply, cluster_admin_reply, job);
+    }
 }
 
 static void cluster_admin_send(struct call *call, struct cluster_admin *job)
@@ -472,7 +476,7 @@ void cluster_admin_failover(struct call *call)
 
 static void cluster_admin_run_reset(struct cluster_admin *job, struct cluster *cluster, int64_t now)
 {
-    job->deletes = job->ok = cluster_reset(cluster, job->choice, now, &job->error);
+    job->has_reset = job->ok = cluster_reset(cluster, job->choice, now, &job->error);
 }
 
 void cluster_admin_reset(struct call *call)

@@ -369,6 +369,11 @@ void aof_rewrite_abort(struct aof *aof)
     pthread_mutex_unlock(&aof->mutex);
 }
 
+void aof_rewrite_request(struct aof *aof)
+{
+    atomic_fetch_add(&aof->doubts, 1);
+}
+
 bool aof_rewrite_is_due(const struct aof *aof, int percentage, int64_t min_size)
 {
     pthread_mutex_t *mutex = (pthread_mutex_t *)&aof->mutex;

@@ -182,6 +182,11 @@ static bool data_set_is_of_my_shard(void)
     return mine;
 }
 
+bool data_set_names_other_shard(void)
+{
+    return file_origin.names_shard && !data_set_is_of_my_shard();
+}
+
 /* more: bytes of the stream that were read after the RDB file. */
 static void data_set_note_origin(int64_t more, time_t modified)
 {

@@ -203,6 +203,9 @@ bool persistence_load(bool is_replica, struct error *error)
                                : has_aof  ? "aof"
                                : has_dump ? "rdb"
                                           : "nothing");
+    /* The process has ended between CLUSTER RESET and the rewrite that follows it. */
+    if (has_aof && !is_replica && data_set_count_keys() == 0 && data_set_names_other_shard())
+        aof_rewrite_request(aof);
     if (ok && uses_aof)
         ok = has_dump ? aof_start_with_rewrite(aof, error) : aof_start(aof, error);
     if (!config_is(CONFIG_CLUSTER_ENABLED) && data_set_synced_offset() < 0)

@@ -780,6 +780,34 @@ Test(last_copy, replica_saves_values_that_are_newer_than_an_unknown_rdb_file)
         file_exists(node_path(replica, scratch_printf("%.*s", (int)strcspn(first, " "), first))));
 }
 
+static bool aof_names_shard(struct node *node)
+{
+    return node_info_is(node, "aof_rewrite_in_progress", "0") &&
+           shell_run(5000, NULL,
+               "grep -qs $(grep myself %s | grep -o 'shard-id=[0-9a-f]*' | cut -d= -f2) "
+               "%s/*.base.rdb",
+               node_path(node, "nodes.conf"), node_path(node, "appendonlydir")) == 0;
+}
+
+/* Otherwise its files would count as those of another shard after a restart. */
+Test(last_copy, append_only_file_names_the_new_shard_after_a_reset)
+{
+    struct node *node = node_start("cluster-enabled yes\nappendonly yes\nrdbcompression no\n");
+    const char *folder = node_folder(node);
+    node_expect(node, "Background append only file rewriting started", "BGREWRITEAOF");
+    wait_until(20000, aof_names_shard(node));
+    cr_assert_eq(shell_run(5000, NULL, "cd %s && cp -r appendonlydir before", folder), 0);
+    node_expect(node, "OK", "CLUSTER RESET");
+    wait_until(20000, aof_names_shard(node));
+
+    node_kill(node); /* as if before the end of the rewrite */
+    cr_assert_eq(
+        shell_run(5000, NULL, "cd %s && rm -r appendonlydir && mv before appendonlydir", folder),
+        0);
+    node_restart(node);
+    wait_until(20000, aof_names_shard(node));
+}
+
 /* The wrong folder was mounted, or a wrong backup was restored. */
 Test(last_copy, primary_with_the_files_of_another_shard_is_replaced, CASE_TEST)
 {
