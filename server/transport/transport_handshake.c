@@ -72,8 +72,18 @@ static bool transport_is_revoked(X509_STORE_CTX *store)
     return revoked;
 }
 
-/* OpenSSL's verify callback. A CA need not have a revocation list, and a list that is out of date
- * still counts: neither is a reason to cut a node off from its cluster. */
+/* Whether the problem is with the revocation list that OpenSSL has chosen, not with the certificate.
+ * A CA need not have a list, and a list may be out of date, cover other certificates, or be from
+ * another CA with the same name. None of that is a reason to cut a node off from its cluster. */
+static bool transport_is_list_problem(int problem)
+{
+    return problem == X509_V_ERR_UNABLE_TO_GET_CRL || problem == X509_V_ERR_CRL_HAS_EXPIRED ||
+           problem == X509_V_ERR_CRL_NOT_YET_VALID || problem == X509_V_ERR_DIFFERENT_CRL_SCOPE ||
+           problem == X509_V_ERR_CRL_SIGNATURE_FAILURE;
+}
+
+/* OpenSSL's verify callback. After a problem with a list, OpenSSL still looks the certificate up in
+ * it. */
 static int transport_verify(int ok, X509_STORE_CTX *store)
 {
     if (ok && !transport_is_revoked(store))
@@ -81,8 +91,8 @@ static int transport_verify(int ok, X509_STORE_CTX *store)
     if (ok)
         X509_STORE_CTX_set_error(store, X509_V_ERR_CERT_REVOKED);
     int problem = X509_STORE_CTX_get_error(store);
-    if (problem == X509_V_ERR_UNABLE_TO_GET_CRL || problem == X509_V_ERR_CRL_HAS_EXPIRED ||
-        problem == X509_V_ERR_CRL_NOT_YET_VALID) {
+    if (transport_is_list_problem(problem)) {
+        ERR_clear_error(); /* SSL_get_error would report the list's signature as a failure */
         X509_STORE_CTX_set_error(store, X509_V_OK);
         return 1;
     }

@@ -98,7 +98,7 @@ Test(tls, refuses_bad_certificates_and_names_the_cause)
 
     struct tls_client *thief = tls_client_open(port, .certificate = "stolen");
     cr_assert_str_eq(tls_client_ask(thief, "PING"), "+PONG\r\n");
-    pki_revoke("stolen", pki_path("ca"), -1); /* a list that is out of date must count, too */
+    pki_revoke("stolen", pki_path("ca"), -1, false); /* an outdated list must count, too */
     node_expect(node, "OK", "CONFIG SET tls-ca-cert-file %s", pki_path("ca"));
     expect_refused("certificate (/CN=stolen) has been revoked", .certificate = "stolen",
         .session = SSL_get_session(thief->ssl));
@@ -132,13 +132,21 @@ Test(tls, all_revocation_lists_of_a_ca_count)
         const char *path = i < 2 ? pki_path("ca") : scratch_printf("%s/0123abcd.r%d", folder, i);
         pki_make(names[i]);
         expect_accepted(.certificate = names[i]);
-        pki_revoke(names[i], path, i % 2 ? -1 : 30);
+        pki_revoke(names[i], path, i % 2 ? -1 : 30, i == 0);
         node_expect(node, "OK", "CONFIG SET tls-ca-cert-dir %s", folder);
         for (int j = 0; j <= i; j++)
             expect_refused(
                 scratch_printf("(/CN=%s) has been revoked", names[j]), .certificate = names[j]);
     }
     expect_accepted(AS_NODE);
+
+    pki_begin(); /* a new CA with the same name; the folder keeps lists of the old one */
+    pki_make("fifth");
+    pki_revoke("fifth", pki_path("ca"), -1, false);
+    node_expect(node, "OK", "CONFIG SET tls-ca-cert-dir %s", folder);
+    expect_accepted(AS_NODE);
+    expect_accepted(AS_NODE, .version = TLS1_2_VERSION);
+    expect_refused("(/CN=fifth) has been revoked", .certificate = "fifth");
 }
 
 Test(tls, refuses_bad_files_and_keeps_the_old_ones)

@@ -67,7 +67,7 @@ const char *pki_make_with(const char *name, struct pki_options options)
     return pki_path(name);
 }
 
-void pki_revoke(const char *name, const char *path, int days)
+void pki_revoke(const char *name, const char *path, int days, bool scoped)
 {
     EVP_PKEY *key;
     X509 *ca = pki_read("ca", &key), *certificate = pki_read(name, NULL);
@@ -80,6 +80,13 @@ void pki_revoke(const char *name, const char *path, int days)
     X509_CRL_set_issuer_name(list, X509_get_subject_name(ca));
     X509_CRL_set1_lastUpdate(list, yesterday);
     X509_CRL_set1_nextUpdate(list, due);
+    if (scoped) {
+        X509_EXTENSION *point = X509V3_EXT_conf_nid(
+            NULL, NULL, NID_issuing_distribution_point, "critical,fullname:URI:http://ca/1.crl");
+        cr_assert(point && X509_CRL_set_version(list, X509_CRL_VERSION_2) &&
+                  X509_CRL_add_ext(list, point, -1));
+        X509_EXTENSION_free(point);
+    }
     FILE *file = fopen(path, "a");
     cr_assert(X509_CRL_sign(list, key, EVP_sha256()) && PEM_write_X509_CRL(file, list));
     fclose(file);

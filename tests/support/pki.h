@@ -20,8 +20,8 @@ const char *pki_begin(void);
 const char *pki_make_with(const char *name, struct pki_options options);
 const char *pki_path(const char *name);
 /* Appends a revocation list of "ca" with only this certificate to a file. Its next update is due in
- * this many days, which may be negative. */
-void pki_revoke(const char *name, const char *path, int days);
+ * this many days, which may be negative. A list that is `scoped` names its distribution point. */
+void pki_revoke(const char *name, const char *path, int days, bool scoped);
 /* The options with which redis-cli, redis-benchmark and slotctl connect as "node". */
 const char *pki_options(void);
 
