@@ -64,9 +64,22 @@ static void tls_reload_tick(struct executor *executor, unsigned worker, unsigned
     tls_reload_request(RELOAD_IF_CHANGED);
 }
 
+/* Whether the change is a step in switching TLS off, after which the loaded certificates are still
+ * in use. It must work even if the files are gone or have expired. */
+static bool tls_reload_is_step_off(enum config_id id)
+{
+    if (id == CONFIG_TLS_CLUSTER_TRANSITION && config_is(CONFIG_TLS_CLUSTER))
+        return true;
+    return (id == CONFIG_TLS_PORT || id == CONFIG_TLS_CLUSTER ||
+               id == CONFIG_TLS_CLUSTER_TRANSITION || id == CONFIG_TLS_REPLICATION) &&
+           !config_is(id) && tls_context_is_needed();
+}
+
 /* error is NULL while CONFIG SET puts old values back. */
 static bool tls_reload_config_changed(enum config_id id, struct error *error)
 {
+    if (error && tls_reload_is_step_off(id))
+        return true;
     bool ok = tls_context_load(error);
     if (ok)
         atomic_store(&has_failed, false);

@@ -57,10 +57,14 @@ Test(console_tls, switches_a_running_cluster, VARIANT_TEST)
     cr_assert(node_info_is(last, "master_link_transport", "tls"));
     cr_assert(strstr(file_read(node_path(last, "redis.conf"), NULL), "tls-replication yes"));
     expect_slotctl(0, "is already on", "%s", on);
-    expect_slotctl(0, "done in", "-p %d %s --yes tls off", tls_port, pki_options());
+    file_copy(pki_path("node"), pki_path("client"));
+    pki_make("node", .until = -60); /* switching off doesn't read the files */
+    expect_slotctl(0, "done in", "-p %d --cacert %s --cert %s --yes tls off", tls_port,
+        pki_path("ca"), pki_path("client"));
     expect_all(cluster, "tls-cluster", "no");
     expect_all(cluster, "tls-cluster-transition", "no");
     cr_assert(node_info_is(last, "master_link_transport", "plain"));
+    node_expect(first, "OK", "CONFIG SET tls-port 0");
     writer_stop(writer);
     writer_expect_success(writer);
 }

@@ -174,6 +174,11 @@ Test(tls, refuses_bad_files_and_keeps_the_old_ones)
     node_expect(node, "OK", set, locked, locked, "secret");
     cr_assert_neq(shown_serial(), serial);
 
+    node_expect(node, "OK", "CONFIG SET tls-replication yes");
+    pki_make("locked", .until = -60);
+    node_expect(node, "OK", "CONFIG SET tls-port 0");
+    expect_set_refused("expired on 20", "tls-port", scratch_printf("%d", port));
+
     const char *log = node_expect_refusal(node_prepare("tls-port %d\n", port_reserve()), NULL);
     cr_assert(strstr(log, "Failed to configure TLS: "), "%s", log);
 }
