@@ -289,7 +289,9 @@ static bool tls_context_set_protocols(SSL_CTX *context, struct error *error)
             "invalid tls-protocols \"%.64s\": it must be a list of TLSv1, TLSv1.1, TLSv1.2 and "
             "TLSv1.3",
             text);
-    SSL_CTX_set_min_proto_version(context, lowest);
+    if (text[0] ||
+        SSL_CTX_get_min_proto_version(context) < lowest) /* openssl.cnf may ask for more */
+        SSL_CTX_set_min_proto_version(context, lowest);
     SSL_CTX_set_options(context, off);
     words_free(&words);
     free(text);

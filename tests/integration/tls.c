@@ -305,14 +305,18 @@ static bool resumes(int version)
     return SSL_session_reused(second->ssl);
 }
 
-Test(tls, sessions_are_resumed_if_the_system_turns_tickets_off)
+Test(tls, follows_the_settings_of_the_system)
 {
     const char *settings = scratch_printf("%s.cnf", pki_path("system"));
     file_write_text(settings, "openssl_conf = a\n[a]\nssl_conf = b\n[b]\nsystem_default = c\n"
-                              "[c]\nOptions = -SessionTicket\n");
+                              "[c]\nOptions = -SessionTicket\nMinProtocol = TLSv1.3\n");
+    OPENSSL_init_ssl(OPENSSL_INIT_LOAD_CONFIG, NULL); /* they are only for the node */
     setenv("OPENSSL_CONF", settings, 1);
     start("");
     cr_expect(resumes(TLS1_3_VERSION));
+    expect_refused("no version of TLS", AS_NODE, .version = TLS1_2_VERSION);
+    node_expect(node, "OK", "CONFIG SET tls-protocols TLSv1.2");
+    expect_accepted(AS_NODE, .version = TLS1_2_VERSION);
 }
 
 /* With TLS 1.2 and no tickets, the node has to remember the session. */
