@@ -59,6 +59,14 @@ static const struct {
     { "redis_version", "redis" },
 };
 
+static const struct {
+    const char *serial, *left;
+} certificate_fields[MODEL_CERTS] = {
+    [MODEL_CERT_SERVER] = { "tls_server_cert_serial", "tls_server_cert_expires_in_seconds" },
+    [MODEL_CERT_CLIENT] = { "tls_client_cert_serial", "tls_client_cert_expires_in_seconds" },
+    [MODEL_CERT_CA] = { "tls_ca_cert_serial", "tls_ca_cert_expires_in_seconds" },
+};
+
 /* The other fields that this file reads. */
 static const char *const info_texts[] = {
     "slave_repl_offset",
@@ -86,6 +94,7 @@ static const char *const info_texts[] = {
     "loaded_replid",
     "maxmemory_policy",
     "errorstat_NOREPLICAS",
+    "tls_cluster_transition",
 };
 
 static void build_read_replid(struct bytes info, const char *name, char id[41])
@@ -126,6 +135,10 @@ static bool build_reads_line(struct bytes line)
             return true;
     for (size_t i = 0; i < sizeof version_fields / sizeof *version_fields; i++)
         if (bytes_is(name, version_fields[i].field))
+            return true;
+    for (size_t i = 0; i < MODEL_CERTS; i++)
+        if (bytes_is(name, certificate_fields[i].serial) ||
+            bytes_is(name, certificate_fields[i].left))
             return true;
     for (size_t i = 0; i < sizeof info_texts / sizeof *info_texts; i++)
         if (bytes_is(name, info_texts[i]))
@@ -192,6 +205,19 @@ void model_build_jobs(struct model_figures *figures, struct bytes text)
             value.data);
 }
 
+static void build_read_tls(struct bytes info, struct model_figures *figures)
+{
+    for (size_t i = 0; i < MODEL_CERTS; i++) {
+        struct model_certificate *certificate = &figures->certificates[i];
+        struct bytes serial;
+        certificate->left = reply_field_number(info, certificate_fields[i].left, -1);
+        certificate->loaded = certificate->left >= 0 &&
+                              reply_field(info, certificate_fields[i].serial, &serial) &&
+                              !bytes_is(serial, "none");
+    }
+    figures->tls_transition = reply_field_number(info, "tls_cluster_transition", 0) != 0;
+}
+
 static void build_read_figures(struct bytes info, struct model_figures *figures)
 {
     for (size_t i = 0; i < sizeof info_numbers / sizeof *info_numbers; i++) {
@@ -199,6 +225,7 @@ static void build_read_figures(struct bytes info, struct model_figures *figures)
             reply_field_number(info, info_numbers[i].name, -1);
     }
     build_read_keyspace(info, figures);
+    build_read_tls(info, figures);
     int64_t processed = reply_field_number(info, "slave_repl_offset", -1);
     if (processed >= 0)
         figures->offset = processed;

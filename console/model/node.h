@@ -64,6 +64,8 @@ void model_history_add(struct model_history *history, double sample);
 enum model_json { MODEL_JSON_NONE, MODEL_JSON_SLOTD, MODEL_JSON_VALKEY, MODEL_JSON_REDIS };
 
 /* Figures from INFO; -1 if the node doesn't report one. */
+enum { MODEL_CERT_SERVER, MODEL_CERT_CLIENT, MODEL_CERT_CA, MODEL_CERTS };
+
 struct model_figures {
     int64_t keys, expires;                               /* of all databases */
     int64_t memory, memory_peak, memory_max, memory_rss; /* bytes; max 0: no limit */
@@ -89,6 +91,11 @@ struct model_figures {
     int64_t saved_at, unsaved_changes;     /* seconds since 1970; since the last RDB file */
     int64_t loaded_keys; /* from the last RDB file or full sync that it has read */
     int64_t libraries;   /* function libraries */
+    struct model_certificate {
+        bool loaded;
+        int64_t left; /* seconds; 0: it has expired */
+    } certificates[MODEL_CERTS];
+    bool tls_transition; /* tls-cluster-transition */
     int64_t slow_fsyncs; /* how often writes have waited for an fsync */
     /* For its atomic slot migrations to other nodes: their slots, the bytes of their
      * buffers (Valkey), and why the last one failed, if that was recent. */

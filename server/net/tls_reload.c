@@ -95,6 +95,7 @@ static void tls_reload_append_info(struct buffer *out)
     tls_context_append_info(out);
     buffer_printf(out, "tls_last_reload_status:%s\r\ntls_failed_connections:%llu\r\n",
         atomic_load(&has_failed) ? "err" : "ok", (unsigned long long)tls_failures_count());
+    buffer_printf(out, "tls_cluster_transition:%d\r\n", config_is(CONFIG_TLS_CLUSTER_TRANSITION));
     buffer_printf(out, "bus_peers_tls:%u\r\nbus_peers_plain:%u\r\n", bus_count_answered(true),
         bus_count_answered(false));
 }

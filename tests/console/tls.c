@@ -50,6 +50,8 @@ Test(console_tls, switches_a_running_cluster, VARIANT_TEST)
         &(struct writer_options){ .threads = 1, .keys = 20, .pause_us = 5000, .reply_ms = 60000 });
     expect_slotctl(1, "of the 3 other nodes with TLS, and was switched back", "%s", on);
     expect_all(cluster, "tls-cluster", "no");
+    slotctl("-p %d check", port);
+    cr_assert(slotctl_printed("accepts peers without a certificate"), "%s", slotctl_output);
     use_certificate(last, "node");
     expect_slotctl(0, "done in", "%s", on);
     expect_all(cluster, "tls-cluster", "yes");
@@ -67,6 +69,25 @@ Test(console_tls, switches_a_running_cluster, VARIANT_TEST)
     node_expect(first, "OK", "CONFIG SET tls-port 0");
     writer_stop(writer);
     writer_expect_success(writer);
+}
+
+Test(console_tls, check_warns_of_all_certificates_over_the_plain_port)
+{
+    enum { DAY = 24 * 3600 };
+    struct node *node =
+        node_start("cluster-enabled yes\ntls-port %d\n%s", port_reserve(), pki_begin());
+    slotctl("-p %d check", node_port(node));
+    cr_assert_not(slotctl_printed("certificate of"), "%s", slotctl_output);
+    pki_make("ca", .issuer = "ca", .is_ca = true, .until = 3 * DAY + DAY / 2);
+    pki_make("node", .until = 5 * DAY + DAY / 2);
+    const char *client = pki_make("client", .until = 7 * DAY + DAY / 2);
+    node_expect(
+        node, "OK", "CONFIG SET tls-client-cert-file %s tls-client-key-file %s", client, client);
+    slotctl("-p %d check", node_port(node));
+    static const char *const parts[] = { "the CA certificate of", "expires in 3 d",
+        "the certificate of", "expires in 5 d", "the client certificate of", "expires in 7 d" };
+    for (size_t i = 0; i < sizeof parts / sizeof *parts; i++)
+        cr_expect(slotctl_printed(parts[i]), "%s: %s", parts[i], slotctl_output);
 }
 
 Test(console_tls, refuses_other_servers)
