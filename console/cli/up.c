@@ -96,18 +96,26 @@ static int up_read(struct up *up, const struct cli_arguments *arguments)
     snprintf(up->down, sizeof up->down, "slotctl down --dir %.*s",
         BYTES_SHOWN(buffer_bytes(&dir), LOCAL_PATH_MAX));
     buffer_free(&dir);
-    for (int64_t i = 0; i < up->count; i++)
-        up->nodes[i] = (struct address){ .ip = "127.0.0.1", .port = (uint16_t)(up->port + i) };
     return local_find_server(up->dir, arguments->values[UP_SERVER], up->server, &error)
                ? CLI_DONE
                : cli_fail(up->cli, CLI_PROBLEM, "%s", error.text);
+}
+
+/* Whether the first node of the folder has no tls-port. */
+static bool up_is_plain(const char *dir)
+{
+    uint16_t ports[LOCAL_NODES_MAX];
+    size_t count;
+    struct error error;
+    return local_list(dir, ports, &count, &error) && count > 0 &&
+           local_client_port(dir, ports[0], true) == 0;
 }
 
 int up_connect(struct cli *cli, const char *dir)
 {
     struct tls_options tls = { 0 };
     struct error error;
-    if (!local_certificates_find(dir, &tls) ||
+    if (!local_certificates_find(dir, &tls) || up_is_plain(dir) ||
         strcmp(tls.ca, client_options(cli->client)->tls.ca) == 0)
         return CLI_DONE;
     if (cli->in_file)
@@ -157,7 +165,11 @@ static bool up_probe(struct up *up)
 {
     for (int64_t i = 0; i < up->count; i++) {
         struct error error;
-        uint16_t port = up->nodes[i].port;
+        uint16_t port = (uint16_t)(up->port + i);
+        uint16_t client_port =
+            local_client_port(up->dir, port, client_options(up->cli->client)->tls.on);
+        up->nodes[i] =
+            (struct address){ .ip = "127.0.0.1", .port = client_port != 0 ? client_port : port };
         if (!local_probe(up->cli->client, up->dir, port, &up->running[i], &error)) {
             cli_fail(up->cli, CLI_PROBLEM, "%s", error.text);
             return false;
@@ -172,7 +184,7 @@ static bool up_start_nodes(struct up *up)
     struct cli *cli = up->cli;
     for (int64_t i = 0; i < up->count; i++) {
         struct error error;
-        uint16_t port = up->nodes[i].port;
+        uint16_t port = (uint16_t)(up->port + i);
         if (up->running[i]) {
             cli_print(cli, "%u is already running\n", port);
         } else if (local_start(cli->client, up->dir, port, up->server, cli_whole_ms(cli), &error)) {
@@ -279,7 +291,8 @@ static void up_name_started(struct up *up, int code)
         struct error error;
         bool runs;
         count += !up->running[i] &&
-                 local_probe(up->cli->client, up->dir, up->nodes[i].port, &runs, &error) && runs;
+                 local_probe(up->cli->client, up->dir, (uint16_t)(up->port + i), &runs, &error) &&
+                 runs;
     }
     char why[sizeof up->cli->error];
     memcpy(why, up->cli->error, sizeof why);

@@ -132,6 +132,24 @@ bool local_find_server(const char *dir, const char *name, char *path, struct err
                strerror(errno));
 }
 
+uint16_t local_client_port(const char *dir, uint16_t port, bool tls)
+{
+    char path[LOCAL_PATH_MAX], line[LOCAL_PATH_MAX];
+    FILE *file = local_path(dir, port, "node.conf", path, NULL) ? fopen(path, "re") : NULL;
+    if (file == NULL)
+        return port;
+    uint64_t found = tls ? 0 : port, number;
+    while (fgets(line, sizeof line, file) != NULL) {
+        char name[16], value[16];
+        if (sscanf(line, "%15s %15s", name, value) == 2 &&
+            bytes_is(bytes_of(name), tls ? "tls-port" : "port") &&
+            number_parse_unsigned(bytes_of(value), &number))
+            found = number;
+    }
+    fclose(file);
+    return (uint16_t)found;
+}
+
 /* --- asking a node --- */
 
 static redisReply *local_ask(struct client *client, uint16_t port, const struct bytes *argv,
@@ -379,6 +397,11 @@ bool local_start(struct client *client, const char *dir, uint16_t port, const ch
     char folder[LOCAL_PATH_MAX];
     if (!local_prepare(client, dir, port, folder, error))
         return false;
+    bool tls = client_options(client)->tls.on;
+    uint16_t client_port = local_client_port(dir, port, tls);
+    if (client_port == 0)
+        return error_set(error, "can't connect to node %u %s TLS: set %s in %.300s/node.conf", port,
+            tls ? "with" : "without", tls ? "tls-port" : "port", folder);
     pid_t child = local_spawn(server, folder, error);
     if (child == 0)
         return false;
@@ -391,7 +414,7 @@ bool local_start(struct client *client, const char *dir, uint16_t port, const ch
             if (!WIFEXITED(status) || WEXITSTATUS(status) != 0)
                 return local_fail_start(folder, port, "did not start", error);
         }
-        if (local_is_busy(port) && local_answers(client, port)) {
+        if (local_is_busy(client_port) && local_answers(client, client_port)) {
             local_note_server(dir, server);
             return true;
         }

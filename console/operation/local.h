@@ -22,6 +22,9 @@ bool local_certificates_find(const char *dir, struct tls_options *options);
 /* Creates a CA, and certificates signed by it for 127.0.0.1 and localhost. */
 bool local_certificates_create(const char *dir, struct error *error);
 
+/* The tls-port or the port in DIR/PORT/node.conf, which `slotctl tls` and the user may have changed.
+ * 0: it has none of this kind. PORT if there is no such file yet. */
+uint16_t local_client_port(const char *dir, uint16_t port, bool tls);
 /* Finds out whether the node of DIR/PORT runs. False and an error where something else uses its
  * port or its bus port. */
 bool local_probe(

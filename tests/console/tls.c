@@ -114,4 +114,15 @@ Test(console_tls, up_creates_certificates)
     expect_slotctl(0, "stopped", "down --dir %s --yes", dir);
     cr_assert_not(
         strstr(file_read(scratch_printf("%s/%d/node.log", dir, port + 1), NULL), "SIGTERM"));
+
+    for (int i = 0; i < 3; i++) { /* as after `tls off` and closing the TLS ports */
+        const char *path = scratch_printf("%s/%d/node.conf", dir, port + i);
+        file_write_text(path,
+            scratch_printf(
+                "%sport %d\ntls-port 0\ncluster-port %d\ntls-cluster no\ntls-replication no\n",
+                file_read(path, NULL), port_reserve(), port + i + 10000));
+    }
+    expect_slotctl(1, "set tls-port in", "up --dir %s --tls", dir);
+    expect_slotctl(0, "started", "up --dir %s", dir);
+    expect_slotctl(0, "stopped", "down --dir %s --yes", dir);
 }
