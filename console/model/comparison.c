@@ -359,8 +359,8 @@ static void comparison_of_findings(const struct comparison *comparison)
             !comparison_has_finding(comparison->before, after->items[i]))
             comparison_add(comparison, "findings", "new %s: %s",
                 findings_severity_text(after->items[i]->severity), after->items[i]->text);
-    for (size_t i = 0; i < before->total; i++)
-        if (before->items[i]->cause == NULL && !before->items[i]->under_way &&
+    for (size_t i = 0; i < before->count; i++)
+        if (before->items[i]->cause == NULL &&
             !comparison_has_finding(comparison->after, before->items[i]))
             comparison_add(comparison, "findings", "resolved: %s", before->items[i]->text);
 }

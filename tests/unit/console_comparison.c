@@ -61,7 +61,7 @@ Test(console_comparison, equal_models_have_no_difference)
 }
 
 /* At the start of a recording, even an old finding hasn't lasted long enough to count. */
-Test(console_comparison, a_finding_that_does_not_count_yet_is_compared_too)
+Test(console_comparison, a_finding_that_does_not_count_yet_is_neither_new_nor_resolved)
 {
     const char *open = scratch_printf("0-5460 [5->-%s]", fake_cluster_id(1));
     create(before, open, "10923-16383");
@@ -76,8 +76,7 @@ Test(console_comparison, a_finding_that_does_not_count_yet_is_compared_too)
     after = model_build_new();
     create(after, "0-5460", "10923-16383");
     said.len = 0;
-    expect_said("findings: resolved: slot 5 is open: 7001 is migrating it to 7002, which is not "
-                "importing\n");
+    expect_said("");
 }
 
 static struct model_node *node_at(struct model *model, int port)
