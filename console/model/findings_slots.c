@@ -212,6 +212,10 @@ static void findings_advise_takeover(struct finding *finding, const struct model
     else if (automatic)
         finding_advise(
             finding, "wait: %s will take over", finding_node_name(model, recovery.replica).text);
+    else if (recovery.replica != MODEL_NOBODY &&
+             takeover_is_heard(model, primary, model->merged_wall))
+        finding_advise(finding, "other nodes have just heard from it, so it may still accept "
+                                "writes: check the network");
     else
         findings_advise_recovery(finding, model, index, &recovery);
 }

@@ -18,6 +18,7 @@
 #include "console/model/moves.h"
 #include "console/model/shards.h"
 #include "console/model/slots.h"
+#include "console/model/takeover.h"
 #include "console/model/verdict.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -260,8 +261,9 @@ static bool merge_has_wrong_port(const struct model *model, const struct model_n
 /* Whether other nodes still get pongs from a node that has stopped answering us, or that has lost
  * its replicas. Views that arrive late can have much newer pongs of a node that has died, and its
  * replicas may have been disconnected before. So at least one pong must also date from after the
- * node stopped answering. */
-static bool merge_is_hidden(const struct model *model, int index, int64_t now, int64_t wall)
+ * node stopped answering. If some nodes suspect it, a partition explains the lost replicas. */
+static bool merge_is_hidden(
+    const struct model *model, int index, bool suspected, int64_t now, int64_t wall)
 {
     struct model_node *node = model->nodes[index];
     int64_t newest = merge_newest_pong(model, index), ms;
@@ -275,7 +277,7 @@ static bool merge_is_hidden(const struct model *model, int index, int64_t now, i
             merge_has_pong_after(model, index, silent_since + PONG_DELAY_MS)) &&
         (newest - node->last_pong > HIDDEN_MS || (ms > 0 && newest - (wall - ms) > HIDDEN_MS));
     node->misplaced = hidden && node->contact >= MODEL_NO_CONNECTION &&
-                      (lost_replicas || merge_has_wrong_port(model, node));
+                      ((lost_replicas && !suspected) || merge_has_wrong_port(model, node));
     return hidden;
 }
 
@@ -338,7 +340,8 @@ static enum model_health merge_node_health(
     node->misplaced = false;
     if (!silent)
         node->last_pong = 0;
-    node->unnoticed = silent && opinions.knowing > 0 && opinions.pfail + opinions.fail == 0;
+    bool may_run = opinions.pfail == 0 || takeover_is_heard(model, node, wall);
+    node->unnoticed = silent && opinions.knowing > 0 && opinions.fail == 0 && may_run;
     if (opinions.fail + opinions.pfail > 0 && merge_only_replicates(model, node)) {
         node->misplaced = true;
         return MODEL_HIDDEN;
@@ -350,8 +353,9 @@ static enum model_health merge_node_health(
         return MODEL_HIDDEN;
     }
     if (silent)
-        return opinions.pfail == 0 && merge_is_hidden(model, index, now, wall) ? MODEL_HIDDEN
-                                                                               : MODEL_SILENT;
+        return may_run && merge_is_hidden(model, index, opinions.pfail > 0, now, wall)
+                   ? MODEL_HIDDEN
+                   : MODEL_SILENT;
     if (node->contact == MODEL_NOT_ASKED)
         return MODEL_UNKNOWN;
     if (opinions.fail + opinions.pfail > 0)

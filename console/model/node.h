@@ -194,8 +194,8 @@ struct model_node {
     /* While it doesn't answer us: the newest pong that other nodes had from it when it stopped
      * answering, by their clocks; 0: not known. */
     int64_t last_pong;
-    /* It doesn't answer us, and no other node reports it as pfail or fail: they may still reach it,
-     * or may not have noticed yet. */
+    /* It doesn't answer us, and no other node reports it as fail. Either none reports it as pfail,
+     * or one still gets its pongs: they may still reach it, or may not have noticed yet. */
     bool unnoticed;
     /* It is hidden, and its replicas or all other nodes can't connect to it either, or it doesn't
      * listen on the client port that it announces: that address is wrong. */

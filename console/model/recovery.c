@@ -260,7 +260,8 @@ struct recovery recovery_find(const struct model *model, int primary, int replic
         .lost_replica = MODEL_NOBODY,
         .rival = MODEL_NOBODY,
         .disk = recovery_disk_of(node),
-        .has_ended = node->contact == MODEL_PORT_CLOSED,
+        .has_ended = node->contact == MODEL_PORT_CLOSED &&
+                     !takeover_is_heard(model, node, model->merged_wall),
         .has_votes = takeover_can_be_elected(model, node) };
     int64_t most = -1;
     for (unsigned r = 0; r < count; r++) {
@@ -343,7 +344,8 @@ int recovery_find_successor(const struct model *model, int primary)
     int successor = MODEL_NOBODY;
     int64_t most = -1;
     if ((lost->contact < MODEL_NO_ANSWER && lost->address.port != 0) ||
-        lost->health == MODEL_HIDDEN || model_best_replica(model, lost) != MODEL_NOBODY)
+        lost->health == MODEL_HIDDEN || takeover_is_heard(model, lost, model->merged_wall) ||
+        model_best_replica(model, lost) != MODEL_NOBODY)
         return MODEL_NOBODY;
     for (int i = 0; i < (int)model->node_count; i++) {
         if (!recovery_may_be_successor(model, primary, i) ||

@@ -70,11 +70,30 @@ static int64_t takeover_pong_age(const struct model *model, const struct model_n
     return newest == INT64_MAX ? -1 : newest > 0 ? newest : 0;
 }
 
+/* Milliseconds from the viewer's last pong from the node until `wall`; INT64_MAX: not known. */
+static int64_t takeover_silent_for(const struct model *model, int viewer, int index, int64_t wall)
+{
+    const struct model_node *node = model->nodes[viewer];
+    const struct model_view_line *line = model_find_line(model, viewer, index);
+    if (node->contact != MODEL_ANSWERED || line == NULL || line->pong_received <= 0)
+        return INT64_MAX;
+    int64_t ms = wall - (line->pong_received - node->clock_ahead);
+    return ms > 0 ? ms : 0;
+}
+
 int64_t takeover_lost_for(const struct model *model, const struct model_node *node)
 {
     int64_t noticed = node->lost_at != 0 ? model->merged_at - node->lost_at : 0,
             age = node->heard_at == 0 ? takeover_pong_age(model, node) : -1;
-    return age > noticed ? age : noticed;
+    int64_t lost = age > noticed ? age : noticed;
+    if (node->contact < MODEL_NO_ANSWER || node->address.port == 0)
+        return lost;
+    int index = model_find_id(model, &node->id);
+    for (int i = 0; i < (int)model->node_count; i++) {
+        int64_t silent = takeover_silent_for(model, i, index, model->merged_wall);
+        lost = silent < lost ? silent : lost;
+    }
+    return lost;
 }
 
 /* For how many milliseconds all replicas that answer have been disconnected from the primary; 0:
@@ -105,6 +124,19 @@ static int64_t takeover_node_timeout(const struct model *model)
         longest = ms > longest ? ms : longest;
     }
     return longest > 0 ? longest : NODE_TIMEOUT_MS;
+}
+
+bool takeover_is_heard(const struct model *model, const struct model_node *node, int64_t wall)
+{
+    if (node->contact < MODEL_NO_ANSWER || node->address.port == 0)
+        return false;
+    int index = model_find_id(model, &node->id);
+    int64_t timeout = takeover_node_timeout(model), age;
+    for (int i = 0; i < (int)model->node_count; i++)
+        if (model_opinion(model, i, index, &age) == MODEL_THINKS_OK &&
+            takeover_silent_for(model, i, index, wall) < timeout)
+            return true;
+    return false;
 }
 
 /* A replica may have been disconnected long before its primary failed, so that time counts only if

@@ -11,8 +11,12 @@
  * unreachable from here. */
 bool takeover_can_be_elected(const struct model *model, const struct model_node *primary);
 /* How many milliseconds the node has been lost. If this console has never had an answer from it,
- * this is derived from the newest pong that another node has received. */
+ * this is derived from the newest pong that another node has received. A node that doesn't answer
+ * us is never lost for longer than since that pong. */
 int64_t takeover_lost_for(const struct model *model, const struct model_node *node);
+/* Whether a node that doesn't answer us may still be accepting writes: another node is connected to
+ * it, doesn't suspect it, and has had a pong from it within the node timeout before `wall`. */
+bool takeover_is_heard(const struct model *model, const struct model_node *node, int64_t wall);
 /* Milliseconds until a replica of this lost primary should have been elected; 0: the time is up. */
 int64_t takeover_time_left(const struct model *model, const struct model_node *primary);
 /* Whether that time is up although most primaries answer. The primary doesn't answer us, and either

@@ -25,6 +25,10 @@ struct finding_text plan_failover_advice(const struct model *model, int replica)
         text_print(advice.text, sizeof advice.text,
             "%s is running: make it reachable from here and from the other nodes",
             primary_name.text);
+    else if (takeover_is_heard(model, primary, model->merged_wall))
+        text_print(advice.text, sizeof advice.text,
+            "other nodes have just heard from %s, so it may still accept writes: check the network",
+            primary_name.text);
     else if (left_ms > 0 && takeover_can_be_elected(model, primary) &&
              recovery_has_candidate(model, index))
         text_print(advice.text, sizeof advice.text,

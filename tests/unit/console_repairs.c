@@ -6,6 +6,7 @@
 #include "console/model/build.h"
 #include "console/model/findings_flapping.h"
 #include "console/model/merge.h"
+#include "console/model/recovery.h"
 #include "console/model/spare.h"
 #include "console/operation/last_seen.h"
 #include "console/operation/operation_about.h"
@@ -152,6 +153,63 @@ Test(console_repairs, a_forgotten_primary_that_is_down_is_replaced_without_a_vot
         cr_expect_eq(lost->repair, gone == 2 ? REPAIR_FAILOVER : REPAIR_NONE, "%s", lost->advice);
         view->line_count += gone;
     }
+}
+
+/* 7001 refuses our connections. Its replicas suspect it, and have been disconnected since 1 s. The
+ * other primaries had their last pong from it at `pong`. All times are in seconds. */
+static void cut_off_replicas(int64_t now, int64_t pong)
+{
+    const struct model_view_node *shared = model->nodes[1]->view.lines[0].node;
+    struct model_view_node suspected = *shared;
+    suspected.flags |= NODE_PFAIL;
+    const int64_t start = 1700000000000 - 1000;
+    for (int port = 7002; port <= 7005; port++) {
+        int index = fake_cluster_find(model, port);
+        struct model_view_line *line = &model->nodes[index]->view.lines[0];
+        char info[120];
+        if (port <= 7003) {
+            line->pong_received = start + pong * 1000;
+            continue;
+        }
+        line->node = &suspected;
+        snprintf(info, sizeof info,
+            "role:slave\r\nmaster_link_down_since_seconds:%d\r\ndb0:keys=5461,expires=0\r\n",
+            (int)now - 1);
+        model_build_info(model, index, bytes_of(info), now * 1000);
+    }
+    model_merge(model, now * 1000, start + now * 1000, 600000, NULL);
+    for (int port = 7004; port <= 7005; port++)
+        model->nodes[fake_cluster_find(model, port)]->view.lines[0].node = shared;
+}
+
+Test(console_repairs, a_primary_that_other_nodes_hear_is_not_replaced)
+{
+    struct plan plan;
+    struct error error;
+    fake_cluster_create(model, "0-5460", "10923-16383");
+    struct model_node *primary = model->nodes[0];
+    setting_keep(&primary->settings, BYTES("appendonly"), BYTES("no"));
+    setting_keep(&primary->settings, BYTES("save"), BYTES(""));
+    fake_cluster_silence(model, 7001);
+    cut_off_replicas(60, 59);
+    cut_off_replicas(90, 89);
+    cr_expect_null(fake_cluster_finding(model, "slots-not-served"));
+    cr_expect_not_null(fake_cluster_finding(model, "node-hidden"));
+    cr_expect_not(recovery_find(model, 0, MODEL_NOBODY).is_harmless);
+
+    cut_off_replicas(200, 89); /* it has died, with writes that its replicas lack */
+    cr_expect_eq(fake_cluster_finding(model, "slots-not-served")->repair, REPAIR_FAILOVER);
+    cr_expect_eq(recovery_find(model, 0, MODEL_NOBODY).copy, RECOVERY_OLD_COPY);
+
+    /* It has only just stopped answering us, and no election is possible. */
+    forget(0, 0x02);
+    model_build_trouble(model, 0, MODEL_PORT_CLOSED, "Connection refused", 300000);
+    model->nodes[fake_cluster_find(model, 7003)]->view.lines[0].pong_received = 1700000299000;
+    model_merge(model, 300000, 1700000299000, 600000, NULL);
+    cr_expect_eq(fake_cluster_finding(model, "slots-not-served")->repair, REPAIR_NONE);
+    cr_assert_not(
+        plan_failover(model, fake_cluster_find(model, 7005), PLAN_FAILOVER_PLAIN, &plan, &error));
+    cr_expect_not_null(strstr(error.text, "may still accept writes"), "%s", error.text);
 }
 
 Test(console_repairs, a_forgotten_primary_is_why_the_others_refuse_commands)
@@ -554,6 +612,7 @@ Test(console_repairs, give_up_the_slots_of_a_lost_primary_only_if_that_is_accept
 
     model->nodes[fake_cluster_find(model, 7002)]->health = MODEL_FAILED;
     model->merged_at = LATE_MS;
+    model->merged_wall = 1700000000000 + LATE_MS;
     findings_update(model, LATE_MS, 1700000000000 + LATE_MS);
     lost = fake_cluster_finding(model, "slots-not-served");
     cr_assert_str_eq(lost->advice, "start 7002 again (with appendonly yes if it was writing an "
