@@ -937,7 +937,7 @@ Test(last_copy, flushed_primary_is_not_replaced_after_resetstat, CASE_TEST)
     struct cluster *cluster = cluster_start(3, 1, "%ssave 3600 1\nappendonly yes\n", long_timeout);
     struct node *primary = cluster->nodes[0], *replica = cluster->nodes[3];
     /* The replica compares the primary's start with the time of its files, in whole seconds. */
-    wait_until(20000, node_info_number(primary, "loaded_ms_ago") > 1100);
+    wait_until(20000, node_info_number(primary, "loaded_ms_ago") > 4000);
     cluster_fill(cluster, "k", KEYS);
     wait_until(20000, node_in_sync(replica, primary));
     node_stop(replica);
