@@ -72,8 +72,9 @@ static const struct {
     { "rdma-rx-size", "RDMA is not supported" },
     { "repl-diskless-load",
         "a replica always receives the whole snapshot before it replaces its data" },
-    { "repl-diskless-sync", "a full resynchronization is always streamed, except to clients that "
-                            "need its length first; no only disables dual-channel replication" },
+    { "repl-diskless-sync",
+        "a full resynchronization is always streamed, except to clients that "
+        "need its length first; turning it off only disables dual-channel replication" },
     { "repl-mptcp", "connections use plain TCP" },
     { "replica-ignore-disk-write-errors",
         "a replica always continues to replicate if its disk fails" },
