@@ -761,6 +761,7 @@ Test(atomic_migration, grant_that_comes_late_is_refused)
     node_resume(target);
     node_expect(replica, "OK", "CLUSTER FAILOVER TAKEOVER");
     expect_whole_slot(replica);
+    await_job(replica, "failed");
     cr_expect_str_eq(job_field(replica, "message"), "The target did not take the slots");
     relay_pass_held(&relay);
     await_job(target, "failed");
