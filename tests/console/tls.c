@@ -50,8 +50,9 @@ Test(console_tls, switches_a_running_cluster, VARIANT_TEST)
         &(struct writer_options){ .threads = 1, .keys = 20, .pause_us = 5000, .reply_ms = 60000 });
     expect_slotctl(1, "of the 3 other nodes with TLS, and was switched back", "%s", on);
     expect_all(cluster, "tls-cluster", "no");
-    slotctl("-p %d check", port);
-    cr_assert(slotctl_printed("accepts peers without a certificate"), "%s", slotctl_output);
+    slotctl("-p %d --json check", port);
+    cr_assert(slotctl_printed("tls-transition") && slotctl_printed("peers without a certificate"),
+        "%s", slotctl_output);
     use_certificate(last, "node");
     expect_slotctl(0, "done in", "%s", on);
     expect_all(cluster, "tls-cluster", "yes");

@@ -895,7 +895,7 @@ Test(console_findings, name_nodes_that_are_swapped_out)
 Test(console_findings, each_has_a_test)
 {
     static const char *const files[] = { "findings", "findings_load", "findings_growth", "fix",
-        "connect", "nodes", "takeover", "recovery", "atomic_moves", "membership" };
+        "connect", "nodes", "takeover", "recovery", "atomic_moves", "membership", "tls" };
     const struct finding_row *row;
     const char *tests = "";
     for (size_t i = 0; i < sizeof files / sizeof *files; i++) {
