@@ -19,17 +19,24 @@ static struct lost_data_question question = {
     .have = &have, .history = &history, .loaded_id = "", .written_offset = 5000
 };
 
+static struct store *store;
+
 /* The replica has a key, and was in sync until now. */
 static void begin(void)
 {
-    struct store *store = store_create(1);
+    store = store_create(1);
     whole_store_set_text(store, 0, "key", "value");
     data_set_open(store, NULL);
     data_set_set_synced_offset(have.offset);
     question.current_ms = clock_unix_ms();
 }
 
-TestSuite(lost_data, .init = begin, .timeout = 60);
+static void end(void)
+{
+    store_destroy(store);
+}
+
+TestSuite(lost_data, .init = begin, .fini = end, .timeout = 60);
 
 /* For a new process without keys, whose INFO has these lines, too. */
 static enum lost_data judge_with(struct lost_data_processes processes, const char *lines)
