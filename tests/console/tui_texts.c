@@ -229,6 +229,7 @@ Test(tui_texts, a_long_directive_is_set_whole)
     enter(terminal, value, "Change a directive");
     press(terminal, "Down Enter", "changed; u undoes it");
     node_expect(cluster->nodes[1], scratch_printf("[save, %s]", value), "CONFIG GET save");
+    terminal_wait(terminal, SHOW_MS, "1 1 10002 2"); /* the row has been read again */
     press(terminal, "e", "10099 99");
     terminal_press(terminal, "BSpace");
     press(terminal, "Enter", "Change a directive");
