@@ -421,10 +421,11 @@ bool tls_context_is_needed(void)
 
 bool tls_context_load(struct error *error)
 {
+    if (!tls_context_is_needed())
+        return true;
     struct contexts next = { 0 };
-    bool needed = tls_context_is_needed();
-    uint64_t stamp = needed ? tls_context_stamp() : 0; /* first: a file may change meanwhile */
-    bool ok = !needed || tls_context_build(&next, error);
+    uint64_t stamp = tls_context_stamp(); /* first: a file may change meanwhile */
+    bool ok = tls_context_build(&next, error);
     struct contexts unused = next;
     if (ok) {
         loaded_stamp = stamp;
@@ -457,9 +458,11 @@ static void tls_context_append_expiry(
 
 void tls_context_append_info(struct buffer *out)
 {
+    static const struct contexts none;
+    const struct contexts *shown = tls_context_is_needed() ? &current : &none;
     pthread_mutex_lock(&mutex);
-    tls_context_append_expiry(out, "server", &current.server);
-    tls_context_append_expiry(out, "client", &current.client);
-    tls_context_append_expiry(out, "ca", &current.ca);
+    tls_context_append_expiry(out, "server", &shown->server);
+    tls_context_append_expiry(out, "client", &shown->client);
+    tls_context_append_expiry(out, "ca", &shown->ca);
     pthread_mutex_unlock(&mutex);
 }

@@ -10,9 +10,10 @@
 /* Whether a directive switches TLS on for some kind of connection. Any thread. */
 bool tls_context_is_needed(void);
 
-/* Reads the files and puts them in force, together with the other directives; if TLS is not needed,
- * it only drops what was loaded. False: nothing has changed, and the error names the directive, the
- * file and the cause. Call it before any thread runs, or with config_change_lock held. */
+/* Reads the files and puts them in force, together with the other directives. If TLS is not needed,
+ * what was loaded stays, since CONFIG SET may still fail and switch it on again. False: nothing has
+ * changed, and the error names the directive, the file and the cause. Call it before any thread
+ * runs, or with config_change_lock held. */
 bool tls_context_load(struct error *error);
 /* Whether a file has changed since the last successful load. The same lock must be held. */
 bool tls_context_files_changed(void);

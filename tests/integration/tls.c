@@ -176,6 +176,8 @@ Test(tls, refuses_bad_files_and_keeps_the_old_ones)
 
     node_expect(node, "OK", "CONFIG SET tls-replication yes");
     pki_make("locked", .until = -60);
+    node_expect(node, "-ERR*", "CONFIG SET tls-replication no tls-port 0 bind 192.0.2.1");
+    cr_assert_str_eq(tls_ask(port, "PING", AS_NODE), "+PONG\r\n");
     node_expect(node, "OK", "CONFIG SET tls-port 0");
     expect_set_refused("expired on 20", "tls-port", scratch_printf("%d", port));
 
