@@ -446,6 +446,21 @@ static void comparison_expire_answers(struct model *model, int64_t wall)
 const char comparison_caveat[] =
     "Settings and users are read every 30 seconds, so their latest changes may be missing.";
 
+void comparison_confirm_findings(struct model *model, const struct model *later)
+{
+    struct findings *findings = &model->findings;
+    for (size_t i = findings->count; i < findings->total; i++) {
+        struct finding *pending = findings->items[i];
+        const struct finding *found = findings_find(&later->findings, pending);
+        for (size_t n = 0; n < later->findings.count; n++) {
+            if (later->findings.items[n] != found)
+                continue;
+            findings->items[i] = findings->items[findings->count];
+            findings->items[findings->count++] = pending;
+        }
+    }
+}
+
 bool comparison_of_recording(struct client *client, struct recording *recording,
     const struct model *letters, int64_t *since, int64_t *until, comparison_take *take,
     void *context)
@@ -453,6 +468,9 @@ bool comparison_of_recording(struct client *client, struct recording *recording,
     struct replay *before = replay_new(client, recording, letters);
     *since = replay_go_to(before, *since);
     struct replay *after = replay_new(client, recording, replay_model(before));
+    int64_t settled = *since + FINDINGS_BRIEF_MS + 1000;
+    replay_go_to(after, settled < *until ? settled : *until);
+    comparison_confirm_findings(replay_model(before), replay_model(after));
     *until = replay_go_to(after, *until);
     comparison_expire_answers(replay_model(before), *since);
     comparison_expire_answers(replay_model(after), *until);

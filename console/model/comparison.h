@@ -17,9 +17,12 @@ typedef void comparison_take(void *context, const char *subject, const char *tex
  * then gets a text that says so. */
 bool comparison_run(
     const struct model *before, const struct model *after, comparison_take *take, void *context);
-/* The same for two points in a recording, in milliseconds since 1970. Times outside the recording
- * are clamped to its start or end; at a time in a gap, nodes count as not answering. Shards get the
- * letters that they have in `letters`. */
+/* Makes those pending findings of a model count that do so in a later one. At the start of a
+ * recording, even old findings are pending. */
+void comparison_confirm_findings(struct model *model, const struct model *later);
+/* Like comparison_run, for two points in a recording, in milliseconds since 1970. Times outside the
+ * recording are clamped to its start or end; at a time in a gap, nodes count as not answering.
+ * Shards get the letters that they have in `letters`. */
 bool comparison_of_recording(struct client *client, struct recording *recording,
     const struct model *letters, int64_t *since, int64_t *until, comparison_take *take,
     void *context);

@@ -79,6 +79,17 @@ Test(console_comparison, a_finding_that_does_not_count_yet_is_neither_new_nor_re
     expect_said("");
 }
 
+Test(console_comparison, a_pending_finding_that_went_on_to_count_is_resolved)
+{
+    const char *open = scratch_printf("0-5460 [5->-%s]", fake_cluster_id(1));
+    create(before, open, "10923-16383");
+    create(after, open, "10923-16383");
+    findings_free(&before->findings);
+    findings_update(before, before->merged_at, before->merged_wall);
+    comparison_confirm_findings(before, after);
+    cr_expect_not_null(fake_cluster_finding(before, "slots-open"));
+}
+
 static struct model_node *node_at(struct model *model, int port)
 {
     return model->nodes[fake_cluster_find(model, port)];
