@@ -197,6 +197,10 @@ struct bytes *step_copy_arguments(const struct bytes *argv, size_t argc);
 
 void step_setup(struct operation *operation); /* all steps that are one command for each node */
 void step_setup_fail(struct operation *operation, int node, const char *error);
+/* Parses a reply to CLUSTER NODES into a view, which the caller frees. If there is none, fails the
+ * operation and returns false. */
+bool step_setup_parse_view(struct operation *operation, int node, redisReply *reply,
+    const char *error, struct model_view *view);
 void step_setup_undo(struct operation *operation); /* ends a cancelled create */
 /* Makes one node of the plan meet another. */
 void step_setup_introduce(

@@ -119,13 +119,9 @@ static void step_join_on_view(
 {
     const struct plan *plan = &operation->plan;
     const struct plan_step *step = step_current(operation);
-    struct bytes text;
     struct model_view view;
-    struct error why;
-    if (error != NULL || !reply_text(reply, &text) || !model_view_parse(text, &view, &why)) {
-        step_setup_fail(operation, node, error != NULL ? error : "unexpected reply");
+    if (!step_setup_parse_view(operation, node, reply, error, &view))
         return;
-    }
     if (!node_id_equal(&model_view_own(&view)->id, &plan->nodes[node].id))
         step_setup_fail(operation, node, "another node answers at its address");
     else if (step_join_is_foreign(plan, node, &view) ||

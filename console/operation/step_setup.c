@@ -29,6 +29,17 @@ void step_setup_fail(struct operation *operation, int node, const char *error)
     buffer_free(&step);
 }
 
+bool step_setup_parse_view(struct operation *operation, int node, redisReply *reply,
+    const char *error, struct model_view *view)
+{
+    struct bytes text;
+    struct error why;
+    if (error == NULL && reply_text(reply, &text) && model_view_parse(text, view, &why))
+        return true;
+    step_setup_fail(operation, node, error != NULL ? error : "unexpected reply");
+    return false;
+}
+
 /* CLUSTER BUMPEPOCH answers BUMPED, or STILL if the epoch is already the highest. */
 static void step_setup_on_bumped(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context)
@@ -165,13 +176,9 @@ static void step_setup_reset(struct operation *operation, const struct plan_step
 static void step_setup_on_new_id(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context)
 {
-    struct bytes text;
     struct model_view view;
-    struct error why;
-    if (error != NULL || !reply_text(reply, &text) || !model_view_parse(text, &view, &why)) {
-        step_setup_fail(operation, node, error != NULL ? error : "unexpected reply");
+    if (!step_setup_parse_view(operation, node, reply, error, &view))
         return;
-    }
     step_change_id(operation, node, &model_view_own(&view)->id);
     model_view_free(&view);
     step_done(operation);

@@ -298,13 +298,11 @@ void snapshotter_request_all(struct snapshotter *snapshotter, struct snapshot_ta
         pthread_cond_signal(&snapshotter->wanted);
     }
     pthread_mutex_unlock(&snapshotter->mutex);
-    while (!started && targets) {
-        struct snapshot_target *target = targets;
+    if (!started) {
         struct error error;
-        targets = target->next;
         error_set(
             &error, stopping ? "the server is shutting down" : "cannot start the snapshot thread");
-        target->finish(target->context, &error);
+        snapshot_fail_targets(targets, &error);
     }
 }
 
