@@ -253,8 +253,9 @@ enum full_sync_result full_sync_run(struct primary_socket *socket, struct journa
     uint64_t keys = 0;
     enum full_sync_result result = full_sync_receive_file(socket, &keys, error);
     full_sync_set_loading(&socket->transport);
-    struct origin origin;
-    origin_read(path, &origin);
+    struct origin origin = { 0 };
+    if (result == FULL_SYNC_DONE)
+        origin_read(path, &origin);
     if (result == FULL_SYNC_DONE && guard.refuses_empty && keys == 0 && origin.is_from_slotd)
         result = FULL_SYNC_EMPTY;
     if (result == FULL_SYNC_DONE && guard.must_save && !full_sync_keep_data(keys, error))
