@@ -35,8 +35,10 @@ static const struct {
         "tls-ca-cert-file FILE", FINDING_WARNING },
 };
 
-/* Seconds since 1970; 0: it is not known to expire soon. INFO doesn't say when a certificate has
- * expired, so that is 1. */
+/* INFO doesn't say when a certificate expired. This time sorts before all real ones. */
+enum { EXPIRED_AT_UNKNOWN_TIME = 1 };
+
+/* Seconds since 1970; 0: it is not known to expire soon. */
 static int64_t findings_certificate_end(const struct model_node *node, int kind, int64_t now)
 {
     const struct model_certificate *told = &node->figures.certificates[kind];
@@ -45,7 +47,7 @@ static int64_t findings_certificate_end(const struct model_node *node, int kind,
     if (!told->loaded || told->left >= MODEL_CERTIFICATE_NEAR_S)
         return 0;
     int64_t told_at = node->figures.clock_us > 0 ? node->figures.clock_us / 1000000 : now;
-    return told->left == 0 ? 1 : told_at + told->left;
+    return told->left == 0 ? EXPIRED_AT_UNKNOWN_TIME : told_at + told->left;
 }
 
 /* Nodes often share a certificate, so all of a kind that expire soon are one finding. */
@@ -70,7 +72,7 @@ static void findings_find_expiring_kind(
     struct tm parts;
     struct format left;
     char day[32] = "", more[60] = "";
-    if (end != 1)
+    if (end != EXPIRED_AT_UNKNOWN_TIME)
         strftime(day, sizeof day, " on %Y-%m-%d %H:%M UTC", gmtime_r(&end, &parts));
     if (others > 0)
         snprintf(more, sizeof more, "; the same will soon apply to %u other%s", others,

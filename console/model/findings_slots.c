@@ -173,8 +173,7 @@ static bool findings_advise_on_old_id(struct finding *finding, const struct mode
         return false;
     finding_advise(finding,
         "%s serves these slots, and has forgotten this ID. Before other nodes learn it, run "
-        "CLUSTER "
-        "FORGET %s on %s and on any other node that still lists it",
+        "CLUSTER FORGET %s on %s and on any other node that still lists it",
         finding_node_name(model, second).text, model->nodes[old]->id.text,
         finding_node_name(model, member).text);
     return true;

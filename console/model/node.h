@@ -63,9 +63,9 @@ void model_history_add(struct model_history *history, double sample);
  * different effects. */
 enum model_json { MODEL_JSON_NONE, MODEL_JSON_SLOTD, MODEL_JSON_VALKEY, MODEL_JSON_REDIS };
 
-/* Figures from INFO; -1 if the node doesn't report one. */
 enum { MODEL_CERT_SERVER, MODEL_CERT_CLIENT, MODEL_CERT_CA, MODEL_CERTS };
 
+/* Figures from INFO; -1 if the node doesn't report one. */
 struct model_figures {
     int64_t keys, expires;                               /* of all databases */
     int64_t memory, memory_peak, memory_max, memory_rss; /* bytes; max 0: no limit */

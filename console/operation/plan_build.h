@@ -24,7 +24,7 @@ int plan_primary_of(const struct model *model, int index);
 struct plan_step *plan_add_step(struct plan *plan, enum plan_step_kind kind, int node, int peer);
 /* Adds a step that gives a joining node a new ID, if it is empty and alone, but has been in another
  * cluster. Members of that cluster may still know the old ID. They would then learn of this cluster
- * by gossip and merge with it, and the losers of contested slots would delete their keys. */
+ * by gossip and merge with it, and nodes that lose slots to it would delete those keys. */
 void plan_add_new_id(struct plan *plan, const struct model *model, int node);
 /* Adds the move of these slots, which all belong to `from`. Both are nodes of the model. */
 struct plan_step *plan_add_move(

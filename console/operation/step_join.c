@@ -1,6 +1,7 @@
-/* CLUSTER MEET merges the clusters of two nodes, and the losers of contested slots delete their
- * keys. A node that was alone or a member when the plan was made may be in another cluster by now.
- * So before a step that lets a node join, the node and its peer are asked which nodes they know.
+/* CLUSTER MEET merges the clusters of two nodes. If both clusters claim a slot, the node with the
+ * lower config epoch deletes its keys. A node that was alone or a member when the plan was made may
+ * be in another cluster by now. So before a step that lets a node join, the node and its peer
+ * are asked which nodes they know.
  *
  * Two consoles may do that at the same moment. Each first names its connection to the new node,
  * then looks for another connection of that name, and keeps the name until its step is done. So one

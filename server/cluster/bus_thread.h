@@ -14,7 +14,7 @@ struct cluster_hooks {
     struct cluster_replication (*replication)(void); /* the state of this node's replication */
     /* These three return false while a script that has written is still running. They are then
      * called again at the next tick. */
-    /* Become a replica of this node, which is at this address. */
+    /* Become a replica of `node`, which is at `address`. */
     bool (*follow)(
         const struct node_id *node, const struct address *address, enum primary_data data);
     bool (*lead)(void);              /* become a primary with the data that is here */

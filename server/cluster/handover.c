@@ -318,7 +318,7 @@ enum handover_result handover_resolve_import(struct cluster *cluster, const stru
                                                                       : HANDOVER_UNKNOWN;
 }
 
-bool handover_has_skipped(uint64_t epoch, uint64_t earlier)
+bool handover_is_epoch_far_ahead(uint64_t epoch, uint64_t earlier)
 {
     return epoch > earlier + SKIPPED_EPOCHS / 2;
 }
@@ -333,7 +333,7 @@ bool handover_is_resumed(const struct cluster *cluster, const struct node_id *so
         return false;
     const struct cluster_node *owner = cluster->slots.owner[first];
     return handover_is_same_shard(owner, nodes_find(&cluster->nodes, source)) &&
-           handover_has_skipped(owner->config_epoch, epoch) &&
+           handover_is_epoch_far_ahead(owner->config_epoch, epoch) &&
            handover_is_owner(cluster, owner, slots) && handover_is_calm(cluster, slots);
 }
 

@@ -195,7 +195,7 @@ static void ownership_apply_claim(struct cluster *cluster, struct cluster_node *
     ownership_assign(cluster, slot, claimer);
     if (slots->importing_from[slot] != NULL || (has_keys && !claimer->succeeds))
         ownership_set_importing(cluster, slot, claimer);
-    if (has_keys && !claimer->succeeds && handover_has_skipped(epoch, myself->config_epoch))
+    if (has_keys && !claimer->succeeds && handover_is_epoch_far_ahead(epoch, myself->config_epoch))
         ownership_set_leftover(cluster, slot, true);
     if (is_uncounted)
         slot_set_add(&slots->uncounted, slot);
@@ -341,7 +341,7 @@ void ownership_apply_claims(struct cluster *cluster, struct cluster_node *claime
             "Node %s now owns %u slots for which this node still has keys. The keys are kept, and "
             "the slots are marked as importing. %s",
             node_label(claimer).text, losses.kept,
-            ownership_advise(handover_has_skipped(epoch, cluster->myself->config_epoch)));
+            ownership_advise(handover_is_epoch_far_ahead(epoch, cluster->myself->config_epoch)));
     if (ownership_follow_claimer(cluster, claimer, &losses) || !losses.any_with_keys)
         return;
     cluster_log(cluster, LOG_NOTICE, "Deleting the keys of %u slots that node %s now owns",

@@ -155,7 +155,7 @@ void json_undo_note(struct json_undo **undo, const struct json_edit *edit, struc
 }
 
 /* Whether two changes are inside the same value, which has `depth` containers around it. */
-static bool json_undo_is_beside(
+static bool json_undo_shares_ancestor(
     const struct json_undo *other, const struct json_undo *change, unsigned depth)
 {
     return other && other->depth >= depth &&
@@ -170,7 +170,7 @@ static const struct json_undo *json_undo_change(
     const struct json_undo *rest = change->earlier;
     if (depth < change->depth) {
         struct json *child = json_open_child(value, change->place[depth]);
-        for (rest = change; json_undo_is_beside(rest, change, depth + 1);)
+        for (rest = change; json_undo_shares_ancestor(rest, change, depth + 1);)
             rest = json_undo_change(rest, child, depth + 1);
         json_close_child(*value, change->place[depth]);
     } else if (!json_is(change->old, JSON_NONE)) {

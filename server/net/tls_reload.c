@@ -66,7 +66,7 @@ static void tls_reload_tick(struct executor *executor, unsigned worker, unsigned
 
 /* Whether the change is a step in switching TLS off, after which the loaded certificates are still
  * in use. It must work even if the files are gone or have expired. */
-static bool tls_reload_is_step_off(enum config_id id)
+static bool tls_reload_is_switching_off(enum config_id id)
 {
     if (id == CONFIG_TLS_CLUSTER_TRANSITION && config_is(CONFIG_TLS_CLUSTER))
         return true;
@@ -78,7 +78,7 @@ static bool tls_reload_is_step_off(enum config_id id)
 /* error is NULL while CONFIG SET puts old values back. */
 static bool tls_reload_config_changed(enum config_id id, struct error *error)
 {
-    if (error && tls_reload_is_step_off(id))
+    if (error && tls_reload_is_switching_off(id))
         return true;
     bool ok = tls_context_load(error);
     if (ok)

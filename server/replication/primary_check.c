@@ -115,7 +115,7 @@ static bool primary_check_is_primary_used(void)
     return is_used;
 }
 
-bool primary_check_hold_back_unasked(struct primary_link *link, struct error *error)
+bool primary_check_hold_back_without_info(struct primary_link *link, struct error *error)
 {
     bool is_new = !link->had_empty_snapshot;
     bool serves = !is_new &&
@@ -137,7 +137,7 @@ bool primary_check_may_sync(
         return false;
     link->must_save = lost != LOST_DATA_NONE;
     if (link->had_empty_snapshot && !link->processes.asked[0])
-        return !primary_check_hold_back_unasked(link, error);
+        return !primary_check_hold_back_without_info(link, error);
     if (lost == LOST_DATA_NONE || lost == LOST_DATA_LATE || !config_is(CONFIG_CLUSTER_ENABLED)) {
         primary_link_set_lost_data(link->target.generation, false);
         return true;

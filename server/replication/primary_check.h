@@ -24,7 +24,7 @@ struct primary_link {
     enum lost_data doubt;                 /* what was last logged since `doubted_ms` */
     bool must_save;                       /* the primary may lack data that is here */
     bool had_empty_snapshot;              /* the present process has sent one without keys */
-    bool lacks_sync;                      /* SYNC was refused: use one connection for now */
+    bool is_sync_denied;                  /* SYNC was refused: use one connection for now */
     bool has_followed;                    /* there has been a stream from this target */
     int failed_loads;                     /* consecutive snapshots that could not be loaded */
     char logged[sizeof(((struct error *)0)->text)]; /* the last failure in the log */
@@ -35,7 +35,7 @@ struct primary_link {
 void primary_check_note_stopped(struct primary_link *link);
 /* The primary refuses INFO, and its snapshot has shown the loss. It is not asked for another one
  * during the wait. Returns whether the wait continues. */
-bool primary_check_hold_back_unasked(struct primary_link *link, struct error *error);
+bool primary_check_hold_back_without_info(struct primary_link *link, struct error *error);
 /* In a cluster a replica replaces a primary that has lost its data (election.c), or an operator
  * does it. So it keeps its data for as long as that may take, and does not synchronize. */
 bool primary_check_may_sync(

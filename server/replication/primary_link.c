@@ -121,7 +121,7 @@ static bool primary_link_continue(struct primary_link *link, const struct stream
 static enum end primary_link_apply(struct primary_link *link, struct error *error)
 {
     link->has_followed = true;
-    link->lacks_sync = false;
+    link->is_sync_denied = false;
     link->had_empty_snapshot = false;
     link->doubted_ms = 0;
     link->processes.lacking[0] = '\0';
@@ -195,7 +195,7 @@ static enum end primary_link_full_sync(struct primary_link *link,
             error, "cannot load the snapshot of the primary. This replica has no data now");
         return END_UNLOADED;
     case FULL_SYNC_EMPTY:
-        primary_check_hold_back_unasked(link, error);
+        primary_check_hold_back_without_info(link, error);
         break;
     case FULL_SYNC_UNSAVED:
         error_prefix(error, "cannot save the data of this replica before replacing it");
@@ -213,7 +213,7 @@ static enum end primary_link_sync(struct primary_link *link, struct error *error
     enum end end = END_RETRY;
     primary_link_set_state(link->target.generation, REPLICATION_HANDSHAKE);
     bool offers_dual_channel =
-        config_is(CONFIG_DUAL_CHANNEL_REPLICATION_ENABLED) && !link->lacks_sync;
+        config_is(CONFIG_DUAL_CHANNEL_REPLICATION_ENABLED) && !link->is_sync_denied;
     if (!handshake_begin(&link->socket, offers_dual_channel, error)) {
         if (strstr(error->text, "-LOADING")) {
             link->loading_ms = clock_monotonic_ms();
@@ -242,7 +242,7 @@ static enum end primary_link_sync(struct primary_link *link, struct error *error
         if (dual_channel_begin(&channel, &link->socket, &link->target, &answer, error))
             end = primary_link_full_sync(link, &question, &channel, &answer, error);
         else
-            link->lacks_sync = strstr(error->text, "-NOPERM") != NULL;
+            link->is_sync_denied = strstr(error->text, "-NOPERM") != NULL;
         break;
     case HANDSHAKE_REFUSED:
         failover_refused(error->text);
@@ -341,7 +341,7 @@ static void primary_link_take_target(struct primary_link *link)
         return;
     }
     link->doubted_ms = link->loading_ms = link->stopped_ms = 0;
-    link->has_followed = link->lacks_sync = false;
+    link->has_followed = link->is_sync_denied = false;
     link->processes = (struct lost_data_processes){ "", "", "" };
 }
 

@@ -128,11 +128,11 @@ static void psync_begin_full(struct session *session, struct replica *replica)
         psync_begin_without_keys(replica);
         return;
     }
-    bool is_behind_another = replicas_are_sent_snapshot();
+    bool is_behind_another = replicas_snapshot_in_progress();
     replicas_schedule_snapshot(replica, clock_monotonic_ms() + delay);
     log_write(LOG_NOTICE, "Replica %s:%d needs a full resynchronization%s", replica->ip,
         replica->port, delay > 0 ? ", which starts after repl-diskless-sync-delay" : "");
-    if (is_behind_another)
+    if (is_behind_another) /* in the words of Redis, which test suites search the log for */
         log_write(LOG_NOTICE, "Current BGSAVE has socket target. Waiting for next BGSAVE for SYNC");
 }
 

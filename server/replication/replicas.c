@@ -222,7 +222,7 @@ void replicas_schedule_snapshot(struct replica *replica, int64_t monotonic_ms)
     pthread_mutex_unlock(&mutex);
 }
 
-bool replicas_are_sent_snapshot(void)
+bool replicas_snapshot_in_progress(void)
 {
     bool any = false;
     pthread_mutex_lock(&mutex);

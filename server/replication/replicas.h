@@ -73,7 +73,7 @@ bool replicas_attach(struct replica *replica, struct error *error);
  * repl-diskless-sync-max-replicas wait. In the replica's worker. */
 void replicas_schedule_snapshot(struct replica *replica, int64_t monotonic_ms);
 /* Whether a snapshot is being made for a replica. */
-bool replicas_are_sent_snapshot(void);
+bool replicas_snapshot_in_progress(void);
 /* The replicas that have their snapshot get no more of the journal. The caller has to close their
  * connections. */
 void replicas_stop_sending(void);

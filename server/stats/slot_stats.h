@@ -28,9 +28,9 @@ void slot_stats_note(
     const struct call *call, uint64_t ticks, size_t reply_bytes, size_t effects_before);
 /* The number of replicas that get the journal. Any thread. */
 void slot_stats_set_replicas(size_t count);
-/* The bytes that they are sent for a command that has run, and has added these bytes of effects. */
+/* The bytes sent to replicas for a command that has run and has added effect_bytes of effects. */
 size_t slot_stats_replicated(const struct call *call, size_t effect_bytes);
-/* The same for a blocked command that has ended, with the time of its first run. The slot is
+/* Counts a blocked command that has ended, with the time of its first run. The slot is
  * locked. Does nothing while the counters are off. */
 void slot_stats_note_blocked(
     struct store *store, const struct slot *slot, uint64_t ticks, size_t bytes_in);

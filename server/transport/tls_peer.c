@@ -95,13 +95,13 @@ static bool tls_peer_may_be_cached(const SSL *ssl)
 static bool tls_peer_copy_session(SSL_SESSION *to, const SSL_SESSION *from)
 {
     unsigned char secret[EVP_MAX_MD_SIZE];
-    unsigned rules_len;
-    const unsigned char *rules = SSL_SESSION_get0_id_context(from, &rules_len);
+    unsigned id_context_len;
+    const unsigned char *id_context = SSL_SESSION_get0_id_context(from, &id_context_len);
     size_t secret_len = SSL_SESSION_get_master_key(from, secret, sizeof(secret));
     bool ok = SSL_SESSION_set_protocol_version(to, TLS1_3_VERSION) &&
               SSL_SESSION_set_cipher(to, SSL_SESSION_get0_cipher(from)) &&
               SSL_SESSION_set1_master_key(to, secret, secret_len) &&
-              SSL_SESSION_set1_id_context(to, rules, rules_len) &&
+              SSL_SESSION_set1_id_context(to, id_context, id_context_len) &&
               SSL_SESSION_set_timeout(to, SSL_SESSION_get_timeout(from));
     OPENSSL_cleanse(secret, sizeof(secret));
     return ok;
