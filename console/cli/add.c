@@ -88,7 +88,7 @@ const struct cli_command add_command = {
         "Adds running nodes that hold no keys and know no other nodes. Without --to they become "
         "primaries without slots; use rebalance or reshard to give them some. With --to they "
         "become replicas, and slotctl waits until they are in sync with their primary. A node that "
-        "has been in another cluster gets a new ID first.",
+        "used to belong to another cluster gets a new ID first.",
     .options = { [ADD_TO] = { "--to", "NODE", "add them as replicas in this node's shard" } },
     .examples = { { "slotctl -p 7001 add 127.0.0.1:7007 --to 7001",
         "Makes the node on port 7007 a replica of the primary on port 7001." } },

@@ -439,7 +439,7 @@ const struct cli_command fix_command = {
                      "(evictions)" },
         [FIX_RANGE] = { "--range", "SLOTS", "repair only findings about these slots (0-99,200)" },
         [FIX_MERGE] = { "--merge", "SLOTS|all",
-            "move copies of these slots to their owners, even if they may be outdated" } },
+            "merge leftover copies of these slots into their owners; deleted keys may reappear" } },
     .examples = { { "slotctl -p 7001 fix --dry-run", "Shows what would be done." },
         { "slotctl -p 7001 fix slots-open --yes", "Finishes moves that were interrupted." } },
     .completion = "@findings",

@@ -38,7 +38,7 @@ static void import_add_library(
         address_format(address, source);
         cli_announce(import->cli,
             "the primaries of the source have different versions of the function library %.*s: "
-            "that of %s is not copied",
+            "the version on %s is not copied",
             BYTES_SHOWN(name, 80), address);
     }
 }

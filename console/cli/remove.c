@@ -28,8 +28,8 @@ const struct cli_command remove_command = {
         "The node must have no slots and no replicas; rebalance --weight NODE=0 moves its slots "
         "away. The node forgets the cluster and, if it was a replica, deletes its data; the other "
         "nodes forget the node. A node that is down can be removed too. If another node is down, "
-        "and thus can't forget it, the removed node gets a new ID. In a cluster with Redis "
-        "nodes, a running node is then removed only with --accept-loss.",
+        "and thus can't forget it, the removed node gets a new ID. In that case, if the cluster "
+        "has Redis nodes, removing a running node requires --accept-loss.",
     .options = { [REMOVE_ACCEPT_LOSS] = { "--accept-loss", NULL,
                      "remove it although a member is down; don't reuse its address until that "
                      "member has forgotten it" } },

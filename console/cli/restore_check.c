@@ -65,8 +65,8 @@ static void restore_add_function(
         if (!bytes_equal(kept, code)) {
             cli_progress_end(restore->cli);
             cli_announce(restore->cli,
-                "the files have different versions of the function library %.*s: that of %s is not "
-                "restored",
+                "the files have different versions of the function library %.*s: the version in %s "
+                "is not restored",
                 BYTES_SHOWN(name, 80), file->path);
         }
         return;

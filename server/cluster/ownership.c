@@ -155,7 +155,7 @@ void ownership_remove_node(struct cluster *cluster, struct cluster_node *node)
 static const char *ownership_advise(bool is_leftover)
 {
     return is_leftover
-               ? "The keys may be outdated: `slotctl check` shows how to merge or discard them"
+               ? "The keys may be outdated. Run `slotctl check` to see how to merge or discard them"
                : "Run `slotctl fix` to move the keys to the owner";
 }
 

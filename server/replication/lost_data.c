@@ -345,8 +345,9 @@ static void lost_data_log_refusal(struct lost_data_processes *processes, const c
         return;
     processes->has_logged_refusal = true;
     log_write(LOG_WARNING,
-        "The primary refuses INFO, so this replica cannot tell whether it has restarted with older "
-        "data. Allow the command with ACL SETUSER NAME +info on the primary. The reply was: %s",
+        "The primary refuses INFO, so this replica cannot tell whether the primary has restarted "
+        "with older data. Allow the command with ACL SETUSER NAME +info on the primary. The reply "
+        "was: %s",
         line + 1);
 }
 

@@ -94,10 +94,10 @@ uint64_t stream_hold_expire(const struct journal_limit *limit, int64_t now)
             continue;
         }
         log_write(LOG_WARNING,
-            "The replica of a dual-channel sync (client ID %llu) has not requested the "
-            "replication stream within %s",
+            "The replica of a dual-channel sync (client ID %llu) did not request the "
+            "replication stream before %s",
             (unsigned long long)hold->id,
-            over_limit ? "client-output-buffer-limit replica" : "repl-timeout");
+            over_limit ? "it exceeded client-output-buffer-limit replica" : "repl-timeout expired");
         stream_hold_remove(place);
     }
     pthread_mutex_unlock(&mutex);
