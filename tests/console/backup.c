@@ -593,6 +593,8 @@ static void restore_and_import_evict_no_keys_unasked(void)
     const char *commands[] = { scratch_printf(
                                    "restore %s --missing", node_path(source, "dump.rdb")),
         scratch_printf("import %s", node_address(source)) };
+    const char *warnings[] = { "it will evict keys, which are lost",
+        "it may evict keys, which are lost" };
     int port = node_port(node);
     node_text(source, "EVAL %s 1 {a}new 400", fill);
     node_expect(source, "OK", "SAVE");
@@ -601,7 +603,7 @@ static void restore_and_import_evict_no_keys_unasked(void)
         (long long)node_info_number(node, "used_memory") + 2000000);
     for (int i = 0; i < 2; i++) {
         cr_expect_eq(slotctl("-p %d -n %s", port, commands[i]), 0, "%s", slotctl_output);
-        cr_expect(slotctl_printed(" evict keys, which are lost"), "%s", slotctl_output);
+        cr_expect(slotctl_printed(warnings[i]), "%s", slotctl_output);
         cr_expect_eq(slotctl("-p %d --yes %s", port, commands[i]), 1, "%s", slotctl_output);
         node_expect(node, "50", "DBSIZE");
     }
