@@ -265,6 +265,7 @@ Test(scripts, functions_can_be_replaced_while_they_run)
     wait_until(10000, node_log_has(replica, "Slow script detected"));
     node_expect(replica, "OK", "REPLICAOF 127.0.0.1 %d", node_port(primary));
     wait_until(10000, node_log_has(replica, "DB loaded from disk"));
+    wait_until(10000, node_info_is(replica, "loading", "0")); /* ends just after that message */
     node_expect(replica, "OK", "FUNCTION KILL");
     wait_until(20000, node_in_sync(replica, primary));
     node_expect(replica, "v", "GET key");
