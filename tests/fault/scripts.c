@@ -267,6 +267,9 @@ Test(scripts, functions_can_be_replaced_while_they_run)
     wait_until(10000, node_log_has(replica, "DB loaded from disk"));
     wait_until(10000, node_info_is(replica, "loading", "0")); /* ends just after that message */
     node_expect(replica, "OK", "FUNCTION KILL");
+    redisReply *killed = client_next_reply(busy); /* or the next kill could hit this call again */
+    cr_assert(killed && killed->type == REDIS_REPLY_ERROR && strstr(killed->str, "killed"));
+    freeReplyObject(killed);
     wait_until(20000, node_in_sync(replica, primary));
     node_expect(replica, "v", "GET key");
     cr_assert(client_queue(busy, "FCALL_RO slow 0") && client_flush(busy));
