@@ -351,7 +351,7 @@ static void sort_run(struct call *call, bool read_only)
 {
     struct sort_args args;
     if (sort_args_parse(call, read_only, &args)) {
-        if (args.other_keys && !call->executor->run.holds_all_slots)
+        if (args.other_keys && !call_holds_database(call))
             sort_with_patterns(call, &args);
         else
             sort_locked(call, &args);

@@ -490,6 +490,25 @@ static enum dispatch_result dispatch_run_undeclared(struct call *call)
     return result;
 }
 
+/* The same, if it needs all slots of its database. Only in standalone mode. */
+static enum dispatch_result dispatch_run_database(struct call *call)
+{
+    struct executor *executor = call->executor;
+    struct slot_locks locks;
+    call->wants = DECLARED_SLOTS;
+    if (!slot_locks_begin_undeclared(call))
+        return dispatch_wait_for_script(call);
+    enum dispatch_result result = slot_locks_take_database(call, &locks)
+                                      ? dispatch_run_locked(call, 0)
+                                      : dispatch_wait_for_script(call);
+    slot_locks_finish(executor, locks.slots, locks.count);
+    slot_locks_release(executor, &locks);
+    if (executor->run.extra_count > 0)
+        slot_locks_release_extra(executor);
+    slot_locks_end_undeclared(executor);
+    return result;
+}
+
 /* The same, if it needs all slots. */
 static enum dispatch_result dispatch_run_all_slots(struct call *call)
 {
@@ -509,6 +528,19 @@ static enum dispatch_result dispatch_run_all_slots(struct call *call)
     slot_locks_finish(executor, NULL, 0);
     executor->run.holds_all_slots = false;
     store_unlock_all(executor->store);
+    return result;
+}
+
+/* Each attempt may find that it needs even more. */
+static enum dispatch_result dispatch_run_in_more_slots(struct call *call)
+{
+    enum dispatch_result result = DISPATCH_DONE;
+    if (call->wants == UNDECLARED_SLOTS)
+        result = dispatch_run_undeclared(call);
+    if (call->wants == DATABASE_SLOTS)
+        result = dispatch_run_database(call);
+    if (call->wants == ALL_SLOTS)
+        result = dispatch_run_all_slots(call);
     return result;
 }
 
@@ -568,10 +600,8 @@ enum dispatch_result dispatch_run(struct executor *executor, struct request *req
         call.refused = true;
     else
         result = dispatch_run_in_slots(&call);
-    if (__builtin_expect(call.wants == UNDECLARED_SLOTS, 0))
-        result = dispatch_run_undeclared(&call);
-    if (__builtin_expect(call.wants == ALL_SLOTS, 0))
-        result = dispatch_run_all_slots(&call);
+    if (__builtin_expect(call.wants != DECLARED_SLOTS, 0))
+        result = dispatch_run_in_more_slots(&call);
     block_serve_rest(executor);
     executor->run.client = NULL;
     if (__builtin_expect(executor->now_is_past, 0)) {

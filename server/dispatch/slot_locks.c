@@ -75,8 +75,25 @@ bool slot_locks_take(struct call *call, struct slot_locks *locks)
     return true;
 }
 
+bool slot_locks_take_database(struct call *call, struct slot_locks *locks)
+{
+    struct command_run *run = &call->executor->run;
+    size_t count = SLOT_COUNT;
+    *locks = (struct slot_locks){ .slots = memory_alloc(count * sizeof(*locks->slots)) };
+    for (unsigned number = 0; number < SLOT_COUNT; number++)
+        locks->slots[number] = store_slot(call->store, call->database, number);
+    if (!call_lock_slots(call, locks->slots, &count))
+        return false;
+    run->held = locks->slots;
+    run->held_count = locks->count = count;
+    run->holds_database = true;
+    run->held_database = call->database;
+    return true;
+}
+
 void slot_locks_release(struct executor *executor, struct slot_locks *locks)
 {
+    executor->run.holds_database = false;
     executor->run.held_count = 0;
     store_unlock_many(locks->slots, locks->count);
     if (locks->slots != locks->few)
@@ -113,6 +130,7 @@ void slot_locks_release_extra(struct executor *executor)
     slot_locks_finish(executor, run->extra, run->extra_count);
     store_unlock_many(run->extra, run->extra_count);
     run->extra_count = 0;
+    run->holds_database = false;
     free(run->extra_bits);
     run->extra_bits = NULL;
     if (run->extra_is_all)
@@ -149,7 +167,8 @@ void slot_locks_hold_undeclared_long(struct executor *executor)
 bool slot_locks_must_wait(struct call *call)
 {
     struct executor *executor = call->executor;
-    size_t count = executor->run.holds_all_slots ? 0 : executor->run.held_count;
+    bool holds_many = call_holds_database(call); /* too many for a place in each queue */
+    size_t count = holds_many ? 0 : executor->run.held_count;
     if (!call_from_client(call))
         return false;
     if (__builtin_expect(slot_lock_is_long(&executor->scripts_full), 0))
@@ -158,7 +177,7 @@ bool slot_locks_must_wait(struct call *call)
         call->retry = true;
     else if (session_must_wait(call->session, executor->run.held, count))
         call->retry = call->queued = true;
-    else if (executor->run.holds_all_slots)
+    else if (holds_many)
         call_waits_behind(call, NULL);
     return call->retry;
 }

@@ -19,6 +19,8 @@ struct slot_locks {
  * call->retry is set, a long script holds one of the slots. End with slot_locks_release in either
  * case. */
 bool slot_locks_take(struct call *call, struct slot_locks *locks);
+/* The same for every slot of the call's database. False: call->retry is set. */
+bool slot_locks_take_database(struct call *call, struct slot_locks *locks);
 void slot_locks_release(struct executor *executor, struct slot_locks *locks);
 
 /* Call this before unlocking slots that a command may have changed, after its effects have been

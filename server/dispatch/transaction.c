@@ -498,7 +498,7 @@ static void transaction_lock_and_exec(
     executor->run.held_count = locked;
     transaction_exec_locked(call, first, all->key_count);
     executor->run.held_count = 0;
-    executor->run.holds_all_slots = false;
+    executor->run.holds_all_slots = executor->run.holds_database = false;
     if (!call->retry)
         watch_remove_all_locked(call->session);
     slot_locks_finish(executor, all->slots, locked);

@@ -232,16 +232,22 @@ static void call_check_all_slots(const struct call *call)
 #endif
 }
 
+bool call_holds_database(const struct call *call)
+{
+    const struct command_run *run = &call->executor->run;
+    return run->holds_all_slots || (run->holds_database && run->held_database == call->database);
+}
+
 void call_lock_slot(struct call *call, struct slot *slot)
 {
     call_check_all_slots(call);
-    if (!call->executor->run.holds_all_slots)
+    if (!call_holds_database(call))
         executor_lock_slot(call->executor, slot);
 }
 
 void call_unlock_slot(struct call *call, struct slot *slot)
 {
-    if (!call->executor->run.holds_all_slots)
+    if (!call_holds_database(call))
         slot_lock_release(&slot->lock);
 }
 

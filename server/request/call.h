@@ -41,7 +41,7 @@ struct call {
     bool unlocked; /* the command has unlocked the slots of its keys itself */
     bool refused;  /* the command has not begun, and its error is in the reply */
     /* A script must be run again, as one that may use more slots than those of its keys. */
-    enum { DECLARED_SLOTS, UNDECLARED_SLOTS, ALL_SLOTS } wants;
+    enum { DECLARED_SLOTS, UNDECLARED_SLOTS, DATABASE_SLOTS, ALL_SLOTS } wants;
     bool was_shown; /* a script that runs again: MONITOR has shown it */
     /* The error in the reply comes from a command of the script: counted there. */
     bool error_counted;
@@ -73,9 +73,12 @@ void call_journal(struct call *call);
 void call_flush_effects(struct executor *executor, struct session *session);
 
 /* --- Slots, for commands that go over all of them (CMD_ALL_SLOTS: KEYS, SCAN, FLUSHALL). ---
- * They lock one at a time. Within a transaction all are locked already, and these do nothing. */
+ * They lock one at a time. Within a transaction or script, all that they need are locked already,
+ * and these do nothing. */
 void call_lock_slot(struct call *call, struct slot *slot);
 void call_unlock_slot(struct call *call, struct slot *slot);
+/* Whether the transaction or script has locked every slot of the call's database. */
+bool call_holds_database(const struct call *call);
 
 /* The command can't begin because a script holds this lock for long: it is to be tried again
  * (call->retry) when its turn in the queue of the lock has come. */

@@ -169,6 +169,7 @@ struct command {
     uint8_t channels;     /* enum channel_args */
     bool runs_script;     /* uses one of the worker's Lua states */
     bool changes_scripts; /* replaces or deletes scripts or functions that others call */
+    bool walks_database;  /* with CMD_ALL_SLOTS: only reads those of the selected database */
     bool is_internal;     /* for other servers and for developers: "syscmd" in COMMAND DOCS */
     bool is_local;        /* is never redirected, whoever serves its slot: SUNSUBSCRIBE */
     bool from_replica;    /* has no reply after PSYNC, so a replica may send it then */

@@ -112,6 +112,8 @@ struct command_run {
     size_t extra_count, extra_capacity;
     uint64_t *extra_bits; /* `extra`, a bit per slot of the store; NULL if they are few; owned */
     bool extra_is_all;    /* with `extra`, every slot is locked */
+    bool holds_database;  /* `held` and `extra` include every slot of `held_database` */
+    unsigned held_database;
     bool uses_undeclared; /* see slot_locks_begin_undeclared */
 
     /* Pushes: see push.h. */

@@ -8,8 +8,9 @@
  * to lock it. If another command has the lock, and the script has not changed anything yet, it
  * starts again: first as the only one that may wait for a slot while it holds others
  * (slot_locks_begin_undeclared), and if that isn't enough, or it needs all slots, with all of them
- * locked. If it has changed something, it waits, while its worker serves other clients. No other
- * script takes the slot before it.
+ * locked. In standalone mode, those of its own database are tried before those of all databases,
+ * which take 16 times as long to lock. If it has changed something, it waits, while its worker
+ * serves other clients. No other script takes the slot before it.
  *
  * A script that has once used other slots is run in this way from its start. So only two scripts
  * that do it for the first time, after they have changed something, can wait for each other. After
@@ -71,18 +72,37 @@ static void script_slots_note_need(const struct script *script, uint8_t need)
         atomic_store_explicit(&needs[(hash >> 32) % NEEDS], hash | need, memory_order_relaxed);
 }
 
+/* What the script has been started with, as a value of call->wants. */
+static uint8_t script_slots_granted(const struct call *call)
+{
+    const struct command_run *run = &call->executor->run;
+    return run->holds_all_slots   ? ALL_SLOTS
+           : run->holds_database  ? DATABASE_SLOTS
+           : run->uses_undeclared ? UNDECLARED_SLOTS
+                                  : DECLARED_SLOTS;
+}
+
+/* The least need that covers every slot of this database. */
+static uint8_t script_slots_need_for(const struct script *script, unsigned database)
+{
+    return dispatch_is_cluster() || database != script->call->database ? ALL_SLOTS : DATABASE_SLOTS;
+}
+
 bool script_slots_are_too_few(const struct script *script)
 {
     const struct call *call = script->call;
     uint8_t need = script_slots_need(script_slots_hash(script));
-    return need != DECLARED_SLOTS && !call->in_exec && !call->executor->run.holds_all_slots &&
-           call_from_client(call) && (need == ALL_SLOTS || !call->executor->run.uses_undeclared);
+    return need != DECLARED_SLOTS && need > script_slots_granted(call) && !call->in_exec &&
+           call_from_client(call);
 }
 
 void script_slots_ask_for_more(const struct script *script)
 {
-    bool needs_all = script_slots_need(script_slots_hash(script)) == ALL_SLOTS;
-    script->call->wants = needs_all ? ALL_SLOTS : UNDECLARED_SLOTS;
+    /* Another script may have overwritten the entry since script_slots_are_too_few. */
+    uint8_t need = script_slots_need(script_slots_hash(script));
+    if (need <= script_slots_granted(script->call))
+        need = script->call->executor->run.uses_undeclared ? ALL_SLOTS : UNDECLARED_SLOTS;
+    script->call->wants = need;
 }
 
 static void script_slots_add(struct script *script, struct slot *slot)
@@ -347,7 +367,9 @@ static bool script_slots_lock(struct script *script, struct slot *slot, const ch
         if (answer != SLOT_BUSY)
             call->retry = true;
         else
-            call->wants = uses_undeclared ? ALL_SLOTS : UNDECLARED_SLOTS;
+            call->wants = uses_undeclared ? script_slots_need_for(
+                                                script, store_slot_database(call->store, slot))
+                                          : UNDECLARED_SLOTS;
         return script_restart(script);
     }
     if (script_slots_wait(script, slot))
@@ -357,27 +379,58 @@ static bool script_slots_lock(struct script *script, struct slot *slot, const ch
     return false;
 }
 
+/* Locks the slots of a database that the script doesn't have yet. */
+static bool script_slots_lock_each(struct script *script, unsigned database, const char **error)
+{
+    struct executor *executor = script->call->executor;
+    for (unsigned number = 0; number < SLOT_COUNT; number++) {
+        struct slot *slot = store_slot(executor->store, database, number);
+        if (!slot_locks_is_held(executor, slot) && !script_slots_lock(script, slot, error))
+            return false;
+        if (number % SLOTS_PER_TICK == 0)
+            script->run.host->tick(&script->run);
+    }
+    return true;
+}
+
+/* Notes the need, and restarts the script with it if that is possible. False: it restarts. */
+static bool script_slots_may_go_on(struct script *script, uint8_t need)
+{
+    script_slots_note_need(script, need);
+    if (!script_is_untouched(script))
+        return true;
+    script->call->wants = need;
+    return script_restart(script);
+}
+
 /* Locks all slots, for a command that needs them. */
 static bool script_slots_lock_all(struct script *script, const char **error)
 {
     struct executor *executor = script->call->executor;
     if (executor->run.holds_all_slots)
         return true;
-    script_slots_note_need(script, ALL_SLOTS);
-    if (script_is_untouched(script)) {
-        script->call->wants = ALL_SLOTS;
-        return script_restart(script);
-    }
-    for (unsigned database = 0; database < store_databases(executor->store); database++) {
-        for (unsigned number = 0; number < SLOT_COUNT; number++) {
-            struct slot *slot = store_slot(executor->store, database, number);
-            if (!slot_locks_is_held(executor, slot) && !script_slots_lock(script, slot, error))
-                return false;
-            if (number % SLOTS_PER_TICK == 0)
-                script->run.host->tick(&script->run);
-        }
-    }
+    if (!script_slots_may_go_on(script, ALL_SLOTS))
+        return false;
+    for (unsigned database = 0; database < store_databases(executor->store); database++)
+        if (!script_slots_lock_each(script, database, error))
+            return false;
     executor->run.holds_all_slots = executor->run.extra_is_all = true;
+    return true;
+}
+
+/* The same for a command that needs only those of its database. */
+static bool script_slots_lock_database(
+    struct script *script, const struct call *nested, const char **error)
+{
+    if (call_holds_database(nested))
+        return true;
+    if (script_slots_need_for(script, nested->database) == ALL_SLOTS)
+        return script_slots_lock_all(script, error);
+    if (!script_slots_may_go_on(script, DATABASE_SLOTS) ||
+        !script_slots_lock_each(script, nested->database, error))
+        return false;
+    nested->executor->run.holds_database = true;
+    nested->executor->run.held_database = nested->database;
     return true;
 }
 
@@ -469,12 +522,14 @@ static bool script_slots_lock_other_database(
 bool script_slots_enter(struct script *script, struct call *nested, const char **error)
 {
     const struct command *command = nested->entry->command;
+    if (command->walks_database)
+        return script_slots_lock_database(script, nested, error);
     if (command->flags & CMD_ALL_SLOTS)
         return script_slots_lock_all(script, error);
     if (!command->keys)
         return true;
     if (!dispatch_is_cluster() && command_keys_has_patterns(command, nested->argv, nested->argc) &&
-        !script_slots_lock_all(script, error))
+        !script_slots_lock_database(script, nested, error))
         return false;
     struct command_keys keys;
     command_keys_find(&keys, command, nested->argv, nested->argc);

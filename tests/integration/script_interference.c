@@ -111,6 +111,34 @@ Test(script_interference, sort_in_a_script_reads_no_forbidden_keys)
     client_expect(client, "[value]", "EVAL %s 1 list", sort);
 }
 
+/* Each script runs twice: first it finds out what it needs, and then it starts with these slots. It
+ * ends when keys have been added to database 1. */
+Test(script_interference, a_script_that_walks_its_database_leaves_the_others_free)
+{
+    static const char *const walks[] = { "redis.call('keys', '*')", "redis.call('scan', 0)",
+        "redis.call('sort', 'list', 'by', 'w*')",
+        "redis.call('incr', 'k') redis.call('randomkey')" };
+    struct node *node = node_start("%s", config);
+    struct client *other = client_open(node_port(node));
+    client_expect(other, "OK", "SELECT 1");
+    for (size_t i = 0; i < 2 * sizeof(walks) / sizeof(*walks); i++) {
+        const char *text = scratch_printf("%s redis.log(redis.LOG_WARNING, ARGV[1]) "
+                                          "redis.call('select', 1) " UNTIL_GO "return 1",
+            walks[i / 2]);
+        const char *name = scratch_printf("round %zu", i);
+        struct client *script = client_open(node_port(node));
+        cr_assert(client_queue(script, "EVAL %s 0 %s", text, name) && client_flush(script));
+        wait_until(20000, node_log_has(node, name));
+        client_expect(other, "OK", "MSET a 1 b 2");
+        client_expect_next(script, "1");
+        client_expect(other, "2", "DEL a b");
+    }
+    client_expect(other, "OK", "SET a 1");
+    node_expect(node, "[[k], [a]]", "EVAL %s 0",
+        "local here = redis.call('keys', '*') redis.call('select', 1) "
+        "return { here, redis.call('keys', '*') }");
+}
+
 /* The holder runs for longer than a script waits in a deadlock. */
 Test(script_interference, a_script_that_has_written_waits_until_its_slot_is_free)
 {

@@ -64,6 +64,9 @@ static const struct row rows[] = {
       "KEYS[2], ARGV[3]) return 1|2|{$t}l|{$o}m|$n|$e|$e",
         SCRIPT | ALONE },
     { "EVAL|" WAIT "wait(ARGV[1]) return #redis.call('keys', '*')|0|$n", SCRIPT },
+    { "EVAL|" WAIT "redis.call('scan', 0) wait(ARGV[1]) redis.call('select', 5) "
+      "return redis.call('get', KEYS[1])|1|{$t}x|$n",
+        SCRIPT | ALONE },
     { "EVAL|" WAIT "wait(ARGV[1]) for i = 1, 2 do pcall(redis.call, 'llen', '{$t}l') end "
       "return 1|0|$n",
         SCRIPT },
