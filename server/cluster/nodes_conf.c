@@ -295,11 +295,12 @@ static struct bytes nodes_conf_pad(struct bytes text, size_t len, char block[BLO
     return (struct bytes){ block, len };
 }
 
-/* False: the text doesn't fit, or can't be written; the file has to be replaced. */
+/* False: the text doesn't fit or can't be written, or the name no longer leads to the open file, as
+ * after CONFIG SET dir. The file has to be replaced. */
 static bool nodes_conf_overwrite(struct nodes_conf *conf, struct bytes text)
 {
     char block[BLOCK];
-    if (conf->size > BLOCK || text.len > conf->size)
+    if (conf->size > BLOCK || text.len > conf->size || !nodes_conf_is_named(conf->fd, conf->path))
         return false;
     text = nodes_conf_pad(text, conf->size, block);
     conf->unsynced = true;

@@ -122,10 +122,10 @@ bool aof_files_are_gone(const struct aof_files *files)
 bool aof_files_reopen(struct aof_files *files, struct aof_manifest *manifest, struct error *error)
 {
     bool has_changed = aof_files_dir_has_changed(files);
+    if (!aof_files_open_dir(files, error)) /* even if it is the same: it may have been renamed */
+        return false;
     if (!has_changed && !aof_files_are_gone(files))
         return true;
-    if (has_changed && !aof_files_open_dir(files, error))
-        return false;
     if (files->fd >= 0)
         close(files->fd);
     files->fd = -1;

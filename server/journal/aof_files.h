@@ -27,8 +27,8 @@ void aof_files_close(struct aof_files *files);
  * none). These two only read, so they may run beside other functions while both are open. */
 bool aof_files_dir_has_changed(const struct aof_files *files);
 bool aof_files_are_gone(const struct aof_files *files);
-/* In either case, opens given_dir again if needed, closes fd, and forgets the manifest, so that the
- * files that are there now count as unread. Deletes nothing. A failure changes nothing. */
+/* Opens given_dir again. In either of these cases, it also closes fd and forgets the manifest, so
+ * that the files that are there now count as unread. Deletes nothing. A failure changes nothing. */
 bool aof_files_reopen(struct aof_files *files, struct aof_manifest *manifest, struct error *error);
 
 /* Opens dir/dirname. If it does not exist, it is created with `create`; otherwise the result is

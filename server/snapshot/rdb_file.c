@@ -18,9 +18,11 @@ static void rdb_file_close(struct rdb_file *file)
 {
     if (file->fd >= 0)
         close(file->fd);
+    if (file->start >= 0)
+        close(file->start);
     free(file->path);
     free(file->temporary);
-    *file = (struct rdb_file){ .fd = -1 };
+    *file = (struct rdb_file){ .fd = -1, .start = -1 };
 }
 
 static char *rdb_file_temporary_name(const char *path)
@@ -34,8 +36,12 @@ static char *rdb_file_temporary_name(const char *path)
 bool rdb_file_create(struct rdb_file *file, const char *path, struct error *error)
 {
     *file = (struct rdb_file){ .path = memory_copy_text(path),
-        .temporary = rdb_file_temporary_name(path) };
-    file->fd = open(file->temporary, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, FILE_MODE);
+        .temporary = rdb_file_temporary_name(path),
+        .fd = -1,
+        .start = open(".", O_PATH | O_CLOEXEC) };
+    if (file->start >= 0)
+        file->fd =
+            openat(file->start, file->temporary, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, FILE_MODE);
     if (file->fd >= 0)
         return true;
     error_set(error, "cannot create %s: %s", file->temporary, strerror(errno));
@@ -68,11 +74,11 @@ struct rdb_sink rdb_file_sink(struct rdb_file *file)
     return (struct rdb_sink){ rdb_file_write, file };
 }
 
-static bool rdb_file_sync_folder(const char *path, struct error *error)
+static bool rdb_file_sync_folder(const struct rdb_file *file, struct error *error)
 {
-    char *copy = memory_copy_text(path);
+    char *copy = memory_copy_text(file->path);
     const char *folder = dirname(copy);
-    int fd = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    int fd = openat(file->start, folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     bool ok = fd >= 0 && fsync(fd) == 0;
     if (!ok)
         error_set(error, "cannot sync the directory %s: %s", folder, strerror(errno));
@@ -87,14 +93,14 @@ bool rdb_file_commit(struct rdb_file *file, struct error *error)
     bool ok = fsync(file->fd) == 0;
     if (!ok)
         error_set(error, "cannot sync %s: %s", file->temporary, strerror(errno));
-    if (ok && rename(file->temporary, file->path) != 0)
+    if (ok && renameat(file->start, file->temporary, file->start, file->path) != 0)
         ok = error_set(
             error, "cannot rename %s to %s: %s", file->temporary, file->path, strerror(errno));
     if (!ok) {
         rdb_file_abandon(file);
         return false;
     }
-    ok = rdb_file_sync_folder(file->path, error);
+    ok = rdb_file_sync_folder(file, error);
     rdb_file_close(file);
     return ok;
 }
@@ -104,9 +110,10 @@ bool rdb_file_rename(const char *temporary, const char *path, struct error *erro
     int fd = open(temporary, O_RDONLY | O_CLOEXEC);
     if (fd < 0)
         return error_set(error, "cannot open %s: %s", temporary, strerror(errno));
-    struct rdb_file file = {
-        .fd = fd, .path = memory_copy_text(path), .temporary = memory_copy_text(temporary)
-    };
+    struct rdb_file file = { .fd = fd,
+        .start = AT_FDCWD,
+        .path = memory_copy_text(path),
+        .temporary = memory_copy_text(temporary) };
     return rdb_file_commit(&file, error);
 }
 
@@ -114,7 +121,7 @@ void rdb_file_abandon(struct rdb_file *file)
 {
     int64_t begin = latency_event_begin();
     if (file->fd >= 0)
-        unlink(file->temporary);
+        unlinkat(file->start, file->temporary, 0);
     rdb_file_close(file); /* its blocks are not freed until now */
     latency_event_end("rdb-unlink-temp-file", begin);
 }

@@ -13,6 +13,7 @@ struct rdb_file {
     char *path;        /* owned: the final name */
     char *temporary;   /* owned: the temporary name */
     int fd;            /* -1: closed */
+    int start;         /* where relative names start: CONFIG SET dir may come in between */
     uint64_t unsynced; /* bytes written since the last sync */
 };
 

@@ -1,4 +1,6 @@
 /* WAITAOF: waits until a write is synced to the disk, of this node and of its replicas. */
+#include "tests/support/choice.h"
+#include "tests/support/file.h"
 #include "tests/support/node.h"
 #include "tests/support/raw.h"
 #include "tests/support/wait.h"
@@ -129,6 +131,22 @@ Test(waitaof, the_file_follows_dir_and_is_not_left_behind)
     cr_assert_eq(
         glob(node_path(node, "new/appendonlydir.replaced-*/*.incr.aof"), 0, NULL, &kept), 0);
     globfree(&kept);
+}
+
+/* A save that has begun ends in the old directory. */
+Test(waitaof, nodes_conf_follows_dir_and_a_running_save_does_not, CASE_TEST)
+{
+    struct node *node = node_start("cluster-enabled yes\nenable-protected-configs yes\n"
+                                   "enable-debug-command yes\nrdb-key-save-delay 100000\n");
+    cr_assert_eq(mkdir(node_path(node, "new"), 0755), 0);
+    node_expect(node, "OK", "DEBUG POPULATE 1000");
+    node_expect(node, "Background saving started", "BGSAVE");
+    node_expect(node, "OK", "CONFIG SET dir %s", node_path(node, "new"));
+    node_expect(node, "OK", "CONFIG SET rdb-key-save-delay 0");
+    node_expect(node, "OK", "CLUSTER SAVECONFIG");
+    wait_until(20000, node_info_is(node, "rdb_bgsave_in_progress", "0"));
+    cr_expect(file_exists(node_path(node, "dump.rdb")));
+    cr_expect(file_exists(node_path(node, "new/nodes.conf")));
 }
 
 Test(waitaof, a_missing_directory_is_created_again)
