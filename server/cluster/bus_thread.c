@@ -343,6 +343,17 @@ static bool bus_thread_take_effects(void)
     return any;
 }
 
+/* Whether the hooks have taken on the role that the newest view shows. */
+static bool bus_thread_has_role(void)
+{
+    const struct cluster_view *view = bus_thread.view;
+    uint16_t primary = view->nodes[view->myself].primary;
+    if (cluster_is_primary(bus_thread.cluster))
+        return !bus_thread.follows && !bus_thread.must_empty;
+    return bus_thread.follows && !bus_thread.must_follow && primary != CLUSTER_NO_NODE &&
+           node_id_equal(&bus_thread.primary_id, &view->nodes[primary].id);
+}
+
 static void bus_thread_carry_out_effects(void)
 {
     bool any;
@@ -351,6 +362,8 @@ static void bus_thread_carry_out_effects(void)
         bus_flush(bus_thread.bus);
     } while (any);
     bus_thread_publish_view_if_changed();
+    if (bus_thread_has_role())
+        current_view_put_shard_into_effect();
     bus_thread_report_lease();
 }
 
@@ -678,6 +691,7 @@ bool bus_thread_open(struct store *store, const struct cluster_hooks *hooks, str
         bus_thread.bus, config_is(CONFIG_TLS_CLUSTER), config_is(CONFIG_TLS_CLUSTER_TRANSITION));
     hooks->state(false, false);
     bus_thread_publish_view();
+    current_view_put_shard_into_effect();
     if (!found)
         bus_thread_carry_out_effects(); /* its new ID must be on disk before others hear of it */
     return true;

@@ -15,6 +15,7 @@ struct published {
 static struct {
     pthread_mutex_t mutex;
     struct published *first; /* the newest view; it is kept even if nobody holds it */
+    struct node_id shard_in_effect;
 } views = { .mutex = PTHREAD_MUTEX_INITIALIZER };
 
 static void current_view_free_unheld(void)
@@ -64,5 +65,21 @@ void current_view_release(const struct cluster_view *view)
         held = held->next;
     held->holders--;
     current_view_free_unheld();
+    pthread_mutex_unlock(&views.mutex);
+}
+
+struct node_id current_view_shard_in_effect(void)
+{
+    pthread_mutex_lock(&views.mutex);
+    struct node_id shard = views.shard_in_effect;
+    pthread_mutex_unlock(&views.mutex);
+    return shard;
+}
+
+void current_view_put_shard_into_effect(void)
+{
+    pthread_mutex_lock(&views.mutex);
+    const struct cluster_view *view = views.first->view;
+    views.shard_in_effect = view->nodes[view->myself].shard_id;
     pthread_mutex_unlock(&views.mutex);
 }

@@ -12,4 +12,10 @@ void current_view_release(const struct cluster_view *view); /* NULL is fine */
  * bus thread, or before that runs. */
 void current_view_publish(struct cluster_view *view);
 
+/* The ID of this node's shard. After a move to another shard, it remains the former one until the
+ * replication has been told, which may have to wait for a script. Unset without cluster-enabled. */
+struct node_id current_view_shard_in_effect(void);
+/* Puts the ID of the newest view into effect. Called like current_view_publish. */
+void current_view_put_shard_into_effect(void);
+
 #endif

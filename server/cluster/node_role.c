@@ -31,6 +31,9 @@ void node_role_become_replica(struct cluster *cluster, struct cluster_node *prim
 {
     node_role_set_replica(cluster, primary);
     outgoing_pong_to_all(cluster); /* instead of waiting for the next pings */
+    /* The answer has the ID of the shard, which the files of the first synchronization need. */
+    if (!primary->knows_shards && primary->link != NULL)
+        outgoing_ping(cluster, primary->link, MESSAGE_PING);
 }
 
 void node_role_follow_claimer(struct cluster *cluster, struct cluster_node *claimer)

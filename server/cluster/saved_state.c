@@ -43,8 +43,11 @@ static void saved_state_restore_primary(struct cluster *cluster, const struct to
 {
     struct cluster_node *node = nodes_find(&cluster->nodes, &saved->id);
     struct cluster_node *primary = nodes_find(&cluster->nodes, &saved->primary);
-    if (node_is_replica(node) && primary != NULL && primary != node)
-        node_set_primary(node, primary);
+    if (!node_is_replica(node) || primary == NULL || primary == node)
+        return;
+    node_set_primary(node, primary);
+    if (!node_id_is_set(&saved->shard_id)) /* the file is from Redis 7.0 */
+        node->shard_id = primary->shard_id;
 }
 
 static void saved_state_restore_slots(struct cluster *cluster, const struct topology_node *saved)

@@ -12,7 +12,6 @@
 #include "server/dispatch/async_reply.h"
 #include "server/dispatch/busy_scripts.h"
 #include "server/migration/slot_job.h"
-#include "server/persistence/persistence.h"
 
 #include "common/memory.h"
 #include "common/number.h"
@@ -78,15 +77,12 @@ static void cluster_admin_keep_waiting(struct cluster *cluster, int64_t now, voi
 static void cluster_admin_finish(void *arg)
 {
     struct cluster_admin *job = arg;
-    if (job->again) {
+    if (job->again)
         bus_thread_post_later(cluster_admin_run, cluster_admin_finish, job);
-    } else if (job->has_reset && bus_thread_is_emptying()) {
+    else if (job->has_reset && bus_thread_is_emptying())
         bus_thread_post_later(cluster_admin_keep_waiting, cluster_admin_finish, job);
-    } else {
-        if (job->has_reset)
-            aof_rewrite_request(persistence_aof()); /* its base names the former shard */
+    else
         async_reply_finish(job->async_reply, cluster_admin_reply, job);
-    }
 }
 
 static void cluster_admin_send(struct call *call, struct cluster_admin *job)

@@ -164,9 +164,10 @@ bool aof_rewrite_finish(struct aof *aof, struct error *error);
 void aof_rewrite_fail_early(struct aof *aof);
 /* The snapshot failed: deletes its file; the old files stay valid. Blocks. */
 void aof_rewrite_abort(struct aof *aof);
-/* Makes a rewrite due, until one that begins after this call has succeeded. Any thread. */
-void aof_rewrite_request(struct aof *aof);
-/* Whether a rewrite is due: on request, or for one of three reasons: the first one after
+/* Whether the AOF is on, no rewrite is running, and the pause after a failed one is over. Any
+ * thread. */
+bool aof_rewrite_is_possible(const struct aof *aof);
+/* Whether a rewrite is due for one of three reasons: the first one after
  * aof_start_with_rewrite has not been made; the files have grown by `percentage` since the last
  * rewrite and have at least min_size bytes (percentage 0: never); or a failed fsync may have lost
  * bytes of the file. After a failed rewrite the next one is due a minute later, then after twice

@@ -369,19 +369,19 @@ void aof_rewrite_abort(struct aof *aof)
     pthread_mutex_unlock(&aof->mutex);
 }
 
-void aof_rewrite_request(struct aof *aof)
-{
-    atomic_fetch_add(&aof->doubts, 1);
-}
-
-bool aof_rewrite_is_due(const struct aof *aof, int percentage, int64_t min_size)
+bool aof_rewrite_is_possible(const struct aof *aof)
 {
     pthread_mutex_t *mutex = (pthread_mutex_t *)&aof->mutex;
     pthread_mutex_lock(mutex);
     bool possible = atomic_load(&aof->on) && aof->rewrite == AOF_REWRITE_NONE &&
                     (aof->rewrite_failures == 0 || clock_monotonic_ms() >= aof->rewrite_not_before);
     pthread_mutex_unlock(mutex);
-    if (!possible)
+    return possible;
+}
+
+bool aof_rewrite_is_due(const struct aof *aof, int percentage, int64_t min_size)
+{
+    if (!aof_rewrite_is_possible(aof))
         return false;
     if (atomic_load(&aof->first_rewrite) ||
         atomic_load(&aof->doubts) != atomic_load(&aof->settled_doubts))

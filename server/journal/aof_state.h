@@ -28,8 +28,8 @@ struct aof {
     _Atomic bool on;
     _Atomic bool has_positions; /* an increment has a line "#REPL:", so all later ones need it */
     _Atomic bool first_rewrite; /* on, but the files lack the data until a rewrite has finished */
-    /* How often the file may have lost bytes that memory does not hold any more, or a rewrite was
-     * requested; and how often that had happened when the last rewrite began. */
+    /* How often the file may have lost bytes that memory does not hold any more, and how often that
+     * had happened when the last rewrite began. */
     _Atomic int doubts, settled_doubts;
     _Atomic int error;                             /* written by the writer */
     _Atomic int64_t written_offset, synced_offset; /* written by the writer */

@@ -182,9 +182,9 @@ static bool data_set_is_of_my_shard(void)
     return mine;
 }
 
-bool data_set_names_other_shard(void)
+const char *data_set_named_shard(void)
 {
-    return file_origin.names_shard && !data_set_is_of_my_shard();
+    return file_origin.names_shard ? file_origin.shard : NULL;
 }
 
 /* more: bytes of the stream that were read after the RDB file. */

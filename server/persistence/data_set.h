@@ -32,8 +32,8 @@ bool data_set_read_rdb(
 bool data_set_check_rdb(const char *path, uint64_t *keys, struct error *error);
 /* Reads the append-only file. *found: there is one. False: as above. */
 bool data_set_read_aof(struct aof *aof, bool *found, struct error *error);
-/* Whether the file that was read last names a shard other than this node's. */
-bool data_set_names_other_shard(void);
+/* The field slotd-shard of the file that was read last, or NULL. In the thread that has read it. */
+const char *data_set_named_shard(void);
 /* Makes current and future reads of RDB files fail promptly, because the process is exiting. Any
  * thread. */
 void data_set_stop_reading(void);

@@ -4,10 +4,10 @@
  * and keeps up. This file also decides which files are read, and when; data_set.c reads them. */
 #include "server/persistence/persistence.h"
 
-#include "server/cluster/current_view.h"
 #include "server/config/config.h"
 #include "server/persistence/aof_switch.h"
 #include "server/persistence/data_set.h"
+#include "server/persistence/file_shard.h"
 #include "server/persistence/rdb_save.h"
 #include "server/request/condition.h"
 #include "server/request/executor.h"
@@ -44,6 +44,11 @@ static struct snapshotter *snapshotter;
 static int (*stream_database)(void);
 
 static atomic_bool rewriting; /* the AOF is being rewritten; any thread */
+
+/* Where the data came from when it was loaded last, for INFO: "aof", "rdb", "primary" or "nothing";
+ * "other": from files of another shard. */
+static _Atomic(const char *) loaded_from = "nothing";
+static _Atomic int64_t loaded_ms; /* monotonic: when that was */
 
 struct aof *persistence_aof(void)
 {
@@ -82,6 +87,8 @@ static void persistence_rewrite_done(void *context, const struct error *error)
     if (error)
         aof_rewrite_abort(aof);
     if (ok)
+        file_shard_note_written(SHARD_FILE_AOF);
+    if (ok)
         log_write(LOG_NOTICE, "Background AOF rewrite finished successfully");
     else
         log_write(LOG_WARNING, "Background AOF rewrite terminated with error: %s",
@@ -115,6 +122,22 @@ bool persistence_rewrite_aof(bool *scheduled, struct error *error)
 
 /* ---- Ten times per second ---- */
 
+/* A primary that has loaded the files of another shard leaves them as they are until it has
+ * accepted a write, so that a replica still replaces it after a further restart. */
+static bool persistence_names_wrong_shard(enum shard_file file)
+{
+    return file_shard_is_outdated(file) &&
+           (strcmp(atomic_load(&loaded_from), "other") != 0 ||
+               condition_all() & CONDITION_REPLICA || rdb_save_figures().changes > 0);
+}
+
+static bool persistence_must_rewrite(void)
+{
+    return aof_rewrite_is_due(aof, (int)config_number(CONFIG_AUTO_AOF_REWRITE_PERCENTAGE),
+               config_number(CONFIG_AUTO_AOF_REWRITE_MIN_SIZE)) ||
+           (aof_rewrite_is_possible(aof) && persistence_names_wrong_shard(SHARD_FILE_AOF));
+}
+
 static void persistence_tick(struct executor *executor, unsigned worker, unsigned workers)
 {
     if (condition_all() & CONDITION_LOADING)
@@ -127,10 +150,10 @@ static void persistence_tick(struct executor *executor, unsigned worker, unsigne
         condition_set(CONDITION_AOF_BEHIND, true);
     else if (lag < CAUGHT_UP_BYTES && condition_all() & CONDITION_AOF_BEHIND)
         condition_set(CONDITION_AOF_BEHIND, false);
-    rdb_save_if_due(executor->now / 1000);
-    if (!atomic_load(&rewriting) &&
-        aof_rewrite_is_due(aof, (int)config_number(CONFIG_AUTO_AOF_REWRITE_PERCENTAGE),
-            config_number(CONFIG_AUTO_AOF_REWRITE_MIN_SIZE)))
+    /* After CLUSTER RESET, an empty file must not replace the last one any earlier than usual. */
+    rdb_save_if_due(executor->now / 1000,
+        persistence_names_wrong_shard(SHARD_FILE_RDB) && data_set_count_keys() > 0);
+    if (!atomic_load(&rewriting) && persistence_must_rewrite())
         persistence_begin_rewrite(NULL);
 }
 
@@ -179,11 +202,6 @@ static bool persistence_load_dump(bool is_replica, bool *found, struct error *er
     return ok;
 }
 
-/* Where the data came from when it was loaded last, for INFO: "aof", "rdb", "primary" or "nothing";
- * "other": from files of another shard. */
-static _Atomic(const char *) loaded_from = "nothing";
-static _Atomic int64_t loaded_ms; /* monotonic: when that was */
-
 /* Where `appendonly yes` is new in the configuration, the data is in the RDB file only. A
  * redis-server would then start empty, and replace that file with an empty one. */
 bool persistence_load(bool is_replica, struct error *error)
@@ -203,9 +221,7 @@ bool persistence_load(bool is_replica, struct error *error)
                                : has_aof  ? "aof"
                                : has_dump ? "rdb"
                                           : "nothing");
-    /* The process has ended between CLUSTER RESET and the rewrite that follows it. */
-    if (has_aof && !is_replica && data_set_count_keys() == 0 && data_set_names_other_shard())
-        aof_rewrite_request(aof);
+    file_shard_note_loaded(has_aof ? SHARD_FILE_AOF : SHARD_FILE_RDB, data_set_named_shard());
     if (ok && uses_aof)
         ok = has_dump ? aof_start_with_rewrite(aof, error) : aof_start(aof, error);
     if (!config_is(CONFIG_CLUSTER_ENABLED) && data_set_synced_offset() < 0)
@@ -424,18 +440,6 @@ static void persistence_add_functions(struct rdb_preamble *preamble)
     preamble->function_count = libraries.count;
 }
 
-/* The shard that this node has all data of; "": none; NULL: not in a cluster. */
-static const char *persistence_name_shard(void)
-{
-    static struct node_id shard; /* the snapshotter's thread alone */
-    const struct cluster_view *view = current_view_hold();
-    if (view != NULL)
-        shard = view->nodes[view->myself].shard_id;
-    current_view_release(view);
-    bool has_all = !(condition_all() & CONDITION_REPLICA) || data_set_synced_offset() >= 0;
-    return view == NULL ? NULL : has_all ? shard.text : "";
-}
-
 static void persistence_fill_preamble(void *context, struct rdb_preamble *preamble)
 {
     static struct journal_history history; /* the snapshotter's thread alone */
@@ -445,7 +449,7 @@ static void persistence_fill_preamble(void *context, struct rdb_preamble *preamb
     preamble->repl_offset = journal_offset(journal);
     preamble->repl_database = stream_database();
     preamble->is_own_position = preamble->repl_id && !data_set_is_foreign();
-    preamble->shard = persistence_name_shard();
+    preamble->shard = file_shard_begin_snapshot();
     preamble->migrations = data_set_describe_migrations();
     struct memory_usage usage;
     memory_usage_read(&usage);

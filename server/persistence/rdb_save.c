@@ -4,6 +4,8 @@
 #include "server/persistence/rdb_save.h"
 
 #include "server/config/config.h"
+#include "server/persistence/data_set.h"
+#include "server/persistence/file_shard.h"
 #include "server/request/condition.h"
 #include "server/request/executor.h"
 #include "server/snapshot/rdb_file.h"
@@ -78,9 +80,11 @@ bool rdb_save_adopt(const char *path, struct error *error)
     char *name = config_text(CONFIG_DBFILENAME);
     bool ok = rdb_file_rename(path, name, error);
     free(name);
-    if (ok)
-        rdb_save_data_loaded();
-    return ok;
+    if (!ok)
+        return false;
+    rdb_save_data_loaded();
+    file_shard_note_loaded(SHARD_FILE_RDB, data_set_named_shard());
+    return true;
 }
 
 void rdb_save_reset_stats(void)
@@ -198,6 +202,8 @@ static void rdb_save_record_result(const struct error *error, bool is_awaited)
 static void rdb_save_done(void *context, const struct error *error)
 {
     struct save *save = context;
+    if (!error)
+        file_shard_note_written(SHARD_FILE_RDB);
     rdb_save_record_result(error, save != NULL);
     while (save) {
         struct save *next = save->next;
@@ -302,7 +308,7 @@ bool rdb_save_cancel_background(void)
 
 /* Whether a save point is reached, or no client can write because the last save has failed: then no
  * save point may ever be reached. The text of `save` is pairs of seconds and changes. */
-static bool rdb_save_is_due(int64_t now)
+static bool rdb_save_is_due(int64_t now, bool is_outdated)
 {
     pthread_mutex_lock(&mutex);
     uint64_t changed = rdb_save_count_changes() - state.saved_changes;
@@ -311,6 +317,8 @@ static bool rdb_save_is_due(int64_t now)
     pthread_mutex_unlock(&mutex);
     if (!may || condition_all() & CONDITION_RDB_FAILING)
         return may;
+    if (is_outdated)
+        return config_text_is_set(CONFIG_SAVE);
     if (changed == 0)
         return false;
     char *text = config_text(CONFIG_SAVE);
@@ -329,13 +337,14 @@ static bool rdb_save_is_due(int64_t now)
     return due;
 }
 
-void rdb_save_if_due(int64_t now)
+void rdb_save_if_due(int64_t now, bool is_outdated)
 {
-    if (!rdb_save_is_due(now))
+    if (!rdb_save_is_due(now, is_outdated))
         return;
     log_write(LOG_NOTICE, condition_all() & CONDITION_RDB_FAILING
                               ? "The last save failed. Trying again..."
-                              : "Save point reached. Saving...");
+                          : is_outdated ? "The ID of the shard has changed. Saving..."
+                                        : "Save point reached. Saving...");
     rdb_save_begin(false, NULL, NULL, NULL);
 }
 

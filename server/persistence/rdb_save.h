@@ -39,8 +39,9 @@ bool rdb_save_after_flush(rdb_save_done_fn *done, void *context);
  * False: there is no such save. */
 bool rdb_save_cancel_background(void);
 /* Begins a save if a save point is reached, or if writes are refused because the last one has
- * failed. now: Unix time in seconds. */
-void rdb_save_if_due(int64_t now);
+ * failed. now: Unix time in seconds. is_outdated: the file names the wrong shard, so any save point
+ * counts as reached. */
+void rdb_save_if_due(int64_t now, bool is_outdated);
 /* For how many ms clients have not been able to write because a save has failed; 0: they can. */
 int64_t rdb_save_refusing_ms(void);
 /* Cancels all snapshots: saves, rewrites of the AOF and full syncs. Unlike a save that fails, one

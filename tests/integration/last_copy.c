@@ -808,6 +808,46 @@ Test(last_copy, append_only_file_names_the_new_shard_after_a_reset)
     wait_until(20000, aof_names_shard(node));
 }
 
+/* A new replica takes its primary's node ID for the ID of the shard until it hears better. Here the
+ * wrong ID is in its nodes.conf, and it hears nothing on the bus before it has synchronized. */
+static void learn_the_shard_late(const char *config, const char *pattern)
+{
+    struct cluster *cluster = cluster_start(2, 0, "%s", long_timeout);
+    struct node *primary = cluster->nodes[0], *replica = cluster_add_node(cluster, NULL);
+    const char *id = node_id(primary);
+    const char *names = scratch_printf("grep -qs %s %s/%s", node_text(primary, "CLUSTER MYSHARDID"),
+        node_folder(replica), pattern);
+    cluster_fill(cluster, "k", KEYS);
+    cluster_meet_node(cluster, replica);
+    node_kill(replica);
+    cr_assert_eq(shell_run(5000, NULL, "sed -i '/myself/!s/shard-id=[0-9a-f]*/shard-id=%040d/' %s",
+                     1, node_path(replica, "nodes.conf")),
+        0);
+    node_add_config(
+        replica, "%s%senable-debug-command yes\nrdbcompression no\n", long_timeout, config);
+    node_pause(primary);
+    node_restart(replica);
+    node_expect(replica, "OK", "DEBUG DROP-CLUSTER-PACKET-FILTER -2");
+    node_expect(replica, "OK", "CLUSTER REPLICATE %s", id);
+    node_resume(primary);
+    wait_until(20000,
+        node_in_sync(replica, primary) && node_info_is(replica, "aof_rewrite_in_progress", "0"));
+    node_expect(replica, "OK", "SAVE");
+    cr_assert_neq(shell_run(5000, NULL, "%s", names), 0);
+    node_expect(replica, "OK", "DEBUG DROP-CLUSTER-PACKET-FILTER -1");
+    wait_until(20000, shell_run(5000, NULL, "%s", names) == 0);
+}
+
+Test(last_copy, append_only_file_names_a_shard_that_is_learned_late)
+{
+    learn_the_shard_late("appendonly yes\n", "appendonlydir/*.base.rdb");
+}
+
+Test(last_copy, rdb_file_names_a_shard_that_is_learned_late, CASE_TEST)
+{
+    learn_the_shard_late("save 3600 1\n", "dump.rdb");
+}
+
 /* The wrong folder was mounted, or a wrong backup was restored. */
 Test(last_copy, primary_with_the_files_of_another_shard_is_replaced, CASE_TEST)
 {

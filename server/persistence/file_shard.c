@@ -1,0 +1,62 @@
+#include "server/persistence/file_shard.h"
+
+#include "server/cluster/current_view.h"
+#include "server/persistence/data_set.h"
+#include "server/request/condition.h"
+#include <pthread.h>
+#include <stdio.h>
+
+struct shard_field {
+    bool exists;
+    struct node_id shard; /* empty: not a shard's complete data */
+};
+
+static struct shard_field of_snapshot; /* the snapshotter's thread alone */
+
+static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER; /* guards the following */
+static struct shard_field of_files[SHARD_FILES];
+
+/* The ID is read first: a node that joins another shard has noted that it lacks the data before the
+ * new ID is in effect. */
+static struct shard_field file_shard_of_data(void)
+{
+    struct shard_field field = { .shard = current_view_shard_in_effect() };
+    field.exists = node_id_is_set(&field.shard);
+    if (condition_all() & CONDITION_REPLICA && data_set_synced_offset() < 0)
+        field.shard = (struct node_id){ 0 };
+    return field;
+}
+
+static void file_shard_set(enum shard_file file, const struct shard_field *field)
+{
+    pthread_mutex_lock(&mutex);
+    of_files[file] = *field;
+    pthread_mutex_unlock(&mutex);
+}
+
+const char *file_shard_begin_snapshot(void)
+{
+    of_snapshot = file_shard_of_data();
+    return of_snapshot.exists ? of_snapshot.shard.text : NULL;
+}
+
+void file_shard_note_written(enum shard_file file)
+{
+    file_shard_set(file, &of_snapshot);
+}
+
+void file_shard_note_loaded(enum shard_file file, const char *shard)
+{
+    struct shard_field field = { .exists = shard != NULL };
+    snprintf(field.shard.text, sizeof field.shard.text, "%s", shard ? shard : "");
+    file_shard_set(file, &field);
+}
+
+bool file_shard_is_outdated(enum shard_file file)
+{
+    struct shard_field data = file_shard_of_data();
+    pthread_mutex_lock(&mutex);
+    struct shard_field named = of_files[file];
+    pthread_mutex_unlock(&mutex);
+    return named.exists && node_id_is_set(&data.shard) && !node_id_equal(&named.shard, &data.shard);
+}
