@@ -157,6 +157,19 @@ bool changes_have_restarted(const struct model_node *node)
     return node->changed_at != 0 && started_at < node->changed_at + CHANGED_MS;
 }
 
+/* Whether the finding has counted at the last merge, or continues the report of its node's failure
+ * in other words. To withhold it would show the cluster as OK in between. */
+static bool changes_is_already_reported(const struct model *model, const struct finding *finding)
+{
+    for (size_t i = 0; i < model->findings.count; i++) {
+        const struct finding *old = model->findings.items[i];
+        if (findings_are_same(old, finding) ||
+            (old->explains && node_id_equal(&old->node, &finding->node)))
+            return true;
+    }
+    return false;
+}
+
 bool changes_explain(const struct model *model, const struct finding *finding, int64_t now)
 {
     int node = model_find_id(model, &finding->node);
@@ -164,5 +177,6 @@ bool changes_explain(const struct model *model, const struct finding *finding, i
         return false;
     return (changes_still_hold(model, model->nodes[node]->changed_at, now) &&
                now - finding->since < LONGEST_MS) ||
-           (model->changes_known_at < finding->since && now - finding->since < ANSWER_MS);
+           (model->changes_known_at < finding->since && now - finding->since < ANSWER_MS &&
+               !changes_is_already_reported(model, finding));
 }

@@ -212,6 +212,20 @@ Test(console_repairs, a_primary_that_other_nodes_hear_is_not_replaced)
     cr_expect_not_null(strstr(error.text, "may still accept writes"), "%s", error.text);
 }
 
+/* No node has reported yet whether another console is changing 7001. */
+Test(console_repairs, a_problem_that_becomes_a_warning_is_never_ok_in_between)
+{
+    fake_cluster_create(model, "0-5460", "10923-16383");
+    fake_cluster_silence(model, 7001);
+    cr_assert_not_null(fake_cluster_finding(model, "slots-not-served"));
+    model->changes_known_at = 0;
+    for (int second = 60; second < 63; second++) {
+        cut_off_replicas(second, second - 1);
+        cr_expect_null(fake_cluster_finding(model, "slots-not-served"));
+        cr_expect_not_null(fake_cluster_finding(model, "node-hidden"), "at %d s", second);
+    }
+}
+
 Test(console_repairs, a_forgotten_primary_is_why_the_others_refuse_commands)
 {
     fake_cluster_create(model, "0-5460", "10923-16383");
