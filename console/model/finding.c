@@ -257,6 +257,8 @@ struct finding_text finding_node_state(const struct model_node *node)
         words = "answers, but the other nodes can't reach it";
     else if (node->misplaced)
         words = "is running, but the address that it announces is unreachable";
+    else if (node->blocked)
+        words = "is running, but can't be reached from here or from its replicas";
     else if (node->health == MODEL_HIDDEN && node->contact == MODEL_NO_ANSWER)
         words = "doesn't answer commands, although other nodes can reach it";
     else if (node->health == MODEL_HIDDEN)

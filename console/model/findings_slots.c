@@ -238,6 +238,11 @@ static void findings_find_not_served(
         finding->explains = true;
         if (node->misplaced)
             finding_advise(finding, "%s", findings_announce_advice);
+        else if (node->blocked)
+            finding_advise(finding,
+                "check the network and the firewall between these hosts. Other nodes still reach "
+                "its bus port, so it may be accepting writes from clients elsewhere. If it has "
+                "never been reachable at this address, check cluster-announce-port");
         else if (node->health == MODEL_HIDDEN)
             finding_advise(finding,
                 "either its clients are paused (CLIENT PAUSE), which will time out, or a "

@@ -276,8 +276,9 @@ static bool merge_is_hidden(
         (node->health == MODEL_HIDDEN ||
             merge_has_pong_after(model, index, silent_since + PONG_DELAY_MS)) &&
         (newest - node->last_pong > HIDDEN_MS || (ms > 0 && newest - (wall - ms) > HIDDEN_MS));
-    node->misplaced = hidden && node->contact >= MODEL_NO_CONNECTION &&
-                      ((lost_replicas && !suspected) || merge_has_wrong_port(model, node));
+    bool no_connection = hidden && node->contact >= MODEL_NO_CONNECTION;
+    node->misplaced = no_connection && merge_has_wrong_port(model, node);
+    node->blocked = no_connection && !node->misplaced && lost_replicas && !suspected;
     return hidden;
 }
 
@@ -337,7 +338,7 @@ static enum model_health merge_node_health(
 {
     struct model_node *node = model->nodes[index];
     bool silent = node->contact >= MODEL_NO_ANSWER || node->address.port == 0;
-    node->misplaced = false;
+    node->misplaced = node->blocked = false;
     if (!silent)
         node->last_pong = 0;
     bool may_run = opinions.pfail == 0 || takeover_is_heard(model, node, wall);

@@ -63,9 +63,9 @@ bool model_node_is_serving(const struct model_node *node)
 {
     /* A node that we can't connect to may still serve other clients. One that accepts connections
      * but doesn't answer can't. */
-    bool answers =
-        !model_node_is_lost(node) ||
-        (node->health == MODEL_HIDDEN && node->contact >= MODEL_NO_CONNECTION && !node->misplaced);
+    bool answers = !model_node_is_lost(node) ||
+                   (node->health == MODEL_HIDDEN && node->contact >= MODEL_NO_CONNECTION &&
+                       !node->misplaced && !node->blocked);
     return answers && !node->figures.loading && node->contact != MODEL_SCRIPT_RUNS;
 }
 

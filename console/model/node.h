@@ -197,9 +197,12 @@ struct model_node {
     /* It doesn't answer us, and no other node reports it as fail. Either none reports it as pfail,
      * or one still gets its pongs: they may still reach it, or may not have noticed yet. */
     bool unnoticed;
-    /* It is hidden, and its replicas or all other nodes can't connect to it either, or it doesn't
-     * listen on the client port that it announces: that address is wrong. */
+    /* It is hidden, and no other node can connect to it either, or it doesn't listen on the client
+     * port that it announces: that address is wrong. */
     bool misplaced;
+    /* It is hidden but not misplaced, and its replicas can't connect to it either. No node suspects
+     * it yet. This may be a partition, a firewall or a wrong address. */
+    bool blocked;
     /* For a replica: its primary gets acknowledgements from this replica's port at an IP address
      * that no node announces, and gets them from as many replicas as it has. */
     bool listed_elsewhere;

@@ -155,13 +155,13 @@ Test(console_repairs, a_forgotten_primary_that_is_down_is_replaced_without_a_vot
     }
 }
 
-/* 7001 refuses our connections. Its replicas suspect it, and have been disconnected since 1 s. The
- * other primaries had their last pong from it at `pong`. All times are in seconds. */
-static void cut_off_replicas(int64_t now, int64_t pong)
+/* 7001 refuses our connections. Its replicas give it these flags, and have been disconnected since
+ * 1 s. The other primaries had their last pong from it at `pong`. All times are in seconds. */
+static void cut_off_replicas(int64_t now, int64_t pong, unsigned flags)
 {
     const struct model_view_node *shared = model->nodes[1]->view.lines[0].node;
     struct model_view_node suspected = *shared;
-    suspected.flags |= NODE_PFAIL;
+    suspected.flags |= flags;
     const int64_t start = 1700000000000 - 1000;
     for (int port = 7002; port <= 7005; port++) {
         int index = fake_cluster_find(model, port);
@@ -191,13 +191,13 @@ Test(console_repairs, a_primary_that_other_nodes_hear_is_not_replaced)
     setting_keep(&primary->settings, BYTES("appendonly"), BYTES("no"));
     setting_keep(&primary->settings, BYTES("save"), BYTES(""));
     fake_cluster_silence(model, 7001);
-    cut_off_replicas(60, 59);
-    cut_off_replicas(90, 89);
+    cut_off_replicas(60, 59, NODE_PFAIL);
+    cut_off_replicas(90, 89, NODE_PFAIL);
     cr_expect_null(fake_cluster_finding(model, "slots-not-served"));
     cr_expect_not_null(fake_cluster_finding(model, "node-hidden"));
     cr_expect_not(recovery_find(model, 0, MODEL_NOBODY).is_harmless);
 
-    cut_off_replicas(200, 89); /* it has died, with writes that its replicas lack */
+    cut_off_replicas(200, 89, NODE_PFAIL); /* it has died, with writes that its replicas lack */
     cr_expect_eq(fake_cluster_finding(model, "slots-not-served")->repair, REPAIR_FAILOVER);
     cr_expect_eq(recovery_find(model, 0, MODEL_NOBODY).copy, RECOVERY_OLD_COPY);
 
@@ -212,6 +212,19 @@ Test(console_repairs, a_primary_that_other_nodes_hear_is_not_replaced)
     cr_expect_not_null(strstr(error.text, "may still accept writes"), "%s", error.text);
 }
 
+/* Gossip keeps the replicas from suspecting their primary for a while. */
+Test(console_repairs, a_partition_is_not_taken_for_a_wrong_address)
+{
+    fake_cluster_create(model, "0-5460", "10923-16383");
+    fake_cluster_silence(model, 7001);
+    cut_off_replicas(60, 59, 0);
+    const struct finding *found = fake_cluster_finding(model, "slots-not-served");
+    cr_assert_not_null(found);
+    cr_expect_not_null(strstr(found->text, "from here or from its replicas"), "%s", found->text);
+    cr_expect_eq(strstr(found->advice, "check the network"), found->advice, "%s", found->advice);
+    cr_expect_eq(found->repair, REPAIR_NONE);
+}
+
 /* No node has reported yet whether another console is changing 7001. */
 Test(console_repairs, a_problem_that_becomes_a_warning_is_never_ok_in_between)
 {
@@ -220,7 +233,7 @@ Test(console_repairs, a_problem_that_becomes_a_warning_is_never_ok_in_between)
     cr_assert_not_null(fake_cluster_finding(model, "slots-not-served"));
     model->changes_known_at = 0;
     for (int second = 60; second < 63; second++) {
-        cut_off_replicas(second, second - 1);
+        cut_off_replicas(second, second - 1, NODE_PFAIL);
         cr_expect_null(fake_cluster_finding(model, "slots-not-served"));
         cr_expect_not_null(fake_cluster_finding(model, "node-hidden"), "at %d s", second);
     }
