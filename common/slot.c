@@ -121,6 +121,43 @@ bool slot_set_is_empty(const struct slot_set *set)
     return any == 0;
 }
 
+bool slot_set_is_subset(const struct slot_set *set, const struct slot_set *of)
+{
+    uint64_t outside = 0;
+    for (unsigned slot = 0; slot < SLOT_COUNT; slot += 64)
+        outside |= slot_set_word(set, slot) & ~slot_set_word(of, slot);
+    return outside == 0;
+}
+
+void slot_set_add_all(struct slot_set *set, const struct slot_set *other)
+{
+    for (size_t i = 0; i < SLOT_BITMAP_SIZE; i++)
+        set->bits[i] |= other->bits[i];
+}
+
+void slot_set_subtract(struct slot_set *set, const struct slot_set *other)
+{
+    for (size_t i = 0; i < SLOT_BITMAP_SIZE; i++)
+        set->bits[i] &= (uint8_t)~other->bits[i];
+}
+
+void slot_set_intersect(struct slot_set *set, const struct slot_set *other)
+{
+    for (size_t i = 0; i < SLOT_BITMAP_SIZE; i++)
+        set->bits[i] &= other->bits[i];
+}
+
+int slot_set_median(const struct slot_set *set)
+{
+    unsigned first = 0, last, left = slot_set_count(set) / 2;
+    for (; slot_set_next_range(set, &first, &last); first = last + 1) {
+        if (left <= last - first)
+            return (int)(first + left);
+        left -= last - first + 1;
+    }
+    return -1;
+}
+
 void slot_set_add_range(struct slot_set *set, unsigned first, unsigned last)
 {
     while (first <= last && (first & 7) != 0)

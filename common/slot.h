@@ -41,6 +41,12 @@ static inline void slot_set_remove(struct slot_set *set, unsigned slot)
 unsigned slot_set_count(const struct slot_set *set);
 bool slot_set_is_empty(const struct slot_set *set);
 bool slot_set_overlaps(const struct slot_set *one, const struct slot_set *other);
+bool slot_set_is_subset(const struct slot_set *set, const struct slot_set *of);
+/* These change `set`: to the union, to the difference, and to the intersection. */
+void slot_set_add_all(struct slot_set *set, const struct slot_set *other);
+void slot_set_subtract(struct slot_set *set, const struct slot_set *other);
+void slot_set_intersect(struct slot_set *set, const struct slot_set *other);
+int slot_set_median(const struct slot_set *set); /* the upper one of two; -1: the set is empty */
 void slot_set_add_range(struct slot_set *set, unsigned first, unsigned last); /* both included */
 
 /* Finds the next range of slots at or after *first: sets *first and *last (included); false if

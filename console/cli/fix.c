@@ -132,9 +132,7 @@ static bool fix_read_options(struct fix *fix, const struct cli_arguments *argume
 /* With --range, evictions are accepted only for a finding that has no other slots. */
 static bool fix_may_evict(const struct fix *fix, const struct finding *finding)
 {
-    bool within = true;
-    for (unsigned b = 0; finding->slots != NULL && b < SLOT_BITMAP_SIZE; b++)
-        within &= (finding->slots->bits[b] & ~fix->range.bits[b]) == 0;
+    bool within = finding->slots == NULL || slot_set_is_subset(finding->slots, &fix->range);
     return fix->may_evict && (within || slot_set_is_empty(&fix->range));
 }
 

@@ -280,10 +280,9 @@ static void follow_check_cluster(struct import_follow *follow, bool last)
 static void follow_repeat_slots(struct import_follow *follow, struct cli_keys *keys)
 {
     struct import *import = follow->import;
-    for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
-        if (slot_set_has(keys->only, slot) && slot_set_has(&follow->deleted, slot))
-            import_keep_failure(import, "a replica has taken over in this cluster, and may still "
-                                        "have keys that were deleted");
+    if (slot_set_overlaps(keys->only, &follow->deleted))
+        import_keep_failure(import, "a replica has taken over in this cluster, and may still "
+                                    "have keys that were deleted");
     import_check_sources(import);
     import_look_at_moves(import);
     import_copy_sources(import, keys);

@@ -72,8 +72,7 @@ static void restore_print_missing_slots(const struct restore *restore)
     for (size_t i = 0; i < restore->source.count; i++) {
         const struct restore_file *file = &restore->source.files[i];
         known |= file->has_slots;
-        for (unsigned b = 0; b < SLOT_BITMAP_SIZE; b++)
-            missing.bits[b] &= ~file->slots.bits[b];
+        slot_set_subtract(&missing, &file->slots);
     }
     cli_set(restore->cli, "missing_slots",
         known ? json_integer(slot_set_count(&missing)) : json_null());

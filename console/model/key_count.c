@@ -434,8 +434,7 @@ static void key_count_take_stats(struct counting *counting, const redisReply *re
         key_count_give_up(counting->count, counting->span);
         return;
     }
-    for (unsigned b = 0; b < SLOT_BITMAP_SIZE; b++)
-        counting->count->slots.bits[b] |= counting->span->bits[b];
+    slot_set_add_all(&counting->count->slots, counting->span);
 }
 
 /* Asks the slot's owner about it, and about the owner's other slots in the same span. */

@@ -93,8 +93,8 @@ static void operation_about_add_work(json_t *about, const struct plan *plan)
             plan, step->node, operation_about_roles[step->kind].node, changes, uses);
         operation_about_add_node(
             plan, step->peer, operation_about_roles[step->kind].peer, changes, uses);
-        for (unsigned b = 0; step->slots != NULL && b < SLOT_BITMAP_SIZE; b++)
-            slots.bits[b] |= step->slots->bits[b];
+        if (step->slots != NULL)
+            slot_set_add_all(&slots, step->slots);
     }
     for (size_t i = 0; i < plan->node_count; i++) {
         const struct plan_node *node = &plan->nodes[i];
@@ -163,10 +163,8 @@ static void operation_about_return_slots(const struct plan *plan, int source, js
     struct slot_set slots = { { 0 } };
     for (size_t i = 0; i < plan->step_count; i++) {
         const struct plan_step *step = &plan->steps[i];
-        for (unsigned b = 0; step->kind == PLAN_MOVE && step->peer == source &&
-                             !step->left_behind && b < SLOT_BITMAP_SIZE;
-             b++)
-            slots.bits[b] |= step->slots->bits[b];
+        if (step->kind == PLAN_MOVE && step->peer == source && !step->left_behind)
+            slot_set_add_all(&slots, step->slots);
     }
     if (!slot_set_is_empty(&slots))
         json_array_append_new(lines, operation_about_reshard(plan, source, &slots, false));
@@ -344,8 +342,7 @@ static bool operation_about_is_same_cluster(const json_t *one, const json_t *oth
 bool operation_about_collide(const json_t *one, const json_t *other, char *what, size_t size)
 {
     struct slot_set slots = operation_about_slots(one), others = operation_about_slots(other);
-    for (unsigned b = 0; b < SLOT_BITMAP_SIZE; b++)
-        slots.bits[b] &= others.bits[b];
+    slot_set_intersect(&slots, &others);
     if (!slot_set_is_empty(&slots) && operation_about_is_same_cluster(one, other))
         snprintf(what, size, "%s", format_slots(&slots).text);
     else if (operation_about_disturbs(one, other) || operation_about_disturbs(other, one))

@@ -28,8 +28,8 @@ void plan_moved_slots(const struct plan *plan, struct slot_set *slots)
 {
     *slots = (struct slot_set){ { 0 } };
     for (size_t i = 0; i < plan->step_count; i++)
-        for (unsigned b = 0; plan->steps[i].kind == PLAN_MOVE && b < SLOT_BITMAP_SIZE; b++)
-            slots->bits[b] |= plan->steps[i].slots->bits[b];
+        if (plan->steps[i].kind == PLAN_MOVE)
+            slot_set_add_all(slots, plan->steps[i].slots);
 }
 
 unsigned plan_slot_count(const struct plan *plan)

@@ -68,8 +68,7 @@ static bool plan_rejoin_check_slots(const struct rejoin *rejoin, int primary)
     const struct model *model = rejoin->model;
     struct slot_set slots = plan_rejoin_slots(rejoin->view, &model->nodes[primary]->id);
     bool fits = !slot_set_is_empty(&rejoin->taken) || model->nodes[rejoin->node]->figures.keys == 0;
-    for (unsigned s = 0; s < SLOT_COUNT; s++)
-        fits &= !slot_set_has(&rejoin->taken, s) || slot_set_has(&slots, s);
+    fits &= slot_set_is_subset(&rejoin->taken, &slots);
     return fits || error_set(rejoin->error,
                        "%s has keys or slots that don't belong to the shard of %s, so it may be "
                        "another node. Copy its keys with slotctl import before you empty it",
@@ -168,8 +167,7 @@ static void plan_rejoin_as_primary(const struct rejoin *rejoin)
     int node = plan_rejoin_begin(rejoin);
     plan_rejoin_add_members(rejoin);
     plan->nodes[node].slots_after = slot_set_count(&missing);
-    for (unsigned b = 0; b < SLOT_BITMAP_SIZE; b++)
-        missing.bits[b] &= ~rejoin->taken.bits[b];
+    slot_set_subtract(&missing, &rejoin->taken);
     if (slot_set_is_empty(&rejoin->taken))
         plan_add_new_id(plan, model, node);
     plan_add_step(plan, PLAN_SET_EPOCH, node, PLAN_NO_NODE)->count = model->epoch + 1;

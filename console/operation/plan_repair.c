@@ -21,10 +21,7 @@
 static bool plan_repair_has_all(const struct repair *repair, const struct slot_set *set)
 {
     const struct slot_set *slots = repair->finding->slots;
-    bool all = set != NULL && slots != NULL;
-    for (unsigned s = 0; all && s < SLOT_COUNT; s++)
-        all = !slot_set_has(slots, s) || slot_set_has(set, s);
-    return all;
+    return set != NULL && slots != NULL && slot_set_is_subset(slots, set);
 }
 
 /* Whether the user accepts that keys of all slots of the finding may be lost. */
@@ -51,8 +48,8 @@ static struct slot_set plan_repair_moved_slots(const struct plan *plan)
 {
     struct slot_set slots = { { 0 } };
     for (size_t i = 0; i < plan->step_count; i++)
-        for (unsigned b = 0; plan->steps[i].kind == PLAN_MOVE && b < SLOT_BITMAP_SIZE; b++)
-            slots.bits[b] |= plan->steps[i].slots->bits[b];
+        if (plan->steps[i].kind == PLAN_MOVE)
+            slot_set_add_all(&slots, plan->steps[i].slots);
     return slots;
 }
 

@@ -313,8 +313,8 @@ static void plan_reshard_write_command(const struct plan *plan, struct buffer *o
 {
     struct slot_set all = { { 0 } };
     for (size_t i = 0; i < plan->step_count; i++)
-        for (unsigned b = 0; plan->steps[i].slots != NULL && b < SLOT_BITMAP_SIZE; b++)
-            all.bits[b] |= plan->steps[i].slots->bits[b];
+        if (plan->steps[i].slots != NULL)
+            slot_set_add_all(&all, plan->steps[i].slots);
     int to = plan->step_count > 0 ? plan->steps[plan->step_count - 1].node : 0;
     buffer_printf(out, "reshard --to %s --range ", plan->nodes[to].id.text);
     format_ranges(&all, 0, out);

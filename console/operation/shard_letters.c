@@ -54,16 +54,8 @@ void shard_letters_recall(struct model *model)
 
 static int shard_letters_middle_slot(const struct model *model, const struct model_shard *shard)
 {
-    unsigned first = 0, last, left = shard->slot_count / 2;
-    if (shard->primary == MODEL_NOBODY)
-        return -1;
-    for (; slot_set_next_range(&model->nodes[shard->primary]->slots, &first, &last);
-         first = last + 1) {
-        if (left <= last - first)
-            return (int)(first + left);
-        left -= last - first + 1;
-    }
-    return -1;
+    return shard->primary != MODEL_NOBODY ? slot_set_median(&model->nodes[shard->primary]->slots)
+                                          : -1;
 }
 
 /* The cluster is named by its highest node ID. */

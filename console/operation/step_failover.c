@@ -227,8 +227,7 @@ static void step_failover_on_known_slots(
         step_failover_fail(operation, error != NULL ? error : "unexpected reply");
         return;
     }
-    for (unsigned b = 0; b < SLOT_BITMAP_SIZE; b++)
-        operation->missing.bits[b] &= (uint8_t)~known.bits[b];
+    slot_set_subtract(&operation->missing, &known);
     if (!slot_set_is_empty(&operation->missing)) {
         step_failover_wait_for_slots(operation);
         return;

@@ -371,8 +371,8 @@ static void step_atomic_on_listed(
         step_atomic_ask_keys(operation, move->source, step_atomic_on_counted);
         return;
     }
-    for (size_t i = 0; i < SLOT_BITMAP_SIZE; i++)
-        atomic->batch.bits[i] = job.slots.bits[i] & move->left.bits[i];
+    atomic->batch = job.slots;
+    slot_set_intersect(&atomic->batch, &move->left);
     if (step_atomic_is_for_target(operation, &job))
         step_atomic_poll(operation);
     else

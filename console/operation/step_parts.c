@@ -140,10 +140,8 @@ static void step_parts_end_cancelled(struct operation *operation)
     struct slot_set finished = { 0 }, rolled_back = { 0 };
     char finished_text[160] = "", back_text[160] = "";
     for (size_t i = 0; i < parts->count; i++) {
-        for (size_t at = 0; at < SLOT_BITMAP_SIZE; at++) {
-            finished.bits[at] |= parts->list[i]->move->finished.bits[at];
-            rolled_back.bits[at] |= parts->list[i]->move->rolled_back.bits[at];
-        }
+        slot_set_add_all(&finished, &parts->list[i]->move->finished);
+        slot_set_add_all(&rolled_back, &parts->list[i]->move->rolled_back);
     }
     bool any_finished = !slot_set_is_empty(&finished), any_back = !slot_set_is_empty(&rolled_back);
     if (any_finished)

@@ -33,8 +33,8 @@ static struct slot_set step_wait_slots(const struct operation *operation)
     if (plan->kind != PLAN_REPAIR)
         slot_set_add_range(&slots, 0, SLOT_COUNT - 1);
     for (size_t i = 0; i < plan->step_count; i++)
-        for (unsigned b = 0; plan->steps[i].slots != NULL && b < SLOT_BITMAP_SIZE; b++)
-            slots.bits[b] |= plan->steps[i].slots->bits[b];
+        if (plan->steps[i].slots != NULL)
+            slot_set_add_all(&slots, plan->steps[i].slots);
     return slots;
 }
 

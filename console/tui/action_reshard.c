@@ -70,11 +70,9 @@ static void action_take_target(struct tui *tui, void *context, int number)
 
 static unsigned action_count_marked(const struct tui *tui, const struct model_shard *shard)
 {
-    unsigned count = 0;
-    const struct slot_set *slots = &tui->model->nodes[shard->primary]->slots;
-    for (unsigned s = 0; s < SLOT_COUNT; s++)
-        count += slot_set_has(&tui->marked_slots, s) && slot_set_has(slots, s);
-    return count;
+    struct slot_set slots = tui->model->nodes[shard->primary]->slots;
+    slot_set_intersect(&slots, &tui->marked_slots);
+    return slot_set_count(&slots);
 }
 
 static void action_ask_target(struct tui *tui)

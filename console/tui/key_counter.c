@@ -126,8 +126,7 @@ static void key_counter_add(
         return;
     model_key_count_outdated(counter->tui->live, slots, bytes, max_age_ms, &outdated);
     counter->bytes |= bytes && !slot_set_is_empty(&outdated);
-    for (unsigned b = 0; b < SLOT_BITMAP_SIZE; b++)
-        counter->requested.bits[b] |= outdated.bits[b];
+    slot_set_add_all(&counter->requested, &outdated);
     key_counter_start(counter);
 }
 

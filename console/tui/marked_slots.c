@@ -17,8 +17,7 @@ static void marked_slots_changed(struct tui *tui)
 
 void marked_slots_add(struct tui *tui, const struct slot_set *slots)
 {
-    for (size_t i = 0; i < SLOT_BITMAP_SIZE; i++)
-        tui->marked_slots.bits[i] |= slots->bits[i];
+    slot_set_add_all(&tui->marked_slots, slots);
     marked_slots_changed(tui);
 }
 
@@ -30,8 +29,7 @@ void marked_slots_add_range(struct tui *tui, unsigned first, unsigned last)
 
 void marked_slots_remove(struct tui *tui, const struct slot_set *slots)
 {
-    for (size_t i = 0; i < SLOT_BITMAP_SIZE; i++)
-        tui->marked_slots.bits[i] &= (uint8_t)~slots->bits[i];
+    slot_set_subtract(&tui->marked_slots, slots);
     tui_redraw(tui);
 }
 

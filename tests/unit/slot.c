@@ -137,6 +137,25 @@ static void expect_ranges(const struct slot_set *set, const char *expected)
     cr_assert_str_eq(text, expected);
 }
 
+Test(slot_set, sets_are_combined)
+{
+    struct slot_set one = { 0 }, other = { 0 };
+    cr_expect_eq(slot_set_median(&one), -1);
+    slot_set_add_range(&one, 5, 100);
+    slot_set_add_range(&other, 99, SLOT_COUNT - 1);
+    struct slot_set all = one, rest = one, both = one;
+    slot_set_add_all(&all, &other);
+    slot_set_subtract(&rest, &other);
+    slot_set_intersect(&both, &other);
+    cr_expect_eq(slot_set_count(&all), SLOT_COUNT - 5);
+    cr_expect(slot_set_count(&rest) == 94 && !slot_set_overlaps(&rest, &other));
+    cr_expect(slot_set_is_subset(&both, &one) && slot_set_is_subset(&both, &other));
+    cr_expect_not(slot_set_is_subset(&one, &other));
+    cr_expect_eq(slot_set_median(&both), 100);
+    slot_set_add_range(&both, 7, 8);
+    cr_expect_eq(slot_set_median(&both), 99);
+}
+
 Test(slot_set, next_range_finds_all_ranges)
 {
     struct slot_set set = { 0 };
