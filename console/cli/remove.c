@@ -1,6 +1,5 @@
 /* remove: takes a node out of the cluster. */
 #include "console/cli/cli_plan.h"
-#include "console/operation/plan_remove.h"
 
 enum { REMOVE_ACCEPT_LOSS };
 
@@ -11,13 +10,10 @@ static int remove_run(struct cli *cli, const struct cli_arguments *arguments)
     int node, code = cli_read_node(cli, arguments, &node);
     if (code != CLI_DONE)
         return code;
-    if (!plan_remove(cli->model, node, &plan, &error))
+    if (!plan_remove(
+            cli->model, node, arguments->values[REMOVE_ACCEPT_LOSS] != NULL, &plan, &error))
         return cli_fail(cli, CLI_PROBLEM, "%s", error.text);
-    if (arguments->values[REMOVE_ACCEPT_LOSS] != NULL ||
-        plan_remove_check_members(cli->model, node, &error))
-        return cli_plan_run(cli, &plan);
-    plan_free(&plan);
-    return cli_fail(cli, CLI_PROBLEM, "%s", error.text);
+    return cli_plan_run(cli, &plan);
 }
 
 const struct cli_command remove_command = {

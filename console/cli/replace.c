@@ -92,10 +92,9 @@ static int replace_remove(struct replacement *replacement)
     int old = model_find_id(model, &replacement->old);
     if (old == MODEL_NOBODY)
         return CLI_DONE;
-    if (!replacement->accepts_loss && !plan_remove_check_members(model, old, &error))
-        return cli_fail(cli, CLI_PROBLEM, "%s", error.text);
-    return plan_remove(model, old, &plan, &error) ? cli_plan_run(cli, &plan)
-                                                  : cli_fail(cli, CLI_PROBLEM, "%s", error.text);
+    return plan_remove(model, old, replacement->accepts_loss, &plan, &error)
+               ? cli_plan_run(cli, &plan)
+               : cli_fail(cli, CLI_PROBLEM, "%s", error.text);
 }
 
 static int replace_all_steps(void *context)
@@ -171,7 +170,8 @@ static int replace_check_idle(struct replacement *replacement)
     struct cli *cli = replacement->cli;
     struct plan plan;
     struct error error;
-    if (!plan_remove(cli->model, model_find_id(cli->model, &replacement->old), &plan, &error))
+    if (!plan_remove(cli->model, model_find_id(cli->model, &replacement->old),
+            replacement->accepts_loss, &plan, &error))
         return cli_fail(cli, CLI_PROBLEM, "%s", error.text);
     plan_free(&plan);
     int code = add_plan_nodes(cli, &replacement->address, 1, NULL, &plan);

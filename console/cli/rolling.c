@@ -339,7 +339,7 @@ static bool rolling_may_remove(const struct model *model, int node)
 {
     struct plan plan;
     if (model->nodes[node]->health == MODEL_HIDDEN || model->served < SLOT_COUNT ||
-        model->open > 0 || !plan_remove(model, node, &plan, NULL))
+        model->open > 0 || !plan_remove(model, node, true, &plan, NULL))
         return false;
     plan_free(&plan);
     return true;

@@ -79,13 +79,17 @@ bool plan_remove_check_members(const struct model *model, int node, struct error
     return true;
 }
 
-bool plan_remove(const struct model *model, int node, struct plan *plan, struct error *error)
+bool plan_remove(
+    const struct model *model, int node, bool accepts_loss, struct plan *plan, struct error *error)
 {
     char name[64];
     *plan = (struct plan){ .kind = PLAN_REMOVE, .seconds = -1 };
     struct guard_request request = { .action = GUARD_DISCARD, .node = node };
     if (!guard_permits(model, &request, error) || !plan_remove_check(model, node, error) ||
         !plan_remove_check_moves(model, node, error))
+        return false;
+    bool is_risky = !plan_remove_check_members(model, node, accepts_loss ? NULL : error);
+    if (is_risky && !accepts_loss)
         return false;
     int removed = plan_add_node(plan, model, node);
     if (!model_node_is_lost(model->nodes[node]))
@@ -111,7 +115,7 @@ bool plan_remove(const struct model *model, int node, struct plan *plan, struct 
             "don't reuse the node's address until every unreachable member is removed, or is back "
             "and has run CLUSTER FORGET %s: with Redis, a shard could lose all its keys",
             model->nodes[node]->id.text);
-    plan->steps[0].accepts_loss = !plan_remove_check_members(model, node, NULL);
+    plan->steps[0].accepts_loss = is_risky;
     /* See plan_add_new_id. It comes last, so that an interrupted run still finds the node. */
     if (stays_known && !model_node_is_lost(model->nodes[node]))
         plan_add_step(plan, PLAN_NEW_ID, removed, PLAN_NO_NODE);

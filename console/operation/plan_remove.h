@@ -1,4 +1,4 @@
-/* The check that accompanies plan_remove, and that the user can override. */
+/* The check of plan_remove that the user can override, for commands that remove a node last. */
 #ifndef CONSOLE_OPERATION_PLAN_REMOVE_H
 #define CONSOLE_OPERATION_PLAN_REMOVE_H
 

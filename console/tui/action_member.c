@@ -3,7 +3,6 @@
 
 #include "common/memory.h"
 #include "console/client/resolve.h"
-#include "console/operation/plan_remove.h"
 #include "console/tui/app.h"
 #include "console/tui/plan_dialog.h"
 #include "console/tui/tasks.h"
@@ -48,12 +47,7 @@ static bool action_plan_remove(
     int node = model_find_id(tui->model, &request->node);
     if (node == MODEL_NOBODY)
         return error_set(error, "that node is no longer a member of the cluster");
-    if (!plan_remove(tui->model, node, plan, error))
-        return false;
-    if (plan_remove_check_members(tui->model, node, error))
-        return true;
-    plan_free(plan);
-    return false;
+    return plan_remove(tui->model, node, false, plan, error);
 }
 
 void action_remove(struct tui *tui, int node)

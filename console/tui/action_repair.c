@@ -173,7 +173,8 @@ static void action_add_removal(
     int node = model_find_id(model, &finding->node);
     if (node == MODEL_NOBODY)
         return;
-    if (model_node_is_lost(model->nodes[node]) && plan_remove(model, node, &plan, &ignored)) {
+    if (model_node_is_lost(model->nodes[node]) &&
+        plan_remove(model, node, false, &plan, &ignored)) {
         choice_dialog_add_row(dialog, REPAIR_REMOVE_NODE, -1,
             "Remove %s from the cluster, if it is gone for good", finding->name);
         plan_free(&plan);

@@ -94,7 +94,7 @@ Test(console_findings_json, a_primary_with_a_json_module_may_have_documents)
     model->nodes[plain]->figures.offset = model->nodes[other]->figures.offset + 1;
     expect_note(plan_failover(model, primary, PLAN_FAILOVER_PLAIN, &plan, &error), &plan,
         "nothing is lost");
-    expect_note(plan_remove(model, other, &plan, &error), &plan, "7004 has no JSON module");
+    expect_note(plan_remove(model, other, false, &plan, &error), &plan, "7004 has no JSON module");
 
     run_json(7005, MODEL_JSON_SLOTD);
     expect_note(plan_failover(model, primary, PLAN_FAILOVER_PLAIN, &plan, &error), &plan,
@@ -200,7 +200,7 @@ static void expect_no_moves(void)
         .from = &primary, .from_count = 1, .to = fake_cluster_find(model, 7003), .slots = 1
     };
     expect_failover_advice(plan_reshard(model, &request, &plan, &error), &error);
-    expect_failover_advice(plan_remove(model, primary, &plan, &error), &error);
+    expect_failover_advice(plan_remove(model, primary, false, &plan, &error), &error);
     struct plan_rebalance_request *drain = plan_rebalance_read(model, NULL, "7001=0", NULL, &error);
     cr_assert_not_null(drain, "%s", error.text);
     expect_failover_advice(plan_rebalance(model, drain, &plan, &error), &error);

@@ -292,8 +292,9 @@ Test(console_plan, add_refuses_a_node_of_another_cluster)
 Test(console_plan, remove_refuses_a_node_with_slots)
 {
     fake_cluster_create(model, "0-5460", "10923-16383");
-    expect_plan_refused(plan_remove(model, node_at(7002), &plan, &error), &error, "has 5462 slots");
-    cr_assert(plan_remove(model, node_at(7004), &plan, &error), "%s", error.text);
+    expect_plan_refused(
+        plan_remove(model, node_at(7002), false, &plan, &error), &error, "has 5462 slots");
+    cr_assert(plan_remove(model, node_at(7004), false, &plan, &error), "%s", error.text);
     cr_assert_eq(plan.step_count, 2);
     cr_assert_eq(plan.node_count, 5);
     expect_plan_summary(&plan, "remove A 7004 from the cluster");
@@ -306,8 +307,9 @@ Test(console_plan, with_redis_only_dead_nodes_are_removed_while_a_member_is_down
     fake_cluster_silence(model, 7005);
     cr_expect(plan_remove_check_members(model, node_at(7004), &error));
     model_build_info(model, node_at(7002), BYTES("redis_version:7.0.15\r\n"), 1000);
-    cr_expect_not(plan_remove_check_members(model, node_at(7004), &error));
-    cr_assert(plan_remove(model, node_at(7004), &plan, &error), "%s", error.text);
+    expect_plan_refused(
+        plan_remove(model, node_at(7004), false, &plan, &error), &error, "can't forget");
+    cr_assert(plan_remove(model, node_at(7004), true, &plan, &error), "%s", error.text);
     expect_plan_command(&plan, "remove %s --accept-loss", fake_cluster_id(3));
     cr_expect_not_null(strstr(plan.notes, "don't reuse"), "%s", plan.notes);
     fake_cluster_silence(model, 7004);
@@ -345,15 +347,15 @@ Test(console_plan, remove_refuses_what_may_be_the_only_copy)
     fake_cluster_create(model, "0-5460", "10923-16383");
     fake_cluster_silence(model, 7001);
     expect_plan_refused(
-        plan_remove(model, node_at(7004), &plan, &error), &error, "may have the only copy");
+        plan_remove(model, node_at(7004), false, &plan, &error), &error, "may have the only copy");
     char slots[160];
     snprintf(slots, sizeof slots, "0-5460 10923-16383 [77->-%s]", fake_cluster_id(2));
     model_build_free(model);
     model = model_build_new();
     fake_cluster_create(model, slots, "");
     fake_cluster_silence(model, 7003);
-    expect_plan_refused(
-        plan_remove(model, node_at(7003), &plan, &error), &error, "only copy of keys in slot 77");
+    expect_plan_refused(plan_remove(model, node_at(7003), false, &plan, &error), &error,
+        "only copy of keys in slot 77");
 }
 
 Test(console_plan, failover_of_a_primary_chooses_the_replica_with_the_most_data)
