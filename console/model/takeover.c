@@ -54,22 +54,6 @@ bool takeover_can_be_elected(const struct model *model, const struct model_node 
     return 2 * votes > primaries && primary->slot_count > 0;
 }
 
-/* Milliseconds since any node that answers last got a pong from this one; -1: none has got one. */
-static int64_t takeover_pong_age(const struct model *model, const struct model_node *node)
-{
-    int64_t newest = INT64_MAX;
-    int index = model_find_id(model, &node->id);
-    for (int i = 0; i < (int)model->node_count; i++) {
-        int64_t age;
-        model_opinion(model, i, index, &age);
-        if (model->nodes[i]->contact == MODEL_ANSWERED && age >= 0) {
-            age += model->nodes[i]->clock_ahead;
-            newest = age < newest ? age : newest;
-        }
-    }
-    return newest == INT64_MAX ? -1 : newest > 0 ? newest : 0;
-}
-
 /* Milliseconds from the viewer's last pong from the node until `wall`; INT64_MAX: not known. */
 static int64_t takeover_silent_for(const struct model *model, int viewer, int index, int64_t wall)
 {
@@ -81,19 +65,26 @@ static int64_t takeover_silent_for(const struct model *model, int viewer, int in
     return ms > 0 ? ms : 0;
 }
 
-int64_t takeover_lost_for(const struct model *model, const struct model_node *node)
+/* The same for the newest pong that any node has received, at the last merge. */
+static int64_t takeover_silent_to_all_for(const struct model *model, const struct model_node *node)
 {
-    int64_t noticed = node->lost_at != 0 ? model->merged_at - node->lost_at : 0,
-            age = node->heard_at == 0 ? takeover_pong_age(model, node) : -1;
-    int64_t lost = age > noticed ? age : noticed;
-    if (node->contact < MODEL_NO_ANSWER || node->address.port == 0)
-        return lost;
+    int64_t least = INT64_MAX;
     int index = model_find_id(model, &node->id);
     for (int i = 0; i < (int)model->node_count; i++) {
         int64_t silent = takeover_silent_for(model, i, index, model->merged_wall);
-        lost = silent < lost ? silent : lost;
+        least = silent < least ? silent : least;
     }
-    return lost;
+    return least;
+}
+
+int64_t takeover_lost_for(const struct model *model, const struct model_node *node)
+{
+    int64_t silent = takeover_silent_to_all_for(model, node);
+    int64_t lost = node->lost_at != 0 ? model->merged_at - node->lost_at : 0;
+    if (node->heard_at == 0 && silent != INT64_MAX && silent > lost)
+        return silent;
+    return node->contact >= MODEL_NO_ANSWER && node->address.port != 0 && silent < lost ? silent
+                                                                                        : lost;
 }
 
 /* For how many milliseconds all replicas that answer have been disconnected from the primary; 0:
@@ -144,7 +135,7 @@ bool takeover_is_heard(const struct model *model, const struct model_node *node,
 int64_t takeover_time_left(const struct model *model, const struct model_node *primary)
 {
     int64_t waited = takeover_lost_for(model, primary);
-    if (primary->heard_at == 0 && takeover_pong_age(model, primary) < 0) {
+    if (primary->heard_at == 0 && takeover_silent_to_all_for(model, primary) == INT64_MAX) {
         int64_t disconnected = takeover_disconnected_for(model, primary);
         waited = disconnected > waited ? disconnected : waited;
     }

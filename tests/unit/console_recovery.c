@@ -167,11 +167,9 @@ Test(console_recovery, the_other_nodes_tell_since_when_a_primary_is_lost)
     int primary = fake_cluster_find(model, 7001);
     lose(servers[1], &disks[0], &(struct copy){ .keys = ALL, .down_for = 600 }, 2, false);
     model->nodes[primary]->heard_at = 0;
-    for (size_t i = 0; i < model->node_count; i++)
-        model->nodes[i]->view_wall = 1700000000000 + 600000;
     model->merged_wall = 1700000000000 + 600000;
     cr_expect_eq(recovery_find(model, primary, MODEL_NOBODY).copy, RECOVERY_FULL_COPY);
-    model->nodes[fake_cluster_find(model, 7003)]->view_wall -= 500000;
+    model->nodes[fake_cluster_find(model, 7003)]->view.lines[0].pong_received += 500000;
     cr_expect_eq(recovery_find(model, primary, MODEL_NOBODY).copy, RECOVERY_OLD_COPY);
 }
 
