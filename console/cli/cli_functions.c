@@ -1,9 +1,11 @@
 #include "console/cli/cli_functions.h"
 
+#include "common/memory.h"
 #include "console/cli/cli_nodes.h"
 #include "console/client/reply.h"
 #include <ctype.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 /* "Function ... already exists" is a failure: another library has a function of that name. */
@@ -26,19 +28,41 @@ struct bytes cli_functions_name(struct bytes code)
     return (struct bytes){ name, len };
 }
 
-bool cli_functions_load(struct cli *cli, const struct buffer *codes, size_t count, bool replace,
+bool cli_functions_add(struct cli_functions *functions, struct bytes code)
+{
+    struct bytes name = cli_functions_name(code);
+    for (size_t i = 0; i < functions->count; i++) {
+        struct bytes kept = buffer_bytes(&functions->codes[i]);
+        if (bytes_equal(cli_functions_name(kept), name))
+            return bytes_equal(kept, code);
+    }
+    MEMORY_RESERVE(functions->codes, functions->capacity, functions->count + 1);
+    functions->codes[functions->count] = (struct buffer){ 0 };
+    buffer_append(&functions->codes[functions->count++], code.data, code.len);
+    return true;
+}
+
+void cli_functions_free(struct cli_functions *functions)
+{
+    for (size_t i = 0; i < functions->count; i++)
+        buffer_free(&functions->codes[i]);
+    free(functions->codes);
+    *functions = (struct cli_functions){ 0 };
+}
+
+bool cli_functions_load(struct cli *cli, const struct cli_functions *functions, bool replace,
     struct cli_keys *keys, struct error *refusal)
 {
     struct bytes argv[4] = { BYTES("FUNCTION"), BYTES("LOAD"), BYTES("REPLACE") };
     struct cli_nodes nodes = { 0 };
     struct cli_key_list refused = { 0 };
-    size_t argc = replace ? 3 : 2, known = 0, loaded = 0;
+    size_t count = functions->count, argc = replace ? 3 : 2, known = 0, loaded = 0;
     if (count > 0 && cli_nodes_choose_primaries(cli, &nodes) != CLI_DONE)
         snprintf(keys->failure, sizeof keys->failure, "%.399s", cli->error);
     for (size_t i = 0; i < count && keys->failure[0] == '\0'; i++) {
         const struct cli_node *failed = NULL;
         bool there = false;
-        argv[argc] = buffer_bytes(&codes[i]);
+        argv[argc] = buffer_bytes(&functions->codes[i]);
         cli_nodes_ask(cli, &nodes, argv, argc + 1);
         for (size_t j = 0; j < nodes.count; j++)
             if (cli_functions_are_known(nodes.items[j].error))

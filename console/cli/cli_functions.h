@@ -4,13 +4,22 @@
 
 #include "console/cli/cli_keys.h"
 
+/* Libraries with different names. Start with it zeroed. */
+struct cli_functions {
+    struct buffer *codes; /* owned: the source code of each */
+    size_t count, capacity;
+};
+
+/* Copies a library, unless there is one of that name. Returns false if that one has other code. */
+bool cli_functions_add(struct cli_functions *functions, struct bytes code);
+void cli_functions_free(struct cli_functions *functions); /* and zeroes it */
 /* The name in the first line of a library's code, or that line if it has none. */
 struct bytes cli_functions_name(struct bytes code);
-/* Loads these libraries, given as source code, on all primaries, and prints their number. Existing
+/* Loads these libraries on all primaries, and prints their number. Existing
  * libraries are kept unless `replace` is set. On failure, returns false and sets keys->failure.
  * Libraries that a node refuses are listed in `refusal`, which is otherwise left as it is; if it is
  * NULL, they are a failure. */
-bool cli_functions_load(struct cli *cli, const struct buffer *codes, size_t count, bool replace,
+bool cli_functions_load(struct cli *cli, const struct cli_functions *functions, bool replace,
     struct cli_keys *keys, struct error *refusal);
 /* Deletes a library on all primaries that have it. Fails in the same way. */
 bool cli_functions_delete(struct cli *cli, struct bytes name, struct cli_keys *keys);

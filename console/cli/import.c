@@ -189,9 +189,8 @@ static int import_copy_all(void *context)
     cli_keys_init(&total, cli, import->replace);
     cli_room_begin(&import->room);
     struct import_follow *follow = import->follow ? import_follow_start(import) : NULL;
-    if (import->failure[0] == '\0' &&
-        cli_functions_load(cli, import->codes, import->code_count, import->replace, &total,
-            import->follow ? NULL : &refusal))
+    if (import->failure[0] == '\0' && cli_functions_load(cli, &import->functions, import->replace,
+                                          &total, import->follow ? NULL : &refusal))
         import_copy_attempts(import, &total);
     else
         import_keep_failure(import, total.failure);

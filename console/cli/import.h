@@ -5,6 +5,7 @@
 #define CONSOLE_CLI_IMPORT_H
 
 #include "console/cli/cli_databases.h"
+#include "console/cli/cli_functions.h"
 #include "console/cli/cli_keys.h"
 #include "console/cli/cli_progress.h"
 #include <hiredis/hiredis.h>
@@ -58,8 +59,7 @@ struct import {
     bool old;             /* the source is older than Redis 7.0, and has no PEXPIRETIME */
     bool no_transactions; /* the source has refused one */
     int64_t clock;        /* of such a source, before it was asked for a group; ms since 1970 */
-    struct buffer *codes; /* owned: of its function libraries */
-    size_t code_count;
+    struct cli_functions functions;
     bool functions_refused; /* the source has refused to list them, and that was reported */
     bool stale;             /* the source has lost its primary, and that was reported */
     bool own;               /* the source is the cluster into which the keys are copied */
@@ -98,11 +98,10 @@ void import_open_source(struct import *import, const struct address *address, un
 
 /* --- import_functions.c --- */
 
-/* Replaces import->codes by the function libraries that any of import->sources has now. Of
+/* Replaces import->functions by the function libraries that any of import->sources has now. Of
  * different libraries with one name, it keeps that of import->named, or else the first, and
  * reports the others. */
 void import_read_functions(struct import *import);
-void import_free_functions(struct import *import);
 
 /* --- import_moves.c --- */
 

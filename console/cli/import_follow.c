@@ -211,8 +211,7 @@ static void follow_copy_functions(struct import_follow *follow)
     json_decref(deleted);
     cli_progress_end(import->cli);
     if (ok)
-        cli_functions_load(
-            import->cli, import->codes, import->code_count, true, import->written, NULL);
+        cli_functions_load(import->cli, &import->functions, true, import->written, NULL);
 }
 
 static void follow_copy_changes(struct import_follow *follow)

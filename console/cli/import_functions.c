@@ -2,48 +2,29 @@
  * primaries, so each primary is asked. */
 #include "console/cli/import.h"
 
-#include "common/memory.h"
 #include "console/client/node.h"
 #include "console/client/reply.h"
-#include <stdlib.h>
 
-void import_free_functions(struct import *import)
-{
-    while (import->code_count > 0)
-        buffer_free(&import->codes[--import->code_count]);
-    free(import->codes);
-    import->codes = NULL;
-}
-
-/* Adds an element of the reply to FUNCTION LIST. `seen` has the indexes in import->codes by name. */
+/* Adds an element of the reply to FUNCTION LIST. */
 static void import_add_library(
-    struct import *import, const struct address *source, const redisReply *library, json_t *seen)
+    struct import *import, const struct address *source, const redisReply *library)
 {
-    struct bytes field, name = BYTES(""), code = BYTES("");
+    struct bytes field, code = BYTES("");
     char address[ADDRESS_TEXT_MAX];
     for (size_t i = 0; i + 1 < library->elements; i += 2)
-        if (reply_text(library->element[i], &field) && bytes_is(field, "library_name"))
-            reply_text(library->element[i + 1], &name);
-        else if (reply_text(library->element[i], &field) && bytes_is(field, "library_code"))
+        if (reply_text(library->element[i], &field) && bytes_is(field, "library_code"))
             reply_text(library->element[i + 1], &code);
-    const json_t *index = json_object_getn(seen, name.data, name.len);
-    if (index == NULL) {
-        json_object_setn_new_nocheck(
-            seen, name.data, name.len, json_integer((json_int_t)import->code_count));
-        import->codes =
-            memory_resize(import->codes, (import->code_count + 1) * sizeof *import->codes);
-        import->codes[import->code_count] = (struct buffer){ 0 };
-        buffer_append(&import->codes[import->code_count++], code.data, code.len);
-    } else if (!bytes_equal(buffer_bytes(&import->codes[json_integer_value(index)]), code)) {
-        address_format(address, source);
-        cli_announce(import->cli,
-            "the primaries of the source have different versions of the function library %.*s: "
-            "the version on %s is not copied",
-            BYTES_SHOWN(name, 80), address);
-    }
+    if (cli_functions_add(&import->functions, code))
+        return;
+    struct bytes name = cli_functions_name(code);
+    address_format(address, source);
+    cli_announce(import->cli,
+        "the primaries of the source have different versions of the function library %.*s: the "
+        "version on %s is not copied",
+        BYTES_SHOWN(name, 80), address);
 }
 
-static void import_read_libraries(struct import *import, const struct address *source, json_t *seen)
+static void import_read_libraries(struct import *import, const struct address *source)
 {
     struct bytes argv[] = { BYTES("FUNCTION"), BYTES("LIST"), BYTES("WITHCODE") };
     struct error error;
@@ -57,20 +38,18 @@ static void import_read_libraries(struct import *import, const struct address *s
         cli_announce(import->cli, "the source's functions were not copied: %.200s", reply->str);
     import->functions_refused |= reply_is_error(reply);
     for (size_t i = 0; i < reply->elements; i++)
-        import_add_library(import, source, reply->element[i], seen);
+        import_add_library(import, source, reply->element[i]);
     freeReplyObject(reply);
 }
 
 void import_read_functions(struct import *import)
 {
-    import_free_functions(import);
+    cli_functions_free(&import->functions);
     if (import->match != NULL || import->old)
         return;
-    json_t *seen = json_object();
     size_t count = import->source_count, first = 0;
     while (first < count && !node_id_equal(&import->ids[first], &import->named))
         first++;
     for (size_t i = 0; i < count && import->failure[0] == '\0'; i++)
-        import_read_libraries(import, &import->sources[(first + i) % count], seen);
-    json_decref(seen);
+        import_read_libraries(import, &import->sources[(first + i) % count]);
 }

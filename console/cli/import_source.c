@@ -424,5 +424,5 @@ void import_disconnect(struct import *import)
     client_free(import->client);
     buffer_free(&import->owners);
     buffer_free(&import->primaries);
-    import_free_functions(import);
+    cli_functions_free(&import->functions);
 }

@@ -282,8 +282,7 @@ static int restore_write(void *context)
     keys.room = &restore->room;
     cli_room_begin(keys.room);
     /* Functions come first: an application may call them as soon as it finds its keys. */
-    if (cli_functions_load(restore->cli, restore->functions, restore->function_count,
-            restore->replace, &keys, &refusal))
+    if (cli_functions_load(restore->cli, &restore->functions, restore->replace, &keys, &refusal))
         cli_keys_write_all(&keys, restore_write_keys, restore);
     return restore_report(restore, &keys, &refusal);
 }
@@ -341,9 +340,7 @@ static int restore_run(struct cli *cli, const struct cli_arguments *arguments)
         code = CLI_NO_CONNECTION;
     else
         code = restore_do(restore);
-    for (size_t i = 0; i < restore->function_count; i++)
-        buffer_free(&restore->functions[i]);
-    free(restore->functions);
+    cli_functions_free(&restore->functions);
     buffer_free(&restore->damage);
     restore_source_free(&restore->source);
     cli_databases_free(&restore->databases);

@@ -3,6 +3,7 @@
 #define CONSOLE_CLI_RESTORE_H
 
 #include "console/cli/cli_databases.h"
+#include "console/cli/cli_functions.h"
 #include "console/cli/cli_interrupt.h"
 #include "console/cli/cli_keys.h"
 #include "console/cli/cli_progress.h"
@@ -30,8 +31,7 @@ struct restore {
     struct slot_set shared;        /* slots in which several files have keys */
     int64_t duplicates;            /* keys that are in several files */
     struct cli_keys there;         /* keys that the cluster already has */
-    struct buffer *functions;      /* owned: the code of each library */
-    size_t function_count;
+    struct cli_functions functions;
     char modules[200];    /* that have data outside of keys, which can't be restored */
     struct buffer damage; /* a line for each damaged file */
     uint64_t checksum;    /* of all files */

@@ -55,27 +55,14 @@ unsigned restore_database(struct restore *restore, const struct cli_rdb *input)
 static void restore_add_function(
     struct restore *restore, const struct restore_file *file, struct bytes code)
 {
+    if (restore->match.data != NULL || cli_functions_add(&restore->functions, code))
+        return;
     struct bytes name = cli_functions_name(code);
-    if (restore->match.data != NULL)
-        return;
-    for (size_t i = 0; i < restore->function_count; i++) {
-        struct bytes kept = buffer_bytes(&restore->functions[i]);
-        if (!bytes_equal(cli_functions_name(kept), name))
-            continue;
-        if (!bytes_equal(kept, code)) {
-            cli_progress_end(restore->cli);
-            cli_announce(restore->cli,
-                "the files have different versions of the function library %.*s: the version in %s "
-                "is not restored",
-                BYTES_SHOWN(name, 80), file->path);
-        }
-        return;
-    }
-    size_t size = (restore->function_count + 1) * sizeof *restore->functions;
-    restore->functions = memory_resize(restore->functions, size);
-    struct buffer *library = &restore->functions[restore->function_count++];
-    *library = (struct buffer){ 0 };
-    buffer_append(library, code.data, code.len);
+    cli_progress_end(restore->cli);
+    cli_announce(restore->cli,
+        "the files have different versions of the function library %.*s: the version in %s is not "
+        "restored",
+        BYTES_SHOWN(name, 80), file->path);
 }
 
 static void restore_add_module(struct restore *restore, struct bytes name)
