@@ -126,9 +126,9 @@ void cli_findings_confirm(struct cli *cli)
 {
     struct model *model = cli->model;
     client_run_until(cli->client, cli_findings_are_certain, model, FINDINGS_BRIEF_MS);
-    model->findings.at_once = true;
+    model->findings.skips_settling = true;
     client_run_until(cli->client, cli_findings_are_certain, model, FINDINGS_BRIEF_MS);
-    model->findings.at_once = false;
+    model->findings.skips_settling = false;
 }
 
 int cli_findings_exit(struct cli *cli, bool quiet)

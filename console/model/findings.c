@@ -82,7 +82,7 @@ static void findings_keep_since(
             finding->since = old->since;
     }
     findings_flapping_resume(model, finding, now);
-    if (before->at_once && finding->severity != FINDING_NOTE &&
+    if (before->skips_settling && finding->severity != FINDING_NOTE &&
         finding->row->settle_ms < FINDINGS_BRIEF_MS && !findings_flapping_may_be_move(finding) &&
         now - finding->since < finding->row->settle_ms)
         finding->since = now - finding->row->settle_ms;
@@ -285,7 +285,7 @@ static void findings_look_for_all(const struct model *model, struct findings *fi
 
 void findings_update(struct model *model, int64_t now, int64_t wall)
 {
-    struct findings found = { .at_once = model->findings.at_once };
+    struct findings found = { .skips_settling = model->findings.skips_settling };
     if (model->rounds == 0)
         return; /* not all nodes have been polled yet */
     findings_look_for_all(model, &found);

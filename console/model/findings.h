@@ -24,7 +24,7 @@ struct findings {
     unsigned problems, warnings; /* excluding those caused by other findings */
     struct finding **ended;      /* owned; those that may be flapping, see findings_flapping.h */
     size_t ended_count, ended_capacity;
-    bool at_once; /* set by the model's owner: findings that `check` waits for count at once */
+    bool skips_settling; /* set by the model's owner: findings that `check` waits for count now */
 };
 
 /* Each table ends with a row that has no name. */

@@ -313,7 +313,7 @@ Test(console_repairs, findings_that_come_and_go_count)
 
     cr_expect_eq(observe("001122001122001122"), MODEL_WARNING, "the nodes take turns");
     cr_expect(findings_flapping_leaves_doubt(model));
-    model->findings.at_once = true;
+    model->findings.skips_settling = true;
     cr_expect_eq(observe("0"), MODEL_FAIL);
     cr_expect_not(findings_flapping_leaves_doubt(model));
 }
