@@ -317,6 +317,13 @@ Test(tui_views, busy_clients_of_valkey_come_first, LONG_TEST)
 
 /* Redis 7.0 doesn't count the commands of a client. The second name shows that there were two
  * polls. */
+/* Redis 8.0 doesn't report the commands and the traffic of clients. */
+Test(tui_views, busy_clients_of_redis_8_6_come_first, LONG_TEST)
+{
+    setenv("SERVER", node_find_peer("redis-8.6"), 1);
+    expect_busy_clients_first();
+}
+
 Test(tui_views, clients_of_redis_have_no_rates, LONG_TEST)
 {
     setenv("SERVER", "redis-server", 1);
