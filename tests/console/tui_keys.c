@@ -132,6 +132,8 @@ Test(tui_keys, json_documents_are_trees_and_only_changes_are_written)
         "sed -i \"$line\" \"$1\"\n");
     cr_assert_eq(shell_run(SHOW_MS, NULL, "chmod +x %s", editor), 0);
     node_expect(node, "OK", "JSON.SET doc $ %s", "{\"price\":1.10,\"a b\":{\"tags\":[\"old\",7]}}");
+    node_expect(node, "1", "EXPIRE doc 200000");
+    const char *expires = node_text(node, "PEXPIRETIME doc");
     struct terminal *terminal =
         open_keys(cluster, scratch_printf("VISUAL= EDITOR=%s", editor), "", "1 found");
     press(terminal, "Enter", "- tags");
@@ -148,7 +150,7 @@ Test(tui_keys, json_documents_are_trees_and_only_changes_are_written)
     press(terminal, "Home e", "the editor waits");
     enter(terminal, scratch_printf("s/\"tags/\"%070d\":1,&/", 0), "0... 1");
     press_away(terminal, "Enter", "Change a key");
-    node_expect(node, "1", "EXPIRE doc 100000");
+    node_expect(node, expires, "PEXPIRETIME doc");
     node_expect(node, "OK", "JSON.SET doc reread 1");
     press(terminal, "r", "reread"); /* the expiry is shown before the text has been read */
     terminal_wait(terminal, SHOW_MS, "expires in");
