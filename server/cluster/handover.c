@@ -42,7 +42,7 @@ static bool handover_is_same_shard(const struct cluster_node *one, const struct 
 static bool handover_is_successor(const struct cluster *cluster, const struct cluster_node *node)
 {
     return node != cluster->myself && handover_is_same_shard(node, cluster->myself) &&
-           !node->is_separate;
+           !node->has_left_shard;
 }
 
 /* The primary that has taken over this node's other slots while it was away; NULL: none. */

@@ -38,7 +38,7 @@ struct cluster_node {
     struct cluster_node *primary; /* NULL: none, or not known; changed by node_set_primary() only */
     unsigned replica_count;
     bool succeeds;          /* it was a replica of this node's shard when it became a primary */
-    bool is_separate;       /* it has this node's shard ID, but is another shard: see node_role.c */
+    bool has_left_shard;    /* it is another shard, but kept this shard ID: see node_role.c */
     int64_t succeeded_time; /* when it first took over slots of this node's shard; 0: it hasn't */
     uint64_t config_epoch;
     int64_t config_epoch_time; /* when this node heard of it; 0: before this process started */

@@ -63,7 +63,7 @@ void node_role_tick(struct cluster *cluster)
 
 static void node_role_forget_succession(struct cluster_node *node)
 {
-    node->succeeds = node->is_separate = false;
+    node->succeeds = node->has_left_shard = false;
     node->succeeded_time = 0;
 }
 
@@ -87,7 +87,7 @@ static void node_role_check_succession(
         node_role_has_just_succeeded(cluster, node))
         return;
     node_role_forget_succession(node);
-    node->is_separate = has_my_id;
+    node->has_left_shard = has_my_id;
 }
 
 void node_role_become_primary(struct cluster *cluster)

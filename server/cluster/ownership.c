@@ -313,10 +313,10 @@ void ownership_apply_claims(struct cluster *cluster, struct cluster_node *claime
     bool any_taken = false;
     if (claimer == cluster->myself)
         return;
-    if (claimer->is_separate && ownership_takes_whole_shard(cluster, epoch, claimed))
-        claimer->is_separate = false; /* it has rejoined the shard while this node was away */
+    if (claimer->has_left_shard && ownership_takes_whole_shard(cluster, epoch, claimed))
+        claimer->has_left_shard = false; /* it has rejoined the shard while this node was away */
     /* After a restart with an old nodes.conf, this node may not know it as a replica. */
-    bool is_of_my_shard = !claimer->is_separate && node_id_is_set(&claimer->shard_id) &&
+    bool is_of_my_shard = !claimer->has_left_shard && node_id_is_set(&claimer->shard_id) &&
                           node_id_equal(&claimer->shard_id, &cluster->myself->shard_id);
     claimer->succeeds |= is_of_my_shard;
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++)

@@ -104,7 +104,7 @@ static void receive_update_description(struct cluster *cluster, const struct inc
     if (node_id_equal(&sender->shard_id, &message->received_shard_id))
         return;
     sender->shard_id = message->received_shard_id;
-    sender->is_separate = false;
+    sender->has_left_shard = false;
     /* If this node's primary has become a replica in another shard, this node still has the data of
      * the former one. node_role.c needs the two IDs to tell that. */
     if (cluster->myself->primary == sender && !node_id_is_set(&message->primary))

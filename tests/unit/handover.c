@@ -359,7 +359,7 @@ Test(handover, node_that_was_reset_can_become_a_successor)
     sim_run(sim, TIMEOUT);
     node_set_primary(seen, NULL);
     seen->flags = (seen->flags & ~(unsigned)NODE_REPLICA) | NODE_PRIMARY;
-    seen->is_separate = true;
+    seen->has_left_shard = true;
     sim_heal(sim);
     sim_run(sim, 3 * TIMEOUT);
     cr_expect_eq(sim_cluster(sim, 1)->myself->primary, seen);
