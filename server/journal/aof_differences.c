@@ -82,7 +82,7 @@ static bool aof_differences_write(struct aof *aof, struct bytes text, int64_t re
         if (written <= 0) {
             int failure = written < 0 ? errno : ENOSPC;
             if (done > 0 && ftruncate(writer->fd, place) != 0)
-                atomic_fetch_add(&aof->doubts, 1);
+                atomic_fetch_add(&aof->possible_losses, 1);
             errno = failure;
             return false;
         }

@@ -134,7 +134,7 @@ static int aof_rewrite_create_increment(struct aof *aof)
     }
     if (fd >= 0) {
         aof->switched_seq = seq;
-        aof->doubts_at_switch = atomic_load(&aof->doubts);
+        aof->losses_at_switch = atomic_load(&aof->possible_losses);
     }
     int saved = errno;
     aof_manifest_free(&next);
@@ -269,7 +269,7 @@ static void aof_rewrite_adopt_files(struct aof *aof, struct replacement *next)
     next->manifest = (struct aof_manifest){ 0 };
     atomic_store(&aof->base_size, next->base_size);
     atomic_store(&aof->other_size, next->base_size);
-    atomic_store(&aof->settled_doubts, aof->doubts_at_switch);
+    atomic_store(&aof->repaired_losses, aof->losses_at_switch);
     pthread_mutex_lock(&aof->mutex);
     if (atomic_load(&aof->first_rewrite)) {
         atomic_store(&aof->first_rewrite, false);
@@ -384,7 +384,7 @@ bool aof_rewrite_is_due(const struct aof *aof, int percentage, int64_t min_size)
     if (!aof_rewrite_is_possible(aof))
         return false;
     if (atomic_load(&aof->first_rewrite) ||
-        atomic_load(&aof->doubts) != atomic_load(&aof->settled_doubts))
+        atomic_load(&aof->possible_losses) != atomic_load(&aof->repaired_losses))
         return true;
     int64_t size = atomic_load(&aof->other_size) + atomic_load(&aof->file_size);
     int64_t base = atomic_load(&aof->base_size);

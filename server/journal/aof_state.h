@@ -30,7 +30,7 @@ struct aof {
     _Atomic bool first_rewrite; /* on, but the files lack the data until a rewrite has finished */
     /* How often the file may have lost bytes that memory does not hold any more, and how often that
      * had happened when the last rewrite began. */
-    _Atomic int doubts, settled_doubts;
+    _Atomic int possible_losses, repaired_losses;
     _Atomic int error;                             /* written by the writer */
     _Atomic int64_t written_offset, synced_offset; /* written by the writer */
     _Atomic int64_t safe_offset; /* replies up to here may go out; written under the mutex */
@@ -44,7 +44,7 @@ struct aof {
     pthread_mutex_t files_mutex;
     struct aof_manifest manifest; /* files_mutex */
     int64_t switched_seq;         /* files_mutex; the increment that a rewrite began */
-    int doubts_at_switch;         /* files_mutex */
+    int losses_at_switch;         /* files_mutex */
 
     pthread_mutex_t mutex;
     pthread_cond_t wake;            /* to the writer: woken, stop or rewrite has changed */
