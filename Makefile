@@ -254,7 +254,7 @@ test-programs: $(UNIT_BIN) $(INTEGRATION_BIN) $(FAULT_BIN) $(INTEROP_BIN) $(CONS
 .PHONY: test
 test: ## install what is missing, build, run all tests but the long ones; ends with "N passed, N failed"
 	@tests/tool/deps test
-	$(MAKE) --no-print-directory -j$$(($$(nproc) + 1)) downloads all test-programs fuzz-programs
+	$(MAKE) --no-print-directory -j$$(($$(nproc) + 1)) peers all test-programs fuzz-programs
 	$(RUN) \
 		-g console -s -e TESTS=quick $(CONSOLE_BIN) \
 		-g interop -s -e TESTS=quick $(INTEROP_BIN) \
@@ -442,13 +442,17 @@ screenshots: all ## pictures of the dashboard, from a real terminal on a real cl
 .PHONY: deps
 deps: ## install what the build and the tests need (Debian packages; root or sudo)
 	@tests/tool/deps test
-	@$(MAKE) --no-print-directory downloads
+	@$(MAKE) --no-print-directory -j2 peers downloads
 
-# These mostly wait for the network, so `make test` builds in the meantime.
+# Only the long tests and the sanitized fuzzers need these.
 .PHONY: downloads
 downloads:
 	@tests/tool/lua-source build/lua5.1 || echo "make deps: no source of Lua: its fuzzer runs with Lua's own library"
 	@tests/tool/client-packages build/clients || echo "make deps: no npm, or no packages: the tests of ioredis and node-redis are skipped"
+
+# This mostly waits for the network, so `make test` builds in the meantime.
+.PHONY: peers
+peers:
 	@tests/tool/peers build/peers || echo "make deps: not all other servers are there: tests with Redis 8 and Valkey 9 may be skipped, and those with redis-server need 7.0"
 
 .PHONY: format
