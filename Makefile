@@ -101,6 +101,9 @@ $(OUT)/slotctl-static: $(CONSOLE_OBJ) $(COMMON_OBJ)
 
 # -O3 would take a third more time to compile the console, and make nothing in it noticeably faster.
 $(OUT)/obj/console/%.o: FLAGS_release += -O2
+# slotctl spends its time in client/, model/ and the libraries. With less optimization, the rest compiles in 70 % of the time.
+$(OUT)/obj/console/cli/%.o $(OUT)/obj/console/operation/%.o $(OUT)/obj/console/tui/%.o: FLAGS_release += -O1
+$(OUT)/obj/console/cli/%.o $(OUT)/obj/console/operation/%.o: FLAGS_asan += -O0
 # Compiling most tests takes longer than running them, so they aren't optimized. Debug information would double the time to
 # link them, so they have it only in the other variants, or with TEST_DEBUG=1.
 TEST_FLAGS_release = $(if $(TEST_DEBUG),-g,-g0)
