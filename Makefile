@@ -108,8 +108,8 @@ $(OUT)/obj/console/cli/%.o $(OUT)/obj/console/operation/%.o: FLAGS_asan += -O0
 # link them, so they have it only in the other variants, or with TEST_DEBUG=1.
 TEST_FLAGS_release = $(if $(TEST_DEBUG),-g,-g0)
 TEST_LDFLAGS_release = $(if $(TEST_DEBUG),,-Xlinker --strip-debug)
-$(OUT)/obj/tests/%.o: FLAGS_$(VARIANT) += -O0 -include tests/support/assertion.h $(TEST_FLAGS_$(VARIANT))
-$(OUT)/obj/tests/support/simul%.o $(OUT)/obj/tests/bench/%.o: FLAGS_$(VARIANT) += -O2
+$(OUT)/obj/tests/%: FLAGS_$(VARIANT) += -O0 $(TEST_FLAGS_$(VARIANT))
+$(OUT)/obj/tests/support/simul%.o $(OUT)/obj/tests/bench/%.o: private FLAGS_$(VARIANT) += -O2
 
 # Without a library, the first error says how to install it.
 HEADERS = stdio.h event2/event.h liburing.h hiredis/hiredis.h ncurses.h jansson.h zlib.h jemalloc/jemalloc.h \
@@ -123,6 +123,18 @@ $(OUT)/obj/libraries:
 $(OUT)/obj/%.o: %.c | $(OUT)/obj/libraries
 	@mkdir -p $(@D)
 	$(Q)$(CC) $(CPPFLAGS) $(CFLAGS) -MMD -MP -c -o $@ $<
+
+# Every test begins with assertion.h and Criterion's headers, so these are precompiled. Where the flags of a test differ, gcc reads
+# the copy of the header instead.
+PRELUDE = $(OUT)/obj/tests/assertion.h
+$(PRELUDE): tests/support/assertion.h | $(OUT)/obj/libraries
+	@mkdir -p $(@D)
+	@$(if $(findstring gcc,$(CC)),$(CC) $(CPPFLAGS) $(CFLAGS) -x c-header -o $@.gch $<,rm -f $@.gch)
+	@cp $< $@
+
+$(OUT)/obj/tests/%.o: tests/%.c $(PRELUDE)
+	@mkdir -p $(@D)
+	$(Q)$(CC) $(CPPFLAGS) $(CFLAGS) -include $(PRELUDE) -MMD -MP -c -o $@ $<
 
 # Objects of tests stay: several programs are made of each.
 .SECONDARY:
