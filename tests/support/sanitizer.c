@@ -11,9 +11,12 @@
 void sanitizer_set_environment(const char *folder)
 {
     char options[1024];
+    /* The default fake stacks (uar: use after return) of 11 MB per thread, and the search for
+     * variables that two libraries define, would take a third of the CPU time of a short run. */
     snprintf(options, sizeof(options),
         "log_path=%s/sanitizer:exitcode=99:print_stacktrace=1:detect_stack_use_after_return=1:"
-        "quarantine_size_mb=16:verify_asan_link_order=0:detect_leaks=%s",
+        "max_uar_stack_size_log=16:detect_odr_violation=0:quarantine_size_mb=16:"
+        "verify_asan_link_order=0:detect_leaks=%s",
         folder, getenv("TEST_DETECT_LEAKS") != NULL ? getenv("TEST_DETECT_LEAKS") : "1");
     setenv("ASAN_OPTIONS", options, 1);
     setenv("LSAN_OPTIONS", "use_unaligned=1", 1); /* as the pointers in entries are */
