@@ -46,19 +46,15 @@ bool reply_field(struct bytes info, const char *name, struct bytes *value)
 {
     size_t name_len = strlen(name);
     const char *at = info.data, *end = info.data + info.len;
-    while (at < end) {
-        const char *newline = memchr(at, '\n', (size_t)(end - at));
+    for (; at < end && (at = memmem(at, (size_t)(end - at), name, name_len)) != NULL; at++) {
+        const char *colon = at + name_len;
+        if ((at > info.data && at[-1] != '\n') || colon == end || *colon != ':')
+            continue;
+        const char *newline = memchr(colon, '\n', (size_t)(end - colon));
         const char *line_end = newline != NULL ? newline : end;
-        size_t len = (size_t)(line_end - at);
-        if (len > 0 && at[len - 1] == '\r')
-            len--;
-        if (len > name_len && at[name_len] == ':' && memcmp(at, name, name_len) == 0) {
-            *value = (struct bytes){ at + name_len + 1, len - name_len - 1 };
-            return true;
-        }
-        if (newline == NULL)
-            break;
-        at = newline + 1;
+        line_end -= line_end[-1] == '\r';
+        *value = (struct bytes){ colon + 1, (size_t)(line_end - colon - 1) };
+        return true;
     }
     return false;
 }
