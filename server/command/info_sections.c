@@ -49,7 +49,7 @@ static void info_take_samples(struct executor *executor, unsigned worker, unsign
 {
     struct rusage own;
     if (stats_tick(clock_monotonic_ms()))
-        memory_usage_update_peak();
+        memory_usage_watch_peak();
     if (getrusage(RUSAGE_THREAD, &own) == 0) {
         atomic_store_explicit(&main_sys_us, info_time_us(own.ru_stime), memory_order_relaxed);
         atomic_store_explicit(&main_user_us, info_time_us(own.ru_utime), memory_order_relaxed);

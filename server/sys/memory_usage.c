@@ -23,6 +23,7 @@
 enum {
     FRESH_MS = 100,
     RECENT_MS = 5,         /* the same if the estimate is above the limit */
+    OLD_MS = 1000,         /* see memory_usage_watch_peak */
     NOTED_FROM = 4 * 1024, /* smaller changes of a thread are not reported */
     INEXACT_FROM =
         64 * 1024, /* a figure that may be this much too low is good for RECENT_MS only */
@@ -371,6 +372,15 @@ void memory_usage_update_peak(void)
 {
     pthread_mutex_lock(&mutex);
     memory_usage_refresh(clock_monotonic_ms());
+    pthread_mutex_unlock(&mutex);
+}
+
+void memory_usage_watch_peak(void)
+{
+    int64_t now = clock_monotonic_ms();
+    pthread_mutex_lock(&mutex);
+    if (atomic_load(&estimate) > (int64_t)last.peak || now - atomic_load(&told_ms) >= OLD_MS)
+        memory_usage_refresh(now);
     pthread_mutex_unlock(&mutex);
 }
 

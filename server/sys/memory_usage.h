@@ -19,8 +19,11 @@ struct memory_usage {
 
 /* Any thread. Takes tens of microseconds. */
 void memory_usage_read(struct memory_usage *usage);
-/* To be called often, so that `peak` is accurate. */
+/* Asks the allocator, which corrects `peak` and the estimate. */
 void memory_usage_update_peak(void);
+/* To be called often, so that `peak` is accurate. Asks the allocator only if the estimate is above
+ * the peak, or a second old. */
+void memory_usage_watch_peak(void);
 /* An estimate of `used` now, exact except for a few kB per other thread: what the allocator last
  * reported, plus what threads have allocated and freed since. Costs a few loads. If the report is
  * old, or the estimate is above `limit`, the allocator is asked again, but at most every few ms.
