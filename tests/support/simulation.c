@@ -6,7 +6,6 @@
 #include "common/memory.h"
 #include "server/cluster/gossip.h"
 #include <criterion/criterion.h>
-#include <endian.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -593,22 +592,25 @@ static bool sim_slot_has_two_writers(struct sim *sim, unsigned slot)
     return writers > 1;
 }
 
+/* Runs for every event, so the loop over all slots has no branch, and the compiler vectorizes it. */
 static bool sim_has_two_writers(struct sim *sim)
 {
-    uint64_t taken[SLOT_COUNT / 64] = { 0 }; /* by words, because this runs for every event */
+    struct slot_set taken = { { 0 } }, twice = { { 0 } };
     for (unsigned i = 0; i < sim->options.nodes; i++) {
         if (!sim_takes_writes(sim, i))
             continue;
         const struct slot_set *slots = &sim->nodes[i].cluster->myself->slots;
-        for (unsigned word = 0; word < SLOT_COUNT / 64; word++) {
-            uint64_t bits;
-            memcpy(&bits, slots->bits + word * 8, sizeof(bits));
-            for (uint64_t both = le64toh(taken[word] & bits); both != 0; both &= both - 1)
-                if (sim_slot_has_two_writers(sim, word * 64 + (unsigned)__builtin_ctzll(both)))
-                    return true;
-            taken[word] |= bits;
+        for (size_t byte = 0; byte < sizeof(taken.bits); byte++) {
+            twice.bits[byte] |= taken.bits[byte] & slots->bits[byte];
+            taken.bits[byte] |= slots->bits[byte];
         }
     }
+    static const struct slot_set none;
+    if (memcmp(&twice, &none, sizeof(none)) == 0)
+        return false;
+    for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
+        if (slot_set_has(&twice, slot) && sim_slot_has_two_writers(sim, slot))
+            return true;
     return false;
 }
 
