@@ -26,7 +26,7 @@ static const char check_aof_usage[] =
     "Checks an append-only file. FILE is its manifest, or a single file with commands.\n"
     "\n"
     "  --fix   after confirmation, truncate the file before the first damaged command;\n"
-    "          what is removed is first copied to a file beside it\n"
+    "          the removed data is first saved in the same directory\n"
     "\n"
     "Example:\n"
     "       slotd-check-aof appendonlydir/appendonly.aof.manifest\n";

@@ -111,7 +111,7 @@ const struct cli_command check_command = {
                      "also find the busiest keys and slots: runs HOTKEYS or MONITOR for a second "
                      "on each busy primary" },
         [CHECK_QUIET] = { "--quiet", NULL,
-            "print nothing when all is well, for cron; hot keys and a run of MONITOR are still "
+            "print nothing when all is well, for cron; hot keys and any use of MONITOR are still "
             "reported" },
         [CHECK_DISMISS] = { "--dismiss", NULL, "stop reporting the key losses found so far" } },
     .examples = { { "slotctl -p 7001 check",

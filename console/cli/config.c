@@ -526,7 +526,7 @@ const struct cli_command config_command = {
         [CONFIG_REWRITE] = { "--rewrite", NULL,
             "also write the new value to the nodes' configuration files" },
         [CONFIG_UNFINISHED] = { "--unfinished", "VALUE",
-            "undo the last change only if it is an unfinished one to this value" } },
+            "undo the last change only if it set this value and did not finish" } },
     .examples = { { "slotctl -p 7001 config diff",
                       "Shows where the nodes' configuration differs." },
         { "slotctl -p 7001 config set maxmemory 2gb --rewrite",

@@ -46,7 +46,8 @@ const struct cli_command failover_command = {
         [FAILOVER_TAKEOVER] = { "--takeover", NULL,
             "don't wait for a vote of the other primaries either" },
         [FAILOVER_ACCEPT_LOSS] = { "--accept-loss", NULL,
-            "take over although keys will be evicted, or a replica that is down may have more" } },
+            "take over even if keys will be evicted, or a replica that is down may have more "
+            "keys" } },
     .examples = { { "slotctl -p 7001 failover 7001",
                       "Promotes a replica of the node on port 7001." },
         { "slotctl -p 7002 failover 7004 --force",

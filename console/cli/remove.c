@@ -27,7 +27,7 @@ const struct cli_command remove_command = {
         "and thus can't forget it, the removed node gets a new ID. In that case, if the cluster "
         "has Redis nodes, removing a running node requires --accept-loss.",
     .options = { [REMOVE_ACCEPT_LOSS] = { "--accept-loss", NULL,
-                     "remove it although a member is down; don't reuse its address until that "
+                     "remove it even if a member is down; don't reuse its address until that "
                      "member has forgotten it" } },
     .examples = { { "slotctl -p 7001 remove 7006", "Removes the node on port 7006." } },
     .words_min = 1,

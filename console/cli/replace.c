@@ -388,15 +388,15 @@ const struct cli_command replace_command = {
         "its RDB file is newer "
         "than the data of its replicas, or if no replica has a copy. Otherwise it becomes a "
         "replica in its shard, and its keys are replaced. That is refused unless the "
-        "replication offsets show that the shard has all writes of the node. With --accept-loss "
-        "it is enough that the shard has as many keys, and not only on an outdated replica. If the "
-        "node was a replica and its primary is gone, --accept-loss lets it serve the slots. The "
-        "same applies if the node was a primary whose replicas are outdated and have no more keys "
-        "than it does.",
+        "replication offsets show that the shard has all writes of the node. With --accept-loss, "
+        "the shard only needs to have at least as many keys, on a node other than an outdated "
+        "replica. If the node was a replica and its primary is gone, --accept-loss lets it serve "
+        "the slots. The same applies if the node was a primary whose replicas are outdated and "
+        "have no more keys than it does.",
     .options = { [REPLACE_ACCEPT_LOSS] = { "--accept-loss", NULL,
-                     "let a node rejoin although newer keys may be lost: its own, those of a node "
+                     "let a node rejoin even if newer keys may be lost: its own, those of a node "
                      "that is outdated or doesn't answer, or those in files that it hasn't "
-                     "loaded; with Redis, replace a running node although a member is down" } },
+                     "loaded; with Redis, replace a running node even if a member is down" } },
     .examples = { { "slotctl -p 7001 replace 7003 10.0.0.9:7001",
         "Replaces the node on port 7003 with one on another host." } },
     .words_min = 2,

@@ -248,15 +248,15 @@ const struct cli_command resume_command = {
     .name = "resume",
     .usage = "[NUMBER [--back|--forget]] [--all]",
     .summary = "list interrupted operations; finish or undo one",
-    .description =
-        "Lists the operations on this cluster that slotctl started but did not finish, "
-        "because it was killed or cancelled, or because a step failed. With a number, "
-        "finishes that operation: slotctl plans the remaining work from the current "
-        "state of the cluster, and asks for confirmation.\n"
-        "--back undoes the operation: all slots return to their original nodes, "
-        "including those whose move was complete, and a failover is reversed. A slot "
-        "that is open is first moved to its target, because clients would miss keys otherwise. So "
-        "if the target refuses a key, --back fails too until that is resolved.",
+    .description = "Lists the operations on this cluster that slotctl started but did not finish, "
+                   "because it was killed or cancelled, or because a step failed. With a number, "
+                   "finishes that operation: slotctl plans the remaining work from the current "
+                   "state of the cluster, and asks for confirmation.\n"
+                   "--back undoes the operation: all slots return to their original nodes, "
+                   "including those whose move was complete, and a failover is reversed. A slot "
+                   "that is open is first moved to its target, because clients would otherwise be "
+                   "unable to find some keys. So if the target refuses a key, --back fails too "
+                   "until that is resolved.",
     .options = { [RESUME_BACK] = { "--back", NULL, "undo the operation" },
         [RESUME_FORGET] = { "--forget", NULL,
             "remove the operation from the list, and change nothing" },

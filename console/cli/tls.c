@@ -110,15 +110,15 @@ const struct cli_command tls_command = {
     .usage = "on|off [--port-offset N]",
     .summary = "switch TLS between the nodes on or off, without downtime",
     .description =
-        "Changes the cluster bus and replication of a running slotd cluster, one node at a time. "
-        "For \"on\", every node needs tls-cert-file, tls-key-file and tls-ca-cert-file first. A "
-        "node that has no client port of the new kind gets one. The old ports stay open, so "
-        "clients can move later. A node that can't reach the others after its change is switched "
-        "back.",
+        "Turns TLS on or off for the cluster bus and replication of a running slotd cluster, one "
+        "node at a time. For \"on\", every node needs tls-cert-file, tls-key-file and "
+        "tls-ca-cert-file first. If a node has no TLS port (or, for \"off\", no plain port), one "
+        "is opened. The old ports stay open, so clients can move later. A node that can't reach "
+        "the others after its change is switched back.",
     .options = { [TLS_PORT_OFFSET] = { "--port-offset", "N",
                      "TLS port minus plain port, for ports that are opened (default 1000)" } },
     .examples = { { "slotctl -p 7001 tls on",
-        "Encrypts all traffic between the nodes. Clients with TLS can use port 8001 and up." } },
+        "Encrypts all traffic between the nodes. TLS clients can connect to port 8001 and up." } },
     .words_min = 1,
     .words_max = 1,
     .completion = "on|off",
