@@ -220,7 +220,7 @@ CONSOLE ?= $(OUT)/slotctl
 export SERVER CONSOLE
 # Holds redis-server 7.0 where the system has another version (tests/tool/peers).
 export PATH := $(CURDIR)/build/peers/redis-7.0:$(PATH)
-RUN = tests/tool/run-tests
+RUN = tests/tool/run-tests$(if $(TEST_JOBS), -j $(TEST_JOBS))
 BUILT = $(MAKE) --no-print-directory -j$$(nproc)
 
 .PHONY: unit
