@@ -13,7 +13,6 @@
 #include <errno.h>
 #include <grp.h>
 #include <netinet/in.h>
-#include <netinet/tcp.h>
 #include <stdlib.h>
 #include <sys/param.h>
 #include <sys/socket.h>
@@ -27,7 +26,8 @@ enum {
     LISTENERS_MAX = 2 * ADDRESSES_MAX + 1,
     PAUSE_MS = 100,
     KEEPALIVE_MAX_S = 32767, /* the kernel's limit */
-    SPARE_HANDSHAKES = 8,    /* beyond maxclients, so that refused clients are told why */
+    KEEPALIVE_PROBES = 3,
+    SPARE_HANDSHAKES = 8, /* beyond maxclients, so that refused clients are told why */
 };
 
 enum listener_kind { LISTENER_PLAIN, LISTENER_TLS, LISTENER_UNIX };
@@ -246,14 +246,7 @@ static int listener_port(enum listener_kind kind)
 static void listener_set_options(int fd)
 {
     int seconds = (int)MIN(config_number(CONFIG_TCP_KEEPALIVE), KEEPALIVE_MAX_S);
-    int one = 1, keeps_alive = seconds > 0, interval = MAX(seconds / 3, 1), probes = 3;
-    setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &one, sizeof(one));
-    if (keeps_alive) {
-        setsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, &seconds, sizeof(seconds));
-        setsockopt(fd, IPPROTO_TCP, TCP_KEEPINTVL, &interval, sizeof(interval));
-        setsockopt(fd, IPPROTO_TCP, TCP_KEEPCNT, &probes, sizeof(probes));
-    }
-    setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &keeps_alive, sizeof(keeps_alive));
+    socket_set_tcp_options(fd, seconds, MAX(seconds / 3, 1), KEEPALIVE_PROBES);
 }
 
 static bool listener_keepalive_changed(enum config_id id, struct error *error)

@@ -123,12 +123,8 @@ bool primary_socket_break_stalled(void)
 /* While this node only waits, as for a snapshot, a probe per second finds a host that was reset. */
 static void primary_socket_set_options(int fd)
 {
-    int on = 1, seconds = 1, probes = 127; /* the maximum */
-    setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
-    setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof(on));
-    setsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, &seconds, sizeof(seconds));
-    setsockopt(fd, IPPROTO_TCP, TCP_KEEPINTVL, &seconds, sizeof(seconds));
-    setsockopt(fd, IPPROTO_TCP, TCP_KEEPCNT, &probes, sizeof(probes));
+    enum { PROBES_MAX = 127 }; /* the kernel's limit */
+    socket_set_tcp_options(fd, 1, 1, PROBES_MAX);
 }
 
 int primary_socket_timeout_ms(void)

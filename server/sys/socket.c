@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <netdb.h>
 #include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -112,6 +113,18 @@ void socket_bind_source(int fd, int family)
     if (failure != 0)
         log_write(LOG_VERBOSE, "Cannot use bind-source-addr %s for an outgoing connection", source);
     free(source);
+}
+
+void socket_set_tcp_options(int fd, int idle_s, int interval_s, int probes)
+{
+    int on = 1, keeps_alive = idle_s > 0;
+    setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
+    if (keeps_alive) {
+        setsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, &idle_s, sizeof(idle_s));
+        setsockopt(fd, IPPROTO_TCP, TCP_KEEPINTVL, &interval_s, sizeof(interval_s));
+        setsockopt(fd, IPPROTO_TCP, TCP_KEEPCNT, &probes, sizeof(probes));
+    }
+    setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &keeps_alive, sizeof(keeps_alive));
 }
 
 void socket_name(const struct sockaddr_storage *address, char *out, size_t size, bool *loopback)

@@ -19,6 +19,11 @@ int socket_listen(const char *addresses, int port, int backlog, void (*prepare)(
  * as without the directive. */
 void socket_bind_source(int fd, int family);
 
+/* Sets TCP_NODELAY and keepalive: the first probe is sent after idle_s seconds of silence, further
+ * ones every interval_s seconds, and the connection fails when `probes` of them are unanswered. An
+ * idle_s of 0 turns keepalive off. */
+void socket_set_tcp_options(int fd, int idle_s, int interval_s, int probes);
+
 /* Writes "1.2.3.4:7001" or "[::1]:7001". *loopback: it is a loopback address. */
 void socket_name(const struct sockaddr_storage *address, char *out, size_t size, bool *loopback);
 /* Writes the IP address only, without brackets; "" if it is neither IPv4 nor IPv6. */
