@@ -143,11 +143,14 @@ static void cluster_command_getkeysinslot(struct call *call)
 
 /* ---- SLOTS ---- */
 
-/* The view is not published anew when this node's own offset changes. */
+/* The view is not published anew when this node's own offset changes. A replica that has its
+ * primary's data reports at least 1, as in its bus messages. */
 static uint64_t cluster_command_offset(const struct cluster_view *view, uint16_t index)
 {
-    return index == view->myself ? (uint64_t)replication_status().offset
-                                 : view->nodes[index].offset;
+    if (index != view->myself)
+        return view->nodes[index].offset;
+    struct replication_status own = replication_status();
+    return own.offset == 0 && own.is_replica && own.has_data ? 1 : (uint64_t)own.offset;
 }
 
 /* Whether clients can read from this replica: it is reachable and has data. */

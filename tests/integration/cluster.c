@@ -351,10 +351,12 @@ static bool lists_all_replicas(struct node *node)
     return true;
 }
 
+/* Two of the shards stay at offset 0. */
 Test(cluster, cluster_slots_shards_and_nodes_agree)
 {
-    struct cluster *cluster = cluster_start(3, 1, LONG_TIMEOUT);
-    cluster_fill(cluster, "k", 100);
+    struct cluster *cluster =
+        cluster_start(3, 1, LONG_TIMEOUT "repl-ping-replica-period 1000\nrepl-timeout 2000\n");
+    node_expect(cluster->nodes[0], "OK", "SET {06S} v");
     for (int i = 0; i < 6; i++) {
         struct node *node = cluster->nodes[i];
         wait_until(20000, lists_all_replicas(node));
