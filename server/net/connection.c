@@ -22,7 +22,6 @@
 #include <stdlib.h>
 
 static void connection_on_readable(evutil_socket_t fd, short what, void *arg);
-static void connection_on_writable(evutil_socket_t fd, short what, void *arg);
 
 static void connection_list_add(
     struct connection_list *list, struct connection *connection, bool *listed)
@@ -101,8 +100,6 @@ struct connection *connection_create(struct worker *worker, struct transport tra
     snprintf(session->peer, sizeof(session->peer), "%s", peer);
     snprintf(session->local, sizeof(session->local), "%s", local);
 
-    event_assign(&connection->writable, worker->base, transport.fd, EV_WRITE,
-        connection_on_writable, connection);
     connection_watch_input(connection, true);
 
     connection->next = worker->connections;
@@ -148,7 +145,12 @@ void connection_wait_writable(struct connection *connection)
     if (connection->writing)
         return;
     connection->writing = true;
-    event_add(&connection->writable, NULL);
+    if (!connection->writable) {
+        connection->writable = memory_alloc(sizeof(*connection->writable));
+        event_assign(connection->writable, connection->worker->base, connection->transport.fd,
+            EV_WRITE, connection_on_writable, connection);
+    }
+    event_add(connection->writable, NULL);
 }
 
 void connection_want_flush(struct connection *connection)
@@ -219,7 +221,7 @@ void connection_close(struct connection *connection)
     connection->closing = true;
     event_del(&connection->readable);
     if (connection->writing)
-        event_del(&connection->writable);
+        event_del(connection->writable);
     struct worker *worker = connection->worker;
     *connection->previous = connection->next;
     if (connection->next)
@@ -284,5 +286,6 @@ void connection_free(struct connection *connection)
     free(session->name);
     free(session->library_name);
     free(session->library_version);
+    free(connection->writable);
     free(connection);
 }
