@@ -6,7 +6,7 @@
 
 #include "common/words.h"
 #include "server/config/config.h"
-#include "server/transport/tls_peer.h"
+#include "server/transport/tls_sessions.h"
 #include <dirent.h>
 #include <errno.h>
 #include <fnmatch.h>
@@ -338,12 +338,15 @@ static bool tls_context_load_dh_parameters(SSL_CTX *context, struct error *error
 static void tls_context_set_sessions(SSL_CTX *context)
 {
     bool caches = config_is(CONFIG_TLS_SESSION_CACHING);
-    SSL_CTX_set_session_cache_mode(context, caches ? SSL_SESS_CACHE_SERVER : SSL_SESS_CACHE_OFF);
     SSL_CTX_sess_set_cache_size(context, config_number(CONFIG_TLS_SESSION_CACHE_SIZE));
     SSL_CTX_set_timeout(context, config_number(CONFIG_TLS_SESSION_CACHE_TIMEOUT));
     SSL_CTX_set_num_tickets(context, caches);
-    if (!caches)
+    if (caches) {
+        tls_sessions_attach(context);
+    } else {
+        SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
         SSL_CTX_set_options(context, SSL_OP_NO_TICKET);
+    }
 }
 
 /* ---- Loading ---- */
@@ -357,7 +360,6 @@ static bool tls_context_create(SSL_CTX **context, X509_STORE *cas, const struct 
     SSL_CTX_set_options(*context, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION);
     SSL_CTX_set_mode(*context, SSL_MODE_RELEASE_BUFFERS);
     SSL_CTX_set1_cert_store(*context, cas);
-    tls_peer_prepare_context(*context);
     /* The ciphers come before the certificate: they can set the security level. */
     return tls_context_set_protocols(*context, error) && tls_context_set_ciphers(*context, error) &&
            tls_context_load_identity(*context, identity, expiry, error);

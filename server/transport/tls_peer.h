@@ -3,8 +3,8 @@
 #ifndef SERVER_TRANSPORT_TLS_PEER_H
 #define SERVER_TRANSPORT_TLS_PEER_H
 
-#include "server/transport/tls_stream.h"
 #include "server/transport/transport.h"
+#include <openssl/ssl.h>
 #include <time.h>
 
 struct tls_peer {
@@ -14,13 +14,11 @@ struct tls_peer {
     char names[];
 };
 
-/* Makes the connections of a context keep no chain of verified certificates, and their TLS 1.3
- * tickets hold a struct tls_peer instead of a certificate. */
-void tls_peer_prepare_context(SSL_CTX *context);
-/* The handshake of an accepted connection has succeeded. Sets tls->peer if the peer has shown a
- * certificate, now or in the session that it has resumed. With TLS 1.3, it then frees the peer's
- * certificates and the keys of the key exchange. */
-void tls_peer_end_handshake(struct tls_stream *tls);
+/* The peer of a session whose handshake has succeeded; the caller frees it. NULL: the session has
+ * neither a certificate nor a summary. */
+struct tls_peer *tls_peer_of_session(SSL_SESSION *session);
+/* Copies the summary into a session that has no certificate. False: there is no memory. */
+bool tls_peer_add_to_session(const struct tls_peer *peer, SSL_SESSION *session);
 /* Like transport_peer_name. peer may be NULL. */
 bool tls_peer_name(
     const struct tls_peer *peer, enum transport_name kind, int index, struct buffer *name);

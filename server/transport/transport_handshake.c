@@ -7,6 +7,7 @@
 #include "server/sys/clock.h"
 #include "server/transport/tls_context.h"
 #include "server/transport/tls_peer.h"
+#include "server/transport/tls_stream.h"
 #include <ctype.h>
 #include <openssl/err.h>
 #include <poll.h>
@@ -138,7 +139,7 @@ static bool transport_begin_tls(
     return true;
 }
 
-/* A resumed session gets a new ticket, so it could outlive its certificate. */
+/* OpenSSL resumes a session even if its certificate has expired since the full handshake. */
 static bool transport_check_resumed(struct tls_stream *tls)
 {
     if (!SSL_session_reused(tls->ssl) || !tls->peer || tls->peer->expiry > time(NULL))
@@ -167,7 +168,7 @@ enum transport_progress transport_handshake(
     ERR_clear_error();
     int result = SSL_do_handshake(tls->ssl);
     if (result == 1 && role != TRANSPORT_CONNECT)
-        tls_peer_end_handshake(tls);
+        tls->peer = tls_peer_of_session(SSL_get_session(tls->ssl));
     if (result == 1 && transport_check_resumed(tls)) {
         tls_stream_use_buffers(tls);
         return TRANSPORT_READY;

@@ -276,7 +276,8 @@ Test(tls, a_session_ends_with_its_certificate, VARIANT_TEST)
     for (int i = 0; i < 2; i++) {
         struct tls_client *late = tls_client_open(port, .version = SSL_version(clients[i]->ssl),
             .session = SSL_get_session(clients[i]->ssl));
-        cr_assert(SSL_session_reused(late->ssl));
+        /* With TLS 1.3, the client could show a new certificate instead. */
+        cr_assert_eq(SSL_session_reused(late->ssl), SSL_version(clients[i]->ssl) == TLS1_2_VERSION);
         cr_assert_str_empty(tls_client_ask(late, "PING"));
     }
     wait_until(10000, node_log_has(node, "(/CN=brief) of the resumed session expired on 20"));
@@ -294,7 +295,13 @@ Test(tls, keeps_no_certificate_in_a_session_but_the_limit_on_records)
     cr_assert(len > 0 && len < (size_t)i2d_X509(SSL_get_certificate(client->ssl), NULL));
     SSL_CTX *context = SSL_get_SSL_CTX(client->ssl);
     SSL_CTX_set_tlsext_max_fragment_length(context, TLSEXT_max_fragment_length_512);
-    cr_assert(strstr(tls_ask(port, "GET k", .context = context), "$5001"));
+    for (int i = 0; i < 2; i++) {
+        client = tls_client_open(
+            port, .context = context, .session = i > 0 ? SSL_get_session(client->ssl) : NULL);
+        cr_assert_str_eq(tls_client_ask(client, "PING"), "+PONG\r\n");
+        cr_assert_eq(SSL_session_reused(client->ssl), i > 0);
+    }
+    cr_assert(strstr(tls_client_ask(client, "GET k"), "$5001"));
 }
 
 static bool resumes(int version)
@@ -321,15 +328,14 @@ Test(tls, follows_the_settings_of_the_system)
     expect_accepted(AS_NODE, .version = TLS1_2_VERSION);
 }
 
-/* With TLS 1.2 and no tickets, the node has to remember the session. */
-static bool resumes_from_cache(int others)
+/* Whether a session can be resumed after three other handshakes. */
+static bool resumes_later(int version, uint64_t options)
 {
-    SSL_CTX *context =
-        SSL_get_SSL_CTX(tls_client_open(port, AS_NODE, .version = TLS1_2_VERSION)->ssl);
-    SSL_CTX_set_options(context, SSL_OP_NO_TICKET);
+    SSL_CTX *context = SSL_get_SSL_CTX(tls_client_open(port, AS_NODE, .version = version)->ssl);
+    SSL_CTX_set_options(context, options);
     struct tls_client *first = tls_client_open(port, .context = context);
     cr_assert_str_eq(tls_client_ask(first, "PING"), "+PONG\r\n");
-    for (int i = 0; i < others; i++)
+    for (int i = 0; i < 3; i++)
         expect_accepted(.context = context);
     return SSL_session_reused(
         tls_client_open(port, .context = context, .session = SSL_get_session(first->ssl))->ssl);
@@ -351,10 +357,14 @@ Test(tls, follows_the_directives_for_protocols_ciphers_and_sessions)
     cr_assert(SSL_renegotiate(client->ssl));
     cr_assert_leq(SSL_do_handshake(client->ssl), 0, "the node has renegotiated");
 
-    cr_assert(resumes(TLS1_2_VERSION) && resumes(TLS1_3_VERSION));
-    cr_assert(resumes_from_cache(3));
+    cr_assert(resumes_later(TLS1_2_VERSION, SSL_OP_NO_TICKET) && resumes_later(TLS1_3_VERSION, 0));
     node_expect(node, "OK", "CONFIG SET tls-session-cache-size 2");
-    cr_assert_not(resumes_from_cache(3));
+    cr_assert_not(resumes_later(TLS1_2_VERSION, SSL_OP_NO_TICKET));
+    cr_assert_not(resumes_later(TLS1_3_VERSION, 0));
+    cr_assert(resumes_later(TLS1_2_VERSION, 0), "a stateless ticket needs no cache");
+    node_expect(node, "OK", "CONFIG SET tls-auth-clients no");
+    cr_assert(resumes_later(TLS1_3_VERSION, 0), "a stateless ticket needs no cache");
+    node_expect(node, "OK", "CONFIG SET tls-auth-clients yes");
     node_expect(node, "OK", "CONFIG SET tls-session-caching no");
     cr_assert(!resumes(TLS1_2_VERSION) && !resumes(TLS1_3_VERSION));
 

@@ -170,6 +170,15 @@ static void expect_closed_bus(struct node *node, const char *files)
         tls_client_open(bus, .version = TLS1_2_VERSION, .session = SSL_get_session(client->ssl))
             ->connected);
     wait_until(10000, node_log_has(node, "the peer sent no certificate"));
+
+    node_expect(node, "OK", "CONFIG SET tls-auth-clients optional"); /* for a stateful ticket */
+    client = tls_client_open(tls_port(node), .version = TLS1_3_VERSION);
+    cr_assert_str_eq(tls_client_ask(client, "PING"), "+PONG\r\n");
+    SSL_SESSION *session = SSL_get_session(client->ssl);
+    cr_assert_not(
+        SSL_session_reused(tls_client_open(bus, .session = SSL_SESSION_dup(session))->ssl));
+    cr_assert(SSL_session_reused(tls_client_open(tls_port(node), .session = session)->ssl));
+    node_expect(node, "OK", "CONFIG SET tls-auth-clients no");
 }
 
 Test(tls_cluster, changes_to_tls_and_back_without_downtime)
