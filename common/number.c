@@ -1,9 +1,10 @@
 /* Parses and writes numbers exactly as Redis does: a client must get the same "1e+20" from both.
- * Integers and plain decimals are handled here, because they are frequent; other floating point
- * numbers use the C library, as in Redis. LC_NUMERIC must be "C". */
+ * Integers and plain decimals are handled here, because they are frequent. The C library reads
+ * other floating point numbers and writes long doubles, as in Redis. LC_NUMERIC must be "C". */
 #include "common/number.h"
 
 #include "common/memory.h"
+#include "common/shortest.h"
 #include <ctype.h>
 #include <errno.h>
 #include <math.h>
@@ -211,18 +212,60 @@ static size_t number_format_fraction(char *out, double value)
     return len + 1;
 }
 
-size_t number_format_double(char *out, double value)
+size_t number_format_17_digits(char *out, double value)
 {
-    if (isnan(value)) {
-        memcpy(out, "nan", 3); /* the C library would write its sign */
-        return 3;
-    }
     /* The usual scores are written here, in a fraction of the library's time. */
     if (fabs(value) < 0.0001 || fabs(value) >= 0x1p52)
-        return (size_t)snprintf(out, 128, "%.17g", value);
+        return (size_t)snprintf(out, NUMBER_TEXT_MAX, "%.17g", value);
     if ((double)(int64_t)value == value)
         return number_format(out, (int64_t)value);
     return number_format_fraction(out, value);
+}
+
+/* Inserts a decimal point before the last `decimals` of `len` digits. Returns the new length. */
+static size_t number_insert_point(char *digits, size_t len, size_t decimals)
+{
+    memmove(digits + len - decimals + 1, digits + len - decimals, decimals);
+    digits[len - decimals] = '.';
+    return len + 1;
+}
+
+/* Chooses between 1200000, 0.0012 and 1.2e+30 as Valkey does. */
+static size_t number_format_decimal(char *out, struct decimal number)
+{
+    size_t len = number_format_unsigned(out, number.digits);
+    int magnitude = number.exponent + (int)len - 1;
+    if (number.exponent < 0 && (number.exponent > -7 || abs(magnitude) < 4)) {
+        if (magnitude >= 0)
+            return number_insert_point(out, len, (size_t)-number.exponent);
+        size_t prefix = (size_t)(1 - magnitude);
+        memmove(out + prefix, out, len);
+        memcpy(out, "0.00000", prefix);
+        return prefix + len;
+    }
+    if (number.exponent >= 0 && number.exponent < 8) {
+        memset(out + len, '0', (size_t)number.exponent);
+        return len + (size_t)number.exponent;
+    }
+    if (len > 1)
+        len = number_insert_point(out, len, len - 1);
+    out[len++] = 'e';
+    out[len++] = magnitude < 0 ? '-' : '+';
+    return len + number_format_unsigned(out + len, (uint64_t)abs(magnitude));
+}
+
+size_t number_format_double(char *out, double value)
+{
+    if (value != 0 && fabs(value) <= 0x1p62 && (double)(int64_t)value == value)
+        return number_format(out, (int64_t)value);
+    size_t sign = signbit(value) && !isnan(value); /* also of -0 */
+    *out = '-';
+    if (value == 0)
+        return sign + number_format_unsigned(out + sign, 0);
+    if (isfinite(value))
+        return sign + number_format_decimal(out + sign, shortest_decimal(fabs(value)));
+    memcpy(out + sign, isnan(value) ? "nan" : "inf", 3);
+    return sign + 3;
 }
 
 size_t number_format_long_double(char *out, long double value)

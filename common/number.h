@@ -23,10 +23,12 @@ size_t number_format_unsigned(char *out, uint64_t value);
 bool number_parse_double(struct bytes text, double *value);
 bool number_parse_long_double(struct bytes text, long double *value);
 
-/* Writes a double in Redis 7.0's form for replies, %.17g ("0.10000000000000001", "1e+17", "inf",
- * "-inf", "nan"). out has at least 128 bytes. Returns the length; no terminating zero is
- * written. */
+/* Writes a double as Valkey and Redis 7.2 do in replies: whole numbers up to 2^62 in full, others
+ * with the digits needed to read them back ("0.1", "1e-7", "5e+18", "-0", "inf", "nan"). out has at
+ * least NUMBER_TEXT_MAX bytes. Returns the length; no terminating zero is written. */
 size_t number_format_double(char *out, double value);
+/* The same in the form of %.17g ("0.10000000000000001", "1e+17"), which ZSCAN has kept. */
+size_t number_format_17_digits(char *out, double value);
 /* Writes the form of INCRBYFLOAT: %.17Lf without trailing zeroes (also "inf" and "-inf"). out has
  * DOUBLE_TEXT_MAX bytes. Returns the length; no terminating zero is written. */
 size_t number_format_long_double(char *out, long double value);

@@ -137,14 +137,14 @@ static void zset_random_scan_listpack(struct member_scan *scan, const struct lis
 static void zset_random_scan_item(void *arg, struct dict_item *item)
 {
     struct member_scan *scan = arg;
-    char text[128];
+    char text[NUMBER_TEXT_MAX];
     struct bytes member = scored_item_member(item);
     if (!member_scan_matches(scan, member))
         return;
     member_scan_add(scan, member);
     if (!scan->names_only)
         member_scan_add(
-            scan, (struct bytes){ text, number_format_double(text, zset_item_score(item)) });
+            scan, (struct bytes){ text, number_format_17_digits(text, zset_item_score(item)) });
 }
 
 static void zset_zscan(struct call *call)

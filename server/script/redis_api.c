@@ -4,6 +4,7 @@
 #include "server/script/redis_api.h"
 
 #include "common/memory.h"
+#include "common/number.h"
 #include "server/request/info.h"
 #include "server/script/library.h"
 #include "server/script/sandbox.h"
@@ -35,7 +36,6 @@ struct argument_room {
 static struct bytes *redis_api_read_arguments(
     lua_State *L, int argc, struct argument_room *room, const char **error)
 {
-    enum { NUMBER = 32 };
     if (argc == 0) {
         *error = "Please specify at least one argument for this redis lib call";
         return NULL;
@@ -49,16 +49,16 @@ static struct bytes *redis_api_read_arguments(
         }
         numbers += type == LUA_TNUMBER;
     }
-    size_t size = (size_t)argc * sizeof(struct bytes) + numbers * NUMBER;
+    size_t size = (size_t)argc * sizeof(struct bytes) + numbers * NUMBER_TEXT_MAX;
     struct bytes *words = size <= sizeof(*room) ? room->words : lua_newuserdata(L, size);
     char *digits = (char *)(words + argc);
     for (int i = 1; i <= argc; i++) {
         if (lua_type(L, i) == LUA_TSTRING) {
             words[i - 1].data = lua_tolstring(L, i, &words[i - 1].len);
         } else {
-            int len = snprintf(digits, NUMBER, "%.17g", lua_tonumber(L, i));
-            words[i - 1] = (struct bytes){ digits, (size_t)len };
-            digits += NUMBER;
+            double number = lua_tonumber(L, i) + 0.0; /* -0 becomes 0, as in Valkey */
+            words[i - 1] = (struct bytes){ digits, number_format_double(digits, number) };
+            digits += NUMBER_TEXT_MAX;
         }
     }
     return words;

@@ -26,16 +26,6 @@ double zset_pack_score(const struct listpack *pack, const unsigned char *member)
     return score;
 }
 
-/* Scores beyond 2^62 are stored as text, even if the text is an integer. */
-static bool zset_pack_is_whole_number(double score, int64_t *whole)
-{
-    const double limit = 4611686018427387904.0;
-    if (score < -limit || score > limit || score != trunc(score))
-        return false;
-    *whole = (int64_t)score;
-    return true;
-}
-
 const unsigned char *zset_pack_find(const struct listpack *pack, struct bytes member)
 {
     return listpack_find(pack, listpack_first(pack), member, 1);
@@ -104,10 +94,8 @@ static const unsigned char *zset_pack_find_first_behind(
 
 struct listpack *zset_pack_insert(struct listpack *pack, struct bytes member, double score)
 {
-    char text[128];
-    int64_t whole;
-    size_t len = zset_pack_is_whole_number(score, &whole) ? number_format(text, whole)
-                                                          : number_format_double(text, score);
+    char text[NUMBER_TEXT_MAX];
+    size_t len = number_format_double(text, score + 0.0); /* -0 is stored as the integer 0 */
     const struct zset_element element = { .member = member, .score = score };
     const unsigned char *at = zset_pack_find_first_behind(pack, &element), *added;
     pack = listpack_insert(pack, at, member, &added);

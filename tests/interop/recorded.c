@@ -74,6 +74,11 @@ Test(recorded, valkey_9)
     run("tests/interop/recorded/valkey_9.txt");
 }
 
+Test(recorded, doubles)
+{
+    run("tests/interop/recorded/doubles.txt");
+}
+
 Test(recorded, hash_expiry)
 {
     run("tests/interop/recorded/hash_expiry.txt");

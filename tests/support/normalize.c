@@ -1,6 +1,7 @@
 /* Rewrites both replies so that those which count as equal become equal byte for byte. Only
  * NORMALIZE_NEAR compares numbers. */
 #include "tests/support/normalize.h"
+#include "common/number.h"
 #include "tests/support/raw.h"
 #include "tests/support/scratch.h"
 #include <math.h>
@@ -282,7 +283,8 @@ static struct bytes normalize_reword(struct bytes reply)
     return reply;
 }
 
-bool normalize_equal(const struct normalize *normalize, struct bytes a, struct bytes b)
+static bool normalize_equal_as_written(
+    const struct normalize *normalize, struct bytes a, struct bytes b)
 {
     if (!bytes_equal(a, b))
         a = normalize_reword(a);
@@ -303,6 +305,47 @@ bool normalize_equal(const struct normalize *normalize, struct bytes a, struct b
     bool equal = normalize->kind == NORMALIZE_FIELD_NAMES
                      ? normalize_has_lines(buffer_bytes(&other), buffer_bytes(&one))
                      : bytes_equal(buffer_bytes(&one), buffer_bytes(&other));
+    buffer_free(&one);
+    buffer_free(&other);
+    return equal;
+}
+
+/* Copies a reply. Doubles and bulk strings that have the form of %.17g get that of Valkey. */
+static void normalize_shorten_doubles(struct buffer *out, struct bytes reply)
+{
+    while (reply.len > 0) {
+        size_t line = normalize_line_length(reply), len = line, start = 1;
+        long size = reply.data[0] == '$' ? strtol(reply.data + 1, NULL, 10) : -1;
+        if (size >= 0 && line + (size_t)size + 2 <= reply.len) {
+            start = line;
+            len += (size_t)size + 2;
+        }
+        struct bytes text = { reply.data + start, len >= start + 2 ? len - start - 2 : 0 };
+        char digits[NUMBER_TEXT_MAX];
+        double value;
+        if ((size >= 0 || reply.data[0] == ',') && number_parse_double(text, &value) &&
+            bytes_equal(text, (struct bytes){ digits, number_format_17_digits(digits, value) })) {
+            int count = (int)number_format_double(digits, value);
+            if (size >= 0)
+                buffer_printf(out, "$%d\r\n%.*s\r\n", count, count, digits);
+            else
+                buffer_printf(out, ",%.*s\r\n", count, digits);
+        } else {
+            buffer_append(out, reply.data, len);
+        }
+        reply = normalize_skip(reply, len);
+    }
+}
+
+bool normalize_equal(const struct normalize *normalize, struct bytes a, struct bytes b)
+{
+    if (normalize_equal_as_written(normalize, a, b))
+        return true;
+    struct buffer one = { 0 }, other = { 0 };
+    normalize_shorten_doubles(&one, a);
+    normalize_shorten_doubles(&other, b);
+    bool equal = one.len > 0 && other.len > 0 &&
+                 normalize_equal_as_written(normalize, buffer_bytes(&one), buffer_bytes(&other));
     buffer_free(&one);
     buffer_free(&other);
     return equal;

@@ -28,7 +28,8 @@ struct normalize {
 /* Finds the kind that scripts call by this name ("unordered", ...); false where there is none. */
 bool normalize_by_name(struct bytes name, enum normalize_kind *kind, bool *takes_argument);
 
-/* Errors are always compared byte for byte, except with NORMALIZE_IGNORE. */
+/* Errors are always compared byte for byte, except with NORMALIZE_IGNORE. A double with the 17
+ * digits of Redis 7.0 equals its shorter form; recorded/doubles.txt checks which is used. */
 bool normalize_equal(const struct normalize *normalize, struct bytes a, struct bytes b);
 
 /* Whether the replies are the same, except that b may have the bulk string "listpack" where a has

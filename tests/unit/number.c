@@ -89,11 +89,11 @@ Test(number, floating_point_numbers_are_those_of_redis)
         { BYTES("3.0e3"), "3000", "3000" },
         { BYTES(".5"), "0.5", "0.5" },
         { BYTES("5."), "5", "5" },
-        { BYTES("0.1"), "0.10000000000000001", "0.1" },
-        { BYTES("1e17"), "1e+17", "100000000000000000" },
+        { BYTES("0.1"), "0.1", "0.1" },
+        { BYTES("1e17"), "100000000000000000", "100000000000000000" },
         { BYTES("4503599627370497"), "4503599627370497", "4503599627370497" },
         { BYTES("-123456789012345"), "-123456789012345", "-123456789012345" },
-        { BYTES("5e-324"), "4.9406564584124654e-324", "0" },
+        { BYTES("5e-324"), "5e-324", "0" },
         { BYTES("1e400"), NULL, "" }, /* "": accepted; the text is too long to compare */
         { BYTES("inf"), "inf", "inf" },
         { BYTES("-Infinity"), "-inf", "-inf" },
@@ -151,18 +151,24 @@ Test(number, decimals_are_rounded_as_strtod_rounds_them)
     }
 }
 
+/* The short form must name the same double. */
 static void expect_written_like_printf(double value)
 {
-    char out[128], expected[128];
+    char out[NUMBER_TEXT_MAX], expected[128];
     out[number_format_double(out, value)] = '\0';
+    if (strtod(out, NULL) != value)
+        cr_assert_fail("%a is written as %s", value, out);
+    out[number_format_17_digits(out, value)] = '\0';
     snprintf(expected, sizeof(expected), "%.17g", value);
     if (strcmp(out, expected) != 0)
         cr_assert_fail("%a is written as %s, not as %s", value, out, expected);
 }
 
 /* Few bits give ties in the rounding; the number of digits changes at the powers of ten. */
-Test(number, doubles_are_written_like_printf_does)
+Test(number, doubles_are_written_like_printf_does_or_shorter)
 {
+    for (int exponent = -1074; exponent <= 1023; exponent++)
+        expect_written_like_printf(ldexp(exponent % 2 ? 1 : 1.7, exponent));
     for (int exponent = -20; exponent <= 60; exponent++) {
         const double edges[] = { ldexp(1, exponent), pow(10, exponent) };
         for (size_t i = 0; i < ROWS(edges); i++) {
