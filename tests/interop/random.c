@@ -146,12 +146,13 @@ static uint64_t number_from_environment(const char *name, uint64_t otherwise)
 static void compare_servers(int protocol)
 {
     const char *programs[SIDES] = {
-        [REDIS] = "redis-server", [VALKEY] = server_is_slotd() ? node_find_peer("valkey") : NULL
+        [REDIS] = "redis-server", [VALKEY] = server_is_slotd() ? node_peer_or_null("valkey") : NULL
     };
     struct sides sides = { .count = programs[VALKEY] != NULL ? SIDES : SIDES - 1 };
     struct random_commands commands = { .state = number_from_environment(
                                             "RANDOM_SEED", (uint64_t)protocol) };
     commands.with_valkey = sides.count > VALKEY;
+    commands.is_compared = true;
     int count =
         (int)number_from_environment("RANDOM_COUNT", (uint64_t)test_amount(COUNT, COUNT / 4));
     fprintf(stderr, "RANDOM_SEED=%llu (RESP%d, %d commands)\n", (unsigned long long)commands.state,

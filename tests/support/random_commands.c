@@ -719,7 +719,7 @@ static bool random_pattern_is_allowed(
      * from then on. */
     bool aborts = pattern->of_valkey || strcmp(pattern->words, "MULTI") == 0 ||
                   strcmp(pattern->words, "WATCH k") == 0;
-    return !pattern->not_in_multi && !(aborts && commands->with_valkey);
+    return !pattern->not_in_multi && !(aborts && (commands->with_valkey || commands->is_compared));
 }
 
 static const struct command_pattern *random_pattern(struct random_commands *commands)

@@ -18,6 +18,7 @@ struct random_commands {
                                 keys that expire soon */
     bool with_newest;        /* also those that no redis-server 7.0 can replicate */
     bool with_valkey;        /* also commands of Valkey 9, on keys that no others use */
+    bool is_compared;        /* the data must end up the same as in redis-server 7.0 */
 };
 
 struct command_pattern {
