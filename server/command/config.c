@@ -92,11 +92,14 @@ static void config_command_pass_bus(struct cluster *cluster, int64_t now, void *
 }
 
 /* Replies +OK. After a change of appendonly the reply waits until the append-only file has been
- * switched off, if that is still in progress. After a change of what this node announces, it waits
- * until CLUSTER NODES shows that; the bus thread starts only when the data is loaded. */
+ * switched off, if that is still in progress; likewise until its history is deleted. After a change
+ * of what this node announces, it waits until CLUSTER NODES shows that; the bus thread starts only
+ * when the data is loaded. */
 static void config_command_reply_when_set(struct call *call)
 {
-    bool waits_for_aof = config_command_sets(call, "appendonly") && aof_switch_is_busy();
+    bool waits_for_aof = (config_command_sets(call, "appendonly") ||
+                             config_command_sets(call, "aof-disable-auto-gc")) &&
+                         aof_switch_is_busy();
     bool waits_for_bus = config_is(CONFIG_CLUSTER_ENABLED) &&
                          !(condition_all() & CONDITION_LOADING) &&
                          config_command_sets(call, "cluster-announce-*");

@@ -28,7 +28,6 @@ static const struct {
         "slotd has no active defragmentation; the allocator returns unused memory by itself" },
     { "activerehashing", "hash tables are resized by the writes that need it" },
     { "always-show-logo", "there is no logo" },
-    { "aof-disable-auto-gc", "files that the manifest no longer lists are deleted immediately" },
     { "aof-rewrite-incremental-fsync", "snapshots are always synced to disk in small steps" },
     { "cluster-announce-client-port", "clients get the same port as other nodes" },
     { "cluster-announce-client-tls-port", "clients get the same port as other nodes" },

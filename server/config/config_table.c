@@ -357,7 +357,7 @@ const struct directive config_directives[] = {
     BOOL("activedefrag", NULL, ACTIVEDEFRAG, IGNORED | DIRECTIVE_REFUSED, "no"),
     BOOL("activerehashing", NULL, ACTIVEREHASHING, IGNORED, "yes"),
     BOOL("always-show-logo", NULL, ALWAYS_SHOW_LOGO, IMMUTABLE | IGNORED, "no"),
-    BOOL("aof-disable-auto-gc", NULL, AOF_DISABLE_AUTO_GC, IGNORED, "no"),
+    BOOL("aof-disable-auto-gc", NULL, AOF_DISABLE_AUTO_GC, 0, "no"),
     BOOL("aof-load-truncated", NULL, AOF_LOAD_TRUNCATED, 0, "yes"),
     BOOL("aof-rewrite-incremental-fsync", NULL, AOF_REWRITE_INCREMENTAL_FSYNC, IGNORED, "yes"),
     BOOL("aof-timestamp-enabled", NULL, AOF_TIMESTAMP_ENABLED, 0, "no"),

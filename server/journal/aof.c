@@ -43,6 +43,7 @@ struct aof *aof_create(
     aof_set_load_truncated(aof, options->load_truncated);
     aof_set_timestamps(aof, options->timestamps);
     aof_set_rdb_base(aof, options->rdb_base);
+    aof_set_keeps_history(aof, options->keeps_history);
     return aof;
 }
 
@@ -240,6 +241,13 @@ bool aof_stop(struct aof *aof, int limit_ms, struct error *error)
     return true;
 }
 
+void aof_delete_history(struct aof *aof)
+{
+    pthread_mutex_lock(&aof->files_mutex);
+    aof_rewrite_collect_history(aof);
+    pthread_mutex_unlock(&aof->files_mutex);
+}
+
 bool aof_is_on(const struct aof *aof)
 {
     return atomic_load_explicit(&aof->on, memory_order_relaxed);
@@ -281,6 +289,11 @@ void aof_set_load_truncated(struct aof *aof, bool load_truncated)
 void aof_set_rdb_base(struct aof *aof, bool rdb_base)
 {
     atomic_store(&aof->rdb_base, rdb_base);
+}
+
+void aof_set_keeps_history(struct aof *aof, bool keeps_history)
+{
+    atomic_store(&aof->keeps_history, keeps_history);
 }
 
 struct gate *aof_reply_gate(const struct aof *aof)

@@ -35,6 +35,7 @@ struct aof_options {
     bool load_truncated; /* aof-load-truncated */
     bool timestamps;     /* aof-timestamp-enabled */
     bool rdb_base;       /* aof-use-rdb-preamble: new bases are named .base.rdb, else .base.aof */
+    bool keeps_history;  /* aof-disable-auto-gc */
     /* Whether a snapshot is being written now, which may slow the disk down. For the latency
      * monitor; any thread; NULL: there are none. */
     bool (*snapshot_runs)(void);
@@ -115,6 +116,10 @@ void aof_set_load_truncated(struct aof *aof, bool load_truncated);
 /* Whether lines like "#TS:SECONDS" in the increments say when the commands were written. */
 void aof_set_timestamps(struct aof *aof, bool timestamps);
 void aof_set_rdb_base(struct aof *aof, bool rdb_base);
+/* Whether the files that a rewrite has replaced stay on disk, and in the manifest as history. */
+void aof_set_keeps_history(struct aof *aof, bool keeps_history);
+/* Deletes those files, unless they are still to be kept. Blocks. */
+void aof_delete_history(struct aof *aof);
 /* For tests: sleeps this many microseconds before each write to the file. */
 void aof_set_write_delay(struct aof *aof, int us);
 /* Writes what the journal holds to the file, with one write() to the page cache. Leaves it to the

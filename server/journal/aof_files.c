@@ -273,16 +273,16 @@ static int64_t aof_files_parse_seq(
 }
 
 /* Whether the directory has such a file with a seq above that of `last` (NULL: with any), and with
- * more than `size` bytes. Writes its name. */
-static bool aof_files_find_later(const struct aof_files *files, const struct aof_file *last,
-    const char *suffix, int64_t size, char name[AOF_NAME_MAX + 1])
+ * more than `size` bytes, that the manifest does not list. Writes its name. */
+static bool aof_files_find_later(const struct aof_files *files, const struct aof_manifest *manifest,
+    const struct aof_file *last, const char *suffix, int64_t size, char name[AOF_NAME_MAX + 1])
 {
     DIR *folder = fdopendir(openat(files->fd, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC));
     bool found = false;
     for (struct dirent *entry; !found && folder && (entry = readdir(folder)) != NULL;) {
         snprintf(name, AOF_NAME_MAX + 1, "%s", entry->d_name);
         found = aof_files_parse_seq(files, name, suffix) > (last ? last->seq : 0) &&
-                (!last || strcmp(name, last->name) != 0) && aof_files_size(files, name) > size;
+                !aof_manifest_has_name(manifest, name) && aof_files_size(files, name) > size;
     }
     if (folder)
         closedir(folder);
@@ -298,12 +298,13 @@ static bool aof_files_check_complete(
 {
     char name[AOF_NAME_MAX + 1];
     const struct aof_file *base = aof_manifest_base(manifest);
-    bool has_later_base = aof_files_find_later(files, base, ".base.rdb", EMPTY_RDB_LEN, name) ||
-                          aof_files_find_later(files, base, ".base.aof", EMPTY_RDB_LEN, name);
-    bool is_complete = has_later_base
-                           ? base != NULL
-                           : !aof_files_find_later(files, aof_manifest_last_increment(manifest),
-                                 ".incr.aof", SELECT_MAX, name);
+    bool has_later_base =
+        aof_files_find_later(files, manifest, base, ".base.rdb", EMPTY_RDB_LEN, name) ||
+        aof_files_find_later(files, manifest, base, ".base.aof", EMPTY_RDB_LEN, name);
+    bool is_complete =
+        has_later_base ? base != NULL
+                       : !aof_files_find_later(files, manifest,
+                             aof_manifest_last_increment(manifest), ".incr.aof", SELECT_MAX, name);
     return is_complete ||
            error_set(error,
                "%s/%s contains data, but the manifest %s.manifest does not list it. Restore the "

@@ -485,7 +485,7 @@ static bool aof_load_directory(struct aof *aof, const struct aof_loader *loader,
         return true;
     if (!aof_load_all_files(aof, loader, result, error))
         return false;
-    aof_files_delete_history(&aof->files, &aof->manifest);
+    aof_rewrite_collect_history(aof);
     aof_files_delete_temporary(&aof->files);
     return true;
 }

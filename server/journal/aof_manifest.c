@@ -192,7 +192,7 @@ static int64_t aof_manifest_next_seq(const struct aof_manifest *manifest, enum a
     return highest + 1;
 }
 
-static bool aof_manifest_has_name(const struct aof_manifest *manifest, const char *name)
+bool aof_manifest_has_name(const struct aof_manifest *manifest, const char *name)
 {
     for (size_t i = 0; i < manifest->count; i++)
         if (strcmp(manifest->files[i].name, name) == 0)

@@ -20,8 +20,6 @@ enum aof_file_type { AOF_BASE = 'b', AOF_HISTORY = 'h', AOF_INCREMENT = 'i' };
 struct aof_file {
     char name[AOF_NAME_MAX + 1];
     int64_t seq; /* from 1 on */
-#define AOF_SEQ_MAX INT64_C(1000000000000000)
-
     enum aof_file_type type;
 };
 
@@ -39,6 +37,7 @@ void aof_manifest_copy(struct aof_manifest *to, const struct aof_manifest *from)
 
 const struct aof_file *aof_manifest_base(const struct aof_manifest *manifest); /* NULL: none */
 const struct aof_file *aof_manifest_last_increment(const struct aof_manifest *manifest);
+bool aof_manifest_has_name(const struct aof_manifest *manifest, const char *name);
 
 /* The longest prefix (appendfilename), which leaves room for a seq and a suffix. */
 enum { AOF_PREFIX_MAX = AOF_NAME_MAX - 40 };

@@ -25,6 +25,7 @@ enum {
     BACKOFF_MAX_MS = 60 * 60 * 1000,
     BACKOFF_DOUBLINGS = 6,
     FIRST_PAUSE_MS = 5000, /* no client can write until the first rewrite has succeeded */
+    KEPT_FILES_MAX = 3000, /* so that the manifest stays below AOF_MANIFEST_MAX */
 };
 
 bool aof_rewrite_begin(struct aof *aof, int64_t offset, int db, struct error *error)
@@ -261,6 +262,12 @@ static bool aof_rewrite_replace_files(
     return false;
 }
 
+void aof_rewrite_collect_history(struct aof *aof)
+{
+    if (!atomic_load(&aof->keeps_history) || aof->manifest.count > KEPT_FILES_MAX)
+        aof_files_delete_history(&aof->files, &aof->manifest);
+}
+
 /* The new files are in place: takes over their manifest and sizes, and deletes the old files. */
 static void aof_rewrite_adopt_files(struct aof *aof, struct replacement *next)
 {
@@ -277,7 +284,7 @@ static void aof_rewrite_adopt_files(struct aof *aof, struct replacement *next)
         gate_follower_set(aof->safe, atomic_load(&aof->safe_offset));
     }
     pthread_mutex_unlock(&aof->mutex);
-    aof_files_delete_history(&aof->files, &aof->manifest);
+    aof_rewrite_collect_history(aof);
 }
 
 /* Waits until the writer has switched. True: the state is FINISHING now, and no other thread

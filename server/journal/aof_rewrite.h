@@ -19,4 +19,7 @@ bool aof_rewrite_switch(struct aof *aof);
 /* Deletes the increment of an aborted first rewrite, if there is one. */
 void aof_rewrite_discard(struct aof *aof);
 
+/* Deletes the files of type history, unless they are to be kept. files_mutex is held. */
+void aof_rewrite_collect_history(struct aof *aof);
+
 #endif

@@ -24,7 +24,7 @@ struct aof {
     struct aof_watch watch; /* of the thread that calls aof_waiting_ms */
 
     _Atomic int policy; /* enum config_fsync */
-    _Atomic bool load_truncated, rdb_base, timestamps;
+    _Atomic bool load_truncated, rdb_base, timestamps, keeps_history;
     _Atomic bool on;
     _Atomic bool has_positions; /* an increment has a line "#REPL:", so all later ones need it */
     _Atomic bool first_rewrite; /* on, but the files lack the data until a rewrite has finished */

@@ -1,6 +1,7 @@
 #include "server/persistence/aof_switch.h"
 
 #include "server/config/config.h"
+#include "server/request/condition.h"
 #include "server/sys/callbacks.h"
 #include "server/sys/log.h"
 #include "server/sys/thread_pool.h"
@@ -154,6 +155,15 @@ static void aof_switch_renew_job(void *arg)
     aof_switch_end_job();
 }
 
+static void aof_switch_delete_history_job(void *arg)
+{
+    pthread_mutex_lock(&switch_mutex);
+    if (!(condition_all() & CONDITION_LOADING)) /* else the loader does it */
+        aof_delete_history(aof);
+    pthread_mutex_unlock(&switch_mutex);
+    aof_switch_end_job();
+}
+
 static void aof_switch_begin_job(void (*job)(void *arg))
 {
     pthread_mutex_lock(&jobs_mutex);
@@ -194,6 +204,11 @@ void aof_switch_renew_soon(void)
 {
     if (!aof_switch_is_busy())
         aof_switch_begin_job(aof_switch_renew_job);
+}
+
+void aof_switch_delete_history_soon(void)
+{
+    aof_switch_begin_job(aof_switch_delete_history_job);
 }
 
 bool aof_switch_is_busy(void)

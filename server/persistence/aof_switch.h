@@ -29,6 +29,8 @@ void aof_switch_release(void *unused);
  * rewrite as soon as there is room. The present files stay as they are until then. Does nothing
  * while a job is running. */
 void aof_switch_renew_soon(void);
+/* Starts a job that deletes the files that aof-disable-auto-gc has kept. */
+void aof_switch_delete_history_soon(void);
 /* Whether such a job is running. */
 bool aof_switch_is_busy(void);
 /* The same; if so, done(arg) will be called in the job's thread when it has ended. */

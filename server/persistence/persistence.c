@@ -470,6 +470,13 @@ static bool persistence_turn_on_aof(struct error *error)
     return true;
 }
 
+static void persistence_keep_aof_history(bool keeps)
+{
+    aof_set_keeps_history(aof, keeps);
+    if (!keeps)
+        aof_switch_delete_history_soon();
+}
+
 static bool persistence_config_changed(enum config_id id, struct error *error)
 {
     if (id == CONFIG_APPENDFSYNC)
@@ -478,6 +485,8 @@ static bool persistence_config_changed(enum config_id id, struct error *error)
         aof_set_load_truncated(aof, config_is(id));
     else if (id == CONFIG_AOF_TIMESTAMP_ENABLED)
         aof_set_timestamps(aof, config_is(id));
+    else if (id == CONFIG_AOF_DISABLE_AUTO_GC)
+        persistence_keep_aof_history(config_is(id));
     else if (id == CONFIG_RDBCOMPRESSION)
         snapshotter_set_compress(snapshotter, config_is(id));
     else if (id == CONFIG_STOP_WRITES_ON_BGSAVE_ERROR || id == CONFIG_SAVE)
@@ -522,6 +531,7 @@ static bool persistence_open_aof(struct error *error)
         .load_truncated = config_is(CONFIG_AOF_LOAD_TRUNCATED),
         .timestamps = config_is(CONFIG_AOF_TIMESTAMP_ENABLED),
         .rdb_base = config_is(CONFIG_AOF_USE_RDB_PREAMBLE),
+        .keeps_history = config_is(CONFIG_AOF_DISABLE_AUTO_GC),
         .snapshot_runs = persistence_snapshot_runs };
     aof = aof_create(&options, journal, error);
     free(dirname);
@@ -542,7 +552,7 @@ bool persistence_open(struct store *store, struct journal *the_journal,
                    .moment = persistence_fill_preamble });
     static const enum config_id watched[] = { CONFIG_APPENDFSYNC, CONFIG_AOF_LOAD_TRUNCATED,
         CONFIG_AOF_TIMESTAMP_ENABLED, CONFIG_RDBCOMPRESSION, CONFIG_APPENDONLY,
-        CONFIG_STOP_WRITES_ON_BGSAVE_ERROR, CONFIG_SAVE, CONFIG_DIR };
+        CONFIG_STOP_WRITES_ON_BGSAVE_ERROR, CONFIG_SAVE, CONFIG_DIR, CONFIG_AOF_DISABLE_AUTO_GC };
     for (size_t i = 0; i < sizeof(watched) / sizeof(*watched); i++)
         config_on_change(watched[i], persistence_config_changed);
     periodic_add(persistence_tick, false);

@@ -8,6 +8,7 @@
 #include "tests/support/small_disk.h"
 #include "tests/support/wait.h"
 #include "tests/support/writer.h"
+#include <glob.h>
 #include <stdio.h>
 #include <sys/wait.h>
 
@@ -494,6 +495,38 @@ Test(persistence, aof_can_be_written_while_it_is_off)
     node_add_config(node, "appendonly yes\n");
     node_restart(node);
     check_keys(node, 1000);
+}
+
+/* names: what follows "appendonly.aof." in each name, in alphabetical order. */
+static void expect_aof_files(struct node *node, const char *names)
+{
+    const char *prefix = node_path(node, "appendonlydir/appendonly.aof."), *found = "";
+    glob_t files = { 0 };
+    glob(scratch_printf("%s*", prefix), 0, NULL, &files);
+    for (size_t i = 0; i < files.gl_pathc; i++)
+        found = scratch_printf("%s%s%s", found, i ? " " : "", files.gl_pathv[i] + strlen(prefix));
+    globfree(&files);
+    cr_expect_str_eq(found, names);
+}
+
+/* A rewrite of Valkey with `appendonly no` leaves no increment but those of the history. */
+Test(persistence, replaced_aof_files_can_be_kept)
+{
+    struct node *node = node_start("appendonly yes\naof-disable-auto-gc yes\n");
+    write_keys(node, 0, 100);
+    node_expect(node, "Background append only file rewriting started", "BGREWRITEAOF");
+    wait_until(20000, node_info_number(node, "aof_rewrites") == 1);
+    node_kill(node);
+    expect_aof_files(node, "1.base.rdb 1.incr.aof 2.base.rdb 2.incr.aof manifest");
+    remove(node_path(node, "appendonlydir/appendonly.aof.2.incr.aof"));
+    file_write_text(node_path(node, "appendonlydir/appendonly.aof.manifest"),
+        "file appendonly.aof.2.base.rdb seq 2 type b\nfile appendonly.aof.1.incr.aof seq 1 type h\n"
+        "file appendonly.aof.1.base.rdb seq 1 type h\n");
+    node_restart(node);
+    check_keys(node, 100);
+    expect_aof_files(node, "1.base.rdb 1.incr.aof 2.base.rdb 2.incr.aof manifest");
+    node_expect(node, "OK", "CONFIG SET aof-disable-auto-gc no");
+    expect_aof_files(node, "2.base.rdb 2.incr.aof manifest");
 }
 
 /* The node already has data when it happens. */
