@@ -5,6 +5,7 @@
 
 #include "common/memory.h"
 #include "common/number.h"
+#include "server/config/config.h"
 #include "server/dispatch/async_reply.h"
 #include "server/dispatch/block.h"
 #include "server/journal/gate.h"
@@ -165,7 +166,8 @@ static bool wait_finish_if_over(struct wait_list *list, struct waiter *waiter, i
     bool changed = condition_all() & CONDITION_REPLICA;
     bool gone = !list->executor->find_session(list->executor, waiter->session_id);
     bool late = waiter->deadline && now >= waiter->deadline;
-    bool off = waiter->need_local && !aof_is_on(persistence_aof());
+    bool off =
+        waiter->need_local && !(aof_is_on(persistence_aof()) && config_is(CONFIG_APPENDONLY));
     if (!changed && !gone && !late && !off && !atomic_load(&waiter->unblocked) &&
         !wait_is_reached(list, waiter))
         return false;

@@ -52,6 +52,15 @@ Test(waitaof, times_out_without_fsync)
     node_expect(node, "OK", "MULTI");
     node_expect(node, "QUEUED", "WAITAOF 1 1 0");
     node_expect(node, "[[0, 0]]", "EXEC");
+
+    struct raw *waiting = raw_open(node_port(node));
+    raw_expect(waiting, "+OK\r\n", "SET k w");
+    raw_send_text(waiting, "WAITAOF 1 0 0\r\n");
+    wait_until(10000, node_info_number(node, "blocked_clients") == 1);
+    node_expect(node, "OK", "CONFIG SET appendonly no");
+    cr_expect_str_eq(raw_escape(raw_read_reply(waiting, 10000)),
+        "-ERR WAITAOF cannot be used when numlocal is set but appendonly is disabled.\\r\\n");
+    raw_close(waiting);
 }
 
 Test(waitaof, counts_replicas_that_have_synced)
