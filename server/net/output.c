@@ -90,11 +90,15 @@ static size_t output_sent_size(const struct connection *connection)
     return size;
 }
 
+/* Redis and Valkey don't count a first buffer of 16 KB. So a tiny limit, such as a size without its
+ * unit, doesn't lock out the client that could correct it. */
 static int64_t output_hard_limit(const struct connection *connection)
 {
+    enum { LEAST = 16 * 1024 };
     bool listens = connection->session.flags & SESSION_SUBSCRIBED;
-    return config_number(
-        listens ? CONFIG_OUTPUT_LIMIT_PUBSUB_HARD : CONFIG_OUTPUT_LIMIT_NORMAL_HARD);
+    int64_t limit =
+        config_number(listens ? CONFIG_OUTPUT_LIMIT_PUBSUB_HARD : CONFIG_OUTPUT_LIMIT_NORMAL_HARD);
+    return limit > 0 && limit < LEAST ? LEAST : limit;
 }
 
 void output_set_limit(struct connection *connection)

@@ -255,9 +255,6 @@ Test(console_config, no_change_locks_slotctl_out)
     cr_expect_eq(slotctl("-p %d --yes config set maxclients 1", port), 1, "%s", slotctl_output);
     cr_expect(slotctl_printed("can't connect with the new value"), "%s", slotctl_output);
     cr_expect_eq(slotctl("-p %d --yes config set bind 127.0.0.2", port), 1, "%s", slotctl_output);
-    cr_expect_eq(
-        slotctl("-p %d --yes config set client-output-buffer-limit 'normal 256 64 60'", port), 1,
-        "%s", slotctl_output);
     cr_expect(slotctl_printed("the old values were restored"), "%s", slotctl_output);
     cr_expect_eq(slotctl("-p %d config get maxclients", port), 0, "%s", slotctl_output);
     cr_expect_eq(slotctl("-p %d exec PING", port), 0, "%s", slotctl_output);

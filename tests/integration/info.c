@@ -74,6 +74,8 @@ Test(info, counts_clients_that_exceed_their_buffer_limits)
     node_expect(node, "2000001", "SETRANGE k 2000000 x");
     cr_expect_null(client_try(client, "GET k"));
     expect_soon(node, "client_output_buffer_limit_disconnections", 1);
+    node_expect(node, "OK", "CONFIG SET client-output-buffer-limit %s", "normal 10 0 0");
+    expect_soon(node, "client_output_buffer_limit_disconnections", 1); /* INFO is below 16 KB */
     node_expect(node, "OK", "CONFIG RESETSTAT");
     expect_soon(node, "client_query_buffer_limit_disconnections", 0);
     client_close(client);
