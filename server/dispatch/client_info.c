@@ -56,15 +56,15 @@ void client_describe(struct buffer *out, const struct session *session, int64_t 
         (long long)(now - session->active_ms) / 1000);
     client_append_flags(out, session);
     buffer_printf(out,
-        " db=%u sub=%zu psub=%zu ssub=%zu multi=%d watch=%zu qbuf=%zu qbuf-free=%zu argv-mem=0 "
-        "multi-mem=%zu "
+        " db=%u sub=%zu psub=%zu ssub=%zu multi=%d watch=%zu qbuf=%zu qbuf-free=%zu "
+        "argv-mem=%zu multi-mem=%zu "
         "rbs=%zu rbp=%zu obl=%zu oll=%zu omem=%zu tot-mem=%zu events=%s cmd=%s user=%s redir=%lld "
         "resp=%d",
         session->database, channel_count_of(session, CHANNEL_PLAIN),
         channel_count_of(session, CHANNEL_PATTERN), channel_count_of(session, CHANNEL_SHARD),
         session->transaction ? (int)session->transaction->count : -1, watch_count(session),
-        figures.input, figures.input_free, transaction_memory(session), figures.output_memory,
-        figures.output_buffer, figures.output_buffer, figures.output_blobs,
+        figures.input, figures.input_free, figures.arguments, transaction_memory(session),
+        figures.output_memory, figures.output_buffer, figures.output_buffer, figures.output_blobs,
         figures.output_buffer + figures.output_blobs > 0 ? figures.output_memory : 0,
         figures.memory, figures.is_writing ? "rw" : "r",
         session->last_command ? command_by_id(session->last_command - 1)->name : "NULL",

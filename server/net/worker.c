@@ -408,7 +408,10 @@ static void worker_measure_session(const struct session *session, struct session
     size_t stream = connection->stream ? connection->stream->left(session) : 0;
     size_t pushed = session->pushed ? reply_size(session->pushed) : 0;
     size_t running = session->executor->run.client == session ? connection->parsed : 0;
-    *figures = (struct session_figures){ .input = connection->input.len - running,
+    size_t unread = connection->input.len - running;
+    size_t arguments = connection->reader.pos <= unread ? connection->reader.pos : 0;
+    *figures = (struct session_figures){ .input = unread - arguments,
+        .arguments = arguments,
         .input_free = connection->input.capacity - connection->input.len,
         .output_buffer = reply->bytes.len - connection->sent,
         .output_blobs = reply->blob_count - connection->blobs_sent + (stream > 0),

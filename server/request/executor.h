@@ -50,6 +50,7 @@ struct request_memory {
 /* What the connection of a session uses, in bytes. */
 struct session_figures {
     size_t input, input_free, output_buffer, output_blobs, output_memory, memory;
+    size_t arguments;      /* bytes of an incomplete request that are parsed; not in `input` */
     size_t received, sent; /* since it was opened; without the stream to a replica */
     bool is_writing;       /* its socket was full */
     int fd;

@@ -27,7 +27,7 @@ void client_memory_measure(struct session *session, struct client_buffers *sum)
     struct session_figures figures;
     session->executor->measure(session, &figures);
     sum->normal += session->flags & SESSION_REPLICA ? 0 : figures.memory;
-    size_t input = figures.input + figures.input_free;
+    size_t input = figures.arguments + figures.input + figures.input_free;
     sum->input = input > sum->input ? input : sum->input;
     sum->output = figures.output_memory > sum->output ? figures.output_memory : sum->output;
 }

@@ -143,14 +143,15 @@ Test(hostile, short_incomplete_requests_keep_no_input_buffer)
         scratch_printf("%5000d", 0) };
     struct node *node = node_start("");
     struct raw *raws[CLIENTS];
-    size_t sent = 0;
+    size_t sent = 0, parsed = strlen(parts[0]) - 1;
     for (int i = 0; i < CLIENTS; i++)
         raws[i] = raw_open(node_port(node));
     for (size_t part = 0; part < sizeof(parts) / sizeof(*parts); part++) {
         for (int i = 0; i < CLIENTS; i++)
             raw_send_text(raws[i], parts[part]);
         sent += strlen(parts[part]);
-        const char *fields = scratch_printf(" qbuf=%zu qbuf-free=0 ", sent);
+        const char *fields =
+            scratch_printf(" qbuf=%zu qbuf-free=0 argv-mem=%zu ", sent - parsed, parsed);
         wait_until(10000, count_clients_with(node, fields) == CLIENTS);
     }
     for (int i = 0; i < CLIENTS; i++)

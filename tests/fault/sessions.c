@@ -73,7 +73,7 @@ Test(sessions, announced_argument_takes_no_memory)
     struct node *node = node_start("");
     struct raw *raw = open_named(node, "braggart");
     raw_send_text(raw, "*2\r\n$3\r\nGET\r\n$536870912\r\n");
-    wait_until(5000, client_list_number(node, "braggart", "qbuf") > 0);
+    wait_until(5000, client_list_number(node, "braggart", "argv-mem") > 0);
     for (int i = 0; i < 3; i++) {
         long before = client_list_number(node, "braggart", "qbuf");
         raw_send_text(raw, "some of it");
