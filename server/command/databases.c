@@ -90,10 +90,12 @@ static void databases_swap_locked(struct call *call, unsigned one, unsigned othe
             watch_touch_swap(left, right, call->now);
         if (right->watches)
             watch_touch_swap(right, left, call->now);
-        block_signal_slot(call->executor, left);
-        block_signal_slot(call->executor, right);
     }
     store_swap_databases(call->store, one, other);
+    for (unsigned number = 0; number < SLOT_COUNT; number++) {
+        block_signal_slot(call->executor, store_slot(call->store, one, number));
+        block_signal_slot(call->executor, store_slot(call->store, other, number));
+    }
 }
 
 /* Within EXEC all slots are already locked, and the effects are journaled at its end. */

@@ -78,7 +78,7 @@ static inline void block_signal(struct call *call, const struct key *key)
     if (__builtin_expect(key->slot->blocked != NULL, 0) && !(call->session->flags & SESSION_LOADER))
         block_mark(call->executor, key->slot, key->hash, key->name);
 }
-/* The same for all keys of a slot whose whole table was removed or replaced. */
+/* The same for all keys of a slot whose whole table is removed, or has been replaced. */
 void block_mark_all(struct executor *executor, struct slot *slot);
 static inline void block_signal_slot(struct executor *executor, struct slot *slot)
 {

@@ -69,9 +69,15 @@ struct marking {
     struct slot *slot;
 };
 
+/* A key that has arrived expired, as by SWAPDB, serves nobody, so it is not looked at. */
 static void block_mark_visited(struct block_queue *queue, void *arg)
 {
     struct marking *marking = arg;
+    table_cell *cell =
+        store_find(marking->slot, queue->hash, (struct bytes){ queue->key, queue->key_len });
+    if (cell && queue->also_gone == 0 &&
+        entry_is_expired(table_cell_entry(cell), marking->executor->now))
+        return;
     block_mark_queue(marking->executor, marking->slot, queue);
 }
 

@@ -273,3 +273,25 @@ Test(databases, snapshot_shows_databases_at_one_moment)
             expected, value);
     }
 }
+
+Test(databases, swapdb_leaves_an_expired_key_that_a_client_waits_for)
+{
+    struct node *node = node_start("enable-debug-command yes\n");
+    struct client *client = client_open(node_port(node));
+    node_expect(node, "OK", "DEBUG SET-ACTIVE-EXPIRE 0");
+    client_expect(client, "OK", "SELECT 1");
+    client_queue(client, "BLPOP k 0");
+    client_flush(client);
+    node_wait_blocked(node, 1);
+    node_expect(node, "1", "EVAL %s 1 k",
+        "redis.call('rpush', 'k', 'old') return redis.call('pexpire', 'k', 1)");
+    node_expect(node, "OK", "DEBUG SLEEP 0.005");
+    node_expect(node, "OK", "SWAPDB 0 1");
+    node_expect(node, "OK", "SELECT 1");
+    node_expect(node, "1", "DBSIZE");
+    node_expect(node, "OK", "SELECT 0");
+    node_expect(node, "1", "RPUSH k new");
+    node_expect(node, "OK", "SWAPDB 0 1");
+    client_expect_next(client, "[k, new]");
+    client_close(client);
+}
