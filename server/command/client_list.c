@@ -103,8 +103,9 @@ static void client_list_reply(struct session *session, void *arg)
 }
 
 /* The connection to the primary belongs to no worker. It is not killed by filters that are meant
- * for clients and match it by chance, such as IDLE or NOT-USER. */
-static void client_list_handle_primary(struct client_search *search)
+ * for clients and match it by chance, such as IDLE or NOT-USER. A transaction may have kept
+ * writes of the primary waiting; they must not take effect once it has closed the connection. */
+static void client_list_handle_primary(struct client_search *search, bool in_exec)
 {
     struct primary_connection link;
     struct session session = { .executor = search->executor, .flags = SESSION_PRIMARY };
@@ -122,7 +123,7 @@ static void client_list_handle_primary(struct client_search *search)
         search->count++;
         client_list_add_line(search, &session);
     } else if (client_filter_is_specific(search->filter)) {
-        search->count += primary_socket_break(link.peer);
+        search->count += primary_socket_break(link.peer, in_exec);
     }
 }
 
@@ -169,7 +170,7 @@ static void client_list_start(struct call *call, bool kills)
     client_describe(&search->my_line, call->session, call->now);
     search->async_reply = async_reply_begin(call);
     search->executor = call->executor;
-    client_list_handle_primary(search);
+    client_list_handle_primary(search, call->in_exec);
     if (kills && call->in_exec && client_list_names_all_replicas(call))
         replicas_stop_sending();         /* the workers close them only after the transaction */
     client_memory_evict(call->executor); /* clients above maxmemory-clients are not shown */

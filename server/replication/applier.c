@@ -15,6 +15,7 @@
 #include "server/dispatch/transaction.h"
 #include "server/journal/journal.h"
 #include "server/pubsub/push.h"
+#include "server/replication/primary_socket.h"
 #include "server/replication/role.h"
 #include "server/request/call.h"
 #include "server/request/pause.h"
@@ -125,6 +126,10 @@ static enum applier_result applier_run_turn(
     applier->executor->now = clock_unix_ms();
     for (int i = 0; i < TURN_COMMANDS && *applied < TURN_BYTES; i++) {
         size_t used;
+        if (primary_socket_is_killed()) {
+            error_set(error, "the connection was closed by CLIENT KILL");
+            return APPLY_STOPPED;
+        }
         if (applier->parsed == input->len)
             break;
         enum resp_status status = resp_read(

@@ -21,7 +21,7 @@ struct applier {
 
 enum applier_result {
     APPLY_OK,
-    APPLY_STOPPED, /* the target has changed: nothing more may be applied */
+    APPLY_STOPPED, /* the target has changed, or CLIENT KILL: nothing more may be applied */
     APPLY_WAIT,    /* a key of the next command is being migrated: try again in a moment */
     APPLY_PAUSED,  /* writes are paused here: try again later */
     APPLY_FAILED,  /* a command has failed: the data differs, a full sync is needed */

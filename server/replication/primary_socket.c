@@ -28,6 +28,7 @@ static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
 static int open_fd = -1;
 static int snapshot_fd = -1; /* the second connection of a dual-channel sync */
 static struct primary_connection described;
+static atomic_bool killed; /* only written under it: see primary_socket_is_killed */
 
 static atomic_bool looks_up; /* see primary_socket_looks_up_name */
 
@@ -57,6 +58,7 @@ static void primary_socket_set_open(int fd, bool tls)
     socklen_t peer_size = sizeof(peer), local_size = sizeof(local);
     bool loopback;
     open_fd = fd;
+    atomic_store(&killed, false);
     described = (struct primary_connection){ 0 };
     if (fd >= 0 && getpeername(fd, (struct sockaddr *)&peer, &peer_size) == 0 &&
         getsockname(fd, (struct sockaddr *)&local, &local_size) == 0) {
@@ -94,13 +96,20 @@ static bool primary_socket_shut_down(void)
     return shutdown(open_fd, SHUT_RDWR) == 0;
 }
 
-bool primary_socket_break(const char *address)
+bool primary_socket_break(const char *address, bool drops_rest)
 {
     pthread_mutex_lock(&mutex);
-    bool broken = described.id != 0 && (!address || strcmp(address, described.peer) == 0) &&
-                  primary_socket_shut_down();
+    bool broken =
+        described.id != 0 && strcmp(address, described.peer) == 0 && primary_socket_shut_down();
+    if (broken && drops_rest)
+        atomic_store(&killed, true);
     pthread_mutex_unlock(&mutex);
     return broken;
+}
+
+bool primary_socket_is_killed(void)
+{
+    return atomic_load_explicit(&killed, memory_order_relaxed);
 }
 
 static bool primary_socket_is_stalled(int fd)

@@ -51,9 +51,12 @@ struct primary_connection {
 };
 /* False: there is none. Any thread. */
 bool primary_socket_describe(struct primary_connection *connection);
-/* Breaks the connection to the primary, if there is one and `address` ("127.0.0.1:7001") is NULL or
- * its address. The replica then connects again. Any thread. */
-bool primary_socket_break(const char *address);
+/* Breaks the connection to the primary, if there is one and `address` ("127.0.0.1:7001") is its
+ * address. The replica then connects again. drops_rest: what it has received but not applied yet is
+ * not applied any more. Any thread. */
+bool primary_socket_break(const char *address, bool drops_rest);
+/* Whether the present connection was broken with drops_rest. Any thread. */
+bool primary_socket_is_killed(void);
 /* Breaks the connection, or the attempt to open it, if TCP is retransmitting. Returns whether it
  * did. Any thread. */
 bool primary_socket_break_stalled(void);

@@ -153,6 +153,29 @@ Test(replication, the_connection_to_the_primary_can_be_killed)
     wait_until(20000, partial_syncs(primary) == 3 && node_in_sync(replica, primary));
 }
 
+/* The script ends when a write to its key has arrived and waits. */
+Test(replication, no_write_is_applied_after_a_transaction_has_killed_its_connection)
+{
+    struct node *primary = node_start("repl-ping-replica-period 3600\n");
+    struct node *replica = node_start_replica(primary, "busy-reply-threshold 600000\n");
+    wait_until(20000, node_in_sync(replica, primary));
+    node_expect(primary, "OK", "SET k old");
+    wait_until(20000, node_in_sync(replica, primary));
+    node_expect(primary, "OK", "CONFIG SET requirepass secret"); /* the replica can't come back */
+    struct raw *raw = raw_open(node_port(replica));
+    raw_send_text(
+        raw, scratch_printf("MULTI\r\nEVAL_RO \"redis.log(redis.LOG_WARNING, 'begun') "
+                            "repeat until redis.call('info', "
+                            "'replication'):match('slave_read_repl_offset:(%%d+)') + 0 > %lld"
+                            "\" 1 k\r\nCLIENT KILL TYPE master\r\nEXEC\r\n",
+                 (long long)node_info_number(primary, "master_repl_offset")));
+    wait_until(20000, node_log_has(replica, "begun"));
+    node_expect(primary, "OK", "SET k new");
+    wait_until(20000, node_info_is(replica, "master_link_status", "down"));
+    node_expect(replica, "old", "GET k");
+    raw_close(raw);
+}
+
 /* Until the replica is back, the writes of its primary are nowhere else. */
 Test(replication, a_replica_returns_soon_however_often_it_is_cut_off)
 {
