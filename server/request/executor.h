@@ -103,6 +103,7 @@ struct command_run {
         size_t effect_bytes;     /* in `effects` when the last command had run */
         const struct slot *slot; /* of the last one with keys */
         bool several_slots;
+        bool is_cross_slot; /* the latest script has the flag allow-cross-slot-keys */
     } metered;
 
     /* Slot locks. */

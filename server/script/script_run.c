@@ -405,6 +405,7 @@ void script_run(const struct script_start *start)
     script->read_only = start->read_only || (!compatible && start->flags & SCRIPT_NO_WRITES);
     script->may_use_memory = start->flags & SCRIPT_ALLOW_OOM;
     script->may_cross = compatible || start->flags & SCRIPT_ALLOW_CROSS_SLOT;
+    executor->run.metered.is_cross_slot = !compatible && script->may_cross;
     script->slot = call->slot && dispatch_is_cluster() ? store_slot_number(call->store, call->slot)
                                                        : SCRIPT_NO_SLOT;
     bool in_transaction = executor->run.in_transaction, counted = false;

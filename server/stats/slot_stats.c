@@ -64,7 +64,8 @@ static uint64_t slot_stats_own_ticks(const struct call *call, uint64_t ticks)
 }
 
 /* The commands of a script or transaction count for their own slots. The rest of its time, such as
- * that in Lua, counts for the slot of its declared keys, or else for the only one it has used. */
+ * that in Lua, counts for the slot of its declared keys, or else for the only one it has used. As
+ * in Valkey, the time and bytes of a script with the flag allow-cross-slot-keys count for none. */
 void slot_stats_note(
     const struct call *call, uint64_t ticks, size_t reply_bytes, size_t effects_before)
 {
@@ -81,6 +82,8 @@ void slot_stats_note(
     } else if (runs_others && !metered->several_slots) {
         slot = metered->slot;
     }
+    bool only_counts =
+        metered->is_cross_slot && (call->in_script || call->entry->command->runs_script);
     ticks = slot_stats_own_ticks(call, ticks);
     if (!call->in_exec)
         *metered = (struct metered){ 0 };
@@ -88,8 +91,10 @@ void slot_stats_note(
         return;
     struct slot_counters *stats = slot_stats_of(call, slot);
     bool is_shared = store_databases(call->store) > 1 || !call->slot;
-    slot_stats_add(&stats->ticks, ticks, is_shared);
     slot_stats_add(&stats->commands, 1, is_shared);
+    if (only_counts)
+        return;
+    slot_stats_add(&stats->ticks, ticks, is_shared);
     if (!runs_others)
         slot_stats_add(&stats->bytes_out, slot_stats_replicated(call, effect_bytes), is_shared);
     if (call->in_script)

@@ -86,6 +86,12 @@ Test(slot_stats, scripts_messages_and_blocked_clients_count_for_their_slot)
     cr_expect_eq(slot_number(node, A, "cpu-usec"), atol(eval + strlen("usec=")));
     cr_expect_eq(slot_number(node, A, "network-bytes-out"), 4);
 
+    long commands = slot_number(node, A, "commands");
+    node_expect(node, "(nil)", "EVAL %s 1 a",
+        "#!lua flags=allow-cross-slot-keys\nreturn redis.call('get', 'a')");
+    cr_expect_eq(slot_number(node, A, "commands"), commands + 2);
+    cr_expect_eq(slot_number(node, A, "network-bytes-out"), 4);
+
     struct client *client = client_open(node_port(node));
     client_queue(client, "BLPOP b 0");
     client_flush(client);
