@@ -269,7 +269,8 @@ static void cluster_command_reply_shard_node(
 static uint16_t cluster_command_successor(const struct cluster_view *view, uint16_t index)
 {
     const struct cluster_view_node *node = &view->nodes[index];
-    if (!(node->flags & NODE_PRIMARY) || !(node->flags & NODE_FAIL) || node->slot_count > 0)
+    if (!(node->flags & NODE_PRIMARY) || !(node->flags & (NODE_FAIL | NODE_PFAIL)) ||
+        node->slot_count > 0)
         return CLUSTER_NO_NODE;
     for (uint16_t i = 0; i < view->node_count; i++)
         if (view->nodes[i].slot_count > 0 &&

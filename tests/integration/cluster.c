@@ -389,6 +389,15 @@ Test(cluster, cluster_slots_shards_and_nodes_agree)
         node_client(cluster->nodes[1]), "CLUSTER REPLICAS %s", node_id(cluster->nodes[0]));
     cr_assert_eq(replicas->elements, 1);
     cr_expect_not_null(strstr(replicas->element[0]->str, node_id(cluster->nodes[3])));
+
+    /* A replaced primary stays in its shard, also while no majority considers it failed. */
+    struct node *successor = cluster->nodes[3];
+    node_pause(cluster->nodes[0]);
+    node_expect(successor, "OK", "CLUSTER FAILOVER TAKEOVER");
+    wait_until(20000, node_has_role(successor, "master"));
+    node_expect(successor, "OK", "CONFIG SET cluster-node-timeout 200");
+    wait_until(20000, cluster_sees(successor, cluster->nodes[0], "fail?"));
+    cr_expect_eq(client_command_kept(node_client(successor), "CLUSTER SHARDS")->elements, 3);
 }
 
 /* The other five nodes are paused. After the node timeout the remaining primary refuses writes. */
