@@ -64,8 +64,11 @@ static void crash_log_signal(int index, const siginfo_t *info)
     crash_add_number(&line, (uintptr_t)getpid(), 10);
     crash_add_text(&line, ", thread ");
     crash_add_text(&line, thread);
-    crash_add_text(&line, ": crashed by ");
+    crash_add_text(&line, ": crashed by signal ");
+    crash_add_number(&line, (uintptr_t)signals[index].number, 10);
+    crash_add_text(&line, " (");
     crash_add_text(&line, signals[index].name);
+    crash_add_text(&line, ")");
     if (info->si_code > 0) {
         crash_add_text(&line, " at address 0x");
         crash_add_number(&line, (uintptr_t)info->si_addr, 16);

@@ -301,7 +301,8 @@ Test(operation, a_crash_leaves_a_report)
         const char *log = crash(node_start(""), rows[i].number);
         const char *report = strstr(log, "=== CRASH REPORT START ===");
         cr_assert_not_null(report, "%s", log);
-        cr_expect_not_null(strstr(report, scratch_printf("crashed by %s", rows[i].name)));
+        cr_expect_not_null(strstr(
+            report, scratch_printf("crashed by signal %d (%s)", rows[i].number, rows[i].name)));
         cr_expect_not_null(strstr(report, "/slotd("), "no calls in %s", report);
     }
 }
