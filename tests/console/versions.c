@@ -147,6 +147,33 @@ static void check_cluster(void)
     }
     node_stop(nodes[3]); /* its append-only file has the other server's stream */
     node_restart(nodes[3]);
+    for (int i = 0; i < 4; i++)
+        node_kill(nodes[i]);
+}
+
+/* A primary of each side is killed, and its replica of the other side takes over. Each election
+ * needs a vote of each side. The node timeout is short only meanwhile. */
+static void check_crashes(void)
+{
+    static const char *const tags[] = { "{06S}", "{c}" };
+    struct cluster cluster = { .count = 5, .primaries = 3, .replicas = 1 };
+    struct node **nodes = cluster.nodes;
+    for (int i = 0; i < 5; i++)
+        nodes[i] = start(
+            i == 1 || i == 3, scratch_printf("%scluster-replica-validity-factor 0\n", in_cluster));
+    cluster_form(&cluster, CLUSTER_BY_COMMANDS);
+    for (int i = 0; i < 2; i++) {
+        fill(nodes[i], tags[i]);
+        wait_until(60000, node_in_sync(nodes[3 + i], nodes[i]));
+    }
+    for (int i = 0; i < 5; i++)
+        node_expect(nodes[i], "OK", "CONFIG SET cluster-node-timeout 1500");
+    for (int i = 0; i < 2; i++) {
+        node_kill(nodes[i]);
+        wait_until(60000, node_has_role(nodes[3 + i], "master"));
+        cluster_wait_ok(&cluster, 60000);
+        expect_filled(nodes[3 + i], tags[i]);
+    }
 }
 
 /* A full synchronization. The stream of commands is part of check_cluster. */
@@ -171,6 +198,7 @@ static void check_version(const struct version *row)
         check_import(other, side);
     }
     check_cluster();
+    check_crashes();
 }
 
 #define VERSION(name, ...)                                                                         \
