@@ -101,16 +101,16 @@ static bool cli_options_read_only(
 static bool cli_options_move_method(
     struct cli_options *options, const char *value, struct error *error)
 {
-    static const char *const names[] = { [CLIENT_MOVE_ATOMIC] = "atomic",
-        [CLIENT_MOVE_KEYS] = "keys",
-        [CLIENT_MOVE_NATIVE] = "native" };
+    static const char *const names[] = {
+        [CLIENT_MOVE_ATOMIC] = "atomic", [CLIENT_MOVE_KEYS] = "keys"
+    };
     for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
         if (strcmp(value, names[i]) == 0) {
             options->client.move_method = (enum client_move_method)i;
             return true;
         }
     }
-    return error_set(error, "--move-method must be atomic, keys or native, not \"%.40s\"", value);
+    return error_set(error, "--move-method must be atomic or keys, not \"%.40s\"", value);
 }
 
 static bool cli_options_rate(struct cli_options *options, const char *value, struct error *error)
@@ -250,8 +250,8 @@ const struct cli_option cli_global_options[] = {
     { "--read-only", NULL, "never send a command that can change anything",
         .take = cli_options_read_only, .setting = "read-only" },
     { "--move-method", "METHOD",
-        "how slots move: atomic (the default; between slotd nodes only), keys (with MIGRATE), or "
-        "native (like atomic, but also on Valkey 9 and Redis 8.4, where it can lose data)",
+        "how slots move: atomic (the default; wherever both nodes can do it safely) or keys "
+        "(always with MIGRATE)",
         .take = cli_options_move_method, .setting = "move-method", .connects = true },
     { "--rate", "KEYS", "move slots at no more than this many keys per second (default: no limit)",
         .take = cli_options_rate, .setting = "rate", .connects = true },

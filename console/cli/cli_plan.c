@@ -25,7 +25,8 @@ enum { PLAN_SIGNALS = 3 };
 static const int cli_plan_signals[PLAN_SIGNALS] = { SIGINT, SIGTERM, SIGHUP };
 
 const struct cli_field cli_plan_fields[] = {
-    { "plan", "the plan: operation, summary, notes, and command (a command line that makes the "
+    { "plan", "the plan: operation, summary, notes, method (how its slots move, unless it is a "
+              "repair or --move-method is keys), and command (a command line that makes the "
               "same plan)" },
     { "plan.nodes", "id, address, role, slots_before, slots_after; for a rebalance by keys, bytes "
                     "or load also keys_before and keys_after, bytes_before and bytes_after, or "

@@ -27,9 +27,8 @@ enum {
 
 /* Where slots move atomically, instead of with MIGRATE. */
 enum client_move_method {
-    CLIENT_MOVE_ATOMIC, /* between slotd nodes */
+    CLIENT_MOVE_ATOMIC, /* wherever that is safe, see plan_method.h */
     CLIENT_MOVE_KEYS,   /* nowhere */
-    CLIENT_MOVE_NATIVE, /* wherever both nodes have the same commands for it */
 };
 
 struct client_options {

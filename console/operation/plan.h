@@ -120,6 +120,8 @@ struct plan {
     int port_offset;  /* of PLAN_TLS: a new TLS port is this much higher than the plain one */
     int64_t seconds;  /* estimated duration; -1: not known */
     char notes[1024]; /* what one should know before confirming; lines that end with '\n' */
+    /* How its slots move, in a sentence. Empty for a repair, and if the user has chosen MIGRATE. */
+    char method[320];
     char losses[200]; /* see plan_losses */
     struct {
         size_t start, end;
@@ -242,7 +244,7 @@ bool plan_repair_needs_keys(const struct finding *finding);
 /* Why REPAIR_MEET may not last, and what to do then. */
 extern const char plan_repair_meet_caveat[];
 
-/* Sets the keys and bytes of all slots that move, and the duration, from the last count
+/* Sets the keys and bytes of all slots that move, the duration and the method, from the last count
  * (key_count.h). */
 void plan_update_figures(struct plan *plan, const struct model *model);
 /* Whether a node would evict keys, because the estimated size of those that it receives doesn't fit

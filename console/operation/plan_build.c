@@ -11,6 +11,7 @@
 #include "console/model/model.h"
 #include "console/model/open_slots.h"
 #include "console/model/poll.h"
+#include "console/operation/plan_method.h"
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
@@ -416,6 +417,7 @@ static void plan_build_update_figures(struct plan *plan, const struct model *mod
         if (plan->steps[i].kind == PLAN_MOVE)
             plan_build_set_figures(plan, model, i);
     plan->seconds = plan_build_estimate_seconds(plan, model);
+    plan_method_describe(plan, model);
     plan_build_note_sample(plan, model);
     plan_note_memory(plan, model);
     plan_build_note_json(plan, model);

@@ -218,6 +218,8 @@ void plan_write_text(const struct plan *plan, struct buffer *out)
     }
     if (plan_slot_count(plan) > 0)
         plan_text_write_loads(plan, out);
+    if (plan->method[0] != '\0')
+        buffer_printf(out, "%s\n", plan->method);
     buffer_append_text(out, plan->notes);
 }
 
@@ -285,7 +287,8 @@ json_t *plan_to_json(const struct plan *plan)
     struct buffer summary = { 0 }, command = { 0 };
     plan_write_summary(plan, &summary);
     plan_write_command(plan, &command);
-    return json_pack("{s:s,s:o,s:o,s:o,s:o,s:s}", "operation", plan_text_kinds[plan->kind]->name,
-        "summary", plan_text_buffer_to_json(&summary), "command",
-        plan_text_buffer_to_json(&command), "nodes", nodes, "steps", steps, "notes", plan->notes);
+    return json_pack("{s:s,s:o,s:o,s:o,s:o,s:s,s:s*}", "operation",
+        plan_text_kinds[plan->kind]->name, "summary", plan_text_buffer_to_json(&summary), "command",
+        plan_text_buffer_to_json(&command), "nodes", nodes, "steps", steps, "notes", plan->notes,
+        "method", plan->method[0] != '\0' ? plan->method : NULL);
 }

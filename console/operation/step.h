@@ -79,7 +79,8 @@ struct operation {
 
     struct {
         json_t *codes; /* owned; the code of the target's libraries, by name; NULL: not asked yet */
-        bool has_loaded; /* the missing ones were sent */
+        bool has_loaded;  /* the missing ones were sent */
+        bool are_lacking; /* at the end, the target may lack some, or have other code for them */
         void (*next)(struct operation *operation);
     } libraries;
 

@@ -30,6 +30,7 @@ static void step_libraries_end(struct operation *operation, const char *why)
     /* Without slots, the source may become a replica of the target, and lose its libraries. */
     bool loses = step->kind == PLAN_MOVE && operation->plan.kind != PLAN_REPAIR &&
                  operation->plan.nodes[step->peer].slots_after == 0;
+    operation->libraries.are_lacking |= why != NULL;
     if (why != NULL && loses) {
         step_end(operation, OPERATION_FAILED,
             "%s would give up its last slots, but its function libraries can't be copied to %s: "
@@ -57,6 +58,7 @@ static void step_libraries_end_unlisted(
     const struct plan_step *step = step_current(operation);
     bool has_as_many = reply != NULL && step_libraries_count(operation, step->node) >=
                                             step_libraries_count(operation, step->peer);
+    operation->libraries.are_lacking = true;
     if (has_as_many)
         step_log(operation,
             "%s may lack function libraries of %s, because only their number was compared: %s",

@@ -128,9 +128,9 @@ void step_move_begin(struct operation *operation)
     bool is_over = step_move_is_ending(operation) && move->busy == 0; /* even during a pause */
     if (!is_over && step_move_must_wait(operation))
         return;
-    if (move->atomic.commands != MIGRATION_NONE && step_move_may_begin(operation) &&
-        !slot_set_is_empty(&move->left)) {
-        step_atomic_begin_batch(operation);
+    if (step_move_may_begin(operation) && step_atomic_has_slots(operation)) {
+        if (step_move_replicas_have_all(operation))
+            step_atomic_begin_batch(operation);
         return;
     }
     for (size_t i = 0; i < MOVE_SLOTS && step_move_may_begin(operation); i++)
@@ -204,6 +204,9 @@ bool step_move_is_cluster_down(const char *error)
     return strstr(error, "CLUSTERDOWN") != NULL;
 }
 
+const char step_move_in_migration[] = "it takes part in an atomic slot migration, which slotctl "
+                                      "status shows. Wait until that has ended";
+
 /* Puts errors in the user's terms: SETSLOT refused during an atomic migration, and OOM. */
 static const char *step_move_explain(const char *error)
 {
@@ -211,8 +214,7 @@ static const char *step_move_explain(const char *error)
         return "unexpected reply";
     if (strstr(error, "Slot export in progress") || strstr(error, "Slot import in progress") ||
         strstr(error, "in an active atomic slot migration"))
-        return "it takes part in an atomic slot migration, which slotctl status shows. Wait until "
-               "that has ended";
+        return step_move_in_migration;
     if (strstr(error, "OOM command not allowed"))
         return "OOM: the target has reached its maxmemory. Unless its policy is noeviction, it may "
                "have evicted keys before: see its evicted_keys";
@@ -289,7 +291,8 @@ void step_move(struct operation *operation)
     move->source = step->peer;
     move->target = step->node;
     move->left = *step->slots;
-    move->atomic.commands = step_atomic_choose(operation);
+    if (client_options(operation->client)->move_method != CLIENT_MOVE_KEYS)
+        move->method = plan_method_choose(&operation->plan, step, operation->options.model, NULL);
     move->silent = memory_alloc_zeroed(operation->plan.node_count, sizeof *move->silent);
     for (size_t i = 0; i < MOVE_SLOTS; i++)
         move->slots[i].timer =

@@ -3,7 +3,7 @@
 #ifndef CONSOLE_OPERATION_STEP_MOVE_H
 #define CONSOLE_OPERATION_STEP_MOVE_H
 
-#include "console/model/migration_job.h"
+#include "console/operation/plan_method.h"
 #include "console/operation/step.h"
 
 enum {
@@ -126,28 +126,33 @@ struct move_count {
     bool is_unknown;     /* their statistics are missing, or were reset */
 };
 
-/* Where a batch has failed, if it has. */
-enum atomic_failure { ATOMIC_AT_SOURCE, ATOMIC_AT_TARGET, ATOMIC_NOT_BEGUN };
+/* Where a batch has failed, if it has. After the last two, the step continues with MIGRATE. */
+enum atomic_failure { ATOMIC_AT_SOURCE, ATOMIC_AT_TARGET, ATOMIC_NOT_BEGUN, ATOMIC_UNSAFE };
 
 /* An atomic move, see step_move_atomic.c. */
 struct move_atomic {
-    enum migration_commands commands; /* MIGRATION_NONE: keys move with MIGRATE */
-    bool busy;                        /* there is a batch */
-    unsigned size;                    /* slots of the next batch */
-    struct slot_set batch;            /* those of its slots that aren't known to have moved */
-    int64_t begun_at;                 /* client_now() */
-    bool succeeded;                   /* its job reports that all of them have moved */
-    bool gave_up;                     /* its job was cancelled because it failed repeatedly */
-    char reason[320];                 /* why they may not have moved */
+    bool busy;               /* there is a batch */
+    unsigned size;           /* slots of the next batch */
+    struct slot_set batch;   /* those of its slots that aren't known to have moved */
+    int64_t keys, most_keys; /* that the batch has, and may have */
+    unsigned checks;         /* that have begun, see step_move_checks.c */
+    char modules[400];       /* of the target, for such a check */
+    int64_t begun_at;        /* client_now() */
+    bool succeeded;          /* its job reports that all of them have moved */
+    bool gave_up;            /* its job was cancelled because it failed repeatedly */
+    char reason[320];        /* why they may not have moved */
     enum atomic_failure failure;
 };
 
 /* Nodes are indexes in the plan. */
 struct step_move {
     int source, target;
-    bool databases;       /* the source may have databases other than 0 */
-    bool selects;         /* there were others, so the connections remember one */
-    struct slot_set left; /* not begun yet */
+    struct plan_method method;
+    bool is_checked;              /* a batch has passed the checks of step_move_checks.c */
+    struct slot_set with_streams; /* they were taken out of batches, and move last */
+    bool databases;               /* the source may have databases other than 0 */
+    bool selects;                 /* there were others, so the connections remember one */
+    struct slot_set left;         /* not begun yet */
     struct moving_slot slots[MOVE_SLOTS];
     unsigned busy, migrating; /* slots that are moving, and MIGRATEs that run */
     unsigned queue_end;       /* the last queue_number that was given */
@@ -191,6 +196,9 @@ void step_move_slot_failed(
 /* The slot is closed again, and will begin once more. */
 void step_move_slot_withdraw(struct moving_slot *slot);
 
+/* The explanation for an error of a node that is busy with another migration. */
+extern const char step_move_in_migration[];
+
 /* Whether the error of a MIGRATE says that the cluster is down. The source quotes the target. */
 bool step_move_is_cluster_down(const char *error);
 
@@ -199,10 +207,21 @@ void step_move_begin(struct operation *operation);
 
 /* --- step_move_atomic.c --- */
 
-/* Which commands can move the slots of the current step atomically, as far as the model knows. */
-enum migration_commands step_atomic_choose(const struct operation *operation);
+/* Whether any slots are left to move atomically. If only others are, it says so, and changes the
+ * method. */
+bool step_atomic_has_slots(struct operation *operation);
 /* Moves some of the slots that are left. Then it calls step_move_begin. */
 void step_atomic_begin_batch(struct operation *operation);
+/* Starts the job of the batch, unless the batch is empty or the operation was cancelled. */
+void step_atomic_send_batch(struct operation *operation);
+/* reason: why the slots may not have moved. It is copied. */
+void step_atomic_end_batch(
+    struct operation *operation, enum atomic_failure failure, struct bytes reason);
+
+/* --- step_move_checks.c --- */
+
+/* Runs the checks of the batch that haven't run yet. Then it sends or ends the batch. */
+void step_check_continue(struct operation *operation);
 
 /* --- step_move_others.c --- */
 
@@ -219,6 +238,8 @@ void step_move_hide_name(struct operation *operation);
 /* Waits until no other program moves slots to the source or from the target. Then it begins or
  * continues the step. */
 void step_crossing_begin(struct operation *operation);
+/* Does so again between two batches of an atomic move. */
+void step_crossing_repeat(struct operation *operation);
 /* Calls `next` if that still holds; otherwise waits, or closes the slot and starts over. */
 void step_crossing_pass(struct moving_slot *slot, void (*next)(struct moving_slot *slot));
 void step_crossing_free(struct move_crossing *crossing);

@@ -3,8 +3,9 @@
  * slots move in batches, one job at a time, so that there is progress to show, and a place to
  * pause.
  *
- * Valkey and Redis lose data with these commands where MIGRATE doesn't (see "With other servers" in
- * server/migration/README.md), so they get them only on request.
+ * Valkey and Redis can lose data with these commands where MIGRATE doesn't, so step_move_checks.c
+ * looks at each batch first. They also take slots that their replicas don't have yet, so their
+ * batches are limited to a number of keys.
  *
  * When a job is over, the target says which slots it owns. That also covers a job that an earlier
  * run has left behind, and a source that has failed. If the nodes can't begin a job at all, the
@@ -27,54 +28,15 @@ enum {
     POLL_MIN_MS = 2,
     POLL_MAX_MS = 200,
     RETRIES = 3, /* of Redis, about one per second, after which its job is cancelled */
+    /* The keys of a batch whose target doesn't wait for its replicas. Each job forks the source, so
+     * a large source may send one in EXPOSED_SHARE of its keys instead. */
+    EXPOSED_KEYS = 10000,
+    EXPOSED_SHARE = 100,
 };
-
-/* --- whether the nodes can do it --- */
-
-/* Valkey can put writes into the wrong database. A replica that does not answer has no version, and
- * is no obstacle. */
-static bool step_atomic_suits_shard(
-    const struct operation *operation, int primary, enum migration_commands commands)
-{
-    const struct model *model = operation->options.model;
-    const struct node_id *id = &operation->plan.nodes[primary].id;
-    bool is_native = client_options(operation->client)->move_method == CLIENT_MOVE_NATIVE;
-    bool found = false, all_slotd = true, has_databases = false;
-    for (size_t i = 0; i < model->node_count; i++) {
-        const struct model_node *node = model->nodes[i];
-        bool is_primary = node_id_equal(&node->id, id);
-        bool is_replica =
-            node->replica && node_id_equal(&node->primary, id) && node->figures.version[0] != '\0';
-        has_databases |= model_node_has_databases(node);
-        if (!is_primary && !is_replica)
-            continue;
-        if (migration_job_commands(&node->figures) != commands)
-            return false;
-        if (is_primary && node->stray_count > 0) /* a target refuses or deletes such keys */
-            return false;
-        all_slotd &= model_node_is_slotd(node);
-        found |= is_primary;
-    }
-    return found && (all_slotd || (is_native && !has_databases));
-}
-
-enum migration_commands step_atomic_choose(const struct operation *operation)
-{
-    const struct plan_step *step = step_current(operation);
-    if (client_options(operation->client)->move_method == CLIENT_MOVE_KEYS || step->resumed ||
-        step->left_behind || operation->plan.kind == PLAN_REPAIR)
-        return MIGRATION_NONE;
-    for (enum migration_commands commands = MIGRATION_VALKEY; commands <= MIGRATION_REDIS;
-         commands++)
-        if (step_atomic_suits_shard(operation, step->peer, commands) &&
-            step_atomic_suits_shard(operation, step->node, commands))
-            return commands;
-    return MIGRATION_NONE;
-}
 
 static bool step_atomic_is_redis(const struct operation *operation)
 {
-    return operation->move->atomic.commands == MIGRATION_REDIS;
+    return operation->move->method.commands == MIGRATION_REDIS;
 }
 
 /* The node that begins, lists and cancels the jobs. */
@@ -86,7 +48,7 @@ static int step_atomic_leader(const struct operation *operation)
 static void step_atomic_ask_jobs(struct operation *operation, step_on_reply *on_reply)
 {
     const struct bytes *argv;
-    size_t argc = migration_job_list_command(operation->move->atomic.commands, &argv);
+    size_t argc = migration_job_list_command(operation->move->method.commands, &argv);
     step_ask(operation, step_atomic_leader(operation), STEP_TRIES, operation->options.request_ms,
         on_reply, NULL, argv, argc);
 }
@@ -109,8 +71,8 @@ static enum atomic_failure step_atomic_read_failure(struct bytes text)
     } signs[] = { { "unknown subcommand", ATOMIC_NOT_BEGUN }, { "NOPERM", ATOMIC_NOT_BEGUN },
         { "handshake", ATOMIC_NOT_BEGUN }, { "AUTH", ATOMIC_NOT_BEGUN },
         { "manually", ATOMIC_NOT_BEGUN }, { "STABLE", ATOMIC_NOT_BEGUN },
-        { "Unable to connect", ATOMIC_NOT_BEGUN }, { "target", ATOMIC_AT_TARGET },
-        { "Target", ATOMIC_AT_TARGET } };
+        { "Unable to connect", ATOMIC_NOT_BEGUN }, { "does not support", ATOMIC_NOT_BEGUN },
+        { "target", ATOMIC_AT_TARGET }, { "Target", ATOMIC_AT_TARGET } };
     for (size_t i = 0; text.len > 0 && i < sizeof signs / sizeof *signs; i++)
         if (memmem(text.data, text.len, signs[i].part, strlen(signs[i].part)) != NULL)
             return signs[i].failure;
@@ -122,10 +84,11 @@ static void step_atomic_fail(struct operation *operation)
     struct step_move *move = operation->move;
     struct move_atomic *atomic = &move->atomic;
     const char *source = step_node_name(operation, move->source);
-    if (atomic->failure == ATOMIC_NOT_BEGUN) {
-        step_log(operation, "moving the keys with MIGRATE, because %s can't migrate atomically: %s",
-            source, atomic->reason);
-        atomic->commands = MIGRATION_NONE;
+    if (atomic->failure == ATOMIC_NOT_BEGUN || atomic->failure == ATOMIC_UNSAFE) {
+        bool is_unsafe = atomic->failure == ATOMIC_UNSAFE;
+        step_log(operation, "moving the keys with MIGRATE, because %s%s%s", is_unsafe ? "" : source,
+            is_unsafe ? "" : " can't migrate atomically: ", atomic->reason);
+        move->method.commands = MIGRATION_NONE;
         for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
             if (slot_set_has(&atomic->batch, slot))
                 step_count_set(&move->count, slot, 0);
@@ -187,7 +150,8 @@ static void step_atomic_read_keys(struct operation *operation, const redisReply 
 static void step_atomic_on_owned(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context)
 {
-    struct move_atomic *atomic = &operation->move->atomic;
+    struct step_move *move = operation->move;
+    struct move_atomic *atomic = &move->atomic;
     if (error == NULL)
         step_atomic_read_keys(operation, reply, step_atomic_note_moved);
     for (unsigned slot = 0; atomic->succeeded && slot < SLOT_COUNT; slot++)
@@ -201,7 +165,11 @@ static void step_atomic_on_owned(
         atomic->size /= 2;
     atomic->busy = false;
     step_progress(operation);
-    step_move_begin(operation);
+    if ((move->method.from_slotd && move->method.to_slotd) || slot_set_is_empty(&move->left) ||
+        step_move_is_ending(operation))
+        step_move_begin(operation);
+    else
+        step_crossing_repeat(operation);
 }
 
 static void step_atomic_set_reason(
@@ -211,8 +179,7 @@ static void step_atomic_set_reason(
     text_print(atomic->reason, sizeof atomic->reason, "%.*s", BYTES_SHOWN(reason, 300));
 }
 
-/* reason: why the slots may not have moved. */
-static void step_atomic_end_batch(
+void step_atomic_end_batch(
     struct operation *operation, enum atomic_failure failure, struct bytes reason)
 {
     struct move_atomic *atomic = &operation->move->atomic;
@@ -308,17 +275,27 @@ static void step_atomic_poll(struct operation *operation)
 static void step_atomic_on_begun(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context)
 {
-    if (reply_is_error(reply))
+    char reason[200];
+    text_print(reason, sizeof reason, "%s can't begin: %s", step_node_name(operation, node),
+        step_move_in_migration);
+    if (reply_is_error(reply) && strstr(error, "another ASM task") != NULL)
+        step_atomic_end_batch(operation, ATOMIC_AT_SOURCE, bytes_of(reason));
+    else if (reply_is_error(reply))
         step_atomic_end_batch(
             operation, step_atomic_read_failure(bytes_of(error)), bytes_of(error));
     else
         step_later(operation, POLL_MIN_MS, step_atomic_poll);
 }
 
-static void step_atomic_send_batch(struct operation *operation)
+void step_atomic_send_batch(struct operation *operation)
 {
     struct step_move *move = operation->move;
     const struct slot_set *batch = &move->atomic.batch;
+    if (slot_set_is_empty(batch) || operation->cancelling) {
+        move->atomic.busy = false;
+        step_move_begin(operation);
+        return;
+    }
     size_t most = 2 * (size_t)slot_set_count(batch), argc = 0;
     struct bytes *argv = memory_alloc((most + 5) * sizeof *argv);
     char *digits = memory_alloc(most * NUMBER_TEXT_MAX), *at = digits;
@@ -339,9 +316,28 @@ static void step_atomic_send_batch(struct operation *operation)
     free(argv);
 }
 
+/* How many keys a batch of several slots may have. */
+static int64_t step_atomic_most_keys(const struct operation *operation)
+{
+    const struct step_move *move = operation->move;
+    const struct model *model = operation->options.model;
+    if (move->method.to_slotd || !node_id_is_set(&operation->plan.nodes[move->target].replicas[0]))
+        return INT64_MAX;
+    int source = model_find_id(model, &operation->plan.nodes[move->source].id);
+    int64_t share = source != MODEL_NOBODY ? model->nodes[source]->figures.keys / EXPOSED_SHARE : 0;
+    return share > EXPOSED_KEYS ? share : EXPOSED_KEYS;
+}
+
 static void step_atomic_note_keys(struct operation *operation, unsigned slot, int64_t keys)
 {
-    step_count_set(&operation->move->count, slot, keys);
+    struct move_atomic *atomic = &operation->move->atomic;
+    if (atomic->keys > 0 && keys > atomic->most_keys - atomic->keys) {
+        slot_set_remove(&atomic->batch, slot);
+        atomic->size -= atomic->size > 1;
+    } else if (keys >= 0) {
+        atomic->keys += keys;
+        step_count_set(&operation->move->count, slot, keys);
+    }
 }
 
 static void step_atomic_on_counted(
@@ -349,7 +345,7 @@ static void step_atomic_on_counted(
 {
     if (error == NULL)
         step_atomic_read_keys(operation, reply, step_atomic_note_keys);
-    step_atomic_send_batch(operation);
+    step_check_continue(operation);
 }
 
 /* A job that is moving some of the slots to the target already becomes the batch. */
@@ -392,17 +388,32 @@ static bool step_atomic_has_room(const struct operation *operation, unsigned slo
     return rate == 0 || *keys <= rate / 2 / (int64_t)step_parts_list(operation->whole, &parts);
 }
 
+bool step_atomic_has_slots(struct operation *operation)
+{
+    struct step_move *move = operation->move;
+    if (move->method.commands == MIGRATION_NONE || slot_set_is_empty(&move->left))
+        return false;
+    for (size_t i = 0; i < SLOT_BITMAP_SIZE; i++)
+        if ((move->left.bits[i] & ~move->with_streams.bits[i]) != 0)
+            return true;
+    step_log(operation,
+        "moving %s with MIGRATE, because an atomic migration can lose pending entries of streams",
+        format_slots(&move->left).text);
+    move->method.commands = MIGRATION_NONE;
+    return false;
+}
+
 void step_atomic_begin_batch(struct operation *operation)
 {
     struct step_move *move = operation->move;
     struct move_atomic *atomic = &move->atomic;
-    *atomic = (struct move_atomic){ .commands = atomic->commands,
-        .busy = true,
+    *atomic = (struct move_atomic){ .busy = true,
+        .most_keys = step_atomic_most_keys(operation),
         .size = atomic->size != 0 ? atomic->size : BATCH_FIRST,
         .begun_at = client_now() };
     int64_t keys = 0;
     for (unsigned slot = 0, count = 0; slot < SLOT_COUNT && count < atomic->size; slot++) {
-        if (!slot_set_has(&move->left, slot))
+        if (!slot_set_has(&move->left, slot) || slot_set_has(&move->with_streams, slot))
             continue;
         if (!step_atomic_has_room(operation, slot, &keys) && count > 0)
             break;

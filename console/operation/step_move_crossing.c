@@ -359,6 +359,12 @@ void step_crossing_begin(struct operation *operation)
     step_crossing_look(operation);
 }
 
+void step_crossing_repeat(struct operation *operation)
+{
+    operation->move->crossing.resting = true; /* no batch begins meanwhile */
+    step_crossing_look(operation);
+}
+
 void step_crossing_pass(struct moving_slot *slot, void (*next)(struct moving_slot *slot))
 {
     struct move_crossing *crossing = &slot->operation->move->crossing;

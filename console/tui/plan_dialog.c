@@ -233,6 +233,8 @@ static int plan_dialog_draw_all(
     free(summary);
     if (table > 0)
         plan_dialog_draw_duration(tui, plan, area, row++);
+    if (plan->method[0] != '\0')
+        row += draw_wrapped(area, row, 0, theme_style(ROLE_TEXT), plan->method, true);
     if (plan->notes[0] != '\0')
         row += 1 + draw_wrapped(area, row + 1, 0, theme_style(ROLE_DIM), plan->notes, true);
     if (table > 0) {

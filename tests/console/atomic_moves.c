@@ -217,62 +217,6 @@ Test(atomic_moves, leftovers_are_merged_only_on_request, LONG_TEST)
     cr_expect_null(strchr(cluster_nodes_line(holder, holder), '['));
 }
 
-/* Their atomic migrations can lose data, so they are used only on request. begin: the command that
- * moves slot 3168, with %s for the target's ID. */
-static void move_between_peers(const char *peer, bool at_target, const char *begin)
-{
-    setenv("SERVER", node_find_peer(peer), 1);
-    struct cluster *cluster = cluster_start(2, 0, "%srepl-diskless-sync-delay 0\n", config);
-    struct node *source = cluster->nodes[0], *target = cluster->nodes[1];
-    const char *options = scratch_printf("-p %d", cluster_first_port(cluster));
-    const char *reshard = scratch_printf("%s reshard --to %d --yes", options, node_port(target));
-    cluster_fill(cluster, "k", KEYS);
-    cluster_fill(cluster, "{f}", 1000);
-    cr_assert_eq(slotctl("--move-method native %s --range 0-99", reshard), 0, "%s", slotctl_output);
-    cr_expect(slotctl_printed("100 slots with") && !has_used_migrate(source), "%s", slotctl_output);
-    cr_assert_eq(slotctl("%s --range 100-199", reshard), 0, "%s", slotctl_output);
-    cr_expect(has_used_migrate(source));
-    cr_expect_eq(cluster_count_wrong(cluster, "k", KEYS), 0);
-
-    /* Another client moves a slot, which takes 100 seconds. */
-    node_expect(source, "OK", "CONFIG SET rdb-key-save-delay 100000");
-    cr_assert_neq(
-        node_text(at_target ? target : source, scratch_printf(begin, node_id(target)))[0], '-');
-    wait_until(LIMIT, slotctl_finds(options, "slots-migrating", "note", "is migrating 1 slot"));
-    cr_expect_eq(slotctl("%s --range 3168", reshard), 1);
-    cr_expect(slotctl_printed("it takes part in an atomic slot migration"), "%s", slotctl_output);
-    node_text(target, at_target ? "CLUSTER MIGRATION CANCEL ALL" : "FLUSHALL");
-    wait_until(LIMIT, slotctl_finds(options, "migration-failed", "note", "failed: "));
-}
-
-Test(atomic_moves, valkey_moves_atomically_on_request, VARIANT_TEST)
-{
-    move_between_peers("valkey", false, "CLUSTER MIGRATESLOTS SLOTSRANGE 3168 3168 NODE %s");
-}
-
-Test(atomic_moves, redis_moves_atomically_on_request, LONG_TEST)
-{
-    move_between_peers("redis-8.6", true, "CLUSTER MIGRATION IMPORT 3168 3168");
-}
-
-/* Redis would repeat it forever, and move the slots whenever the cause is gone. */
-Test(atomic_moves, import_of_redis_that_keeps_failing_is_cancelled, LONG_TEST)
-{
-    setenv("SERVER", node_find_peer("redis-8.6"), 1);
-    struct cluster *cluster = cluster_start(3, 0, config);
-    struct node *source = cluster->nodes[0], *target = cluster->nodes[1];
-    const char *options = scratch_printf("-p %d", cluster_first_port(cluster));
-    /* To a third node, so that the reshard leaves the slot open and no retry can succeed. */
-    node_expect(source, "OK", "CLUSTER SETSLOT 5000 MIGRATING %s", node_id(cluster->nodes[2]));
-    node_text(target, "CLUSTER MIGRATION IMPORT 0 9");
-    wait_until(LIMIT, slotctl_finds(options, "migration-failed", "note", "it repeats the import"));
-    cr_expect_eq(slotctl("%s --move-method native reshard --to %d --range 0-9 --yes", options,
-                     node_port(target)),
-        0, "%s", slotctl_output);
-    cr_expect(slotctl_printed("moving the keys with MIGRATE"), "%s", slotctl_output);
-    cr_expect(strstr(node_text(target, "CLUSTER MIGRATION STATUS ALL"), "state, canceled"));
-}
-
 static int count_exports(struct cluster *cluster)
 {
     return has_job(cluster->nodes[0], "snapshotting") + has_job(cluster->nodes[1], "snapshotting");

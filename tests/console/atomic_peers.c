@@ -1,0 +1,211 @@
+/* slotctl uses the atomic migrations of Valkey and Redis, except where they would lose data. */
+#include "tests/support/choice.h"
+#include "tests/support/expect_finding.h"
+#include "tests/support/scratch.h"
+#include "tests/support/slotctl.h"
+#include "tests/support/wait.h"
+#include <stdlib.h>
+
+static void begin(void)
+{
+    nodes_begin();
+    unsetenv("SLOTCTL_MOVE_METHOD");
+}
+
+TestSuite(atomic_peers, .init = begin, .fini = nodes_end, .timeout = 120);
+
+enum { KEYS = 2000, LIMIT = 30000 };
+
+static const char config[] = "cluster-node-timeout 15000\n";
+
+static bool has_job(struct node *node, const char *state)
+{
+    return strstr(node_text(node, "CLUSTER GETSLOTMIGRATIONS"), scratch_printf("state, %s", state));
+}
+
+static bool has_used_migrate(struct node *node)
+{
+    return strstr(node_text(node, "INFO commandstats"), "cmdstat_migrate:");
+}
+
+/* Returns slotctl's exit code. Afterwards, has_used_migrate refers to this move alone. */
+static int reshard(struct node *source, struct node *target, const char *rest)
+{
+    node_expect(source, "OK", "CONFIG RESETSTAT");
+    return slotctl(
+        "-p %d reshard --to %d --yes --range %s", node_port(source), node_port(target), rest);
+}
+
+static void expect_atomic(
+    struct cluster *cluster, struct node *source, struct node *target, const char *range)
+{
+    cr_assert_eq(reshard(source, target, range), 0, "%s", slotctl_output);
+    cluster_wait_ok(cluster, LIMIT);
+    cr_expect(slotctl_printed("the slots move atomically") && !has_used_migrate(source), "%s",
+        slotctl_output);
+}
+
+static void expect_migrate(struct cluster *cluster, struct node *source, struct node *target,
+    const char *range, const char *reason)
+{
+    cr_assert_eq(reshard(source, target, range), 0, "%s", slotctl_output);
+    cluster_wait_ok(cluster, LIMIT);
+    cr_expect(slotctl_printed("with MIGRATE, because") && slotctl_printed(reason) &&
+                  has_used_migrate(source),
+        "%s", slotctl_output);
+}
+
+static struct node *add_peer(struct cluster *cluster, const char *program, const char *lines)
+{
+    struct node *node = node_start_program(program, "cluster-enabled yes\n%s%s", config, lines);
+    cluster->nodes[cluster->count++] = node;
+    cluster_meet_node(cluster, node);
+    cluster_wait_ok(cluster, LIMIT);
+    return node;
+}
+
+/* Slot 3300 gets a stream with 600 pending entries, of which 100 still have their messages. The
+ * search for it has to get past the keys of slot 3168. */
+static void move_a_stream(struct cluster *cluster, struct node *source, struct node *target)
+{
+    cluster_fill(cluster, "{f}", 2500);
+    node_expect(source, "500", "EVAL %s 1 {b}stream",
+        "for i = 1, 1200 do redis.call('XADD', KEYS[1], '*', 'a', 'b') end "
+        "redis.call('XGROUP', 'CREATE', KEYS[1], 'g', 0) "
+        "redis.call('XREADGROUP', 'GROUP', 'g', 'c', 'COUNT', 600, 'STREAMS', KEYS[1], '>') "
+        "return redis.call('XTRIM', KEYS[1], 'MAXLEN', 700)");
+    expect_migrate(cluster, source, target, "3168,3200-3209,3300", "moving slot 3300 with MIGRATE");
+    node_expect(
+        target, "600", "EVAL %s 1 {b}stream", "return redis.call('XPENDING', KEYS[1], 'g')[1]");
+    cr_expect_eq(cluster_count_wrong(cluster, "{f}", 2500), 0);
+}
+
+/* What Valkey and Redis have in common. Returns a cluster of two of them. */
+static struct cluster *move_between_peers(const char *peer)
+{
+    setenv("SERVER", node_find_peer(peer), 1);
+    struct cluster *cluster = cluster_start(2, 0, "%srepl-diskless-sync-delay 0\n", config);
+    struct node *source = cluster->nodes[0], *target = cluster->nodes[1];
+    cluster_fill(cluster, "k", KEYS);
+    expect_atomic(cluster, source, target, "0-99");
+    move_a_stream(cluster, source, target);
+
+    /* Redis would delete this key, and Valkey would crash. */
+    leave_key(target, source, "{n}stray", "value"); /* slot 3432 */
+    node_expect(source, "OK", "SET {n}own value");
+    expect_migrate(cluster, source, target, "3432", "has keys in slots that it doesn't own");
+    node_expect(target, "value", "GET {n}stray");
+    cr_expect_eq(cluster_count_wrong(cluster, "k", KEYS), 0);
+    return cluster;
+}
+
+/* Another client has begun to move slot 3168 back, which takes minutes. Neither method moves slots
+ * meanwhile. cancel: ends it at its target. */
+static void meet_another_migration(struct cluster *cluster, const char *cancel)
+{
+    struct node *first = cluster->nodes[0], *second = cluster->nodes[1];
+    const char *options = scratch_printf("-p %d", cluster_first_port(cluster));
+    wait_until(LIMIT, slotctl_finds(options, "slots-migrating", "note", "is migrating 1 slot"));
+    cr_expect_eq(reshard(second, first, "3168 --move-method keys"), 1);
+    cr_expect(slotctl_printed("it takes part in an atomic slot migration"), "%s", slotctl_output);
+    node_text(first, cancel);
+    wait_until(LIMIT, slotctl_finds(options, "migration-failed", "note", "failed: "));
+}
+
+Test(atomic_peers, valkey_moves_atomically_where_it_is_safe, VARIANT_TEST)
+{
+    struct cluster *cluster = move_between_peers("valkey");
+    struct node *first = cluster->nodes[0], *second = cluster->nodes[1];
+    node_expect(second, "OK", "CONFIG SET rdb-key-save-delay 100000");
+    node_expect(second, "OK", "CLUSTER MIGRATESLOTS SLOTSRANGE 3168 3168 NODE %s", node_id(first));
+    wait_until(LIMIT, has_job(second, "snapshotting"));
+    cr_expect_eq(reshard(first, second, "5000"), 1);
+    cr_expect(slotctl_printed("it takes part in an atomic slot migration"), "%s", slotctl_output);
+    meet_another_migration(cluster, "FLUSHALL");
+}
+
+Test(atomic_peers, redis_moves_atomically_where_it_is_safe, LONG_TEST)
+{
+    static const char library[] =
+        "#!lua name=l\nredis.register_function('f', function() return %d end)";
+    struct cluster *cluster = move_between_peers("redis-8.6");
+    struct node *first = cluster->nodes[0], *second = cluster->nodes[1];
+
+    /* This node would ignore the RESTORE of a hash. */
+    struct node *third = add_peer(cluster, server_path(), "rename-command restore \"\"\n");
+    node_expect(first, "1", "HSET {j}hash a b"); /* slot 3564 */
+    expect_migrate(cluster, first, third, "3564", "has renamed commands");
+    node_expect(third, "b", "HGET {j}hash a");
+
+    for (int i = 0; i < 2; i++)
+        node_expect(cluster->nodes[i], "l", "FUNCTION LOAD %s", scratch_printf(library, i));
+    expect_migrate(cluster, first, second, "100-199", "would replace function libraries");
+    node_expect(second, "1", "FCALL f 0");
+    for (int i = 0; i < 2; i++)
+        node_expect(cluster->nodes[i], "OK", "FUNCTION FLUSH");
+
+    node_expect(second, "OK", "CONFIG SET rdb-key-save-delay 100000");
+    cr_assert_neq(node_text(first, "CLUSTER MIGRATION IMPORT 3168 3168")[0], '-');
+    cr_expect_eq(reshard(second, first, "0"), 1);
+    cr_expect(slotctl_printed("it takes part in an atomic slot migration"), "%s", slotctl_output);
+    meet_another_migration(cluster, "CLUSTER MIGRATION CANCEL ALL");
+}
+
+static void expect_plan_says(struct node *source, struct node *target, const char *reason)
+{
+    cr_expect_eq(reshard(source, target, "3564 --dry-run"), 0, "%s", slotctl_output);
+    cr_expect(slotctl_printed("the slots move with MIGRATE, because") && slotctl_printed(reason),
+        "%s", slotctl_output);
+}
+
+Test(atomic_peers, slots_move_between_slotd_and_valkey, LONG_TEST)
+{
+    const char *program = node_find_peer("valkey");
+    struct cluster *cluster = cluster_start(2, 0, config);
+    struct node *slotd = cluster->nodes[0], *valkey = add_peer(cluster, program, "");
+    cluster_fill(cluster, "k", KEYS);
+    expect_atomic(cluster, slotd, valkey, "0-99,3000-3399");
+    expect_atomic(cluster, valkey, slotd, "0-99");
+    move_a_stream(cluster, valkey, slotd);
+    expect_atomic(cluster, slotd, valkey, "3300"); /* slotd sends the pending entries */
+    cr_expect(strncmp(node_text(valkey, "XPENDING {b}stream g"), "[600,", 5) == 0);
+    cr_expect_eq(cluster_count_wrong(cluster, "k", KEYS), 0);
+
+    node_expect(slotd, "50000000", "SETRANGE {j} 49999999 x"); /* slot 3564 */
+    node_expect(valkey, "OK", "CONFIG SET maxmemory 30mb");
+    expect_plan_says(slotd, valkey, "would reach its maxmemory");
+    expect_plan_says(
+        slotd, add_peer(cluster, program, "cluster-databases 2\n"), "has several databases");
+    expect_plan_says(slotd, add_peer(cluster, "redis-server", ""), "has no atomic migration");
+}
+
+/* Valkey takes slots that its replica doesn't have yet. */
+Test(atomic_peers, valkey_with_a_replica_gets_few_keys_at_a_time, LONG_TEST)
+{
+    setenv("SERVER", node_find_peer("valkey"), 1);
+    struct cluster *cluster = cluster_start(2, 1, "%srepl-diskless-sync-delay 0\n", config);
+    struct node *source = cluster->nodes[0], *target = cluster->nodes[1];
+    cluster_fill(cluster, "{f}", 5001); /* slot 3168 */
+    cluster_fill(cluster, "{b}", 5000); /* slot 3300 */
+    expect_atomic(cluster, source, target, "3168,3300");
+    const char *jobs = node_text(source, "CLUSTER GETSLOTMIGRATIONS");
+    cr_expect_not_null(strstr(jobs, "slot_ranges, 3300-3300,"), "%s", jobs);
+    node_expect(cluster_replica_of(cluster, target), "10001", "DBSIZE");
+}
+
+/* Redis would repeat it forever, and move the slots whenever the cause is gone. */
+Test(atomic_peers, import_of_redis_that_keeps_failing_is_cancelled, LONG_TEST)
+{
+    setenv("SERVER", node_find_peer("redis-8.6"), 1);
+    struct cluster *cluster = cluster_start(3, 0, config);
+    struct node *source = cluster->nodes[0], *target = cluster->nodes[1];
+    const char *options = scratch_printf("-p %d", cluster_first_port(cluster));
+    /* To a third node, so that the reshard leaves the slot open and no retry can succeed. */
+    node_expect(source, "OK", "CLUSTER SETSLOT 5000 MIGRATING %s", node_id(cluster->nodes[2]));
+    node_text(target, "CLUSTER MIGRATION IMPORT 0 9");
+    wait_until(LIMIT, slotctl_finds(options, "migration-failed", "note", "it repeats the import"));
+    cr_expect_eq(slotctl("%s reshard --to %d --range 0-9 --yes", options, node_port(target)), 0,
+        "%s", slotctl_output);
+    cr_expect(slotctl_printed("moving the keys with MIGRATE"), "%s", slotctl_output);
+    cr_expect(strstr(node_text(target, "CLUSTER MIGRATION STATUS ALL"), "state, canceled"));
+}
