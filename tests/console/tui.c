@@ -383,6 +383,12 @@ Test(tui, shows_that_a_move_has_failed_during_a_pause)
     terminal_wait(terminal, OPERATION_MS, "0 of 2 slots were moved");
 }
 
+static int count_job_polls(struct node *node)
+{
+    const char *line = node_info(node, "cmdstat_cluster|getslotmigrations");
+    return line != NULL ? atoi(line + strlen("calls=")) : 0;
+}
+
 /* Half of the keys are in the first batch of 64 slots, which is held up until the pause begins. */
 Test(tui, pauses_an_atomic_move_and_shows_its_progress, VARIANT_TEST)
 {
@@ -396,8 +402,11 @@ Test(tui, pauses_an_atomic_move_and_shows_its_progress, VARIANT_TEST)
     terminal_wait(terminal, SHOW_MS, "marked 133 slots");
     plan_reshard(terminal, "Down Enter");
     terminal_wait(terminal, SHOW_MS, "40 keys");
+    terminal_wait(terminal, SHOW_MS, "the slots move atomically");
     terminal_press(terminal, "Enter");
     wait_until(SHOW_MS, strstr(node_text(source, "CLUSTER GETSLOTMIGRATIONS"), "snapshotting"));
+    int polls = count_job_polls(source) + 40; /* these take long enough to measure a rate */
+    wait_until(OPERATION_MS, count_job_polls(source) > polls);
     press(terminal, "8 p", "paused");
     node_expect(source, "OK", "CONFIG SET rdb-key-save-delay 0");
     const char *text = "20 keys moved of 40, about ", *shown;
@@ -405,10 +414,26 @@ Test(tui, pauses_an_atomic_move_and_shows_its_progress, VARIANT_TEST)
                   (shown = strstr(terminal_screen(terminal), text)) && strstr(shown, " MB")),
         "%s", terminal_screen(terminal));
     cr_expect_float_eq(atof(shown + strlen(text)), 2.1, 0.3, "%s", shown);
+    terminal_wait(terminal, SHOW_MS, " keys/s, about "); /* the time that is left */
     cr_expect_eq(owner(cluster, 3300), source);
     terminal_press(terminal, "p");
     terminal_wait(terminal, OPERATION_MS, "133 slots with 40 keys moved");
     cr_expect_null(node_info(source, "cmdstat_migrate"));
+    quit(terminal);
+}
+
+Test(tui, shows_the_atomic_migrations_of_others, VARIANT_TEST)
+{
+    struct cluster *cluster = start_cluster();
+    struct node *source = owner(cluster, 3300);
+    struct terminal *terminal = open_dashboard(cluster, 120, 40, "");
+    node_expect(source, "OK", "SET {b} value");
+    node_expect(source, "OK", "CONFIG SET rdb-key-save-delay 600000000");
+    node_expect(source, "OK", "CLUSTER MIGRATESLOTS SLOTSRANGE 3300 3301 NODE %s",
+        node_id(owner(cluster, 16000)));
+    terminal_wait(terminal, OPERATION_MS, "is migrating 2 slots atomically");
+    node_expect(source, "OK", "FLUSHALL");
+    terminal_wait(terminal, OPERATION_MS, "failed: Data was flushed");
     quit(terminal);
 }
 
