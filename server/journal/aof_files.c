@@ -55,8 +55,6 @@ static bool aof_files_open_dir(struct aof_files *files, struct error *error)
     free(files->dir);
     files->dir_fd = fd;
     files->dir = dir;
-    snprintf(files->base_path, sizeof files->base_path, "%s/%s/%s", dir, files->dirname,
-        files->temporary_base);
     return true;
 }
 

@@ -6,7 +6,6 @@
 #define SERVER_JOURNAL_AOF_FILES_H
 
 #include "server/journal/aof_manifest.h"
-#include <limits.h>
 
 struct aof_files {
     char *given_dir; /* the node's directory as given; may be relative to the working directory */
@@ -16,8 +15,7 @@ struct aof_files {
     int dir_fd;      /* of dir */
     int fd;          /* of dir/dirname; -1: not opened yet */
     char *temporary_manifest, *temporary_increment, *temporary_base; /* names in dirname */
-    char base_path[PATH_MAX + 2 * (AOF_NAME_MAX + 1)]; /* temporary_base as an absolute path */
-    bool manifest_read;                                /* by aof_files_read_once */
+    bool manifest_read;                                              /* by aof_files_read_once */
 };
 
 bool aof_files_open(struct aof_files *files, const char *dir, const char *dirname,
