@@ -14,8 +14,12 @@ enum {
     TICK_US = 1000,
     UNCOUNTED_MAX = 4096, /* bytes */
     LARGE = 256 * 1024,   /* bytes; instructions that allocate more are slow */
-    /* An instruction that compares two strings may read as much memory as all scripts use. So the
-     * hook runs more often for each multiple of this many bytes. */
+    /* An instruction that compares or converts a string reads all of it. This limits the product of
+     * the instructions between two calls of the hook and the length of the longest string. */
+    HOOK_BYTES = HOOK_COUNT * VM_LONG_STRING,
+    HOOK_COUNT_MIN = 4, /* for that limit: the hook takes as long as ten quick instructions */
+    /* A string that has gone unnoticed may be as large as the memory of all scripts. So the hook
+     * also runs more often for each multiple of this many bytes. */
     HOOK_MEMORY = 16 * 1024 * 1024,
 };
 
@@ -43,6 +47,16 @@ static void vm_count_memory(struct vm *vm)
     vm->uncounted = 0;
 }
 
+void vm_note_long_string(struct vm *vm, size_t len)
+{
+    int count = len < HOOK_BYTES / HOOK_COUNT_MIN ? HOOK_BYTES / (int)len : HOOK_COUNT_MIN;
+    if (count >= vm->hook_count)
+        return;
+    vm->hook_count = count;
+    if (lua_gethookcount(vm->running) > count)
+        lua_sethook(vm->running, vm_hook, LUA_MASKCOUNT, count);
+}
+
 /* The memory is exempt from maxmemory before it is allocated: other workers would evict keys while
  * the bytes are copied. */
 static void *vm_resize_large(struct vm *vm, void *old, size_t old_size, size_t size)
@@ -64,6 +78,8 @@ __attribute__((noinline)) static void *vm_resize(
     struct vm *vm, void *old, size_t old_size, size_t size)
 {
     void *now = NULL;
+    if (!old && size > VM_LONG_STRING && size % 1024 != 0) /* else it is likely part of a table */
+        vm_note_long_string(vm, size);
     if (size > LARGE)
         return vm_resize_large(vm, old, old_size, size);
     if (size > 0) {
@@ -252,7 +268,8 @@ void vm_look_at_clock(lua_State *L)
 static int vm_hook_count(const struct vm *vm)
 {
     size_t part = vm_memory(vm->kind) / HOOK_MEMORY + 1;
-    return part < HOOK_COUNT ? HOOK_COUNT / (int)part : 1;
+    int count = part < HOOK_COUNT ? HOOK_COUNT / (int)part : 1;
+    return count < vm->hook_count ? count : vm->hook_count;
 }
 
 /* One instruction can take long: it joins two large strings, or calls a C function. So the hook
@@ -279,6 +296,7 @@ static void vm_set_hook(struct vm *vm, int64_t now)
 static void vm_clear_hook(struct vm *vm)
 {
     lua_sethook(vm->L, NULL, 0, 0);
+    vm->hook_count = HOOK_COUNT;
     if (!vm->collector_is_changed)
         return;
     lua_gc(vm->L, LUA_GCSETPAUSE, 200); /* Lua's defaults */
@@ -355,6 +373,8 @@ void vm_push_array(struct vm *vm, const struct bytes *items, size_t count)
         if (i % VM_NEW_STRINGS == VM_NEW_STRINGS - 1 && vm_find_end(vm->L))
             break;
         lua_pushlstring(vm->L, items[i].data ? items[i].data : "", items[i].len);
+        if (items[i].len > VM_LONG_STRING)
+            vm_note_long_string(vm, items[i].len);
         lua_rawseti(vm->L, -2, (int)i + 1);
     }
 }
@@ -433,6 +453,7 @@ struct vm *vm_create(enum vm_kind kind)
 {
     struct vm *vm = memory_alloc_zeroed(1, sizeof(*vm));
     vm->kind = kind;
+    vm->hook_count = HOOK_COUNT;
     vm->L = vm->running = lua_newstate(vm_allocate, vm);
     if (!vm->L)
         memory_exhausted(sizeof(*vm));

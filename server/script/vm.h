@@ -43,6 +43,7 @@ struct vm {
     int64_t load_deadline_us; /* deadline for loading a library, monotonic; 0: no limit */
     int64_t watched_us;       /* monotonic time when vm_hook or vm_work last looked at the clock */
     size_t work;              /* steps since then; see vm_work */
+    int hook_count;           /* instructions between two calls of vm_hook, at most */
     ptrdiff_t uncounted;      /* bytes allocated, or freed, that vm_memory doesn't include yet */
     bool reloads; /* a library is loaded for its function, and the script must not be killed */
     bool ending;  /* the script has been killed or restarts, or loading has timed out */
@@ -70,7 +71,8 @@ enum {
     VM_WORK_STEPS = 100000,
     /* Lua keeps each string once, in a hash table. Its hash skips bytes of long strings, so many
      * strings can have the same one, and then each new string takes up to milliseconds. */
-    VM_NEW_STRINGS = 64, /* that are created between two clock checks */
+    VM_NEW_STRINGS = 64,        /* that are created between two clock checks */
+    VM_LONG_STRING = 16 * 1024, /* bytes */
 };
 
 /* Raises an error that the script cannot catch. For a reason that vm_find_end reports, too. */
@@ -97,10 +99,16 @@ static inline size_t vm_table_steps(lua_State *L)
     return vm_memory(vm_of(L)->kind) / 1024;
 }
 
+/* The script has got a string longer than VM_LONG_STRING, so from now on its instructions may be
+ * slow. The allocator reports new strings, but not those that the state has from earlier scripts. */
+void vm_note_long_string(struct vm *vm, size_t len);
+
 /* lua_pushlstring, for functions that create many strings. */
 static inline void vm_push_string(lua_State *L, struct bytes text)
 {
     lua_pushlstring(L, text.data, text.len);
+    if (text.len > VM_LONG_STRING)
+        vm_note_long_string(vm_of(L), text.len);
     vm_work(L, VM_WORK_STEPS / VM_NEW_STRINGS);
 }
 

@@ -246,6 +246,23 @@ Test(script_interference, a_script_is_suspended_between_slow_calls)
     }
 }
 
+/* As above, for instructions that call no function. The second time, the Lua state may still have
+ * the strings, so that they are not allocated. */
+Test(script_interference, a_script_is_suspended_between_comparisons_of_long_strings)
+{
+    const char *script =
+        "local function turns() "
+        "return redis.call('info', 'stats'):match('eventloop_cycles:(%d+)') end "
+        "local a, b = redis.call('get', 'a'), redis.call('get', 'b') "
+        "for i = 1, 1e4 do end local before = turns() for i = 1, 40 do local less = a < b end "
+        "return turns() - before";
+    struct node *node = node_start("%s", config);
+    node_expect(node, "1000001", "SETRANGE a 1000000 a");
+    node_expect(node, "1000001", "SETRANGE b 1000000 b");
+    for (int i = 0; i < 2; i++)
+        cr_expect_geq(node_integer(node, "EVAL %s 0", script), 5);
+}
+
 /* As above, but a coroutine has a hook of its own. */
 Test(script_interference, a_coroutine_is_suspended_between_large_allocations)
 {
