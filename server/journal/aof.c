@@ -7,22 +7,12 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
 
 enum { REFUSAL_MS = 1000 /* clients' writes are refused within this time of a disk failure */ };
-
-/* After the directory has been opened. files_mutex is held, or nobody else knows the AOF yet. */
-static void aof_set_rewrite_path(struct aof *aof)
-{
-    pthread_mutex_lock(&aof->mutex);
-    snprintf(aof->rewrite_path.text, sizeof aof->rewrite_path.text, "%s/%s/%s", aof->files.dir,
-        aof->files.dirname, aof->files.temporary_base);
-    pthread_mutex_unlock(&aof->mutex);
-}
 
 struct aof *aof_create(
     const struct aof_options *options, struct journal *journal, struct error *error)
@@ -41,7 +31,6 @@ struct aof *aof_create(
     pthread_mutex_init(&aof->mutex, NULL);
     pthread_mutex_init(&aof->files_mutex, NULL);
     pthread_mutex_init(&aof->writer_mutex, NULL);
-    aof_set_rewrite_path(aof);
     aof->journal = journal;
     aof->snapshot_runs = options->snapshot_runs;
     aof->gate = gate_create();
@@ -194,7 +183,6 @@ bool aof_start_with_rewrite(struct aof *aof, struct error *error)
                 aof_files_read_once(&aof->files, &aof->manifest, error);
     if (good)
         aof_files_delete_temporary(&aof->files);
-    aof_set_rewrite_path(aof);
     pthread_mutex_unlock(&aof->files_mutex);
     if (!good)
         return false;

@@ -23,7 +23,6 @@
 #include "server/config/config.h"
 #include "server/journal/gate.h"
 #include "server/journal/journal.h"
-#include <limits.h>
 #include <time.h>
 
 struct aof;
@@ -160,12 +159,9 @@ int64_t aof_lag(const struct aof *aof);
  * begin. db: the database that those commands are for; JOURNAL_NO_DB: the next one is a SELECT.
  * False and error if the AOF is off or a rewrite is running. */
 bool aof_rewrite_begin(struct aof *aof, int64_t offset, int db, struct error *error);
-/* The absolute path to which the snapshot must write the new base. It can change when the AOF is
- * turned on. Any thread. */
-struct aof_path {
-    char text[PATH_MAX + 2 * (NAME_MAX + 1)];
-};
-struct aof_path aof_rewrite_path(struct aof *aof);
+/* The path to which the snapshot must write the new base. It begins with the option `dir` as
+ * given, so a relative one stays right if the working directory is renamed. Any thread. */
+const char *aof_rewrite_path(const struct aof *aof);
 /* The base is complete at aof_rewrite_path (and closed, but not necessarily fsynced): fsyncs it,
  * renames it, writes the manifest and deletes the old files. Blocks; for the snapshot's thread.
  * False and error: the rewrite is aborted, and the old files stay valid. */

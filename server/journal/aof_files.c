@@ -76,6 +76,10 @@ bool aof_files_open(struct aof_files *files, const char *dir, const char *dirnam
     files->temporary_manifest = aof_files_join_name("temp-", filename, ".manifest");
     files->temporary_increment = aof_files_join_name("temp-", filename, ".incr");
     files->temporary_base = aof_files_join_name("temp-rewriteaof-", filename, ".base");
+    struct buffer path = { 0 };
+    buffer_printf(&path, "%s/%s/%s", dir, dirname, files->temporary_base);
+    buffer_terminate(&path);
+    files->base_path = path.data;
     if (aof_files_open_dir(files, error))
         return true;
     aof_files_close(files);
@@ -95,6 +99,7 @@ void aof_files_close(struct aof_files *files)
     free(files->temporary_manifest);
     free(files->temporary_increment);
     free(files->temporary_base);
+    free(files->base_path);
 }
 
 /* Whether `name` in the directory `at` is missing, or is another file than the open one. */

@@ -15,7 +15,8 @@ struct aof_files {
     int dir_fd;      /* of dir */
     int fd;          /* of dir/dirname; -1: not opened yet */
     char *temporary_manifest, *temporary_increment, *temporary_base; /* names in dirname */
-    bool manifest_read;                                              /* by aof_files_read_once */
+    char *base_path;    /* given_dir/dirname/temporary_base; never changes */
+    bool manifest_read; /* by aof_files_read_once */
 };
 
 bool aof_files_open(struct aof_files *files, const char *dir, const char *dirname,

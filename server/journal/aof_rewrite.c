@@ -57,12 +57,9 @@ bool aof_rewrite_begin(struct aof *aof, int64_t offset, int db, struct error *er
     return good;
 }
 
-struct aof_path aof_rewrite_path(struct aof *aof)
+const char *aof_rewrite_path(const struct aof *aof)
 {
-    pthread_mutex_lock(&aof->mutex);
-    struct aof_path path = aof->rewrite_path;
-    pthread_mutex_unlock(&aof->mutex);
-    return path;
+    return aof->files.base_path;
 }
 
 static void aof_rewrite_set_state(struct aof *aof, enum aof_rewrite_state state)

@@ -57,7 +57,6 @@ struct aof {
     int64_t stop_deadline;          /* mutex; monotonic milliseconds */
     bool lost_on_stop;              /* mutex; the writer ended with bytes unwritten */
     enum aof_rewrite_state rewrite; /* mutex */
-    struct aof_path rewrite_path;   /* mutex */
     int64_t rewrite_offset;         /* mutex */
     int rewrite_db;                 /* mutex; selected at that offset: see aof_rewrite_begin */
     int64_t rewrite_since;          /* mutex; monotonic ms when it began */

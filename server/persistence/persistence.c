@@ -105,7 +105,7 @@ static bool persistence_begin_rewrite(struct error *error)
         return error_set(error, "ERR Background append only file rewriting already in progress");
     log_write(LOG_NOTICE, "Rewriting the append-only file");
     snapshotter_request(snapshotter,
-        snapshot_file_create(&(struct snapshot_file_options){ .path = aof_rewrite_path(aof).text,
+        snapshot_file_create(&(struct snapshot_file_options){ .path = aof_rewrite_path(aof),
             .aof_base = true,
             .begin = persistence_rewrite_begins,
             .done = persistence_rewrite_done }));
@@ -181,7 +181,7 @@ static void persistence_remove_rests(void)
 {
     char *path = config_text(CONFIG_DBFILENAME);
     rdb_file_remove_rest(path);
-    rdb_file_remove_rest(aof_rewrite_path(aof).text);
+    rdb_file_remove_rest(aof_rewrite_path(aof));
     glob_t copies = persistence_find_copies("*[0-9]" RDB_FILE_SUFFIX);
     for (size_t i = 0; i < copies.gl_pathc; i++)
         unlink(copies.gl_pathv[i]);

@@ -3,6 +3,7 @@
 #include "tests/support/file.h"
 #include "tests/support/node.h"
 #include "tests/support/raw.h"
+#include "tests/support/scratch.h"
 #include "tests/support/wait.h"
 #include <glob.h>
 #include <stdio.h>
@@ -156,6 +157,17 @@ Test(waitaof, nodes_conf_follows_dir_and_a_running_save_does_not, CASE_TEST)
     wait_until(20000, node_info_is(node, "rdb_bgsave_in_progress", "0"));
     cr_expect(file_exists(node_path(node, "dump.rdb")));
     cr_expect(file_exists(node_path(node, "new/nodes.conf")));
+}
+
+Test(waitaof, the_file_is_rewritten_in_a_renamed_directory, CASE_TEST)
+{
+    struct node *node = node_start("appendonly yes\n");
+    const char *folder = node_folder(node), *moved = scratch_printf("%s.moved", folder);
+    cr_assert_eq(rename(folder, moved), 0);
+    node_expect(node, "Background append only file rewriting started", "BGREWRITEAOF");
+    wait_until(20000, node_info_is(node, "aof_rewrite_in_progress", "0"));
+    cr_assert_eq(rename(moved, folder), 0);
+    cr_expect(node_info_is(node, "aof_last_bgrewrite_status", "ok"));
 }
 
 Test(waitaof, a_missing_directory_is_created_again)

@@ -164,7 +164,7 @@ void test_aof_rewrite(struct test_aof *test, int more)
     cr_assert(aof_rewrite_begin(test->aof, journal_offset(test->journal), JOURNAL_NO_DB, &error),
         "%s", error.text);
     test_aof_append(test, test->count + more);
-    test_aof_write_base(aof_rewrite_path(test->aof).text, count);
+    test_aof_write_base(aof_rewrite_path(test->aof), count);
     cr_assert(aof_rewrite_finish(test->aof, &error), "%s", error.text);
 }
 

@@ -86,9 +86,9 @@ Test(aof, an_aborted_rewrite_loses_no_command)
     cr_expect_not(aof_rewrite_begin(test.aof, journal_offset(test.journal), JOURNAL_NO_DB, &error));
     cr_expect_not(aof_rewrite_is_due(test.aof, 1, 1));
     test_aof_append(&test, 200);
-    test_aof_write_base(aof_rewrite_path(test.aof).text, 50);
+    test_aof_write_base(aof_rewrite_path(test.aof), 50);
     aof_rewrite_abort(test.aof);
-    cr_expect_not(file_exists(aof_rewrite_path(test.aof).text));
+    cr_expect_not(file_exists(aof_rewrite_path(test.aof)));
     cr_expect_not(aof_rewrite_is_due(test.aof, 1, 1), "it waits before it tries again");
     test_aof_append(&test, 300);
     cr_assert(aof_rewrite_begin(test.aof, journal_offset(test.journal), JOURNAL_NO_DB, &error));
@@ -132,7 +132,7 @@ Test(aof, turned_on_later_it_is_valid_after_a_rewrite)
     int count = test.count;
     test_aof_append(&test, 500);
     expect_copy(folder, 100);
-    test_aof_write_base(aof_rewrite_path(test.aof).text, count);
+    test_aof_write_base(aof_rewrite_path(test.aof), count);
     cr_assert(aof_rewrite_finish(test.aof, &error), "%s", error.text);
     int64_t offset = test_aof_append(&test, 600);
     wait_until(20000, test_aof_is_synced(&test, offset));

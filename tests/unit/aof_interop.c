@@ -184,7 +184,7 @@ static void let_redis_load(bool rdb_base, bool rewrite)
         append_set(&test, &state, i, i);
     if (rewrite) {
         cr_assert(aof_rewrite_begin(test.aof, journal_offset(test.journal), JOURNAL_NO_DB, &error));
-        write_state(aof_rewrite_path(test.aof).text, &state);
+        write_state(aof_rewrite_path(test.aof), &state);
         cr_assert(aof_rewrite_finish(test.aof, &error), "%s", error.text);
     }
     for (int i = 150; i < 300; i++)

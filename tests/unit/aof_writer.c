@@ -380,7 +380,7 @@ Test(aof_writer, a_failed_fsync_at_the_begin_of_a_rewrite_loses_nothing)
     wait_until(WAIT_MS, aof_errno(test.aof) == EIO);
     atomic_store(&sync_errno, 0);
     wait_until(WAIT_MS, aof_errno(test.aof) == 0);
-    test_aof_write_base(aof_rewrite_path(test.aof).text, 200);
+    test_aof_write_base(aof_rewrite_path(test.aof), 200);
     cr_assert(aof_rewrite_finish(test.aof, &error), "%s", error.text);
     test_aof_append(&test, 400);
     test_aof_stop(&test);
@@ -433,7 +433,7 @@ Test(aof_writer, a_rewrite_fails_if_the_manifest_cannot_be_replaced)
     test_aof_append(&test, 100);
     cr_assert(aof_rewrite_begin(test.aof, journal_offset(test.journal), JOURNAL_NO_DB, &error));
     test_aof_append(&test, 200);
-    test_aof_write_base(aof_rewrite_path(test.aof).text, 100);
+    test_aof_write_base(aof_rewrite_path(test.aof), 100);
     wait_until(WAIT_MS, file_exists(test_aof_path(folder, "appendonly.aof.2.incr.aof")));
     wait_until(WAIT_MS, aof_lag(test.aof) == 0);
     atomic_store(&rename_errno, EROFS);
