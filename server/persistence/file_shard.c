@@ -16,13 +16,22 @@ static struct shard_field of_snapshot; /* the snapshotter's thread alone */
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER; /* guards the following */
 static struct shard_field of_files[SHARD_FILES];
 
+/* At the start, a replica takes on its role only after it has loaded its files. */
+static bool file_shard_is_replica(void)
+{
+    const struct cluster_view *view = current_view_hold();
+    bool is_replica = view && view->nodes[view->myself].flags & NODE_REPLICA;
+    current_view_release(view);
+    return is_replica || condition_all() & CONDITION_REPLICA;
+}
+
 /* The ID is read first: a node that joins another shard has noted that it lacks the data before the
  * new ID is in effect. */
 static struct shard_field file_shard_of_data(void)
 {
     struct shard_field field = { .shard = current_view_shard_in_effect() };
     field.exists = node_id_is_set(&field.shard);
-    if (condition_all() & CONDITION_REPLICA && data_set_synced_offset() < 0)
+    if (data_set_synced_offset() < 0 && file_shard_is_replica())
         field.shard = (struct node_id){ 0 };
     return field;
 }
