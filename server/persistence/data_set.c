@@ -101,6 +101,31 @@ int64_t data_set_current_ms(void)
     return atomic_load(&current_ms);
 }
 
+/* When this node started without data as the owner of slots, in monotonic ms. 0: it didn't, or its
+ * data has since become that of the shard. Any thread. */
+static _Atomic int64_t started_empty_ms;
+
+void data_set_note_start(void)
+{
+    const struct cluster_view *view = current_view_hold();
+    if (view && view->nodes[view->myself].slot_count > 0 && data_set_synced_offset() < 0)
+        atomic_store(&started_empty_ms, clock_monotonic_ms());
+    current_view_release(view);
+}
+
+void data_set_note_replicated(void)
+{
+    atomic_store(&started_empty_ms, 0);
+}
+
+void data_set_note_replaced(void)
+{
+    enum { LIMIT_MS = 2 * DATA_SET_EMPTY_YOUNG_S * 1000 }; /* with time for the election */
+    int64_t started = atomic_exchange(&started_empty_ms, 0);
+    if (started != 0 && (data_set_count_keys() == 0 || clock_monotonic_ms() - started < LIMIT_MS))
+        data_set_set_synced_offset(-1);
+}
+
 void data_set_set_serving(bool serves)
 {
     int64_t was = WHILE_SERVING;

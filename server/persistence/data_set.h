@@ -66,6 +66,16 @@ void data_set_set_foreign(bool foreign);
 int64_t data_set_current_ms(void);
 /* This node is the primary, and serves clients. `serves` false: not any more. */
 void data_set_set_serving(bool serves);
+
+/* A primary that starts without its data serves its slots after a short wait. If a replica still
+ * replaces it, it has never had the data of the shard. Any thread.
+ *
+ * For this many seconds, a replica replaces such a primary although clients have written to it. */
+enum { DATA_SET_EMPTY_YOUNG_S = 30 };
+void data_set_note_start(void);      /* the files have been loaded */
+void data_set_note_replicated(void); /* a replica has copied this node's data */
+void data_set_note_replaced(void);   /* this node has become a replica */
+
 uint64_t data_set_count_keys(void); /* in all databases; any thread */
 
 /* Deletes all keys and functions without writing to the journal. Large values are freed in the

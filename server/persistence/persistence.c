@@ -226,6 +226,7 @@ bool persistence_load(bool is_replica, struct error *error)
         ok = has_dump ? aof_start_with_rewrite(aof, error) : aof_start(aof, error);
     if (!config_is(CONFIG_CLUSTER_ENABLED) && data_set_synced_offset() < 0)
         data_set_set_synced_offset(0); /* there is no shard whose data it might lack */
+    data_set_note_start();
     rdb_save_data_loaded();
     return ok;
 }

@@ -45,7 +45,6 @@ enum {
     INFO_MAX = 16 * 1024 * 1024, /* bytes */
     CLEARLY_LESS = 90,           /* percent of the local keys */
     YOUNG_S = 1,                 /* uptime in whole seconds that counts as "just now" */
-    EMPTY_YOUNG_S = 30,          /* the same if it has loaded nothing */
     RECENT_MS = 30 * 1000,       /* from the last contact with a primary to its restart */
     EMPTY_AOF = 256,             /* bytes of an append-only file without commands, at most */
 };
@@ -281,7 +280,7 @@ static bool lost_data_can_replace(const struct lost_data_question *question,
     if (!processes->followed[0] && !lost_data_is_less(answer->keys, CLEARLY_LESS))
         return false;
     return answer->uptime <= YOUNG_S || question->was_loading || answer->is_untouched ||
-           (answer->loaded == LOADED_NOTHING && answer->uptime <= EMPTY_YOUNG_S &&
+           (answer->loaded == LOADED_NOTHING && answer->uptime <= DATA_SET_EMPTY_YOUNG_S &&
                lost_data_is_less(answer->keys, CLEARLY_LESS));
 }
 

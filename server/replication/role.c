@@ -135,6 +135,8 @@ static bool role_apply_wanted(bool may_wait)
     condition_set(CONDITION_REPLICA, will);
     condition_set(CONDITION_STALE, will);
     data_set_set_serving(!will);
+    if (will)
+        data_set_note_replaced();
     if (will && wanted.data == PRIMARY_DATA_OTHER)
         data_set_set_synced_offset(-1);
     struct primary_target now = target;

@@ -955,6 +955,25 @@ Test(last_copy, restarted_primary_waits_for_its_replica)
     node_resume(replica);
 }
 
+/* Its replica is late, so it has served the slots. The ACL rule delays its synchronization. */
+Test(last_copy, replaced_empty_primary_has_no_data_until_it_has_synchronized, LONG_TEST)
+{
+    struct cluster *cluster = cluster_start(3, 1, "%s", long_timeout);
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[3];
+    cluster_fill(cluster, "k", KEYS);
+    wait_until(20000, node_in_sync(replica, primary));
+    node_expect(replica, "OK", "ACL SETUSER default -psync -sync");
+    node_pause(replica);
+    node_kill(primary);
+    node_restart(primary);
+    wait_until(20000, strstr(node_text(primary, "CLUSTER INFO"), "cluster_state:ok") != NULL);
+    node_resume(replica);
+    wait_until(20000, node_has_role(replica, "master") && node_has_role(primary, "slave"));
+    node_expect(primary,
+        "-ERR This replica has never completed a synchronization with its master.*",
+        "CLUSTER FAILOVER FORCE");
+}
+
 /* There is nothing to keep, whichever node is the primary then. */
 Test(last_copy, flushed_primary_stays_empty_after_a_restart)
 {
