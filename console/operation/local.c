@@ -500,8 +500,8 @@ bool local_list(const char *dir, uint16_t *ports, size_t *count, struct error *e
     *count = 0;
     if (folder == NULL)
         return error_set(error,
-            "%.300s: %s. To stop nodes whose directory was deleted: slotctl -p PORT call SHUTDOWN "
-            "NOSAVE",
+            "%.300s: %s. To stop a node whose directory was deleted, and discard its keys: "
+            "slotctl -p PORT exec SHUTDOWN NOSAVE",
             dir, strerror(errno));
     while ((entry = readdir(folder)) != NULL && *count < LOCAL_NODES_MAX) {
         uint64_t port;

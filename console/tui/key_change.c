@@ -224,9 +224,8 @@ static void key_change_take_text(struct tui *tui, void *context, const char *tex
             "that name hashes to another slot, so RENAME can't be used; names with the same {tag} "
             "share a slot");
     else if (change->kind == KEY_ADD && key_change_has_too_many_fields(change, text))
-        tui_show_message(tui, MODEL_BAD,
-            "an entry can have at most %d fields here; for more, use slotctl call XADD",
-            KEY_ADDED / 2);
+        tui_show_message(tui, MODEL_BAD, "an entry can have at most %d fields here%s",
+            KEY_ADDED / 2, change->database == 0 ? "; for more, use slotctl exec XADD" : "");
     else if (change->kind == KEY_ADD && !key_change_is_element(change, text))
         tui_show_message(tui, MODEL_BAD,
             "enter: %s. Use quotes around text with spaces: \"New York\"", change->type->added);
@@ -319,7 +318,8 @@ static bool key_change_is_text(struct bytes text)
 
 /* Lets the user edit a name or a value: in the last line, with quotes if there are bytes that can't
  * be typed; or in an editor, which doesn't keep NUL bytes. Returns why that isn't possible; NULL:
- * it is. */
+ * it is. No command is suggested instead: one that is typed by hand knows neither the key's type,
+ * expiry nor database. */
 static const char *key_change_edit(struct key_change *change, struct bytes text)
 {
     struct buffer shown = { 0 };
@@ -336,18 +336,17 @@ static const char *key_change_edit(struct key_change *change, struct bytes text)
     if (text.len <= most && (change->quoted || is_text) && shown.len <= most)
         key_change_open_prompt(change->tui, shown.data);
     else if (!value)
-        why = "this name is too long to be changed here. In a shell: redis-cli -c -x RENAME";
+        why = "this name is too long to be changed here";
     else if (text.len > strtoul(EDIT_MAX, NULL, 10) && key_change_is_json(change))
         why = change->before.len <= strtoul(EDIT_MAX, NULL, 10)
                   ? "with indentation, this value exceeds the editor's limit of 4 MB: edit a part "
                     "of it"
                   : "this value exceeds the editor's limit of 4 MB: edit a part of it";
     else if (text.len > strtoul(EDIT_MAX, NULL, 10))
-        why = "this value exceeds the editor's limit of 4 MB. In a shell: redis-cli -c -x SET KEY "
-              "<FILE; or, to change a part: :setrange KEY OFFSET TEXT";
+        why = "this value exceeds the editor's limit of 4 MB, so it can't be edited here";
     else if (has_zero)
-        why = "this value has NUL bytes, which editors don't preserve. In a shell: redis-cli -c -x "
-              "SET KEY <FILE; or, to change a part: :setrange KEY OFFSET TEXT";
+        why = "this value has NUL bytes, which editors don't preserve, and is too long to be "
+              "typed";
     else
         key_change_open_editor(change, text);
     buffer_free(&shown);

@@ -321,7 +321,7 @@ Test(tui_keys, an_element_that_has_shifted_in_a_json_array_is_not_changed)
     quit(terminal);
 }
 
-/* Short ones are typed in quotes; for others, the last line says what works instead. */
+/* Short ones are typed in quotes; for others, no command is suggested that would drop the expiry. */
 Test(tui_keys, bytes_that_are_no_text_change)
 {
     struct cluster *cluster = cluster_start(3, 0, "%s", "");
@@ -337,9 +337,11 @@ Test(tui_keys, bytes_that_are_no_text_change)
     node_expect(node, "!", "GETRANGE bytes 7 7");
 
     node_expect(node, "1001", "SETRANGE bytes 1000 x");
-    press(terminal, "e", "this value has NUL bytes, which editors don't preserve");
+    press(terminal, "e",
+        "this value has NUL bytes, which editors don't preserve, and is too long to be typed");
     node_expect(node, "5000001", "SETRANGE bytes 5000000 x");
-    press(terminal, "e", "this value exceeds the editor's limit of 4 MB");
+    press(
+        terminal, "e", "this value exceeds the editor's limit of 4 MB, so it can't be edited here");
     quit(terminal);
 }
 

@@ -163,7 +163,7 @@ static void elements_are_added(void)
     const char *fields = "f v";
     for (int count = 1; count < 33; count++)
         fields = scratch_printf("%s f v", fields);
-    enter(terminal, fields, "at most 32 fields");
+    enter(terminal, fields, "at most 32 fields here; for more, use slotctl exec XADD");
     press(terminal, "a", "add: ");
     enter(terminal, "city \"New York\" zip 10001", "a gets a new entry:");
     press(terminal, "Down Enter", "added to a");
