@@ -116,8 +116,8 @@ const struct cli_command call_command = {
         "more than the keys they name require confirmation, or --yes. Everything after call's "
         "first argument is part of the Redis command, so options must come before it. The exit "
         "code is 1 if a node doesn't answer or replies with an error.",
-    .options = { [CALL_AT] = { "--at", "primaries|replicas|A,B",
-                     "only these nodes (default all)" } },
+    .options = { [CALL_AT] = { "--at", "primaries|replicas|A,B", "only these nodes (default all)",
+                     .is_list = true } },
     .examples = { { "slotctl -p 7001 call DBSIZE", "Prints the number of keys on each node." },
         { "slotctl -p 7001 call --at replicas CONFIG SET save ''",
             "Stops the replicas from saving RDB files." } },

@@ -43,6 +43,11 @@ static int cli_arguments_take_option(
         return cli_fail(cli, CLI_USAGE, "%s must be followed by %s; see slotctl %s --help", word,
             command->options[found].value, command->name);
     }
+    if (arguments->values[found] != NULL && strcmp(arguments->values[found], value) != 0) {
+        const struct cli_option *option = &command->options[found];
+        return cli_fail(cli, CLI_USAGE, "%s can be given only once%s", option->name,
+            option->is_list ? "; separate several values with commas" : "");
+    }
     arguments->values[found] = value;
     return CLI_DONE;
 }

@@ -37,6 +37,7 @@ struct cli_option {
     const char *help;       /* one line, with the default */
     const char *other_name; /* "-y"; NULL: none */
     const char *setting;    /* its name in the user's file, see cli_config.h; NULL: none */
+    bool is_list;           /* its value may have several items, with commas between them */
     bool connects;          /* global options only: a suggested command needs it, too */
     /* Global options only: stores the value. Returns false and an error if it is invalid. A switch
      * gets "" from the command line, and "yes" or "no" from the user's file. */

@@ -521,8 +521,8 @@ const struct cli_command config_command = {
         "last set, or the last set of NAME, also in the configuration files if --rewrite has "
         "written it there; passwords aren't stored, so they can't be reverted. requirepass is "
         "not set if ACL rules have given the default user other passwords.",
-    .options = { [CONFIG_AT] = { "--at", "primaries|replicas|A,B",
-                     "only these nodes (default all)" },
+    .options = { [CONFIG_AT] = { "--at", "primaries|replicas|A,B", "only these nodes (default all)",
+                     .is_list = true },
         [CONFIG_REWRITE] = { "--rewrite", NULL,
             "also write the new value to the nodes' configuration files" },
         [CONFIG_UNFINISHED] = { "--unfinished", "VALUE",

@@ -238,7 +238,7 @@ const struct cli_command rebalance_command = {
     .options = { [REBALANCE_BY] = { "--by", "slots|keys|bytes|load",
                      "what to balance (default slots)" },
         [REBALANCE_WEIGHT] = { "--weight", "NODE=W,...",
-            "the node's weight (default 1); 0 moves all its slots away" },
+            "the node's weight (default 1); 0 moves all its slots away", .is_list = true },
         [REBALANCE_THRESHOLD] = { "--threshold", "PERCENT",
             "do nothing if all nodes are this close to their share (default 2, or 10 with --by "
             "load)" },

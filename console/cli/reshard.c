@@ -95,10 +95,10 @@ const struct cli_command reshard_command = {
         "moves in progress are finished or rolled back, and the other slots stay where they are. "
         "If a reshard was killed, run the same command again to continue.",
     .options = { [RESHARD_FROM] = { "--from", "A[,B]",
-                     "nodes to take slots from (default: all others)" },
+                     "nodes to take slots from (default: all others)", .is_list = true },
         [RESHARD_TO] = { "--to", "NODE", "node that receives the slots" },
         [RESHARD_SLOTS] = { "--slots", "N", "number of slots to move" },
-        [RESHARD_RANGE] = { "--range", "RANGES", "slots to move, as in 0-99,200" },
+        [RESHARD_RANGE] = { "--range", "RANGES", "slots to move, as in 0-99,200", .is_list = true },
         [RESHARD_REPLACE] = { "--replace", NULL, "overwrite keys that the target already has" },
         [RESHARD_ACCEPT_LOSS] = { "--accept-loss", NULL,
             "with --yes, move slots even if the target has to evict keys" } },

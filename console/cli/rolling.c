@@ -461,7 +461,7 @@ const struct cli_command rolling_command = {
         "are skipped. Nothing is run if the cluster has data that slotd can't load, and no further "
         "node is restarted if the program lacks a command that clients have used.",
     .options = { [ROLLING_AT] = { "--at", "primaries|replicas|A,B",
-                     "only these nodes (default all)" },
+                     "only these nodes (default all)", .is_list = true },
         [ROLLING_TO] = { "--to", "slotd|redis|valkey", "the server program to switch to" } },
     .examples = { { "slotctl -p 7001 rolling ssh {host} systemctl restart slotd@{port}",
                       "Restarts all nodes without downtime." },

@@ -92,6 +92,20 @@ static void prompt_run_reshard(struct tui *tui, const struct bytes *arguments, s
     action_reshard(tui, shard);
 }
 
+/* Whether the line is left to slotctl's own rebalance, which measures the load, and explains why an
+ * option can't be repeated. */
+static bool prompt_rebalance_needs_program(const struct bytes *arguments, size_t count)
+{
+    for (size_t i = 0; i + 1 < count; i += 2) {
+        if (bytes_is(arguments[i], "--by") && bytes_is(arguments[i + 1], "load"))
+            return true;
+        for (size_t earlier = 0; earlier < i; earlier += 2)
+            if (bytes_equal(arguments[earlier], arguments[i]))
+                return true;
+    }
+    return false;
+}
+
 static void prompt_run_rebalance(struct tui *tui, const struct bytes *arguments, size_t count)
 {
     static const char *const options[] = { "--by", "--weight", "--threshold" };
@@ -99,21 +113,17 @@ static void prompt_run_rebalance(struct tui *tui, const struct bytes *arguments,
     struct plan_rebalance_request *request = NULL;
     struct error error;
     size_t option = 0;
-    for (size_t i = 1; i < count; i++) {
-        if (bytes_is(arguments[i - 1], "--by") && bytes_is(arguments[i], "load")) {
-            program_run(tui, arguments - 1, count + 1); /* it measures first */
-            return;
-        }
+    if (prompt_rebalance_needs_program(arguments, count)) {
+        program_run(tui, arguments - 1, count + 1);
+        return;
     }
     for (size_t i = 0; i < count && option < 3; i += 2) {
         for (option = 0; option < 3 && !bytes_is(arguments[i], options[option]);)
             option++;
         if (i + 1 == count)
             option = 3;
-        if (option < 3) {
-            free(values[option]);
+        if (option < 3)
             values[option] = prompt_join(&arguments[i + 1], 1);
-        }
     }
     if (option == 3)
         error_set(&error,

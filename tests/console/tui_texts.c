@@ -107,6 +107,10 @@ Test(tui_texts, a_long_list_of_slots_is_marked)
         sprintf(slots + strlen(slots), ",%d", slot);
     press(terminal, "2 :", ":");
     enter(terminal, slots, "200 slots");
+    press(terminal, ":", "Tab completes");
+    enter(terminal, "rebalance --weight A=0 --weight B=0", "exit code 2");
+    terminal_wait(terminal, SHOW_MS, "--weight can be given only once");
+    press_away(terminal, "Escape", "only once");
     quit(terminal);
 }
 
