@@ -25,7 +25,7 @@ struct view_config {
     struct directives directives;
     struct list list;
     struct config_change *change; /* in progress; NULL: none */
-    bool undoes;                  /* that change is an undo */
+    const char *result;           /* the message when that change has succeeded */
 };
 
 static void *view_config_open(struct tui *tui)
@@ -114,8 +114,7 @@ static void view_config_changed(void *context, const char *error)
     if (error != NULL)
         tui_show_message(view->tui, MODEL_BAD, "%s", error);
     else
-        tui_show_message(
-            view->tui, MODEL_GOOD, "%s", view->undoes ? "undone" : "changed; u undoes it");
+        tui_show_message(view->tui, MODEL_GOOD, "%s", view->result);
     config_change_free(view->change);
     view->change = NULL;
     view->tui->changes_config = false;
@@ -151,7 +150,9 @@ static void view_config_start(struct view_config *view, struct config_request *r
     view->change =
         config_change_start(view->tui->client, request, view_config_changed, view, &error);
     view->tui->changes_config = view->change != NULL;
-    view->undoes = request->undo;
+    view->result = request->undo                                   ? "undone"
+                   : secret_words_is_directive(request->directive) ? "changed; this can't be undone"
+                                                                   : "changed; u undoes it";
     if (view->change == NULL)
         tui_show_message(view->tui, MODEL_BAD, "%s", error.text);
     free(nodes);
@@ -190,6 +191,8 @@ static void view_config_ask(struct tui *tui, void *context, const char *text)
     struct view_config *view = tui->views[VIEW_CONFIG].state;
     size_t count = node_query_count(view->answers);
     const char *directive = context;
+    if (strcmp(text, "\"\"") == 0) /* as an empty value is shown */
+        text = "";
     size_t nodes = count * sizeof(struct node_id), name = strlen(directive) + 1;
     struct config_wish *wish =
         memory_alloc_zeroed(1, sizeof *wish + nodes + name + strlen(text) + 1);
@@ -201,6 +204,8 @@ static void view_config_ask(struct tui *tui, void *context, const char *text)
         text[0] == '\0'                        ? "\"\""
         : secret_words_is_directive(directive) ? "(not shown)"
                                                : text);
+    if (secret_words_is_directive(directive))
+        choice_dialog_add_text(dialog, "This can't be undone: slotctl doesn't store passwords.");
     choice_dialog_add_row(dialog, CHOICE_NOTHING, -1, "Don't change anything");
     choice_dialog_add_row(dialog, EVERYWHERE, -1, "Set it on all %zu nodes", count);
     choice_dialog_add_row(

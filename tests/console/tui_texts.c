@@ -305,6 +305,12 @@ Test(tui_texts, passwords_are_in_no_list_and_no_question)
     cr_expect_not(terminal_shows(terminal, "simsim"), "%s", terminal_screen(terminal));
     press_away(terminal, "Enter", "Change a directive");
     press(terminal, "e Up x", "new value: x");
+    terminal_press(terminal, "C-u");
+    enter(terminal, "\"\"", "This can't be undone"); /* as an empty value is shown */
+    press(terminal, "Down Enter", "changed; this can't be undone");
+    redisReply *reply = client_command(node_client(node), "CONFIG GET masterauth");
+    cr_expect_str_eq(reply->element[1]->str, "");
+    freeReplyObject(reply);
     terminal_end(terminal);
 }
 
