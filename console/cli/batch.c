@@ -87,6 +87,7 @@ static int batch_run_command(struct batch *batch, const struct words *words)
     json_t *outer = cli->document;
     cli->document = json_object();
     cli->error[0] = '\0';
+    cli->lines = false;
     int code = batch->keep_going ? batch_check_words(batch, words) : CLI_DONE;
     if (code == CLI_DONE)
         code = batch_run_words(cli, words);
@@ -97,6 +98,8 @@ static int batch_run_command(struct batch *batch, const struct words *words)
     } else if (code == CLI_NOT_CONFIRMED && !cli->options.client.read_only) {
         batch->stop = "unconfirmed"; /* in read-only mode, no later line can do harm */
     }
+    if (code == CLI_DONE) /* check --quiet omits its own document, not that of the batch */
+        cli->lines = false;
     cli_set(cli, "line", json_integer(batch->line));
     cli_set(cli, "exit_code", json_integer(code));
     if (cli->error[0] != '\0')
@@ -111,7 +114,9 @@ static void batch_note_failure(struct batch *batch, int code)
     struct cli *cli = batch->cli;
     char text[sizeof batch->error];
     snprintf(text, sizeof text, "%.200s:%u: %.800s", batch->name, batch->line,
-        cli->error[0] != '\0' ? cli->error : "the cluster has a problem");
+        cli->error[0] != '\0' ? cli->error
+        : code == CLI_WARNING ? "the cluster has a warning"
+                              : "the cluster has a problem");
     if (batch->code == CLI_DONE) {
         batch->code = code;
         memcpy(batch->error, text, sizeof text);

@@ -70,37 +70,6 @@ static int cli_run_command(struct cli *cli, const struct cli_arguments *argument
     return code == CLI_DONE ? cli->command->run(cli, arguments) : code;
 }
 
-int cli_run_words(struct cli *cli, int argc, char **argv)
-{
-    cli->error[0] = '\0';
-    const struct cli_command *command = cli_command_named(argv[0]);
-    if (command == NULL)
-        return cli_fail_unknown(cli, argv[0]);
-    const struct cli_command *outer = cli->command;
-    struct cli_options before = cli->options;
-    struct cli_arguments arguments = { .words = memory_alloc((size_t)(argc + 1) * sizeof(char *)) };
-    cli->command = command;
-    int code = cli_arguments_take(cli, argc, argv, &arguments);
-    if (code == CLI_DONE && cli->in_file && !cli_same_connection(&before, &cli->options)) {
-        code = cli_fail(cli, CLI_USAGE,
-            "a line of a batch file can't change the connection: put -h, -p, -u, --tls and similar "
-            "options before batch");
-    }
-    if (code == CLI_DONE && command->check != NULL && !cli->options.help)
-        code = command->check(cli, &arguments);
-    if (code == CLI_DONE && cli->only_check)
-        ; /* nothing is wrong */
-    else if (code == CLI_DONE && cli->options.help)
-        code = cli_help(command->name, cli->options.json);
-    else if (code == CLI_DONE)
-        code = cli_run_command(cli, &arguments);
-    free(arguments.words);
-    cli->command = outer;
-    if (cli->in_file)
-        cli->options = before;
-    return code;
-}
-
 const struct cli_field cli_common_fields[] = {
     { "version", "version of this format: 1. Members may be added without a new version" },
     { "exit_code", "see the list of exit codes" },
@@ -131,6 +100,50 @@ static void cli_hide_secrets(char *error, int argc, char **argv)
     free(words);
 }
 
+/* Prints the document of a command that has ended. command: NULL if its name is unknown. */
+static void cli_print_result(struct cli *cli, const struct cli_command *command, int code)
+{
+    bool lines = cli->lines || (command != NULL && command->lines);
+    if (!lines || code != CLI_DONE)
+        cli_print_document(json_incref(cli->document), cli->error, code, lines);
+}
+
+int cli_run_words(struct cli *cli, int argc, char **argv)
+{
+    cli->error[0] = '\0';
+    const struct cli_command *command = cli_command_named(argv[0]);
+    if (command == NULL)
+        return cli_fail_unknown(cli, argv[0]);
+    const struct cli_command *outer = cli->command;
+    struct cli_options before = cli->options;
+    struct cli_arguments arguments = { .words = memory_alloc((size_t)(argc + 1) * sizeof(char *)) };
+    cli->command = command;
+    int code = cli_arguments_take(cli, argc, argv, &arguments);
+    if (code == CLI_DONE && cli->in_file && !cli_same_connection(&before, &cli->options)) {
+        code = cli_fail(cli, CLI_USAGE,
+            "a line of a batch file can't change the connection: put -h, -p, -u, --tls and similar "
+            "options before batch");
+    }
+    if (code == CLI_DONE && command->check != NULL && !cli->options.help)
+        code = command->check(cli, &arguments);
+    if (code == CLI_DONE && cli->only_check)
+        ; /* nothing is wrong */
+    else if (code == CLI_DONE && cli->options.help)
+        code = cli_help(command->name, cli->options.json);
+    else if (code == CLI_DONE)
+        code = cli_run_command(cli, &arguments);
+    if (cli->in_file && cli->options.json && !before.json && !cli->only_check &&
+        !cli->options.help) { /* only this line has --json */
+        cli_hide_secrets(cli->error, argc, argv);
+        cli_print_result(cli, command, code);
+    }
+    free(arguments.words);
+    cli->command = outer;
+    if (cli->in_file)
+        cli->options = before;
+    return code;
+}
+
 int cli_fail_start(int argc, char **argv, int code, const char *message)
 {
     char error[sizeof(struct error)];
@@ -152,12 +165,9 @@ int cli_run(const struct cli_options *options, int argc, char **argv, int first)
     struct cli cli = { .options = *options, .document = json_object(), .harmless = json_object() };
     cli.color = !options->no_color && isatty(STDOUT_FILENO);
     int code = cli_run_words(&cli, argc - first, argv + first);
-    const struct cli_command *command = cli_command_named(argv[first]);
     cli_hide_secrets(cli.error, argc, argv);
-    bool lines = cli.lines || (command != NULL && command->lines);
     if (cli.options.json && !cli.options.help) {
-        if (!lines || code != CLI_DONE)
-            cli_print_document(json_incref(cli.document), cli.error, code, lines);
+        cli_print_result(&cli, cli_command_named(argv[first]), code);
     } else if (cli.error[0] != '\0') {
         fflush(stdout);
         fprintf(stderr, "slotctl: %s\n", cli.error);

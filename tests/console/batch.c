@@ -404,6 +404,18 @@ Test(console_batch, batch_files)
     cr_expect_eq(slotctl("-p %d batch /no/such/file", port), 2, "%s", slotctl_output);
 }
 
+Test(console_batch, a_line_with_json_prints_its_own_document)
+{
+    struct node *node = node_start_owner("");
+    const char *script = write_script("exec --json INCR a\nexec INCR a\n");
+    cr_expect_eq(slotctl("-p %d batch --keep-going %s", node_port(node), script), 0);
+    cr_expect_str_eq(slotctl_output,
+        scratch_printf("{\n  \"version\": 1,\n  \"node\": \"%s\",\n  \"reply\": 1,\n"
+                       "  \"exit_code\": 0\n}\n2\n",
+            node_address(node)));
+    json_decref(slotctl_json(0, "-p %d batch %s", node_port(node), script)); /* only one */
+}
+
 Test(console_batch, lines_run_no_password_command)
 {
     const char *mark = scratch_printf("%s/ran", scratch_folder());

@@ -73,8 +73,14 @@ Test(console_findings, status_and_check_agree, VARIANT_TEST)
     cr_expect_eq(slotctl("-p %d check --quiet --hot-keys", port), 0, "%s", slotctl_output);
     cr_expect_str_empty(slotctl_output);
     cr_expect_eq(slotctl("-p %d status --quiet --watch", port), 2, "%s", slotctl_output);
+    const char *script = scratch_printf("%s/script", scratch_folder());
+    file_write_text(script, "check --quiet\n");
+    wait_until(FINDING_LIMIT_MS, slotctl("-p %d --json batch %s", port, script) == 0);
+    cr_expect(slotctl_printed("\"results\": ["), "%s", slotctl_output);
     leave_key(other, owner, key, "value");
     cr_expect(wait_for(FINDING_LIMIT_MS, have_verdict(port, 5, "warning")), "%s", slotctl_output);
+    wait_until(FINDING_LIMIT_MS, slotctl("-p %d batch %s", port, script) == 5);
+    cr_expect(slotctl_printed("script:1: the cluster has a warning"), "%s", slotctl_output);
     node_expect(owner, "OK", "CLUSTER DELSLOTS %u", slot_of_key(bytes_of(key)));
     cr_expect(wait_for(FINDING_LIMIT_MS, have_verdict(port, 1, "FAIL")), "%s", slotctl_output);
 }
