@@ -24,6 +24,7 @@ enum {
     ELEMENT_MAX = 1024 * 1024, /* bytes: larger ones aren't read */
     ELEMENT_SHOWN = 150,
     LINE_SHOWN = 600,
+    CHARACTER_MAX = 4, /* bytes in UTF-8 */
 };
 
 enum fact { FACT_TYPE, FACT_TTL, FACT_MEMORY, FACT_ENCODING, FACTS };
@@ -104,27 +105,32 @@ static void key_page_write(struct buffer *out, const redisReply *reply)
     }
 }
 
+/* The length of the beginning that consists of printable characters and line feeds. */
+static size_t key_page_text_len(struct bytes text)
+{
+    size_t at = 0, len = 1;
+    for (; at < text.len && len > 0; at += len)
+        len = text.data[at] == '\n' ? 1 : text_character_len(text.data + at, text.len - at);
+    return at;
+}
+
 void key_page_add_text(struct page *page, struct bytes text)
 {
-    char shown[LINE_SHOWN + 1];
-    for (const char *at = text.data, *end = at + text.len; at < end;) {
-        const char *stop = memchr(at, '\n', (size_t)(end - at));
-        size_t len = stop != NULL ? (size_t)(stop - at) : (size_t)(end - at);
-        size_t part = len > LINE_SHOWN ? LINE_SHOWN : len;
-        part = text_print(shown, sizeof shown, "%.*s", (int)part, at);
-        if (part > 0 && memcmp(shown, at, part) != 0) {
-            struct buffer quoted = { 0 };
-            words_quote(&quoted, text);
-            buffer_terminate(&quoted);
-            for (size_t from = 0; from < quoted.len; from += LINE_SHOWN)
-                page_add(page, ROLE_TEXT, NULL, "%.*s", LINE_SHOWN, quoted.data + from);
-            buffer_free(&quoted);
-            return;
-        }
-        page_add(page, ROLE_TEXT, NULL, "%s", part > 0 ? shown : " ");
-        at += part > 0 ? part : 1;
-        at += at < end && *at == '\n' && part == len && part > 0;
+    struct buffer quoted = { 0 };
+    if (key_page_text_len(text) < text.len) {
+        words_quote(&quoted, text);
+        text = buffer_bytes(&quoted);
     }
+    for (size_t at = 0; at < text.len;) {
+        struct bytes line = { text.data + at, text.len - at };
+        line.len = line.len < LINE_SHOWN ? line.len : LINE_SHOWN;
+        const char *end = memchr(line.data, '\n', line.len);
+        line.len = end != NULL ? (size_t)(end - line.data) : key_page_text_len(line);
+        page_add(page, ROLE_TEXT, NULL, "%.*s", (int)line.len, line.data);
+        at += line.len;
+        at += at < text.len && text.data[at] == '\n';
+    }
+    buffer_free(&quoted);
 }
 
 static void key_page_add_value(const struct key_page *key, struct page *page)
@@ -134,6 +140,9 @@ static void key_page_add_value(const struct key_page *key, struct page *page)
     struct bytes text;
     if (reply_text(value, &text)) {
         struct format more;
+        size_t whole = key_page_text_len(text);
+        if (key->length->integer > (long long)text.len && text.len - whole < CHARACTER_MAX)
+            text.len = whole; /* the part that was read may end within a character */
         key_page_add_text(page, text);
         if (key->length->integer > (long long)text.len)
             page_add(page, ROLE_DIM, NULL, "... and %s more bytes",

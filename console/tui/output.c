@@ -48,11 +48,9 @@ static void output_wrap(struct output *output)
     size_t least = begin + (end - begin) / 2;
     while (at > least && output->text.data[at - 1] != ' ')
         at--;
-    if (at <= least) {
-        output_end_row(output);
-        return;
-    }
     output_begin_row(output);
+    if (at <= least)
+        return;
     output->rows[output->row_count - 1] = at;
     for (; at < end; at++)
         output->column += !output_continues(output->text.data[at]);
@@ -63,6 +61,7 @@ static int output_drop_old(struct output *output)
     int first = output->row_count / 2;
     size_t gone = output->rows[first];
     buffer_consume(&output->text, gone);
+    output->is_cut = true;
     output->row_count -= first;
     for (int i = 0; i < output->row_count; i++)
         output->rows[i] = output->rows[i + first] - gone;
@@ -115,7 +114,7 @@ int output_add(struct output *output, struct bytes bytes)
 
 void output_end(struct output *output)
 {
-    if (output->row_count > 1 && output->column == 0)
+    if (output->row_count > 1 && output->rows[output->row_count - 1] == output->text.len)
         output->text.len = output->rows[--output->row_count] - 1;
 }
 
@@ -123,7 +122,10 @@ const char *output_row(const struct output *output, int row)
 {
     static char text[OUTPUT_ROW_MAX];
     size_t begin = output->rows[row];
-    size_t end = row + 1 < output->row_count ? output->rows[row + 1] - 1 : output->text.len;
+    bool is_last = row + 1 == output->row_count;
+    size_t end = is_last ? output->text.len : output->rows[row + 1];
+    if (!is_last && (output->text.data[end - 1] == '\n' || output->text.data[end - 1] == ' '))
+        end--;
     snprintf(text, sizeof text, "%.*s", (int)(end - begin),
         end > begin ? output->text.data + begin : "");
     return text;

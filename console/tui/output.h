@@ -9,12 +9,13 @@ enum {
 };
 
 struct output {
-    struct buffer text;          /* the rows, with '\n' between them */
+    struct buffer text;          /* as it was printed: a wrapped line has no '\n' */
     size_t *rows;                /* owned; where each begins in `text` */
     int row_count, row_capacity; /* there is always one */
     int columns;                 /* longer rows are wrapped */
     int column;                  /* characters in the last row */
     bool begins_row;             /* after a carriage return: the next character replaces the row */
+    bool is_cut;                 /* the beginning has been dropped */
     int escape;                  /* how much of an escape sequence was read, see output.c */
 };
 

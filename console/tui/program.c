@@ -275,6 +275,9 @@ static void program_page_draw_head(const struct program *program, struct area ar
     int width = draw_text_width(state);
     draw_shortened(area, 0, 1, area.cols - width - 4, theme_style(ROLE_STRONG), program->title);
     draw_right(area, 0, area.cols - 1, theme_style(role), state);
+    if (program->output.is_cut)
+        draw_format(area, 1, 1, theme_style(ROLE_WARN_TEXT),
+            "The beginning was dropped: the output exceeds %d MB.", OUTPUT_MAX >> 20);
 }
 
 static void program_page_draw(struct tui *tui, void *state, struct area area)

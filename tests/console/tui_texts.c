@@ -1,5 +1,6 @@
 /* What the user types or pastes into the dashboard is taken as a whole, or refused with a message:
  * half a command, half a name or half a value does harm. */
+#include "common/bytes.h"
 #include "common/memory.h"
 #include "tests/support/cluster.h"
 #include "tests/support/dashboard.h"
@@ -255,8 +256,49 @@ Test(tui_texts, y_copies_the_whole_row)
     press(terminal, "Enter", "hash of 1 field");
     press(terminal, "y", "sent to the terminal");
     cr_expect_str_eq(terminal_clipboard(terminal), scratch_printf("field\t%s", text));
-    quit(terminal);
+    press_away(terminal, "Escape", "hash of 1 field");
+    press(terminal, ":", "Tab completes");
+    enter(terminal, "hget a field", "done");
+    terminal_press(terminal, "y");
+    wait_until(SHOW_MS, terminal_clipboard(terminal)[0] == '"');
+    cr_expect_str_eq(terminal_clipboard(terminal), scratch_printf("\"%s\"", text));
+    terminal_end(terminal);
     free(text);
+}
+
+Test(tui_texts, output_that_is_cut_says_so, LONG_TEST)
+{
+    struct node *node = node_start_owner("");
+    node_expect(node, "600001", "SETRANGE a 600000 x"); /* a NUL is printed as 4 bytes */
+    struct terminal *terminal =
+        terminal_start(100, 24, "", "%s -p %d", console_path(), node_port(node));
+    terminal_wait(terminal, SHOW_MS, "16384");
+    press(terminal, ":", "Tab completes");
+    enter(terminal, "get a", "The beginning was dropped: the output exceeds 2 MB.");
+    terminal_end(terminal);
+}
+
+Test(tui_texts, a_value_is_shown_as_text_or_in_quotes)
+{
+    const struct {
+        struct bytes value;
+        const char *shown;
+    } rows[] = { { BYTES("a\0b"), "\n\n \"a\\x00b\"\n" }, { BYTES("a\n\nb"), "\n\n a\n\n b\n" },
+        { BYTES("line\nab\xff"), "\n\n \"line\\nab\\xff\"\n" },
+        /* The first 8,192 bytes end within a character. */
+        { bytes_of(scratch_printf("one\ntwo\n%08183d\xc3\xa9", 0)), "\n\n one\n two\n 000" } };
+    struct node *node = node_start_owner("");
+    node_expect(node, "OK", "SET key 1");
+    struct terminal *terminal =
+        terminal_start(100, 24, "", "%s -p %d", console_path(), node_port(node));
+    terminal_wait(terminal, SHOW_MS, "16384");
+    press(terminal, "4", "1 found");
+    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+        node_expect(node, "OK", "SET key %b", rows[i].value.data, rows[i].value.len);
+        press(terminal, "Enter", rows[i].shown);
+        press_away(terminal, "Escape", "string, encoding");
+    }
+    terminal_end(terminal);
 }
 
 /* Such a group was taken for a key, and what was done to it was done to a key of that name. */

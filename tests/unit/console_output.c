@@ -31,6 +31,8 @@ Test(output, long_rows_are_wrapped_at_words)
     output_init(&output, 10);
     expect_rows(&output, "äöü words or 0123456789abc", 3,
         (const char *[]){ "äöü words", "or 0123456", "789abc" });
+    cr_expect(bytes_is(buffer_bytes(&output.text), "äöü words or 0123456789abc"), "y copies this");
+    cr_expect_not(output.is_cut);
     output_free(&output);
 }
 
@@ -52,6 +54,7 @@ Test(output, memory_is_bounded)
     memset(part, 0x80, sizeof part); /* bytes that only continue a character */
     for (int i = 0; i < 3 * OUTPUT_MAX / (int)sizeof part; i++)
         output_add(&output, (struct bytes){ part, sizeof part });
+    cr_expect(output.is_cut);
     cr_expect_leq(output.text.len, (size_t)OUTPUT_MAX);
     cr_expect_lt(strlen(output_row(&output, output.row_count - 1)), (size_t)1024);
     output_free(&output);
