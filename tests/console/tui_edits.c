@@ -51,6 +51,8 @@ static const struct kind {
 static struct node *node;
 static struct terminal *terminal;
 static uint64_t random_state;
+/* How a new text is entered, which depends on the old one. */
+static enum { ANY_ROUTE, PASTED, QUOTED, EDITOR } route;
 
 static size_t edits_random(size_t limit)
 {
@@ -72,6 +74,16 @@ static struct bytes random_bytes(bool text)
     return (struct bytes){ bytes, len };
 }
 
+/* A name or a text that exists before the change. */
+static struct bytes old_bytes(void)
+{
+    if (route == ANY_ROUTE)
+        return random_bytes(false);
+    char *text = scratch_printf("old-%04zu", edits_random(10000));
+    text[3] = route == QUOTED ? '\0' : route == EDITOR ? '\n' : '-';
+    return (struct bytes){ text, 8 };
+}
+
 #define BINARY(text) (text).data, (text).len
 
 static bool has_item(const struct value *value, struct bytes name)
@@ -90,7 +102,7 @@ static const char *field_expiry(const struct value *value, struct bytes field)
 static void add_item(struct value *value, const struct kind *kind)
 {
     struct item *item = &value->items[value->count];
-    *item = (struct item){ .name = random_bytes(false), .text = random_bytes(false) };
+    *item = (struct item){ .name = old_bytes(), .text = old_bytes() };
     if (kind->named && has_item(value, item->name))
         return;
     if (strcmp(kind->type, "zset") == 0) {
@@ -114,7 +126,7 @@ static void add_item(struct value *value, const struct kind *kind)
 
 static struct value make_value(const struct kind *kind, int number)
 {
-    struct bytes rest = random_bytes(false);
+    struct bytes rest = old_bytes();
     char *name = scratch_printf("{a}%d|%*s", number, (int)rest.len, "");
     size_t len = strlen(name);
     struct value value = { .type = kind->type, .key = { name, len } };
@@ -196,21 +208,42 @@ static bool edit(struct bytes text)
     return true;
 }
 
-static void change_one(const struct kind *kind, int number)
+/* What the user enters to get these bytes. Editors add a line feed. */
+static struct bytes entered(struct bytes text)
 {
-    struct value value = make_value(kind, number);
+    struct buffer quoted = { 0 };
+    if (route == QUOTED) {
+        buffer_append_char(&quoted, '"');
+        for (size_t i = 0; i < text.len; i++)
+            buffer_printf(&quoted, "\\x%02x", (unsigned char)text.data[i]);
+        buffer_append_char(&quoted, '"');
+        text = buffer_bytes(&quoted);
+    }
+    char *copy = scratch_printf("%*s\n", (int)text.len, "");
+    memcpy(copy, text.data, text.len);
+    buffer_free(&quoted);
+    return (struct bytes){ copy, text.len + (route == EDITOR) };
+}
+
+static struct bytes printable_text(const struct kind *kind, int number)
+{
     struct bytes text = random_bytes(true);
     if (strcmp(kind->type, "zset") == 0)
-        text = bytes_of(scratch_printf("%d", 1000 + number));
-    else
-        text = bytes_of(scratch_printf("%d %.*s", number, (int)text.len, text.data));
+        return bytes_of(scratch_printf("%d", 1000 + number));
+    return bytes_of(scratch_printf("%d %.*s", number, (int)text.len, text.data));
+}
+
+static void change_one(const struct kind *kind, int number, struct bytes text)
+{
+    struct value value = make_value(kind, number);
     press(terminal, "r", scratch_printf("{a}%d|", number));
     if (kind->shown != NULL) {
         press(terminal, "Enter", kind->shown);
         for (size_t down = edits_random((size_t)value.count); down > 0; down--)
             terminal_press(terminal, "Down");
     }
-    bool changed = edit(text);
+    bool changed = edit(entered(text));
+    cr_assert(changed || route == ANY_ROUTE);
     cr_assert_eq(count_changed(&value, kind, text), changed, "%s %d:\n%s", kind->type, number,
         terminal_screen(terminal));
     if (kind->shown != NULL)
@@ -305,7 +338,8 @@ static void change_otherwise(const struct kind *kind, int number, size_t turn)
     node_expect(node, "0", "DBSIZE");
 }
 
-static void edits_change_nothing_else(void)
+/* Opens the Keys view of an empty cluster, with an editor that takes its text from a file. */
+static void open_dashboard(void)
 {
     const char *seed = getenv("RANDOM_SEED"),
                *editor = scratch_printf("%s/editor", scratch_folder());
@@ -319,12 +353,19 @@ static void edits_change_nothing_else(void)
         console_path(), node_port(node));
     terminal_wait(terminal, SHOW_MS, " OK ");
     press(terminal, "4", "0 found");
+}
+
+static void edits_change_nothing_else(void)
+{
+    open_dashboard();
     int rounds = test_amount(4, 1), number = 0;
     size_t first = edits_random(4);
     for (int round = 0; round < rounds; round++) {
         for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++) {
-            if (strcmp(kinds[i].type, "stream") != 0) /* its entries can't be edited */
-                change_one(&kinds[i], ++number);
+            if (strcmp(kinds[i].type, "stream") != 0) { /* its entries can't be edited */
+                number++;
+                change_one(&kinds[i], number, printable_text(&kinds[i], number));
+            }
             change_otherwise(&kinds[i], ++number, first + (size_t)round + i);
         }
     }
@@ -354,6 +395,47 @@ Test(tui_edits, change_nothing_else_in_valkey, LONG_TEST)
 {
     choose_server("build/peers/valkey/server");
     edits_change_nothing_else();
+}
+
+/* The prefix and random bytes. NUL can't be pasted, and terminals change pasted line endings. */
+static struct bytes binary_text(const char *prefix, size_t len)
+{
+    size_t first = strlen(prefix);
+    char *text = scratch_printf("%s%*s", prefix, (int)len, "");
+    for (size_t i = first; i < first + len; i++)
+        do
+            text[i] = (char)edits_random(256);
+        while (route == PASTED && (text[i] == '\0' || text[i] == '\r' || text[i] == '\n'));
+    return (struct bytes){ text, first + len };
+}
+
+static void rename_to_binary(const struct kind *kind, int number, size_t len)
+{
+    struct value value = make_value(kind, number);
+    press(terminal, "r", scratch_printf("{a}%d|", number));
+    press(terminal, "R", "new name:");
+    value.key = binary_text("{a}", len);
+    confirm(entered(value.key), "changed");
+    cr_assert_eq(count_changed(&value, kind, BYTES("")), 0);
+    node_expect(node, "1", "DEL %b", BINARY(value.key));
+    node_expect(node, "0", "DBSIZE");
+}
+
+/* Each route gets each length. The first four kinds are those in which any bytes can be edited. */
+Test(tui_edits, new_values_and_names_may_be_binary, LONG_TEST)
+{
+    static const size_t lengths[] = { 0, 20, 513, 100000 };
+    int number = 0;
+    open_dashboard();
+    for (route = PASTED; route <= EDITOR; route++) {
+        for (size_t i = 0; i < 4; i++) {
+            size_t len = lengths[(i + route) % 4];
+            change_one(&kinds[i], ++number, binary_text("", len));
+            if (route != EDITOR)
+                rename_to_binary(&kinds[i + 2 * (route == QUOTED)], ++number, len);
+        }
+    }
+    quit(terminal);
 }
 
 Test(tui_edits, the_tree_says_why_a_key_has_no_type)
