@@ -124,6 +124,8 @@ int cli_run_words(struct cli *cli, int argc, char **argv)
             "a line of a batch file can't change the connection: put -h, -p, -u, --tls and similar "
             "options before batch");
     }
+    if (code == CLI_DONE && cli->options.version)
+        code = cli_fail(cli, CLI_USAGE, "--version can't follow a command; run slotctl --version");
     if (code == CLI_DONE && command->check != NULL && !cli->options.help)
         code = command->check(cli, &arguments);
     if (code == CLI_DONE && cli->only_check)

@@ -557,6 +557,7 @@ Test(console_batch, usage_is_2)
         { "qwertyuiop", "--help" },
         { "--nonsense", "--help" },
         { "status --nonsense", "status --help" },
+        { "exec --version PING", "run slotctl --version" },
         { "status now", "unexpected argument \"now\"" },
         { "-p", "-p must be followed by PORT" },
         { "-p 99999 status", "1 to 65535" },
