@@ -14,7 +14,7 @@ struct node_id node_id_random(void)
     } while (got < 0 && errno == EINTR);
     /* Up to 256 bytes, getrandom returns all or an error. */
     if (got != (ssize_t)sizeof(random)) {
-        perror("no random bytes from the system for a node ID (getrandom)");
+        perror("cannot get random bytes for a node ID (getrandom)");
         abort();
     }
     struct node_id id;

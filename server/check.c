@@ -222,7 +222,7 @@ static bool check_aof(const char *path, bool fix, struct error *error)
         return error_set(error, "cannot open %s: %s", path, strerror(errno));
     if (!S_ISREG(status.st_mode))
         return error_set(error,
-            "%s is not a file. Name the manifest, such as appendonlydir/appendonly.aof.manifest",
+            "%s is not a file. Specify the manifest, such as appendonlydir/appendonly.aof.manifest",
             path);
     char *copy = memory_copy_text(path), *slash = strrchr(copy, '/');
     struct aof_files files = { .dirname = slash == NULL   ? "."

@@ -192,7 +192,7 @@ static bool backup_choose(struct backup *backup)
     for (size_t i = 0; i < model->shard_count; i++)
         if (model->shards[i].slot_count > 0 && model->shards[i].primary != MODEL_NOBODY)
             backup_add_shard(backup, model, (int)i);
-    return backup->count > 0 || error_set(&backup->error, "no node of the cluster has slots");
+    return backup->count > 0 || error_set(&backup->error, "no node in the cluster has slots");
 }
 
 static json_t *backup_node_to_json(const struct node_id *id, const struct address *address)

@@ -90,7 +90,8 @@ static void follow_on_key(void *context, uint64_t database, struct bytes name, b
     source->changed_bytes += name.len + NAME_OVERHEAD;
     follow->changed_bytes += name.len + NAME_OVERHEAD;
     if (follow->changed_bytes > NAMES_MAX)
-        import_keep_failure(import, "keys change at the source faster than they can be copied");
+        import_keep_failure(
+            import, "keys are changing on the source faster than they can be copied");
 }
 
 static void follow_on_functions(void *context, struct bytes deleted)
@@ -286,7 +287,8 @@ static void follow_repeat_slots(struct import_follow *follow, struct cli_keys *k
     import_look_at_moves(import);
     import_copy_sources(import, keys);
     if (import->outdated || import_look_at_moves(import))
-        import_keep_failure(import, "slots of the source are moving: some keys may be missing");
+        import_keep_failure(
+            import, "slots are being moved on the source: some keys may be missing");
 }
 
 /* --- the user --- */

@@ -19,8 +19,8 @@ static void import_add_library(
     struct bytes name = cli_functions_name(code);
     address_format(address, source);
     cli_announce(import->cli,
-        "the primaries of the source have different versions of the function library %.*s: the "
-        "version on %s is not copied",
+        "the source's primaries have different versions of the function library %.*s: the version "
+        "on %s is not copied",
         BYTES_SHOWN(name, 80), address);
 }
 

@@ -174,7 +174,7 @@ static void import_read_again(struct import *import, struct import_key *key)
         struct client_node *node = import_find_holder(import, key);
         if (i == READS_MAX) {
             import_keep_failure(
-                import, "a key of the source changes or moves every time it is read");
+                import, "a key on the source changes or moves every time it is read");
         } else if (node != NULL) {
             import_send_read(node, key);
             client_run_until(import->client, import_has_answers, import, -1);

@@ -167,8 +167,7 @@ static bool import_check_source(struct import *import, size_t index, struct slot
         if (refused || index < import->owner_count)
             import_keep_failure(import, error.text);
         else
-            cli_announce(
-                import->cli, "skip a node of the source that has no slots: %s", error.text);
+            cli_announce(import->cli, "skipping a source node that has no slots: %s", error.text);
     }
     freeReplyObject(reply);
     return same;

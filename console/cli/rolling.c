@@ -298,7 +298,7 @@ static json_t *rolling_about(
         rolling_write_command(arguments->words, (size_t)arguments->count, words_quote, &line);
     buffer_terminate(&line);
     snprintf(
-        summary, sizeof summary, "run a command for each node, with %zu left", nodes->count - done);
+        summary, sizeof summary, "run a command for each node (%zu left)", nodes->count - done);
     json_t *about = operation_about_command(
         "rolling", summary, json_pack("[s]", line.data), json_array(), changes, json_array());
     json_object_set_new(about, "for_each_node", json_string(line.data + command_at));

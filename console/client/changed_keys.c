@@ -210,7 +210,8 @@ static void changed_keys_take_copy(struct changed_keys *feed, const struct bytes
 static void changed_keys_take_flush(
     struct changed_keys *feed, const struct bytes *argv, size_t argc)
 {
-    changed_keys_fail_here(feed, "a client has run %.*s there, which slotctl doesn't repeat here",
+    changed_keys_fail_here(feed,
+        "a client ran %.*s on the source, and slotctl doesn't replay that command",
         BYTES_SHOWN(argv[0], 20));
 }
 

@@ -417,8 +417,8 @@ bool comparison_run(
     struct comparison comparison = { before, after, take, context };
     comparison_of_nodes(&comparison);
     bool complete = comparison_check_known(&comparison, "nodes", comparison_lacks_answer,
-        "the recording has no answer at the start or the end of the period, so changes of keys, "
-        "settings and users may be missing, or may be older");
+        "no reply was recorded at the start or the end of the period, so changes to keys, settings "
+        "and users may be missing, or may predate it");
     comparison_of_roles(&comparison);
     comparison_of_slots(&comparison);
     comparison_of_keys(&comparison);
@@ -549,7 +549,7 @@ bool comparison_read_span(
         next > end && next - end < begin - *since && comparison_is_same_day(next, end);
     struct format last;
     if (*since > end || means_next)
-        return error_set(error, "the compared period ends at %s, before %.40s%s",
+        return error_set(error, "the comparison ends at %s, before %.40s%s",
             format_day_clock(&last, end, client_wall_clock()), from,
             means_next ? "; for an earlier day, add the date" : "");
     return true;

@@ -29,7 +29,7 @@ static void findings_find_silence(
 
 static const struct finding_row findings_of_silence[] = {
     { "no-answer", FINDING_PROBLEM, 0, findings_find_silence,
-        "they can't reach any node either, if they are on the same network", FINDING_AT_NODE },
+        "if they are on this network, they can't reach any node either", FINDING_AT_NODE },
     { NULL },
 };
 

@@ -46,7 +46,7 @@ static void findings_find_last_copy(
         finding->explains = true;
         if (primary->figures.keys > 0 && recovery_came_back_empty(primary, model->nodes[i])) {
             finding_advise(finding,
-                "the primary %s restarted without data, and has taken writes since. Before you "
+                "the primary %s restarted without data, and has accepted writes since. Before you "
                 "repair the connection, run SAVE on %s, and add the keys of its RDB file: %s "
                 "restore FILE --missing. Then restart %s, so that slotctl no longer protects its "
                 "keys",

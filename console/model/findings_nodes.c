@@ -263,7 +263,7 @@ static void findings_find_changing(
             announcer->trusted
                 ? finding_add(findings, row, model, i,
                       "%s is being changed by the slotctl at %s; warnings about the node are "
-                      "withheld for up to %d minutes",
+                      "suppressed for up to %d minutes",
                       finding_node_name(model, i).text, announcer->text, CHANGES_MINUTES_MAX)
                 : finding_add(findings, row, model, i,
                       "the client at %s claims to be changing %s; this is ignored, because it is "
@@ -299,7 +299,7 @@ static void findings_find_clocks(
         if (node->contact != MODEL_ANSWERED || node->figures.clock_us <= 0 || llabs(ms) < CLOCKS_MS)
             continue;
         struct finding *finding = finding_add(findings, row, model, i,
-            "the clock of %s is %s %s the other nodes: keys expire at the wrong time there",
+            "the clock of %s is %s %s the other nodes: keys expire at the wrong time",
             finding_node_name(model, i).text, format_duration(&apart, llabs(ms)),
             ms > 0 ? "ahead of" : "behind");
         finding_advise(finding, "synchronize the clock of its host with NTP");

@@ -45,8 +45,8 @@ static void findings_find_no_replica(
         struct finding *finding = finding_add(findings, row, model, MODEL_NOBODY,
             "no primary has a replica: if a node fails, its slots become unavailable");
         finding->severity = FINDING_NOTE;
-        finding_advise(finding, "start an empty node for each primary, then: slotctl add HOST:PORT "
-                                "--to PRIMARY");
+        finding_advise(finding,
+            "start an empty node for each primary, then run: slotctl add HOST:PORT --to PRIMARY");
     }
     for (size_t i = 0; any && i < model->shard_count; i++) {
         const struct model_shard *shard = &model->shards[i];
@@ -61,7 +61,7 @@ static void findings_find_no_replica(
         for (unsigned m = 0; m < shard->member_count && finding->cause == NULL; m++)
             if (shard->members[m] != shard->primary)
                 finding->cause = finding_explaining(findings, &model->nodes[shard->members[m]]->id);
-        finding_advise(finding, "start an empty node, then: %s add HOST:PORT --to %s",
+        finding_advise(finding, "start an empty node, then run: %s add HOST:PORT --to %s",
             finding_command(model, primary).text, primary->id.text);
         if (spare_find_replica(model, (int)i) != MODEL_NOBODY)
             finding_set_repair(finding, model, REPAIR_REPLICA, MODEL_NOBODY);
@@ -327,7 +327,7 @@ static void findings_add_refused_writes(
         "can't be read",
         finding_node_name(model, index).text,
         refuses      ? "refuses writes"
-        : errors > 0 ? "has refused writes earlier, and may still do so,"
+        : errors > 0 ? "has refused, and may still refuse, writes"
                      : "may refuse writes",
         (long long)good);
     if (!refuses)

@@ -73,7 +73,7 @@ void migration_job_read(const redisReply *map, struct migration_job *job)
 static void migration_job_write_failure(const struct migration_job *job, struct buffer *out)
 {
     buffer_printf(out, "cluster_slot_export_failure:%s",
-        job->runs ? "it repeats the import until CLUSTER MIGRATION CANCEL. " : "");
+        job->runs ? "the import is retried until CLUSTER MIGRATION CANCEL. " : "");
     for (size_t i = 0; i < job->message.len && !strchr("\r\n", job->message.data[i]); i++)
         buffer_append_char(out, job->message.data[i]);
     buffer_append_text(out, "\r\n");

@@ -152,7 +152,7 @@ int model_find_node(const struct model *model, struct bytes name, struct error *
             BYTES_SHOWN(name, 80), addresses.count > 1 ? addresses.count : ids.count);
     } else {
         error_set(error,
-            "no node of the cluster is named \"%.*s\": use host:port, a port, or the first digits "
+            "no node in the cluster is named \"%.*s\": use host:port, a port, or the first digits "
             "of an ID (slotctl status shows them)",
             BYTES_SHOWN(name, 80));
     }

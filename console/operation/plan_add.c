@@ -33,7 +33,7 @@ static bool plan_add_check_primary(const struct model *model, int primary, struc
 {
     char name[64];
     if (primary == MODEL_NOBODY)
-        return error_set(error, "no node of the cluster answers, so the new node can't join");
+        return error_set(error, "no node in the cluster answers, so the new node can't join");
     if (model_node_is_lost(model->nodes[primary])) {
         return error_set(error,
             "%s, which would be the primary, doesn't answer: slotctl check explains how to recover "

@@ -178,7 +178,7 @@ bool plan_failover_lossy(const struct model *model, int node, enum plan_failover
 
 static const char *const plan_failover_mode_texts[] = {
     [PLAN_FAILOVER_PLAIN] = "",
-    [PLAN_FAILOVER_FORCE] = ", without the primary's consent",
+    [PLAN_FAILOVER_FORCE] = ", without waiting for the primary",
     [PLAN_FAILOVER_TAKEOVER] = ", without a vote",
 };
 

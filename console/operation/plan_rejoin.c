@@ -400,7 +400,7 @@ static bool plan_rejoin_check_node(const struct rejoin *rejoin)
     if (!node->has_view || node->figures_at == 0 || node->figures.loading)
         return error_set(rejoin->error, "%s hasn't loaded its data yet: try again", name.text);
     if (rejoin->view == NULL)
-        return error_set(rejoin->error, "no node of the cluster answers");
+        return error_set(rejoin->error, "no node in the cluster answers");
     if (node->view.line_count > 1 && model_view_find(rejoin->view, &node->id, 0) == NULL)
         return error_set(rejoin->error, "%s is already in another cluster", name.text);
     return true;

@@ -506,8 +506,8 @@ static bool plan_repair_second_owner(const struct repair *repair)
     if (!plan_repair_accepts_eviction(repair) && plan_would_evict(plan, model, &why)) {
         free(plan->steps[--plan->step_count].slots); /* giving up the slots is still urgent */
         plan_note(plan,
-            "%s keeps its keys for now, because the owner would have to evict keys for them. Raise "
-            "the owner's maxmemory, then run slotctl fix again",
+            "%s keeps its keys for now, because the owner would have to evict keys to make room. "
+            "Raise the owner's maxmemory, then run slotctl fix again",
             finding->name);
     }
     return true;

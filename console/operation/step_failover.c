@@ -81,7 +81,7 @@ static void step_failover_on_ordered(
 {
     int64_t waited = client_now() - operation->step_started;
     if (reply_is_ok(reply)) {
-        step_log(operation, "%s was told to take over", step_node_name(operation, node));
+        step_log(operation, "asked %s to take over", step_node_name(operation, node));
         step_failover_ask_role(operation);
     } else if (waited < LINK_MS && error != NULL && strstr(error, "Master is down") != NULL) {
         operation->waiting--;

@@ -112,7 +112,7 @@ static void step_join_wait(struct operation *operation)
     else if (client_now() - operation->guard.asked_at < LIMIT_MS)
         step_later(operation, AGAIN_MS + (client_now() * getpid()) % 101, step_join_try);
     else
-        step_guard_refuse(operation, "somebody else is adding this node to a cluster");
+        step_guard_refuse(operation, "someone else is adding this node to a cluster");
 }
 
 static void step_join_on_view(

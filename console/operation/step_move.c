@@ -204,8 +204,8 @@ bool step_move_is_cluster_down(const char *error)
     return strstr(error, "CLUSTERDOWN") != NULL;
 }
 
-const char step_move_in_migration[] = "it takes part in an atomic slot migration, which slotctl "
-                                      "status shows. Wait until that has ended";
+const char step_move_in_migration[] =
+    "it is part of a running atomic slot migration (see slotctl status). Wait until it finishes";
 
 /* Puts errors in the user's terms: SETSLOT refused during an atomic migration, and OOM. */
 static const char *step_move_explain(const char *error)
@@ -217,7 +217,7 @@ static const char *step_move_explain(const char *error)
         return step_move_in_migration;
     if (strstr(error, "OOM command not allowed"))
         return "OOM: the target has reached its maxmemory. Unless its policy is noeviction, it may "
-               "have evicted keys before: see its evicted_keys";
+               "already have evicted keys: see its evicted_keys";
     return error;
 }
 

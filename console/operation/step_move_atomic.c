@@ -276,8 +276,8 @@ static void step_atomic_on_begun(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context)
 {
     char reason[200];
-    text_print(reason, sizeof reason, "%s can't begin: %s", step_node_name(operation, node),
-        step_move_in_migration);
+    text_print(reason, sizeof reason, "%s can't start the migration: %s",
+        step_node_name(operation, node), step_move_in_migration);
     if (reply_is_error(reply) && strstr(error, "another ASM task") != NULL)
         step_atomic_end_batch(operation, ATOMIC_AT_SOURCE, bytes_of(reason));
     else if (reply_is_error(reply))
@@ -373,8 +373,7 @@ static void step_atomic_on_listed(
         step_atomic_poll(operation);
     else
         step_atomic_end_batch(operation, ATOMIC_AT_SOURCE,
-            BYTES("they are being migrated to another node. Wait "
-                  "until that migration has ended"));
+            BYTES("they are being migrated to another node. Wait until that migration finishes"));
 }
 
 /* A job runs at full speed. So under a rate limit, the jobs that run at the same time get about

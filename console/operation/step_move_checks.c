@@ -160,8 +160,8 @@ static void step_check_on_jobs(
         migration_job_read(reply->element[i], &job);
         if (job.runs && job.is_export != is_source) {
             char reason[200];
-            text_print(reason, sizeof reason, "%s can't begin: %s", step_node_name(operation, node),
-                step_move_in_migration);
+            text_print(reason, sizeof reason, "%s can't start the migration: %s",
+                step_node_name(operation, node), step_move_in_migration);
             step_atomic_end_batch(operation, ATOMIC_AT_SOURCE, bytes_of(reason));
             return;
         }

@@ -286,7 +286,7 @@ static void step_crossing_on_clients(
         bool crosses = end == CROSSING_SOURCE ? step_others_receives(&other)
                                               : step_others_gives(&other, &slots);
         if (crosses)
-            step_crossing_write_found(operation, node, "its connection is", other.name);
+            step_crossing_write_found(operation, node, "connection name", other.name);
         else if (crossing->found[0] == '\0' &&
                  step_crossing_is_tool(&other, end, crossing->open[end]))
             step_crossing_write_found(operation, node, "connected from", other.address);

@@ -83,8 +83,8 @@ static void step_replicas_give_up(struct operation *operation, int64_t waited)
     struct format age;
     if (!move->failing) {
         text_print(move->failure, sizeof move->failure,
-            "for %s, no replica of %s has kept up with it: if it failed, the keys just moved would "
-            "be lost",
+            "for %s, no replica of %s has kept up: if it failed now, the keys just moved would be "
+            "lost",
             format_duration(&age, waited), step_node_name(operation, move->target));
         move->failed_at = move->target;
     }

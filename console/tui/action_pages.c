@@ -127,7 +127,7 @@ static void action_end(struct tui *tui)
     bool operates = tasks_running(tui->tasks) != NULL;
     if (tui->changes_config) {
         tui_show_message(
-            tui, MODEL_BAD, "a change of a directive is running: quit when it has ended");
+            tui, MODEL_BAD, "a configuration change is in progress: quit when it finishes");
         return;
     }
     if (!operates && command == NULL) {

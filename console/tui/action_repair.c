@@ -148,7 +148,7 @@ static void action_add_effects(
             others += all->items[j]->cause == finding && all->items[j]->row == told;
         snprintf(text, sizeof text, "%s", effect->text);
         if (others > 0)
-            snprintf(text, sizeof text, "%s; likewise on %zu more node%s", effect->text, others,
+            snprintf(text, sizeof text, "%s; also on %zu more node%s", effect->text, others,
                 others == 1 ? "" : "s");
         action_add_sentence(dialog, "It causes: ", text);
     }

@@ -149,7 +149,7 @@ static void app_copy(struct tui *tui, void *state)
     else if (terminal_copy(buffer_bytes(&text)))
         tui_show_message(tui, MODEL_NEUTRAL, "sent to the terminal's clipboard: %s", text.data);
     else
-        tui_show_message(tui, MODEL_BAD, "that is too long for the terminal's clipboard");
+        tui_show_message(tui, MODEL_BAD, "the text is too long for the terminal's clipboard");
     buffer_free(&text);
 }
 
@@ -179,10 +179,10 @@ static void app_quit(struct tui *tui, void *state)
 }
 
 const struct binding tui_past_bindings[] = {
-    { '[', .run = app_step_back, .help = "goes back by 10 s in the recording" },
-    { ']', .run = app_step_forward, .help = "goes forward by 10 s, up to the present" },
-    { '{', .run = app_leap_back, .help = "goes back by 5 minutes" },
-    { '}', .run = app_leap_forward, .help = "goes forward by 5 minutes" },
+    { '[', .run = app_step_back, .help = "goes back 10 s in the recording" },
+    { ']', .run = app_step_forward, .help = "goes forward 10 s, up to the present" },
+    { '{', .run = app_leap_back, .help = "goes back 5 minutes" },
+    { '}', .run = app_leap_forward, .help = "goes forward 5 minutes" },
     { ' ', .run = app_play, .is_available = app_is_past,
         .help = "in the recording: plays or pauses" },
     { KEY_ESCAPE, .run = app_leave_past, .is_available = app_has_now,
@@ -192,7 +192,7 @@ const struct binding tui_past_bindings[] = {
 
 const struct binding tui_task_bindings[] = {
     { 'p', .word = "pause", .current_word = app_pause_word, .run = app_pause,
-        .is_available = app_can_pause, .help = "pauses or continues the running operation" },
+        .is_available = app_can_pause, .help = "pauses or resumes the running operation" },
     { 'x', .word = "cancel", .run = app_cancel, .is_available = app_is_operation_running,
         .help = "cancels the running operation" },
     { 0 },

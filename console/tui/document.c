@@ -108,7 +108,7 @@ static bool document_check(struct bytes text, struct error *error)
         copy, text.len, JSON_DECODE_ANY | JSON_DECODE_INT_AS_REAL | JSON_REJECT_DUPLICATES, &why);
     free(copy);
     if (parsed == NULL)
-        return error_set(error, "invalid JSON in line %d: %s", why.line, why.text);
+        return error_set(error, "invalid JSON on line %d: %s", why.line, why.text);
     json_decref(parsed);
     return true;
 }

@@ -288,7 +288,7 @@ static const char *key_change_find_obstacle(
     if (change->refused[0] != '\0')
         return change->refused;
     if (change->type == NULL && reply_error_is(reply, "WRONGTYPE"))
-        return "this key is not a string: open it with Enter to edit what it contains";
+        return "this key is not a string: open it with Enter to edit its contents";
     if (answer->error != NULL)
         return key_answer_error(answer);
     if ((reply->type == REDIS_REPLY_INTEGER && reply->integer == 0) ||
@@ -338,10 +338,10 @@ static const char *key_change_edit(struct key_change *change, struct bytes text)
     else if (!value)
         why = "this name is too long to be changed here";
     else if (text.len > strtoul(EDIT_MAX, NULL, 10) && key_change_is_json(change))
-        why = change->before.len <= strtoul(EDIT_MAX, NULL, 10)
-                  ? "with indentation, this value exceeds the editor's limit of 4 MB: edit a part "
-                    "of it"
-                  : "this value exceeds the editor's limit of 4 MB: edit a part of it";
+        why =
+            change->before.len <= strtoul(EDIT_MAX, NULL, 10)
+                ? "with indentation, this value exceeds the editor's limit of 4 MB: edit part of it"
+                : "this value exceeds the editor's limit of 4 MB: edit part of it";
     else if (text.len > strtoul(EDIT_MAX, NULL, 10))
         why = "this value exceeds the editor's limit of 4 MB, so it can't be edited here";
     else if (has_zero)

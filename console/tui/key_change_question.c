@@ -118,11 +118,11 @@ static void key_change_describe_text(const struct key_change *change, struct cho
         key_change_list_json(change, true, dialog);
         key_change_list_json(change, false, dialog);
     } else if (!change->written) {
-        choice_dialog_add_text(dialog, "%s gets this %s:", what, kind);
+        choice_dialog_add_text(dialog, "%s will get this %s:", what, kind);
         choice_dialog_add_text(dialog, "%s", text);
     } else {
-        choice_dialog_add_text(dialog, "%s gets the %s from your editor: %s bytes, instead of %s.",
-            what, kind, format_count(&new, (int64_t)change->text.len),
+        choice_dialog_add_text(dialog, "%s will get the edited %s: %s bytes instead of %s.", what,
+            kind, format_count(&new, (int64_t)change->text.len),
             format_count(&old, (int64_t)change->before.len));
     }
 }
@@ -155,7 +155,7 @@ void key_change_ask(struct tui *tui)
         key_change_describe_text(change, dialog, what, text.data);
         break;
     case KEY_ADD:
-        choice_dialog_add_text(dialog, "%s gets a new %s:", what, change->type->element);
+        choice_dialog_add_text(dialog, "%s will get a new %s:", what, change->type->element);
         key_change_describe_added(change, dialog);
         break;
     }

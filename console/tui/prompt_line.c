@@ -266,7 +266,7 @@ const char *prompt_line_hint(struct tui *tui, const char *text)
     if (text[0] == '\0')
         return "a slotctl or Redis command; Tab completes, help lists all";
     if (!prompt_line_read(&line, tui, text)) {
-        snprintf(hint, sizeof hint, "a quote is not closed");
+        snprintf(hint, sizeof hint, "unbalanced quotes");
     } else if (line.words.count > line.redis) {
         prompt_line_hint_redis(&line, hint);
     } else if (line.owner == OWNER_DASHBOARD) {
@@ -345,7 +345,7 @@ void prompt_line_run(struct tui *tui, const char *text)
 {
     struct prompt_line line;
     if (!prompt_line_read(&line, tui, text)) {
-        tui_show_message(tui, MODEL_BAD, "a quote is not closed");
+        tui_show_message(tui, MODEL_BAD, "unbalanced quotes");
     } else if (prompt_line_has_zero(&line.words)) {
         tui_show_message(tui, MODEL_BAD,
             "nothing was done: a command can't contain NUL bytes; use the Keys view (4) for such "
@@ -392,7 +392,7 @@ void prompt_line_help(struct page *page)
     page_add(page, ROLE_STRONG, "status, backup ...", "any slotctl command, as in a shell; :%s",
         "--help lists them");
     page_add(page, ROLE_STRONG, "get KEY, TTL KEY ...", "%s",
-        "any Redis command, on the node that owns the key; use capitals if slotctl has a command "
+        "any Redis command, on the node that owns the key; use upper case if slotctl has a command "
         "of the same name");
     page_add(page, ROLE_STRONG, "call COMMAND ...", "%s", "a Redis command on all nodes");
 }

@@ -348,9 +348,9 @@ static void view_config_undo(struct tui *tui, void *context, int answer)
     json_t *confirmed = json_loads(context, 0, NULL);
     json_t *replaced = view_config_replaced(view, last);
     const char *obstacle = !json_equal(last, json_array_get(confirmed, 0))
-                               ? "this is no longer the last change; u shows which is"
+                               ? "this is no longer the last change; press u to see it"
                            : !view_config_were_shown(replaced, json_array_get(confirmed, 1))
-                               ? "the value has changed in the meantime; u shows it"
+                               ? "the value has changed in the meantime; press u to see it"
                                : NULL;
     json_decref(replaced);
     json_decref(confirmed);

@@ -504,12 +504,12 @@ static void bus_thread_watch_workers(void)
     if (bus_thread.is_silent && !was_silent)
         log_write(LOG_WARNING,
             "A command has blocked other clients for %lld ms, which is longer than "
-            "cluster-node-timeout. This node stops answering on the cluster bus, so that a replica "
-            "can take over",
+            "cluster-node-timeout. This node will stop responding on the cluster bus, so that a "
+            "replica can take over",
             (long long)longest);
     else if (was_silent && !bus_thread.is_silent)
         log_write(LOG_WARNING,
-            "Clients are no longer blocked. This node answers on the cluster bus again");
+            "Clients are no longer blocked. This node is responding on the cluster bus again");
 }
 
 static void bus_thread_on_tick(evutil_socket_t fd, short what, void *arg)

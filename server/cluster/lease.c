@@ -123,7 +123,7 @@ void lease_doubt(struct cluster *cluster)
     if (lease_is_held(cluster))
         cluster_log(cluster, LOG_NOTICE,
             "Other nodes consider this primary failed, or may elect one of its replicas. Writes "
-            "wait until a majority of the primaries has answered");
+            "are blocked until a majority of the primaries has answered");
     lease_ask(cluster);
 }
 

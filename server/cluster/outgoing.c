@@ -251,8 +251,8 @@ void outgoing_publish(
     message.payload = payload;
     if (channel.len + payload.len > MESSAGE_SIZE_MAX - MESSAGE_HEADER_SIZE - 8) {
         cluster_log(cluster, LOG_WARNING,
-            "A published message of %zu bytes is too long for the cluster bus. Subscribers that "
-            "are connected to other nodes do not receive it",
+            "A published message of %zu bytes is too long for the cluster bus. Subscribers on "
+            "other nodes will not receive it",
             payload.len);
         return;
     }

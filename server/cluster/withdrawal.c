@@ -42,7 +42,7 @@ static void withdrawal_end(struct cluster *cluster)
     cluster->withdrawal.since = 0;
     while (cluster->links.count > 0)
         links_close(cluster, cluster->links.items[cluster->links.count - 1]);
-    cluster_log(cluster, LOG_NOTICE, "This node answers on the cluster bus again");
+    cluster_log(cluster, LOG_NOTICE, "This node is responding on the cluster bus again");
 }
 
 void withdrawal_tick(struct cluster *cluster)
@@ -62,7 +62,7 @@ void withdrawal_tick(struct cluster *cluster)
         withdrawal->since = cluster->now;
         cluster_log(cluster, LOG_WARNING,
             "This node has been unable to write to its disk for longer than cluster-node-timeout. "
-            "It stops answering on the cluster bus, so that a replica takes over "
+            "It will stop responding on the cluster bus, so that a replica can take over "
             "(cluster-failover-on-disk-failure)");
     }
 }

@@ -346,7 +346,7 @@ const struct command bitmap_commands[] = {
         .args = ARGS(KEY_ARG, ARG("offset", ARG_INTEGER)) },
     { "setbit", bitmap_setbit, 4, CMD_WRITE | CMD_DENYOOM,
         KEYS(ONE_KEY(KEY_RW | KEY_ACCESS | KEY_UPDATE)), .group = "bitmap", .since = "2.2.0",
-        .complexity = "O(1); O(N) where the string grows to N bytes",
+        .complexity = "O(1); O(N) if the string grows to N bytes",
         .summary = "Sets or clears the bit at an offset in a string, and returns its old value",
         .args = ARGS(KEY_ARG, ARG("offset", ARG_INTEGER), ARG("value", ARG_INTEGER)) },
     { 0 }

@@ -279,7 +279,7 @@ static const struct command client_subcommands[] = {
     ROW("setname", client_command_setname, 3, ANYONE, "2.6.9", "O(1)", "Names this connection",
         .args = ARGS(ARG("connection-name", ARG_STRING))),
     ROW("unblock", client_command_unblock, -3, ADMIN, "5.0.0", "O(log N), N connections",
-        "Wakes a client that waits in a blocking command",
+        "Unblocks a client that is waiting in a blocking command",
         .args = ARGS(
             ARG("client-id", ARG_INTEGER), CHOICE("timeout_error", ARG_OPTIONAL, unblock_reasons))),
     ROW("tracking", client_command_tracking, -3, ANYONE, "6.0.0",
@@ -296,7 +296,7 @@ static const struct command client_subcommands[] = {
     ROW("trackinginfo", client_command_trackinginfo, 2, ANYONE, "6.2.0", "O(1)",
         "Returns the tracking options of this connection"),
     ROW("unpause", client_command_unpause, 2, ADMIN | CMD_AFTER_PARKED, "6.2.0",
-        "O(N), N clients that wait", "Ends a pause and lets the delayed commands run"),
+        "O(N), N paused clients", "Ends a pause and lets the delayed commands run"),
     { 0 },
 };
 

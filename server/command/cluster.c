@@ -486,7 +486,7 @@ static const struct command cluster_subcommands[] = {
         .deprecated_since = "5.0.0", .replaced_by = "`CLUSTER REPLICAS`"),
     ROW("slot-stats", cluster_slot_stats, -4,
         CMD_STALE | CMD_LOADING | CMD_AFTER_PARKED | CMD_ALL_SLOTS, "8.0.0",
-        "O(N), N slots of the range; O(N log N) where they are sorted",
+        "O(N), N slots of the range; O(N log N) if they are sorted",
         "Returns the number of keys and the load of slots that this shard serves",
         .tips = TIPS("nondeterministic_output", "request_policy:all_shards"),
         .args = ARGS(CHOICE("filter", 0, slot_stats_args))),

@@ -241,7 +241,7 @@ static const struct command config_subcommands[] = {
         .secrets = SECRETS({ .first = 2, .config = true }),
         PARKING,
         .since = "2.0.0",
-        .summary = "Changes directives while the server runs: all that are given, or none",
+        .summary = "Changes directives at runtime, either all of those given or none",
         .complexity = "O(N) where N is the number of directives",
         .tips = set_tips,
         .args = set_args,

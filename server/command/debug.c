@@ -88,7 +88,7 @@ const struct command debug_commands[] = {
         CMD_ADMIN | CMD_NOSCRIPT | CMD_LOADING | CMD_STALE | CMD_PARKS | CMD_ALL_SLOTS,
         .group = "server",
         .since = "1.0.0",
-        .summary = "Helps to test the server and its clients",
+        .summary = "Provides subcommands for testing the server and its clients",
         .is_internal = true,
         .complexity = "Depends on the subcommand" },
     { 0 },

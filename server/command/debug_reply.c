@@ -222,6 +222,6 @@ const struct debug_subcommand debug_reply_subcommands[] = {
     { "stringmatch-test", debug_stringmatch_test, 2, 2, "STRINGMATCH-TEST",
         "    Matches random patterns against random strings." },
     { "stringmatch-len", debug_stringmatch_len, 4, 4, "STRINGMATCH-LEN <length> <pattern>",
-        "    Checks whether a text of that many 'a's matches the pattern." },
+        "    Checks whether a string of that many 'a's matches the pattern." },
     { 0 },
 };

@@ -528,7 +528,7 @@ static const struct command_arg by_args[] = { { "circle", ARG_BLOCK, 0, NULL, 0,
 
 #define SEARCH_COMPLEXITY "O(N+log(M)) for N members in and around the area, M in the geo index"
 #define ANY_HISTORY { "6.2.0", "New option `ANY` of `COUNT`" }
-#define UNIT_HISTORY { "7.0.0", "Units may be written in capital letters" }
+#define UNIT_HISTORY { "7.0.0", "Units may be written in upper case" }
 #define POLYGON_HISTORY { "9.0.0", "New option `BYPOLYGON`" }
 /* clang-format on */
 

@@ -211,7 +211,7 @@ const struct command hash_random_commands[] = {
         .args = ARGS(KEY_ARG, { "options", ARG_BLOCK, ARG_OPTIONAL, NULL, 0, NULL, random_args }) },
     { "hscan", hash_hscan, -3, CMD_READONLY, keys_first_ro, .group = "hash", .since = "2.8.0",
         .complexity = "O(1) for each call, O(N) for a whole scan with N fields",
-        .summary = "Returns a part of a hash, and the cursor for the next part",
+        .summary = "Returns part of a hash, and the cursor for the next part",
         .tips = TIPS("nondeterministic_output"),
         .args =
             ARGS(KEY_ARG, MEMBER_SCAN_ARGS, OPTION("novalues", ARG_PURE_TOKEN, "NOVALUES", NULL)) },

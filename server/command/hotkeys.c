@@ -289,6 +289,7 @@ static const struct command hotkeys_subcommands[] = {
 
 const struct command hotkeys_commands[] = {
     ROW("hotkeys", NULL, -2, 0, "8.6.0", "Depends on the subcommand",
-        "Finds the keys that cost the most", .subcommands = hotkeys_subcommands),
+        "Finds the keys that use the most CPU time or network bandwidth",
+        .subcommands = hotkeys_subcommands),
     { 0 },
 };

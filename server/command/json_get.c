@@ -285,7 +285,7 @@ static void json_command_memory(struct call *call)
 static const struct command json_debug_subcommands[] = {
     HELP_ROW("json", "1.0.0"),
     JSON_ROW("memory", json_command_memory, -3, CMD_READONLY, "1.0.0", JSON_COST_VALUES,
-        "Returns the bytes of memory that the values at a path use",
+        "Returns the memory usage of the values at a path, in bytes",
         .keys = KEYS(KEYS_AT(2, KEY_RO | KEY_ACCESS, 0)), .tips = TIPS("nondeterministic_output"),
         .args = ARGS(KEY_ARG, JSON_OPTIONAL_PATH_ARG)),
     { 0 },
@@ -308,7 +308,7 @@ const struct command json_get_commands[] = {
     PROPERTY_ROW("json.arrlen", json_command_arrlen, JSON_COST_PATH,
         "Returns the lengths of the arrays at a path of a JSON document"),
     PROPERTY_ROW("json.objlen", json_command_objlen, JSON_COST_PATH,
-        "Returns the numbers of members of the objects at a path of a JSON document"),
+        "Returns the number of members in each of the objects at a path of a JSON document"),
     PROPERTY_ROW("json.objkeys", json_command_objkeys, JSON_COST_VALUES,
         "Returns the names of the members of the objects at a path of a JSON document"),
     PROPERTY_ROW("json.resp", json_command_resp, JSON_COST_VALUES,

@@ -170,16 +170,16 @@ static const struct advice {
 } advices[] = {
     { "command",
         "Slow commands hold the lock of their slot and keep their worker busy. SLOWLOG GET shows "
-        "them; KEYS, FLUSHALL and commands on large values are the usual ones." },
+        "them; KEYS, FLUSHALL and commands on large values are the usual causes." },
     { "fast-command",
         "Commands that should be fast were slow. This often means that the process was not "
         "scheduled, because of CPU starvation, swapping or an overloaded hypervisor." },
-    { "aof", "The disk of the append-only file is slow or busy. `appendfsync everysec` waits for "
-             "it less than `always`. Move other programs that write a lot to another disk." },
+    { "aof", "The disk of the append-only file is slow or busy. `appendfsync everysec` depends on "
+             "it less than `always`. Move other write-heavy programs to another disk." },
     { "rdb", "The disk of the RDB file is slow or busy." },
     { "expire", "Many keys expire at the same time. Spread their expiry times a little." },
     { "eviction", "Writes wait until enough keys are evicted. Raise maxmemory, or lower "
-                  "maxmemory-eviction-tenacity so that a write evicts for a shorter time." },
+                  "maxmemory-eviction-tenacity so that each write spends less time evicting." },
 };
 
 static void latency_command_append_advice(

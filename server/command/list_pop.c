@@ -152,7 +152,7 @@ static void list_blmpop(struct call *call)
             KEYS(KEYS_AT(1, KEY_RW | KEY_ACCESS | KEY_DELETE, -2)),                                \
             .group = "list", .since = "2.0.0", .complexity = "O(N) for N given keys",              \
             .summary = text, .args = ARGS(ARG_MANY("key", ARG_KEY), ARG("timeout", ARG_DOUBLE)),   \
-            .history = HISTORY({ "6.0.0", "`timeout` may have a fraction" })                       \
+            .history = HISTORY({ "6.0.0", "`timeout` may be fractional" })                         \
     }
 
 const struct command list_pop_commands[] = {

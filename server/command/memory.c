@@ -200,8 +200,8 @@ static void memory_command_append_findings(const struct buffer *lines, struct bu
     size_t replicas = memory_command_info_field(lines, "mem_clients_slaves");
     if (memory_command_exceeds(peak, used, 1.5, 10 * MB))
         buffer_printf(report,
-            " * Peak: up to %zu MB were in use, and now %zu MB are. The process may still occupy "
-            "as much memory as then. MEMORY PURGE asks the allocator to give pages back.\n",
+            " * Peak: memory usage peaked at %zu MB, and is now %zu MB. The process may still hold "
+            "the peak amount. MEMORY PURGE asks the allocator to release unused pages.\n",
             peak / MB, used / MB);
     if (memory_command_exceeds(rss, used, 1.4, 10 * MB))
         buffer_printf(report,

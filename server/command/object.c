@@ -77,7 +77,7 @@ static void object_refcount(struct call *call)
 static const struct command object_subcommands[] = {
     OBJECT_ROW("encoding", object_encoding, "2.2.3", "Returns the encoding of the value of a key"),
     OBJECT_ROW("freq", object_freq, "4.0.0",
-        "Returns how often a key was used lately, on a logarithmic scale"),
+        "Returns how often a key was accessed recently, on a logarithmic scale"),
     { "help", call_help, 2, CMD_LOADING | CMD_STALE, .categories = "@keyspace", .group = "generic",
         .since = "6.2.0", .complexity = "O(1)", .summary = "Lists the subcommands" },
     OBJECT_ROW(

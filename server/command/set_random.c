@@ -276,7 +276,7 @@ const struct command set_random_commands[] = {
         .args = ARGS(KEY_ARG, OPTION("count", ARG_INTEGER, NULL, "2.6.0")) },
     { "sscan", set_sscan, -3, CMD_READONLY, keys_first_ro, .group = "set", .since = "2.8.0",
         .complexity = "O(1) for each call, O(N) for a whole scan with N members",
-        .summary = "Returns a part of a set, and the cursor for the next part",
+        .summary = "Returns part of a set, and the cursor for the next part",
         .tips = TIPS("nondeterministic_output"), .args = ARGS(KEY_ARG, MEMBER_SCAN_ARGS) },
     { 0 }
 };

@@ -496,7 +496,7 @@ static const struct command_arg nosave_save[] = {
 const struct command shutdown_commands[] = {
     { "shutdown", shutdown_run, -1,
         .flags = CMD_ADMIN | CMD_NOSCRIPT | CMD_LOADING | CMD_STALE | CMD_ALLOW_BUSY | CMD_NO_MULTI,
-        .group = "server", .since = "1.0.0", .complexity = "O(N) when saving, N keys in all",
+        .group = "server", .since = "1.0.0", .complexity = "O(N) when saving, N keys in total",
         .summary = "Saves the data if save points are set, and exits",
         .history = HISTORY({ "7.0.0", "New options `NOW`, `FORCE` and `ABORT`" },
             { "9.0.0", "New options `SAFE` and `FAILOVER`" }),

@@ -472,7 +472,7 @@ const struct command stream_read_commands[] = {
         STREAMS_KEYS(4), .first_option = 1, .options = READ_OPTIONS, .group = "stream",
         .since = "5.0.0",
         .complexity =
-            "O(N) for N returned entries; where CLAIM finds entries, O(M) for M pending ones",
+            "O(N) for N returned entries; if CLAIM finds entries, O(M) for M pending ones",
         .history = HISTORY({ "8.4.0", "New option `CLAIM`" }),
         .summary =
             "Delivers new entries to a consumer of a group, or repeats its unacknowledged ones",

@@ -448,7 +448,7 @@ const struct command string_commands[] = {
             NULL, KEY_FIND_RANGE, 0, 1, 0, 0, 0,
             "RW and ACCESS due to the optional `GET` argument" }),
         .group = "string", .since = "1.0.0", .complexity = "O(1)",
-        .summary = "Sets a key to a string, whatever it held before",
+        .summary = "Sets a key to a string, replacing any existing value",
         .history = HISTORY({ "2.6.12", "New options `EX`, `PX`, `NX` and `XX`" },
             { "6.0.0", "New option `KEEPTTL`" },
             { "6.2.0", "New options `GET`, `EXAT` and `PXAT`" },

@@ -172,7 +172,7 @@ static const struct command_arg where_args[] = { TOKEN("min", "MIN"), TOKEN("max
         name, function, -3, CMD_WRITE | CMD_BLOCKING | CMD_FAST, KEYS(KEYS_AT(1, POP_ACCESS, -2)), \
             .group = "sorted-set", .since = "5.0.0",                                               \
             .complexity = "O(K+log(N)) for K given keys and N members", .summary = text,           \
-            .history = HISTORY({ "6.0.0", "`timeout` may have a fraction" }),                      \
+            .history = HISTORY({ "6.0.0", "`timeout` may be fractional" }),                        \
             .args = ARGS(ARG_MANY("key", ARG_KEY), ARG("timeout", ARG_DOUBLE))                     \
     }
 #define POP_ROW(name, function, text)                                                              \

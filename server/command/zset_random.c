@@ -179,7 +179,7 @@ const struct command zset_random_commands[] = {
     { "zscan", zset_zscan, -3, CMD_READONLY, KEYS(ONE_KEY(KEY_RO | KEY_ACCESS)),
         .group = "sorted-set", .since = "2.8.0",
         .complexity = "O(1) for each call, O(N) for a whole scan with N members",
-        .summary = "Returns a part of a sorted set, and the cursor for the next part",
+        .summary = "Returns part of a sorted set, and the cursor for the next part",
         .tips = TIPS("nondeterministic_output"),
         .args =
             ARGS(KEY_ARG, MEMBER_SCAN_ARGS, OPTION("noscores", ARG_PURE_TOKEN, "NOSCORES", NULL)) },

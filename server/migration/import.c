@@ -339,8 +339,8 @@ void import_resume(struct slot_job *job)
     }
     if (!is_complete)
         log_write(LOG_WARNING,
-            "This node owns the slots of import %s, but its data is from before the end of that "
-            "import. Keys of these slots may be missing",
+            "This node owns the slots of import %s, but its data predates the end of that import. "
+            "Keys of these slots may be missing",
             job->spec.name.text);
     slot_job_change(job, job_record_succeed);
     slot_job_finish(job, true);
@@ -424,7 +424,7 @@ static struct slot_job *import_choose_job(
 {
     struct slot_job *job = slot_job_find_overlap(&spec->slots);
     if (spec->is_requested && !import_is_awaited(job, spec))
-        error_set(error, "Target node no longer waits for this migration");
+        error_set(error, "Target node is no longer waiting for this migration");
     else if (!spec->is_requested && job)
         error_set(error, "Slot is already being imported on the target by a different migration");
     else if (import_check_empty(slots, count, error) && (job || slot_job_check_room(1, error)))

@@ -220,7 +220,7 @@ static bool job_record_begin(struct call *call, const struct slot_job_spec *spec
 {
     if (!node_id_is_set(&spec->name) || slot_set_is_empty(&spec->slots))
         return true;
-    if (!job_record_end_all(call, spec, &BYTES("Another migration of the slots has begun")))
+    if (!job_record_end_all(call, spec, &BYTES("Another migration of the slots has started")))
         return false;
     size_t count;
     struct slot **slots = slot_job_list_slots(&spec->slots, &count);

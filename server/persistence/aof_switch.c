@@ -45,10 +45,9 @@ bool aof_switch_check_dir(struct error *error)
     bool has_changed = aof_dir_has_changed(aof);
     pthread_mutex_unlock(&switch_mutex);
     return !has_changed ||
-           error_set(error,
-               "the append-only file is in use and would stay in the old directory. "
-               "Turn appendonly off first, in a separate command outside a transaction, "
-               "and wait for the end of any AOF rewrite");
+           error_set(error, "the append-only file is in use and would stay in the old directory. "
+                            "Turn appendonly off first, in a separate command outside a "
+                            "transaction, and wait for any AOF rewrite to finish");
 }
 
 bool aof_switch_on(struct error *error)
@@ -146,8 +145,9 @@ static void aof_switch_renew_job(void *arg)
 {
     pthread_mutex_lock(&switch_mutex);
     if (aof_errno(aof) != 0) {
-        log_write(LOG_WARNING, "The append-only file cannot be written, and too much data is "
-                               "waiting for it. slotd will rewrite it as soon as the disk works");
+        log_write(LOG_WARNING,
+            "The append-only file cannot be written, and too much data is buffered "
+            "for it. slotd will rewrite it as soon as the disk is writable again");
         aof_stop(aof, 0, NULL);
         aof_switch_start_again();
     }

@@ -343,7 +343,7 @@ void rdb_save_if_due(int64_t now, bool is_outdated)
         return;
     log_write(LOG_NOTICE, condition_all() & CONDITION_RDB_FAILING
                               ? "The last save failed. Trying again..."
-                          : is_outdated ? "The ID of the shard has changed. Saving..."
+                          : is_outdated ? "The shard ID has changed. Saving..."
                                         : "Save point reached. Saving...");
     rdb_save_begin(false, NULL, NULL, NULL);
 }

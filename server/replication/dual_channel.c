@@ -65,8 +65,8 @@ static bool dual_channel_receive(struct primary_socket *stream, size_t room)
     atomic_store(&buffered_peak, stream->input.len);
     if (dual_channel_room(&stream->input) == 0)
         log_write(LOG_NOTICE,
-            "Replication buffer limit reached, stopping buffering at %zu bytes. The primary keeps "
-            "further writes until the snapshot is loaded",
+            "Replication buffer limit reached, stopping buffering at %zu bytes. The primary "
+            "buffers further writes until the snapshot is loaded",
             stream->input.len);
     return true;
 }

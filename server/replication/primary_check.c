@@ -75,7 +75,7 @@ static void primary_check_log_doubt(enum lost_data lost, int64_t left_ms, const 
     if (stands)
         advice = "If the majority of the primaries cannot vote";
     else if (lost == LOST_DATA_SERVES)
-        advice = "It does not take over, because clients may have written to the primary since. It "
+        advice = "It will not take over, because clients may have written to the primary since. It "
                  "will save a copy of its data and then synchronize. To keep its data and discard "
                  "those writes";
     log_write(LOG_WARNING,

@@ -314,7 +314,7 @@ static void primary_link_log_failure(
     log_write(level, "Cannot replicate from the primary %s:%d: %s", target->host, target->port,
         error->text);
     if (end == END_GIVEN_UP)
-        log_write(LOG_WARNING, "Replication has stopped and is not retried. Run REPLICAOF, or "
+        log_write(LOG_WARNING, "Replication has stopped and will not be retried. Run REPLICAOF, or "
                                "CLUSTER REPLICATE in a cluster, to start it again");
 }
 

@@ -234,7 +234,7 @@ const struct command script_commands[] = {
         .summary = "Runs a script from the script cache that may only read data, given its SHA1",
         .args = EVAL_ARGS("sha1") },
     { "script", NULL, -2, .group = "scripting", .since = "2.6.0",
-        .complexity = "Depends on subcommand.",
-        .summary = "Groups the commands for the script cache", .subcommands = script_subcommands },
+        .complexity = "Depends on subcommand.", .summary = "Manages the script cache",
+        .subcommands = script_subcommands },
     { 0 }
 };

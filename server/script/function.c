@@ -432,7 +432,7 @@ static const struct command function_subcommands[] = {
         .args = ARGS(OPTION("library-name-pattern", ARG_STRING, "LIBRARYNAME", NULL),
             OPTION("withcode", ARG_PURE_TOKEN, "WITHCODE", NULL))),
     ROW("load", function_load, -3, CMD_NOSCRIPT | CMD_WRITE | CMD_DENYOOM,
-        "O(1), and the time that the library takes", "Creates a library of functions",
+        "O(1), plus the time to run the library's code", "Creates a library of functions",
         .runs_script = true, .changes_scripts = true, .tips = ALL_SHARDS("all_succeeded"),
         .args = ARGS(
             OPTION("replace", ARG_PURE_TOKEN, "REPLACE", NULL), ARG("function-code", ARG_STRING))),
@@ -466,7 +466,7 @@ const struct command function_commands[] = {
         "Calls a function that may only read data",
         .keys = FCALL_KEYS(KEY_RO | KEY_ACCESS, "RO and ACCESS"), .runs_script = true,
         .args = FCALL_ARGS),
-    ROW("function", NULL, -2, 0, "Depends on subcommand.",
-        "Groups the commands for function libraries", .subcommands = function_subcommands),
+    ROW("function", NULL, -2, 0, "Depends on subcommand.", "Manages function libraries",
+        .subcommands = function_subcommands),
     { 0 }
 };

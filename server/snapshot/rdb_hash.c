@@ -64,7 +64,7 @@ static bool rdb_hash_read_offset(
     if (offset == 0)
         return true;
     if (earliest < 0 || offset - 1 >= (uint64_t)(EXPIRY_NEVER - earliest))
-        return error_set(error, "a field of a hash has an invalid expiry");
+        return error_set(error, "a hash field has an invalid expiry");
     *expiry = earliest + (int64_t)(offset - 1);
     return true;
 }
@@ -175,7 +175,8 @@ static struct entry *rdb_hash_read_triples(
     struct hash hash = hash_create();
     struct hash_limits limits = rdb_hash_limits();
     size_t count = listpack_count(pack);
-    bool ok = count % 3 == 0 || error_set(error, "a hash has %zu elements, not triples", count);
+    bool ok = count % 3 == 0 ||
+              error_set(error, "a hash has %zu elements, which is not a multiple of 3", count);
     for (const unsigned char *at = listpack_first(pack); ok && at; at = listpack_next(pack, at)) {
         char scratch[3][NUMBER_TEXT_MAX];
         int64_t expiry;
@@ -183,7 +184,7 @@ static struct entry *rdb_hash_read_triples(
         struct bytes value = listpack_get(at = listpack_next(pack, at), scratch[1]);
         at = listpack_next(pack, at);
         ok = (number_parse(listpack_get(at, scratch[2]), &expiry) && expiry >= 0) ||
-             error_set(error, "a field of a hash has an invalid expiry");
+             error_set(error, "a hash field has an invalid expiry");
         ok = ok && (hash_set(&hash, field, value, expiry ? expiry : EXPIRY_NEVER, &limits) ||
                        error_set(error, "%s", field_twice));
     }

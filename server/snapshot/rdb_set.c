@@ -91,7 +91,7 @@ static struct entry *rdb_set_read_intset(
         error_set(error, "an intset is damaged");
         return NULL;
     }
-    if (!valid && !rdb_repair(reader, "an intset is not in order", error))
+    if (!valid && !rdb_repair(reader, "an intset is not sorted", error))
         return NULL;
     struct set set = valid ? set_from_intset(intset_from(bytes)) : rdb_set_from_integers(bytes);
     if (set_count(&set) > rdb_set_limits().intset_entries)

@@ -160,7 +160,7 @@ static bool rdb_stream_read_node(
     if (!rdb_read_string(reader, &text, error))
         return false;
     if (!listpack_is_valid(text))
-        return error_set(error, "a listpack of a stream is damaged");
+        return error_set(error, "a stream listpack is damaged");
     struct listpack *pack = listpack_from(text);
     if (stream_add_pack(stream, id, pack, error))
         return true;
@@ -188,7 +188,7 @@ static bool rdb_stream_read_counters(
         !rdb_stream_read_id(reader, &stream->last_id, error))
         return false;
     if (stream->length > 0 && stream_id_compare(stream_edge(stream, false), stream->last_id) > 0) {
-        if (!rdb_repair(reader, "an entry of a stream is above its last ID", error))
+        if (!rdb_repair(reader, "a stream entry is greater than the stream's last ID", error))
             return false;
         stream->last_id = stream_edge(stream, false);
     }

@@ -153,7 +153,7 @@ static bool rdb_zset_add_pairs(struct zset *zset, const struct listpack *pack)
 static struct entry *rdb_zset_sort_listpack(struct rdb_reader *reader, const struct listpack *pack,
     const struct rdb_key *key, struct error *error)
 {
-    static const char wrong[] = "a sorted set is not in order, or damaged";
+    static const char wrong[] = "a sorted set is out of order or damaged";
     struct zset_limits limits = rdb_zset_limits();
     struct zset zset = zset_create(&limits, 0);
     if (rdb_repair(reader, wrong, error) &&

@@ -111,7 +111,7 @@ static bool snapshot_write_to_targets(void *context, struct bytes data, struct e
     if (snapshotter->live > 0)
         return true;
     walk_stop_writing(&snapshotter->walk);
-    return error_set(error, "nothing needs the snapshot any more");
+    return error_set(error, "the snapshot is no longer needed");
 }
 
 /* --- One snapshot. --- */

@@ -311,7 +311,7 @@ const struct command commandlog_commands[] = {
         .arity = -2,
         .group = "server",
         .since = "2.2.12",
-        .summary = "Groups the commands that read and clear the slow log",
+        .summary = "Reads and clears the slow log",
         .complexity = "Depends on the subcommand.",
         .subcommands = slowlog_subcommands },
     { 0 },

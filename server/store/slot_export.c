@@ -166,8 +166,9 @@ void slot_export_effect(
     unsigned database = store_slot_database(store, slot);
     pthread_mutex_lock(&capture->mutex);
     if (capture->effects.len > capture->queue_max)
-        slot_export_fail(capture, "Clients write faster than the target applies the writes: the "
-                                  "hard client-output-buffer-limit for replicas was reached");
+        slot_export_fail(capture,
+            "Clients are writing faster than the target can apply the writes: the hard "
+            "client-output-buffer-limit for replicas was reached");
     if (!capture->failure && (capture->effects.len == 0 || capture->database != database)) {
         char digits[NUMBER_TEXT_MAX];
         struct bytes number = { digits, number_format(digits, database) };

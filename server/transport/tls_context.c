@@ -123,7 +123,7 @@ static bool tls_context_load_key(
             identity->certificate_name);
     else if (!ok && request.asked)
         error_set(error, "%s %s is encrypted, and %s-pass is %s", name, path, name,
-            config_text_is_set(identity->password) ? "not its password" : "not set");
+            config_text_is_set(identity->password) ? "incorrect" : "not set");
     else if (!ok)
         tls_context_fail_file(error, name, path, "a private key");
     EVP_PKEY_free(key);
@@ -304,10 +304,10 @@ static bool tls_context_set_ciphers(SSL_CTX *context, struct error *error)
     bool ok = true;
     if (ciphers[0] && !SSL_CTX_set_cipher_list(context, ciphers))
         ok = error_set(error,
-            "tls-ciphers \"%.200s\" names no cipher of TLS 1.2; see `openssl ciphers`", ciphers);
+            "tls-ciphers \"%.200s\" names no TLS 1.2 cipher; see `openssl ciphers`", ciphers);
     else if (suites[0] && !SSL_CTX_set_ciphersuites(context, suites))
         ok = error_set(error,
-            "tls-ciphersuites \"%.200s\" names no cipher suite of TLS 1.3, such as "
+            "tls-ciphersuites \"%.200s\" names no TLS 1.3 cipher suite, such as "
             "TLS_AES_128_GCM_SHA256",
             suites);
     if (config_is(CONFIG_TLS_PREFER_SERVER_CIPHERS))

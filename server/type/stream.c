@@ -572,9 +572,9 @@ bool stream_add_pack(
     if (stream->node_count > 0 &&
         (stream_id_compare(id, stream_nodes(stream)[stream->node_count - 1]->id) <= 0 ||
             stream_id_compare(id, stream_edge(stream, false)) <= 0))
-        return error_set(error, "the entries of a stream are not in order");
+        return error_set(error, "stream entries are out of order");
     if (!stream_node_check_pack(pack, id, &entries))
-        return error_set(error, "a listpack of a stream is damaged");
+        return error_set(error, "a stream listpack is damaged");
     stream_add_node(stream, id, pack);
     stream->length += (uint64_t)entries;
     return true;

@@ -107,7 +107,8 @@ static void meet_another_migration(struct cluster *cluster, const char *cancel)
     const char *options = scratch_printf("-p %d", cluster_first_port(cluster));
     wait_until(LIMIT, slotctl_finds(options, "slots-migrating", "note", "is migrating 1 slot"));
     cr_expect_eq(reshard(second, first, "3168 --move-method keys"), 1);
-    cr_expect(slotctl_printed("it takes part in an atomic slot migration"), "%s", slotctl_output);
+    cr_expect(
+        slotctl_printed("it is part of a running atomic slot migration"), "%s", slotctl_output);
     node_text(first, cancel);
     wait_until(LIMIT, slotctl_finds(options, "migration-failed", "note", "failed: "));
 }
@@ -120,7 +121,8 @@ Test(atomic_peers, valkey_moves_atomically_where_it_is_safe, VARIANT_TEST)
     node_expect(second, "OK", "CLUSTER MIGRATESLOTS SLOTSRANGE 3168 3168 NODE %s", node_id(first));
     wait_until(LIMIT, has_job(second, "snapshotting"));
     cr_expect_eq(reshard(first, second, "5000"), 1);
-    cr_expect(slotctl_printed("it takes part in an atomic slot migration"), "%s", slotctl_output);
+    cr_expect(
+        slotctl_printed("it is part of a running atomic slot migration"), "%s", slotctl_output);
     meet_another_migration(cluster, "FLUSHALL");
 }
 
@@ -147,7 +149,8 @@ Test(atomic_peers, redis_moves_atomically_where_it_is_safe, LONG_TEST)
     node_expect(second, "OK", "CONFIG SET rdb-key-save-delay 100000");
     cr_assert_neq(node_text(first, "CLUSTER MIGRATION IMPORT 3168 3168")[0], '-');
     cr_expect_eq(reshard(second, first, "0"), 1);
-    cr_expect(slotctl_printed("it takes part in an atomic slot migration"), "%s", slotctl_output);
+    cr_expect(
+        slotctl_printed("it is part of a running atomic slot migration"), "%s", slotctl_output);
     meet_another_migration(cluster, "CLUSTER MIGRATION CANCEL ALL");
 }
 
@@ -203,7 +206,7 @@ Test(atomic_peers, import_of_redis_that_keeps_failing_is_cancelled, LONG_TEST)
     /* To a third node, so that the reshard leaves the slot open and no retry can succeed. */
     node_expect(source, "OK", "CLUSTER SETSLOT 5000 MIGRATING %s", node_id(cluster->nodes[2]));
     node_text(target, "CLUSTER MIGRATION IMPORT 0 9");
-    wait_until(LIMIT, slotctl_finds(options, "migration-failed", "note", "it repeats the import"));
+    wait_until(LIMIT, slotctl_finds(options, "migration-failed", "note", "the import is retried"));
     cr_expect_eq(slotctl("%s reshard --to %d --range 0-9 --yes", options, node_port(target)), 0,
         "%s", slotctl_output);
     cr_expect(slotctl_printed("moving the keys with MIGRATE"), "%s", slotctl_output);

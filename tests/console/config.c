@@ -395,7 +395,7 @@ Test(console_config, the_dashboard_stays_until_a_change_has_ended)
     press(terminal, "7", "acl-pubsub-default");
     press(terminal, "u", "timeout was changed");
     node_pause(cluster->nodes[1]);
-    press(terminal, "Down Enter q", "quit when it has ended");
+    press(terminal, "Down Enter q", "quit when it finishes");
     node_resume(cluster->nodes[1]);
     terminal_end(terminal);
 }

@@ -500,7 +500,7 @@ Test(console_connect, errors_repeat_no_passwords)
         { "--password-file s3cr3t status", "can't read" },
         { "--password-command 'echo s3cr3t; false' status", "failed" },
         { "add redis://:s3cr3t@host:1", "not an address" },
-        { "failover redis://:s3cr3t@host:1", "no node of the cluster" },
+        { "failover redis://:s3cr3t@host:1", "no node in the cluster" },
         { "import ann:s3cr3t@host:1", "use -u" },
         { "batch redis://:s3cr3t@host:1", "No such file" },
         { "@redis://:s3cr3t@host:1 status", "has no cluster" },

@@ -165,7 +165,7 @@ Test(console_follow, keys_stay_when_the_source_loses_them)
     wait_until_following();
     node_expect(source, "OK", "SET another 4");
     node_expect(source, "OK", "FLUSHALL");
-    expect_end(1, "a client has run FLUSHALL");
+    expect_end(1, "a client ran FLUSHALL");
     cr_expect_eq(cluster_count_keys(target), 2);
 
     start_import(source, "");
@@ -202,7 +202,7 @@ Test(console_follow, changed_keys_stay_when_a_flush_overtakes_their_copy)
     node_text(source, "EVAL %s 0", "redis.call('SET', 1, string.rep('x', 5000000))");
     node_expect(source, "OK", "FLUSHALL");
     node_expect(target->nodes[0], "OK", "CLIENT UNPAUSE");
-    expect_end(1, "a client has run FLUSHALL");
+    expect_end(1, "a client ran FLUSHALL");
     cr_expect_eq(cluster_count_keys(target), KEYS);
 }
 
@@ -261,7 +261,7 @@ Test(console_follow, deleted_libraries_are_deleted_but_flushed_ones_stay)
     node_expect(source, "new", "FUNCTION LOAD %s", scratch_printf(library, "new", 2));
     wait_until(30000, strcmp(node_text(target->nodes[0], "FCALL f 0"), "2") == 0);
     node_expect(source, "OK", "FUNCTION FLUSH");
-    expect_end(1, "a client has run FUNCTION FLUSH");
+    expect_end(1, "a client ran FUNCTION FLUSH");
     node_expect(target->nodes[0], "2", "FCALL f 0");
 
     node_expect(source, "old", "FUNCTION LOAD %s", scratch_printf(library, "old", 1));

@@ -487,7 +487,7 @@ Test(tui_edits, members_are_never_merged)
     press(terminal, "Enter", "nothing was changed");
     press(terminal, "e", "change it to: red");
     terminal_press(terminal, "C-u");
-    enter(terminal, "blue", "member red of a gets this member");
+    enter(terminal, "blue", "member red of a will get this member");
     press(terminal, "Down Enter", "changed member red of a");
     node_expect(node, "[blue]", "SMEMBERS a");
     cr_expect_gt(node_integer(node, "TTL a"), 4000);
@@ -517,7 +517,7 @@ Test(tui_edits, the_question_shows_what_is_added)
     node_expect(node, "1", "RPUSH a first");
     open_only_key("list of 1 item");
     press(terminal, "a", "add: ");
-    enter(terminal, "name=\"Bob\"", "a gets a new item:");
+    enter(terminal, "name=\"Bob\"", "a will get a new item:");
     terminal_wait(terminal, SHOW_MS, " name=Bob ");
     press(terminal, "Down Enter", "added to a");
     node_expect(node, "name=Bob", "LINDEX a 1");

@@ -138,7 +138,7 @@ Test(tui_keys, json_documents_are_trees_and_only_changes_are_written)
         open_keys(cluster, scratch_printf("VISUAL= EDITOR=%s", editor), "", "1 found");
     press(terminal, "Enter", "- tags");
     press(terminal, "e", "the editor waits");
-    enter(terminal, "s/7/7,/", "invalid JSON in line 7");
+    enter(terminal, "s/7/7,/", "invalid JSON on line 7");
     press(terminal, "e", "the editor waits");
     enter(terminal, "s/7,/7,8/", "JSON.ARRAPPEND [\"a b\"].tags 8");
     press(terminal, "Down Enter", "[2]");
@@ -331,7 +331,7 @@ Test(tui_keys, bytes_that_are_no_text_change)
     struct terminal *terminal = open_keys(cluster, "", "", "1 found");
     press(terminal, "e", "new value: \"one\\x00two\"");
     terminal_press(terminal, "BSpace");
-    enter(terminal, "!\\x00\"", "bytes gets this value");
+    enter(terminal, "!\\x00\"", "bytes will get this value");
     press(terminal, "Down Enter", "changed bytes");
     node_expect(node, "9", "STRLEN bytes");
     node_expect(node, "!", "GETRANGE bytes 7 7");

@@ -132,7 +132,7 @@ Test(tui_texts, long_values_and_names_are_kept_whole)
     press_away(terminal, "C-u", "short");
     terminal_paste(terminal, value, LONG);
     terminal_wait(terminal, SHOW_MS, "vvvend");
-    press(terminal, "Enter", "{a}1 gets this value");
+    press(terminal, "Enter", "{a}1 will get this value");
     press(terminal, "Down Enter", "changed {a}1");
     cr_expect_str_eq(node_text(node, "GET {a}1"), value);
 
@@ -333,7 +333,7 @@ Test(tui_texts, passwords_are_in_no_list_and_no_question)
     press(terminal, "8", "Enter shows the output");
     cr_expect_not(terminal_shows(terminal, "sesame"), "%s", terminal_screen(terminal));
     press(terminal, ":", "Tab completes");
-    enter(terminal, "AUTH ann \"sesame", "a quote is not closed");
+    enter(terminal, "AUTH ann \"sesame", "unbalanced quotes");
     press(terminal, ":", "Tab completes");
     enter(terminal, "AUTH ann sesame", "exit code 1");
     press_away(terminal, "Escape", "exit code 1");

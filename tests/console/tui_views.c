@@ -39,7 +39,7 @@ Test(tui_views, keys_are_a_tree)
     terminal_wait(terminal, SHOW_MS, "hello");
     press(terminal, "e", "new value: hello");
     terminal_press(terminal, "C-u");
-    enter(terminal, "good morning", "greeting gets this value");
+    enter(terminal, "good morning", "greeting will get this value");
     press(terminal, "Down Enter", "changed greeting");
     node_expect(node, "good morning", "GET greeting");
 
@@ -103,7 +103,7 @@ static void elements_change(void)
     enter(terminal, "Bonn", "hash of 2 fields");
     press(terminal, "e", "change it to: Bonn");
     terminal_press(terminal, "C-u");
-    enter(terminal, "Cologne", "field city of a gets this value");
+    enter(terminal, "Cologne", "field city of a will get this value");
     node_expect(hash, "0", "HSET a name other");
     press(terminal, "Down Enter", "a client has changed the key in the meantime");
     node_expect(hash, "Bonn", "HGET a city");
@@ -120,7 +120,7 @@ static void elements_change(void)
     terminal_wait(terminal, SHOW_MS, " red\n");
     press(terminal, "e", "change it to: red");
     terminal_press(terminal, "C-u");
-    enter(terminal, "blue", "member red of c gets this member");
+    enter(terminal, "blue", "member red of c will get this member");
     press(terminal, "Down Enter", "changed member red of c");
     node_expect(set, "[blue]", "SMEMBERS c");
 
@@ -129,7 +129,7 @@ static void elements_change(void)
     enter(terminal, "player299", "299  player299");
     press(terminal, "e", "change it to: 299");
     terminal_press(terminal, "C-u");
-    enter(terminal, "7.5", "gets this score");
+    enter(terminal, "7.5", "will get this score");
     press(terminal, "Down Enter", "changed member player299 of d");
     node_expect(scores, "7.5", "ZSCORE d player299");
     quit(terminal);
@@ -165,7 +165,7 @@ static void elements_are_added(void)
         fields = scratch_printf("%s f v", fields);
     enter(terminal, fields, "at most 32 fields here; for more, use slotctl exec XADD");
     press(terminal, "a", "add: ");
-    enter(terminal, "city \"New York\" zip 10001", "a gets a new entry:");
+    enter(terminal, "city \"New York\" zip 10001", "a will get a new entry:");
     press(terminal, "Down Enter", "added to a");
     terminal_wait(terminal, SHOW_MS, "city \"New York\"  zip 10001");
     cr_expect_not_null(
@@ -173,10 +173,10 @@ static void elements_are_added(void)
 
     press(terminal, "Escape Down Enter", "hash of 1 field");
     press(terminal, "a", "add:   field value");
-    enter(terminal, "name Alan", "b gets a new field:");
+    enter(terminal, "name Alan", "b will get a new field:");
     press(terminal, "Down Enter", "nothing was done, because it already exists");
     press(terminal, "a", "add: ");
-    enter(terminal, "born 1912", "b gets a new field:");
+    enter(terminal, "born 1912", "b will get a new field:");
     press(terminal, "Down Enter", "added to b");
     node_expect(hash, "1912", "HGET b born");
     node_expect(hash, "Ada", "HGET b name");

@@ -93,7 +93,7 @@ Test(check_files, fix_refuses_what_truncating_cannot_repair)
     expect_check(1, "later files", "y", "aof --fix " MANIFEST);
     cr_expect_eq(file_size(increment), 27 + 6);
     expect_check(1, "loses the last 6 bytes", "", scratch_printf("aof %s", increment));
-    expect_check(1, "Name the manifest", "", "aof appendonlydir");
+    expect_check(1, "Specify the manifest", "", "aof appendonlydir");
     expect_check(1, "No such file", "", "aof appendonlydir/other.manifest");
     expect_check(2, "Usage", "", "aof --fix");
 }

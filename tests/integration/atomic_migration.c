@@ -622,7 +622,7 @@ Test(atomic_migration, target_starts_and_cancels_tasks)
     node_resume(source);
     node_expect(source, "*", "CLUSTER SYNCSLOTS EXPORT TARGET %s NAME %s SLOTSRANGE 3300 3300",
         node_id(target), id);
-    await_task(source, id, "no longer waits for this migration");
+    await_task(source, id, "is no longer waiting for this migration");
 
     /* The target learns why the source can't connect. */
     node_expect(target, "OK", "ACL SETUSER default -cluster|syncslots");

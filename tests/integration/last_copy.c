@@ -468,7 +468,7 @@ Test(last_copy, replica_logs_that_it_does_not_replace_a_primary_that_is_in_use, 
     node_restart(primary);
     wait_until(20000, node_log_has(replica, "delays synchronization"));
     wait_until(20000, strcmp(node_text(primary, "SET {b1}key new"), "OK") == 0);
-    wait_until(30000, node_log_has(replica, "It does not take over, because clients"));
+    wait_until(30000, node_log_has(replica, "It will not take over, because clients"));
     node_expect(replica, "OK", "CLUSTER FAILOVER TAKEOVER");
     wait_until(20000, strcmp(node_text(replica, "GET {b1}key"), "old") == 0);
 }

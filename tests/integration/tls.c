@@ -163,14 +163,14 @@ Test(tls, refuses_bad_files_and_keeps_the_old_ones)
     expect_set_refused("cannot read tls-ca-cert-dir", "tls-ca-cert-dir", "/none");
     expect_set_refused("Diffie-Hellman parameters", "tls-dh-params-file", pki_path("node"));
     expect_set_refused("must be a list of TLSv1", "tls-protocols", "SSLv3");
-    expect_set_refused("names no cipher", "tls-ciphers", "none");
-    expect_set_refused("names no cipher suite", "tls-ciphersuites", "none");
+    expect_set_refused("names no TLS 1.2 cipher", "tls-ciphers", "none");
+    expect_set_refused("names no TLS 1.3 cipher suite", "tls-ciphersuites", "none");
     cr_assert_eq(shown_serial(), serial);
 
     const char *locked = pki_make("locked", .password = "secret");
     expect_set_refused("is encrypted, and tls-key-file-pass is not set", "tls-key-file", locked);
     const char *set = "CONFIG SET tls-cert-file %s tls-key-file %s tls-key-file-pass %s";
-    cr_assert(strstr(node_text(node, set, locked, locked, "wrong"), "is not its password"));
+    cr_assert(strstr(node_text(node, set, locked, locked, "wrong"), "is incorrect"));
     node_expect(node, "OK", set, locked, locked, "secret");
     cr_assert_neq(shown_serial(), serial);
 
@@ -323,7 +323,7 @@ Test(tls, follows_the_settings_of_the_system)
     setenv("OPENSSL_CONF", settings, 1);
     start("");
     cr_expect(resumes(TLS1_3_VERSION));
-    expect_refused("no version of TLS", AS_NODE, .version = TLS1_2_VERSION);
+    expect_refused("no TLS version", AS_NODE, .version = TLS1_2_VERSION);
     node_expect(node, "OK", "CONFIG SET tls-protocols TLSv1.2");
     expect_accepted(AS_NODE, .version = TLS1_2_VERSION);
 }
@@ -350,8 +350,8 @@ static const char *chosen_cipher(int version, const char *offered)
 Test(tls, follows_the_directives_for_protocols_ciphers_and_sessions)
 {
     start("tls-session-cache-timeout 1234\n");
-    expect_refused("no version of TLS that tls-protocols allows", .version = TLS1_1_VERSION);
-    expect_refused("made to fall back", AS_NODE, .version = TLS1_2_VERSION, .is_fallback = true);
+    expect_refused("no TLS version that tls-protocols allows", .version = TLS1_1_VERSION);
+    expect_refused("downgraded", AS_NODE, .version = TLS1_2_VERSION, .is_fallback = true);
     struct tls_client *client = tls_client_open(port, AS_NODE, .version = TLS1_2_VERSION);
     cr_assert_eq(SSL_SESSION_get_ticket_lifetime_hint(SSL_get_session(client->ssl)), 1234);
     cr_assert(SSL_renegotiate(client->ssl));

@@ -107,10 +107,9 @@ Test(console_comparison, names_each_difference_once)
     setting_keep(&node_at(after, 7002)->settings, BYTES("masterauth"), BYTES("new"));
     node_at(after, 7001)->figures.keys = node_at(after, 7004)->figures.keys = 6000;
     fake_cluster_silence(after, 7005);
-    expect_said("nodes: 7005 is now silent (was up)\nnodes: not compared on 7005: the "
-                "recording has no answer at the start or the end of the period, so changes of "
-                "keys, settings and "
-                "users may be missing, or may be older\nslots: slots 100-5460 moved from 7001 to "
+    expect_said("nodes: 7005 is now silent (was up)\nnodes: not compared on 7005: no reply was "
+                "recorded at the start or the end of the period, so changes to keys, settings and "
+                "users may be missing, or may predate it\nslots: slots 100-5460 moved from 7001 to "
                 "7003\nkeys: all shards: 6,000 keys (was 5,461)\nkeys: shard A: 6,000 keys (was "
                 "5,461)\nsettings: maxmemory of 7001 is now \"200\" (was \"100\"); it also changed "
                 "on 2 more\nsettings: masterauth of 7002 has changed\nfindings: new warning: "
