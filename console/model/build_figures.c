@@ -86,6 +86,11 @@ static const char *const info_texts[] = {
     "loading_loaded_perc",
     "rdb_last_bgsave_status",
     "aof_last_write_status",
+    "aof_enabled",
+    "aof_base_size",
+    "aof_rewrite_in_progress",
+    "aof_rewrite_scheduled",
+    "aof_last_bgrewrite_status",
     "paused_actions",
     "instantaneous_ops_per_sec",
     "run_id",
@@ -218,6 +223,26 @@ static void build_read_tls(struct bytes info, struct model_figures *figures)
     figures->tls_transition = reply_field_number(info, "tls_cluster_transition", 0) != 0;
 }
 
+/* If the append-only file is enabled for a second time, Redis and Valkey report the size of the old
+ * one. Then only the previous poll shows that the rewrite is the first. */
+static void build_read_aof(struct bytes info, struct model_figures *figures)
+{
+    struct bytes status;
+    int64_t enabled = reply_field_number(info, "aof_enabled", -1);
+    figures->rewrite_failed = enabled > 0 &&
+                              reply_field(info, "aof_last_bgrewrite_status", &status) &&
+                              bytes_is(status, "err");
+    bool is_pending = figures->rewrite_failed ||
+                      reply_field_number(info, "aof_rewrite_in_progress", 0) != 0 ||
+                      reply_field_number(info, "aof_rewrite_scheduled", 0) != 0;
+    bool is_first = figures->aof == MODEL_AOF_OFF || figures->aof == MODEL_AOF_INCOMPLETE ||
+                    reply_field_number(info, "aof_base_size", -1) == 0;
+    if (enabled <= 0)
+        figures->aof = enabled == 0 ? MODEL_AOF_OFF : MODEL_AOF_UNKNOWN;
+    else
+        figures->aof = is_pending && is_first ? MODEL_AOF_INCOMPLETE : MODEL_AOF_COMPLETE;
+}
+
 static void build_read_figures(struct bytes info, struct model_figures *figures)
 {
     for (size_t i = 0; i < sizeof info_numbers / sizeof *info_numbers; i++) {
@@ -226,6 +251,7 @@ static void build_read_figures(struct bytes info, struct model_figures *figures)
     }
     build_read_keyspace(info, figures);
     build_read_tls(info, figures);
+    build_read_aof(info, figures);
     int64_t processed = reply_field_number(info, "slave_repl_offset", -1);
     if (processed >= 0)
         figures->offset = processed;

@@ -77,6 +77,7 @@ struct finding_row {
 struct finding {
     const struct finding_row *row;
     enum finding_severity severity;
+    const char *clients;         /* replaces that of the row; NULL: it applies */
     struct node_id node;         /* the node concerned; empty: none, or not known yet */
     char name[64];               /* of that node; empty: none */
     struct slot_set *slots;      /* owned; NULL: it isn't about slots */

@@ -124,15 +124,20 @@ static void findings_find_unsaved(
             node->figures.keys <= 0 || !recovery_saves_nothing(node) ||
             findings_has_keeper(model, i))
             continue;
-        struct finding *finding = finding_add(findings, row, model, i,
-            "%s would lose %s in a restart: both RDB snapshots and the append-only file are "
-            "disabled",
-            finding_node_name(model, i).text, format_keys(&keys, node->figures.keys));
-        finding_advise(finding, "%s%s config set appendonly yes --rewrite",
-            model_node_is_slotd(node) ? ""
-                                      : "if its directory has an old append-only file, copy it "
-                                        "first, because this command deletes it: ",
-            finding_command(model, node).text);
+        bool is_incomplete = node->figures.aof == MODEL_AOF_INCOMPLETE;
+        struct finding *finding =
+            finding_add(findings, row, model, i, "%s would lose %s in a restart: %s",
+                finding_node_name(model, i).text, format_keys(&keys, node->figures.keys),
+                is_incomplete ? "RDB snapshots are disabled, and the append-only file is incomplete"
+                              : "both RDB snapshots and the append-only file are disabled");
+        if (is_incomplete)
+            finding_advise(finding, "don't restart it until the first rewrite has succeeded");
+        else
+            finding_advise(finding, "%s%s config set appendonly yes --rewrite",
+                model_node_is_slotd(node) ? ""
+                                          : "if its directory has an old append-only file, copy it "
+                                            "first, because this command deletes it: ",
+                finding_command(model, node).text);
         if (findings_is_cache(node))
             finding->severity = FINDING_NOTE;
     }

@@ -35,6 +35,22 @@ static void findings_find_full_memory(
     }
 }
 
+/* The node retries by itself, and accepts writes in the meantime. */
+static void findings_add_failed_rewrite(
+    const struct finding_row *row, const struct model *model, struct findings *findings, int index)
+{
+    bool is_first = model->nodes[index]->figures.aof == MODEL_AOF_INCOMPLETE;
+    struct finding *finding = finding_add(findings, row, model, index,
+        "%s %s: its last rewrite failed; see its log for the reason",
+        finding_node_name(model, index).text,
+        is_first ? "has no usable append-only file" : "can't compact its append-only file");
+    finding->severity = FINDING_WARNING;
+    finding->clients =
+        is_first ? "nothing, until this node is restarted" : "nothing, until the disk is full";
+    finding_advise(finding, "check for a full disk, and check the permissions of its directory; "
+                            "then run BGREWRITEAOF on it");
+}
+
 static void findings_find_failed_save(
     const struct finding_row *row, const struct model *model, struct findings *findings)
 {
@@ -48,6 +64,8 @@ static void findings_find_failed_save(
         if (node->figures_at == 0 || node->contact != MODEL_ANSWERED)
             continue;
         bool refuses = figures->append_failed || (figures->save_failed && stops);
+        if (!refuses && !figures->save_failed && figures->rewrite_failed)
+            findings_add_failed_rewrite(row, model, findings, i);
         if (!refuses && !figures->save_failed)
             continue;
         bool unknown = !node->replica && permission_is_refused(node, PERMISSION_CONFIG);

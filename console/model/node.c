@@ -69,6 +69,11 @@ bool model_node_is_serving(const struct model_node *node)
     return answers && !node->figures.loading && node->contact != MODEL_SCRIPT_RUNS;
 }
 
+enum model_saving model_node_saving(const struct model_node *node)
+{
+    return setting_saving(&node->settings, node->figures.aof != MODEL_AOF_INCOMPLETE);
+}
+
 bool model_node_is_slotd(const struct model_node *node)
 {
     return strncmp(node->figures.version, "slotd ", 6) == 0;

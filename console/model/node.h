@@ -63,6 +63,10 @@ void model_history_add(struct model_history *history, double sample);
  * different effects. */
 enum model_json { MODEL_JSON_NONE, MODEL_JSON_SLOTD, MODEL_JSON_VALKEY, MODEL_JSON_REDIS };
 
+/* After appendonly is enabled, nothing can be loaded from the append-only file until its first
+ * rewrite has succeeded. */
+enum model_aof { MODEL_AOF_UNKNOWN, MODEL_AOF_OFF, MODEL_AOF_INCOMPLETE, MODEL_AOF_COMPLETE };
+
 enum { MODEL_CERT_SERVER, MODEL_CERT_CLIENT, MODEL_CERT_CA, MODEL_CERTS };
 
 /* Figures from INFO; -1 if the node doesn't report one. */
@@ -88,9 +92,11 @@ struct model_figures {
     int64_t noreplicas_errors;             /* writes that it has refused for that reason */
     bool writes_paused;                    /* by CLIENT PAUSE, or for a failover */
     bool save_failed, append_failed;       /* the last RDB file; the last write to the AOF */
-    int64_t saved_at, unsaved_changes;     /* seconds since 1970; since the last RDB file */
-    int64_t loaded_keys; /* from the last RDB file or full sync that it has read */
-    int64_t libraries;   /* function libraries */
+    bool rewrite_failed;                   /* the last rewrite of the AOF, which is enabled */
+    enum model_aof aof;
+    int64_t saved_at, unsaved_changes; /* seconds since 1970; since the last RDB file */
+    int64_t loaded_keys;               /* from the last RDB file or full sync that it has read */
+    int64_t libraries;                 /* function libraries */
     struct model_certificate {
         bool loaded;
         int64_t left; /* seconds; 0: it has expired */
@@ -295,6 +301,8 @@ bool model_node_is_lost(const struct model_node *node);
 bool model_node_fail(const struct model_node *node, struct error *error);
 /* Whether clients can use the node's slots, as far as the console can know. */
 bool model_node_is_serving(const struct model_node *node);
+/* What the node writes to disk by itself. An incomplete append-only file doesn't count. */
+enum model_saving model_node_saving(const struct model_node *node);
 /* Whether the node is known to be slotd. */
 bool model_node_is_slotd(const struct model_node *node);
 /* Whether the node can read the data that the other one sends. It may be unable to if it is older,

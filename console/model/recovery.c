@@ -15,7 +15,7 @@ enum { SLACK_MS = 3000 };
 
 bool recovery_saves_nothing(const struct model_node *node)
 {
-    return setting_saving(&node->settings) == MODEL_SAVES_NOTHING;
+    return model_node_saving(node) == MODEL_SAVES_NOTHING;
 }
 
 /* Whether it has written an RDB file since its start, for BGSAVE or a replica. Before the first
@@ -28,7 +28,7 @@ static bool recovery_has_rdb(const struct model_node *node)
 
 static enum recovery_disk recovery_disk_of(const struct model_node *node)
 {
-    enum model_saving saving = setting_saving(&node->settings);
+    enum model_saving saving = model_node_saving(node);
     if (saving == MODEL_SAVES_UNKNOWN)
         return RECOVERY_DISK_UNKNOWN;
     if (saving == MODEL_SAVES_NOTHING)
@@ -43,7 +43,7 @@ static bool recovery_may_have_data(const struct model *model, const struct model
 {
     return !model_has_other_data(model, replica) &&
            (!recovery_saves_nothing(replica) || recovery_has_rdb(replica) ||
-               !model_node_is_slotd(replica));
+               replica->figures.aof == MODEL_AOF_INCOMPLETE || !model_node_is_slotd(replica));
 }
 
 struct model_last_seen recovery_last_known(const struct model_node *node)
@@ -118,7 +118,7 @@ static bool recovery_was_restarted(
 /* Keys that come from the commands in an append-only file aren't counted as loaded. */
 bool recovery_started_empty(const struct model_node *node)
 {
-    enum model_saving saving = setting_saving(&node->settings);
+    enum model_saving saving = model_node_saving(node);
     return node->figures.loaded_keys == 0 &&
            (saving == MODEL_SAVES_NOTHING || saving == MODEL_SAVES_RDB);
 }
@@ -457,7 +457,7 @@ struct finding_text recovery_describe_loss(
 /* CONFIG SET may have enabled the append-only file after the node started, in
  * which case it is loaded only if the configuration file is changed as well. The existence of such
  * a file proves nothing: one from before it was disabled stays on the disk, and would replace newer
- * data. */
+ * data. The same goes for a file that is enabled but incomplete: the RDB file would be ignored. */
 struct finding_text recovery_describe_start(const struct model *model, int node)
 {
     struct finding_text text;
@@ -468,7 +468,8 @@ struct finding_text recovery_describe_start(const struct model *model, int node)
         disk == RECOVERY_DISK_FULL ? " with appendonly yes"
         : disk == RECOVERY_DISK_UNKNOWN
             ? " (with appendonly yes if it was writing an append-only file)"
-            : "");
+        : model->nodes[node]->figures.aof == MODEL_AOF_INCOMPLETE ? " with appendonly no"
+                                                                  : "");
     return text;
 }
 
@@ -481,8 +482,8 @@ struct finding_text recovery_describe_alternative(
         format = "it is safer to %s";
         name = recovery_describe_start(model, primary);
     } else if (recovery->disk == RECOVERY_DISK_UNKNOWN) {
-        format = "if %s was writing an append-only file when it stopped, start it again with "
-                 "appendonly yes instead";
+        format = "if %s was writing an append-only file when it stopped, and had finished its "
+                 "first rewrite, start it again with appendonly yes instead";
     } else if (recovery->copy == RECOVERY_OLD_COPY) {
         format = "first check which data %s and its other replicas have on their disks";
     }
@@ -642,8 +643,8 @@ static void recovery_advise_takeover(const struct model *model, int primary,
             name.text);
     if (recovery->disk == RECOVERY_DISK_UNKNOWN)
         text_print(aof.text, sizeof aof.text,
-            "if %s was writing an append-only file when it stopped, start it again with "
-            "appendonly yes; otherwise ",
+            "if %s was writing an append-only file when it stopped, and its log shows that the "
+            "first rewrite had finished, start it again with appendonly yes; otherwise ",
             name.text);
     if (recovery->copy == RECOVERY_OLD_COPY && recovery->disk != RECOVERY_DISK_EMPTY)
         text_print(file.text, sizeof file.text,

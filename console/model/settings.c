@@ -192,11 +192,11 @@ int64_t setting_number(
                : otherwise;
 }
 
-enum model_saving setting_saving(const struct model_settings *settings)
+enum model_saving setting_saving(const struct model_settings *settings, bool has_aof)
 {
     if (!settings->known[SETTING_SAVE] || !settings->known[SETTING_APPENDONLY])
         return MODEL_SAVES_UNKNOWN;
-    if (strcmp(settings->values[SETTING_APPENDONLY], "yes") == 0)
+    if (has_aof && strcmp(settings->values[SETTING_APPENDONLY], "yes") == 0)
         return MODEL_SAVES_AOF;
     return settings->values[SETTING_SAVE][0] != '\0' ? MODEL_SAVES_RDB : MODEL_SAVES_NOTHING;
 }

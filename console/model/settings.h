@@ -64,6 +64,7 @@ int64_t setting_number(
 
 /* What a node writes to disk by itself. These numbers are stored in state files. */
 enum model_saving { MODEL_SAVES_UNKNOWN, MODEL_SAVES_NOTHING, MODEL_SAVES_RDB, MODEL_SAVES_AOF };
-enum model_saving setting_saving(const struct model_settings *settings);
+/* has_aof: false if the append-only file can't be loaded, even if it is enabled. */
+enum model_saving setting_saving(const struct model_settings *settings, bool has_aof);
 
 #endif

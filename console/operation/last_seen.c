@@ -56,7 +56,7 @@ static bool last_seen_keep_node(
 {
     const struct model_last_seen *seen = &node->last_seen;
     const struct model_figures *figures = &node->figures;
-    enum model_saving saving = setting_saving(&node->settings);
+    enum model_saving saving = model_node_saving(node);
     if (strcmp(seen->run_id, node->run_id) == 0 && seen->saving == saving &&
         strcmp(seen->replid, figures->replid) == 0 && lost_keys_has_same_slots(seen, node) &&
         llabs(seen->keys - figures->keys) <= seen->keys / KEYS_PART &&

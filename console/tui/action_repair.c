@@ -229,7 +229,8 @@ void action_show_problem(struct tui *tui, const struct finding *finding)
     bool repairable = finding->repair != REPAIR_NONE;
     bool safe = repairable && plan_repair_is_possible(model, finding, NULL, &error);
     action_add_sentence(dialog, "", finding->text);
-    action_add_sentence(dialog, "Effect on clients: ", finding->row->clients);
+    action_add_sentence(dialog,
+        "Effect on clients: ", finding->clients != NULL ? finding->clients : finding->row->clients);
     action_add_effects(dialog, &model->findings, finding);
     if (finding->reason != NULL)
         action_add_sentence(dialog, "Cause: ", finding->reason->text);

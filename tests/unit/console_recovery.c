@@ -240,6 +240,36 @@ Test(console_recovery, a_replica_with_the_keys_of_another_shard_has_no_copy)
                                 "synchronized yet; the keys of 7001 are lost");
 }
 
+/* Gives 7001 these fields of INFO persistence, and returns what it would load after a restart. */
+static enum recovery_disk say_aof(int enabled, int base_size, int rewriting, const char *status)
+{
+    say(7001, scratch_printf("aof_enabled:%d\r\naof_base_size:%d\r\naof_rewrite_in_progress:%d\r\n"
+                             "aof_last_bgrewrite_status:%s\r\ndb0:keys=%d,expires=0\r\n",
+                  enabled, base_size, rewriting, status, ALL));
+    fake_cluster_update(model);
+    return recovery_find(model, fake_cluster_find(model, 7001), MODEL_NOBODY).disk;
+}
+
+Test(console_recovery, an_append_only_file_counts_only_after_its_first_rewrite)
+{
+    set_saving(7001, "", "yes");
+    cr_expect_eq(say_aof(1, 0, 1, "ok"), RECOVERY_DISK_EMPTY);
+    cr_expect_not_null(fake_cluster_finding(model, "nothing-saved"));
+    cr_expect_null(fake_cluster_finding(model, "save-failed"));
+    cr_expect_eq(say_aof(1, 0, 0, "err"), RECOVERY_DISK_EMPTY);
+    cr_expect_not_null(fake_cluster_finding(model, "save-failed"));
+    cr_expect_eq(say_aof(1, 500, 0, "ok"), RECOVERY_DISK_FULL);
+    cr_expect_null(fake_cluster_finding(model, "nothing-saved"));
+    cr_expect_eq(say_aof(1, 500, 1, "err"), RECOVERY_DISK_FULL, "a later rewrite does no harm");
+
+    set_saving(7001, "3600 1", "yes");
+    say_aof(0, 500, 0, "ok");
+    for (int poll = 0; poll < 2; poll++)
+        cr_expect_eq(say_aof(1, 500, 1, "ok"), RECOVERY_DISK_OLD, "the size is of an old file");
+    cr_expect_str_eq(recovery_describe_start(model, fake_cluster_find(model, 7001)).text,
+        "start 7001 again with appendonly no");
+}
+
 /* The primary is back with most of its keys, and something keeps its replica from connecting. */
 Test(console_recovery, a_replica_with_writes_that_its_restarted_primary_lacks_is_the_last_copy)
 {
