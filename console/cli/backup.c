@@ -442,7 +442,7 @@ static void backup_print_result(const struct backup *backup)
     if (strays > 0)
         cli_print(backup->cli,
             "%s of them are on nodes that don't own their slots, so restore will skip them; see "
-            "slotctl fix keys-elsewhere\n",
+            "slotctl check\n",
             format_count(&keys, strays));
 }
 

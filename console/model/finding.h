@@ -25,6 +25,7 @@ enum finding_repair {
     REPAIR_FINISH_MOVE,    /* of the finding's slots */
     REPAIR_ASSIGN_SLOTS,   /* the finding's slots, to the nodes that have their keys */
     REPAIR_MOVE_KEYS,      /* of the finding's slots, from its node to their owners */
+    REPAIR_REVEAL_KEYS,    /* the finding's node imports the slots in which it has hidden keys */
     REPAIR_SECOND_OWNER,   /* the finding's node gives its slots and their keys to another */
     REPAIR_FAILOVER,       /* the finding's node is the replica to promote without its primary */
     REPAIR_EPOCH,          /* the finding's node gets a new config epoch, the highest */

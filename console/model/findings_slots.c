@@ -573,7 +573,28 @@ static void findings_find_stray_keys(
     }
 }
 
+/* Its repair opens the slots, after which the keys are counted and moved like any others. It comes
+ * first, because the other repairs need to know where keys are. */
+static void findings_find_hidden_keys(
+    const struct finding_row *row, const struct model *model, struct findings *findings)
+{
+    for (int i = 0; i < (int)model->node_count; i++) {
+        const struct model_node *node = model->nodes[i];
+        struct format keys;
+        if (node->replica || node->hidden_keys == 0 || model_node_is_lost(node))
+            continue;
+        struct finding *finding = finding_add(findings, row, model, i,
+            "%s has %s in slots that it doesn't own: clients can't access such keys, and a "
+            "restart deletes them",
+            finding_node_name(model, i).text, format_keys(&keys, node->hidden_keys));
+        finding_set_repair(finding, model, REPAIR_REVEAL_KEYS, i);
+        finding_advise(finding, "%s fix keys-hidden slots-open", finding_command(model, node).text);
+    }
+}
+
 const struct finding_row findings_of_slots[] = {
+    { "keys-hidden", FINDING_PROBLEM, 0, findings_find_hidden_keys,
+        "these keys appear to be missing", FINDING_AT_NODE },
     { "slots-without-owner", FINDING_PROBLEM, 0, findings_find_unowned,
         "commands for these slots fail with CLUSTERDOWN", FINDING_IN_SLOTS },
     { "slots-lost", FINDING_PROBLEM, LOST_MS, findings_find_denied, "commands for these slots fail",

@@ -15,6 +15,7 @@
 #include "console/client/connections.h"
 #include "console/client/node.h"
 #include "console/client/reply.h"
+#include "console/model/hidden_keys.h"
 #include "console/model/open_slots.h"
 #include "console/model/permission.h"
 #include "console/model/poll.h"
@@ -80,6 +81,8 @@ struct model_key_count {
     struct slot_set unowned;   /* slots without an owner, when counting on other nodes */
     struct asked_node *nodes;  /* owned; NULL: only the owner of each slot is asked */
     size_t node_count, asked;  /* asked: nodes started so far; `slots` belongs to the last one */
+    size_t compared;           /* nodes that were checked for hidden keys, which comes last */
+    struct hidden_keys hidden; /* the answers of one of them, which arrive in order */
     unsigned waiting, sampling, wanted, answered, failed;
     struct connections databases; /* to databases other than 0 */
     struct counting *first;       /* the list of requests in flight */
@@ -460,6 +463,27 @@ static void key_count_ask_stats(struct model_key_count *count, unsigned first)
     }
 }
 
+/* --- hidden keys --- */
+
+static void key_count_take_hidden(struct counting *counting, const redisReply *reply)
+{
+    struct model_key_count *count = counting->count;
+    int node = model_find_id(count->model, &counting->node);
+    if (node != MODEL_NOBODY)
+        hidden_keys_take(&count->hidden, counting->slot, reply, count->model->nodes[node]);
+}
+
+static void key_count_ask_hidden(struct model_key_count *count, const struct asked_node *asked)
+{
+    int node = model_find_id(count->model, &asked->id);
+    if (!asked->all || !key_count_can_ask(count, node) ||
+        !model_node_may_hide_keys(count->model->nodes[node]))
+        return;
+    for (unsigned i = 0; i < HIDDEN_KEYS_REQUESTS; i++)
+        key_count_send(count, node, 0, i, key_count_take_hidden, hidden_keys_requests[i].argv,
+            hidden_keys_requests[i].argc);
+}
+
 /* --- the whole count --- */
 
 static bool key_count_take_first(struct slot_set *set, unsigned *slot)
@@ -500,6 +524,8 @@ static bool key_count_ask_next(struct model_key_count *count)
         key_count_ask_keys(count, node, slot);
     } else if (count->asked < count->node_count) {
         key_count_ask_next_node(count);
+    } else if (count->compared < count->node_count && count->waiting == 0) {
+        key_count_ask_hidden(count, &count->nodes[count->compared++]);
     } else if (count->sampling < SAMPLED_MAX && key_count_take_first(&count->unsampled, &slot)) {
         key_count_ask_names(count, slot);
     } else {
@@ -602,8 +628,10 @@ struct model_key_count *model_key_count_start_elsewhere(
         struct model_node *node = model->nodes[i];
         bool answers = !node->replica && node->member && node->contact == MODEL_ANSWERED;
         bool differs = node->figures.keys != model_key_count_sum(model, &node->slots);
-        if (!answers || !differs)
+        if (!answers || !differs) {
             node->stray_count = 0;
+            node->hidden_keys = 0;
+        }
         node->counted = (struct slot_set){ { 0 } };
         if (answers)
             count->nodes[count->node_count++] = (struct asked_node){ node->id, differs,
@@ -616,6 +644,18 @@ struct model_key_count *model_key_count_start_elsewhere(
         count->nodes[i].all &= i < most;
         count->wanted += count->nodes[i].all ? SLOT_COUNT : unowned;
     }
+    return count;
+}
+
+struct model_key_count *model_key_count_start_at(struct model *model, const int *nodes,
+    size_t node_count, void (*done)(void *context, unsigned failed), void *context)
+{
+    struct model_key_count *count = key_count_new(model, done, context);
+    count->nodes = memory_alloc((node_count + 1) * sizeof *count->nodes);
+    for (size_t i = 0; i < node_count; i++)
+        count->nodes[i] = (struct asked_node){ .id = model->nodes[nodes[i]]->id, .all = true };
+    count->node_count = node_count;
+    count->wanted = (unsigned)node_count * SLOT_COUNT;
     return count;
 }
 

@@ -1,6 +1,6 @@
 /* Counts the keys of slots, and measures their bytes. The results are kept in the model: those of
  * a slot's owner in slot_keys and slot_bytes, and the keys that other nodes have in their
- * `strays`. */
+ * `strays` or `hidden_keys`. */
 #ifndef CONSOLE_MODEL_KEY_COUNT_H
 #define CONSOLE_MODEL_KEY_COUNT_H
 
@@ -26,6 +26,9 @@ struct model_key_count *model_key_count_start_loads(struct model *model, const s
  * (SIZE_MAX for all), and the rest next time. */
 struct model_key_count *model_key_count_start_elsewhere(
     struct model *model, size_t most, void (*done)(void *context, unsigned failed), void *context);
+/* Counts all slots on these primaries, given as indexes in the model. */
+struct model_key_count *model_key_count_start_at(struct model *model, const int *nodes,
+    size_t node_count, void (*done)(void *context, unsigned failed), void *context);
 /* Selects the slots that are served, and whose keys (with `bytes`, also their bytes) are unknown or
  * were counted more than max_age_ms ago. */
 void model_key_count_outdated(const struct model *model, const struct slot_set *slots, bool bytes,

@@ -114,6 +114,12 @@ bool model_node_keeps_unclaimed_slots(const struct model_node *node)
            strverscmp(node->figures.version, "redis 7.2.2") < 0;
 }
 
+bool model_node_may_hide_keys(const struct model_node *node)
+{
+    return strncmp(node->figures.version, "redis ", 6) == 0 &&
+           strverscmp(node->figures.version, "redis 8.1") >= 0;
+}
+
 bool model_node_has_databases(const struct model_node *node)
 {
     return node->figures.database_count > 1 ||

@@ -252,6 +252,9 @@ struct model_node {
     /* The slots without an owner for which it has reported a key count. They may be among the
      * strays. */
     struct slot_set counted;
+    /* Keys in slots that it neither owns nor imports, if it doesn't tell which slots these are; as
+     * last counted. See model_node_may_hide_keys. */
+    int64_t hidden_keys;
     /* Slots of others in which it has keys that may be outdated. Only slotd reports them. */
     struct slot_set leftovers;
     struct model_load load;
@@ -318,6 +321,9 @@ bool model_node_lacks_json(const struct model_node *node, const struct model_nod
 /* Whether it is Redis 7.0.12 to 7.2.1. Once the owner of a slot has not claimed it in a message,
  * these versions accept any node's claim to it, even after they have taken over the slot. */
 bool model_node_keeps_unclaimed_slots(const struct model_node *node);
+/* Whether it is Redis after 8.0. In 8.6, the keys of slots that a node neither owns nor imports are
+ * counted by INFO and DBSIZE, but no command lists them, and a restart deletes them. */
+bool model_node_may_hide_keys(const struct model_node *node);
 /* How many keys the node had in those of these slots that it doesn't own, when last counted. */
 int64_t model_node_count_strays(const struct model_node *node, const struct slot_set *slots);
 /* Whether the node has keys in databases other than 0. */

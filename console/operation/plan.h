@@ -66,6 +66,7 @@ enum plan_step_kind {
     PLAN_FORGET,      /* all others forget node */
     PLAN_CLAIM,       /* node becomes the owner of slots, with a new config epoch */
     PLAN_GIVE_UP,     /* node no longer owns slots, but peer does; it keeps their keys */
+    PLAN_REVEAL,      /* node imports from peer those of the slots in which it has hidden keys */
     PLAN_BUMP_EPOCH,  /* node gets a new config epoch, the highest */
     PLAN_WAIT_OK,     /* wait until all nodes say cluster_state:ok */
     PLAN_UNPAUSE,     /* node ends the pause of its clients */

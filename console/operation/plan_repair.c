@@ -233,6 +233,10 @@ static bool plan_repair_knows_all_keys(const struct repair *repair)
                          : "recover its shard, as slotctl check advises");
             return plan_repair_may_lose(repair, why);
         }
+        if (!model->nodes[i]->replica && model->nodes[i]->hidden_keys > 0)
+            return error_set(repair->error,
+                "%s has hidden keys, which may be those of these slots: repair keys-hidden first",
+                finding_node_name(model, i).text);
         if (unknown == MODEL_NOBODY && !plan_repair_knows_keys(repair, model->nodes[i]))
             unknown = i;
     }
@@ -470,6 +474,38 @@ static bool plan_repair_move_keys(const struct repair *repair)
     return true;
 }
 
+/* SETSLOT IMPORTING has to name a source, but any other primary will do. Slots that are open are
+ * left alone: their own repair comes first. */
+static bool plan_repair_reveal_keys(const struct repair *repair)
+{
+    const struct model *model = repair->model;
+    int index = model_find_id(model, &repair->finding->repair_node), source = MODEL_NOBODY;
+    if (index == MODEL_NOBODY)
+        return error_set(repair->error, "%s is gone", repair->finding->name);
+    for (int i = 0; i < (int)model->node_count; i++)
+        if (i != index && !model->nodes[i]->replica && !model_node_is_lost(model->nodes[i]) &&
+            model_find_line(model, index, i) != NULL)
+            source = i;
+    if (source == MODEL_NOBODY)
+        return error_set(repair->error,
+            "%s can locate these keys only if it knows another primary: add one first",
+            repair->finding->name);
+    struct slot_set slots = { { 0 } };
+    for (unsigned s = 0; s < SLOT_COUNT; s++) {
+        const struct model_slot *slot = &model->slots[s];
+        if ((slot->owner != index || slot->denied) && slot->second_owner != index &&
+            !open_slots_has(model, s))
+            slot_set_add(&slots, s);
+    }
+    int node = plan_add_node(repair->plan, model, index);
+    struct plan_step *step =
+        plan_add_step(repair->plan, PLAN_REVEAL, node, plan_add_node(repair->plan, model, source));
+    step->slots = memory_copy(&slots, sizeof slots);
+    step->keys = model->nodes[index]->hidden_keys;
+    plan_note(repair->plan, "afterwards, slotctl fix slots-open moves the keys to their owners");
+    return true;
+}
+
 /* --- slots that two nodes claim --- */
 
 /* A node that doesn't hear from most primaries refuses MIGRATE. */
@@ -613,6 +649,7 @@ static const struct {
     [REPAIR_FINISH_MOVE] = { plan_repair_finish_move, true, true },
     [REPAIR_ASSIGN_SLOTS] = { plan_repair_assign, true, true },
     [REPAIR_MOVE_KEYS] = { plan_repair_move_keys, true, true },
+    [REPAIR_REVEAL_KEYS] = { plan_repair_reveal_keys, true, false },
     [REPAIR_SECOND_OWNER] = { plan_repair_second_owner, true, false },
     [REPAIR_FAILOVER] = { plan_repair_failover, true, true },
     [REPAIR_EPOCH] = { plan_repair_epoch, false, true },

@@ -65,6 +65,7 @@ static const struct {
     [PLAN_FORGET] = { "forget", "all other nodes forget %n" },
     [PLAN_CLAIM] = { "claim", "%n becomes the owner of %s%k" },
     [PLAN_GIVE_UP] = { "give-up", "%n releases %s to %p, but keeps the keys%k" },
+    [PLAN_REVEAL] = { "reveal", "%n marks the slots of its hidden keys%k as importing" },
     [PLAN_BUMP_EPOCH] = { "bump-epoch", "%n gets a new config epoch, the highest in the cluster" },
     [PLAN_WAIT_OK] = { "wait-ok", "wait until all nodes report that the cluster is ok" },
     [PLAN_UNPAUSE] = { "unpause", "%n unpauses its clients (CLIENT UNPAUSE)" },

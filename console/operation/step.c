@@ -25,6 +25,7 @@ static void (*const step_functions[PLAN_STEP_KINDS])(struct operation *operation
     [PLAN_BUMP_EPOCH] = step_setup,
     [PLAN_CLAIM] = step_claim,
     [PLAN_GIVE_UP] = step_give_up,
+    [PLAN_REVEAL] = step_reveal,
     [PLAN_AGREE] = step_wait,
     [PLAN_WAIT_OK] = step_wait,
     [PLAN_ROLL_BACK] = step_roll_back,

@@ -221,6 +221,7 @@ void step_failover_fail(struct operation *operation, const char *why);
 void step_roll_back(struct operation *operation);
 void step_claim(struct operation *operation);
 void step_give_up(struct operation *operation);
+void step_reveal(struct operation *operation);
 void step_parts(struct operation *operation); /* this move and those that follow it */
 /* The parts that run, or have ended early: returns how many. The list is valid until the next turn
  * of the loop. */

@@ -39,7 +39,7 @@ struct key_counter {
 static bool key_counter_has_strays(const struct model *model)
 {
     for (size_t i = 0; i < model->node_count; i++)
-        if (model->nodes[i]->stray_count > 0)
+        if (model->nodes[i]->stray_count > 0 || model->nodes[i]->hidden_keys > 0)
             return true;
     return false;
 }

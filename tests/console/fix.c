@@ -109,6 +109,26 @@ static void keys_left_behind_go_to_the_owner(void)
 
 TEST_BOTH(console_fix, keys_left_behind_go_to_the_owner, VARIANT_TEST)
 
+/* Redis 8.6 reports no keys for a slot that it neither owns nor imports. */
+Test(console_fix, hidden_keys_are_located, LONG_TEST)
+{
+    setenv("SERVER", node_find_peer("redis-8.6"), 1);
+    struct cluster *cluster = start_cluster("");
+    struct node *owner = cluster->nodes[0], *other = cluster->nodes[1];
+    int port = node_port(owner);
+    leave_key(other, owner, "{a}:left", "value");
+    leave_key(other, owner, "{d}:left", "value");
+    expect_found(port, "keys-hidden", "problem", "has 2 keys in slots that it doesn't own");
+
+    for (int i = 0; i < 3; i++)
+        node_expect(cluster->nodes[i], "OK", "CLUSTER DELSLOTS %u", slot_of_key(BYTES("{d}")));
+    cr_expect_eq(slotctl("-p %d fix --yes", port), 0, "%s", slotctl_output);
+    cr_expect_not(slotctl_printed("lost"), "%s", slotctl_output);
+    expect_clean(port);
+    node_expect(owner, "value", "GET {a}:left");
+    node_expect(other, "value", "GET {d}:left");
+}
+
 /* Starts a node again, with its data, and without a connection to the cluster bus. */
 static void cut_off(struct node *node, int node_timeout_ms)
 {
