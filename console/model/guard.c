@@ -3,8 +3,50 @@
 #include "common/text.h"
 #include "console/model/capacity.h"
 #include "console/model/format.h"
+#include "console/model/open_slots.h"
 #include "console/model/replica_json.h"
 #include <string.h>
+
+/* --- keys in the slots of others --- */
+
+static bool guard_check_hidden(const struct model *model, int index, struct error *error)
+{
+    const struct model_node *node = model->nodes[index];
+    struct format keys;
+    return node->replica || node->hidden_keys == 0 ||
+           error_set(error,
+               "%s has %s in slots that it doesn't own, and may have the only copy: run slotctl "
+               "fix keys-hidden slots-open first",
+               finding_node_name(model, index).text, format_keys(&keys, node->hidden_keys));
+}
+
+/* A primary that loses its last slot becomes a replica of the new owner, as do its replicas. The
+ * full sync deletes all keys that they still have. */
+static bool guard_check_emptied(
+    const struct model *model, int index, const struct slot_set *leaving, struct error *error)
+{
+    const struct model_node *node = model->nodes[index];
+    struct slot_set others = { { 0 } };
+    struct format keys;
+    for (unsigned s = 0; s < SLOT_COUNT; s++) {
+        if (slot_set_has(leaving, s))
+            continue;
+        slot_set_add(&others, s);
+        if (model->slots[s].importing_at == index || open_slots_target(model, s) == index)
+            return error_set(error,
+                "without slots, %s would become a replica and delete the keys that it has received "
+                "in slot %u, which is open: wait for the reshard to end, or run slotctl fix "
+                "slots-open",
+                finding_node_name(model, index).text, s);
+    }
+    int64_t strays = model_node_count_strays(node, &others);
+    if (strays > 0)
+        return error_set(error,
+            "without slots, %s would become a replica and delete %s in slots that it doesn't own: "
+            "run slotctl fix keys-elsewhere first",
+            finding_node_name(model, index).text, format_keys(&keys, strays));
+    return guard_check_hidden(model, index, error);
+}
 
 /* --- deleting the keys of a node --- */
 
@@ -82,19 +124,35 @@ static bool guard_check_idle_primary(const struct model *model, int index, struc
                name.text);
 }
 
-/* A move transfers only what the primary has. The documents that only its replica has would be
- * left behind, in slots that no client can reach there. */
-static bool guard_check_move(const struct model *model, int source, struct error *error)
+/* A move transfers only what the source has: what only its replica has would be left behind. And
+ * the takeover that saves the keys of the target's replica would lose those that have arrived. */
+static bool guard_check_last_copy(const struct model *model, int primary, struct error *error)
 {
-    int primary = model->nodes[source]->replica ? guard_primary_of(model, source) : source;
-    int keeper = primary != MODEL_NOBODY ? replica_json_find_only_copy(model, primary, MODEL_NOBODY)
-                                         : MODEL_NOBODY;
+    int keeper = recovery_find_last_copy(model, primary);
     return keeper == MODEL_NOBODY ||
            error_set(error,
-               "%s, so moving its slots would lose them. Run slotctl failover %s first; if nobody "
-               "needs them, stop the replica",
-               replica_json_describe_only_copy(model, keeper).text,
-               finding_node_name(model, keeper).text);
+               "%s, so a move would lose keys. slotctl check shows how to keep them; if nobody "
+               "needs them, stop the replica first",
+               recovery_describe_last_copy(model, keeper).text);
+}
+
+static bool guard_check_source(
+    const struct model *model, int source, const struct slot_set *leaving, struct error *error)
+{
+    int primary = model->nodes[source]->replica ? guard_primary_of(model, source) : source;
+    if (primary == MODEL_NOBODY)
+        return true;
+    int keeper = replica_json_find_only_copy(model, primary, MODEL_NOBODY);
+    if (keeper != MODEL_NOBODY)
+        return error_set(error,
+            "%s, so moving its slots would lose them. Run slotctl failover %s first; if nobody "
+            "needs them, stop the replica",
+            replica_json_describe_only_copy(model, keeper).text,
+            finding_node_name(model, keeper).text);
+    return guard_check_last_copy(model, primary, error) &&
+           (model_node_is_lost(model->nodes[primary]) ||
+               !slot_set_is_subset(&model->nodes[primary]->slots, leaving) ||
+               guard_check_emptied(model, primary, leaving, error));
 }
 
 static bool guard_check_discard(const struct model *model, int index, struct error *error)
@@ -108,8 +166,8 @@ static bool guard_check_discard(const struct model *model, int index, struct err
     if (node->slot_count == 0)
         return node->replica ? guard_check_replica(model, index, error)
                              : guard_check_idle_primary(model, index, error);
-    if (!guard_check_move(model, index, error)) /* don't advise a move that would be refused */
-        return false;
+    if (!guard_check_source(model, index, &node->slots, error))
+        return false; /* don't advise a move that would be refused */
     return model_node_is_lost(node)
                ? error_set(error,
                      "%s has %u slots and is down; slotctl check shows how to repair this",
@@ -354,7 +412,9 @@ bool guard_permits(
     if (request->action == GUARD_OVERWRITE)
         return guard_check_overwrite(model, request, error);
     if (request->action == GUARD_MOVE)
-        return guard_check_move(model, peer, error);
+        return (request->leaving == NULL ||
+                   guard_check_source(model, peer, request->leaving, error)) &&
+               guard_check_last_copy(model, node, error);
     if (model_node_is_lost(model->nodes[node]))
         return error_set(error, "%s %s", finding_node_name(model, node).text,
             finding_node_state(model->nodes[node]).text);

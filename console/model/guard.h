@@ -23,6 +23,9 @@ struct guard_request {
      * for offsets. */
     enum recovery_copy copy;
     bool peer_lost, accepts_loss;
+    /* For GUARD_MOVE: all slots that the plan takes from the peer. NULL: only keys move. If the
+     * peer has no others, the caller has just counted its keys (model_key_count_start_at). */
+    const struct slot_set *leaving;
 };
 
 /* Decides from the model as it is, so the caller refreshes it first. If it returns false, the error

@@ -161,12 +161,7 @@ static json_t *operation_about_continue(const struct plan *plan)
 /* All slots that the plan takes from this node go back to it. */
 static void operation_about_return_slots(const struct plan *plan, int source, json_t *lines)
 {
-    struct slot_set slots = { { 0 } };
-    for (size_t i = 0; i < plan->step_count; i++) {
-        const struct plan_step *step = &plan->steps[i];
-        if (step->kind == PLAN_MOVE && step->peer == source && !step->left_behind)
-            slot_set_add_all(&slots, step->slots);
-    }
+    struct slot_set slots = plan_leaving_slots(plan, source);
     if (!slot_set_is_empty(&slots))
         json_array_append_new(lines, operation_about_reshard(plan, source, &slots, false));
 }

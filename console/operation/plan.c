@@ -32,6 +32,17 @@ void plan_moved_slots(const struct plan *plan, struct slot_set *slots)
             slot_set_add_all(slots, plan->steps[i].slots);
 }
 
+struct slot_set plan_leaving_slots(const struct plan *plan, int node)
+{
+    struct slot_set slots = { { 0 } };
+    for (size_t i = 0; i < plan->step_count; i++) {
+        const struct plan_step *step = &plan->steps[i];
+        if (step->kind == PLAN_MOVE && step->peer == node && !step->left_behind)
+            slot_set_add_all(&slots, step->slots);
+    }
+    return slots;
+}
+
 unsigned plan_slot_count(const struct plan *plan)
 {
     unsigned count = 0;

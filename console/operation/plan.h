@@ -279,6 +279,8 @@ const char *plan_measure_name(enum plan_measure measure);
 
 /* Slots that move, their keys and bytes; -1: not known. */
 void plan_moved_slots(const struct plan *plan, struct slot_set *slots);
+/* The slots that a node of the plan gives away. */
+struct slot_set plan_leaving_slots(const struct plan *plan, int node);
 unsigned plan_slot_count(const struct plan *plan);
 int64_t plan_key_count(const struct plan *plan);
 int64_t plan_byte_count(const struct plan *plan);

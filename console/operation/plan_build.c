@@ -437,7 +437,8 @@ bool plan_check_moves(struct plan *plan, const struct model *model, struct error
 {
     for (struct plan_build_move move = { 0 }; plan_build_next_move(plan, model, &move);) {
         int to = move.to, from = move.from;
-        struct guard_request request = { .action = GUARD_MOVE, .node = to, .peer = from };
+        struct slot_set leaving = plan_leaving_slots(plan, move.step->peer);
+        struct guard_request request = { GUARD_MOVE, to, from, .leaving = &leaving };
         if (!guard_permits(model, &request, error)) {
             plan_free(plan);
             return false;

@@ -6,6 +6,7 @@
 #include "common/text.h"
 #include "console/client/client.h"
 #include "console/model/format.h"
+#include "console/model/key_count.h"
 #include "console/model/model.h"
 #include "console/operation/operation_file.h"
 #include <event2/event.h>
@@ -64,6 +65,7 @@ void step_init(struct operation *operation)
 
 void step_free(struct operation *operation)
 {
+    model_key_count_cancel(operation->guard.count);
     step_close(operation);
     free(operation->connections);
     step_parts_free(operation->parts);

@@ -71,10 +71,12 @@ struct operation {
 
     /* State of the running step. */
     struct {
-        unsigned polls;   /* so far */
-        int64_t asked_at; /* when the last one began */
-        uint64_t rounds;  /* of the model, when it is complete */
-        bool is_named;    /* a connection has the name of step_join.c */
+        unsigned polls;                /* so far */
+        int64_t asked_at;              /* when the last one began */
+        uint64_t rounds;               /* of the model, when it is complete */
+        struct model_key_count *count; /* owned; NULL: none is running */
+        bool has_counted;              /* before an earlier step */
+        bool is_named;                 /* a connection has the name of step_join.c */
     } guard;
 
     struct {

@@ -2,10 +2,13 @@
  * step that can delete keys, the nodes are polled again, and the guard (model/guard.h) decides with
  * their new replies. A refusal is checked a few more times, because it may be due to a node that is
  * reconnecting. */
+#include "common/memory.h"
 #include "common/text.h"
 #include "console/model/guard.h"
+#include "console/model/key_count.h"
 #include "console/model/poll.h"
 #include "console/operation/step.h"
+#include <stdlib.h>
 
 enum { LOOK_MS = 5 };
 
@@ -29,17 +32,17 @@ static int step_guard_find(const struct operation *operation, int node)
                : MODEL_NOBODY;
 }
 
-/* A plan can have many moves, so the nodes are polled only if the model already shows a risk. Keys
- * that were left behind move without their slots. */
+static bool step_guard_permits(
+    const struct operation *operation, const struct plan_step *step, struct error *error);
+
+/* A plan can have many moves, so the nodes are polled only if the model already shows a risk. */
 bool step_guard_is_risky_move(const struct operation *operation, size_t index)
 {
     const struct plan_step *step = &operation->plan.steps[index];
     struct error error;
-    struct guard_request request = { .action = GUARD_MOVE,
-        .node = step_guard_find(operation, step->node),
-        .peer = step_guard_find(operation, step->peer) };
-    return !step->left_behind && request.node != MODEL_NOBODY && request.peer != MODEL_NOBODY &&
-           !guard_permits(operation->options.model, &request, &error);
+    return step_guard_find(operation, step->node) != MODEL_NOBODY &&
+           step_guard_find(operation, step->peer) != MODEL_NOBODY &&
+           !step_guard_permits(operation, step, &error);
 }
 
 /* A primary refuses CLUSTER REPLICATE and CLUSTER RESET while it has keys, so the empty nodes of
@@ -72,15 +75,17 @@ static bool step_guard_has_replies(const struct operation *operation)
     return all || model->rounds >= operation->guard.rounds;
 }
 
-static bool step_guard_permits(const struct operation *operation, struct error *error)
+static bool step_guard_permits(
+    const struct operation *operation, const struct plan_step *step, struct error *error)
 {
-    const struct plan_step *step = step_current(operation);
+    struct slot_set leaving = plan_leaving_slots(&operation->plan, step->peer);
     struct guard_request request = { .action = step_guards[step->kind].action,
         .node = step_guard_find(operation, step->node),
         .peer = step_guard_find(operation, step->peer),
         .copy = (enum recovery_copy)step->copy,
         .peer_lost = step->peer_lost,
-        .accepts_loss = step->accepts_loss };
+        .accepts_loss = step->accepts_loss,
+        .leaving = step->left_behind ? NULL : &leaving };
     if (request.action == GUARD_TAKE_OVER && operation->plan.mode == PLAN_FAILOVER_PLAIN)
         request.action = GUARD_HAND_OVER;
     if (request.node == MODEL_NOBODY ||
@@ -115,7 +120,7 @@ static void step_guard_pass(struct operation *operation)
         step_run(operation);
 }
 
-static void step_guard_poll(struct operation *operation);
+static void step_guard_count(struct operation *operation);
 
 static void step_guard_decide(struct operation *operation)
 {
@@ -126,10 +131,10 @@ static void step_guard_decide(struct operation *operation)
     else if (step_guards[step->kind].action == GUARD_DISCARD &&
              step_guard_find(operation, step->node) == MODEL_NOBODY)
         step_done(operation); /* it has left, and may belong to another cluster by now */
-    else if (step_guard_permits(operation, &error))
+    else if (step_guard_permits(operation, step, &error))
         step_guard_pass(operation);
     else if (operation->guard.polls < STEP_TRIES && !operation->cancelling)
-        step_later(operation, STEP_RETRY_MS, step_guard_poll);
+        step_later(operation, STEP_RETRY_MS, step_guard_count);
     else
         step_guard_refuse(operation, error.text);
 }
@@ -142,11 +147,68 @@ static void step_guard_poll(struct operation *operation)
     step_later(operation, LOOK_MS, step_guard_decide);
 }
 
-void step_guard(struct operation *operation)
+static void step_guard_check(struct operation *operation)
 {
-    operation->guard.polls = 0;
-    if (step_guard_is_needed(operation))
+    if (operation->guard.polls > 0 || step_guard_is_needed(operation))
         step_guard_poll(operation);
     else
         step_guard_pass(operation);
+}
+
+static void step_guard_on_counted(void *context, unsigned failed)
+{
+    struct operation *operation = context;
+    operation->guard.count = NULL;
+    if (failed == 0)
+        step_guard_check(operation);
+    else if (++operation->guard.polls < STEP_TRIES && !operation->cancelling)
+        step_later(operation, STEP_RETRY_MS, step_guard_count);
+    else
+        step_guard_refuse(operation,
+            "a primary that would lose its last slot doesn't answer CLUSTER COUNTKEYSINSLOT, so it "
+            "may have keys that it would delete as a replica; slotctl check may show the cause");
+}
+
+/* Whether the plan leaves this node without slots, and its keys can be counted. */
+static bool step_guard_empties(const struct operation *operation, int node)
+{
+    struct slot_set leaving = plan_leaving_slots(&operation->plan, node);
+    int index = step_guard_find(operation, node);
+    if (index == MODEL_NOBODY || slot_set_is_empty(&leaving))
+        return false;
+    const struct model_node *source = operation->options.model->nodes[index];
+    return !source->replica && !model_node_is_lost(source) && source->slot_count > 0 &&
+           source->figures.database_count <= MODEL_DATABASES_MAX &&
+           slot_set_is_subset(&source->slots, &leaving);
+}
+
+/* Before the first move, and after a refusal, counts all keys of the primaries that the plan leaves
+ * without slots. */
+static void step_guard_count(struct operation *operation)
+{
+    struct model *model = operation->options.model;
+    const struct plan *plan = &operation->plan;
+    if (step_current(operation)->kind != PLAN_MOVE ||
+        (operation->guard.has_counted && operation->guard.polls == 0)) {
+        step_guard_check(operation);
+        return;
+    }
+    int *emptied = memory_alloc(plan->node_count * sizeof *emptied);
+    size_t count = 0;
+    for (int n = 0; n < (int)plan->node_count; n++)
+        if (step_guard_empties(operation, n))
+            emptied[count++] = step_guard_find(operation, n);
+    operation->guard.has_counted = true;
+    if (count > 0)
+        operation->guard.count =
+            model_key_count_start_at(model, emptied, count, step_guard_on_counted, operation);
+    free(emptied);
+    if (count == 0)
+        step_guard_check(operation);
+}
+
+void step_guard(struct operation *operation)
+{
+    operation->guard.polls = 0;
+    step_guard_count(operation);
 }

@@ -109,6 +109,22 @@ static void keys_left_behind_go_to_the_owner(void)
 
 TEST_BOTH(console_fix, keys_left_behind_go_to_the_owner, VARIANT_TEST)
 
+/* It would become a replica. Only the operation itself counts these keys. */
+Test(console_fix, a_node_with_keys_left_behind_keeps_its_last_slot, LONG_TEST)
+{
+    struct cluster *cluster = start_cluster("");
+    struct node *owner = cluster->nodes[0], *other = cluster->nodes[1];
+    int port = node_port(owner);
+    leave_key(other, owner, "{a}:left", "value");
+    cr_expect_eq(slotctl("-p %d rebalance --weight %d=0 --yes", port, node_port(other)), 1, "%s",
+        slotctl_output);
+    cr_expect(slotctl_printed("would become a replica and delete 1 key"), "%s", slotctl_output);
+    node_expect(other, "OK", "ACL SETUSER default -cluster|countkeysinslot");
+    cr_expect_eq(slotctl("-p %d resume 1 --yes", port), 1, "%s", slotctl_output);
+    cr_expect(slotctl_printed("doesn't answer CLUSTER COUNTKEYSINSLOT"), "%s", slotctl_output);
+    cr_expect_eq(node_integer(other, "DBSIZE"), 1);
+}
+
 /* Redis 8.6 reports no keys for a slot that it neither owns nor imports. */
 Test(console_fix, hidden_keys_are_located, LONG_TEST)
 {

@@ -1,6 +1,7 @@
 /* Plans for open slots: slots that are marked as migrating or importing because an earlier move was
  * interrupted. Their keys are at two nodes. */
 #include "console/model/build.h"
+#include "console/model/guard.h"
 #include "console/operation/plan.h"
 #include "tests/support/expect_plan.h"
 #include "tests/support/fake_cluster.h"
@@ -151,4 +152,42 @@ Test(console_open_slots, with_a_lost_target_go_back_unless_its_replica_can_take_
         plan_repair(model, fake_cluster_finding(model, "slots-open"), NULL, &plan, &error), &error,
         "whose replica 7005 may have their keys: if 7001 stays down, the other primaries will "
         "elect");
+}
+
+/* --- the ends of a move stay in place --- */
+
+/* Slot 77 is moving from 7001 to 7003. */
+static void open_slot_77(void)
+{
+    char first[120], third[120];
+    snprintf(first, sizeof first, "0-5460 [77->-%s]", fake_cluster_id(2));
+    snprintf(third, sizeof third, "10923-16383 [77-<-%s]", fake_cluster_id(0));
+    fake_cluster_create(model, first, third);
+}
+
+/* Plans to move the slots of 7003 from `first` on, and perhaps slot 77, to 7002. */
+static bool plan_drain(unsigned first, bool with_77)
+{
+    struct slot_set ranges = { { 0 } };
+    slot_set_add_range(&ranges, first, SLOT_COUNT - 1);
+    if (with_77)
+        slot_set_add(&ranges, 77);
+    struct plan_reshard_request request = { .to = node_at(7002), .ranges = &ranges };
+    plan_free(&plan);
+    return plan_reshard(model, &request, &plan, &error);
+}
+
+Test(console_open_slots, keep_their_target_from_giving_away_its_last_slot)
+{
+    open_slot_77();
+    expect_plan_refused(plan_drain(10923, false), &error, "in slot 77, which is open");
+    cr_expect(plan_drain(10924, false), "%s", error.text);
+    cr_expect(plan_drain(10923, true), "%s", error.text);
+
+    fake_cluster_say_keys(model, 7003, 78, 5);
+    expect_plan_refused(plan_drain(10923, true), &error, "delete 5 keys in slots that it doesn't");
+    plan_fix();
+    model->nodes[node_at(7003)]->stray_count = 0;
+    model->nodes[node_at(7003)]->hidden_keys = 5;
+    expect_plan_refused(plan_drain(10923, true), &error, "fix keys-hidden");
 }

@@ -289,6 +289,21 @@ Test(console_recovery, a_replica_with_writes_that_its_restarted_primary_lacks_is
     cr_expect(recovery_is_last_copy(model, replica), "a truncated append-only file");
 }
 
+Test(console_recovery, no_slots_move_from_or_to_a_primary_whose_replica_is_the_last_copy)
+{
+    static const char reason[] = "replica 7005 has 5,461 keys, but its primary 7001 has only 0";
+    struct plan plan;
+    struct error error;
+    int empty = fake_cluster_find(model, 7001), other = fake_cluster_find(model, 7002);
+    set_replica(ALL, "master_replid:old\r\nmaster_link_down_since_seconds:20");
+    say(7001, "master_replid:new\r\nuptime_in_seconds:15\r\n");
+    struct plan_reshard_request request = { &empty, 1, other, .slots = 1 };
+    expect_plan_refused(plan_reshard(model, &request, &plan, &error), &error, reason);
+    request = (struct plan_reshard_request){ &other, 1, empty, .slots = 1 };
+    expect_plan_refused(plan_reshard(model, &request, &plan, &error), &error, reason);
+    expect_plan_refused(plan_remove(model, empty, false, &plan, &error), &error, reason);
+}
+
 Test(console_recovery, new_keys_dont_hide_that_a_primary_has_loaded_an_old_file)
 {
     static const char *const back = "master_replid:new\r\nmaster_replid2:old\r\n"
