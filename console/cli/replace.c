@@ -9,6 +9,7 @@
 #include "console/client/client.h"
 #include "console/model/capacity.h"
 #include "console/model/changes.h"
+#include "console/model/guard.h"
 #include "console/model/poll.h"
 #include "console/model/replica_json.h"
 #include "console/operation/operation_about.h"
@@ -193,6 +194,9 @@ static int replace_check(struct replacement *replacement)
         return CLI_DONE;
     if (replacement->is_idle)
         return replace_check_idle(replacement);
+    struct guard_request request = { GUARD_RETIRE, model_find_id(cli->model, &replacement->old) };
+    if (!guard_permits(cli->model, &request, &error))
+        return cli_fail(cli, CLI_PROBLEM, "%s", error.text);
     if (replace_has_joined(replacement)) {
         const struct model *model = replacement->cli->model;
         struct finding_text risk =

@@ -3,6 +3,7 @@
  * sync. */
 #include "common/memory.h"
 #include "common/words.h"
+#include "console/cli/cli_count.h"
 #include "console/cli/cli_nodes.h"
 #include "console/cli/cli_plan.h"
 #include "console/cli/rolling_to.h"
@@ -376,6 +377,32 @@ static int rolling_check_all_answer(struct cli *cli)
     return code;
 }
 
+/* Refuses at the start what would stop the command halfway. A replica has the hidden keys of its
+ * primary, and deletes them in a restart, too. */
+static int rolling_check_keys(struct cli *cli, const struct cli_nodes *nodes)
+{
+    const struct model *model = cli->model;
+    struct slot_set all = { { 0 } };
+    struct error error;
+    bool may_hide = false;
+    for (size_t i = 0; i < model->node_count; i++)
+        may_hide |= model_node_may_hide_keys(model->nodes[i]);
+    slot_set_add_range(&all, 0, SLOT_COUNT - 1);
+    if (may_hide && cli_count_keys(cli, &all, false))
+        cli_count_keys_elsewhere(cli);
+    for (int i = 0; i < (int)model->node_count; i++) {
+        const struct model_node *node = model->nodes[i];
+        int primary = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
+        bool shares_keys = primary != MODEL_NOBODY && model->nodes[primary]->hidden_keys > 0;
+        bool is_idle = !node->replica && node->slot_count == 0;
+        struct guard_request request = { is_idle ? GUARD_DISCARD : GUARD_RETIRE,
+            shares_keys ? primary : i };
+        if (rolling_includes(nodes, &node->id) && !guard_permits(model, &request, &error))
+            return cli_fail(cli, CLI_PROBLEM, "%s", error.text);
+    }
+    return CLI_DONE;
+}
+
 /* Leaves out the nodes that already run the program, and checks that it can replace the others. */
 static int rolling_prepare_replacement(
     struct cli *cli, struct cli_nodes *nodes, const char *program)
@@ -420,6 +447,8 @@ static int rolling_run(struct cli *cli, const struct cli_arguments *arguments)
         code = rolling_check_all_answer(cli);
     if (code == CLI_DONE && arguments->values[ROLLING_TO] != NULL)
         code = rolling_prepare_replacement(cli, &nodes, arguments->values[ROLLING_TO]);
+    if (code == CLI_DONE)
+        code = rolling_check_keys(cli, &nodes);
     if (code == CLI_DONE)
         code = rolling_check_json(cli, &nodes, arguments->values[ROLLING_TO], true);
     if (code == CLI_DONE && nodes.count > 0) {

@@ -9,6 +9,14 @@
 
 /* --- keys in the slots of others --- */
 
+static bool guard_fail_open(const struct model *model, int node, unsigned slot, struct error *error)
+{
+    return error_set(error,
+        "slot %u is open, and %s is one end of its move, so keys could be left behind: wait for "
+        "the reshard to end, or run slotctl fix slots-open",
+        slot, finding_node_name(model, node).text);
+}
+
 static bool guard_check_hidden(const struct model *model, int index, struct error *error)
 {
     const struct model_node *node = model->nodes[index];
@@ -18,6 +26,40 @@ static bool guard_check_hidden(const struct model *model, int index, struct erro
                "%s has %s in slots that it doesn't own, and may have the only copy: run slotctl "
                "fix keys-hidden slots-open first",
                finding_node_name(model, index).text, format_keys(&keys, node->hidden_keys));
+}
+
+/* Clients find the keys of an open slot only as long as both ends know of the move, and of each
+ * other. A lost node is left to the recovery of its shard. */
+static bool guard_check_retire(const struct model *model, int node, struct error *error)
+{
+    if (model_node_is_lost(model->nodes[node]))
+        return true;
+    for (unsigned s = 0; model->open > 0 && s < SLOT_COUNT; s++) {
+        const struct model_slot *slot = &model->slots[s];
+        if (slot->migrating_to == node || slot->importing_at == node ||
+            (slot->source == node && slot->migrating_to != MODEL_NOBODY))
+            return guard_fail_open(model, node, s, error);
+    }
+    return guard_check_hidden(model, node, error);
+}
+
+/* A replica of slotd or Valkey knows the open slots of its primary, and continues their moves. It
+ * also knows the leftovers. If the replica has the only copy of documents, no move can be finished
+ * until it has taken over. */
+static bool guard_check_inherits_moves(
+    const struct model *model, int replica, int primary, struct error *error)
+{
+    const struct model_view *own = &model->nodes[replica]->view,
+                            *its = &model->nodes[primary]->view;
+    struct slot_set known = model->nodes[replica]->leftovers;
+    if (replica_json_is_only_copy(model, replica))
+        return true;
+    for (size_t i = 0; i < own->move_count; i++)
+        slot_set_add(&known, own->moves[i].slot);
+    for (size_t i = 0; i < its->move_count; i++)
+        if (!slot_set_has(&known, its->moves[i].slot) && open_slots_has(model, its->moves[i].slot))
+            return guard_fail_open(model, primary, its->moves[i].slot, error);
+    return true;
 }
 
 /* A primary that loses its last slot becomes a replica of the new owner, as do its replicas. The
@@ -164,8 +206,9 @@ static bool guard_check_discard(const struct model *model, int index, struct err
         model_node_is_lost(node))
         return true; /* it is only forgotten, and no slot needs its keys */
     if (node->slot_count == 0)
-        return node->replica ? guard_check_replica(model, index, error)
-                             : guard_check_idle_primary(model, index, error);
+        return (node->replica ? guard_check_replica(model, index, error)
+                              : guard_check_idle_primary(model, index, error)) &&
+               guard_check_retire(model, index, error);
     if (!guard_check_source(model, index, &node->slots, error))
         return false; /* don't advise a move that would be refused */
     return model_node_is_lost(node)
@@ -336,7 +379,8 @@ static bool guard_check_hand_over(
             "%s is not connected to its primary %s, so the primary can't hand over: wait until it "
             "reconnects; slotctl check may show the cause",
             name.text, finding_node_name(model, primary).text);
-    if (!guard_check_json(model, replica, primary, error))
+    if (!guard_check_json(model, replica, primary, error) ||
+        !guard_check_inherits_moves(model, replica, primary, error))
         return false;
     if (capacity_loses_keys(node, model->nodes[primary]))
         return capacity_fail(model, replica, primary, error);
@@ -415,6 +459,8 @@ bool guard_permits(
         return (request->leaving == NULL ||
                    guard_check_source(model, peer, request->leaving, error)) &&
                guard_check_last_copy(model, node, error);
+    if (request->action == GUARD_RETIRE)
+        return guard_check_retire(model, node, error);
     if (model_node_is_lost(model->nodes[node]))
         return error_set(error, "%s %s", finding_node_name(model, node).text,
             finding_node_state(model->nodes[node]).text);

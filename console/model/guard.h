@@ -12,11 +12,12 @@ enum guard_action {
     GUARD_HAND_OVER, /* the peer, a primary, hands its slots over to the node, its replica */
     GUARD_TAKE_OVER, /* the node takes over from the peer without the peer's consent */
     GUARD_MOVE,      /* the node receives slots from the shard of the peer */
+    GUARD_RETIRE,    /* the node will be restarted or removed, after a failover if it needs one */
 };
 
 struct guard_request {
     enum guard_action action;
-    int node, peer; /* indexes in model->nodes; GUARD_DISCARD has no peer */
+    int node, peer; /* indexes in model->nodes; GUARD_DISCARD and GUARD_RETIRE have no peer */
     /* For GUARD_TAKE_OVER, what the user has agreed to: the least data that the node must have,
      * whether the peer has to be lost, and whether a replica that is down may have more than the
      * node, or the node may evict keys. For GUARD_OVERWRITE, accepts_loss: key counts may stand in

@@ -334,12 +334,18 @@ static void open_slot_survives_failover(void)
     node_expect(source, "OK", "CLUSTER SETSLOT %u MIGRATING %s", slot, node_id(target));
     for (int i = 0; i < ARRIVED; i++)
         node_expect(source, "OK", "MIGRATE 127.0.0.1 %d {x}:%d 0 5000", node_port(target), i);
-    cr_assert_eq(slotctl("-p %d failover %d --yes", cluster_first_port(cluster), node_port(target)),
-        0, "%s", slotctl_output);
     struct node *successor = cluster_replica_of(cluster, target);
-    successor = successor != NULL
-                    ? successor
-                    : cluster_owner_of_slot(cluster, target == cluster->nodes[1] ? 8000 : 16000);
+    cr_assert_eq(
+        slotctl("-p %d rolling --yes true", cluster_first_port(cluster)), 1, "%s", slotctl_output);
+    cr_expect(slotctl_printed("is one end of its move"), "%s", slotctl_output);
+    wait_until(20000, node_info_number(successor, "slave_repl_offset") >=
+                          node_info_number(target, "master_repl_offset"));
+    bool knows_move = strstr(node_text(successor, "CLUSTER NODES"), "-<-") != NULL;
+    const char *failover = scratch_printf(
+        "-p %d failover %d --yes", cluster_first_port(cluster), node_port(successor));
+    cr_assert_eq(slotctl("%s", failover), knows_move ? 0 : 1, "%s", slotctl_output);
+    if (!knows_move)
+        cr_assert_eq(slotctl("%s --force", failover), 0, "%s", slotctl_output);
     cr_expect_eq(slotctl("-p %d reshard --to %d --range %u --dry-run", cluster_first_port(cluster),
                      node_port(other), slot),
         0, "%s", slotctl_output);

@@ -191,3 +191,23 @@ Test(console_open_slots, keep_their_target_from_giving_away_its_last_slot)
     model->nodes[node_at(7003)]->hidden_keys = 5;
     expect_plan_refused(plan_drain(10923, true), &error, "fix keys-hidden");
 }
+
+Test(console_open_slots, prevent_planned_changes_of_their_nodes)
+{
+    static const char reason[] = "slot 77 is open";
+    open_slot_77();
+    for (int port = 7001; port <= 7005; port++) {
+        struct guard_request request = { GUARD_RETIRE, node_at(port) };
+        cr_expect_eq(guard_permits(model, &request, &error), port != 7001 && port != 7003);
+    }
+    expect_plan_refused(
+        plan_failover(model, node_at(7005), PLAN_FAILOVER_PLAIN, &plan, &error), &error, reason);
+    cr_expect(plan_failover(model, node_at(7005), PLAN_FAILOVER_FORCE, &plan, &error));
+    teardown();
+
+    setup(); /* the target has become a replica */
+    char third[120];
+    snprintf(third, sizeof third, "77 10923-16383 [77->-%s]", fake_cluster_id(3));
+    fake_cluster_create(model, "0-76 78-5460", third);
+    expect_plan_refused(plan_remove(model, node_at(7004), false, &plan, &error), &error, reason);
+}
