@@ -158,7 +158,7 @@ static bool backup_look_at_slots(struct backup *backup, const struct model *mode
             format_slots(&lost).text);
     return slot_set_is_empty(&moving) ||
            error_set(&backup->error,
-               "%s: they are being moved, so their keys are on two nodes; wait until the reshard "
+               "the move of %s hasn't ended, so keys are on two nodes; wait until the reshard "
                "finishes, or see slotctl fix",
                format_slots(&moving).text);
 }

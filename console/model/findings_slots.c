@@ -455,6 +455,18 @@ static int64_t findings_count_open_keys(
     return keys > 0 ? keys : model_node_count_strays(model->nodes[holder], set);
 }
 
+/* Whether keys of these open slots have moved to a node that doesn't serve them: only one end knows
+ * of the move, so clients are either not sent there, or are sent back. */
+static bool findings_strands_keys(
+    const struct model *model, const struct slot_set *set, unsigned first)
+{
+    const struct model_slot *slot = &model->slots[first];
+    int target = open_slots_target(model, first);
+    return target != MODEL_NOBODY && target != slot->owner &&
+           slot->migrating_to != slot->importing_at && !open_slots_is_leftover(model, first) &&
+           findings_count_open_keys(model, target, set) > 0;
+}
+
 static struct finding *findings_add_open(struct findings *findings, const struct finding_row *row,
     const struct model *model, const struct slot_set *set, unsigned first)
 {
@@ -482,8 +494,16 @@ static struct finding *findings_add_open(struct findings *findings, const struct
             finding_node_name(model, slot->importing_at).text, pronoun, pronoun,
             findings_stops_importer(model, first) ? ", so it doesn't see the new owner" : "");
     }
-    if (findings_stops_importer(model, first))
+    if (findings_stops_importer(model, first)) {
         finding->severity = FINDING_PROBLEM;
+        finding->clients = "all commands to the importing node fail with CLUSTERDOWN";
+    } else if (findings_strands_keys(model, set, first)) {
+        size_t len = strlen(finding->text);
+        text_print(finding->text + len, sizeof finding->text - len,
+            "; clients can't access the keys that have moved");
+        finding->severity = FINDING_PROBLEM;
+        finding->clients = "the keys that have moved appear to be missing, or their commands fail";
+    }
     finding_set_slots(finding, set);
     int target = open_slots_named_target(slot);
     finding->cause = finding_explaining(findings, &model->nodes[target]->id);

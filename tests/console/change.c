@@ -301,11 +301,11 @@ Test(console_change, existing_keys_are_overwritten_only_with_replace)
     node_expect(target, "source", "GET {x}:key");
 }
 
-/* Runs the command that check names for open slots. */
-static void repair_as_check_says(const struct cluster *cluster)
+/* Runs the command that check names for open slots. code: the exit code of check. */
+static void repair_as_check_says(const struct cluster *cluster, int code)
 {
     size_t i;
-    json_t *finding, *check = slotctl_json(5, "-p %d check", cluster_first_port(cluster));
+    json_t *finding, *check = slotctl_json(code, "-p %d check", cluster_first_port(cluster));
     const char *repair = NULL;
     json_array_foreach(json_object_get(check, "findings"), i, finding)
     {
@@ -352,7 +352,7 @@ static void open_slot_survives_failover(void)
     cr_expect(slotctl_printed(scratch_printf(" %d, continuing", node_port(successor))),
         "it arrives there first: %s", slotctl_output);
 
-    repair_as_check_says(cluster);
+    repair_as_check_says(cluster, knows_move ? 5 : 1);
     cr_expect_eq(cluster_owner_of_slot(cluster, slot), successor);
     for (int i = 0; i < KEYS; i++)
         node_expect(successor, scratch_printf("%d", i), "GET {x}:%d", i);

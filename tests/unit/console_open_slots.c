@@ -154,6 +154,19 @@ Test(console_open_slots, with_a_lost_target_go_back_unless_its_replica_can_take_
         "elect");
 }
 
+Test(console_open_slots, are_a_problem_if_clients_cannot_reach_keys)
+{
+    char third[120];
+    snprintf(third, sizeof third, "10923-16383 [16000->-%s]", fake_cluster_id(3));
+    fake_cluster_create(model, "0-5460", third);
+    cr_expect_eq(fake_cluster_finding(model, "slots-open")->severity, FINDING_WARNING);
+    model->open_keys[16000] = 50;
+    fake_cluster_update(model);
+    const struct finding *open = fake_cluster_finding(model, "slots-open");
+    cr_expect_eq(open->severity, FINDING_PROBLEM, "%s", open->text);
+    cr_expect_not_null(open->clients);
+}
+
 /* --- the ends of a move stay in place --- */
 
 /* Slot 77 is moving from 7001 to 7003. */
