@@ -12,6 +12,7 @@
 #include "console/model/guard.h"
 #include "console/model/poll.h"
 #include "console/model/replica_json.h"
+#include "console/operation/interrupted.h"
 #include "console/operation/operation_about.h"
 #include "console/operation/plan_remove.h"
 #include <stdio.h>
@@ -91,6 +92,9 @@ static int replace_remove(struct replacement *replacement)
     if (model == NULL)
         return CLI_NO_CONNECTION;
     int old = model_find_id(model, &replacement->old);
+    int new_node = model_find_address(model, &replacement->address);
+    if (new_node != MODEL_NOBODY && model->nodes[new_node]->member)
+        interrupted_replace_node(&replacement->old, &model->nodes[new_node]->id);
     if (old == MODEL_NOBODY)
         return CLI_DONE;
     return plan_remove(model, old, replacement->accepts_loss, &plan, &error)

@@ -117,6 +117,26 @@ static int resume_ask_for_password(struct cli *cli, const char *line)
         "yourself, with what you had typed in place of each " SECRET_WORDS_PLACEHOLDER);
 }
 
+/* The ID of a node that the commands name, and that isn't in the cluster; NULL: there is none. */
+static const char *resume_find_gone(const struct model *model, json_t *about, const json_t *lines)
+{
+    const char *text;
+    json_t *replicas, *line;
+    json_object_foreach(json_object_get(about, "nodes"), text, replicas)
+    {
+        struct node_id id;
+        size_t i;
+        if (!node_id_parse(bytes_of(text), &id) || model_find_id(model, &id) != MODEL_NOBODY)
+            continue;
+        json_array_foreach(lines, i, line)
+        {
+            if (strstr(json_string_value(line), text) != NULL)
+                return text;
+        }
+    }
+    return NULL;
+}
+
 static int resume_run_lines(struct cli *cli, const struct operation_entry *entry, bool back)
 {
     json_t *lines = operation_about_commands(entry->about, back, cli->model);
@@ -140,6 +160,13 @@ static int resume_run_lines(struct cli *cli, const struct operation_entry *entry
     cli->file = file;
     snprintf(name, sizeof name, "operation %u", entry->number);
     code = batch_run_lines(cli, name, lines);
+    const char *gone = resume_find_gone(cli->model, entry->about, lines);
+    if (code == CLI_USAGE && gone != NULL)
+        code = cli_fail(cli, CLI_PROBLEM,
+            "this operation can't be %s, because node %.8s is no longer in the cluster. Run the "
+            "command yourself with another node; slotctl resume %u --forget removes the operation "
+            "from the list",
+            back ? "undone" : "finished", gone, entry->number);
     json_decref(lines);
     /* Perhaps a command named a node that is gone, has never joined, or is already in the new
      * cluster. */

@@ -73,6 +73,25 @@ void interrupted_read(const struct model *model, struct operation_entries *entri
     entries->count = kept;
 }
 
+void interrupted_replace_node(const struct node_id *old, const struct node_id *id)
+{
+    struct operation_entries entries;
+    struct operation_file *file;
+    struct error error;
+    operation_file_read_all(&entries);
+    for (size_t i = 0; i < entries.count; i++) {
+        const struct operation_entry *entry = &entries.items[i];
+        const char *kind = json_string_value(json_object_get(entry->about, "operation"));
+        if ((strcmp(kind, "reshard") != 0 && strcmp(kind, "rebalance") != 0) ||
+            json_object_get(json_object_get(entry->about, "nodes"), old->text) == NULL ||
+            operation_file_take(entry->number, &file, &error) != OPERATION_FILE_OPEN)
+            continue;
+        operation_file_change_id(file, old, id);
+        operation_file_close(file, OPERATION_RUNNING, "");
+    }
+    operation_file_free_all(&entries);
+}
+
 bool interrupted_was_killed(const struct operation_entry *entry)
 {
     const char *outcome = json_string_value(json_object_get(entry->state, "outcome"));

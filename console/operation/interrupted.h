@@ -16,5 +16,7 @@ bool interrupted_was_killed(const struct operation_entry *entry);
 /* If any of them was killed: writes a line about the last one, with the command that resumes it. No
  * newline. */
 bool interrupted_write_hint(const struct model *model, struct buffer *out);
+/* From now on, interrupted reshards and rebalances continue with the node that replaces another. */
+void interrupted_replace_node(const struct node_id *old, const struct node_id *id);
 
 #endif

@@ -124,6 +124,41 @@ static void a_reshard_that_was_undone_by_hand_is_forgotten(void)
 
 TEST_BOTH(console_interrupted, a_reshard_that_was_undone_by_hand_is_forgotten)
 
+Test(console_interrupted, a_reshard_continues_with_the_replacement_of_its_target, LONG_TEST)
+{
+    struct cluster *cluster = cluster_start(3, 0, "repl-diskless-sync-delay 0\n");
+    struct node *source = cluster->nodes[0], *spare = cluster_add_node(cluster, NULL);
+    int port = node_port(source);
+    node_expect(source, "OK", "ACL SETUSER default -cluster|setslot");
+    node_text(source, "ACL SETUSER default -cluster|migrateslots"); /* if it has that */
+    fail_at(cluster, "0", 0);
+    node_expect(source, "OK", "ACL SETUSER default +@all");
+    cr_assert_eq(slotctl("-p %d replace %d %s --yes", port, node_port(cluster->nodes[2]),
+                     node_address(spare)),
+        0, "%s", slotctl_output);
+    cr_expect_eq(slotctl("-p %d resume 1 --yes", port), 0, "%s", slotctl_output);
+    cr_expect_eq(cluster_owner_of_slot(cluster, 0), spare);
+}
+
+Test(console_interrupted, resume_names_a_target_that_was_removed, LONG_TEST)
+{
+    struct cluster *cluster = cluster_start(3, 0, "");
+    struct node *source = cluster->nodes[0], *target = cluster_add_node(cluster, NULL);
+    int port = node_port(source);
+    cr_assert_eq(
+        slotctl("-p %d add %s --yes", port, node_address(target)), 0, "%s", slotctl_output);
+    node_expect(source, "OK", "ACL SETUSER default -cluster|setslot");
+    node_text(source, "ACL SETUSER default -cluster|migrateslots"); /* if it has that */
+    cr_assert_eq(slotctl("-p %d reshard --to %d --range 0 --yes", port, node_port(target)), 1, "%s",
+        slotctl_output);
+    node_expect(target, "OK", "CLUSTER SETSLOT 0 STABLE");
+    node_expect(source, "OK", "ACL SETUSER default +@all");
+    cr_assert_eq(
+        slotctl("-p %d remove %d --yes", port, node_port(target)), 0, "%s", slotctl_output);
+    cr_expect_eq(slotctl("-p %d resume 1 --yes", port), 1, "%s", slotctl_output);
+    cr_expect(slotctl_printed("is no longer in the cluster"), "%s", slotctl_output);
+}
+
 /* Starts an operation, and kills slotctl when it has printed this. */
 static void kill_at(const char *text, const char *line)
 {
