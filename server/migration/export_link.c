@@ -26,9 +26,9 @@ static bool export_link_report(struct export_link *link, enum migrate_connection
             link->job, "Timed out waiting for the target while writes were paused");
     /* Valkey closes the connection without a reason if a command fails. */
     if (status == MIGRATE_CONNECTION_BROKEN && link->output.has_idmp && !link->wants_pause)
-        return slot_job_fail(
-            link->job, "Connection lost to target after a stream with idempotent IDs or XCFGSET "
-                       "settings was sent. Valkey cannot load such a stream.");
+        return slot_job_fail(link->job,
+            "Connection lost to target after a stream with idempotent IDs or XCFGSET "
+            "settings was sent. Valkey cannot load such a stream.");
     return job_connection_fail(link->job, status);
 }
 
@@ -85,6 +85,12 @@ static bool export_link_parse(struct export_link *link)
             break;
         if (status != RESP_OK)
             return slot_job_fail(link->job, "The target sent an invalid message");
+        struct bytes line = { input->data + connection->read, used };
+        if (bytes_start_with(line, BYTES("-"))) { /* MISCONF, instead of a message */
+            line = (struct bytes){ line.data + 1, used > 3 ? used - 3 : 0 };
+            return slot_job_fail(
+                link->job, "The target reported an error: %.*s", BYTES_SHOWN(line, 400));
+        }
         connection->read += used;
         if (!export_link_handle(link, link->reader.argv, link->reader.argc))
             return false;

@@ -732,6 +732,21 @@ Test(atomic_migration, arriving_keys_are_not_evicted)
     cr_expect_not(has_no_keys(target));
 }
 
+/* A target that can't write its AOF sends an error instead of its next message. */
+Test(atomic_migration, error_from_the_target_is_the_reason_of_the_failure, CASE_TEST)
+{
+    static const char error[] = "-MISCONF Errors writing to the AOF file\r\n";
+    struct cluster *cluster = start_cluster(2, 0, "");
+    struct node *source = cluster->nodes[0], *target = cluster->nodes[1];
+    struct relay relay = relay_begin_job(source, target, SLOT);
+    relay_until(&relay, "SNAPSHOT-EOF");
+    send(relay.ends[0], error, strlen(error), MSG_NOSIGNAL);
+    await_job(source, "failed");
+    cr_expect_str_eq(job_field(source, "message"),
+        "The target reported an error: MISCONF Errors writing to the AOF file");
+    buffer_free(&relay.held);
+}
+
 /* Sends a write to the slot, and checks that it waits while other requests are served. */
 static struct client *expect_frozen(struct node *node)
 {
