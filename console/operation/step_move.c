@@ -8,6 +8,7 @@
 #include "console/operation/step_move.h"
 #include "common/memory.h"
 #include "console/client/client.h"
+#include "console/client/node.h"
 #include "console/client/reply.h"
 #include "console/model/model.h"
 #include <event2/event.h>
@@ -32,6 +33,8 @@ void step_move_free(struct step_move *move)
             event_free(move->slots[i].timer);
     }
     if (move != NULL) {
+        for (size_t i = 0; i <= PLAN_REPLICAS_MAX; i++)
+            client_node_free(move->members[i]);
         step_move_replicas_free(&move->replicas);
         step_crossing_free(&move->crossing);
         step_count_free(&move->count);

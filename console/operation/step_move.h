@@ -134,9 +134,13 @@ struct move_atomic {
     bool busy;               /* there is a batch */
     unsigned size;           /* slots of the next batch */
     struct slot_set batch;   /* those of its slots that aren't known to have moved */
+    struct slot_set moved;   /* the others */
     int64_t keys, most_keys; /* that the batch has, and may have */
     unsigned checks;         /* that have begun, see step_move_checks.c */
     char modules[400];       /* of the target, for such a check */
+    unsigned members;        /* of the target's shard that such a check has dealt with */
+    char member[64];         /* the name of the last one */
+    bool says_misconf;       /* it can't write to its disk */
     int64_t begun_at;        /* client_now() */
     bool succeeded;          /* its job reports that all of them have moved */
     bool gave_up;            /* its job was cancelled because it failed repeatedly */
@@ -166,6 +170,8 @@ struct step_move {
     struct move_count count;
     struct move_atomic atomic;
     struct move_roles roles;
+    /* Owned, for step_move_checks.c: to the target, then to its replicas. NULL: not needed yet. */
+    struct client_node *members[1 + PLAN_REPLICAS_MAX];
 
     /* For the report of a cancelled or failed move. */
     bool failing;                     /* a slot failed: no other is begun */
@@ -212,16 +218,21 @@ void step_move_begin(struct operation *operation);
 bool step_atomic_has_slots(struct operation *operation);
 /* Moves some of the slots that are left. Then it calls step_move_begin. */
 void step_atomic_begin_batch(struct operation *operation);
-/* Starts the job of the batch, unless the batch is empty or the operation was cancelled. */
+/* Starts the job of the batch, unless the batch is empty or the step is ending. */
 void step_atomic_send_batch(struct operation *operation);
 /* reason: why the slots may not have moved. It is copied. */
 void step_atomic_end_batch(
     struct operation *operation, enum atomic_failure failure, struct bytes reason);
+/* Continues the step after a batch has ended. */
+void step_atomic_leave_batch(struct operation *operation);
 
 /* --- step_move_checks.c --- */
 
 /* Runs the checks of the batch that haven't run yet. Then it sends or ends the batch. */
 void step_check_continue(struct operation *operation);
+/* Makes the step fail if Valkey or Redis may have dropped writes to atomic.moved. Then it calls
+ * step_atomic_leave_batch. */
+void step_check_moved(struct operation *operation);
 
 /* --- step_move_others.c --- */
 
@@ -260,7 +271,8 @@ bool step_move_replicas_have_all(struct operation *operation);
 /* --- step_move_roles.c --- */
 
 /* Whether roles.replaced is up to date. If not, the nodes are asked; then step_move_slot_send is
- * called, and step_move_slot_take for the slots that have set awaits_roles. */
+ * called, and step_move_slot_take for the slots that have set awaits_roles. In an atomic batch,
+ * step_check_continue is called instead. */
 bool step_roles_are_known(struct operation *operation);
 /* Whether source or target has a replica, and none is known to have taken over. */
 bool step_roles_can_change(const struct operation *operation);

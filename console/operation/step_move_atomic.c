@@ -79,7 +79,7 @@ static enum atomic_failure step_atomic_read_failure(struct bytes text)
     return ATOMIC_AT_SOURCE;
 }
 
-static void step_atomic_fail(struct operation *operation)
+static void step_atomic_fail(struct operation *operation, bool target_answers)
 {
     struct step_move *move = operation->move;
     struct move_atomic *atomic = &move->atomic;
@@ -93,9 +93,13 @@ static void step_atomic_fail(struct operation *operation)
             if (slot_set_has(&atomic->batch, slot))
                 step_count_set(&move->count, slot, 0);
     } else if (!operation->cancelling) {
-        text_print(move->failure, sizeof move->failure, "the migration of %s from %s failed: %s",
+        bool was_closed = target_answers && strstr(atomic->reason, "Connection lost to target.");
+        text_print(move->failure, sizeof move->failure, "the migration of %s from %s failed: %s%s",
             format_slots(&atomic->batch).text, source,
-            atomic->reason[0] != '\0' ? atomic->reason : "it was cancelled at the source");
+            atomic->reason[0] != '\0' ? atomic->reason : "it was cancelled at the source",
+            was_closed ? " One possible cause is that the source's masteruser may not write all "
+                         "keys on the target. --move-method keys doesn't need that user"
+                       : "");
         move->failing = true;
         move->failed_at = atomic->failure == ATOMIC_AT_TARGET ? move->target : move->source;
     }
@@ -107,6 +111,7 @@ static void step_atomic_note_moved(struct operation *operation, unsigned slot, i
     if (!slot_set_has(&move->atomic.batch, slot))
         return;
     slot_set_remove(&move->atomic.batch, slot);
+    slot_set_add(&move->atomic.moved, slot);
     slot_set_remove(&move->left, slot);
     slot_set_add(&operation->whole->moved, slot);
     if (operation->cancelling)
@@ -147,6 +152,18 @@ static void step_atomic_read_keys(struct operation *operation, const redisReply 
     }
 }
 
+void step_atomic_leave_batch(struct operation *operation)
+{
+    struct step_move *move = operation->move;
+    move->atomic.busy = false;
+    step_progress(operation);
+    if ((move->method.from_slotd && move->method.to_slotd) || slot_set_is_empty(&move->left) ||
+        step_move_is_ending(operation))
+        step_move_begin(operation);
+    else
+        step_crossing_repeat(operation);
+}
+
 static void step_atomic_on_owned(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context)
 {
@@ -157,19 +174,16 @@ static void step_atomic_on_owned(
     for (unsigned slot = 0; atomic->succeeded && slot < SLOT_COUNT; slot++)
         step_atomic_note_moved(operation, slot, 0);
     if (!slot_set_is_empty(&atomic->batch))
-        step_atomic_fail(operation);
+        step_atomic_fail(operation, error == NULL);
     int64_t took = client_now() - atomic->begun_at;
     if (took < QUICK_MS && atomic->size < SLOT_COUNT)
         atomic->size *= 2;
     else if (took > SLOW_MS && atomic->size > 1)
         atomic->size /= 2;
-    atomic->busy = false;
-    step_progress(operation);
-    if ((move->method.from_slotd && move->method.to_slotd) || slot_set_is_empty(&move->left) ||
-        step_move_is_ending(operation))
-        step_move_begin(operation);
+    if (move->method.from_slotd || slot_set_is_empty(&atomic->moved))
+        step_atomic_leave_batch(operation);
     else
-        step_crossing_repeat(operation);
+        step_check_moved(operation);
 }
 
 static void step_atomic_set_reason(
@@ -291,7 +305,7 @@ void step_atomic_send_batch(struct operation *operation)
 {
     struct step_move *move = operation->move;
     const struct slot_set *batch = &move->atomic.batch;
-    if (slot_set_is_empty(batch) || operation->cancelling) {
+    if (slot_set_is_empty(batch) || step_move_is_ending(operation)) {
         move->atomic.busy = false;
         step_move_begin(operation);
         return;
@@ -340,11 +354,32 @@ static void step_atomic_note_keys(struct operation *operation, unsigned slot, in
     }
 }
 
+static void step_atomic_remove_slot(struct operation *operation, unsigned slot, int64_t keys)
+{
+    slot_set_remove(&operation->move->atomic.batch, slot);
+}
+
+/* An import of Redis names no source: it would take the slots from whichever node owns them. So
+ * slots that the source doesn't list become a batch that ends without a job. */
 static void step_atomic_on_counted(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context)
 {
-    if (error == NULL)
+    struct move_atomic *atomic = &operation->move->atomic;
+    const struct slot_set batch = atomic->batch;
+    if (error != NULL && step_atomic_is_redis(operation)) {
+        step_atomic_end_batch(operation, ATOMIC_NOT_BEGUN, bytes_of(error));
+        return;
+    }
+    if (error == NULL) {
+        step_atomic_read_keys(operation, reply, step_atomic_remove_slot);
+        if (!slot_set_is_empty(&atomic->batch)) {
+            step_atomic_end_batch(
+                operation, ATOMIC_AT_SOURCE, BYTES("that node is no longer the owner"));
+            return;
+        }
+        atomic->batch = batch;
         step_atomic_read_keys(operation, reply, step_atomic_note_keys);
+    }
     step_check_continue(operation);
 }
 

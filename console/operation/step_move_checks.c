@@ -2,11 +2,17 @@
  * data that MIGRATE keeps. If so, or if they don't answer, the step continues with MIGRATE. See
  * "How slots move" in console/commands.md, and plan_method.c for what the model knows already.
  *
+ * After the batch, the source is asked whether it has received writes that can get lost.
+ *
  * Both servers send streams as commands, without the pending entries whose messages were deleted.
  * So slots with streams are taken out of the batch, and move with MIGRATE after all others. */
 #include "common/number.h"
 #include "common/text.h"
+#include "console/client/node.h"
 #include "console/client/reply.h"
+#include "console/model/finding.h"
+#include "console/model/format.h"
+#include "console/model/model.h"
 #include "console/operation/step_move.h"
 #include <stdarg.h>
 #include <stdio.h>
@@ -179,6 +185,151 @@ static void step_check_jobs(struct operation *operation)
         "GETSLOTMIGRATIONS", NULL);
 }
 
+/* --- the disks of the target and its replicas: an import crashes a node that can't write to its
+ * disk, and Valkey leaves arriving keys out of an AOF base that isn't in RDB format --- */
+
+static void step_check_disks(struct operation *operation);
+
+static void step_check_on_ping(void *context, struct client_answer *answer)
+{
+    struct operation *operation = context;
+    operation->move->atomic.says_misconf = reply_error_is(answer->reply, "MISCONF");
+}
+
+/* Whether a reply to CONFIG GET has this value for the directive. */
+static bool step_check_has_setting(const redisReply *reply, const char *name, const char *value)
+{
+    struct bytes text;
+    for (size_t i = 0; i + 1 < reply->elements; i += 2)
+        if (reply_text(reply->element[i], &text) && bytes_is(text, name))
+            return reply_text(reply->element[i + 1], &text) && bytes_is(text, value);
+    return false;
+}
+
+/* A replica that doesn't answer is no obstacle. */
+static void step_check_on_settings(void *context, struct client_answer *answer)
+{
+    struct operation *operation = context;
+    const struct move_atomic *atomic = &operation->move->atomic;
+    char reason[200];
+    if (operation->report.outcome != OPERATION_RUNNING)
+        return;
+    if (answer->reply == NULL && atomic->members == 1) {
+        step_check_refuse(
+            operation, operation->move->target, "didn't answer CONFIG GET: %.150s", answer->error);
+        return;
+    }
+    bool omits_keys = operation->move->method.commands == MIGRATION_VALKEY &&
+                      answer->reply != NULL &&
+                      !step_check_has_setting(answer->reply, "appendonly", "no") &&
+                      !step_check_has_setting(answer->reply, "aof-use-rdb-preamble", "yes");
+    if (!atomic->says_misconf && !omits_keys) {
+        step_check_disks(operation);
+        return;
+    }
+    text_print(reason, sizeof reason, "%s %s", atomic->member,
+        atomic->says_misconf ? "can't write to its disk"
+        : answer->error != NULL
+            ? "refuses CONFIG GET, so its AOF may not have an RDB preamble"
+            : "has an AOF without an RDB preamble, which can miss arriving keys");
+    step_atomic_end_batch(operation, ATOMIC_UNSAFE, bytes_of(reason));
+}
+
+/* Asks the next node of the target's shard that isn't slotd. The plan has no connections to
+ * replicas. */
+static void step_check_disks(struct operation *operation)
+{
+    struct step_move *move = operation->move;
+    const struct model *model = operation->options.model;
+    const struct plan_node *target = &operation->plan.nodes[move->target];
+    int64_t limit = operation->options.request_ms;
+    while (move->atomic.members <= PLAN_REPLICAS_MAX) {
+        unsigned i = move->atomic.members++;
+        const struct node_id *id = i == 0 ? &target->id : &target->replicas[i - 1];
+        int n = node_id_is_set(id) ? model_find_id(model, id) : MODEL_NOBODY;
+        if (n == MODEL_NOBODY || model_node_is_slotd(model->nodes[n]) ||
+            (i > 0 && model_node_is_lost(model->nodes[n])))
+            continue;
+        if (move->members[i] == NULL)
+            move->members[i] = client_node_new(operation->client, &model->nodes[n]->address);
+        text_print(move->atomic.member, sizeof move->atomic.member, "%s",
+            finding_node_name(model, n).text);
+        client_node_send_words(
+            move->members[i], limit, step_check_on_ping, operation, "PING", NULL);
+        client_node_send_words(move->members[i], limit, step_check_on_settings, operation, "CONFIG",
+            "GET", "appendonly", "aof-use-rdb-preamble", NULL);
+        return;
+    }
+    step_check_continue(operation);
+}
+
+/* --- writes that get lost while their slots are being copied: the source doesn't send MSETEX, and
+ * a Redis target can't make a hash field persistent whose old expiry has passed meanwhile --- */
+
+/* The first such command that a reply to INFO commandstats lists; NULL: none. */
+static const char *step_check_find_lossy(const struct operation *operation, struct bytes info)
+{
+    static const struct {
+        const char *name, *field;
+        bool is_only_redis;
+    } commands[] = { { "MSETEX", "cmdstat_msetex", false },
+        { "HPERSIST", "cmdstat_hpersist", true }, { "HGETEX", "cmdstat_hgetex", true } };
+    bool is_redis = operation->move->method.commands == MIGRATION_REDIS;
+    struct bytes value;
+    for (size_t i = 0; i < sizeof commands / sizeof *commands; i++)
+        if ((is_redis || !commands[i].is_only_redis) &&
+            reply_field(info, commands[i].field, &value))
+            return commands[i].name;
+    return NULL;
+}
+
+static void step_check_on_writes(
+    struct operation *operation, int node, redisReply *reply, const char *error, void *context)
+{
+    struct bytes info;
+    const char *command;
+    if (error != NULL || !reply_text(reply, &info))
+        step_check_refuse(operation, node, "didn't answer INFO commandstats: %.150s",
+            error != NULL ? error : "unexpected reply");
+    else if ((command = step_check_find_lossy(operation, info)) != NULL)
+        step_check_refuse(operation, node,
+            "has clients that use %s, which an atomic migration can lose", command);
+    else
+        step_check_continue(operation);
+}
+
+static void step_check_writes(struct operation *operation)
+{
+    step_ask_words(operation, operation->move->source, step_check_on_writes, NULL, "INFO",
+        "commandstats", NULL);
+}
+
+/* The source listed no such command before the batch, unless an earlier run has begun the job. */
+static void step_check_on_moved(
+    struct operation *operation, int node, redisReply *reply, const char *error, void *context)
+{
+    struct step_move *move = operation->move;
+    struct bytes info;
+    bool is_known = error == NULL && reply_text(reply, &info);
+    const char *command = is_known ? step_check_find_lossy(operation, info) : "MSETEX";
+    if (command != NULL) {
+        text_print(move->failure, sizeof move->failure,
+            "writes with %s to %s may be lost: an atomic migration can lose them, and %s %s",
+            command, format_slots(&move->atomic.moved).text, step_node_name(operation, node),
+            is_known ? "received that command during the migration"
+                     : "didn't report afterwards whether it had received any");
+        move->failing = move->count.are_lost = true;
+        move->failed_at = node;
+    }
+    step_atomic_leave_batch(operation);
+}
+
+void step_check_moved(struct operation *operation)
+{
+    step_ask_words(operation, operation->move->source, step_check_on_moved, NULL, "INFO",
+        "commandstats", NULL);
+}
+
 /* --- streams --- */
 
 static void step_check_scan(struct operation *operation, uint64_t cursor);
@@ -233,6 +384,15 @@ static void step_check_streams(struct operation *operation)
     step_check_scan(operation, 0);
 }
 
+/* --- a failover or a restart since the last batch ends the step, with any kind of server --- */
+
+static void step_check_roles(struct operation *operation)
+{
+    operation->move->roles.known_at = 0;
+    if (step_roles_are_known(operation))
+        step_check_continue(operation);
+}
+
 /* --- all checks --- */
 
 enum {
@@ -250,9 +410,12 @@ static const struct {
     { step_check_libraries, CHECK_ONCE | CHECK_REDIS },
     { step_check_commands, CHECK_ONCE | CHECK_REDIS },
     { step_check_modules, CHECK_ONCE | CHECK_REDIS },
-    { step_check_strays, CHECK_ONCE | CHECK_TO_OTHER },
+    { step_check_disks, 0 },
+    { step_check_strays, CHECK_TO_OTHER },
+    { step_check_writes, CHECK_FROM_OTHER },
     { step_check_streams, CHECK_FROM_OTHER },
     { step_check_jobs, CHECK_WITH_VALKEY },
+    { step_check_roles, 0 },
 };
 
 void step_check_continue(struct operation *operation)

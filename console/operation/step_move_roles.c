@@ -10,7 +10,8 @@
  *
  * The other end of the move has heard of a failover. So both ends are asked before keys are sent
  * and before a slot gets its new owner, unless their last replies are recent. The target is always
- * asked immediately before it takes a slot, because that is the step that deletes keys. */
+ * asked immediately before it takes a slot, because that is the step that deletes keys. In an
+ * atomic move, both are asked before each batch. */
 #include "common/text.h"
 #include "console/client/client.h"
 #include "console/client/reply.h"
@@ -121,7 +122,10 @@ static void step_roles_answered(struct operation *operation)
     }
     roles->rounds = 0;
     roles->known_at = client_now();
-    step_roles_continue(operation);
+    if (operation->move->atomic.busy)
+        step_check_continue(operation);
+    else
+        step_roles_continue(operation);
 }
 
 static void step_roles_ask(struct operation *operation)

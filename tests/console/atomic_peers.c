@@ -1,10 +1,15 @@
 /* slotctl uses the atomic migrations of Valkey and Redis, except where they would lose data. */
 #include "tests/support/choice.h"
 #include "tests/support/expect_finding.h"
+#include "tests/support/file.h"
 #include "tests/support/scratch.h"
 #include "tests/support/slotctl.h"
 #include "tests/support/wait.h"
+#include <signal.h>
+#include <stdio.h>
 #include <stdlib.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
 
 static void begin(void)
 {
@@ -78,6 +83,63 @@ static void move_a_stream(struct cluster *cluster, struct node *source, struct n
     node_expect(
         target, "600", "EVAL %s 1 {b}stream", "return redis.call('XPENDING', KEYS[1], 'g')[1]");
     cr_expect_eq(cluster_count_wrong(cluster, "{f}", 2500), 0);
+}
+
+static const char *held_output(void)
+{
+    return scratch_printf("%s/output", scratch_folder());
+}
+
+/* The source must have keys. Its first job waits for a child process until release_job. */
+static pid_t start_held_reshard(struct node *source, struct node *target, int first, int last)
+{
+    bool is_valkey = node_info(source, "valkey_version") != NULL;
+    node_expect(source, "OK", "CONFIG SET rdb-key-save-delay 60000000");
+    node_expect(source, "OK", "CONFIG SET appendonly yes");
+    wait_until(LIMIT, node_info_is(source, "aof_rewrite_in_progress", "1"));
+    node_expect(source, "OK", "CONFIG SET rdb-key-save-delay 0");
+    pid_t pid =
+        slotctl_start(held_output(), scratch_printf("-p %d reshard --to %d --yes --range %d-%d",
+                                         node_port(source), node_port(target), first, last));
+    wait_until(LIMIT, strstr(node_text(source, is_valkey ? "CLUSTER GETSLOTMIGRATIONS"
+                                                         : "CLUSTER MIGRATION STATUS ALL"),
+                          scratch_printf(", %d-", first)));
+    return pid;
+}
+
+static void release_job(struct node *source)
+{
+    node_expect(source, "OK", "CONFIG SET appendonly no");
+}
+
+static void expect_held_reshard_fails(pid_t pid, const char *reason)
+{
+    int status;
+    wait_until(LIMIT, slotctl_has_ended(pid));
+    waitpid(pid, &status, 0);
+    const char *output = file_read(held_output(), NULL);
+    cr_expect(
+        WIFEXITED(status) && WEXITSTATUS(status) == 1 && strstr(output, reason), "%s", output);
+}
+
+/* The slot has no keys, so that MIGRATE succeeds with any target. */
+static void expect_fallback(struct node *source, struct node *target, int slot, const char *reason)
+{
+    cr_expect_eq(slotctl("-p %d reshard --to %d --yes --range %d", node_port(source),
+                     node_port(target), slot),
+        0, "%s", slotctl_output);
+    cr_expect(slotctl_printed("moving the keys with MIGRATE") && slotctl_printed(reason), "%s",
+        slotctl_output);
+}
+
+static void fail_to_save(struct node *node)
+{
+    const char *path = node_path(node, "dump.rdb");
+    remove(path);
+    cr_assert_eq(mkdir(path, 0700), 0);
+    node_text(node, "BGSAVE");
+    wait_until(LIMIT, node_info_is(node, "rdb_last_bgsave_status", "err"));
+    node_expect(node, "OK", "CONFIG SET save %s", "3600 1000000");
 }
 
 /* What Valkey and Redis have in common. Returns a cluster of two of them. */
@@ -174,6 +236,11 @@ Test(atomic_peers, slots_move_between_slotd_and_valkey, LONG_TEST)
     cr_expect(strncmp(node_text(valkey, "XPENDING {b}stream g"), "[600,", 5) == 0);
     cr_expect_eq(cluster_count_wrong(cluster, "k", KEYS), 0);
 
+    node_expect(valkey, "OK", "ACL SETUSER reader on >secret +@all -@write");
+    node_expect(slotd, "OK", "CONFIG SET masteruser reader masterauth secret");
+    cr_expect_eq(reshard(slotd, valkey, "0-99"), 1);
+    cr_expect(slotctl_printed("masteruser may not write"), "%s", slotctl_output);
+
     node_expect(slotd, "50000000", "SETRANGE {j} 49999999 x"); /* slot 3564 */
     node_expect(valkey, "OK", "CONFIG SET maxmemory 30mb");
     expect_plan_says(slotd, valkey, "would reach its maxmemory");
@@ -194,6 +261,79 @@ Test(atomic_peers, valkey_with_a_replica_gets_few_keys_at_a_time, LONG_TEST)
     const char *jobs = node_text(source, "CLUSTER GETSLOTMIGRATIONS");
     cr_expect_not_null(strstr(jobs, "slot_ranges, 3300-3300,"), "%s", jobs);
     node_expect(cluster_replica_of(cluster, target), "10001", "DBSIZE");
+}
+
+/* Returns a cluster of three primaries, or of two with a replica each. */
+static struct cluster *meet_changes_during_a_move(const char *peer, int replicas)
+{
+    setenv("SERVER", node_find_peer(peer), 1);
+    struct cluster *cluster =
+        cluster_start(3 - replicas, replicas, "%srepl-diskless-sync-delay 0\n", config);
+    struct node *source = cluster->nodes[0], *target = cluster->nodes[1];
+    node_expect(source, "OK", "SET {b} value");
+    pid_t pid = start_held_reshard(source, target, 100, 199);
+    node_expect(source, "1", "MSETEX 1 {b} value");
+    release_job(source);
+    expect_held_reshard_fails(pid, "writes with MSETEX to slots 100-163 may be lost");
+    cluster_wait_ok(cluster, LIMIT);
+    expect_fallback(source, target, 164, "has clients that use MSETEX");
+    node_expect(source, "OK", "CONFIG RESETSTAT");
+
+    fail_to_save(target);
+    expect_fallback(source, target, 165, "can't write to its disk");
+    node_expect(target, "OK", "CONFIG SET save %s", "");
+    cr_assert_eq(remove(node_path(target, "dump.rdb")), 0);
+    cluster_wait_ok(cluster, LIMIT);
+    return cluster;
+}
+
+Test(atomic_peers, valkey_is_checked_for_each_batch, LONG_TEST)
+{
+    struct cluster *cluster = meet_changes_during_a_move("valkey", 1);
+    struct node *source = cluster->nodes[0], *target = cluster->nodes[1];
+    struct node *replica = cluster_replica_of(cluster, target);
+    node_expect(replica, "OK", "CONFIG SET aof-use-rdb-preamble no appendonly yes");
+    expect_fallback(source, target, 166,
+        scratch_printf("%d has an AOF without an RDB preamble", node_port(replica)));
+    node_expect(replica, "OK", "CONFIG SET appendonly no");
+    cluster_wait_ok(cluster, LIMIT);
+
+    /* The target restarts without its data after the first batch. */
+    pid_t pid = start_held_reshard(source, target, 200, 299);
+    kill(pid, SIGSTOP);
+    release_job(source);
+    wait_until(
+        LIMIT, strstr(node_text(source, "CLUSTER SLOT-STATS SLOTSRANGE 200 200"), "200") == NULL);
+    cluster_wait_ok(cluster, LIMIT);
+    node_kill(target);
+    node_restart(target);
+    cluster_wait_ok(cluster, LIMIT);
+    kill(pid, SIGCONT);
+    expect_held_reshard_fails(pid, "restarted during the move");
+    cr_expect_eq(cluster_owner_of_slot(cluster, 264), source);
+}
+
+Test(atomic_peers, redis_is_checked_for_each_batch, LONG_TEST)
+{
+    struct cluster *cluster = meet_changes_during_a_move("redis-8.6", 0);
+    struct node *source = cluster->nodes[0], *target = cluster->nodes[1];
+    struct node *third = cluster->nodes[2];
+
+    /* Another client moves a slot of the second batch. */
+    pid_t pid = start_held_reshard(source, target, 200, 299);
+    node_expect(third, "OK", "CLUSTER SETSLOT 299 IMPORTING %s", node_id(source));
+    for (int i = 2; i >= 0; i--)
+        node_expect(cluster->nodes[i], "OK", "CLUSTER SETSLOT 299 NODE %s", node_id(third));
+    cluster_wait_ok(cluster, LIMIT);
+    release_job(source);
+    expect_held_reshard_fails(pid, "no longer the owner");
+    cluster_wait_ok(cluster, LIMIT);
+    cr_expect_eq(cluster_owner_of_slot(cluster, 299), third);
+
+    node_text(source, "HGETEX {f} PERSIST FIELDS 1 a");
+    expect_fallback(source, target, 300, "has clients that use HGETEX");
+    node_text(source, "HPERSIST {f} FIELDS 1 a");
+    expect_fallback(source, target, 301, "has clients that use HPERSIST");
 }
 
 /* Redis would repeat it forever, and move the slots whenever the cause is gone. */
