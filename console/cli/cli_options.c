@@ -250,8 +250,8 @@ const struct cli_option cli_global_options[] = {
     { "--read-only", NULL, "never send a command that can change anything",
         .take = cli_options_read_only, .setting = "read-only" },
     { "--move-method", "METHOD",
-        "how slots move: atomic (the default; wherever both nodes can do it safely) or keys "
-        "(always with MIGRATE)",
+        "how slots move: atomic (the default; wherever both nodes can, unless a loss of data is "
+        "foreseeable) or keys (always with MIGRATE)",
         .take = cli_options_move_method, .setting = "move-method", .connects = true },
     { "--rate", "KEYS", "move slots at no more than this many keys per second (default: no limit)",
         .take = cli_options_rate, .setting = "rate", .connects = true },

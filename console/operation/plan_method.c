@@ -98,7 +98,7 @@ void plan_method_describe(struct plan *plan, const struct model *model)
 {
     struct error why;
     unsigned moves = 0, by_keys = 0;
-    bool spares_streams = false;
+    bool has_checks = false;
     plan->method[0] = '\0';
     if (plan->kind == PLAN_REPAIR || model->poll == NULL ||
         client_options(model_poll_client(model))->move_method == CLIENT_MOVE_KEYS)
@@ -110,9 +110,12 @@ void plan_method_describe(struct plan *plan, const struct model *model)
             plan_method_choose(plan, &plan->steps[i], model, by_keys == 0 ? &why : NULL);
         moves++;
         by_keys += method.commands == MIGRATION_NONE;
-        spares_streams |= method.commands != MIGRATION_NONE && !method.from_slotd;
+        has_checks |= method.commands != MIGRATION_NONE && !(method.from_slotd && method.to_slotd);
     }
-    const char *but = spares_streams ? " (those with streams move with MIGRATE)" : "";
+    const char *but =
+        has_checks
+            ? " (with MIGRATE where a loss of data is foreseeable; --move-method keys is safer)"
+            : "";
     if (moves == 0)
         return;
     if (by_keys == 0)
