@@ -136,13 +136,14 @@ static void list_lset(struct call *call)
     key_notify(call, &key, NOTIFY_LIST, "lset");
 }
 
-/* Finds the first element that equals the value. */
-static bool list_find_value(const struct list *list, struct bytes value, size_t *index)
+/* Finds the element that equals the value and is nearest to that end. */
+static bool list_find_value(
+    const struct list *list, struct bytes value, enum list_end from, size_t *index)
 {
     struct list_cursor cursor;
-    bool valid = list_seek(&cursor, list, 0);
+    bool valid = list_seek(&cursor, list, from == LIST_HEAD ? 0 : -1);
     while (valid && !list_is(&cursor, value))
-        valid = list_next(&cursor);
+        valid = from == LIST_HEAD ? list_next(&cursor) : list_previous(&cursor);
     *index = cursor.index;
     list_cursor_end(&cursor);
     return valid;
@@ -162,7 +163,7 @@ static void list_linsert(struct call *call)
             reply_integer(call->reply, 0);
         return;
     }
-    if (!list_find_value(list_from_entry(key.entry), call->argv[3], &index)) {
+    if (!list_find_value(list_from_entry(key.entry), call->argv[3], LIST_HEAD, &index)) {
         reply_integer(call->reply, -1);
         return;
     }
@@ -186,9 +187,10 @@ static void list_lrem(struct call *call)
         return;
     }
     uint64_t most = count == 0 ? UINT64_MAX : count < 0 ? 0 - (uint64_t)count : (uint64_t)count;
-    if (list_find_value(list_from_entry(key.entry), call->argv[3], &index)) {
+    enum list_end from = count >= 0 ? LIST_HEAD : LIST_TAIL;
+    if (list_find_value(list_from_entry(key.entry), call->argv[3], from, &index)) {
         struct list *list = list_key_begin_change(call, &key);
-        removed = list_remove_equal(list, call->argv[3], most, count >= 0 ? LIST_HEAD : LIST_TAIL);
+        removed = list_remove_equal(list, call->argv[3], most, from, index);
         list_key_end_removal(call, &key, "lrem");
     }
     reply_integer(call->reply, (int64_t)removed);

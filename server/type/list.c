@@ -701,12 +701,13 @@ static size_t list_remove_equal_in_chunk(struct list *list, struct list_cursor *
 
 /* Chunks are not merged. So once several elements have been removed for each chunk, the whole list
  * is filtered, which fills its chunks, unless only a small share of it may still be removed. */
-size_t list_remove_equal(struct list *list, struct bytes value, uint64_t most, enum list_end from)
+size_t list_remove_equal(
+    struct list *list, struct bytes value, uint64_t most, enum list_end from, size_t first)
 {
     enum { PER_CHUNK = 8, SMALL_SHARE = 32 };
     struct list_cursor cursor;
     size_t removed = 0;
-    bool valid = list_seek(&cursor, list, from == LIST_HEAD ? 0 : -1);
+    bool valid = list_seek(&cursor, list, (int64_t)first);
     while (valid && removed < most) {
         if (!list_is(&cursor, value)) {
             valid = list_step(&cursor, from);

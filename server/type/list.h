@@ -51,8 +51,10 @@ void list_insert(struct list *list, size_t index, bool behind, struct bytes valu
 void list_replace(struct list *list, size_t index, struct bytes value);
 /* Removes elements, which must all exist. */
 void list_remove(struct list *list, size_t index, size_t count);
-/* Removes up to `most` elements that equal the value, beginning at one end. Returns how many. */
-size_t list_remove_equal(struct list *list, struct bytes value, uint64_t most, enum list_end from);
+/* Removes up to `most` elements that equal the value, beginning at one end. Returns how many. The
+ * search starts at the index `first`: no element nearer to that end may equal the value. */
+size_t list_remove_equal(
+    struct list *list, struct bytes value, uint64_t most, enum list_end from, size_t first);
 /* Appends a chunk of any kind, read from a file. Takes over the caller's reference. */
 void list_append_chunk(struct list *list, struct list_chunk *chunk);
 

@@ -1,5 +1,6 @@
 /* Commands whose cost once grew with the square of their elements. Each runs at two sizes, and the
- * CPU time of the server per element must be about the same. */
+ * CPU time of the server per element must be about the same; or at one size, at which quadratic
+ * work would exceed the time limit. */
 #include "tests/support/choice.h"
 #include "tests/support/node.h"
 #include "tests/support/scratch.h"
@@ -115,6 +116,16 @@ Test(growth, script_with_many_undeclared_slots)
     expect_linear((struct work){ NULL, "",
         "for database = 0, 15 do redis.call('SELECT', database) "
         "for i = 1, 2 * n do redis.call('EXISTS', i) end end" });
+}
+
+/* Searching from the head, this would take minutes. */
+Test(growth, lrem_with_a_negative_count_searches_from_the_tail)
+{
+    node_expect(node_start("io-threads 1\n"), "500000", "EVAL %s 1 k",
+        "local t = {} for i = 1, 5000 do t[i] = 'a' end "
+        "for i = 1, 100 do redis.call('RPUSH', 'k', unpack(t)) end "
+        "for i = 1, 20000 do redis.call('RPUSH', 'k', 'b') redis.call('LREM', 'k', -1, 'b') end "
+        "return redis.call('LLEN', 'k')");
 }
 
 static double measure_transaction(struct node *node, const void *script, int size)

@@ -224,7 +224,8 @@ static void expect_removal(int64_t fill, int64_t compress, size_t most, enum lis
             removed++;
         }
     }
-    cr_assert_eq(list_remove_equal(both.list, BYTES("a"), most, from), removed);
+    size_t first = from == LIST_HEAD ? 0 : both.list->count - 1;
+    cr_assert_eq(list_remove_equal(both.list, BYTES("a"), most, from, first), removed);
     expect_equal(&both);
     expect_equal(&clone);
     list_release(both.list);
