@@ -61,7 +61,9 @@ LINK_tsan = $(if $(wildcard /usr/lib/llvm-19/lib/clang/19/lib/linux/libclang_rt.
 LINK = $(or $(LINK_$(VARIANT)),$(CC))
 
 COMMON_LIBS = -llzf -lm
-SERVER_LIBS = -levent_core -levent_pthreads -luring -lssl -lcrypto -llua5.1 -lpcre2-8 $(JEMALLOC) $(COMMON_LIBS)
+# server/script/vm_internals.c replaces a private function of Lua, which is possible only with the static library.
+LUA_LIBS = -Wl,--wrap=luaS_newlstr,--undefined=__wrap_luaS_newlstr -l:liblua5.1.a
+SERVER_LIBS = -levent_core -levent_pthreads -luring -lssl -lcrypto $(LUA_LIBS) -lpcre2-8 $(JEMALLOC) $(COMMON_LIBS)
 CONSOLE_LIBS = -levent_core -levent_extra -levent_openssl -lssl -lcrypto -lz -lhiredis -ljansson -lncursesw -ltinfo \
 	$(COMMON_LIBS)
 
@@ -182,6 +184,9 @@ RUNNER = $(OUT)/obj/tests/tool/forked.o
 $(OUT)/tests/unit/%: $(OUT)/obj/tests/unit/%.o $(RUNNER) $(OUT)/tests/libsupport.a $(OUT)/tests/libserver.a
 	@mkdir -p $(@D)
 	$(Q)$(CC) $(TEST_LDFLAGS) -o $@ $^ -lcriterion -lhiredis $(SERVER_LIBS)
+
+# Loads Debian's cjson.so, which calls the Lua of the program.
+$(OUT)/tests/unit/lua_functions: private TEST_LDFLAGS += -rdynamic
 
 $(OUT)/tests/unit/console_%: $(OUT)/obj/tests/unit/console_%.o $(RUNNER) $(OUT)/tests/libsupport.a $(OUT)/tests/libconsole.a
 	@mkdir -p $(@D)
@@ -334,7 +339,7 @@ LUA_SOURCE = build/lua5.1/src
 LUA_OBJ_asan := $(patsubst $(LUA_SOURCE)/%.c,$(OUT)/obj/lua/%.o,\
 	$(filter-out %/lua.c %/luac.c %/print.c,$(wildcard $(LUA_SOURCE)/*.c)))
 LUA_OBJ = $(LUA_OBJ_$(VARIANT))
-FUZZ_LIBS = $(if $(LUA_OBJ),$(filter-out -llua5.1,$(SERVER_LIBS)),$(SERVER_LIBS))
+FUZZ_LIBS = $(if $(LUA_OBJ),$(filter-out -l:liblua5.1.a,$(SERVER_LIBS)),$(SERVER_LIBS))
 
 $(OUT)/obj/lua/%.o: $(LUA_SOURCE)/%.c
 	@mkdir -p $(@D)

@@ -69,8 +69,8 @@ static inline struct vm *vm_of(lua_State *L)
 
 enum {
     VM_WORK_STEPS = 100000,
-    /* Lua keeps each string once, in a hash table. Its hash skips bytes of long strings, so many
-     * strings can have the same one, and then each new string takes up to milliseconds. */
+    /* Lua keeps each string once, in a hash table. Strings can be crafted to have the same hash
+     * (vm_internals.c), and then each new one takes up to milliseconds. */
     VM_NEW_STRINGS = 64,        /* that are created between two clock checks */
     VM_LONG_STRING = 16 * 1024, /* bytes */
 };

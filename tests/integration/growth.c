@@ -128,6 +128,15 @@ Test(growth, lrem_with_a_negative_count_searches_from_the_tail)
         "return redis.call('LLEN', 'k')");
 }
 
+/* Lua's own hash function skips the bytes in which these strings differ; with it, this would take
+ * about a minute. */
+Test(growth, script_with_many_similar_long_strings)
+{
+    node_expect(node_start("io-threads 1\n"), "100000", "EVAL %s 0",
+        "local t, rest = {}, ('x'):rep(250) "
+        "for i = 1, 100000 do t[i] = rest .. 100000 + i .. '}' end return #t");
+}
+
 static double measure_transaction(struct node *node, const void *script, int size)
 {
     struct client *client = node_client(node);

@@ -718,7 +718,8 @@ Test(script, long_library_calls_can_be_killed, VARIANT_TEST)
         "string.match(string.rep('a', 1000000), '.-.-.-.-b')",
         "string.gsub(string.rep('a', 1000000), '[^b]*[^c]*[^d]*[^e]*f', '')",
         "for x in string.gmatch(string.rep('(', 1000000), '%b()') do end",
-        "table.insert({}, -2^31, 'x')", "load(math.random)",
+        "table.insert({}, -2^31, 'x')",
+        "load(math.random)",
         "local s = '' for i = 0, 29 do s = s .. '[' .. 2^i .. '] = 1,' end "
         "table.foreachi(loadstring('return {' .. s .. '}')(), redis.debug)",
         "local t, s = {}, string.rep('\\0', 200000) for i = 1, 50000 do t[i] = s end table.sort(t)",
@@ -729,9 +730,11 @@ Test(script, long_library_calls_can_be_killed, VARIANT_TEST)
         "local t = {1, 2, 3} for i = 1, 15 do t = {t, t, t, t} end cmsgpack.pack(t)",
         "cjson.encode_sparse_array(false, 0) cjson.encode({[2^31 - 1] = 1})",
         "cjson.decode('[' .. string.rep('[],', 20000000) .. '1]')",
-        "local t, x = {}, string.rep('x', 47) for i = 1, 200000 do local d = ('%06d'):format(i) "
-        "t[i] = '\"x' .. d:gsub('.', '%0xx') .. x .. '\",1' .. d:gsub('.', '%0%0%0') end "
-        "cjson.decode('[' .. table.concat(t, ',') .. ']')", /* strings with the same hash */
+        /* 65,536 strings with the same hash: each pair of letters is from either of these two. */
+        "local a, b = 'abaaacaaabaaaaaaaaabaaabacadaaacaeaa', "
+        "'Be3fBdBbBc9fEbBbBbBcBdgqBdBaBbBdBbBb' local s = '\"abaa#\",' for i = 5, 35, 2 do "
+        "s = s:gsub('#', a:sub(i, i + 1) .. '#') .. s:gsub('#', b:sub(i, i + 1) .. '#') end "
+        "cjson.decode('[' .. s:gsub('#', '') .. '1]')",
     };
     struct node *node = node_start_owner("io-threads 1\nbusy-reply-threshold 100\n");
     for (size_t i = 0; i < sizeof(scripts) / sizeof(*scripts); i++) {
