@@ -11,6 +11,7 @@
 
 #include "server/script/lib.h"
 #include "server/script/vm.h"
+#include "server/script/vm_internals.h"
 #include <string.h>
 
 /* Their addresses are keys in Lua's registry and in metatables. */
@@ -166,9 +167,9 @@ int sandbox_load(lua_State *L, const char *text, size_t len, const char *name)
     /* The parser uses objects that the garbage collector would free, for example the name of the
      * source. So the collector is stopped meanwhile. */
     struct source source = { .rest = { text, len } };
-    lua_gc(L, LUA_GCSTOP, 0);
+    size_t threshold = vm_internals_stop_collector(L);
     int status = lua_load(L, sandbox_read_piece, &source, name);
-    lua_gc(L, LUA_GCRESTART, 0);
+    vm_internals_resume_collector(L, threshold);
     if (!source.refusal)
         return status;
     lua_pop(L, 1);

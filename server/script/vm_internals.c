@@ -1,15 +1,18 @@
-/* Replaces luaS_newlstr, through which Lua creates every string, by means of the linker's option
+/* The only file that uses private parts of Lua.
+ *
+ * It replaces luaS_newlstr, through which Lua creates every string, by means of the linker's option
  * --wrap (see LUA_LIBS in the Makefile).
  *
  * Lua keeps each string once, in a hash table. Its own function hashes at most 32 bytes of a
  * string, so long strings that differ only in an ID often have the same hash, and creating N of
- * them takes N * N steps. This function hashes all bytes.
+ * them takes N * N steps. The replacement hashes all bytes.
  *
  * Lua's private headers are not installed, so the structures below repeat the first fields of those
  * in lobject.h and lstate.h. Lua 5.1.5 is the final release of 5.1. tests/unit/vm_internals.c checks
  * that the library agrees with them. */
+#include "server/script/vm_internals.h"
+
 #include <limits.h>
-#include <lua5.1/lua.h>
 #include <stdint.h>
 #include <string.h>
 #define XXH_INLINE_ALL
@@ -36,7 +39,12 @@ struct vm_global_state {
     int bucket_count; /* a power of two */
     lua_Alloc allocate;
     void *allocate_arg;
-    unsigned char current_white;
+    unsigned char current_white, collector_phase;
+    int swept_buckets;
+    void *collector_lists[6];
+    char *scratch;
+    size_t scratch_len, scratch_size;
+    size_t collector_threshold;
 };
 
 /* The beginning of lua_State. */
@@ -57,6 +65,25 @@ void luaS_resize(lua_State *L, int bucket_count);
 
 struct vm_string *vm_internals_intern(lua_State *L, const char *text, size_t len) __asm__(
     "__wrap_luaS_newlstr");
+
+static struct vm_global_state *vm_internals_global(lua_State *L)
+{
+    return ((struct vm_thread_state *)L)->global;
+}
+
+size_t vm_internals_stop_collector(lua_State *L)
+{
+    size_t threshold = vm_internals_global(L)->collector_threshold;
+    lua_gc(L, LUA_GCSTOP, 0);
+    return threshold;
+}
+
+void vm_internals_resume_collector(lua_State *L, size_t threshold)
+{
+    vm_internals_global(L)->collector_threshold = threshold;
+    lua_pushliteral(L, ""); /* runs a step of the collector if one is due */
+    lua_pop(L, 1);
+}
 
 /* The hash determines the order in which `pairs` and cjson.encode visit the keys of a table. Short
  * strings keep Lua's formula, and so the order that they have in Redis. XXH3 is much faster. */
@@ -97,7 +124,7 @@ static struct vm_string *vm_internals_add_string(
 
 struct vm_string *vm_internals_intern(lua_State *L, const char *text, size_t len)
 {
-    struct vm_global_state *global = ((struct vm_thread_state *)L)->global;
+    struct vm_global_state *global = vm_internals_global(L);
     if (len == 0)
         text = ""; /* it may be NULL */
     unsigned hash = vm_internals_hash(text, len);

@@ -1,5 +1,7 @@
 /* vm_internals.c creates Lua's strings, and the rest of Lua uses and frees them. These tests fail if
  * the two disagree about a structure. */
+#include "server/script/sandbox.h"
+#include "server/script/vm.h"
 #include <criterion/criterion.h>
 #include <lua5.1/lauxlib.h>
 #include <lua5.1/lualib.h>
@@ -60,4 +62,23 @@ Test(vm_internals, short_keys_are_visited_in_the_order_of_redis)
                   "for _, i in pairs(t) do seen[#seen + 1] = i end "
                   "return table.concat(seen, ' ')",
         "11 6 5 12 10 9 8 7 4 1 2 3");
+}
+
+/* The next collection is due when the memory has doubled, and not before. */
+Test(vm_internals, compiling_neither_hastens_nor_prevents_a_collection)
+{
+    static const char text[200000];
+    struct vm *vm = vm_create(VM_EVAL);
+    lua_State *L = vm->L;
+    lua_pushlstring(L, text, sizeof(text));
+    lua_gc(L, LUA_GCCOLLECT, 0);
+    int live = lua_gc(L, LUA_GCCOUNT, 0), most = live, now = live; /* KB */
+    while (now >= most && now < 4 * live) {
+        most = now;
+        cr_assert_eq(sandbox_load(L, "return 1", 8, "name"), 0);
+        lua_pop(L, 1);
+        now = lua_gc(L, LUA_GCCOUNT, 0);
+    }
+    cr_assert(most > live * 3 / 2 && most < 3 * live, "%d KB of %d", most, live);
+    vm_destroy(vm);
 }
