@@ -14,7 +14,6 @@
 
 #include "common/number.h"
 #include "common/random.h"
-#include <stdatomic.h>
 
 static void scan_dbsize(struct call *call)
 {
@@ -328,20 +327,16 @@ static void scan_clusterscan(struct call *call)
 
 /* ---- RANDOMKEY ---- */
 
-/* A random slot is accepted with a probability in proportion to its number of keys, compared with
- * the largest slot; then every key has the same chance. If most slots have hardly any keys, that
- * would take too many tries. Then the keys of all slots are counted, and the slot is chosen by
- * these counts. */
-
-/* The approximate number of keys in the largest slot, from the last count; any thread. If it is too
- * large, more tries are needed. */
-static _Atomic uint32_t largest_slot_keys;
+/* The store draws slots by an upper bound of their number of keys, so some draws are rejected. After
+ * many keys have been removed, that may take too many tries. Then the keys of all slots are
+ * counted, which also corrects the bounds, and the slot is chosen by these counts. */
 
 static uint32_t scan_count_keys(struct call *call, unsigned number)
 {
     struct slot *slot = store_slot(call->store, call->database, number);
     call_lock_slot(call, slot);
     uint32_t count = store_visible_keys(slot);
+    store_note_size(call->store, slot);
     scan_note_if_empty(call, slot);
     call_unlock_slot(call, slot);
     return count;
@@ -349,33 +344,24 @@ static uint32_t scan_count_keys(struct call *call, unsigned number)
 
 static bool scan_choose_slot_by_chance(struct call *call, unsigned *number)
 {
-    enum { TRIES = 256 };
-    for (int i = 0; i < TRIES; i++) {
-        uint32_t most = atomic_load(&largest_slot_keys);
-        *number = (unsigned)(random_next() % SLOT_COUNT);
-        if (!store_is_filled(call->store, call->database, *number))
-            continue;
-        uint32_t count = scan_count_keys(call, *number);
-        if (count > most && most > 0)
-            atomic_store(&largest_slot_keys, count);
-        if (most > 0 && random_below(most) < count)
+    enum { TRIES = 64 };
+    uint64_t rank;
+    for (int i = 0; i < TRIES; i++)
+        if (store_draw_slot(call->store, call->database, number, &rank) &&
+            rank < scan_count_keys(call, *number))
             return true;
-    }
     return false;
 }
 
 static bool scan_choose_slot_by_count(struct call *call, unsigned *number)
 {
     uint64_t total = 0;
-    uint32_t most = 0;
     for (unsigned i = 0; (i = scan_next_slot(call, i)) < SLOT_COUNT; i++) {
         uint32_t count = scan_count_keys(call, i);
         total += count;
-        most = count > most ? count : most;
         if (count > 0 && random_below(total) < count)
             *number = i;
     }
-    atomic_store(&largest_slot_keys, most);
     return total > 0;
 }
 

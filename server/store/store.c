@@ -4,6 +4,7 @@
 #include "common/memory.h"
 #include "server/store/lazy.h"
 #include "server/store/slot_export.h"
+#include "server/store/slot_weights.h"
 #include "server/type/expiry_index.h"
 #include <pthread.h>
 #include <stdio.h>
@@ -36,8 +37,9 @@ struct store {
     uint32_t *timed_hashes;    /* for each slot, under its lock: entries with ENTRY_COUNTED_TIMED */
     struct store_tally *tallies; /* databases * TALLIES */
     /* A bit for each slot, see store_next_filled. Written under the slot's lock. */
-    _Atomic uint64_t *filled;   /* databases * FILLED_WORDS */
-    _Atomic uint64_t *expiring; /* set while it has keys with an expiry, also hidden ones */
+    _Atomic uint64_t *filled;     /* databases * FILLED_WORDS */
+    _Atomic uint64_t *expiring;   /* set while it has keys with an expiry, also hidden ones */
+    struct slot_weights *weights; /* by store_database_id; see store_draw_slot */
     /* For each database, see store_database_is_used. Set under used_mutex and the lock of a slot,
      * and cleared under the locks of all its slots. */
     atomic_bool *used;
@@ -91,6 +93,28 @@ static void store_set_bit(_Atomic uint64_t *bits, size_t number, bool value)
         atomic_fetch_and(&bits[number / 64], ~bit);
 }
 
+static struct slot_weights *store_weights(const struct store *store, unsigned database)
+{
+    return &store->weights[store_database_id(store, database)];
+}
+
+static void store_set_weight(struct store *store, const struct slot *slot, uint32_t keys)
+{
+    slot_weights_set(store_weights(store, store_slot_database(store, slot)),
+        store_slot_number(store, slot), keys);
+}
+
+void store_note_size(struct store *store, const struct slot *slot)
+{
+    if (store_visible_keys(slot) > 0)
+        store_set_weight(store, slot, slot->table.used);
+}
+
+bool store_draw_slot(const struct store *store, unsigned database, unsigned *slot, uint64_t *rank)
+{
+    return slot_weights_draw(store_weights(store, database), slot, rank);
+}
+
 static void store_set_filled(struct store *store, const struct slot *slot, bool filled)
 {
     size_t number = (size_t)(slot - store->slots);
@@ -102,8 +126,10 @@ static void store_set_filled(struct store *store, const struct slot *slot, bool 
 
 void store_note_if_empty(struct store *store, const struct slot *slot)
 {
-    if (slot->table.used == 0)
-        store_set_filled(store, slot, false);
+    if (slot->table.used > 0)
+        return;
+    store_set_filled(store, slot, false);
+    store_set_weight(store, slot, 0);
 }
 
 static inline void store_change_expires(struct store *store, struct slot *slot, int64_t change)
@@ -122,6 +148,7 @@ void store_set_hidden(struct store *store, struct slot *slot, bool hidden)
     slot->hidden = hidden;
     store_count_change(store, slot, slot->table.used, slot->expires);
     store_set_filled(store, slot, slot->table.used > 0);
+    store_set_weight(store, slot, store_visible_keys(slot));
 }
 
 static unsigned store_next_bit(const _Atomic uint64_t *bits, unsigned database, unsigned slot)
@@ -144,11 +171,6 @@ unsigned store_next_filled(const struct store *store, unsigned database, unsigne
 unsigned store_next_expiring(const struct store *store, unsigned database, unsigned slot)
 {
     return store_next_bit(store->expiring, database, slot);
-}
-
-bool store_is_filled(const struct store *store, unsigned database, unsigned slot)
-{
-    return atomic_load(&store->filled[database * FILLED_WORDS + slot / 64]) >> slot % 64 & 1;
 }
 
 bool store_database_is_used(const struct store *store, unsigned database)
@@ -179,6 +201,7 @@ void store_note_flushed(struct store *store, unsigned database)
 {
     for (unsigned i = 0; i < FILLED_WORDS; i++)
         atomic_store_explicit(&store->filled[database * FILLED_WORDS + i], 0, memory_order_relaxed);
+    slot_weights_clear(store_weights(store, database));
     atomic_store(&store->used[database], false);
 }
 
@@ -188,10 +211,10 @@ static void store_reset_origins(struct store *store)
         store->origins[database] = database;
 }
 
-/* Memory for each slot, all zeroes, which is used only once it has been written to. */
-static void *store_map_slots(const struct store *store, size_t size_of_each)
+/* Memory for each database, all zeroes, which is used only once it has been written to. */
+static void *store_map(const struct store *store, size_t size_of_each)
 {
-    size_t size = (size_t)store->databases * SLOT_COUNT * size_of_each;
+    size_t size = (size_t)store->databases * size_of_each;
     void *memory = mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
     if (memory == MAP_FAILED)
         memory_exhausted(size);
@@ -202,9 +225,10 @@ struct store *store_create(unsigned databases)
 {
     struct store *store = memory_alloc_zeroed(1, sizeof(*store));
     store->databases = databases;
-    store->slots = store_map_slots(store, sizeof(*store->slots));
-    store->expiries = store_map_slots(store, sizeof(*store->expiries));
-    store->timed_hashes = store_map_slots(store, sizeof(*store->timed_hashes));
+    store->slots = store_map(store, SLOT_COUNT * sizeof(*store->slots));
+    store->expiries = store_map(store, SLOT_COUNT * sizeof(*store->expiries));
+    store->timed_hashes = store_map(store, SLOT_COUNT * sizeof(*store->timed_hashes));
+    store->weights = store_map(store, sizeof(*store->weights));
     size_t size = (size_t)databases * TALLIES * sizeof(struct store_tally);
     store->tallies = aligned_alloc(64, size);
     if (!store->tallies)
@@ -236,6 +260,7 @@ void store_destroy(struct store *store)
     munmap(store->expiries, (size_t)store->databases * SLOT_COUNT * sizeof(*store->expiries));
     munmap(
         store->timed_hashes, (size_t)store->databases * SLOT_COUNT * sizeof(*store->timed_hashes));
+    munmap(store->weights, store->databases * sizeof(*store->weights));
     free(store->tallies);
     free(store->filled);
     free(store->expiring);
@@ -570,6 +595,10 @@ table_cell *store_insert(struct store *store, struct slot *slot, uint64_t hash, 
         store_use_database(store, store_slot_database(store, slot));
         store_set_filled(store, slot, true);
     }
+    uint32_t used = slot->table.used;
+    if ((used & (used - 1)) == 0 && !slot->hidden) /* only then can the weight be exceeded */
+        slot_weights_raise(store_weights(store, store_slot_database(store, slot)),
+            store_slot_number(store, slot), used + 1);
     if (__builtin_expect(slot->exported == SLOT_EXPORT_COPYING, 0))
         slot_export_will_create(store, slot, entry_key(entry));
     entry->generation = store_generation(store);

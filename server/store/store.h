@@ -179,8 +179,13 @@ unsigned store_next_filled(const struct store *store, unsigned database, unsigne
 void store_note_if_empty(struct store *store, const struct slot *slot);
 /* The first slot from this one on that has keys with an expiry, which may be hidden. No lock. */
 unsigned store_next_expiring(const struct store *store, unsigned database, unsigned slot);
-/* Whether the slot may have visible keys. Needs no lock. */
-bool store_is_filled(const struct store *store, unsigned database, unsigned slot);
+/* Draws a slot and a rank. If the caller accepts only a rank below store_visible_keys, every key of
+ * the database has the same chance. False: nothing was drawn. Needs no lock. */
+bool store_draw_slot(const struct store *store, unsigned database, unsigned *slot, uint64_t *rank);
+/* A slot that has lost keys is drawn as often as before, until this function or, if it is empty,
+ * store_note_if_empty is called. After that, more than half of its ranks are accepted. Under its
+ * lock. */
+void store_note_size(struct store *store, const struct slot *slot);
 
 /* --- Snapshots: the state at one moment, while writes continue. ---
  *

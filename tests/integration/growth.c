@@ -137,6 +137,16 @@ Test(growth, script_with_many_similar_long_strings)
         "for i = 1, 100000 do t[i] = rest .. 100000 + i .. '}' end return #t");
 }
 
+/* Half of the keys have the tag. The limits are over seven standard deviations away. */
+Test(growth, randomkey_finds_the_keys_of_a_new_hash_tag)
+{
+    node_expect(node_start("io-threads 1\n"), "1", "EVAL %s 0",
+        "for i = 1, 5000 do redis.call('SET', i, 1) end redis.call('RANDOMKEY') "
+        "for i = 1, 5000 do redis.call('SET', '{t}' .. i, 1) end local tagged = 0 "
+        "for i = 1, 200 do if redis.call('RANDOMKEY'):find('{') then tagged = tagged + 1 end end "
+        "return tagged > 45 and tagged < 155");
+}
+
 static double measure_transaction(struct node *node, const void *script, int size)
 {
     struct client *client = node_client(node);

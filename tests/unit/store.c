@@ -126,11 +126,59 @@ Test(store, finds_the_slots_with_keys)
     cr_assert_eq(store_next_filled(store, 2, 1), 63);
 }
 
+/* Draws 4,000 times, more than half of which are accepted on average. Returns the percentage of
+ * SLOT among these. The limits in the tests are over nine standard deviations away. */
+static int percent_drawn(unsigned database)
+{
+    int accepted = 0, hits = 0;
+    for (int i = 0; i < 4000; i++) {
+        unsigned number;
+        uint64_t rank;
+        cr_assert(store_draw_slot(store, database, &number, &rank));
+        if (rank < store_visible_keys(store_slot(store, database, number))) {
+            accepted++;
+            hits += number == SLOT;
+        }
+    }
+    cr_assert_gt(accepted, 1700);
+    return 100 * hits / accepted;
+}
+
+Test(store, draws_slots_in_proportion_to_their_keys_in_few_tries)
+{
+    unsigned number;
+    uint64_t rank;
+    cr_assert_not(store_draw_slot(store, 1, &number, &rank));
+    for (unsigned i = 0; i < MANY; i++) {
+        slot = store_slot(store, 1, SLOT_COUNT - 1 - 5 * i);
+        insert_key(1, ENTRY_NO_EXPIRY);
+    }
+    slot = store_slot(store, 1, SLOT);
+    for (int i = 0; i < 3 * MANY; i++)
+        insert_key(i, ENTRY_NO_EXPIRY);
+    cr_assert_leq(abs(percent_drawn(1) - 75), 10);
+    for (int i = MANY / 3; i < 3 * MANY; i++)
+        remove_key(i);
+    store_note_size(store, slot);
+    cr_assert_leq(abs(percent_drawn(1) - 25), 10);
+    store_set_hidden(store, slot, true);
+    cr_assert_eq(percent_drawn(1), 0);
+    store_set_hidden(store, slot, false);
+    store_swap_databases(store, 1, 2);
+    cr_assert_leq(abs(percent_drawn(2) - 25), 10);
+    cr_assert_not(store_draw_slot(store, 1, &number, &rank));
+    for (unsigned i = 0; i < SLOT_COUNT; i++) {
+        struct table table = store_take_table(store, store_slot(store, 2, i));
+        table_free(&table);
+    }
+    store_note_flushed(store, 2);
+    cr_assert_not(store_draw_slot(store, 2, &number, &rank));
+}
+
 Test(store, finds_the_slots_with_keys_that_expire)
 {
     slot = store_slot(store, 1, 70);
     insert_key(1, ENTRY_NO_EXPIRY);
-    cr_assert(store_is_filled(store, 1, 70) && !store_is_filled(store, 1, 71));
     cr_assert_eq(store_next_expiring(store, 1, 0), SLOT_COUNT);
     insert_key(2, 1000);
     insert_key(3, 1000);
