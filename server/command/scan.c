@@ -84,6 +84,18 @@ static unsigned scan_next_slot(const struct call *call, unsigned slot)
     return store_next_filled(call->store, call->database, slot);
 }
 
+/* The first slot to prefetch for a scan of up to that many keys, or SLOT_COUNT. Prefetching pays
+ * only if there are too many keys for the cache, slots have few keys each, and the scan goes through many of them. */
+static unsigned scan_first_to_prefetch(
+    const struct call *call, unsigned first, unsigned last, size_t count)
+{
+    enum { COUNT_MIN = 100, KEYS_MIN = 4000, KEYS_MAX = 32 * SLOT_COUNT };
+    if (first == last || count < COUNT_MIN)
+        return SLOT_COUNT;
+    int64_t keys = store_visible_key_count(call->store, call->database);
+    return keys >= KEYS_MIN && keys <= KEYS_MAX ? first : SLOT_COUNT;
+}
+
 static void scan_keys(struct call *call)
 {
     struct filter filter = { .all = scan_matches_all(call->argv[1]), .pattern = call->argv[1] };
@@ -93,7 +105,10 @@ static void scan_keys(struct call *call)
     struct slot_scan scan = { 0 };
     size_t found = 0;
     struct reply_mark mark = reply_deferred(call->reply);
+    unsigned ahead = scan_first_to_prefetch(call, first, last, SIZE_MAX);
     for (unsigned number = first; (number = scan_next_slot(call, number)) <= last; number++) {
+        if (number >= ahead)
+            ahead = slot_scan_prefetch(call->store, call->database, number);
         struct slot *slot = store_slot(call->store, call->database, number);
         for (uint64_t position = 0; position < TABLE_SCAN_END;) {
             call_lock_slot(call, slot);
@@ -244,7 +259,10 @@ static void scan_command(struct call *call)
         return;
     scan_narrow(&args);
     struct scan_result result = scan_begin_result(call);
+    unsigned ahead = scan_first_to_prefetch(call, args.cursor.slot, args.last, args.count);
     while (scan_find_slot(call, &args) && result.seen < args.count) {
+        if (args.cursor.slot >= ahead)
+            ahead = slot_scan_prefetch(call->store, call->database, args.cursor.slot);
         struct slot *slot = store_slot(call->store, call->database, args.cursor.slot);
         call_lock_slot(call, slot);
         scan_step(call, &args, slot, &result);

@@ -23,6 +23,9 @@ uint64_t slot_scan_piece(const struct store *store, const struct slot *slot, uin
  * Returns its new end. `to` exceeds `from` by at least 2, and the slot is still locked. */
 uint64_t slot_scan_halve(
     const struct store *store, uint64_t from, uint64_t to, struct slot_scan *scan);
+/* Prefetches the first keys of the next few slots with keys, from `number` on, so that their cache
+ * misses overlap. Returns the first slot after these. Needs no lock, and waits for none. */
+unsigned slot_scan_prefetch(struct store *store, unsigned database, unsigned number);
 void slot_scan_free(struct slot_scan *scan);
 
 #endif
