@@ -9,12 +9,17 @@
 
 /* ---- Single elements ---- */
 
-/* Moves t[from] to t[to]. */
-static void lib_table_move(lua_State *L, int from, int to)
+/* Fills t[gap] with its neighbour in the direction of `step` (+1 or -1), and so on, until the gap is
+ * at t[last]. */
+static void lib_table_shift(lua_State *L, int gap, int last, int step)
 {
-    vm_work(L, 8);
-    lua_rawgeti(L, 1, from);
-    lua_rawseti(L, 1, to);
+    enum { BATCH = 64 };
+    for (unsigned moved = 1; gap != last; gap += step, moved++) {
+        lua_rawgeti(L, 1, gap + step);
+        lua_rawseti(L, 1, gap);
+        if (moved % BATCH == 0)
+            vm_work(L, 8 * BATCH);
+    }
 }
 
 static int lib_table_insert(lua_State *L)
@@ -26,8 +31,8 @@ static int lib_table_insert(lua_State *L)
     else if (lua_gettop(L) != 2)
         return luaL_error(L, "wrong number of arguments to 'insert'");
     sandbox_refuse_readonly(L, 1);
-    for (int i = end; i > at; i--)
-        lib_table_move(L, i - 1, i);
+    if (at < end)
+        lib_table_shift(L, end, at, -1);
     lua_rawseti(L, 1, at);
     return 0;
 }
@@ -40,8 +45,7 @@ static int lib_table_remove(lua_State *L)
     if (at < 1 || at > end)
         return 0;
     lua_rawgeti(L, 1, at);
-    for (; at < end; at++)
-        lib_table_move(L, at + 1, at);
+    lib_table_shift(L, at, end, 1);
     lua_pushnil(L);
     lua_rawseti(L, 1, end);
     return 1;
