@@ -101,10 +101,15 @@ static void memory_command_reply_double(struct call *call, const char *name, dou
     reply_double(call->reply, value);
 }
 
+/* Empty slots are skipped, unless there are hidden keys, whose slots count as empty. */
 static size_t memory_command_table_bytes(struct call *call, unsigned database)
 {
+    bool skips =
+        store_key_count(call->store, database) == store_visible_key_count(call->store, database);
     size_t sum = 0;
     for (unsigned i = 0; i < SLOT_COUNT; i++) {
+        if (skips && (i = store_next_filled(call->store, database, i)) == SLOT_COUNT)
+            break;
         struct slot *slot = store_slot(call->store, database, i);
         call_lock_slot(call, slot);
         sum += table_memory(&slot->table);

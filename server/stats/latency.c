@@ -55,7 +55,7 @@ void latency_track(const struct call *call, uint64_t ticks)
 static bool latency_sum_histograms(unsigned id, struct histogram_sum *sum)
 {
     bool ran = false;
-    for (unsigned i = 0; i < EXECUTORS_MAX; i++) {
+    for (unsigned i = 0; i < executor_count(); i++) {
         const struct command_histogram *theirs =
             atomic_load_explicit(&histograms[i], memory_order_acquire);
         const struct histogram *histogram =
