@@ -63,6 +63,9 @@ static const struct fixture {
     { "last", "FUNCTION LOAD REPLACE $library ; FCALL last 0" },
     { "libraries", "FUNCTION LOAD $code ; FCALL $function 0", true },
     { "keys", "MSET $pairs" },
+    { "tagged", "MSET $pairs ; MSET $tagged" },
+    { "jobs", "RPUSH jobs $jobs" },
+    { "wide", "HSET wide f $string" },
 };
 
 /* Words that stand for `size` items. In a format, the first number is the item's index and the
@@ -76,6 +79,11 @@ static const struct series {
     { "$scored", "%2$d.%1$d1 m%1$d" },
     { "$zeros", "0 m%1$d" },
     { "$integers", "%1$d" },
+    { "$tagged", "{t}%1$d v" },
+    { "$jobs",
+        "{\"class\":\"SendEmailWorker\",\"queue\":\"default\",\"args\":[1%1$05d],\"retry\":true,"
+        "\"backtrace\":false,\"tags\":[\"mail\",\"transactional\"],\"locale\":\"en_US\","
+        "\"template\":\"order_confirmation_v2\"}" },
     { "$twos", "a b a b a b a b a b" },
     { "$places", "13.%1$03d 52.%2$03d m%1$d" },
 };
@@ -102,7 +110,7 @@ static void bench_add_word(struct command_words *words, struct bytes word)
 static void bench_add_series(struct command_words *words, const char *format, int size)
 {
     for (int i = 0; i < size; i++) {
-        char item[64], *rest = item;
+        char item[256], *rest = item;
         snprintf(item, sizeof(item), format, i, i * 37 % size);
         while (rest)
             bench_add_word(words, bytes_of(strsep(&rest, " ")));
@@ -147,6 +155,8 @@ static void bench_expand(
     else if (strcmp(word, "$code") == 0)
         snprintf(text, sizeof(text),
             "#!lua name=l%1$d\nredis.register_function('f%1$d',function()end)", serial % size);
+    else if (strcmp(word, "$script") == 0)
+        snprintf(text, sizeof(text), "return %d", serial);
     else if (strcmp(word, "$function") == 0)
         snprintf(text, sizeof(text), "f%d", serial % size);
     else if (strcmp(word, "$member") == 0)
@@ -228,11 +238,12 @@ static bool bench_names_key(const char *request, char sign, const char *name)
     return false;
 }
 
-/* Replaces all keys and libraries with those that `count` such requests need. */
+/* Replaces all keys, scripts and libraries with those that `count` such requests need. */
 static void bench_prepare(struct server *server, const char *request, int size, int count)
 {
     struct commands commands = { 0 };
-    bench_add_request(&commands, server->node, "FLUSHALL SYNC ; FUNCTION FLUSH SYNC", size, 0);
+    bench_add_request(&commands, server->node,
+        "FLUSHALL SYNC ; FUNCTION FLUSH SYNC ; SCRIPT FLUSH SYNC", size, 0);
     for (size_t i = 0; i < sizeof(fixtures) / sizeof(*fixtures); i++) {
         const char *name = fixtures[i].name;
         bool is_copied = bench_names_key(request, '!', name);
