@@ -149,10 +149,19 @@ static enum end primary_link_apply(struct primary_link *link, struct error *erro
 }
 
 /* The position to name in PSYNC. Other servers skip the JSON commands that they don't know, but
- * count them in their offset. */
+ * count them in their offset. As in Redis and Valkey, a former primary names its own history once
+ * even if it has no position, so that the new primary counts it in sync_partial_err. */
 static struct stream_position primary_link_trusted_position(
-    const struct primary_link *link, const struct stream_position *have)
+    struct primary_link *link, const struct stream_position *have)
 {
+    bool was_primary = link->target.was_primary;
+    link->target.was_primary = false;
+    if (was_primary && !have->id[0]) {
+        struct stream_position own = { .offset = journal_offset(journal) };
+        struct journal_history history = journal_history(journal);
+        memcpy(own.id, history.id, sizeof(own.id));
+        return own;
+    }
     if (!data_set_is_foreign() || !link->processes.may_have_json || link->target.failover)
         return *have;
     log_write(LOG_NOTICE, "A full resynchronization is needed, because the RDB file is from "
@@ -232,6 +241,11 @@ static enum end primary_link_sync(struct primary_link *link, struct error *error
     struct stream_position from = primary_link_trusted_position(link, &have);
     switch (handshake_synchronize(&link->socket, &link->target, &from, &answer, error)) {
     case HANDSHAKE_CONTINUE:
+        if (!have.id[0]) {
+            error_set(
+                error, "the primary offered to continue a stream that this node doesn't have");
+            return END_RETRY;
+        }
         if (!primary_link_continue(link, &have, &answer))
             return END_RETRY;
         break;

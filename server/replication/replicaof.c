@@ -39,7 +39,7 @@ static void replicaof_change_role(const struct change *change)
 {
     char text[REPLICATION_HOST_MAX + 16] = "";
     if (change->host[0]) {
-        role_follow(change->host, change->port, false, PRIMARY_DATA_SAME);
+        role_follow_on_request(change->host, change->port);
         snprintf(text, sizeof(text), "%s %d", change->host, change->port);
     } else {
         role_lead();

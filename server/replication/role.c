@@ -184,6 +184,13 @@ void role_follow(const char *host, int port, bool failover, enum primary_data da
     role_request(&next, true);
 }
 
+void role_follow_on_request(const char *host, int port)
+{
+    struct primary_target next = role_new_target(host, port, false, PRIMARY_DATA_SAME);
+    next.was_primary = !role_target().host[0];
+    role_request(&next, true);
+}
+
 bool role_try_follow(const struct node_id *node, const char *host, int port, enum primary_data data)
 {
     struct primary_target next = role_new_target(host, port, false, data);

@@ -13,6 +13,7 @@ struct primary_target {
     struct node_id node; /* not set outside a cluster */
     /* Send PSYNC ... FAILOVER: the target is a replica that is to become a primary. */
     bool failover;
+    bool was_primary;       /* until REPLICAOF named this target */
     enum primary_data data; /* see cluster.h */
     uint64_t generation;
 };
@@ -27,6 +28,7 @@ void role_close(void);
  * knows. These stop all turns, so they must not be called within one. Any thread. While a full sync
  * is being loaded they only record the request, and role_end_load() carries it out. */
 void role_follow(const char *host, int port, bool failover, enum primary_data data);
+void role_follow_on_request(const char *host, int port); /* for REPLICAOF */
 void role_lead(void);
 /* The same for the cluster's thread, which must not wait for commands. False: commands that have
  * changed data are still running; call it again soon. Until then, no new script begins. */

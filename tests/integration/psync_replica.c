@@ -168,6 +168,21 @@ static bool link_has_status(struct node *replica, const char *state)
     return strcmp(node_info(replica, "master_link_status"), state) == 0;
 }
 
+/* Without a backlog, its offset says nothing about its data. */
+Test(psync_replica, former_primary_names_its_history_but_needs_a_backlog_to_continue)
+{
+    struct fake_primary *fake = fake_primary_open();
+    struct node *replica = node_start("%s", "");
+    const char *request = scratch_printf("PSYNC %s 1", node_info(replica, "master_replid"));
+    node_expect(replica, "OK", "REPLICAOF 127.0.0.1 %d", fake->port);
+    cr_expect_str_eq(fake_primary_handshake(fake), request);
+    if (is_slotd(replica)) {
+        fake_primary_send_text(fake, "+CONTINUE\r\n");
+        cr_expect_str_eq(fake_primary_handshake(fake), "PSYNC ? -1");
+    }
+    fake_primary_close(fake);
+}
+
 /* Every byte comes alone. A transaction takes effect only when it is complete, and counts in the
  * offset only then. */
 Test(psync_replica, stream_may_come_byte_by_byte)
