@@ -11,6 +11,7 @@
 #include "server/config/config.h"
 #include "server/dispatch/redirect.h"
 #include "server/dispatch/slot_scan.h"
+#include "server/migration/job_watch.h"
 #include "server/replication/replication.h"
 #include "server/request/command_rows.h"
 #include "server/request/help.h"
@@ -60,6 +61,7 @@ static void cluster_command_info(struct call *call)
     struct buffer text = { 0 };
     cluster_view_render_info(view, bus_thread_links_closed(), &text);
     current_view_release(view);
+    job_watch_write_count(&text);
     reply_verbatim(call->reply, "txt", buffer_bytes(&text));
     buffer_free(&text);
 }

@@ -6,6 +6,7 @@
 #include "server/cluster/current_view.h"
 #include "server/config/config.h"
 #include "server/dispatch/evict.h"
+#include "server/migration/job_watch.h"
 #include "server/migration/migrate_connection.h"
 #include "server/request/command.h"
 #include "server/request/condition.h"
@@ -166,6 +167,7 @@ static void info_write_cluster_state(struct buffer *out)
         return;
     cluster_view_render_info(view, bus_thread_links_closed(), out);
     current_view_release(view);
+    job_watch_write_count(out);
 }
 
 static void info_write_clients(struct buffer *out)

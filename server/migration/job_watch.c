@@ -133,6 +133,21 @@ static void job_watch_write_leftovers(struct buffer *out)
     current_view_release(view);
 }
 
+static bool job_watch_is_running(const struct slot_job *job)
+{
+    return job->has_thread && job->state < JOB_SUCCESS;
+}
+
+void job_watch_write_count(struct buffer *out)
+{
+    unsigned count = 0;
+    slot_job_lock();
+    for (const struct slot_job *job = slot_job_newest(); job; job = job->next)
+        count += job_watch_is_running(job);
+    slot_job_unlock();
+    buffer_printf(out, "cluster_slot_migration_active_tasks:%u\r\n", count);
+}
+
 /* Lets monitors see jobs without asking for the whole list. Fields without a value are left out. */
 static void job_watch_write_info(struct buffer *out)
 {
@@ -141,7 +156,7 @@ static void job_watch_write_info(struct buffer *out)
     unsigned exports = 0, imports = 0;
     slot_job_lock();
     for (const struct slot_job *job = slot_job_newest(); job; job = job->next) {
-        if (job->has_thread && job->state < JOB_SUCCESS)
+        if (job_watch_is_running(job))
             *(job->spec.is_export ? &exports : &imports) += slot_set_count(&job->spec.slots);
         if (!newest && job->spec.is_export)
             newest = job;

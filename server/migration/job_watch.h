@@ -6,6 +6,8 @@
 #include "server/cluster/cluster_view.h"
 
 void job_watch_init(void); /* before the workers start */
+/* Appends Redis's line of CLUSTER INFO with the number of running jobs. Any thread. */
+void job_watch_write_count(struct buffer *out);
 
 /* Checks for a new job that this node is a primary, that one node owns all of the slots, and that
  * none of them is being moved with CLUSTER SETSLOT. *owner: its index in the view. False: the error

@@ -478,8 +478,12 @@ Test(atomic_migration, arriving_keys_are_hidden_and_leave_with_their_job)
     wait_until(LIMIT, node_info_is(replica, "master_link_status", "up"));
     expect_hidden(replica);
     cr_expect(job_is(replica, "occurring-on-primary"));
+    const char *tasks = "cluster_slot_migration_active_tasks";
+    cr_expect_eq(info_number(node_text(source, "CLUSTER INFO"), tasks), 1);
+    cr_expect_eq(info_number(node_text(target, "CLUSTER INFO"), tasks), 1);
     node_expect(source, "OK", "CLUSTER CANCELSLOTMIGRATIONS");
     await_job(source, "cancelled");
+    cr_expect_eq(info_number(node_text(source, "CLUSTER INFO"), tasks), 0);
     await_job(target, "failed");
     await_job(replica, "failed");
     cr_expect(has_no_keys(target) && has_no_keys(replica));
