@@ -41,13 +41,37 @@ int64_t clock_monotonic_ms(void)
     return clock_monotonic_us() / 1000;
 }
 
+struct clock_sample {
+    int64_t ns;
+    uint64_t ticks;
+};
+
+/* Reads both clocks at one moment. The thread may be preempted between them, so the fastest of
+ * several attempts counts. */
+static struct clock_sample clock_take_sample(void)
+{
+    struct clock_sample best = { 0 };
+    uint64_t shortest = UINT64_MAX;
+    for (int i = 0; i < 8; i++) {
+        struct timespec time;
+        uint64_t before = clock_ticks();
+        clock_gettime(CLOCK_MONOTONIC, &time);
+        uint64_t took = clock_ticks() - before;
+        if (took <= shortest) {
+            shortest = took;
+            best.ns = (int64_t)time.tv_sec * 1000000000 + time.tv_nsec;
+            best.ticks = before + took / 2;
+        }
+    }
+    return best;
+}
+
 void clock_init(void)
 {
-    int64_t start_us = clock_monotonic_us(), end_us;
-    uint64_t start = clock_ticks();
-    while ((end_us = clock_monotonic_us()) < start_us + 3000)
-        ;
-    ticks_per_us = (double)(clock_ticks() - start) / (double)(end_us - start_us);
+    struct clock_sample start = clock_take_sample(), end = start;
+    while (end.ns < start.ns + 3000000)
+        end = clock_take_sample();
+    ticks_per_us = (double)(end.ticks - start.ticks) * 1000 / (double)(end.ns - start.ns);
 }
 
 uint64_t clock_ticks_to_us(uint64_t ticks)
