@@ -7,6 +7,7 @@
 #include "server/config/config.h"
 #include "server/sys/log.h"
 
+#include <errno.h>
 #include <execinfo.h>
 #include <pthread.h>
 #include <signal.h>
@@ -79,6 +80,23 @@ static void crash_log_signal(int index, const siginfo_t *info)
     log_from_signal(line.text);
 }
 
+static void crash_log_calls(void)
+{
+    void *calls[CALLS_MAX];
+    log_from_signal("STACK TRACE, most recent call first (addr2line -fe PROGRAM OFFSET shows "
+                    "the source lines):");
+    backtrace_symbols_fd(calls, backtrace(calls, CALLS_MAX), log_descriptor());
+}
+
+/* Operators send SIGALRM to Valkey for stack traces, so it must not end the process. */
+static void crash_on_alarm(int number)
+{
+    int saved = errno;
+    log_from_signal("Received SIGALRM. The stack trace is that of one thread; gdb shows all");
+    crash_log_calls();
+    errno = saved;
+}
+
 static void crash_on_signal(int number, siginfo_t *info, void *context)
 {
     int index = 0;
@@ -87,12 +105,9 @@ static void crash_on_signal(int number, siginfo_t *info, void *context)
     sigaction(number, &before[index], NULL);
     /* Only the first crash is reported: others, in other threads, are usually its consequences. */
     if (!atomic_flag_test_and_set(&is_reporting)) {
-        void *calls[CALLS_MAX];
         log_from_signal("=== CRASH REPORT START ===");
         crash_log_signal(index, info);
-        log_from_signal("STACK TRACE, most recent call first (addr2line -fe PROGRAM OFFSET shows "
-                        "the source lines):");
-        backtrace_symbols_fd(calls, backtrace(calls, CALLS_MAX), log_descriptor());
+        crash_log_calls();
         log_from_signal("=== CRASH REPORT END ===");
     }
     raise(number); /* blocked now, so it arrives when the handler returns */
@@ -111,6 +126,8 @@ void crash_init(void)
 {
     void *calls[1];
     backtrace(calls, 1);
+    sigaction(
+        SIGALRM, &(struct sigaction){ .sa_handler = crash_on_alarm, .sa_flags = SA_RESTART }, NULL);
     for (int i = 0; i < SIGNALS; i++)
         sigaction(signals[i].number, NULL, &before[i]);
     config_on_change(CONFIG_CRASH_LOG_ENABLED, crash_apply_config);

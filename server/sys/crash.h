@@ -4,7 +4,7 @@
 #define SERVER_SYS_CRASH_H
 
 /* Handles SIGSEGV, SIGBUS, SIGFPE, SIGILL and SIGABRT if crash-log-enabled is yes, and follows
- * CONFIG SET. Before any thread. */
+ * CONFIG SET. SIGALRM only logs a backtrace. Before any thread. */
 void crash_init(void);
 
 #endif

@@ -307,6 +307,17 @@ Test(operation, a_crash_leaves_a_report)
     }
 }
 
+Test(operation, sigalrm_logs_a_stack_trace_and_is_not_fatal)
+{
+    if (!server_is_slotd() || has_sanitizer())
+        cr_skip_test("only slotd writes this report, and sanitizers restrict signal handlers");
+    struct node *node = node_start("");
+    kill(node_pid(node), SIGALRM);
+    wait_until(10000, node_log_has(node, "/slotd("));
+    cr_expect(node_log_has(node, "Received SIGALRM"));
+    node_expect(node, "PONG", "PING");
+}
+
 Test(operation, crash_log_enabled_turns_reports_off)
 {
     if (!server_is_slotd() || has_sanitizer())
