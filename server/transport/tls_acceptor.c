@@ -3,6 +3,7 @@
 #include "server/transport/tls_acceptor.h"
 
 #include "common/memory.h"
+#include "server/config/config.h"
 #include "server/sys/clock.h"
 #include "server/transport/tls_failures.h"
 #include <errno.h>
@@ -15,7 +16,7 @@ struct accepted_socket {
     struct tls_acceptor *acceptor;
     struct transport transport;
     struct event *event;
-    int64_t deadline; /* monotonic ms */
+    int64_t deadline; /* monotonic ms; 0: none */
     bool allow_plain;
 };
 
@@ -71,7 +72,15 @@ static void tls_acceptor_wait(struct accepted_socket *socket, short what)
     left = left > 0 ? left : 0;
     event_assign(socket->event, socket->acceptor->base, socket->transport.fd, what,
         tls_acceptor_on_event, socket);
-    event_add(socket->event, &(struct timeval){ left / 1000, left % 1000 * 1000 });
+    struct timeval limit = { left / 1000, left % 1000 * 1000 };
+    event_add(socket->event, socket->deadline ? &limit : NULL);
+}
+
+/* Some libraries begin the handshake only with the first request. Until then, only the directive
+ * `timeout` applies, as for any other idle client. */
+static bool tls_acceptor_is_idle_client(const struct accepted_socket *socket)
+{
+    return socket->acceptor->role == TRANSPORT_ACCEPT_CLIENT && !socket->transport.tls;
 }
 
 /* True: the peer has begun a handshake. Otherwise the socket has been dealt with. */
@@ -79,8 +88,11 @@ static bool tls_acceptor_sees_tls(struct accepted_socket *socket)
 {
     unsigned char first;
     ssize_t got = recv(socket->transport.fd, &first, 1, MSG_PEEK);
-    if (got > 0 && first == TLS_FIRST_BYTE)
+    if (got > 0 && first == TLS_FIRST_BYTE) {
+        if (tls_acceptor_is_idle_client(socket))
+            socket->deadline = clock_monotonic_ms() + TLS_HANDSHAKE_MS;
         return true;
+    }
     if (got < 0 && (errno == EAGAIN || errno == EINTR))
         tls_acceptor_wait(socket, EV_READ);
     else if (got <= 0)
@@ -96,6 +108,10 @@ static void tls_acceptor_on_event(evutil_socket_t fd, short what, void *arg)
 {
     struct accepted_socket *socket = arg;
     struct error error;
+    if (what & EV_TIMEOUT && tls_acceptor_is_idle_client(socket)) {
+        tls_acceptor_fail(socket, "the peer sent nothing within the idle time limit (timeout)");
+        return;
+    }
     if (what & EV_TIMEOUT) {
         error_set(
             &error, "the handshake was not complete after %d seconds", TLS_HANDSHAKE_MS / 1000);
@@ -120,8 +136,10 @@ void tls_acceptor_add(struct tls_acceptor *acceptor, int fd, bool allow_plain)
     *socket = (struct accepted_socket){ .acceptor = acceptor,
         .transport = { fd },
         .event = event_new(acceptor->base, fd, EV_READ, tls_acceptor_on_event, socket),
-        .deadline = clock_monotonic_ms() + TLS_HANDSHAKE_MS,
         .allow_plain = allow_plain };
+    int64_t limit_ms = tls_acceptor_is_idle_client(socket) ? config_number(CONFIG_TIMEOUT) * 1000
+                                                           : TLS_HANDSHAKE_MS;
+    socket->deadline = limit_ms ? clock_monotonic_ms() + limit_ms : 0;
     TAILQ_INSERT_TAIL(&acceptor->sockets, socket, list);
     acceptor->count++;
     tls_acceptor_wait(socket, EV_READ);

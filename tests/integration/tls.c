@@ -446,6 +446,10 @@ Test(tls, stalled_handshakes_end, LONG_TEST)
 {
     start("");
     struct raw *silent = stall(false), *slow = stall(true);
-    cr_assert(raw_wait_closed(silent, 30000) && raw_wait_closed(slow, 30000));
+    cr_assert(raw_wait_closed(slow, 30000));
     cr_assert(node_log_has(node, "the handshake was not complete after 10 seconds"));
+    raw_expect(silent, "-ERR this port uses TLS; connect with --tls\r\n", "PING"); /* still open */
+    node_expect(node, "OK", "CONFIG SET timeout 1");
+    cr_assert(raw_wait_closed(stall(false), 30000));
+    cr_assert(node_log_has(node, "sent nothing within the idle time limit"));
 }
