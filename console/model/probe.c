@@ -61,13 +61,14 @@ static void probe_begin(struct model_probe *probe);
 
 /* All nodes are first polled at nearly the same moment. The second poll comes early, by a different
  * amount for each node. That way some node soon reports any change, and no keystroke has to wait
- * for the answers of 200 nodes. */
+ * for the answers of 200 nodes. Later polls are a little early, too: at exactly one per second, they
+ * could always miss a stall that recurs every second. */
 static int64_t probe_pause(const struct model_probe *probe)
 {
     const struct model *model = probe->probing->model;
     int64_t interval = probing_interval(probe->probing);
     if (probe->finished != 0)
-        return interval;
+        return interval - interval / 32;
     return interval - probe_node_index(model, probe->node) * interval / (int64_t)model->node_count;
 }
 
