@@ -83,6 +83,7 @@ struct model_key_count {
     size_t node_count, asked;  /* asked: nodes started so far; `slots` belongs to the last one */
     size_t compared;           /* nodes that were checked for hidden keys, which comes last */
     struct hidden_keys hidden; /* the answers of one of them, which arrive in order */
+    struct node_id denied_by;  /* the last node that has refused COUNTKEYSINSLOT to the user */
     unsigned waiting, sampling, wanted, answered, failed;
     struct connections databases; /* to databases other than 0 */
     struct counting *first;       /* the list of requests in flight */
@@ -117,6 +118,8 @@ static void key_count_answered(void *context, struct client_answer *answer)
     if (node != MODEL_NOBODY && counting->take == key_count_take_keys)
         permission_keep(
             count->model->nodes[node], PERMISSION_COUNT_KEYS, permission_is_denial(answer->reply));
+    if (counting->take == key_count_take_keys && permission_is_denial(answer->reply))
+        count->denied_by = counting->node;
     if (node != MODEL_NOBODY && counting->take == key_count_take_stats)
         permission_keep(
             count->model->nodes[node], PERMISSION_SLOT_STATS, permission_is_denial(answer->reply));
@@ -373,7 +376,8 @@ static void key_count_ask_open(struct model_key_count *count, unsigned slot)
 
 static void key_count_ask_keys(struct model_key_count *count, int node, unsigned slot)
 {
-    if (key_count_can_ask(count, node)) {
+    if (key_count_can_ask(count, node) &&
+        !node_id_equal(&count->model->nodes[node]->id, &count->denied_by)) {
         key_count_ask_databases(count, node, slot, key_count_take_keys);
     } else {
         count->answered++;
