@@ -17,6 +17,7 @@ static const struct {
     { "used_memory", offsetof(struct model_figures, memory) },
     { "used_memory_peak", offsetof(struct model_figures, memory_peak) },
     { "used_memory_rss", offsetof(struct model_figures, memory_rss) },
+    { "used_memory_swapped", offsetof(struct model_figures, memory_swapped) },
     { "used_memory_dataset", offsetof(struct model_figures, dataset) },
     { "maxmemory", offsetof(struct model_figures, memory_max) },
     { "total_system_memory", offsetof(struct model_figures, host_memory) },

@@ -77,7 +77,8 @@ static void findings_find_evictions(
 }
 
 /* Client buffers don't count: space for a large value is allocated before its bytes arrive. A
- * replica has such a buffer for its primary, too, but doesn't report its size. */
+ * replica has such a buffer for its primary, too, but doesn't report its size. In slotd, the zeros
+ * of a sparse bitmap aren't resident either, so it reports how much is swapped out. */
 static void findings_find_swap(
     const struct finding_row *row, const struct model *model, struct findings *findings)
 {
@@ -86,7 +87,8 @@ static void findings_find_swap(
         const struct model_figures *figures = &model->nodes[i]->figures;
         int64_t data = figures->memory - (figures->client_memory > 0 ? figures->client_memory : 0);
         if (!finding_has_figures(model->nodes[i]) || data < SWAP_LEAST ||
-            figures->memory_rss <= 0 || figures->memory_rss > data / 4 * 3)
+            figures->memory_rss <= 0 || figures->memory_rss > data / 4 * 3 ||
+            (figures->memory_swapped >= 0 && figures->memory_swapped < data / 8))
             continue;
         struct finding *finding = finding_add(findings, row, model, i,
             "%s is partly swapped out: it uses %s, of which %s are resident",

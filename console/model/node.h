@@ -73,6 +73,7 @@ enum { MODEL_CERT_SERVER, MODEL_CERT_CLIENT, MODEL_CERT_CA, MODEL_CERTS };
 struct model_figures {
     int64_t keys, expires;                               /* of all databases */
     int64_t memory, memory_peak, memory_max, memory_rss; /* bytes; max 0: no limit */
+    int64_t memory_swapped;                              /* bytes; -1: not reported */
     int64_t host_memory;                                 /* bytes that its host has */
     int64_t dataset;                                     /* bytes of keys and values alone */
     int64_t not_evictable;                               /* bytes that don't count toward max */

@@ -242,6 +242,8 @@ static void info_write_memory(struct buffer *out)
     size_t since_start = usage.used > memory_at_start ? usage.used - memory_at_start : 0;
     info_write_bytes(out, "used_memory", usage.used);
     info_write_bytes(out, "used_memory_rss", usage.rss);
+    if (usage.rss < usage.used) /* swapped out, or the zeros of a sparse string are untouched */
+        buffer_printf(out, "used_memory_swapped:%zu\r\n", memory_usage_swapped());
     info_write_bytes(out, "used_memory_peak", usage.peak);
     buffer_printf(out, "used_memory_peak_time:%" PRId64 "\r\n", usage.peak_ms / 1000);
     buffer_printf(

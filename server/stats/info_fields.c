@@ -34,6 +34,7 @@ static const struct field memory[] = {
     { "used_memory_human", NULL },
     { "used_memory_rss", NULL },
     { "used_memory_rss_human", NULL },
+    { "used_memory_swapped", NULL },
     { "used_memory_peak", NULL },
     { "used_memory_peak_human", NULL },
     { "used_memory_peak_time", NULL },

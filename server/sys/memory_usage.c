@@ -180,6 +180,19 @@ static size_t memory_usage_read_rss(void)
     return resident * (size_t)sysconf(_SC_PAGESIZE);
 }
 
+size_t memory_usage_swapped(void)
+{
+    char line[128];
+    unsigned long kb = 0;
+    FILE *file = fopen("/proc/self/status", "re");
+    if (!file)
+        return 0;
+    while (fgets(line, sizeof(line), file) && sscanf(line, "VmSwap: %lu", &kb) != 1)
+        ;
+    fclose(file);
+    return kb * 1024;
+}
+
 /* ---- The calling thread ---- */
 
 static int64_t memory_usage_unreported(void)

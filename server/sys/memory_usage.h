@@ -19,6 +19,8 @@ struct memory_usage {
 
 /* Any thread. Takes tens of microseconds. */
 void memory_usage_read(struct memory_usage *usage);
+/* The bytes of the process that are in swap space. Any thread. Takes tens of microseconds. */
+size_t memory_usage_swapped(void);
 /* Asks the allocator, which corrects `peak` and the estimate. */
 void memory_usage_update_peak(void);
 /* To be called often, so that `peak` is accurate. Asks the allocator only if the estimate is above

@@ -437,3 +437,12 @@ Test(console_findings_load, finds_different_versions)
     cr_expect_eq(slotctl("-p %d remove %d --yes", port, node_port(added)), 0, "%s", slotctl_output);
     expect_over(port, "versions-differ");
 }
+
+Test(console_findings_load, a_sparse_bitmap_is_not_swapped_out)
+{
+    cluster = cluster_start(1, 0, "appendonly no\n");
+    struct node *node = cluster->nodes[0];
+    node_expect(node, "0", "SETBIT sparse 1000000000 1");
+    slotctl("-p %d check", node_port(node));
+    cr_expect(slotctl_printed("replica") && !slotctl_printed("swapped"), "%s", slotctl_output);
+}

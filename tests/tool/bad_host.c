@@ -68,7 +68,7 @@ int fdatasync(int fd)
 
 /* A file in place of one of /proc that tells how much of the process is in memory; -1: it is none
  * of these. redis-server reads the 24th word of "stat", slotd the second of "statm". This file has
- * the number in both places. */
+ * the number in both places. Its second line is for "status", and has 100 MB in swap space. */
 static int bad_host_open_proc(const char *path)
 {
     if (bad_host->resident_pages == 0 || strncmp(path, "/proc/self/stat", 15) != 0)
@@ -77,6 +77,7 @@ static int bad_host_open_proc(const char *path)
     long long pages = bad_host->resident_pages;
     dprintf(fd, "%lld %lld (bad) S 0 0 0 0 0 0 0 0 0 0 0 0 0 0 0 0 0 0 0 0 %lld 0\n", pages, pages,
         pages);
+    dprintf(fd, "VmSwap: 102400 kB\n");
     lseek(fd, 0, SEEK_SET);
     return fd;
 }
