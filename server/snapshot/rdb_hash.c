@@ -129,6 +129,13 @@ static void rdb_hash_write_int64(struct rdb_writer *writer, int64_t value)
     rdb_write_raw(writer, (struct bytes){ (const char *)&little, sizeof(little) });
 }
 
+/* Valkey accepts later times, but Redis refuses a file that has one. This is in the year 10889. */
+static int64_t rdb_hash_limit_expiry(int64_t expiry)
+{
+    const int64_t latest = (INT64_C(1) << 48) - 1;
+    return expiry < latest ? expiry : latest;
+}
+
 static void rdb_hash_write_expiries(struct rdb_writer *writer, const struct entry *entry)
 {
     struct hash hash = rdb_hash_of_entry(entry);
@@ -137,12 +144,14 @@ static void rdb_hash_write_expiries(struct rdb_writer *writer, const struct entr
     int64_t earliest = EXPIRY_NEVER;
     while (hash_next(&iterator, &pair))
         earliest = pair.expiry < earliest ? pair.expiry : earliest;
+    earliest = rdb_hash_limit_expiry(earliest);
     rdb_hash_write_int64(writer, earliest);
     rdb_write_length(writer, hash_count(&hash));
     iterator = hash_iterate(&hash);
     while (hash_next(&iterator, &pair)) {
         bool expires = pair.expiry != EXPIRY_NEVER;
-        rdb_write_length(writer, expires ? (uint64_t)(pair.expiry - earliest) + 1 : 0);
+        rdb_write_length(
+            writer, expires ? (uint64_t)(rdb_hash_limit_expiry(pair.expiry) - earliest) + 1 : 0);
         rdb_write_string(writer, pair.field);
         rdb_write_string(writer, pair.value);
     }

@@ -315,6 +315,19 @@ Test(replication, valkey_9_and_slotd_restore_each_others_values)
     restore_newer("valkey", "rdb-format valkey\n");
 }
 
+Test(replication, redis_8_restores_a_field_whose_expiry_only_valkey_accepts)
+{
+    struct node *const path[] = { node_start_program(node_find_peer("valkey"), "%s", ""),
+        node_start(""), node_start_program(node_find_peer("redis"), "%s", "") };
+    node_expect(path[0], "1", "HSETEX h PXAT 9007199254740991 FIELDS 1 f v");
+    for (int i = 0; i < 2; i++) {
+        redisReply *dump = client_command(node_client(path[i]), "DUMP h");
+        node_expect(path[i + 1], "OK", "RESTORE h 0 %b", dump->str, dump->len);
+        freeReplyObject(dump);
+    }
+    node_expect(path[2], "v", "HGET h f");
+}
+
 Test(replication, vector_set_of_redis_8_is_refused_before_the_old_data_is_deleted)
 {
     struct node *primary =
