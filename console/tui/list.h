@@ -57,7 +57,7 @@ struct list_kind {
     bool untitled; /* the columns' titles aren't drawn */
     bool marks;    /* rows can be marked with Space */
     /* The first rows are the newest or the most important. A cursor on the first row stays there
-     * when other rows are inserted before it. */
+     * when other rows are inserted before it, unless the user chose its item further down. */
     bool keeps_top;
 };
 
@@ -74,6 +74,7 @@ struct list {
     int sort;     /* index of a column, or LIST_GIVEN_ORDER */
     char filter[LIST_FILTER_MAX];
     bool filter_is_group; /* see list_filter_group */
+    uint64_t risen;       /* the item that has taken the cursor to the first row, or 0 */
     struct area place;    /* of the rows, when last drawn; the titles are above */
 
     const void *items; /* the view's; see list_update */

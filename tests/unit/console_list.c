@@ -71,6 +71,9 @@ Test(console_list, cursor_of_a_log_stays_on_the_newest_until_it_is_moved)
     list_key(&list, KEY_DOWN);
     show("edcba");
     cr_expect_eq(under_cursor(), 'c');
+    show("cedba"); /* as a directive does while the nodes differ */
+    show("edcba");
+    cr_expect_eq(under_cursor(), 'c');
 }
 
 Test(console_list, rows_move_only_when_there_are_new_ones)
