@@ -720,14 +720,14 @@ Test(console_batch, up_says_what_a_failure_leaves_running)
     file_write_text(server, scratch_printf("#!/bin/sh\ncase $PWD in *%d) echo no room; exit 1;; "
                                            "esac\nexec '%s' \"$@\"\n",
                                 port + 1, server_path()));
-    const char *up = scratch_printf("up --dir %s --port %d --nodes 3 --replicas 0", dir, port);
-    json_t *failed = slotctl_json(1, "%s --server '%s'", up, server);
+    const char *up = scratch_printf("up --dir %s --port %d --replicas 0", dir, port);
+    json_t *failed = slotctl_json(1, "%s --server '%s' --nodes 3", up, server);
     const char *error = slotctl_json_text(failed, "error");
     cr_expect_not_null(strstr(error, "no room"), "%s", error);
     cr_expect_not_null(strstr(error, "1 node was started"), "%s", error);
     cr_expect_not_null(strstr(error, down), "%s", error);
     json_decref(failed);
-    cr_assert_eq(slotctl("%s --server '%s'", up, server_path()), 0, "%s", slotctl_output);
+    cr_assert_eq(slotctl("%s --server '%s' --nodes 3", up, server_path()), 0, "%s", slotctl_output);
 
     cr_expect_eq(slotctl("-p %d exec SET a 1", port), 0, "%s", slotctl_output);
     cr_expect_eq(slotctl("%s --server '%s' --nodes 4", up, server_path()), 1, "%s", slotctl_output);

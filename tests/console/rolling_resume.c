@@ -51,7 +51,7 @@ Test(console_rolling_resume, no_node_that_is_done_stays_in_the_list)
     shell_run(SLOTCTL_LIMIT_MS, NULL, "touch go.%d", first);
     cr_assert_eq(slotctl("%s resume 2", yes), 1, "%s", slotctl_output);
     slotctl("%s resume", yes);
-    cr_expect(slotctl_printed("with 1 left"), "%s", slotctl_output);
+    cr_expect(slotctl_printed("(1 left)"), "%s", slotctl_output);
 
     shell_run(SLOTCTL_LIMIT_MS, NULL, "touch go.%d go.%d", a, b);
     cr_assert_eq(slotctl("%s rolling --at %d,%d %s", yes, b, a, command), 0, "%s", slotctl_output);
