@@ -87,11 +87,13 @@ static void step_move_update_lowest(struct operation *operation)
 
 static void step_move_resume(struct operation *operation);
 
-/* How many ms the rate limit makes the move wait, for the keys that all moves have sent so far. */
+/* How many ms the rate limit makes the move wait, for the keys that all moves have sent so far.
+ * A move that has nothing left to send leaves that wait to the next one. */
 static double step_move_rate_debt(struct operation *operation)
 {
     int64_t rate = client_options(operation->client)->move_rate;
-    if (rate == 0 || step_move_is_ending(operation))
+    bool has_sent_all = operation->move->busy == 0 && slot_set_is_empty(&operation->move->left);
+    if (rate == 0 || has_sent_all || step_move_is_ending(operation))
         return 0;
     double now = (double)client_now();
     struct operation *whole = operation->whole;

@@ -96,8 +96,8 @@ Test(atomic_moves, keys_are_counted)
 Test(atomic_moves, rate_limits_both_methods)
 {
     struct cluster *cluster = cluster_start(3, 0, config);
-    cluster_fill(cluster, "{b}", 600); /* slot 3300 */
-    cluster_fill(cluster, "{f}", 300); /* slot 3168 */
+    cluster_fill(cluster, "{b}", 450); /* slot 3300 */
+    cluster_fill(cluster, "{f}", 450); /* slot 3168 */
     for (int i = 1; i < 3; i++) {
         int64_t start = now_ms();
         cr_assert_eq(
@@ -105,12 +105,17 @@ Test(atomic_moves, rate_limits_both_methods)
                 cluster_first_port(cluster), i == 1 ? "atomic" : "keys",
                 node_address(cluster->nodes[i])),
             0, "%s", slotctl_output);
-        cr_expect_geq(now_ms() - start, 1900);
+        cr_expect_geq(now_ms() - start, 950);
         node_expect(cluster->nodes[i], "900", "DBSIZE");
         slotctl_wait_clean(cluster);
     }
     const char *jobs = node_text(cluster->nodes[0], "CLUSTER GETSLOTMIGRATIONS");
     cr_expect_not_null(strstr(jobs, "slot_ranges, 3300-3300,"), "%s", jobs);
+
+    /* A wait after the last batch would take minutes. */
+    cr_expect_eq(slotctl("-p %d --rate 1 reshard --to %s --range 3300 --yes",
+                     cluster_first_port(cluster), node_address(cluster->nodes[0])),
+        0, "%s", slotctl_output);
 }
 
 static pid_t start_reshard(struct cluster *cluster, const char *output)
@@ -257,14 +262,15 @@ Test(atomic_moves, pairs_of_nodes_move_at_the_same_time, VARIANT_TEST)
         "%s", text);
     cr_expect_eq(count_exports(cluster), 0);
 
-    /* The rate is that of both together. A busy machine can only make it slower. */
+    /* The rate is that of both together, whose last batches have at most a third of the keys. A
+     * busy machine can only make it slower. */
     for (int i = 0; i < 2; i++)
         node_expect(nodes[i], "OK", "CONFIG SET rdb-key-save-delay 0");
     slotctl_wait_clean(cluster);
     int64_t keys = node_integer(nodes[0], "DBSIZE") + node_integer(nodes[1], "DBSIZE");
     int64_t start = now_ms();
-    cr_expect_eq(slotctl("-p %d --rate %d --yes resume %d", cluster_first_port(cluster), (int)keys,
-                     atoi(resume + strlen(" resume "))),
+    cr_expect_eq(slotctl("-p %d --rate %d --yes resume %d", cluster_first_port(cluster),
+                     (int)keys * 2 / 3, atoi(resume + strlen(" resume "))),
         0, "%s", slotctl_output);
     cr_expect_geq(now_ms() - start, 950);
     cr_expect(slotctl_printed("8192 slots with"), "%s", slotctl_output);
