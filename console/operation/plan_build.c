@@ -335,6 +335,11 @@ static enum capacity_room plan_build_find_room(
     return capacity_check_arrival(model->nodes[index], plan->nodes[target].name, arrival, why);
 }
 
+bool plan_build_evicts_at(const struct plan *plan, const struct model *model, int target)
+{
+    return plan_build_find_room(plan, model, target, NULL) == CAPACITY_EVICTS;
+}
+
 bool plan_would_evict(const struct plan *plan, const struct model *model, struct error *why)
 {
     for (int n = 0; n < (int)plan->node_count; n++)

@@ -44,4 +44,7 @@ void plan_note(struct plan *plan, const char *format, ...) __attribute__((format
 /* Adds a short sentence to the losses, unless it is there already. */
 void plan_add_loss(struct plan *plan, const char *sentence);
 
+/* Whether a node of the plan would evict keys to make room for all that it receives. */
+bool plan_build_evicts_at(const struct plan *plan, const struct model *model, int target);
+
 #endif

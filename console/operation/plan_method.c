@@ -1,4 +1,4 @@
-/* Slots move atomically wherever both shards have the same commands for it, unless Valkey or Redis
+/* Slots move atomically wherever both shards have the same commands for it, unless that
  * could lose data that MIGRATE would keep (see "How slots move" in console/commands.md). This file
  * has the reasons that the model shows. step_move_checks.c asks the nodes for the others. */
 #include "console/operation/plan_method.h"
@@ -8,6 +8,7 @@
 #include "console/model/finding.h"
 #include "console/model/model.h"
 #include "console/model/poll.h"
+#include "console/operation/plan_build.h"
 
 /* Whether the primary and its replicas have these commands. A replica that does not answer has no
  * version, and is no obstacle. */
@@ -82,6 +83,10 @@ struct plan_method plan_method_choose(const struct plan *plan, const struct plan
     }
     if (from == MODEL_NOBODY || to == MODEL_NOBODY) {
         error_set(why, "one of the nodes has left the cluster");
+        return keys;
+    }
+    if (plan_build_evicts_at(plan, model, step->node)) { /* keys that are hidden can't be evicted */
+        error_set(why, "%s would have to evict keys", finding_node_name(model, to).text);
         return keys;
     }
     struct plan_method method = { .commands = migration_job_commands(&model->nodes[from]->figures),

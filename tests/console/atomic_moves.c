@@ -118,6 +118,22 @@ Test(atomic_moves, rate_limits_both_methods)
         0, "%s", slotctl_output);
 }
 
+/* The keys of an atomic move can't be evicted while they arrive, so it would fail. */
+Test(atomic_moves, target_that_evicts_gets_the_keys_with_migrate)
+{
+    struct cluster *cluster = cluster_start(2, 0, "%smaxmemory-policy allkeys-lru\n", config);
+    struct node *source = cluster->nodes[0], *target = cluster->nodes[1];
+    for (int i = 0; i < 200; i++)
+        node_expect(source, "50000", "SETRANGE {b}%d 49999 x", i); /* slot 3300 */
+    node_expect(target, "OK", "CONFIG SET maxmemory %lld",
+        atoll(node_info(target, "used_memory")) + 7000000);
+    cr_expect_eq(slotctl("-p %d reshard --to %d --range 3300 --yes --accept-loss",
+                     node_port(source), node_port(target)),
+        0, "%s", slotctl_output);
+    cr_expect(slotctl_printed("would have to evict keys") && has_used_migrate(source), "%s",
+        slotctl_output);
+}
+
 static pid_t start_reshard(struct cluster *cluster, const char *output)
 {
     return slotctl_start(output, scratch_printf("-p %d reshard --to %s --range 0-999 --yes",
