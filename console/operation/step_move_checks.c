@@ -266,7 +266,7 @@ static void step_check_disks(struct operation *operation)
 /* --- writes that get lost while their slots are being copied: the source doesn't send MSETEX, and
  * a Redis target can't make a hash field persistent whose old expiry has passed meanwhile --- */
 
-/* The first such command that a reply to INFO commandstats lists; NULL: none. */
+/* The first such command that a reply to INFO commandstats lists as executed; NULL: none. */
 static const char *step_check_find_lossy(const struct operation *operation, struct bytes info)
 {
     static const struct {
@@ -278,7 +278,8 @@ static const char *step_check_find_lossy(const struct operation *operation, stru
     struct bytes value;
     for (size_t i = 0; i < sizeof commands / sizeof *commands; i++)
         if ((is_redis || !commands[i].is_only_redis) &&
-            reply_field(info, commands[i].field, &value))
+            reply_field(info, commands[i].field, &value) &&
+            memmem(value.data, value.len, "calls=0,", strlen("calls=0,")) != value.data)
             return commands[i].name;
     return NULL;
 }

@@ -150,6 +150,14 @@ static struct cluster *move_between_peers(const char *peer)
     struct node *source = cluster->nodes[0], *target = cluster->nodes[1];
     cluster_fill(cluster, "k", KEYS);
     expect_atomic(cluster, source, target, "0-99");
+
+    /* A command that was refused has written nothing. */
+    cr_expect_eq(node_text(source, "MSETEX 1 {b}")[0], '-');
+    cr_expect_eq(
+        slotctl("-p %d reshard --to %d --yes --range 5001", node_port(source), node_port(target)),
+        0);
+    cr_expect_not(slotctl_printed("MSETEX"), "%s", slotctl_output);
+    cluster_wait_ok(cluster, LIMIT);
     move_a_stream(cluster, source, target);
 
     /* Redis would delete this key, and Valkey would crash. */
