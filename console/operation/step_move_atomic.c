@@ -68,7 +68,8 @@ static enum atomic_failure step_atomic_read_failure(struct bytes text)
     static const struct {
         const char *part;
         enum atomic_failure failure;
-    } signs[] = { { "unknown subcommand", ATOMIC_NOT_BEGUN }, { "NOPERM", ATOMIC_NOT_BEGUN },
+    } signs[] = { { "Cancelled", ATOMIC_AT_SOURCE }, /* Redis adds the state, such as "handshake" */
+        { "unknown subcommand", ATOMIC_NOT_BEGUN }, { "NOPERM", ATOMIC_NOT_BEGUN },
         { "handshake", ATOMIC_NOT_BEGUN }, { "AUTH", ATOMIC_NOT_BEGUN },
         { "manually", ATOMIC_NOT_BEGUN }, { "STABLE", ATOMIC_NOT_BEGUN },
         { "Unable to connect", ATOMIC_NOT_BEGUN }, { "does not support", ATOMIC_NOT_BEGUN },
@@ -84,6 +85,8 @@ static void step_atomic_fail(struct operation *operation, bool target_answers)
     struct step_move *move = operation->move;
     struct move_atomic *atomic = &move->atomic;
     const char *source = step_node_name(operation, move->source);
+    if (operation->cancelling)
+        return;
     if (atomic->failure == ATOMIC_NOT_BEGUN || atomic->failure == ATOMIC_UNSAFE) {
         bool is_unsafe = atomic->failure == ATOMIC_UNSAFE;
         step_log(operation, "moving the keys with MIGRATE, because %s%s%s", is_unsafe ? "" : source,
@@ -92,7 +95,7 @@ static void step_atomic_fail(struct operation *operation, bool target_answers)
         for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
             if (slot_set_has(&atomic->batch, slot))
                 step_count_set(&move->count, slot, 0);
-    } else if (!operation->cancelling) {
+    } else {
         bool was_closed = target_answers && strstr(atomic->reason, "Connection lost to target.");
         text_print(move->failure, sizeof move->failure, "the migration of %s from %s failed: %s%s",
             format_slots(&atomic->batch).text, source,

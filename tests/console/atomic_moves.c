@@ -238,6 +238,30 @@ Test(atomic_moves, leftovers_are_merged_only_on_request, LONG_TEST)
     cr_expect_null(strchr(cluster_nodes_line(holder, holder), '['));
 }
 
+/* After Ctrl-C, a job that could not begin is no reason to announce MIGRATE. */
+Test(atomic_moves, cancelled_move_does_not_fall_back)
+{
+    struct cluster *cluster = cluster_start(2, 0, config);
+    struct node *source = cluster->nodes[0], *target = cluster->nodes[1];
+    const char *output = scratch_printf("%s/output", scratch_folder());
+    cluster_fill(cluster, "{06S}", 2); /* slot 0 */
+    node_expect(source, "OK", "CONFIG SET rdb-key-save-delay 600000000");
+    pid_t pid = start_reshard(cluster, output);
+    wait_until(LIMIT, has_job(source, "snapshotting"));
+    kill(pid, SIGSTOP);
+    node_expect(source, "OK", "CLUSTER CANCELSLOTMIGRATIONS");
+    wait_until(LIMIT, has_job(source, "cancelled"));
+    node_expect(target, "OK", "ACL SETUSER default -cluster|syncslots");
+    wait_until(LIMIT, node_text(source, "CLUSTER MIGRATESLOTS SLOTSRANGE 0 0 NODE %s",
+                          node_id(target))[0] != '-');
+    wait_until(LIMIT, has_job(source, "failed"));
+    kill(pid, SIGINT);
+    kill(pid, SIGCONT);
+    cr_expect_neq(await_exit(pid), 0);
+    const char *text = file_read(output, NULL);
+    cr_expect(strstr(text, "cancelled after 0 of") && !strstr(text, "with MIGRATE"), "%s", text);
+}
+
 static int count_exports(struct cluster *cluster)
 {
     return has_job(cluster->nodes[0], "snapshotting") + has_job(cluster->nodes[1], "snapshotting");
