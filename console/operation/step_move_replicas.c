@@ -132,7 +132,9 @@ static void step_replicas_on_offset(void *context, struct client_answer *answer)
     struct move_replicas *replicas = &operation->move->replicas;
     struct bytes info, link;
     replica->asked = false;
-    replica->unreachable = !answer->connected;
+    replica->unreachable = !answer->connected || answer->result == CLIENT_NO_LOGIN ||
+                           answer->result == CLIENT_NO_TLS || answer->result == CLIENT_REJECTED ||
+                           reply_is_error(answer->reply);
     if (operation->report.outcome == OPERATION_RUNNING && replicas->offset >= 0 &&
         answer->error == NULL && reply_text(answer->reply, &info) &&
         reply_field(info, "master_link_status", &link) && bytes_is(link, "up") &&
@@ -156,8 +158,8 @@ static void step_replicas_ask_one(
 }
 
 /* "slave0:ip=127.0.0.1,port=7004,state=online,offset=90,lag=0". This offset is used only if slotctl
- * can't connect to the replica: a replica that hangs may have all keys, but hears of no slots.
- * Returns whether it is used. */
+ * can't connect to the replica or is refused by it: a replica that hangs may have all keys, but
+ * hears of no slots. Returns whether it is used. */
 static bool step_replicas_read_one(struct operation *operation, unsigned number, struct bytes value)
 {
     struct address address = { 0 };

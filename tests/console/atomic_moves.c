@@ -360,6 +360,17 @@ Test(atomic_moves, move_waits_for_a_replica_that_has_stalled)
     cr_expect_eq(cluster_owner_of_slot(cluster, 999), source);
     node_resume(replica);
     cr_expect_eq(await_exit(pid), 0, "%s", file_read(output, NULL));
+
+    /* If the replica refuses the login or INFO, the offset that the target reports for it counts. */
+    for (int i = 0; i < 2; i++)
+        node_expect(cluster->nodes[i], "OK", "ACL SETUSER mover on >secret ~* +@all");
+    for (int i = 0; i < 2; i++) {
+        slotctl_wait_clean(cluster);
+        cr_expect_eq(slotctl("-p %d --user mover -a secret reshard --to %d --range %d --yes",
+                         node_port(source), node_port(target), 1000 + i),
+            0, "%s", slotctl_output);
+        node_expect(replica, "OK", "ACL SETUSER mover on >secret +@all -info");
+    }
 }
 
 /* Runs a slow script in each of three slots of the first node, wherever they are now. Returns
