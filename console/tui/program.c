@@ -410,6 +410,13 @@ void program_show_page(struct tui *tui, int index)
         program_show(tui, program);
 }
 
+void program_cancel(struct tui *tui, int index)
+{
+    struct program *program = program_at(tui, index);
+    if (program_page_is_running(tui, program))
+        program_page_cancel(tui, program);
+}
+
 bool program_has_process(const struct tui *tui, pid_t pid)
 {
     for (int i = 0; i < program_count(tui); i++)

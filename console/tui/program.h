@@ -33,6 +33,8 @@ int program_count(const struct tui *tui);
 /* index: 0 is the newest. */
 void program_describe(const struct tui *tui, int index, struct program_facts *facts);
 void program_show_page(struct tui *tui, int index);
+/* Like Ctrl-C on its terminal. Does nothing if the command has ended. */
+void program_cancel(struct tui *tui, int index);
 /* Whether this process is one of the running commands. */
 bool program_has_process(const struct tui *tui, pid_t pid);
 /* A command that is still running, as it was typed; NULL: none. */

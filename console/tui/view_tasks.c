@@ -434,10 +434,34 @@ static void view_tasks_show_command(struct tui *tui, void *state)
     program_show_page(tui, view->items[list_current(&view->list)].program);
 }
 
+/* While an operation of the dashboard itself runs, p and x refer to that. */
+static bool view_tasks_controls_command(struct tui *tui, void *state)
+{
+    const struct tasks_view *view = state;
+    return tasks_running(tui->tasks) == NULL && view_tasks_is_on_command(tui, state) &&
+           view_tasks_program(view, list_current(&view->list)).ended == 0;
+}
+
+static void view_tasks_cancel_command(struct tui *tui, void *state)
+{
+    const struct tasks_view *view = state;
+    program_cancel(tui, view->items[list_current(&view->list)].program);
+}
+
+static void view_tasks_explain_pause(struct tui *tui, void *state)
+{
+    tui_show_message(tui, MODEL_NEUTRAL,
+        "a command can't be paused; x cancels it, and :resume continues a move");
+}
+
 static const struct binding view_tasks_bindings[] = {
     { '\r', .word = "output", .run = view_tasks_show_command,
         .is_available = view_tasks_is_on_command,
         .help = "shows the output of the command, where it can also be cancelled" },
+    { 'x', .word = "cancel", .run = view_tasks_cancel_command,
+        .is_available = view_tasks_controls_command,
+        .help = "cancels the command, as Ctrl-C does in a shell" },
+    { 'p', .run = view_tasks_explain_pause, .is_available = view_tasks_controls_command },
     { 'r', .word = "resume", .run = view_tasks_ask_unfinished,
         .is_available = view_tasks_has_unfinished,
         .help = "finishes or undoes an interrupted operation; asks first" },

@@ -480,6 +480,11 @@ Test(tui, runs_other_commands, VARIANT_TEST)
     terminal_type(terminal, "output");
     press(terminal, "Enter", "watching 6 nodes");
     press(terminal, "x", "cancelled");
+    command(terminal, "watch");
+    terminal_wait(terminal, SHOW_MS, "running");
+    press(terminal, "Escape", "watch is still running");
+    press(terminal, "8 g p", "a command can't be paused");
+    press(terminal, "x", "took");
     command(terminal, "nonsense");
     terminal_wait(terminal, SHOW_MS, "there is no command \"nonsense\"");
 
