@@ -165,11 +165,14 @@ int sandbox_load(lua_State *L, const char *text, size_t len, const char *name)
         return status;
     }
     /* The parser uses objects that the garbage collector would free, for example the name of the
-     * source. So the collector is stopped meanwhile. */
+     * source. So the collector is stopped meanwhile, and afterwards runs all the steps that it has
+     * missed. Otherwise the parser could create garbage faster than it is freed. */
     struct source source = { .rest = { text, len } };
     size_t threshold = vm_internals_stop_collector(L);
     int status = lua_load(L, sandbox_read_piece, &source, name);
     vm_internals_resume_collector(L, threshold);
+    while (vm_internals_step_collector(L) && !source.refusal)
+        source.refusal = vm_find_end(L);
     if (!source.refusal)
         return status;
     lua_pop(L, 1);

@@ -44,7 +44,7 @@ struct vm_global_state {
     void *collector_lists[6];
     char *scratch;
     size_t scratch_len, scratch_size;
-    size_t collector_threshold;
+    size_t collector_threshold, allocated; /* bytes */
 };
 
 /* The beginning of lua_State. */
@@ -58,6 +58,7 @@ struct vm_thread_state {
 /* The collector has two whites, one bit each, and exchanges them when it has marked all that is
  * reachable. An object of the other white is garbage that has not been freed yet. */
 enum { WHITES = 3 };
+enum { PHASE_PAUSE = 0 }; /* between two collections */
 
 /* Private functions of Lua. Both raise an error if there is no memory. */
 void *luaM_realloc_(lua_State *L, void *block, size_t old_size, size_t size);
@@ -81,8 +82,15 @@ size_t vm_internals_stop_collector(lua_State *L)
 void vm_internals_resume_collector(lua_State *L, size_t threshold)
 {
     vm_internals_global(L)->collector_threshold = threshold;
-    lua_pushliteral(L, ""); /* runs a step of the collector if one is due */
+}
+
+bool vm_internals_step_collector(lua_State *L)
+{
+    const struct vm_global_state *global = vm_internals_global(L);
+    lua_pushliteral(L, ""); /* runs a step if one is due */
     lua_pop(L, 1);
+    return global->collector_phase != PHASE_PAUSE &&
+           global->allocated >= global->collector_threshold;
 }
 
 /* The hash determines the order in which `pairs` and cjson.encode visit the keys of a table. Short

@@ -82,3 +82,22 @@ Test(vm_internals, compiling_neither_hastens_nor_prevents_a_collection)
     cr_assert(most > live * 3 / 2 && most < 3 * live, "%d KB of %d", most, live);
     vm_destroy(vm);
 }
+
+/* Each source has 500 new strings, about 25 KB, and every other one has a syntax error. */
+Test(vm_internals, the_garbage_of_the_parser_does_not_accumulate)
+{
+    struct vm *vm = vm_create(VM_EVAL);
+    struct buffer text = { 0 };
+    for (int i = 0; i < 200; i++) {
+        text.len = 0;
+        buffer_append_text(&text, "return {");
+        for (int j = 0; j < 500; j++)
+            buffer_printf(&text, "'%d:%d',", i, j);
+        buffer_append_char(&text, i % 2 ? ')' : '}');
+        cr_assert_eq(sandbox_load(vm->L, text.data, text.len, "name"), i % 2 ? LUA_ERRSYNTAX : 0);
+        lua_pop(vm->L, 1);
+        cr_assert_lt(vm_memory(VM_EVAL), 1024 * 1024, "after %d sources", i + 1);
+    }
+    buffer_free(&text);
+    vm_destroy(vm);
+}
