@@ -328,7 +328,7 @@ static void lib_string_quote_long(lua_State *L, size_t longest)
         size_t options = strspn(format + 1, "-+ #0123456789.");
         char what = format[1 + options];
         argument += what != '%';
-        if (what == 'q' && lua_objlen(L, argument) > longest && lua_isstring(L, argument)) {
+        if (what == 'q' && vm_text_at(L, argument).len > longest) {
             lib_string_quote_argument(L, argument);
             copy[copied++] = 's';
         } else {

@@ -84,7 +84,8 @@ static int lib_table_concat(lua_State *L)
         if (!lua_isstring(L, -1))
             luaL_error(L, "invalid value (%s) at index %d in table for 'concat'",
                 luaL_typename(L, -1), (int)i);
-        vm_work(L, 8 + (lua_objlen(L, -1) + separator_len) / 4);
+        /* lua_objlen would convert a number to a string without running the collector. */
+        vm_work(L, 8 + (vm_text_at(L, -1).len + separator_len) / 4);
         luaL_addvalue(&out);
     }
     luaL_pushresult(&out);

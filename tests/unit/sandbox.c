@@ -98,6 +98,15 @@ Test(sandbox, errors_name_the_line_of_the_script)
     expect_reply("error({})", "-ERR unknown error script: sha, on @user_script:1.\r\n");
 }
 
+/* Each number becomes a string of about 30 bytes: 3 MB in all. */
+Test(sandbox, the_garbage_of_table_concat_does_not_accumulate)
+{
+    expect_reply("local t = {} for round = 1, 50 do "
+                 "for i = 1, 2000 do t[i] = round * 2000 + i end table.concat(t) "
+                 "if collectgarbage('count') > 1024 then return round end end return 'freed'",
+        "$5\r\nfreed\r\n");
+}
+
 Test(sandbox, cmsgpack_unpacks_what_it_packed)
 {
     expect_reply("for _, v in ipairs({0, 1, -1, 127, 128, -32, -33, 255, 256, 65535, 65536, 2^31, "
