@@ -5,7 +5,6 @@
  * nested deeper than 16 levels, and values such as functions, are written as nil. */
 #include "server/script/lib.h"
 
-#include "common/buffer.h"
 #include "server/script/vm.h"
 #include <endian.h>
 #include <lua5.1/lauxlib.h>
@@ -16,20 +15,50 @@ enum { DEPTH_MAX = 16 };
 
 /* ---- Packing ---- */
 
-static void lib_cmsgpack_put(luaL_Buffer *out, uint8_t kind, uint64_t value, size_t bytes)
+/* The packed bytes. They begin on the C stack and move to a userdata when they outgrow it. That is
+ * Lua's memory, which does not count toward maxmemory and is freed after an error. */
+struct packer {
+    lua_State *L;
+    char *data;
+    size_t len, capacity;
+    int userdata; /* its index on Lua's stack */
+};
+
+static void lib_cmsgpack_grow(struct packer *out, size_t more)
+{
+    out->capacity = 2 * out->capacity + more;
+    out->data = memcpy(lua_newuserdata(out->L, out->capacity), out->data, out->len);
+    lua_replace(out->L, out->userdata);
+    vm_work(out->L, out->len / 16);
+}
+
+static inline void lib_cmsgpack_append(struct packer *out, const void *data, size_t len)
+{
+    if (len > out->capacity - out->len)
+        lib_cmsgpack_grow(out, len);
+    memcpy(out->data + out->len, data, len);
+    out->len += len;
+}
+
+static inline void lib_cmsgpack_put_byte(struct packer *out, uint8_t byte)
+{
+    lib_cmsgpack_append(out, &byte, 1);
+}
+
+static void lib_cmsgpack_put(struct packer *out, uint8_t kind, uint64_t value, size_t bytes)
 {
     uint64_t big = htobe64(value);
-    luaL_addchar(out, (char)kind);
-    luaL_addlstring(out, (const char *)&big + sizeof(big) - bytes, bytes);
+    lib_cmsgpack_put_byte(out, kind);
+    lib_cmsgpack_append(out, (const char *)&big + sizeof(big) - bytes, bytes);
 }
 
 /* Writes a type and a length: in one byte if the length is below `few`, otherwise with a wider
  * type. */
 static void lib_cmsgpack_put_length(
-    luaL_Buffer *out, size_t len, size_t few, uint8_t fix, uint8_t kind8, uint8_t kind16)
+    struct packer *out, size_t len, size_t few, uint8_t fix, uint8_t kind8, uint8_t kind16)
 {
     if (len < few)
-        luaL_addchar(out, (char)(fix | len));
+        lib_cmsgpack_put_byte(out, (uint8_t)(fix | len));
     else if (kind8 && len <= UINT8_MAX)
         lib_cmsgpack_put(out, kind8, len, 1);
     else if (len <= UINT16_MAX)
@@ -38,10 +67,10 @@ static void lib_cmsgpack_put_length(
         lib_cmsgpack_put(out, (uint8_t)(kind16 + 1), len, 4);
 }
 
-static void lib_cmsgpack_put_integer(luaL_Buffer *out, int64_t value)
+static void lib_cmsgpack_put_integer(struct packer *out, int64_t value)
 {
     if (value >= -32 && value <= INT8_MAX)
-        luaL_addchar(out, (char)value);
+        lib_cmsgpack_put_byte(out, (uint8_t)value);
     else if (value >= 0)
         lib_cmsgpack_put(out,
             value <= UINT8_MAX    ? 0xcc
@@ -66,7 +95,7 @@ static void lib_cmsgpack_put_integer(luaL_Buffer *out, int64_t value)
                                  : 8);
 }
 
-static void lib_cmsgpack_put_number(luaL_Buffer *out, double value)
+static void lib_cmsgpack_put_number(struct packer *out, double value)
 {
     if (value >= -9223372036854775808.0 && value < 9223372036854775808.0 &&
         (double)(int64_t)value == value) {
@@ -105,97 +134,52 @@ static bool lib_cmsgpack_is_array(lua_State *L, size_t *pairs)
     return array && max == (double)*pairs;
 }
 
-/* Replaces the value on top of the stack by its bytes, as a string. */
-static void lib_cmsgpack_pack_value(lua_State *L, int depth);
-
-/* A luaL_Buffer needs an undisturbed stack. So each value becomes a string first and is then added.
- */
-static void lib_cmsgpack_pack_array(lua_State *L, size_t count, int depth)
+static void lib_cmsgpack_put_string(struct packer *out, struct bytes text)
 {
-    luaL_Buffer out;
-    int table = lua_gettop(L);
-    luaL_buffinit(L, &out);
-    lib_cmsgpack_put_length(&out, count, 16, 0x90, 0, 0xdc);
-    for (size_t i = 1; i <= count; i++) {
-        lua_rawgeti(L, table, (int)i);
-        lib_cmsgpack_pack_value(L, depth + 1);
-        luaL_addvalue(&out);
-    }
-    luaL_pushresult(&out);
+    lib_cmsgpack_put_length(out, text.len, 32, 0xa0, 0xd9, 0xda);
+    lib_cmsgpack_append(out, text.data, text.len);
+    vm_work(out->L, text.len / 16);
 }
 
-static void lib_cmsgpack_pack_map(lua_State *L, size_t pairs, int depth)
-{
-    luaL_Buffer out;
-    int table = lua_gettop(L);
-    lua_pushnil(L); /* the current key, below the values of the buffer */
-    int key = lua_gettop(L);
-    luaL_buffinit(L, &out);
-    lib_cmsgpack_put_length(&out, pairs, 16, 0x80, 0, 0xde);
-    for (;;) {
-        lua_pushvalue(L, key);
-        if (!lua_next(L, table))
-            break;
-        lua_pushvalue(L, -2);
-        lua_replace(L, key);
-        lua_insert(L, -2);
-        lib_cmsgpack_pack_value(L, depth + 1);
-        lua_insert(L, -2);
-        lib_cmsgpack_pack_value(L, depth + 1);
-        lua_concat(L, 2);
-        luaL_addvalue(&out);
-    }
-    luaL_pushresult(&out);
-    lua_replace(L, key);
-}
+/* Writes the value on top of the stack, which is inside `depth` tables, and pops it. */
+static void lib_cmsgpack_pack_value(struct packer *out, int depth);
 
-static void lib_cmsgpack_pack_table(lua_State *L, int depth)
+static void lib_cmsgpack_pack_table(struct packer *out, int depth)
 {
+    lua_State *L = out->L;
     size_t pairs;
-    if (lib_cmsgpack_is_array(L, &pairs))
-        lib_cmsgpack_pack_array(L, pairs, depth);
-    else
-        lib_cmsgpack_pack_map(L, pairs, depth);
-}
-
-static void lib_cmsgpack_pack_scalar(lua_State *L)
-{
-    luaL_Buffer out;
-    size_t len;
-    int index = lua_gettop(L);
-    luaL_buffinit(L, &out);
-    switch (lua_type(L, index)) {
-    case LUA_TSTRING:
-        lua_tolstring(L, index, &len);
-        lib_cmsgpack_put_length(&out, len, 32, 0xa0, 0xd9, 0xda);
-        lua_pushvalue(L, index);
-        luaL_addvalue(&out);
-        break;
-    case LUA_TNUMBER:
-        lib_cmsgpack_put_number(&out, lua_tonumber(L, index));
-        break;
-    case LUA_TBOOLEAN:
-        luaL_addchar(&out, (char)(lua_toboolean(L, index) ? 0xc3 : 0xc2));
-        break;
-    default:
-        luaL_addchar(&out, (char)0xc0);
+    if (lib_cmsgpack_is_array(L, &pairs)) {
+        lib_cmsgpack_put_length(out, pairs, 16, 0x90, 0, 0xdc);
+        for (size_t i = 1; i <= pairs; i++) {
+            lua_rawgeti(L, -1, (int)i);
+            lib_cmsgpack_pack_value(out, depth + 1);
+        }
+        return;
     }
-    luaL_pushresult(&out);
+    lib_cmsgpack_put_length(out, pairs, 16, 0x80, 0, 0xde);
+    for (lua_pushnil(L); lua_next(L, -2);) {
+        lua_pushvalue(L, -2);
+        lib_cmsgpack_pack_value(out, depth + 1);
+        lib_cmsgpack_pack_value(out, depth + 1);
+    }
 }
 
-static void lib_cmsgpack_pack_value(lua_State *L, int depth)
+static void lib_cmsgpack_pack_value(struct packer *out, int depth)
 {
-    luaL_checkstack(L, 16, "in function mp_encode_lua_type");
+    lua_State *L = out->L;
+    int type = lua_type(L, -1);
     vm_work(L, 16);
-    if (lua_type(L, -1) == LUA_TTABLE && depth == DEPTH_MAX) {
-        lua_pop(L, 1);
-        lua_pushnil(L);
-    }
-    if (lua_type(L, -1) == LUA_TTABLE)
-        lib_cmsgpack_pack_table(L, depth);
+    if (type == LUA_TSTRING)
+        lib_cmsgpack_put_string(out, vm_text_at(L, -1));
+    else if (type == LUA_TNUMBER)
+        lib_cmsgpack_put_number(out, lua_tonumber(L, -1));
+    else if (type == LUA_TBOOLEAN)
+        lib_cmsgpack_put_byte(out, lua_toboolean(L, -1) ? 0xc3 : 0xc2);
+    else if (type == LUA_TTABLE && depth < DEPTH_MAX)
+        lib_cmsgpack_pack_table(out, depth);
     else
-        lib_cmsgpack_pack_scalar(L);
-    lua_remove(L, -2);
+        lib_cmsgpack_put_byte(out, 0xc0);
+    lua_pop(L, 1);
 }
 
 static int lib_cmsgpack_pack(lua_State *L)
@@ -204,12 +188,16 @@ static int lib_cmsgpack_pack(lua_State *L)
     if (count == 0)
         return luaL_argerror(L, 0, "MessagePack pack needs input.");
     luaL_checkstack(L, count, "Too many arguments for MessagePack pack.");
-    lua_pushliteral(L, "");
+    /* Each level has a key, a value and a copy of the key on the stack. */
+    luaL_checkstack(L, 3 * DEPTH_MAX + 3, "in function mp_encode_lua_type");
+    char first[4096];
+    struct packer out = { .L = L, .data = first, .capacity = sizeof(first), .userdata = count + 1 };
+    lua_pushnil(L);
     for (int i = 1; i <= count; i++) {
         lua_pushvalue(L, i);
-        lib_cmsgpack_pack_value(L, 0);
-        lua_concat(L, 2);
+        lib_cmsgpack_pack_value(&out, 0);
     }
+    vm_push_string(L, (struct bytes){ out.data, out.len });
     return 1;
 }
 

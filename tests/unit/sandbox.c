@@ -119,6 +119,19 @@ Test(sandbox, cmsgpack_unpacks_what_it_packed)
         "$2\r\nc6\r\n");
 }
 
+/* The collector is stopped, so that a string for each value would be counted. */
+Test(sandbox, cmsgpack_packs_records_into_one_buffer)
+{
+    expect_reply("local t = {} for i = 1, 5000 do t[i] = {a = i, b = 'x' .. i} end "
+                 "collectgarbage('stop') local before = collectgarbage('count') "
+                 "local packed = cmsgpack.pack(t, 'end') "
+                 "local used = (collectgarbage('count') - before) * 1024 "
+                 "local u, last = cmsgpack.unpack(packed) "
+                 "for i = 1, 5000 do assert(u[i].a == i and u[i].b == 'x' .. i) end "
+                 "return used < 6 * #packed and last or used / #packed",
+        "$3\r\nend\r\n");
+}
+
 /* Every beginning of a packed value, and every change of one byte of it: an error or a value. */
 Test(sandbox, cmsgpack_survives_damaged_data)
 {
