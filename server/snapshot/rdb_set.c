@@ -20,11 +20,33 @@ static struct entry *rdb_set_make_entry(const struct rdb_key *key, const struct 
     return entry_create_value(key->name, TYPE_SET, set->encoding, set->value, key->expiry);
 }
 
-static bool rdb_set_add_member(struct set *set, struct bytes text, struct error *error)
+enum { SEEN_BITS = 16384 };
+
+/* A set that is being read. A listpack is searched for a duplicate only if the bit for the hash of
+ * the member is already set: with 128 members, that happens for fewer than one in a hundred. */
+struct set_builder {
+    struct set set;
+    struct set_limits limits;
+    unsigned char seen[SEEN_BITS / 8];
+};
+
+/* Returns whether an earlier member may have had this text. */
+static bool rdb_set_mark_seen(struct set_builder *builder, struct bytes text)
+{
+    size_t bit = dict_hash(text) % SEEN_BITS;
+    bool seen = builder->seen[bit / 8] >> bit % 8 & 1;
+    builder->seen[bit / 8] |= (unsigned char)(1 << bit % 8);
+    return seen;
+}
+
+static bool rdb_set_add_member(struct set_builder *builder, struct bytes text, struct error *error)
 {
     struct set_member member = set_member_of(text);
-    struct set_limits limits = rdb_set_limits();
-    return set_add(set, &member, &limits) || error_set(error, "a set has a duplicate member");
+    if (builder->set.encoding == ENCODING_HASHTABLE || rdb_set_mark_seen(builder, text))
+        return set_add(&builder->set, &member, &builder->limits) ||
+               error_set(error, "a set has a duplicate member");
+    set_add_new(&builder->set, &member, &builder->limits);
+    return true;
 }
 
 static void rdb_set_write_members(struct rdb_writer *writer, const struct entry *entry)
@@ -47,15 +69,16 @@ static struct entry *rdb_set_read_members(
         rdb_refuse_empty(reader, error);
         return NULL;
     }
-    struct set set = count > rdb_set_limits().intset_entries ? set_create_table(0) : set_create();
+    struct set_builder builder = { .limits = rdb_set_limits() };
+    builder.set = count > builder.limits.intset_entries ? set_create_table(0) : set_create();
     bool ok = true;
     for (uint64_t i = 0; i < count && ok; i++) {
         struct bytes text;
-        ok = rdb_read_string(reader, &text, error) && rdb_set_add_member(&set, text, error);
+        ok = rdb_read_string(reader, &text, error) && rdb_set_add_member(&builder, text, error);
     }
     if (ok)
-        return rdb_set_make_entry(key, &set);
-    set_free(&set);
+        return rdb_set_make_entry(key, &builder.set);
+    set_free(&builder.set);
     return NULL;
 }
 
@@ -110,15 +133,15 @@ static struct entry *rdb_set_read_listpack(
         rdb_refuse_empty(reader, error);
         return NULL;
     }
-    struct set set = set_create();
+    struct set_builder builder = { .set = set_create(), .limits = rdb_set_limits() };
     for (const unsigned char *at = listpack_first(pack); at; at = listpack_next(pack, at)) {
         char scratch[NUMBER_TEXT_MAX];
-        if (!rdb_set_add_member(&set, listpack_get(at, scratch), error)) {
-            set_free(&set);
+        if (!rdb_set_add_member(&builder, listpack_get(at, scratch), error)) {
+            set_free(&builder.set);
             return NULL;
         }
     }
-    return rdb_set_make_entry(key, &set);
+    return rdb_set_make_entry(key, &builder.set);
 }
 
 const struct rdb_value_form rdb_set_forms[] = {

@@ -170,26 +170,29 @@ static void set_leave_intset(struct set *set, const struct set_limits *limits)
     }
 }
 
-static bool set_add_to_pack(
+/* The member must be new. */
+static void set_add_to_pack(
     struct set *set, const struct set_member *member, const struct set_limits *limits)
 {
-    if (set_find_packed(set, member))
-        return false;
     if (set_count(set) < limits->listpack_entries && member->text.len <= limits->listpack_value &&
         listpack_has_room(set->value, member->text.len)) {
         set->value = listpack_append(set->value, member->text);
-        return true;
+        return;
     }
     set_make_table(set);
-    return set_add_to_table(set, member);
+    set_add_to_table(set, member);
 }
 
 bool set_add(struct set *set, const struct set_member *member, const struct set_limits *limits)
 {
     if (set->encoding == ENCODING_INTSET && !member->is_integer)
         set_leave_intset(set, limits);
-    if (set->encoding == ENCODING_LISTPACK)
-        return set_add_to_pack(set, member, limits);
+    if (set->encoding == ENCODING_LISTPACK) {
+        if (set_find_packed(set, member))
+            return false;
+        set_add_to_pack(set, member, limits);
+        return true;
+    }
     if (set->encoding == ENCODING_HASHTABLE)
         return set_add_to_table(set, member);
     bool added;
@@ -198,6 +201,14 @@ bool set_add(struct set *set, const struct set_member *member, const struct set_
     if (added && (count > limits->intset_entries || count > INTSET_COUNT_MAX))
         set_make_table(set);
     return added;
+}
+
+void set_add_new(struct set *set, const struct set_member *member, const struct set_limits *limits)
+{
+    if (set->encoding == ENCODING_LISTPACK)
+        set_add_to_pack(set, member, limits);
+    else
+        set_add(set, member, limits);
 }
 
 bool set_remove(struct set *set, const struct set_member *member)

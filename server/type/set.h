@@ -50,6 +50,8 @@ bool set_has(const struct set *set, const struct set_member *member);
 /* Returns whether the member is new. An intset that gets a member that is not an integer becomes a
  * listpack; a set that exceeds its limits becomes a dictionary. */
 bool set_add(struct set *set, const struct set_member *member, const struct set_limits *limits);
+/* The same for a member that is known to be new, which saves the search of a listpack. */
+void set_add_new(struct set *set, const struct set_member *member, const struct set_limits *limits);
 /* Returns whether it was there. */
 bool set_remove(struct set *set, const struct set_member *member);
 void set_make_table(struct set *set);

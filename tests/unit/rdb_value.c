@@ -2,8 +2,11 @@
 #include "server/snapshot/rdb_value.h"
 
 #include "common/number.h"
+#include "server/config/config.h"
 #include "server/snapshot/rdb_payload.h"
+#include "server/type/listpack.h"
 #include <criterion/criterion.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 /* The payload of an entry's value, in memory of its own. */
@@ -114,6 +117,35 @@ Test(rdb_value, damaged_values_are_refused)
         for (size_t k = 0; k < bodies[i].len; k++)
             rdb_write_byte(&writer, (uint8_t)bodies[i].data[k]);
         cr_assert_null(restore(rdb_payload_end(&writer), ENTRY_NO_EXPIRY), "body %zu", i);
+        rdb_writer_free(&writer);
+    }
+}
+
+/* The first members are integers, which are kept in an intset until a text follows. */
+static struct bytes set_member_text(int i, char *text)
+{
+    return (struct bytes){ text, (size_t)sprintf(text, i < 10 ? "%d" : "m%d", i) };
+}
+
+Test(rdb_value, a_small_set_is_refused_if_any_member_occurs_twice)
+{
+    enum { COUNT = 100 };
+    struct error error;
+    cr_assert(config_load(NULL, 0, NULL, &error), "%s", error.text);
+    for (int last = 0; last <= COUNT; last++) {
+        struct rdb_writer writer;
+        char text[16];
+        rdb_payload_begin(&writer, RDB_TYPE_SET, false);
+        rdb_write_length(&writer, COUNT + 1);
+        for (int i = 0; i <= COUNT; i++)
+            rdb_write_string(&writer, set_member_text(i < COUNT ? i : last, text));
+        struct entry *entry = restore(rdb_payload_end(&writer), ENTRY_NO_EXPIRY);
+        cr_assert_eq(entry != NULL, last == COUNT, "member %d", last);
+        if (entry) {
+            cr_assert_eq(entry->encoding, ENCODING_LISTPACK);
+            cr_assert_eq(listpack_count(entry_value(entry)), COUNT + 1);
+            entry_free(entry);
+        }
         rdb_writer_free(&writer);
     }
 }
