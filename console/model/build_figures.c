@@ -224,8 +224,10 @@ static void build_read_tls(struct bytes info, struct model_figures *figures)
     figures->tls_transition = reply_field_number(info, "tls_cluster_transition", 0) != 0;
 }
 
-/* If the append-only file is enabled for a second time, Redis and Valkey report the size of the old
- * one. Then only the previous poll shows that the rewrite is the first. */
+/* Only the previous poll can show that a rewrite is the one that creates the append-only file.
+ * Redis and Valkey report a base size of 0 then, but also for a complete file that they created at
+ * their start. If it is enabled for a second time, they report the size of the old one. An
+ * incomplete file always has a rewrite that is running or scheduled, even after a failure. */
 static void build_read_aof(struct bytes info, struct model_figures *figures)
 {
     struct bytes status;
@@ -233,15 +235,17 @@ static void build_read_aof(struct bytes info, struct model_figures *figures)
     figures->rewrite_failed = enabled > 0 &&
                               reply_field(info, "aof_last_bgrewrite_status", &status) &&
                               bytes_is(status, "err");
-    bool is_pending = figures->rewrite_failed ||
-                      reply_field_number(info, "aof_rewrite_in_progress", 0) != 0 ||
+    bool is_pending = reply_field_number(info, "aof_rewrite_in_progress", 0) != 0 ||
                       reply_field_number(info, "aof_rewrite_scheduled", 0) != 0;
-    bool is_first = figures->aof == MODEL_AOF_OFF || figures->aof == MODEL_AOF_INCOMPLETE ||
-                    reply_field_number(info, "aof_base_size", -1) == 0;
+    bool is_first = figures->aof == MODEL_AOF_OFF || figures->aof == MODEL_AOF_INCOMPLETE;
     if (enabled <= 0)
         figures->aof = enabled == 0 ? MODEL_AOF_OFF : MODEL_AOF_UNKNOWN;
+    else if (is_first && (is_pending || figures->rewrite_failed))
+        figures->aof = MODEL_AOF_INCOMPLETE;
+    else if (is_pending && reply_field_number(info, "aof_base_size", -1) == 0)
+        figures->aof = MODEL_AOF_UNCERTAIN;
     else
-        figures->aof = is_pending && is_first ? MODEL_AOF_INCOMPLETE : MODEL_AOF_COMPLETE;
+        figures->aof = MODEL_AOF_COMPLETE;
 }
 
 static void build_read_figures(struct bytes info, struct model_figures *figures)

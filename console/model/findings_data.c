@@ -120,17 +120,20 @@ static void findings_find_unsaved(
     struct format keys;
     for (int i = 0; i < (int)model->node_count; i++) {
         const struct model_node *node = model->nodes[i];
+        bool is_uncertain = node->figures.aof == MODEL_AOF_UNCERTAIN &&
+                            setting_saving(&node->settings, false) == MODEL_SAVES_NOTHING;
         if (!finding_has_figures(node) || node->replica || node->slot_count == 0 ||
-            node->figures.keys <= 0 || !recovery_saves_nothing(node) ||
+            node->figures.keys <= 0 || !(is_uncertain || recovery_saves_nothing(node)) ||
             findings_has_keeper(model, i))
             continue;
         bool is_incomplete = node->figures.aof == MODEL_AOF_INCOMPLETE;
-        struct finding *finding =
-            finding_add(findings, row, model, i, "%s would lose %s in a restart: %s",
-                finding_node_name(model, i).text, format_keys(&keys, node->figures.keys),
-                is_incomplete ? "RDB snapshots are disabled, and the append-only file is incomplete"
-                              : "both RDB snapshots and the append-only file are disabled");
-        if (is_incomplete)
+        struct finding *finding = finding_add(findings, row, model, i,
+            "%s %s lose %s in a restart: %s", finding_node_name(model, i).text,
+            is_uncertain ? "may" : "would", format_keys(&keys, node->figures.keys),
+            is_uncertain ? "RDB snapshots are disabled, and the append-only file may be incomplete"
+            : is_incomplete ? "RDB snapshots are disabled, and the append-only file is incomplete"
+                            : "both RDB snapshots and the append-only file are disabled");
+        if (is_incomplete || is_uncertain)
             finding_advise(finding, "don't restart it until the first rewrite has succeeded");
         else
             finding_advise(finding, "%s%s config set appendonly yes --rewrite",

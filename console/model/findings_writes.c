@@ -39,14 +39,16 @@ static void findings_find_full_memory(
 static void findings_add_failed_rewrite(
     const struct finding_row *row, const struct model *model, struct findings *findings, int index)
 {
-    bool is_first = model->nodes[index]->figures.aof == MODEL_AOF_INCOMPLETE;
+    enum model_aof aof = model->nodes[index]->figures.aof;
     struct finding *finding = finding_add(findings, row, model, index,
         "%s %s: its last rewrite failed; see its log for the reason",
         finding_node_name(model, index).text,
-        is_first ? "has no usable append-only file" : "can't compact its append-only file");
+        aof == MODEL_AOF_INCOMPLETE  ? "has no usable append-only file"
+        : aof == MODEL_AOF_UNCERTAIN ? "may have no usable append-only file"
+                                     : "can't compact its append-only file");
     finding->severity = FINDING_WARNING;
-    finding->clients =
-        is_first ? "nothing, until this node is restarted" : "nothing, until the disk is full";
+    finding->clients = aof == MODEL_AOF_COMPLETE ? "nothing, until the disk is full"
+                                                 : "nothing, until this node is restarted";
     finding_advise(finding, "check for a full disk, and check the permissions of its directory; "
                             "then run BGREWRITEAOF on it");
 }

@@ -71,6 +71,8 @@ bool model_node_is_serving(const struct model_node *node)
 
 enum model_saving model_node_saving(const struct model_node *node)
 {
+    if (node->figures.aof == MODEL_AOF_UNCERTAIN)
+        return MODEL_SAVES_UNKNOWN;
     return setting_saving(&node->settings, node->figures.aof != MODEL_AOF_INCOMPLETE);
 }
 

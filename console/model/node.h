@@ -65,7 +65,13 @@ enum model_json { MODEL_JSON_NONE, MODEL_JSON_SLOTD, MODEL_JSON_VALKEY, MODEL_JS
 
 /* After appendonly is enabled, nothing can be loaded from the append-only file until its first
  * rewrite has succeeded. */
-enum model_aof { MODEL_AOF_UNKNOWN, MODEL_AOF_OFF, MODEL_AOF_INCOMPLETE, MODEL_AOF_COMPLETE };
+enum model_aof {
+    MODEL_AOF_UNKNOWN,
+    MODEL_AOF_OFF,
+    MODEL_AOF_INCOMPLETE,
+    MODEL_AOF_UNCERTAIN, /* it is being rewritten, and may be either incomplete or complete */
+    MODEL_AOF_COMPLETE,
+};
 
 enum { MODEL_CERT_SERVER, MODEL_CERT_CLIENT, MODEL_CERT_CA, MODEL_CERTS };
 

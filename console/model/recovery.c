@@ -457,19 +457,25 @@ struct finding_text recovery_describe_loss(
 /* CONFIG SET may have enabled the append-only file after the node started, in
  * which case it is loaded only if the configuration file is changed as well. The existence of such
  * a file proves nothing: one from before it was disabled stays on the disk, and would replace newer
- * data. The same goes for a file that is enabled but incomplete: the RDB file would be ignored. */
+ * data. The same goes for a file that is enabled but incomplete: the RDB file would be ignored. But
+ * its rewrite may have finished since the last poll, so the files are copied first. */
 struct finding_text recovery_describe_start(const struct model *model, int node)
 {
     struct finding_text text;
     enum recovery_disk disk = recovery_disk_of(model->nodes[node]);
+    enum model_aof aof = model->nodes[node]->figures.aof;
     text_print(text.text, sizeof text.text, "start %s again%s%s",
         finding_node_name(model, node).text,
         model->nodes[node]->address.port == 0 ? " from its old files" : "",
         disk == RECOVERY_DISK_FULL ? " with appendonly yes"
+        : aof == MODEL_AOF_UNCERTAIN
+            ? " after you have copied its directory (with appendonly yes, unless CONFIG SET had "
+              "enabled that and no rewrite had finished)"
         : disk == RECOVERY_DISK_UNKNOWN
             ? " (with appendonly yes if it was writing an append-only file)"
-        : model->nodes[node]->figures.aof == MODEL_AOF_INCOMPLETE ? " with appendonly no"
-                                                                  : "");
+        : aof == MODEL_AOF_INCOMPLETE ? " after you have copied its directory (with appendonly no, "
+                                        "unless its log shows that the rewrite had finished)"
+                                      : "");
     return text;
 }
 
@@ -481,9 +487,13 @@ struct finding_text recovery_describe_alternative(
     if (!recovery->takes_over) {
         format = "it is safer to %s";
         name = recovery_describe_start(model, primary);
+    } else if (model->nodes[primary]->figures.aof == MODEL_AOF_UNCERTAIN &&
+               recovery->copy == RECOVERY_FULL_COPY) {
+        format = "the append-only file of %s may be incomplete, so copy its directory, and don't "
+                 "start it before the takeover";
     } else if (recovery->disk == RECOVERY_DISK_UNKNOWN) {
-        format = "if %s was writing an append-only file when it stopped, and had finished its "
-                 "first rewrite, start it again with appendonly yes instead";
+        format = "if %s was writing an append-only file when it stopped (after CONFIG SET, a "
+                 "rewrite must have finished), start it again with appendonly yes instead";
     } else if (recovery->copy == RECOVERY_OLD_COPY) {
         format = "first check which data %s and its other replicas have on their disks";
     }
@@ -641,10 +651,13 @@ static void recovery_advise_takeover(const struct model *model, int primary,
         text_print(unreachable.text, sizeof unreachable.text,
             "make sure that %s isn't running, which slotctl can't verify from here. Then ",
             name.text);
-    if (recovery->disk == RECOVERY_DISK_UNKNOWN)
+    /* With a full copy, the takeover is safe whether or not the file is complete. */
+    if (recovery->disk == RECOVERY_DISK_UNKNOWN &&
+        (model->nodes[primary]->figures.aof != MODEL_AOF_UNCERTAIN ||
+            recovery->copy != RECOVERY_FULL_COPY))
         text_print(aof.text, sizeof aof.text,
-            "if %s was writing an append-only file when it stopped, and its log shows that the "
-            "first rewrite had finished, start it again with appendonly yes; otherwise ",
+            "if %s was writing an append-only file when it stopped (after CONFIG SET, its log must "
+            "show a finished rewrite), start it again with appendonly yes; otherwise ",
             name.text);
     if (recovery->copy == RECOVERY_OLD_COPY && recovery->disk != RECOVERY_DISK_EMPTY)
         text_print(file.text, sizeof file.text,

@@ -16,7 +16,7 @@ enum recovery_copy {
 enum recovery_disk {
     RECOVERY_DISK_EMPTY,
     RECOVERY_DISK_OLD,     /* its last RDB file */
-    RECOVERY_DISK_UNKNOWN, /* its directives were never read while it answered */
+    RECOVERY_DISK_UNKNOWN, /* its directives were never read, or see MODEL_AOF_UNCERTAIN */
     RECOVERY_DISK_FULL,    /* its append-only file */
 };
 

@@ -218,7 +218,7 @@ static bool plan_rejoin_fail_over(const struct rejoin *rejoin, const struct reco
 static bool plan_rejoin_has_all_writes(const struct model_node *node)
 {
     return strcmp(node->settings.values[SETTING_APPENDONLY], "yes") == 0 &&
-           node->figures.aof != MODEL_AOF_INCOMPLETE &&
+           node->figures.aof != MODEL_AOF_INCOMPLETE && node->figures.aof != MODEL_AOF_UNCERTAIN &&
            strcmp(node->settings.values[SETTING_APPENDFSYNC], "always") == 0;
 }
 

@@ -253,6 +253,7 @@ static enum recovery_disk say_aof(int enabled, int base_size, int rewriting, con
 Test(console_recovery, an_append_only_file_counts_only_after_its_first_rewrite)
 {
     set_saving(7001, "", "yes");
+    say_aof(0, 0, 0, "ok");
     cr_expect_eq(say_aof(1, 0, 1, "ok"), RECOVERY_DISK_EMPTY);
     cr_expect_not_null(fake_cluster_finding(model, "nothing-saved"));
     cr_expect_null(fake_cluster_finding(model, "save-failed"));
@@ -267,7 +268,25 @@ Test(console_recovery, an_append_only_file_counts_only_after_its_first_rewrite)
     for (int poll = 0; poll < 2; poll++)
         cr_expect_eq(say_aof(1, 500, 1, "ok"), RECOVERY_DISK_OLD, "the size is of an old file");
     cr_expect_str_eq(recovery_describe_start(model, fake_cluster_find(model, 7001)).text,
-        "start 7001 again with appendonly no");
+        "start 7001 again after you have copied its directory (with appendonly no, unless its log "
+        "shows that the rewrite had finished)");
+}
+
+/* Redis and Valkey report a base size of 0 for the file that they create at their first start. */
+Test(console_recovery, an_append_only_file_without_a_base_size_may_be_complete)
+{
+    set_saving(7001, "", "yes");
+    cr_expect_eq(say_aof(1, 0, 1, "ok"), RECOVERY_DISK_UNKNOWN);
+    cr_expect_not_null(strstr(fake_cluster_finding(model, "nothing-saved")->text, "may lose"));
+    struct finding_text start = recovery_describe_start(model, fake_cluster_find(model, 7001));
+    cr_expect_not_null(strstr(start.text, "copied its directory (with appendonly yes, unless"));
+    struct recovery recovery = {
+        .copy = RECOVERY_FULL_COPY, .disk = RECOVERY_DISK_UNKNOWN, .takes_over = true
+    };
+    start = recovery_describe_alternative(model, fake_cluster_find(model, 7001), &recovery);
+    cr_expect_not_null(strstr(start.text, "don't start it before the takeover"), "%s", start.text);
+    cr_expect_eq(say_aof(1, 0, 0, "err"), RECOVERY_DISK_FULL, "no retry is scheduled");
+    cr_expect_null(fake_cluster_finding(model, "nothing-saved"));
 }
 
 /* The primary is back with most of its keys, and something keeps its replica from connecting. */
