@@ -54,6 +54,19 @@ bool cli_count_keys_elsewhere(struct cli *cli)
         model_key_count_start_elsewhere(cli->model, SIZE_MAX, cli_count_on_done, &done), &done);
 }
 
+void cli_count_keys_at_risk(struct cli *cli)
+{
+    const struct model *model = cli->model;
+    struct slot_set all = { { 0 } };
+    bool any_deletes = false;
+    for (size_t i = 0; i < model->node_count; i++)
+        any_deletes |=
+            model_node_may_hide_keys(model->nodes[i]) || model_node_deletes_strays(model->nodes[i]);
+    slot_set_add_range(&all, 0, SLOT_COUNT - 1);
+    if (any_deletes && cli_count_keys(cli, &all, false))
+        cli_count_keys_elsewhere(cli);
+}
+
 static bool cli_count_read_loads(struct cli *cli)
 {
     struct slot_set all = { { 0 } };

@@ -9,6 +9,8 @@
 bool cli_count_keys(struct cli *cli, const struct slot_set *slots, bool bytes);
 /* Counts the keys on nodes that don't own their slots; see model_key_count_start_elsewhere. */
 bool cli_count_keys_elsewhere(struct cli *cli);
+/* Does both for all slots, if any node would delete such keys in a restart or failover. */
+void cli_count_keys_at_risk(struct cli *cli);
 /* Measures the load of all slots (slot_load.h) for `ms` milliseconds. Returns false on timeout. */
 bool cli_count_loads(struct cli *cli, int64_t ms);
 

@@ -4,6 +4,7 @@
  *
  * The new node may also be the old one itself, which has come back without its nodes.conf. */
 #include "console/cli/add.h"
+#include "console/cli/cli_count.h"
 #include "console/cli/cli_plan.h"
 #include "console/cli/wait.h"
 #include "console/client/client.h"
@@ -198,7 +199,10 @@ static int replace_check(struct replacement *replacement)
         return CLI_DONE;
     if (replacement->is_idle)
         return replace_check_idle(replacement);
+    cli_count_keys_at_risk(cli);
     struct guard_request request = { GUARD_RETIRE, model_find_id(cli->model, &replacement->old) };
+    if (request.node == MODEL_NOBODY)
+        return cli_fail(cli, CLI_PROBLEM, "the old node has left the cluster");
     if (!guard_permits(cli->model, &request, &error))
         return cli_fail(cli, CLI_PROBLEM, "%s", error.text);
     if (replace_has_joined(replacement)) {

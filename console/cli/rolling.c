@@ -382,14 +382,8 @@ static int rolling_check_all_answer(struct cli *cli)
 static int rolling_check_keys(struct cli *cli, const struct cli_nodes *nodes)
 {
     const struct model *model = cli->model;
-    struct slot_set all = { { 0 } };
     struct error error;
-    bool may_hide = false;
-    for (size_t i = 0; i < model->node_count; i++)
-        may_hide |= model_node_may_hide_keys(model->nodes[i]);
-    slot_set_add_range(&all, 0, SLOT_COUNT - 1);
-    if (may_hide && cli_count_keys(cli, &all, false))
-        cli_count_keys_elsewhere(cli);
+    cli_count_keys_at_risk(cli);
     for (int i = 0; i < (int)model->node_count; i++) {
         const struct model_node *node = model->nodes[i];
         int primary = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;

@@ -570,11 +570,12 @@ static void findings_add_stray_keys(struct findings *findings, const struct find
         return;
     struct format count;
     struct finding *finding = finding_add(findings, row, model, index,
-        "%s has %s in %s, which it doesn't own: %s", finding_node_name(model, index).text,
+        "%s has %s in %s, which it doesn't own: %s%s", finding_node_name(model, index).text,
         format_keys(&count, keys), format_slots(&set).text,
         outdated    ? "this copy may be outdated"
         : keys == 1 ? "clients can't access it"
-                    : "clients can't access them");
+                    : "clients can't access them",
+        model_node_deletes_strays(node) ? ", and a restart or failover deletes such keys" : "");
     finding_set_slots(finding, &set);
     finding_set_repair(finding, model, REPAIR_MOVE_KEYS, index);
     if (outdated)

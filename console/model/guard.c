@@ -28,6 +28,27 @@ static bool guard_check_hidden(const struct model *model, int index, struct erro
                finding_node_name(model, index).text, format_keys(&keys, node->hidden_keys));
 }
 
+/* The heir gets the keys of the primary: it is its replica, or the primary itself after a restart.
+ * Valkey keeps those of other nodes' slots only if it knows that they are being imported. */
+static bool guard_check_strays(
+    const struct model *model, int heir, int primary, struct error *error)
+{
+    const struct model_node *node = model->nodes[heir];
+    struct slot_set closed = { { 0 } };
+    struct format keys;
+    if (!model_node_deletes_strays(node) || model->nodes[primary]->replica)
+        return true;
+    slot_set_add_range(&closed, 0, SLOT_COUNT - 1);
+    for (size_t i = 0; i < node->view.move_count; i++)
+        slot_set_remove(&closed, node->view.moves[i].slot);
+    int64_t strays = model_node_count_strays(model->nodes[primary], &closed);
+    return strays == 0 ||
+           error_set(error,
+               "%s has %s in slots that it doesn't own, and Valkey deletes such keys in a failover "
+               "or restart: run slotctl fix slots-open keys-elsewhere first",
+               finding_node_name(model, primary).text, format_keys(&keys, strays));
+}
+
 /* Clients find the keys of an open slot only as long as both ends know of the move, and of each
  * other. A lost node is left to the recovery of its shard. */
 static bool guard_check_retire(const struct model *model, int node, struct error *error)
@@ -40,7 +61,7 @@ static bool guard_check_retire(const struct model *model, int node, struct error
             (slot->source == node && slot->migrating_to != MODEL_NOBODY))
             return guard_fail_open(model, node, s, error);
     }
-    return guard_check_hidden(model, node, error);
+    return guard_check_hidden(model, node, error) && guard_check_strays(model, node, node, error);
 }
 
 /* A replica of slotd or Valkey knows the open slots of its primary, and continues their moves. It
@@ -380,7 +401,8 @@ static bool guard_check_hand_over(
             "reconnects; slotctl check may show the cause",
             name.text, finding_node_name(model, primary).text);
     if (!guard_check_json(model, replica, primary, error) ||
-        !guard_check_inherits_moves(model, replica, primary, error))
+        !guard_check_inherits_moves(model, replica, primary, error) ||
+        !guard_check_strays(model, replica, primary, error))
         return false;
     if (capacity_loses_keys(node, model->nodes[primary]))
         return capacity_fail(model, replica, primary, error);
@@ -408,6 +430,13 @@ static bool guard_check_capacity(const struct model *model, const struct guard_r
                recovery->has_votes && model_node_is_lost(primary) ? "force" : "takeover");
 }
 
+bool guard_can_move_strays(const struct model *model, int primary)
+{
+    const struct model_node *node = model->nodes[primary];
+    return model_node_is_serving(node) && node->contact == MODEL_ANSWERED && node->says_ok &&
+           node->health <= MODEL_HIDDEN && recovery_find_last_copy(model, primary) == MODEL_NOBODY;
+}
+
 /* Without its primary, a replica takes over with what it has. */
 static bool guard_check_take_over(
     const struct model *model, const struct guard_request *request, struct error *error)
@@ -423,6 +452,9 @@ static bool guard_check_take_over(
             "is still needed",
             finding_node_name(model, primary).text, finding_node_name(model, request->node).text);
     if (!guard_check_json(model, request->node, primary, error))
+        return false;
+    if (guard_can_move_strays(model, primary) &&
+        !guard_check_strays(model, request->node, primary, error))
         return false;
     if (best.replica != MODEL_NOBODY &&
         recovery_has_more(model, primary, best.replica, request->node))

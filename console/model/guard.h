@@ -34,6 +34,10 @@ struct guard_request {
 bool guard_permits(
     const struct model *model, const struct guard_request *request, struct error *error);
 
+/* Whether the primary works well enough to move the keys that it has in the slots of others. If not,
+ * they don't delay a takeover. If so, the caller counts them before Valkey replaces the primary. */
+bool guard_can_move_strays(const struct model *model, int primary);
+
 /* Whether the RDB file that a primary has loaded has all writes of the replica, and later ones, and
  * the primary still has most of its keys. */
 bool guard_is_ahead(const struct model_node *node, const struct model_node *replica);

@@ -122,6 +122,11 @@ bool model_node_may_hide_keys(const struct model_node *node)
            strverscmp(node->figures.version, "redis 8.1") >= 0;
 }
 
+bool model_node_deletes_strays(const struct model_node *node)
+{
+    return strncmp(node->figures.version, "valkey ", 7) == 0;
+}
+
 bool model_node_has_databases(const struct model_node *node)
 {
     return node->figures.database_count > 1 ||

@@ -331,6 +331,9 @@ bool model_node_keeps_unclaimed_slots(const struct model_node *node);
 /* Whether it is Redis after 8.0. In 8.6, the keys of slots that a node neither owns nor imports are
  * counted by INFO and DBSIZE, but no command lists them, and a restart deletes them. */
 bool model_node_may_hide_keys(const struct model_node *node);
+/* Whether it is Valkey, which deletes the keys of slots that it neither owns nor imports: 8.1 in a
+ * restart, and 9.1 also when it is promoted. */
+bool model_node_deletes_strays(const struct model_node *node);
 /* How many keys the node had in those of these slots that it doesn't own, when last counted. */
 int64_t model_node_count_strays(const struct model_node *node, const struct slot_set *slots);
 /* Whether the node has keys in databases other than 0. */

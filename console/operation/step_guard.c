@@ -155,18 +155,25 @@ static void step_guard_check(struct operation *operation)
         step_guard_pass(operation);
 }
 
+/* Whether the step must not run if the count has failed. */
+static bool step_guard_needs_count(const struct operation *operation)
+{
+    return step_current(operation)->kind == PLAN_MOVE ||
+           operation->plan.mode == PLAN_FAILOVER_PLAIN;
+}
+
 static void step_guard_on_counted(void *context, unsigned failed)
 {
     struct operation *operation = context;
     operation->guard.count = NULL;
-    if (failed == 0)
+    if (failed == 0 || !step_guard_needs_count(operation))
         step_guard_check(operation);
     else if (++operation->guard.polls < STEP_TRIES && !operation->cancelling)
         step_later(operation, STEP_RETRY_MS, step_guard_count);
     else
-        step_guard_refuse(operation,
-            "a primary that would lose its last slot doesn't answer CLUSTER COUNTKEYSINSLOT, so it "
-            "may have keys that it would delete as a replica; slotctl check may show the cause");
+        step_guard_refuse(operation, "a primary that would become a replica doesn't answer CLUSTER "
+                                     "COUNTKEYSINSLOT, so it may have keys in the slots of others, "
+                                     "which would be deleted; slotctl check may show the cause");
 }
 
 /* Whether the plan leaves this node without slots, and its keys can be counted. */
@@ -182,23 +189,37 @@ static bool step_guard_empties(const struct operation *operation, int node)
            slot_set_is_subset(&source->slots, &leaving);
 }
 
-/* Before the first move, and after a refusal, counts all keys of the primaries that the plan leaves
- * without slots. */
+/* Whether the step replaces this node, a primary whose keys can be counted, with Valkey. */
+static bool step_guard_demotes(const struct operation *operation, int node)
+{
+    const struct model *model = operation->options.model;
+    const struct plan_step *step = step_current(operation);
+    int replica = step_guard_find(operation, step->node),
+        primary = step_guard_find(operation, node);
+    return node == step->peer && replica != MODEL_NOBODY && primary != MODEL_NOBODY &&
+           model_node_deletes_strays(model->nodes[replica]) && !model->nodes[primary]->replica &&
+           model->nodes[primary]->figures.database_count <= MODEL_DATABASES_MAX &&
+           guard_can_move_strays(model, primary);
+}
+
+/* Before a failover or the first move, and after a refusal, counts all keys of the primaries whose
+ * keys in the slots of others would be deleted. */
 static void step_guard_count(struct operation *operation)
 {
     struct model *model = operation->options.model;
     const struct plan *plan = &operation->plan;
-    if (step_current(operation)->kind != PLAN_MOVE ||
-        (operation->guard.has_counted && operation->guard.polls == 0)) {
+    bool moves = step_current(operation)->kind == PLAN_MOVE;
+    if (moves ? operation->guard.has_counted && operation->guard.polls == 0
+              : step_current(operation)->kind != PLAN_FAILOVER_STEP) {
         step_guard_check(operation);
         return;
     }
     int *emptied = memory_alloc(plan->node_count * sizeof *emptied);
     size_t count = 0;
     for (int n = 0; n < (int)plan->node_count; n++)
-        if (step_guard_empties(operation, n))
+        if (moves ? step_guard_empties(operation, n) : step_guard_demotes(operation, n))
             emptied[count++] = step_guard_find(operation, n);
-    operation->guard.has_counted = true;
+    operation->guard.has_counted |= moves;
     if (count > 0)
         operation->guard.count =
             model_key_count_start_at(model, emptied, count, step_guard_on_counted, operation);

@@ -125,6 +125,22 @@ Test(console_fix, a_node_with_keys_left_behind_keeps_its_last_slot, LONG_TEST)
     cr_expect_eq(node_integer(other, "DBSIZE"), 1);
 }
 
+/* Its replica would delete them when it is promoted. Only the operation itself counts these keys. */
+Test(console_fix, valkey_with_keys_left_behind_does_not_fail_over, LONG_TEST)
+{
+    setenv("SERVER", node_find_peer("valkey"), 1);
+    struct cluster *cluster = cluster_start(3, 1, "%s", "");
+    struct node *owner = cluster_owner_of_key(cluster, "{a}"),
+                *other = cluster_owner_of_key(cluster, "{b}");
+    int port = node_port(owner);
+    leave_key(other, owner, "{a}:left", "value");
+    cr_assert_eq(slotctl("-p %d wait synced", port), 0, "%s", slotctl_output);
+    cr_expect_eq(
+        slotctl("-p %d failover %d --yes", port, node_port(other)), 1, "%s", slotctl_output);
+    cr_expect(slotctl_printed("Valkey deletes such keys"), "%s", slotctl_output);
+    cr_expect_eq(node_integer(other, "DBSIZE"), 1);
+}
+
 /* Redis 8.6 reports no keys for a slot that it neither owns nor imports. */
 Test(console_fix, hidden_keys_are_located, LONG_TEST)
 {

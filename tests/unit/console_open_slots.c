@@ -7,6 +7,7 @@
 #include "tests/support/fake_cluster.h"
 #include <criterion/criterion.h>
 #include <stdio.h>
+#include <string.h>
 
 static struct model *model;
 static struct plan plan;
@@ -203,6 +204,28 @@ Test(console_open_slots, keep_their_target_from_giving_away_its_last_slot)
     model->nodes[node_at(7003)]->stray_count = 0;
     model->nodes[node_at(7003)]->hidden_keys = 5;
     expect_plan_refused(plan_drain(10923, true), &error, "fix keys-hidden");
+}
+
+Test(console_open_slots, keys_left_behind_keep_valkey_from_taking_over)
+{
+    static const char reason[] = "7001 has 5 keys in slots that it doesn't own";
+    fake_cluster_create(model, "0-5460", "10923-16383");
+    fake_cluster_say_keys(model, 7001, 6000, 5);
+    struct guard_request retire = { GUARD_RETIRE, node_at(7001) };
+    cr_expect(guard_permits(model, &retire, &error), "%s", error.text);
+    cr_expect(plan_failover(model, node_at(7005), PLAN_FAILOVER_PLAIN, &plan, &error));
+    plan_free(&plan);
+
+    strcpy(model->nodes[node_at(7005)]->figures.version, "valkey 9.1.0");
+    expect_plan_refused(
+        plan_failover(model, node_at(7005), PLAN_FAILOVER_PLAIN, &plan, &error), &error, reason);
+    expect_plan_refused(
+        plan_failover(model, node_at(7005), PLAN_FAILOVER_FORCE, &plan, &error), &error, reason);
+    strcpy(model->nodes[node_at(7001)]->figures.version, "valkey 9.1.0");
+    expect_plan_refused(guard_permits(model, &retire, &error), &error, reason);
+    fake_cluster_silence(model, 7001);
+    cr_expect(
+        plan_failover(model, node_at(7005), PLAN_FAILOVER_FORCE, &plan, &error), "%s", error.text);
 }
 
 Test(console_open_slots, prevent_planned_changes_of_their_nodes)
