@@ -387,7 +387,9 @@ static int rolling_check_keys(struct cli *cli, const struct cli_nodes *nodes)
     for (int i = 0; i < (int)model->node_count; i++) {
         const struct model_node *node = model->nodes[i];
         int primary = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
-        bool shares_keys = primary != MODEL_NOBODY && model->nodes[primary]->hidden_keys > 0;
+        bool shares_keys =
+            primary != MODEL_NOBODY &&
+            (model->nodes[primary]->hidden_keys > 0 || model->nodes[primary]->hidden_keys_unknown);
         bool is_idle = !node->replica && node->slot_count == 0;
         struct guard_request request = { is_idle ? GUARD_DISCARD : GUARD_RETIRE,
             shares_keys ? primary : i };

@@ -21,6 +21,11 @@ static bool guard_check_hidden(const struct model *model, int index, struct erro
 {
     const struct model_node *node = model->nodes[index];
     struct format keys;
+    if (!node->replica && node->hidden_keys_unknown)
+        return error_set(error,
+            "%s may have the only copy of keys in slots that it doesn't own, and they can't be "
+            "counted: make sure that it answers, and that this user may run CLUSTER SLOT-STATS",
+            finding_node_name(model, index).text);
     return node->replica || node->hidden_keys == 0 ||
            error_set(error,
                "%s has %s in slots that it doesn't own, and may have the only copy: run slotctl "

@@ -60,6 +60,8 @@ void hidden_keys_take(struct hidden_keys *hidden, unsigned request, const struct
     if (request == TOTAL_BEFORE)
         *hidden = (struct hidden_keys){ .is_exact = true };
     hidden->is_exact &= reply != NULL && (request == OWNED || reply_text(reply, &text));
+    if (request == TOTAL_AFTER)
+        node->hidden_keys_unknown = !hidden->is_exact;
     if (!hidden->is_exact)
         return;
     if (request == TOTAL_BEFORE) {

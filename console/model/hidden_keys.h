@@ -24,7 +24,8 @@ struct hidden_keys {
 };
 
 /* Takes the answer to the request with this index; NULL: there was none, or it is an error. The
- * last one sets the node's hidden_keys, for which its strays must have been counted. */
+ * last one sets the node's hidden_keys, for which its strays must have been counted, or else
+ * hidden_keys_unknown. */
 void hidden_keys_take(struct hidden_keys *hidden, unsigned request, const struct redisReply *reply,
     struct model_node *node);
 

@@ -635,6 +635,7 @@ struct model_key_count *model_key_count_start_elsewhere(
         if (!answers || !differs) {
             node->stray_count = 0;
             node->hidden_keys = 0;
+            node->hidden_keys_unknown = false;
         }
         node->counted = (struct slot_set){ { 0 } };
         if (answers)

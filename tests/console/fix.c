@@ -151,6 +151,10 @@ Test(console_fix, hidden_keys_are_located, LONG_TEST)
     leave_key(other, owner, "{a}:left", "value");
     leave_key(other, owner, "{d}:left", "value");
     expect_found(port, "keys-hidden", "problem", "has 2 keys in slots that it doesn't own");
+    node_expect(other, "OK", "ACL SETUSER default -cluster|slot-stats");
+    cr_expect_eq(slotctl("-p %d rolling --at %d --yes true", port, node_port(other)), 1);
+    cr_expect(slotctl_printed("may run CLUSTER SLOT-STATS"), "%s", slotctl_output);
+    node_expect(other, "OK", "ACL SETUSER default +@all");
 
     for (int i = 0; i < 3; i++)
         node_expect(cluster->nodes[i], "OK", "CLUSTER DELSLOTS %u", slot_of_key(BYTES("{d}")));

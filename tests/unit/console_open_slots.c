@@ -204,6 +204,9 @@ Test(console_open_slots, keep_their_target_from_giving_away_its_last_slot)
     model->nodes[node_at(7003)]->stray_count = 0;
     model->nodes[node_at(7003)]->hidden_keys = 5;
     expect_plan_refused(plan_drain(10923, true), &error, "fix keys-hidden");
+    model->nodes[node_at(7003)]->hidden_keys = 0;
+    model->nodes[node_at(7003)]->hidden_keys_unknown = true;
+    expect_plan_refused(plan_drain(10923, true), &error, "CLUSTER SLOT-STATS");
 }
 
 Test(console_open_slots, keys_left_behind_keep_valkey_from_taking_over)
