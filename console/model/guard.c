@@ -116,6 +116,32 @@ static bool guard_check_emptied(
     return guard_check_hidden(model, index, error);
 }
 
+bool guard_takes_half(const struct model_node *node, const struct slot_set *leaving)
+{
+    struct slot_set taken = node->slots;
+    slot_set_intersect(&taken, leaving);
+    return node->slot_count > 0 && 2 * slot_set_count(&taken) >= node->slot_count;
+}
+
+/* Another operation may take the remaining slots at the same time, so that neither would see that
+ * the node is emptied. But one of the two takes at least half of its slots. */
+static bool guard_check_halved(
+    const struct model *model, int index, const struct slot_set *leaving, struct error *error)
+{
+    const struct model_node *node = model->nodes[index];
+    struct slot_set closed = { { 0 } };
+    struct format keys;
+    for (unsigned s = 0; s < SLOT_COUNT; s++)
+        if (!slot_set_has(leaving, s) && !open_slots_has(model, s))
+            slot_set_add(&closed, s);
+    int64_t strays = model_node_count_strays(node, &closed) + node->hidden_keys;
+    return strays == 0 || error_set(error,
+                              "%s has %s in slots that it doesn't own, and would delete such keys "
+                              "if it lost its other slots, too: run slotctl fix %s first",
+                              finding_node_name(model, index).text, format_keys(&keys, strays),
+                              node->hidden_keys > 0 ? "keys-hidden slots-open" : "keys-elsewhere");
+}
+
 /* --- deleting the keys of a node --- */
 
 static int guard_primary_of(const struct model *model, int node)
@@ -217,10 +243,14 @@ static bool guard_check_source(
             "needs them, stop the replica",
             replica_json_describe_only_copy(model, keeper).text,
             finding_node_name(model, keeper).text);
-    return guard_check_last_copy(model, primary, error) &&
-           (model_node_is_lost(model->nodes[primary]) ||
-               !slot_set_is_subset(&model->nodes[primary]->slots, leaving) ||
-               guard_check_emptied(model, primary, leaving, error));
+    const struct model_node *node = model->nodes[primary];
+    if (!guard_check_last_copy(model, primary, error))
+        return false;
+    if (model_node_is_lost(node))
+        return true;
+    if (slot_set_is_subset(&node->slots, leaving))
+        return guard_check_emptied(model, primary, leaving, error);
+    return !guard_takes_half(node, leaving) || guard_check_halved(model, primary, leaving, error);
 }
 
 static bool guard_check_discard(const struct model *model, int index, struct error *error)

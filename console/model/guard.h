@@ -24,8 +24,8 @@ struct guard_request {
      * for offsets. */
     enum recovery_copy copy;
     bool peer_lost, accepts_loss;
-    /* For GUARD_MOVE: all slots that the plan takes from the peer. NULL: only keys move. If the
-     * peer has no others, the caller has just counted its keys (model_key_count_start_at). */
+    /* For GUARD_MOVE: all slots that the plan takes from the peer. NULL: only keys move. If
+     * guard_takes_half, the caller has just counted its keys (model_key_count_start_at). */
     const struct slot_set *leaving;
 };
 
@@ -33,6 +33,9 @@ struct guard_request {
  * says which keys are at risk, and what to do instead. */
 bool guard_permits(
     const struct model *model, const struct guard_request *request, struct error *error);
+
+/* Whether at least half of the node's slots are leaving. */
+bool guard_takes_half(const struct model_node *node, const struct slot_set *leaving);
 
 /* Whether the primary works well enough to move the keys that it has in the slots of others. If not,
  * they don't delay a takeover. If so, the caller counts them before Valkey replaces the primary. */

@@ -200,6 +200,8 @@ Test(console_open_slots, keep_their_target_from_giving_away_its_last_slot)
 
     fake_cluster_say_keys(model, 7003, 78, 5);
     expect_plan_refused(plan_drain(10923, true), &error, "delete 5 keys in slots that it doesn't");
+    expect_plan_refused(plan_drain(13653, false), &error, "if it lost its other slots, too");
+    cr_expect(plan_drain(13654, false), "less than half: %s", error.text);
     plan_fix();
     model->nodes[node_at(7003)]->stray_count = 0;
     model->nodes[node_at(7003)]->hidden_keys = 5;
