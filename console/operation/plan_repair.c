@@ -233,10 +233,12 @@ static bool plan_repair_knows_all_keys(const struct repair *repair)
                          : "recover its shard, as slotctl check advises");
             return plan_repair_may_lose(repair, why);
         }
-        if (!model->nodes[i]->replica && model->nodes[i]->hidden_keys > 0)
-            return error_set(repair->error,
+        if (!model->nodes[i]->replica && model->nodes[i]->hidden_keys > 0) {
+            snprintf(why, sizeof why,
                 "%s has hidden keys, which may be those of these slots: repair keys-hidden first",
                 finding_node_name(model, i).text);
+            return plan_repair_may_lose(repair, why);
+        }
         if (unknown == MODEL_NOBODY && !plan_repair_knows_keys(repair, model->nodes[i]))
             unknown = i;
     }
@@ -474,8 +476,17 @@ static bool plan_repair_move_keys(const struct repair *repair)
     return true;
 }
 
+static bool plan_repair_has_move(const struct model_node *node, unsigned slot)
+{
+    for (size_t i = 0; i < node->view.move_count; i++)
+        if (node->view.moves[i].slot == slot)
+            return true;
+    return false;
+}
+
 /* SETSLOT IMPORTING has to name a source, but any other primary will do. Slots that are open are
- * left alone: their own repair comes first. */
+ * left alone, because their own repair comes first, unless they have no owner: then another node
+ * may have opened them for the same search. */
 static bool plan_repair_reveal_keys(const struct repair *repair)
 {
     const struct model *model = repair->model;
@@ -493,8 +504,11 @@ static bool plan_repair_reveal_keys(const struct repair *repair)
     struct slot_set slots = { { 0 } };
     for (unsigned s = 0; s < SLOT_COUNT; s++) {
         const struct model_slot *slot = &model->slots[s];
+        bool is_unowned = slot->owner == MODEL_NOBODY || slot->denied;
+        bool is_searched = is_unowned && slot->migrating_to == MODEL_NOBODY &&
+                           !plan_repair_has_move(model->nodes[index], s);
         if ((slot->owner != index || slot->denied) && slot->second_owner != index &&
-            !open_slots_has(model, s))
+            (!open_slots_has(model, s) || is_searched))
             slot_set_add(&slots, s);
     }
     int node = plan_add_node(repair->plan, model, index);

@@ -150,7 +150,9 @@ Test(console_fix, hidden_keys_are_located, LONG_TEST)
     int port = node_port(owner);
     leave_key(other, owner, "{a}:left", "value");
     leave_key(other, owner, "{d}:left", "value");
-    expect_found(port, "keys-hidden", "problem", "has 2 keys in slots that it doesn't own");
+    leave_key(other, owner, "{d}:more", "value");
+    node_expect(owner, "OK", "SET {d}:own value"); /* hidden, too, once the slot has no owner */
+    expect_found(port, "keys-hidden", "problem", "has 3 keys in slots that it doesn't own");
     node_expect(other, "OK", "ACL SETUSER default -cluster|slot-stats");
     cr_expect_eq(slotctl("-p %d rolling --at %d --yes true", port, node_port(other)), 1);
     cr_expect(slotctl_printed("may run CLUSTER SLOT-STATS"), "%s", slotctl_output);
@@ -163,6 +165,7 @@ Test(console_fix, hidden_keys_are_located, LONG_TEST)
     expect_clean(port);
     node_expect(owner, "value", "GET {a}:left");
     node_expect(other, "value", "GET {d}:left");
+    node_expect(other, "value", "GET {d}:own");
 }
 
 /* Starts a node again, with its data, and without a connection to the cluster bus. */
