@@ -116,6 +116,7 @@ struct plan {
     double threshold, distance;
     char finding[32]; /* of a repair: the name of the finding's row */
     bool has_price;   /* of a repair: has a cost, which the user must see in its notes */
+    bool hides_keys;  /* a node that keys are moved from: see model_node_may_hide_keys */
     bool merges;      /* of a repair: it moves keys that may be outdated, as the user has asked */
     bool tls;         /* of PLAN_TLS: it is switched on */
     int port_offset;  /* of PLAN_TLS: a new TLS port is this much higher than the plain one */

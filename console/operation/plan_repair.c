@@ -96,6 +96,7 @@ static struct plan_step *plan_repair_add_keys(
     nodes[step->node].slots_after = nodes[step->node].slots_before;
     nodes[step->peer].slots_after = nodes[step->peer].slots_before;
     step->left_behind = true;
+    repair->plan->hides_keys |= model_node_may_hide_keys(repair->model->nodes[from]);
     return step;
 }
 
@@ -792,6 +793,8 @@ static void plan_repair_write_command(const struct plan *plan, struct buffer *ou
         gives_up || is_elsewhere || (plan->step_count > 0 && plan->steps[0].left_behind);
     buffer_printf(
         out, "fix %s%s", plan->finding, moves_keys && !is_elsewhere ? " keys-elsewhere" : "");
+    if (plan->hides_keys)
+        buffer_append_text(out, " keys-hidden");
     if (moves_keys && strcmp(plan->finding, "slots-open") != 0)
         buffer_append_text(out, " slots-open");
     plan_repair_write_loss(plan, out);

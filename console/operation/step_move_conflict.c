@@ -14,6 +14,7 @@
  * If the target has refused keys for another reason, the move ends, too. The error names no key,
  * but the refused ones are those that the source still has. */
 #include "common/memory.h"
+#include "common/text.h"
 #include "console/client/reply.h"
 #include "console/operation/step_move.h"
 #include <stdio.h>
@@ -90,13 +91,18 @@ static const char *step_conflict_option(const struct plan *plan)
 static void step_conflict_end(struct moving_slot *slot)
 {
     const struct operation *operation = slot->operation;
-    char text[300], more[40] = "";
+    char text[sizeof slot->failure], more[40] = "", keep[260] = "";
+    if (slot->source_imports)
+        text_print(keep, sizeof keep,
+            ", although they are the ones that clients use. To keep them, run CLUSTER SETSLOT %u "
+            "IMPORTING %s on %s, then ASKING and DEL for each key",
+            slot->number, operation->plan.nodes[operation->move->target].id.text,
+            step_node_name(operation, operation->move->source));
     if (slot->conflicts > NAMES_SHOWN)
         snprintf(more, sizeof more, " and %u more", slot->conflicts - NAMES_SHOWN);
-    snprintf(text, sizeof text, "%s has different values for %.*s%s; %s overwrites them%s",
+    text_print(text, sizeof text, "%s has different values for %.*s%s; %s overwrites them%s",
         step_node_name(operation, operation->move->target), (int)slot->conflict.len,
-        slot->conflict.data, more, step_conflict_option(&operation->plan),
-        slot->source_imports ? ", although they are the ones that clients use" : "");
+        slot->conflict.data, more, step_conflict_option(&operation->plan), keep);
     step_move_slot_give_up(slot, text);
 }
 

@@ -86,6 +86,8 @@ static void keys_left_behind_go_to_the_owner(void)
     cr_expect_eq(slotctl("-p %d fix --yes", port), 1, "nothing is overwritten");
     cr_expect(slotctl_printed("\"{a}:both\""), "it names the key: %s", slotctl_output);
     cr_expect(slotctl_printed("--accept-loss"), "%s", slotctl_output);
+    cr_expect(slotctl_printed(scratch_printf("SETSLOT 15495 IMPORTING %s on", node_id(owner))),
+        "%s", slotctl_output);
     node_expect(owner, "new", "GET {a}:both");
     cr_expect_eq(node_integer(other, "DBSIZE"), 1);
     cr_expect_eq(slotctl("-p %d fix --yes --accept-loss %u", port, slot_of_key(BYTES("{a}"))), 0,
