@@ -100,14 +100,15 @@ static struct plan_step *plan_repair_add_keys(
     return step;
 }
 
-/* Tells a node that the finding's slots belong to `owner`. It keeps their keys. */
-static struct plan_step *plan_repair_add_give_up(const struct repair *repair, int from, int owner)
+/* Tells a node that the slots belong to `owner`. It keeps their keys. */
+static struct plan_step *plan_repair_add_give_up(
+    const struct repair *repair, int from, int owner, const struct slot_set *slots)
 {
     struct plan *plan = repair->plan;
     int node = plan_add_node(plan, repair->model, from);
     struct plan_step *step =
         plan_add_step(plan, PLAN_GIVE_UP, node, plan_add_node(plan, repair->model, owner));
-    step->slots = memory_copy(repair->finding->slots, sizeof *repair->finding->slots);
+    step->slots = memory_copy(slots, sizeof *slots);
     step->keys = model_node_count_strays(repair->model->nodes[from], step->slots);
     step->bytes = -1;
     return step;
@@ -122,7 +123,7 @@ static bool plan_repair_return_keys(const struct repair *repair, int from, int o
         return error_set(
             repair->error, "%s doesn't answer", finding_node_name(repair->model, from).text);
     if (!repair->model->nodes[from]->says_ok)
-        plan_repair_add_give_up(repair, from, owner);
+        plan_repair_add_give_up(repair, from, owner, repair->finding->slots);
     plan_repair_add_keys(repair, owner, from, repair->finding->slots);
     return true;
 }
@@ -418,6 +419,27 @@ static void plan_repair_add_claim(
     repair->plan->nodes[node].slots_after += slot_set_count(slots);
 }
 
+/* A node that is importing a slot ignores its new owner's claim, so it has to be told. */
+static void plan_repair_tell_importers(
+    const struct repair *repair, int owner, const struct slot_set *slots)
+{
+    const struct model *model = repair->model;
+    for (int i = 0; i < (int)model->node_count; i++) {
+        const struct model_node *node = model->nodes[i];
+        struct slot_set set = { { 0 } };
+        if (i == owner || node->replica || model_node_is_lost(node))
+            continue;
+        for (size_t m = 0; m < node->view.move_count; m++) {
+            unsigned slot = node->view.moves[m].slot;
+            if (node->view.moves[m].importing && slot_set_has(slots, slot) &&
+                model->slots[slot].owner != owner)
+                slot_set_add(&set, slot);
+        }
+        if (!slot_set_is_empty(&set))
+            plan_repair_add_give_up(repair, i, owner, &set);
+    }
+}
+
 static bool plan_repair_assign(const struct repair *repair)
 {
     const struct model *model = repair->model;
@@ -436,6 +458,9 @@ static bool plan_repair_assign(const struct repair *repair)
     for (int i = 0; possible && i < (int)model->node_count; i++)
         if (shares.counts[i] > 0)
             plan_repair_add_claim(repair, i, &shares.sets[i]);
+    for (int i = 0; possible && i < (int)model->node_count; i++)
+        if (shares.counts[i] > 0)
+            plan_repair_tell_importers(repair, i, &shares.sets[i]);
     free(shares.sets);
     free(shares.counts);
     plan_repair_note_loss(repair);
@@ -540,7 +565,7 @@ static bool plan_repair_second_owner(const struct repair *repair)
         return error_set(repair->error, "one of the two nodes is gone");
     if (model_node_is_lost(model->nodes[to]))
         return error_set(repair->error, "%s doesn't answer", finding_node_name(model, to).text);
-    int64_t keys = plan_repair_add_give_up(repair, from, to)->keys;
+    int64_t keys = plan_repair_add_give_up(repair, from, to, finding->slots)->keys;
     plan->replace = plan_repair_accepts_all(repair);
     if (!plan_repair_can_move_keys(model->nodes[from], model->nodes[to])) {
         plan_note(plan,
