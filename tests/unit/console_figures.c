@@ -112,7 +112,7 @@ static const char whole_info[] =
     "uptime_in_seconds:100\r\nuptime_in_days:0\r\n\r\n# Clients\r\nconnected_clients:21\r\n"
     "maxclients:10000\r\nblocked_clients:1\r\n\r\n# Memory\r\nused_memory:22\r\n"
     "used_memory_human:22B\r\nused_memory_rss:23\r\nused_memory_peak:24\r\n"
-    "used_memory_dataset:25\r\ntotal_system_memory:26\r\nmaxmemory:27\r\n"
+    "used_memory_swapped:20\r\nused_memory_dataset:25\r\ntotal_system_memory:26\r\nmaxmemory:27\r\n"
     "maxmemory_policy:allkeys-lru\r\nmem_not_counted_for_evict:28\r\nmem_clients_slaves:29\r\n"
     "mem_clients_normal:30\r\n\r\n# Persistence\r\nloading:1\r\nloading_loaded_perc:33.50\r\n"
     "loading_eta_seconds:31\r\nrdb_changes_since_last_save:32\r\nrdb_last_save_time:33\r\n"
