@@ -438,10 +438,10 @@ Test(console_findings_load, finds_different_versions)
     expect_over(port, "versions-differ");
 }
 
-Test(console_findings_load, a_sparse_bitmap_is_not_swapped_out)
+Test(console_findings_load, a_sparse_bitmap_is_not_swapped_out, CASE_TEST)
 {
-    cluster = cluster_start(1, 0, "appendonly no\n");
-    struct node *node = cluster->nodes[0];
+    cluster = cluster_start(2, 0, "appendonly no\n");
+    struct node *node = cluster_owner_of_key(cluster, "sparse");
     node_expect(node, "0", "SETBIT sparse 1000000000 1");
     slotctl("-p %d check", node_port(node));
     cr_expect(slotctl_printed("replica") && !slotctl_printed("swapped"), "%s", slotctl_output);
