@@ -47,6 +47,12 @@ static int64_t hidden_keys_read_owned(const redisReply *reply)
     return reply->type == REDIS_REPLY_ARRAY ? keys : -1;
 }
 
+/* CLUSTER NODES shows an importing slot as [slot-<-source]. */
+static bool hidden_keys_is_importing(struct bytes nodes)
+{
+    return memmem(nodes.data, nodes.len, "-<-", 3) != NULL;
+}
+
 static bool hidden_keys_has_tasks(struct bytes info)
 {
     return reply_field_number(info, "cluster_slot_migration_active_tasks", 0) > 0 ||
@@ -69,8 +75,8 @@ void hidden_keys_take(struct hidden_keys *hidden, unsigned request, const struct
     } else if (request == OWNED) {
         hidden->owned = hidden_keys_read_owned(reply);
         hidden->is_exact = hidden->owned >= 0;
-    } else if (request == OPEN_SLOTS ? memmem(text.data, text.len, "-<-", 3) != NULL
-                                     : request == TASKS && hidden_keys_has_tasks(text)) {
+    } else if ((request == OPEN_SLOTS && hidden_keys_is_importing(text)) ||
+               (request == TASKS && hidden_keys_has_tasks(text))) {
         hidden->owned = hidden->total;
     } else if (request == TOTAL_AFTER && hidden_keys_read_total(text) == hidden->total) {
         int64_t keys = hidden->total - hidden->owned;

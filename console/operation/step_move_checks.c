@@ -279,7 +279,7 @@ static const char *step_check_find_lossy(const struct operation *operation, stru
     for (size_t i = 0; i < sizeof commands / sizeof *commands; i++)
         if ((is_redis || !commands[i].is_only_redis) &&
             reply_field(info, commands[i].field, &value) &&
-            memmem(value.data, value.len, "calls=0,", strlen("calls=0,")) != value.data)
+            !bytes_start_with(value, BYTES("calls=0,")))
             return commands[i].name;
     return NULL;
 }
