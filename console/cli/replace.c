@@ -403,8 +403,8 @@ const struct cli_command replace_command = {
         "replication offsets show that the shard has all writes of the node. With --accept-loss, "
         "the shard only needs to have at least as many keys, on a node other than an outdated "
         "replica. If the node was a replica and its primary is gone, --accept-loss lets it serve "
-        "the slots. The same applies if the node was a primary whose replicas are outdated and "
-        "have no more keys than it does.",
+        "the slots. It also does so for a former primary, if its replicas are outdated and none "
+        "of them has more keys.",
     .options = { [REPLACE_ACCEPT_LOSS] = { "--accept-loss", NULL,
                      "let a node rejoin even if newer keys may be lost: its own, those of a node "
                      "that is outdated or doesn't answer, or those in files that it hasn't "

@@ -116,9 +116,9 @@ const struct cli_command tls_command = {
         "is opened. The old ports stay open, so clients can move later. A node that can't reach "
         "the others after its change is switched back.",
     .options = { [TLS_PORT_OFFSET] = { "--port-offset", "N",
-                     "TLS port minus plain port, for ports that are opened (default 1000)" } },
-    .examples = { { "slotctl -p 7001 tls on",
-        "Encrypts all traffic between the nodes. TLS clients can connect to port 8001 and up." } },
+                     "offset between a node's plain port and its TLS port (default 1000)" } },
+    .examples = { { "slotctl -p 7001 tls on", "Encrypts all traffic between the nodes. Each node "
+                                              "accepts TLS clients on its port + 1000." } },
     .words_min = 1,
     .words_max = 1,
     .completion = "on|off",

@@ -61,8 +61,8 @@ static void probe_begin(struct model_probe *probe);
 
 /* All nodes are first polled at nearly the same moment. The second poll comes early, by a different
  * amount for each node. That way some node soon reports any change, and no keystroke has to wait
- * for the answers of 200 nodes. Later polls are a little early, too: at exactly one per second, they
- * could always miss a stall that recurs every second. */
+ * for the answers of 200 nodes. The interval of later polls is shortened a little, so that they
+ * can't stay in step with a stall that recurs once per second, and miss it every time. */
 static int64_t probe_pause(const struct model_probe *probe)
 {
     const struct model *model = probe->probing->model;

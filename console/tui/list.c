@@ -158,13 +158,13 @@ static bool list_keep_order(const struct list *list, struct list_row *rows, int 
 static void list_restore_cursor(struct list *list, uint64_t id)
 {
     int above = list->scroll.cursor - list->scroll.top;
-    if (list->kind->keeps_top && list->scroll.cursor == 0 && id != list->risen)
+    if (list->kind->keeps_top && list->scroll.cursor == 0 && id != list->followed_to_top)
         return;
     for (int i = 0; i < list->scroll.count; i++) {
         if (list->rows[i].id == id) {
             list->scroll.cursor = i;
             list->scroll.top = i - above;
-            list->risen = i == 0 ? id : 0;
+            list->followed_to_top = i == 0 ? id : 0;
             return;
         }
     }

@@ -73,9 +73,9 @@ struct list {
     bool passive; /* another list of the view has the cursor, so this one shows none */
     int sort;     /* index of a column, or LIST_GIVEN_ORDER */
     char filter[LIST_FILTER_MAX];
-    bool filter_is_group; /* see list_filter_group */
-    uint64_t risen;       /* the item that has taken the cursor to the first row, or 0 */
-    struct area place;    /* of the rows, when last drawn; the titles are above */
+    bool filter_is_group;     /* see list_filter_group */
+    uint64_t followed_to_top; /* id of the item that the cursor followed to the first row, or 0 */
+    struct area place;        /* of the rows, when last drawn; the titles are above */
 
     const void *items; /* the view's; see list_update */
     int item_count;

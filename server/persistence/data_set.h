@@ -67,11 +67,14 @@ int64_t data_set_current_ms(void);
 /* This node is the primary, and serves clients. `serves` false: not any more. */
 void data_set_set_serving(bool serves);
 
-/* A primary that starts without its data serves its slots after a short wait. If a replica still
- * replaces it, it has never had the data of the shard. Any thread.
- *
- * For this many seconds, a replica replaces such a primary although clients have written to it. */
+/* For this many seconds after a primary has restarted empty, its replica takes over even if clients
+ * have written to the primary. */
 enum { DATA_SET_EMPTY_YOUNG_S = 30 };
+
+/* A primary that restarts empty serves its slots after a short wait. If its replica takes over after
+ * that, the former primary must not count as having the shard's data. So data_set_note_replaced
+ * resets its synced offset to -1, unless a replica has copied its data in the meantime, or it has
+ * keys and has been running for twice DATA_SET_EMPTY_YOUNG_S. Any thread. */
 void data_set_note_start(void);      /* the files have been loaded */
 void data_set_note_replicated(void); /* a replica has copied this node's data */
 void data_set_note_replaced(void);   /* this node has become a replica */

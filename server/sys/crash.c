@@ -92,7 +92,8 @@ static void crash_log_calls(void)
 static void crash_on_alarm(int number)
 {
     int saved = errno;
-    log_from_signal("Received SIGALRM. The stack trace is that of one thread; gdb shows all");
+    log_from_signal(
+        "Received SIGALRM. Logging the stack trace of one thread; use gdb for the others");
     crash_log_calls();
     errno = saved;
 }

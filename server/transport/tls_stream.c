@@ -70,7 +70,7 @@ static const struct {
     { SSL_R_WRONG_VERSION_NUMBER, "the peer does not use TLS on this connection" },
     { SSL_R_UNSUPPORTED_PROTOCOL, "the peer offers no TLS version that tls-protocols allows" },
     { SSL_R_TLSV1_ALERT_PROTOCOL_VERSION, "the peer accepts no TLS version in tls-protocols" },
-    { SSL_R_INAPPROPRIATE_FALLBACK, "the peer was downgraded to an older TLS version" },
+    { SSL_R_INAPPROPRIATE_FALLBACK, "the peer downgraded to an older TLS version" },
     { SSL_R_NO_SHARED_CIPHER,
         "the peer offers no cipher that tls-ciphers or tls-ciphersuites allows" },
     { SSL_R_TLSV1_ALERT_UNKNOWN_CA,
