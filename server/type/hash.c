@@ -1,15 +1,14 @@
 /* An item of the dictionary has the value's length, the field, the expiry if there is one, and the
- * value. The top bit of the length says whether there is an expiry. A long value always has one,
- * which may be EXPIRY_NEVER, so that it needn't be copied when that changes. (The top bit of a
- * length of 2 GB or more is in the expiry's sign.) A value of the same length is overwritten in
- * place if the item is not shared. */
+ * value. The top bit of the length says whether there is an expiry. (The top bit of a length of 2
+ * GB or more is in the expiry's sign, so such a field always has one.) A value of the same length
+ * is overwritten in place if the item is not shared. */
 #include "server/type/hash.h"
 
 #include "common/memory.h"
 #include "server/type/counted_dict.h"
 #include <stdlib.h>
 
-enum { PREFIX = sizeof(uint32_t), EXPIRY_SIZE = sizeof(int64_t), LONG_VALUE = 2048 /* bytes */ };
+enum { PREFIX = sizeof(uint32_t), EXPIRY_SIZE = sizeof(int64_t) };
 #define ITEM_TIMED (UINT32_C(1) << 31)
 
 /* ---- The type's row ---- */
@@ -102,7 +101,7 @@ static struct hash_item hash_item_read(const struct dict_item *item)
 
 static size_t hash_item_expiry_size(size_t value_len, int64_t expiry)
 {
-    return expiry != EXPIRY_NEVER || value_len >= LONG_VALUE ? EXPIRY_SIZE : 0;
+    return expiry != EXPIRY_NEVER || value_len >= ITEM_TIMED ? EXPIRY_SIZE : 0;
 }
 
 /* Writes length and expiry, for which the item must have room. */
@@ -215,9 +214,8 @@ static inline void hash_change_item(
     } else {
         if (expiry != old.expiry)
             hash_item_write(item, value.len, expiry);
-        char *place = dict_extra(dict, item) + old.expiry_size;
-        if (value.len > 0 && value.data != place)
-            memmove(place, value.data, value.len);
+        if (value.len > 0)
+            memmove(dict_extra(dict, item) + old.expiry_size, value.data, value.len);
     }
     if (expiry != EXPIRY_NEVER || old.expiry != EXPIRY_NEVER)
         hash_note_expiry(hash, number, old.expiry, expiry);

@@ -166,26 +166,6 @@ Test(hash, random_samples_choose_all_fields_equally_often)
     check_samples(3000, 1, 300000);
 }
 
-Test(hash, a_long_value_is_not_copied_when_its_expiry_changes)
-{
-    static const char text[5000] = "long";
-    const int64_t expiries[] = { 1000, EXPIRY_NEVER };
-    struct hash hash = hash_create();
-    struct bytes before, after;
-    hash_set(&hash, BYTES("f"), (struct bytes){ text, sizeof(text) }, EXPIRY_NEVER,
-        &(struct hash_limits){ 128, 64 });
-    cr_assert(hash_get(&hash, BYTES("f"), NULL, &before));
-    for (size_t i = 0; i < 2; i++) {
-        int64_t expiry;
-        hash_set_expiry(&hash, BYTES("f"), expiries[i]);
-        cr_assert(hash_get_expiry(&hash, BYTES("f"), &expiry) && expiry == expiries[i]);
-        cr_assert_eq(hash_timed_count(&hash), 1 - i);
-        cr_assert(hash_get(&hash, BYTES("f"), NULL, &after) && after.data == before.data);
-        cr_assert(after.len == sizeof(text) && memcmp(after.data, text, sizeof(text)) == 0);
-    }
-    hash_free(&hash);
-}
-
 /* Fields get and lose expiries at random while time passes. What has expired is hidden at once, and
  * removed by hash_take_expired; other holders of the value keep everything. */
 Test(hash, fields_expire_in_time)
