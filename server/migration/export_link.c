@@ -3,6 +3,7 @@
 #include "server/migration/job_connection.h"
 #include "server/migration/job_record.h"
 #include "server/sys/clock.h"
+#include "server/sys/thread.h"
 
 enum {
     ACK_EVERY_MS = 1000,
@@ -122,7 +123,10 @@ bool export_link_exchange(struct export_link *link, int wait_ms)
 
 static bool export_link_drain(struct export_output *output)
 {
-    return output->bytes.len < SEND_AT || export_link_exchange((struct export_link *)output, 0);
+    if (output->bytes.len < SEND_AT)
+        return true;
+    thread_yield_if_due();
+    return export_link_exchange((struct export_link *)output, 0);
 }
 
 /* ---- Opening and closing ---- */

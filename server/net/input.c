@@ -12,6 +12,7 @@
 #include "server/sys/log.h"
 #include "server/sys/memory_usage.h"
 #include "server/sys/new_memory.h"
+#include "server/sys/thread.h"
 #include "server/transport/tls_acceptor.h"
 #include "server/transport/tls_failures.h"
 #include <errno.h>
@@ -239,6 +240,8 @@ static void input_accept(struct connection *connection, ssize_t got)
         connection_close(connection);
         return;
     }
+    if (connection->session.flags & SESSION_IMPORT)
+        thread_yield_if_due();
     if (!connection->stream)
         atomic_store_explicit(&connection->worker->has_events, true, memory_order_relaxed);
     connection_want_run(connection);

@@ -52,6 +52,7 @@ static void *lazy_run_thread(void *arg)
         memory_usage_exempt(-chore->exempt);
         temporary_set(&chore->memory, 0);
         free(chore);
+        thread_yield_if_due();
         pthread_mutex_lock(&mutex);
         pending -= count;
         freed += count;

@@ -1,6 +1,7 @@
 #include "server/sys/thread.h"
 
 #include "server/config/config.h"
+#include "server/sys/clock.h"
 #include "server/sys/log.h"
 
 #include <ctype.h>
@@ -98,4 +99,14 @@ void thread_enter(const char *name, enum thread_kind kind)
     const cpu_set_t *cpus = lists[from].is_set ? &lists[from].cpus : &initial;
     if (sched_setaffinity(0, sizeof(*cpus), cpus) < 0)
         log_write(LOG_WARNING, "Cannot set the CPU affinity of a thread: %s", strerror(errno));
+}
+
+void thread_yield_if_due(void)
+{
+    enum { EVERY_US = 500 };
+    static _Thread_local int64_t due_us;
+    if (clock_monotonic_us() < due_us)
+        return;
+    sched_yield();
+    due_us = clock_monotonic_us() + EVERY_US;
 }

@@ -21,6 +21,11 @@ void thread_init(void);
  * thread that changes to work of another kind may call it again. */
 void thread_enter(const char *name, enum thread_kind kind);
 
+/* For a thread that does bulk work, between two pieces and with no lock held: yields the processor,
+ * at most once in half a millisecond. Otherwise a thread that is woken on the same processor may
+ * have to wait for a timer tick of the kernel, which is often 4 ms. */
+void thread_yield_if_due(void);
+
 /* Tells the processor that the caller waits for another thread in a short loop. */
 static inline void thread_spin_pause(void)
 {
