@@ -330,9 +330,17 @@ static size_t dict_next_place(const struct dict *dict, size_t place)
     return place + ((size_t)1 << (dict->depth - dict_places(dict)[place]->depth));
 }
 
+/* Reads a byte instead of using a prefetch instruction: processors ignore a prefetch if the page's
+ * address translation is not cached. As nothing depends on the byte, several reads run in
+ * parallel. */
+static void dict_touch_line(const void *at)
+{
+    (void)*(const volatile char *)at;
+}
+
 void dict_clone(struct dict *to, const struct dict *from)
 {
-    enum { AHEAD = 32 };
+    enum { BATCH = 128 };
     *to = *from;
     if (from->count == 0 && !dict_places(from)[0])
         return;
@@ -341,11 +349,16 @@ void dict_clone(struct dict *to, const struct dict *from)
         memcpy(
             to->directory, from->directory, dict_place_count(from) * sizeof(struct dict_segment *));
     }
-    /* A command that writes waits for this during a snapshot, so prefetch the segments. */
-    for (size_t i = 0, count = dict_place_count(from); i < count; i = dict_next_place(from, i)) {
-        if (i + AHEAD < count)
-            __builtin_prefetch(dict_places(from)[i + AHEAD], 1);
-        refs_add(&dict_places(from)[i]->refs);
+    /* A command that writes waits for this during a snapshot or a slot move. An atomic addition
+     * waits for its cache miss, so the segments of a batch are read first. */
+    struct dict_segment **places = dict_places(from);
+    for (size_t first = 0, count = dict_place_count(from); first < count; first += BATCH) {
+        size_t end = count - first < BATCH ? count : first + BATCH;
+        for (size_t i = first; i < end; i++)
+            dict_touch_line(&places[i]->depth);
+        for (size_t i = first; i < end; i++)
+            if (i == 0 || places[i] != places[i - 1])
+                refs_add(&places[i]->refs);
     }
 }
 
@@ -379,14 +392,6 @@ struct dict_item *dict_find(const struct dict *dict, uint64_t hash, struct bytes
     struct dict_segment *segment = dict_places(dict)[dict_place(dict, hash)];
     uint64_t *cell = segment ? dict_segment_find(dict, segment, dict_tag(hash), key) : NULL;
     return cell ? dict_cell_item(*cell) : NULL;
-}
-
-/* Reads a byte instead of using a prefetch instruction: processors ignore a prefetch if the page's
- * address translation is not cached. As nothing depends on the byte, several reads run in
- * parallel. */
-static void dict_touch_line(const void *at)
-{
-    (void)*(const volatile char *)at;
 }
 
 /* Prefetches the items whose tags match. */
