@@ -35,9 +35,13 @@ static struct store *store;
 static struct journal *journal;
 static struct turn_runner *emptier; /* used by one thread at a time */
 
-static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER; /* guards the next two */
+static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER; /* guards the next three */
 static struct data_set_figures last_read;
 static struct data_set_stream aof_stream;
+static struct {
+    struct node_id primary;
+    int64_t used_since_ms; /* monotonic; 0: it is not in use */
+} provisional;
 
 void data_set_open(struct store *the_store, struct journal *the_journal)
 {
@@ -75,6 +79,7 @@ static _Atomic int64_t synced_offset = -1, aof_offset = -1, aof_last_write, curr
 static struct {
     char shard[NODE_ID_LEN + 1]; /* empty: not a shard's complete data */
     bool names_shard, has_offset;
+    struct node_id provisional;
     struct data_set_stream stream;
     int64_t offset;
 } file_origin;
@@ -101,29 +106,51 @@ int64_t data_set_current_ms(void)
     return atomic_load(&current_ms);
 }
 
-/* When this node started without data as the owner of slots, in monotonic ms. 0: it didn't, or its
- * data has since become that of the shard. Any thread. */
-static _Atomic int64_t started_empty_ms;
+struct node_id data_set_provisional(void)
+{
+    pthread_mutex_lock(&mutex);
+    struct node_id primary = provisional.primary;
+    pthread_mutex_unlock(&mutex);
+    return primary;
+}
 
+static void data_set_set_provisional(const struct node_id *primary)
+{
+    pthread_mutex_lock(&mutex);
+    provisional.primary = *primary;
+    provisional.used_since_ms = 0;
+    pthread_mutex_unlock(&mutex);
+}
+
+/* If the commands of an append-only file leave no keys, the keys were deleted on purpose. */
 void data_set_note_start(void)
 {
     const struct cluster_view *view = current_view_hold();
-    if (view && view->nodes[view->myself].slot_count > 0 && data_set_synced_offset() < 0)
-        atomic_store(&started_empty_ms, clock_monotonic_ms());
+    bool was_emptied = data_set_aof_last_write() > 0 && data_set_count_keys() == 0;
+    if (view && view->nodes[view->myself].slot_count > 0 && data_set_synced_offset() < 0 &&
+        !was_emptied)
+        data_set_set_provisional(&view->nodes[view->myself].id);
     current_view_release(view);
 }
 
-void data_set_note_replicated(void)
+void data_set_note_synced(const struct node_id *primary)
 {
-    atomic_store(&started_empty_ms, 0);
+    pthread_mutex_lock(&mutex);
+    if (!node_id_equal(&provisional.primary, primary))
+        provisional.primary = (struct node_id){ 0 };
+    pthread_mutex_unlock(&mutex);
 }
 
-void data_set_note_replaced(void)
+void data_set_note_use(bool in_use, int64_t now_ms)
 {
-    enum { LIMIT_MS = 2 * DATA_SET_EMPTY_YOUNG_S * 1000 }; /* with time for the election */
-    int64_t started = atomic_exchange(&started_empty_ms, 0);
-    if (started != 0 && (data_set_count_keys() == 0 || clock_monotonic_ms() - started < LIMIT_MS))
-        data_set_set_synced_offset(-1);
+    pthread_mutex_lock(&mutex);
+    if (!node_id_is_set(&provisional.primary) || !in_use || data_set_count_keys() == 0)
+        provisional.used_since_ms = 0;
+    else if (provisional.used_since_ms == 0)
+        provisional.used_since_ms = now_ms;
+    else if (now_ms - provisional.used_since_ms >= DATA_SET_PROVISIONAL_MS)
+        provisional.primary = (struct node_id){ 0 };
+    pthread_mutex_unlock(&mutex);
 }
 
 void data_set_set_serving(bool serves)
@@ -212,10 +239,16 @@ const char *data_set_named_shard(void)
     return file_origin.names_shard ? file_origin.shard : NULL;
 }
 
+struct node_id data_set_named_provisional(void)
+{
+    return file_origin.provisional;
+}
+
 /* more: bytes of the stream that were read after the RDB file. */
 static void data_set_note_origin(int64_t more, time_t modified)
 {
     atomic_store(&current_ms, (int64_t)modified * 1000);
+    data_set_set_provisional(&file_origin.provisional);
     data_set_set_synced_offset(data_set_is_of_my_shard() ? file_origin.offset + more : -1);
 }
 
@@ -264,6 +297,8 @@ static void data_set_note_aux(void *context, struct bytes name, struct bytes val
     } else if (bytes_is(name, "slotd-shard") && value.len <= NODE_ID_LEN) {
         file_origin.names_shard = true;
         memcpy(file_origin.shard, value.data, value.len);
+    } else if (bytes_is(name, "slotd-provisional")) {
+        node_id_parse(value, &file_origin.provisional);
     }
 }
 

@@ -4,6 +4,7 @@
 #ifndef SERVER_PERSISTENCE_DATA_SET_H
 #define SERVER_PERSISTENCE_DATA_SET_H
 
+#include "common/node_id.h"
 #include "server/journal/aof.h"
 #include "server/store/store.h"
 
@@ -32,8 +33,10 @@ bool data_set_read_rdb(
 bool data_set_check_rdb(const char *path, uint64_t *keys, struct error *error);
 /* Reads the append-only file. *found: there is one. False: as above. */
 bool data_set_read_aof(struct aof *aof, bool *found, struct error *error);
-/* The field slotd-shard of the file that was read last, or NULL. In the thread that has read it. */
+/* The field slotd-shard of the file that was read last, or NULL; and its field slotd-provisional.
+ * In the thread that has read it. */
 const char *data_set_named_shard(void);
+struct node_id data_set_named_provisional(void);
 /* Makes current and future reads of RDB files fail promptly, because the process is exiting. Any
  * thread. */
 void data_set_stop_reading(void);
@@ -71,13 +74,25 @@ void data_set_set_serving(bool serves);
  * have written to the primary. */
 enum { DATA_SET_EMPTY_YOUNG_S = 30 };
 
-/* A primary that restarts empty serves its slots after a short wait. If its replica takes over after
- * that, the former primary must not count as having the shard's data. So data_set_note_replaced
- * resets its synced offset to -1, unless a replica has copied its data in the meantime, or it has
- * keys and has been running for twice DATA_SET_EMPTY_YOUNG_S. Any thread. */
-void data_set_note_start(void);      /* the files have been loaded */
-void data_set_note_replicated(void); /* a replica has copied this node's data */
-void data_set_note_replaced(void);   /* this node has become a replica */
+/* A primary that restarts without its data begins a new data set, while a replica may still have the
+ * old one and take over. So the new data set is provisional: it is a complete copy of that
+ * primary's data, but not of any other node's in the shard. RDB files record this, so it applies to
+ * replicas that copy the data, too, and after restarts.
+ *
+ * Returns the ID of that primary; it is not set if the data isn't provisional. Any thread. */
+struct node_id data_set_provisional(void);
+/* The files have been loaded. A node that has slots, but not their data, begins a provisional data
+ * set. */
+void data_set_note_start(void);
+/* This node has synchronized with `primary`. If the data was provisional for another node, it has
+ * survived a failover, and no longer is. Any thread. */
+void data_set_note_synced(const struct node_id *primary);
+/* The data also stops being provisional when it has had keys and been in use for this long without
+ * interruption. By then, no replica takes over by itself. */
+enum { DATA_SET_PROVISIONAL_MS = 2 * DATA_SET_EMPTY_YOUNG_S * 1000 };
+/* To be called periodically, by any thread. in_use: the cluster is up, and this node is a primary or
+ * connected to its primary. now_ms: monotonic. */
+void data_set_note_use(bool in_use, int64_t now_ms);
 
 uint64_t data_set_count_keys(void); /* in all databases; any thread */
 

@@ -9,6 +9,7 @@
 struct shard_field {
     bool exists;
     struct node_id shard; /* empty: not a shard's complete data */
+    struct node_id provisional;
 };
 
 static struct shard_field of_snapshot; /* the snapshotter's thread alone */
@@ -31,6 +32,7 @@ static struct shard_field file_shard_of_data(void)
 {
     struct shard_field field = { .shard = current_view_shard_in_effect() };
     field.exists = node_id_is_set(&field.shard);
+    field.provisional = data_set_provisional();
     if (data_set_synced_offset() < 0 && file_shard_is_replica())
         field.shard = (struct node_id){ 0 };
     return field;
@@ -43,10 +45,12 @@ static void file_shard_set(enum shard_file file, const struct shard_field *field
     pthread_mutex_unlock(&mutex);
 }
 
-const char *file_shard_begin_snapshot(void)
+void file_shard_begin_snapshot(struct rdb_preamble *preamble)
 {
     of_snapshot = file_shard_of_data();
-    return of_snapshot.exists ? of_snapshot.shard.text : NULL;
+    preamble->shard = of_snapshot.exists ? of_snapshot.shard.text : NULL;
+    preamble->provisional =
+        node_id_is_set(&of_snapshot.provisional) ? of_snapshot.provisional.text : NULL;
 }
 
 void file_shard_note_written(enum shard_file file)
@@ -54,9 +58,11 @@ void file_shard_note_written(enum shard_file file)
     file_shard_set(file, &of_snapshot);
 }
 
-void file_shard_note_loaded(enum shard_file file, const char *shard)
+void file_shard_note_loaded(enum shard_file file)
 {
-    struct shard_field field = { .exists = shard != NULL };
+    const char *shard = data_set_named_shard();
+    struct shard_field field = { .exists = shard != NULL,
+        .provisional = data_set_named_provisional() };
     snprintf(field.shard.text, sizeof field.shard.text, "%s", shard ? shard : "");
     file_shard_set(file, &field);
 }
@@ -67,5 +73,11 @@ bool file_shard_is_outdated(enum shard_file file)
     pthread_mutex_lock(&mutex);
     struct shard_field named = of_files[file];
     pthread_mutex_unlock(&mutex);
-    return named.exists && node_id_is_set(&data.shard) && !node_id_equal(&named.shard, &data.shard);
+    if (!node_id_is_set(&data.shard))
+        return false;
+    /* An append-only file without the fields gets later writes, unlike an RDB file. */
+    if (!named.exists)
+        return file == SHARD_FILE_AOF && node_id_is_set(&data.provisional);
+    return !node_id_equal(&named.shard, &data.shard) ||
+           !node_id_equal(&named.provisional, &data.provisional);
 }

@@ -150,6 +150,8 @@ static void persistence_tick(struct executor *executor, unsigned worker, unsigne
         condition_set(CONDITION_AOF_BEHIND, true);
     else if (lag < CAUGHT_UP_BYTES && condition_all() & CONDITION_AOF_BEHIND)
         condition_set(CONDITION_AOF_BEHIND, false);
+    data_set_note_use(
+        !(condition_all() & (CONDITION_CLUSTER_DOWN | CONDITION_STALE)), clock_monotonic_ms());
     /* After CLUSTER RESET, an empty file must not replace the last one any earlier than usual. */
     rdb_save_if_due(executor->now / 1000,
         persistence_names_wrong_shard(SHARD_FILE_RDB) && data_set_count_keys() > 0);
@@ -221,7 +223,7 @@ bool persistence_load(bool is_replica, struct error *error)
                                : has_aof  ? "aof"
                                : has_dump ? "rdb"
                                           : "nothing");
-    file_shard_note_loaded(has_aof ? SHARD_FILE_AOF : SHARD_FILE_RDB, data_set_named_shard());
+    file_shard_note_loaded(has_aof ? SHARD_FILE_AOF : SHARD_FILE_RDB);
     if (ok && uses_aof)
         ok = has_dump ? aof_start_with_rewrite(aof, error) : aof_start(aof, error);
     if (!config_is(CONFIG_CLUSTER_ENABLED) && data_set_synced_offset() < 0)
@@ -450,7 +452,7 @@ static void persistence_fill_preamble(void *context, struct rdb_preamble *preamb
     preamble->repl_offset = journal_offset(journal);
     preamble->repl_database = stream_database();
     preamble->is_own_position = preamble->repl_id && !data_set_is_foreign();
-    preamble->shard = file_shard_begin_snapshot();
+    file_shard_begin_snapshot(preamble);
     preamble->migrations = data_set_describe_migrations();
     struct memory_usage usage;
     memory_usage_read(&usage);

@@ -83,7 +83,7 @@ bool rdb_save_adopt(const char *path, struct error *error)
     if (!ok)
         return false;
     rdb_save_data_loaded();
-    file_shard_note_loaded(SHARD_FILE_RDB, data_set_named_shard());
+    file_shard_note_loaded(SHARD_FILE_RDB);
     return true;
 }
 

@@ -3,7 +3,6 @@
 
 #include "common/memory.h"
 #include "server/net/connection.h"
-#include "server/persistence/data_set.h"
 #include "server/persistence/persistence.h"
 #include "server/replication/replica_output.h"
 #include "server/replication/replicas.h"
@@ -70,8 +69,6 @@ void replica_set_state(struct replica *replica, enum replica_state state)
         replica->fsynced = gate_follower_add(replicas_fsync_gate(), -1);
     }
     replicas_unlock();
-    if (state == REPLICA_ONLINE)
-        data_set_note_replicated();
     replicas_check_minimum();
 }
 

@@ -36,6 +36,14 @@ static struct journal *journal; /* set by replication_open */
 
 /* ---- Status ---- */
 
+/* Provisional data is no substitute for that of another primary, unless that one has lost its
+ * own. */
+static bool replication_is_copy_of(const struct node_id *primary, bool has_lost_data)
+{
+    struct node_id source = data_set_provisional();
+    return !node_id_is_set(&source) || node_id_equal(&source, primary) || has_lost_data;
+}
+
 struct replication_status replication_status(void)
 {
     struct primary_target target = role_target();
@@ -49,7 +57,8 @@ struct replication_status replication_status(void)
         .primary_lost_data = link.lost_data };
     memcpy(status.host, target.host, sizeof(status.host));
     int64_t synced = data_set_synced_offset();
-    status.has_data = !status.is_replica || synced >= 0;
+    status.has_data =
+        !status.is_replica || (synced >= 0 && replication_is_copy_of(&target.node, link.lost_data));
     if (status.has_data)
         status.offset = !status.is_replica || journal_backlog(journal).active
                             ? journal_offset(journal)

@@ -55,7 +55,8 @@ struct replication_status {
     enum replication_state state;
     char host[REPLICATION_HOST_MAX]; /* of the primary; empty if this node is one */
     int port;
-    /* A replica: it has all data of its primary up to `offset`; see data_set_synced_offset(). */
+    /* A replica: it has all data of its primary up to `offset`; see data_set_synced_offset() and
+     * data_set_provisional(). */
     bool has_data;
     int64_t offset;         /* written or processed; 0 without has_data */
     int64_t last_io_ms;     /* Unix time of the last byte from the primary; 0: none */

@@ -135,8 +135,6 @@ static bool role_apply_wanted(bool may_wait)
     condition_set(CONDITION_REPLICA, will);
     condition_set(CONDITION_STALE, will);
     data_set_set_serving(!will);
-    if (will)
-        data_set_note_replaced();
     if (will && wanted.data == PRIMARY_DATA_OTHER)
         data_set_set_synced_offset(-1);
     struct primary_target now = target;
@@ -262,8 +260,10 @@ bool role_begin_load(uint64_t of)
 void role_set_synced(uint64_t of, int64_t offset)
 {
     pthread_mutex_lock(&change);
-    if (role_generation() == of && !postponed)
+    if (role_generation() == of && !postponed) {
         data_set_set_synced_offset(offset);
+        data_set_note_synced(&target.node);
+    }
     pthread_mutex_unlock(&change);
 }
 

@@ -70,6 +70,7 @@ struct rdb_preamble {
     /* Field slotd-shard: the ID of the shard whose complete data this is; "": none, as on a replica
      * before its first full sync is complete; NULL: not in a cluster, no field. */
     const char *shard;
+    const char *provisional; /* field slotd-provisional (persistence/data_set.h); NULL: none */
     struct bytes migrations; /* field slotd-migrations (migration/job_record.h); empty: none */
     bool aof_base;           /* the file is the base of an AOF */
     const struct bytes *functions; /* the code of libraries */

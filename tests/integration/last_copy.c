@@ -955,23 +955,97 @@ Test(last_copy, restarted_primary_waits_for_its_replica)
     node_resume(replica);
 }
 
-/* Its replica is late, so it has served the slots. The ACL rule delays its synchronization. */
-Test(last_copy, replaced_empty_primary_has_no_data_until_it_has_synchronized, LONG_TEST)
+static void restart_with_empty_disk(struct node *node)
 {
-    struct cluster *cluster = cluster_start(3, 1, "%s", long_timeout);
-    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[3];
+    cr_assert_eq(
+        shell_run(5000, NULL, "cd %s && rm -rf appendonlydir dump.rdb", node_folder(node)), 0);
+    node_restart(node);
+}
+
+/* The primary and one replica lose their data. The other replica is late, so the primary accepts a
+ * write, and the first replica copies it. */
+static struct cluster *serve_without_data(const char *config)
+{
+    struct cluster *cluster = cluster_start(1, 2, "%s%s", long_timeout, config);
+    struct node *primary = cluster->nodes[0], *late = cluster->nodes[1], *copy = cluster->nodes[2];
     cluster_fill(cluster, "k", KEYS);
-    wait_until(20000, node_in_sync(replica, primary));
-    node_expect(replica, "OK", "ACL SETUSER default -psync -sync");
-    node_pause(replica);
+    wait_until(20000, node_in_sync(late, primary));
+    node_expect(late, "OK", "ACL SETUSER default -psync -sync");
+    node_pause(late);
+    node_kill(copy);
     node_kill(primary);
-    node_restart(primary);
-    wait_until(20000, strstr(node_text(primary, "CLUSTER INFO"), "cluster_state:ok") != NULL);
-    node_resume(replica);
-    wait_until(20000, node_has_role(replica, "master") && node_has_role(primary, "slave"));
-    node_expect(primary,
-        "-ERR This replica has never completed a synchronization with its master.*",
-        "CLUSTER FAILOVER FORCE");
+    restart_with_empty_disk(primary);
+    restart_with_empty_disk(copy);
+    wait_until(20000, strcmp(node_text(primary, "SET new v"), "OK") == 0);
+    wait_until(20000, node_in_sync(copy, primary));
+    return cluster;
+}
+
+/* The ACL rule keeps the other nodes from synchronizing with their new primary. */
+static void replace_primary_that_served_without_data(const char *config)
+{
+    static const char *const refusal = "-ERR This replica has never completed a synchronization*";
+    struct cluster *cluster = serve_without_data(config);
+    struct node *late = cluster->nodes[1], *others[] = { cluster->nodes[0], cluster->nodes[2] };
+    node_resume(late);
+    for (int i = 0; i < 2; i++)
+        wait_until(
+            20000, node_info_is(others[i], "master_port", scratch_printf("%d", node_port(late))));
+    node_pause(late);
+    for (int i = 0; i < 2; i++) {
+        node_expect(others[i], refusal, "CLUSTER FAILOVER FORCE");
+        node_stop(others[i]);
+        node_restart(others[i]);
+        node_expect(others[i], "1", "DBSIZE");
+        node_expect(others[i], refusal, "CLUSTER FAILOVER FORCE");
+    }
+    node_resume(late);
+    node_expect(late, "OK", "ACL SETUSER default +psync");
+    wait_until(20000, node_in_sync(others[0], late));
+    node_expect(others[0], "OK", "CLUSTER FAILOVER FORCE");
+    wait_until(20000, node_has_role(others[0], "master"));
+    cr_expect_eq(node_integer(others[0], "DBSIZE"), KEYS);
+}
+
+Test(last_copy, data_of_an_empty_primary_does_not_count_for_its_successor)
+{
+    replace_primary_that_served_without_data("appendonly yes\n");
+}
+
+Test(last_copy, rdb_file_of_an_empty_primary_does_not_count_for_its_successor, CASE_TEST)
+{
+    replace_primary_that_served_without_data("save 3600 1\n");
+}
+
+/* If the replica with the old data stays away, the shard goes on with the new data. */
+Test(last_copy, copy_of_an_empty_primary_can_replace_that_primary, CASE_TEST)
+{
+    struct cluster *cluster = serve_without_data("appendonly yes\n");
+    struct node *primary = cluster->nodes[0], *copy = cluster->nodes[2];
+    node_kill(cluster->nodes[1]);
+    node_stop(copy);
+    node_expect(primary, "OK", "ACL SETUSER default -psync -sync");
+    node_restart(copy);
+    node_expect(copy, "OK", "CLUSTER FAILOVER FORCE");
+    wait_until(20000, node_has_role(copy, "master"));
+    wait_until(20000, node_in_sync(primary, copy));
+    node_expect(primary, "OK", "CLUSTER FAILOVER FORCE");
+}
+
+/* The new primary is lost before any other node has synchronized with it. */
+Test(last_copy, data_of_a_primary_counts_for_its_successor, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(1, 2, "%s", long_timeout);
+    struct node *primary = cluster->nodes[0], *next = cluster->nodes[1], *last = cluster->nodes[2];
+    cluster_fill(cluster, "k", KEYS);
+    wait_until(20000, node_in_sync(next, primary) && node_in_sync(last, primary));
+    node_expect(next, "OK", "ACL SETUSER default -psync -sync");
+    node_expect(next, "OK", "CLUSTER FAILOVER");
+    wait_until(20000, node_info_number(last, "master_port") == node_port(next) &&
+                          node_has_role(primary, "slave"));
+    node_kill(next);
+    node_expect(primary, "OK", "CLUSTER FAILOVER FORCE");
+    node_expect(last, "OK", "CLUSTER FAILOVER FORCE");
 }
 
 /* There is nothing to keep, whichever node is the primary then. */

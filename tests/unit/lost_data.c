@@ -7,6 +7,7 @@
 #include "tests/support/whole_store.h"
 #include <criterion/criterion.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -106,4 +107,31 @@ Test(lost_data, without_info_only_offset_zero_soon_after_the_last_contact_shows_
     question.current_ms = 0;
     cr_expect_not(
         lost_data_may_have_started_empty(&question, &(struct stream_position){ OTHER, 0 }));
+}
+
+Test(lost_data, data_stays_provisional_until_it_has_been_in_use_for_a_minute)
+{
+    char path[] = "/tmp/slotd-provisional-XXXXXX";
+    static const char file[] = "REDIS0009\xfa\x11slotd-provisional\x28" OTHER "\xff\0\0\0\0\0\0\0";
+    struct error error;
+    int fd = mkstemp(path);
+    cr_assert_eq(write(fd, file, sizeof(file)), sizeof(file));
+    close(fd);
+    data_set_empty();
+    bool is_read = data_set_read_rdb(path, EXPIRED_KEPT, false, &error);
+    unlink(path);
+    cr_assert(is_read, "%s", error.text);
+
+    const int64_t minute = DATA_SET_PROVISIONAL_MS;
+    data_set_note_use(true, 1 * minute); /* it has no keys */
+    whole_store_set_text(store, 0, "key", "value");
+    data_set_note_use(true, 2 * minute);
+    data_set_note_use(false, 3 * minute);
+    data_set_note_use(true, 4 * minute);
+    data_set_note_use(true, 5 * minute - 1);
+    struct node_id primary = data_set_provisional();
+    cr_expect_str_eq(primary.text, OTHER);
+    data_set_note_use(true, 5 * minute);
+    primary = data_set_provisional();
+    cr_expect_str_eq(primary.text, "");
 }
