@@ -2,11 +2,15 @@
 #include "server/config/config_type.h"
 
 #include <stdlib.h>
+#include <unistd.h>
 
 void config_value_read(const struct directive *row, struct config_value *value)
 {
     *value = (struct config_value){ 0 };
-    if (row->type->numbers == 0)
+    /* The working directory may have been renamed since it was set. */
+    if (row->id == CONFIG_DIR && (value->text = getcwd(NULL, 0)) != NULL)
+        value->len = strlen(value->text);
+    else if (row->type->numbers == 0)
         value->text = config_password(row->id, &value->len);
     for (unsigned i = 0; i < row->type->numbers; i++)
         value->numbers[i] = config_number(row->id + i);

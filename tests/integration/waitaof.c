@@ -166,6 +166,7 @@ Test(waitaof, the_file_is_rewritten_in_a_renamed_directory, CASE_TEST)
     cr_assert_eq(rename(folder, moved), 0);
     node_expect(node, "Background append only file rewriting started", "BGREWRITEAOF");
     wait_until(20000, node_info_is(node, "aof_rewrite_in_progress", "0"));
+    cr_expect_not_null(strstr(node_text(node, "CONFIG GET dir"), ".moved]"));
     cr_assert_eq(rename(moved, folder), 0);
     cr_expect(node_info_is(node, "aof_last_bgrewrite_status", "ok"));
 }
