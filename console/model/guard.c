@@ -103,43 +103,29 @@ static bool guard_check_emptied(
         if (model->slots[s].importing_at == index || open_slots_target(model, s) == index)
             return error_set(error,
                 "without slots, %s would become a replica and delete the keys that it has received "
-                "in slot %u, which is open: wait for the reshard to end, or run slotctl fix "
-                "slots-open",
+                "in slot %u, which is open, so it must keep its highest slot: wait for the "
+                "reshard to end, or run slotctl fix slots-open",
                 finding_node_name(model, index).text, s);
     }
     int64_t strays = model_node_count_strays(node, &others);
     if (strays > 0)
         return error_set(error,
-            "without slots, %s would become a replica and delete %s in slots that it doesn't own: "
-            "run slotctl fix keys-elsewhere first",
+            "without slots, %s would become a replica and delete %s in slots that it doesn't own, "
+            "so it must keep its highest slot: run slotctl fix keys-elsewhere first",
             finding_node_name(model, index).text, format_keys(&keys, strays));
     return guard_check_hidden(model, index, error);
 }
 
-bool guard_takes_half(const struct model_node *node, const struct slot_set *leaving)
+/* Several operations can empty a node together, although each takes only some of its slots. But one
+ * of them has to take the highest, and to that one it is the highest, too, whichever others have
+ * left by then. Slots that are migrating already don't count, so that their moves can be finished. */
+bool guard_may_empty(const struct model *model, int node, const struct slot_set *leaving)
 {
-    struct slot_set taken = node->slots;
-    slot_set_intersect(&taken, leaving);
-    return node->slot_count > 0 && 2 * slot_set_count(&taken) >= node->slot_count;
-}
-
-/* Another operation may take the remaining slots at the same time, so that neither would see that
- * the node is emptied. But one of the two takes at least half of its slots. */
-static bool guard_check_halved(
-    const struct model *model, int index, const struct slot_set *leaving, struct error *error)
-{
-    const struct model_node *node = model->nodes[index];
-    struct slot_set closed = { { 0 } };
-    struct format keys;
-    for (unsigned s = 0; s < SLOT_COUNT; s++)
-        if (!slot_set_has(leaving, s) && !open_slots_has(model, s))
-            slot_set_add(&closed, s);
-    int64_t strays = model_node_count_strays(node, &closed) + node->hidden_keys;
-    return strays == 0 || error_set(error,
-                              "%s has %s in slots that it doesn't own, and would delete such keys "
-                              "if it lost its other slots, too: run slotctl fix %s first",
-                              finding_node_name(model, index).text, format_keys(&keys, strays),
-                              node->hidden_keys > 0 ? "keys-hidden slots-open" : "keys-elsewhere");
+    for (unsigned s = SLOT_COUNT; s-- > 0;)
+        if (slot_set_has(&model->nodes[node]->slots, s) &&
+            model->slots[s].migrating_to == MODEL_NOBODY)
+            return slot_set_has(leaving, s);
+    return true;
 }
 
 /* --- deleting the keys of a node --- */
@@ -243,14 +229,10 @@ static bool guard_check_source(
             "needs them, stop the replica",
             replica_json_describe_only_copy(model, keeper).text,
             finding_node_name(model, keeper).text);
-    const struct model_node *node = model->nodes[primary];
     if (!guard_check_last_copy(model, primary, error))
         return false;
-    if (model_node_is_lost(node))
-        return true;
-    if (slot_set_is_subset(&node->slots, leaving))
-        return guard_check_emptied(model, primary, leaving, error);
-    return !guard_takes_half(node, leaving) || guard_check_halved(model, primary, leaving, error);
+    return model_node_is_lost(model->nodes[primary]) || !guard_may_empty(model, primary, leaving) ||
+           guard_check_emptied(model, primary, leaving, error);
 }
 
 static bool guard_check_discard(const struct model *model, int index, struct error *error)

@@ -25,7 +25,7 @@ struct guard_request {
     enum recovery_copy copy;
     bool peer_lost, accepts_loss;
     /* For GUARD_MOVE: all slots that the plan takes from the peer. NULL: only keys move. If
-     * guard_takes_half, the caller has just counted its keys (model_key_count_start_at). */
+     * guard_may_empty, the caller has just counted its keys (model_key_count_start_at). */
     const struct slot_set *leaving;
 };
 
@@ -34,8 +34,9 @@ struct guard_request {
 bool guard_permits(
     const struct model *model, const struct guard_request *request, struct error *error);
 
-/* Whether at least half of the node's slots are leaving. */
-bool guard_takes_half(const struct model_node *node, const struct slot_set *leaving);
+/* Whether a move of these slots is treated as one that leaves the primary without slots. Of any
+ * moves that do so together, this is true for at least one. */
+bool guard_may_empty(const struct model *model, int node, const struct slot_set *leaving);
 
 /* Whether the primary works well enough to move the keys that it has in the slots of others. If not,
  * they don't delay a takeover. If so, the caller counts them before Valkey replaces the primary. */

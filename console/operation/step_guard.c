@@ -155,9 +155,8 @@ static void step_guard_check(struct operation *operation)
         step_guard_pass(operation);
 }
 
-/* Whether the plan takes all slots of this node, or else at least half of them, and its keys can be
- * counted. */
-static bool step_guard_drains(const struct operation *operation, int node, bool all)
+/* Whether the plan may empty this node, and its keys can be counted. */
+static bool step_guard_drains(const struct operation *operation, int node)
 {
     struct slot_set leaving = plan_leaving_slots(&operation->plan, node);
     int index = step_guard_find(operation, node);
@@ -166,19 +165,14 @@ static bool step_guard_drains(const struct operation *operation, int node, bool 
     const struct model_node *source = operation->options.model->nodes[index];
     return !source->replica && !model_node_is_lost(source) &&
            source->figures.database_count <= MODEL_DATABASES_MAX &&
-           guard_takes_half(source, &leaving) &&
-           (!all || slot_set_is_subset(&source->slots, &leaving));
+           guard_may_empty(operation->options.model, index, &leaving);
 }
 
 /* Whether the step must not run if the count has failed. */
 static bool step_guard_needs_count(const struct operation *operation)
 {
-    if (step_current(operation)->kind != PLAN_MOVE)
-        return operation->plan.mode == PLAN_FAILOVER_PLAIN;
-    for (int n = 0; n < (int)operation->plan.node_count; n++)
-        if (step_guard_drains(operation, n, true))
-            return true;
-    return false;
+    return step_current(operation)->kind == PLAN_MOVE ||
+           operation->plan.mode == PLAN_FAILOVER_PLAIN;
 }
 
 static void step_guard_on_counted(void *context, unsigned failed)
@@ -190,7 +184,7 @@ static void step_guard_on_counted(void *context, unsigned failed)
     else if (++operation->guard.polls < STEP_TRIES && !operation->cancelling)
         step_later(operation, STEP_RETRY_MS, step_guard_count);
     else
-        step_guard_refuse(operation, "a primary that would become a replica doesn't answer CLUSTER "
+        step_guard_refuse(operation, "a primary that could become a replica doesn't answer CLUSTER "
                                      "COUNTKEYSINSLOT, so it may have keys in the slots of others, "
                                      "which would be deleted; slotctl check may show the cause");
 }
@@ -223,7 +217,7 @@ static void step_guard_count(struct operation *operation)
     int *emptied = memory_alloc(plan->node_count * sizeof *emptied);
     size_t count = 0;
     for (int n = 0; n < (int)plan->node_count; n++)
-        if (moves ? step_guard_drains(operation, n, false) : step_guard_demotes(operation, n))
+        if (moves ? step_guard_drains(operation, n) : step_guard_demotes(operation, n))
             emptied[count++] = step_guard_find(operation, n);
     operation->guard.has_counted |= moves;
     if (count > 0)

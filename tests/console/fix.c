@@ -111,20 +111,29 @@ static void keys_left_behind_go_to_the_owner(void)
 
 TEST_BOTH(console_fix, keys_left_behind_go_to_the_owner, VARIANT_TEST)
 
-/* It would become a replica. Only the operation itself counts these keys. */
-Test(console_fix, a_node_with_keys_left_behind_keeps_its_last_slot, LONG_TEST)
+/* Other operations could take its other slots. Only the operation itself counts these keys. */
+Test(console_fix, a_node_with_keys_left_behind_keeps_its_highest_slot, LONG_TEST)
 {
     struct cluster *cluster = start_cluster("");
     struct node *owner = cluster->nodes[0], *other = cluster->nodes[1];
     int port = node_port(owner);
     leave_key(other, owner, "{a}:left", "value");
-    cr_expect_eq(slotctl("-p %d rebalance --weight %d=0 --yes", port, node_port(other)), 1, "%s",
+    cr_expect_eq(slotctl("-p %d rebalance --weight %d=0.9 --yes", port, node_port(other)), 1, "%s",
         slotctl_output);
     cr_expect(slotctl_printed("would become a replica and delete 1 key"), "%s", slotctl_output);
-    node_expect(other, "OK", "ACL SETUSER default -cluster|countkeysinslot");
-    cr_expect_eq(slotctl("-p %d resume 1 --yes", port), 1, "%s", slotctl_output);
-    cr_expect(slotctl_printed("doesn't answer CLUSTER COUNTKEYSINSLOT"), "%s", slotctl_output);
     cr_expect_eq(node_integer(other, "DBSIZE"), 1);
+}
+
+Test(console_fix, a_node_whose_keys_cannot_be_counted_keeps_its_highest_slot)
+{
+    struct cluster *cluster = cluster_start(2, 0, "%s", "");
+    struct node *source = cluster_owner_of_slot(cluster, SLOT_COUNT - 1);
+    int port = node_port(cluster_owner_of_slot(cluster, 0));
+    node_expect(source, "OK", "ACL SETUSER default -cluster|countkeysinslot");
+    cr_expect_eq(
+        slotctl("-p %d reshard --to %d --range 16383 --yes", port, port), 1, "%s", slotctl_output);
+    cr_expect(slotctl_printed("doesn't answer CLUSTER COUNTKEYSINSLOT"), "%s", slotctl_output);
+    cr_expect_eq(cluster_owner_of_slot(cluster, SLOT_COUNT - 1), source);
 }
 
 /* Its replica would delete them when it is promoted. Only the operation itself counts these keys. */

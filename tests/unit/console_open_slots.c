@@ -195,13 +195,11 @@ Test(console_open_slots, keep_their_target_from_giving_away_its_last_slot)
 {
     open_slot_77();
     expect_plan_refused(plan_drain(10923, false), &error, "in slot 77, which is open");
-    cr_expect(plan_drain(10924, false), "%s", error.text);
+    expect_plan_refused(plan_drain(16383, false), &error, "in slot 77, which is open");
     cr_expect(plan_drain(10923, true), "%s", error.text);
 
     fake_cluster_say_keys(model, 7003, 78, 5);
     expect_plan_refused(plan_drain(10923, true), &error, "delete 5 keys in slots that it doesn't");
-    expect_plan_refused(plan_drain(13653, false), &error, "if it lost its other slots, too");
-    cr_expect(plan_drain(13654, false), "less than half: %s", error.text);
     plan_fix();
     model->nodes[node_at(7003)]->stray_count = 0;
     model->nodes[node_at(7003)]->hidden_keys = 5;
@@ -209,6 +207,26 @@ Test(console_open_slots, keep_their_target_from_giving_away_its_last_slot)
     model->nodes[node_at(7003)]->hidden_keys = 0;
     model->nodes[node_at(7003)]->hidden_keys_unknown = true;
     expect_plan_refused(plan_drain(10923, true), &error, "CLUSTER SLOT-STATS");
+}
+
+/* However many reshards share its slots, the one that takes the highest is refused. */
+Test(console_open_slots, keys_left_behind_keep_several_reshards_from_emptying_a_node)
+{
+    fake_cluster_create(model, "0-5460", "10923-16383");
+    fake_cluster_say_keys(model, 7003, 78, 5);
+    plan_move(10923, node_at(7002), true);
+    plan_move(16382, node_at(7002), true);
+    expect_plan_refused(plan_drain(16383, false), &error, "must keep its highest slot");
+}
+
+Test(console_open_slots, are_finished_although_their_source_has_keys_left_behind)
+{
+    char third[120];
+    snprintf(third, sizeof third, "10923-16383 [16383->-%s]", fake_cluster_id(0));
+    fake_cluster_create(model, "0-5460", third);
+    fake_cluster_say_keys(model, 7003, 78, 5);
+    plan_fix();
+    plan_move(16382, node_at(7002), false);
 }
 
 Test(console_open_slots, keys_left_behind_keep_valkey_from_taking_over)
