@@ -32,8 +32,7 @@ static int64_t hidden_keys_read_total(struct bytes info)
                : 0;
 }
 
-/* Reads [[slot, ["key-count", keys, ...]], ...]. Returns -1 for any other reply. */
-static int64_t hidden_keys_read_owned(const redisReply *reply)
+int64_t hidden_keys_read_owned(const redisReply *reply)
 {
     int64_t keys = 0;
     for (size_t i = 0; i < reply->elements; i++) {

@@ -1,5 +1,4 @@
-/* Counts the keys that a node has in slots for which it reports none, see model_node_may_hide_keys.
- * For key_count.c. */
+/* Counts the keys that a node has in slots for which it reports none, see model_node_may_hide_keys. */
 #ifndef CONSOLE_MODEL_HIDDEN_KEYS_H
 #define CONSOLE_MODEL_HIDDEN_KEYS_H
 
@@ -22,6 +21,10 @@ struct hidden_keys {
     int64_t total, owned; /* keys of the node, and of its own slots */
     bool is_exact;
 };
+
+/* Adds up the keys in a reply to CLUSTER SLOT-STATS: [[slot, ["key-count", keys, ...]], ...].
+ * Returns -1 for any other reply. */
+int64_t hidden_keys_read_owned(const struct redisReply *reply);
 
 /* Takes the answer to the request with this index; NULL: there was none, or it is an error. The
  * last one sets the node's hidden_keys, for which its strays must have been counted, or else

@@ -12,6 +12,7 @@
 #include "console/client/reply.h"
 #include "console/model/finding.h"
 #include "console/model/format.h"
+#include "console/model/hidden_keys.h"
 #include "console/model/model.h"
 #include "console/operation/step_move.h"
 #include <stdarg.h>
@@ -50,20 +51,14 @@ static void step_check_on_queued(
 {
 }
 
-/* [keys, [[slot, ["key-count", keys, ...]], ...]] */
+/* The replies to DBSIZE and to CLUSTER SLOT-STATS. */
 static void step_check_on_counts(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context)
 {
     if (!step_check_is_answered(operation, node, reply, error, "DBSIZE and CLUSTER SLOT-STATS"))
         return;
-    bool is_whole = reply->elements == 2 && reply->element[0]->type == REDIS_REPLY_INTEGER;
-    uint64_t owned = 0;
-    for (size_t i = 0; is_whole && i < reply->element[1]->elements; i++) {
-        const redisReply *row = reply->element[1]->element[i];
-        if (row->elements >= 2 && row->element[1]->elements >= 2)
-            owned += (uint64_t)row->element[1]->element[1]->integer;
-    }
-    if (is_whole && owned == (uint64_t)reply->element[0]->integer)
+    if (reply->elements == 2 && reply->element[0]->type == REDIS_REPLY_INTEGER &&
+        reply->element[0]->integer == hidden_keys_read_owned(reply->element[1]))
         step_check_continue(operation);
     else
         step_check_refuse(operation, node, "has keys in slots that it doesn't own");
