@@ -38,7 +38,8 @@ const struct cli_command failover_command = {
                    "up-to-date replica is promoted. Without options, the replica first receives "
                    "all writes from the primary, so nothing is lost. (A replica that lacks the "
                    "JSON documents is refused; with another implementation of JSON, they may "
-                   "differ.) Use --force if the primary is down and no replica has taken over "
+                   "differ. Valkey is refused if it would delete keys in the slots of other "
+                   "shards.) Use --force if the primary is down and no replica has taken over "
                    "automatically: writes that had not reached the replica are lost. --takeover is "
                    "the last resort when most primaries are down: there is no vote, so two nodes "
                    "may claim the same slots for a while.",

@@ -122,11 +122,13 @@ static bool plan_failover_make(const struct model *model, int node, enum plan_fa
     plan_add_step(plan, PLAN_AGREE, PLAN_NO_NODE, PLAN_NO_NODE);
     plan_add_members(plan, model, false); /* all must agree at the end */
     struct finding_text risk = plan_failover_risk(model, replica, primary);
+    bool deletes_strays = model_node_deletes_strays(model->nodes[replica]);
     if (mode == PLAN_FAILOVER_PLAIN) {
         plan_note(plan,
             "clients of %s are paused briefly until the replica has all writes, and are then "
-            "redirected; %s",
-            plan->nodes[from].name, risk.text[0] != '\0' ? risk.text : "nothing is lost");
+            "redirected%s%s",
+            plan->nodes[from].name, risk.text[0] != '\0' || !deletes_strays ? "; " : "",
+            risk.text[0] != '\0' || deletes_strays ? risk.text : "nothing is lost");
     } else {
         struct recovery recovery = recovery_find(model, primary, replica);
         plan_failover_add_losses(plan, &recovery);
@@ -150,6 +152,10 @@ static bool plan_failover_make(const struct model *model, int node, enum plan_fa
             ? risk.text[0] != '\0'
             : replica_json_of(model, model->nodes[replica]) != REPLICA_JSON_SAME)
         plan_add_loss(plan, "JSON documents may be lost.");
+    if (deletes_strays)
+        plan_note(plan,
+            "Valkey would delete keys in the slots of other shards, so slotctl counts these first, "
+            "and stops if it finds any");
     struct finding_text lack = capacity_describe(model, replica, primary);
     if (lack.text[0] != '\0')
         plan_note(plan, "%s", lack.text);

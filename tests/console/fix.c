@@ -149,6 +149,8 @@ Test(console_fix, valkey_with_keys_left_behind_does_not_fail_over, LONG_TEST)
     cr_expect_eq(
         slotctl("-p %d failover %d --yes", port, node_port(other)), 1, "%s", slotctl_output);
     cr_expect(slotctl_printed("Valkey deletes such keys"), "%s", slotctl_output);
+    cr_expect(slotctl_printed("slotctl counts these first"), "%s", slotctl_output);
+    cr_expect_not(slotctl_printed("nothing is lost"), "%s", slotctl_output);
     cr_expect_eq(node_integer(other, "DBSIZE"), 1);
 }
 

@@ -93,7 +93,7 @@ Test(console_findings_json, a_primary_with_a_json_module_may_have_documents)
     cr_expect_not_null(strstr(error.text, "may be lost"), "%s", error.text);
     model->nodes[plain]->figures.offset = model->nodes[other]->figures.offset + 1;
     expect_note(plan_failover(model, primary, PLAN_FAILOVER_PLAIN, &plan, &error), &plan,
-        "nothing is lost");
+        "are then redirected\n");
     expect_note(plan_remove(model, other, false, &plan, &error), &plan, "7004 has no JSON module");
 
     run_json(7005, MODEL_JSON_SLOTD);
