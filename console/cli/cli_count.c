@@ -1,6 +1,7 @@
 #include "console/cli/cli_count.h"
 
 #include "console/client/client.h"
+#include "console/model/guard.h"
 #include "console/model/key_count.h"
 #include "console/model/slot_load.h"
 
@@ -65,6 +66,22 @@ void cli_count_keys_at_risk(struct cli *cli)
     slot_set_add_range(&all, 0, SLOT_COUNT - 1);
     if (any_deletes && cli_count_keys(cli, &all, false))
         cli_count_keys_elsewhere(cli);
+}
+
+void cli_count_keys_of_successors(struct cli *cli, int node)
+{
+    struct model *model = cli->model;
+    int replicas[MODEL_REPLICAS_MAX], shard = model->nodes[node]->shard;
+    int primary = shard >= 0 ? model->shards[shard].primary : MODEL_NOBODY;
+    if (primary == MODEL_NOBODY || guard_can_move_strays(model, primary))
+        return;
+    unsigned all = model_shard_replicas(model, shard, replicas), count = 0;
+    for (unsigned r = 0; r < all; r++)
+        if (model_node_deletes_strays(model->nodes[replicas[r]]))
+            replicas[count++] = replicas[r];
+    bool done = false;
+    cli_count_finish(
+        cli, model_key_count_start_at(model, replicas, count, cli_count_on_done, &done), &done);
 }
 
 static bool cli_count_read_loads(struct cli *cli)

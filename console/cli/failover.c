@@ -1,4 +1,5 @@
 /* failover: makes a replica the primary of its shard. */
+#include "console/cli/cli_count.h"
 #include "console/cli/cli_plan.h"
 #include "console/operation/plan_failover.h"
 
@@ -18,6 +19,10 @@ static int failover_run(struct cli *cli, const struct cli_arguments *arguments)
     struct plan plan;
     struct error error;
     int node, code = cli_read_node(cli, arguments, &node);
+    if (code == CLI_DONE) {
+        cli_count_keys_of_successors(cli, node);
+        code = cli_read_node(cli, arguments, &node); /* its index may have changed meanwhile */
+    }
     if (code != CLI_DONE)
         return code;
     enum plan_failover_mode mode = takeover ? PLAN_FAILOVER_TAKEOVER
@@ -47,8 +52,8 @@ const struct cli_command failover_command = {
         [FAILOVER_TAKEOVER] = { "--takeover", NULL,
             "don't wait for a vote of the other primaries either" },
         [FAILOVER_ACCEPT_LOSS] = { "--accept-loss", NULL,
-            "take over even if keys will be evicted, or a replica that is down may have more "
-            "keys" } },
+            "take over even if keys will be evicted or deleted, or a replica that is down may "
+            "have more keys" } },
     .examples = { { "slotctl -p 7001 failover 7001",
                       "Promotes a replica of the node on port 7001." },
         { "slotctl -p 7002 failover 7004 --force",

@@ -47,6 +47,8 @@ static bool guard_check_strays(
     for (size_t i = 0; i < node->view.move_count; i++)
         slot_set_remove(&closed, node->view.moves[i].slot);
     int64_t strays = model_node_count_strays(model->nodes[primary], &closed);
+    if (strays == 0 && heir != primary)
+        strays = recovery_count_strays(model, heir);
     return strays == 0 ||
            error_set(error,
                "%s has %s in slots that it doesn't own, and Valkey deletes such keys in a failover "
@@ -493,6 +495,11 @@ static bool guard_check_take_over(
             "--accept-loss",
             loss.text, finding_node_name(model, request->node).text,
             recovery.has_votes ? "force" : "takeover");
+    if (recovery.strays > request->strays)
+        return error_set(error, "%s. Then run slotctl failover %s --%s --accept-loss",
+            recovery_describe_strays(model, &recovery).text,
+            finding_node_name(model, request->node).text,
+            recovery.has_votes && model_node_is_lost(model->nodes[primary]) ? "force" : "takeover");
     return guard_check_capacity(model, request, &recovery, error);
 }
 

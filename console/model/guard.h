@@ -27,6 +27,7 @@ struct guard_request {
     /* For GUARD_MOVE: all slots that the plan takes from the peer. NULL: only keys move. If
      * guard_may_empty, the caller has just counted its keys (model_key_count_start_at). */
     const struct slot_set *leaving;
+    int64_t strays; /* for GUARD_TAKE_OVER: how many the node may delete (recovery_count_strays) */
 };
 
 /* Decides from the model as it is, so the caller refreshes it first. If it returns false, the error
@@ -38,8 +39,8 @@ bool guard_permits(
  * moves that do so together, this is true for at least one. */
 bool guard_may_empty(const struct model *model, int node, const struct slot_set *leaving);
 
-/* Whether the primary works well enough to move the keys that it has in the slots of others. If not,
- * they don't delay a takeover. If so, the caller counts them before Valkey replaces the primary. */
+/* Whether the primary works well enough to move the keys that it has in the slots of others. Before
+ * Valkey replaces a primary, the caller counts them there if so, and otherwise on the replica. */
 bool guard_can_move_strays(const struct model *model, int primary);
 
 /* Whether the RDB file that a primary has loaded has all writes of the replica, and later ones, and

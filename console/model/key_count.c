@@ -19,6 +19,7 @@
 #include "console/model/open_slots.h"
 #include "console/model/permission.h"
 #include "console/model/poll.h"
+#include "console/model/recovery.h"
 #include "console/model/slot_load.h"
 #include <event2/event.h>
 #include <stdio.h>
@@ -618,6 +619,15 @@ static int key_count_compare_nodes(const void *a, const void *b)
     return one->due < other->due ? -1 : one->due > other->due;
 }
 
+/* Whether the node is a replica that may have to take over, and would then delete its strays. */
+static bool key_count_is_successor(const struct model *model, int index)
+{
+    const struct model_node *node = model->nodes[index];
+    int primary = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
+    return primary != MODEL_NOBODY && model_node_deletes_strays(node) &&
+           (model_node_is_lost(model->nodes[primary]) || recovery_is_last_copy(model, index));
+}
+
 /* While keys are being added and deleted, a node's total and its per-slot counts are from different
  * moments. So a node that seems to have fewer keys than its slots may still have strays.
  *
@@ -630,7 +640,8 @@ struct model_key_count *model_key_count_start_elsewhere(
     count->nodes = memory_alloc((model->node_count + 1) * sizeof *count->nodes);
     for (size_t i = 0; i < model->node_count; i++) {
         struct model_node *node = model->nodes[i];
-        bool answers = !node->replica && node->member && node->contact == MODEL_ANSWERED;
+        bool answers = (!node->replica || key_count_is_successor(model, (int)i)) && node->member &&
+                       node->contact == MODEL_ANSWERED;
         bool differs = node->figures.keys != model_key_count_sum(model, &node->slots);
         if (!answers || !differs) {
             node->stray_count = 0;

@@ -23,10 +23,11 @@ struct model_key_count *model_key_count_start_loads(struct model *model, const s
 /* Counts misplaced keys: on all reachable primaries for slots without an owner, and for all slots
  * on nodes whose number of keys differs from the last count of their slots. In a cluster with many
  * writes that can be every node, at 16384 requests each. So at most `most` nodes are checked
- * (SIZE_MAX for all), and the rest next time. */
+ * (SIZE_MAX for all), and the rest next time. Replicas of Valkey that may have to take over are
+ * checked, too; they own no slots, so all their keys become strays. */
 struct model_key_count *model_key_count_start_elsewhere(
     struct model *model, size_t most, void (*done)(void *context, unsigned failed), void *context);
-/* Counts all slots on these primaries, given as indexes in the model. */
+/* Counts all slots on these nodes, given as indexes in the model. */
 struct model_key_count *model_key_count_start_at(struct model *model, const int *nodes,
     size_t node_count, void (*done)(void *context, unsigned failed), void *context);
 /* Selects the slots that are served, and whose keys (with `bytes`, also their bytes) are unknown or

@@ -195,6 +195,34 @@ struct finding_text recovery_describe_last_copy(const struct model *model, int r
     return text;
 }
 
+int64_t recovery_count_strays(const struct model *model, int replica)
+{
+    const struct model_node *node = model->nodes[replica];
+    if (node->stray_count == 0 || !model_node_deletes_strays(node))
+        return 0;
+    struct slot_set kept = { { 0 } }, deleted = { { 0 } };
+    const struct model_view_line *line = model_view_find(&node->view, &node->primary, 0);
+    for (size_t i = 0; line != NULL && i < line->node->range_count; i++)
+        slot_set_add_range(&kept, line->node->ranges[i].first, line->node->ranges[i].last);
+    for (size_t i = 0; i < node->view.move_count; i++)
+        slot_set_add(&kept, node->view.moves[i].slot);
+    slot_set_add_range(&deleted, 0, SLOT_COUNT - 1);
+    slot_set_subtract(&deleted, &kept);
+    return model_node_count_strays(node, &deleted);
+}
+
+struct finding_text recovery_describe_strays(
+    const struct model *model, const struct recovery *recovery)
+{
+    struct finding_text text;
+    struct format keys;
+    text_print(text.text, sizeof text.text,
+        "run SAVE on %s first, and copy its RDB file for slotctl restore --missing: Valkey would "
+        "delete %s in the slots of other shards",
+        finding_node_name(model, recovery->replica).text, format_keys(&keys, recovery->strays));
+    return text;
+}
+
 /* --- what to do --- */
 
 /* A node that has loaded its append-only file has a new replication ID. */
@@ -275,6 +303,8 @@ struct recovery recovery_find(const struct model *model, int primary, int replic
     if (recovery.replica != MODEL_NOBODY) {
         const struct model_node *successor = model->nodes[recovery.replica];
         recovery.copy = recovery_copy_of(model, node, successor);
+        if (recovery.copy != RECOVERY_NO_COPY)
+            recovery.strays = recovery_count_strays(model, recovery.replica);
         recovery.evicts = capacity_to_evict(successor) > 0 &&
                           capacity_find_room_as_primary(successor, node) == CAPACITY_EVICTS;
     }
@@ -292,7 +322,7 @@ struct recovery recovery_find(const struct model *model, int primary, int replic
     recovery.takes_over = recovery.copy != RECOVERY_NO_COPY && recovery.disk != RECOVERY_DISK_FULL;
     recovery.is_harmless =
         recovery.takes_over && recovery.has_ended && recovery.rival == MODEL_NOBODY &&
-        !recovery.lost_has_more && !recovery.evicts &&
+        !recovery.lost_has_more && !recovery.evicts && recovery.strays == 0 &&
         replica_json_of(model, model->nodes[recovery.replica]) == REPLICA_JSON_SAME &&
         (recovery.copy == RECOVERY_FULL_COPY ? recovery.disk < RECOVERY_DISK_UNKNOWN
                                              : recovery.disk == RECOVERY_DISK_EMPTY);
@@ -437,7 +467,8 @@ struct finding_text recovery_describe_loss(
                               name = finding_node_name(model, primary);
     char loss[120];
     text_print(loss, sizeof loss, losses[recovery->copy], name.text);
-    text_print(text.text, sizeof text.text, "%s; %s%s", copy.text,
+    text_print(text.text, sizeof text.text, "%s; %s%s%s", copy.text,
+        recovery->strays > 0 ? "apart from keys of other shards, " : "",
         !recovery->is_harmless && capacity_to_evict(model->nodes[recovery->replica]) > 0
             ? "apart from evictions, "
             : "",
@@ -676,12 +707,15 @@ static void recovery_advise_takeover(const struct model *model, int primary,
 void recovery_advise(const struct model *model, int primary, const struct recovery *recovery,
     const char *command, char *text, size_t size)
 {
-    if (recovery->evicts && recovery->copy != RECOVERY_NO_COPY) {
-        size_t len = text_print(
+    size_t len = 0;
+    if (recovery->evicts && recovery->copy != RECOVERY_NO_COPY)
+        len = text_print(
             text, size, "%s. Then ", capacity_describe_eviction(model, recovery->replica).text);
-        text += len;
-        size -= len;
-    }
+    if (recovery->strays > 0)
+        len += text_print(
+            text + len, size - len, "%s. Then ", recovery_describe_strays(model, recovery).text);
+    text += len;
+    size -= len;
     if (recovery->replica == MODEL_NOBODY || recovery->copy == RECOVERY_NO_COPY)
         recovery_advise_start(model, primary, recovery, text, size);
     else if (recovery->lost_has_more && recovery->disk != RECOVERY_DISK_FULL)

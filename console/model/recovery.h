@@ -31,6 +31,7 @@ struct recovery {
     int rival;
     enum recovery_copy copy;
     enum recovery_disk disk;
+    int64_t strays; /* of `replica`, see recovery_count_strays() */
     bool evicts;    /* as a primary, `replica` would evict more than a small part of its keys */
     bool has_ended; /* the primary's host confirms it; otherwise it may still accept writes */
     bool has_votes; /* a replica can be elected, see takeover_can_be_elected() */
@@ -47,6 +48,12 @@ struct recovery recovery_find(const struct model *model, int primary, int replic
  * stay with the lost primary, although their keys are on its successor. Returns that successor, or
  * MODEL_NOBODY if the primary's slots aren't such a remainder. Uses the counted strays. */
 int recovery_find_successor(const struct model *model, int primary);
+/* How many keys the replica would delete in a takeover, because they are in slots that it knows
+ * neither as its primary's nor as open; as last counted (key_count.h). */
+int64_t recovery_count_strays(const struct model *model, int replica);
+/* That number, and how to save these keys, in a sentence. */
+struct finding_text recovery_describe_strays(
+    const struct model *model, const struct recovery *recovery);
 /* What a node that doesn't answer had when this console, or an earlier one, last saw it. */
 struct model_last_seen recovery_last_known(const struct model_node *node);
 /* How to bring back a node without slots that is down. Its data will be replaced by that of its

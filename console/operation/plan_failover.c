@@ -91,10 +91,12 @@ static void plan_failover_add_losses(struct plan *plan, const struct recovery *r
         plan_add_loss(plan, losses[recovery->copy]);
     if (recovery->lost_has_more)
         plan_add_loss(plan, "A replica that is down may have more keys.");
+    if (recovery->strays > 0)
+        plan_add_loss(plan, "Keys of other shards will be deleted.");
 }
 
 /* least: what the replica must have if it takes over without its primary. accepts_loss: a replica
- * that is down may have more, and this one may evict keys. */
+ * that is down may have more, and this one may evict keys, or delete those of other shards. */
 static bool plan_failover_make(const struct model *model, int node, enum plan_failover_mode mode,
     enum recovery_copy least, bool accepts_loss, struct plan *plan, struct error *error)
 {
@@ -110,9 +112,10 @@ static bool plan_failover_make(const struct model *model, int node, enum plan_fa
         }
     }
     primary = model_find_id(model, &model->nodes[replica]->primary);
-    struct guard_request request = { mode == PLAN_FAILOVER_PLAIN ? GUARD_HAND_OVER
-                                                                 : GUARD_TAKE_OVER,
-        replica, primary, .copy = least, .accepts_loss = accepts_loss };
+    struct guard_request request = {
+        mode == PLAN_FAILOVER_PLAIN ? GUARD_HAND_OVER : GUARD_TAKE_OVER, replica, primary,
+        .copy = least, .accepts_loss = accepts_loss, .strays = accepts_loss ? INT64_MAX : 0
+    };
     if (!plan_failover_check(model, &request, error))
         return false;
     int to = plan_add_node(plan, model, replica), from = plan_add_node(plan, model, primary);
@@ -133,7 +136,9 @@ static bool plan_failover_make(const struct model *model, int node, enum plan_fa
         struct recovery recovery = recovery_find(model, primary, replica);
         plan_failover_add_losses(plan, &recovery);
         plan->steps[0].copy = (int)recovery.copy;
-        plan->steps[0].accepts_loss = accepts_loss && (recovery.lost_has_more || recovery.evicts);
+        plan->steps[0].accepts_loss =
+            accepts_loss && (recovery.lost_has_more || recovery.evicts || recovery.strays > 0);
+        plan->steps[0].strays = recovery.strays;
         plan->steps[0].peer_lost = !model_node_responds(model->nodes[primary]);
         if (!recovery.is_harmless && model_node_is_lost(model->nodes[primary]))
             plan_note(plan, "%s", recovery_describe_alternative(model, primary, &recovery).text);
@@ -141,6 +146,8 @@ static bool plan_failover_make(const struct model *model, int node, enum plan_fa
             mode == PLAN_FAILOVER_TAKEOVER
                 ? "; the other primaries don't vote, so two nodes may claim the slots for a while"
                 : "");
+        if (recovery.strays > 0)
+            plan_note(plan, "%s", recovery_describe_strays(model, &recovery).text);
         if (capacity_to_evict(model->nodes[replica]) > 0)
             plan_note(plan, "%s", capacity_describe_eviction(model, replica).text);
         else if (!model_node_is_lost(model->nodes[primary]) &&
@@ -152,7 +159,7 @@ static bool plan_failover_make(const struct model *model, int node, enum plan_fa
             ? risk.text[0] != '\0'
             : replica_json_of(model, model->nodes[replica]) != REPLICA_JSON_SAME)
         plan_add_loss(plan, "JSON documents may be lost.");
-    if (deletes_strays)
+    if (deletes_strays && plan->steps[0].strays == 0)
         plan_note(plan,
             "Valkey would delete keys in the slots of other shards, so slotctl counts these first, "
             "and stops if it finds any");

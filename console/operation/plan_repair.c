@@ -620,7 +620,9 @@ static bool plan_repair_failover(const struct repair *repair)
     if (replica == MODEL_NOBODY || primary == MODEL_NOBODY)
         return error_set(repair->error, "one of the two nodes is gone");
     struct recovery recovery = recovery_find(model, primary, replica);
-    text_print(why, sizeof why, "%s%s%s: %s",
+    text_print(why, sizeof why, "%s%s%s%s%s: %s",
+        recovery.strays > 0 ? recovery_describe_strays(model, &recovery).text : "",
+        recovery.strays > 0 ? "; " : "",
         recovery.evicts ? capacity_describe_eviction(model, replica).text : "",
         recovery.evicts ? "; " : "", recovery_describe_loss(model, primary, &recovery).text,
         recovery_describe_alternative(model, primary, &recovery).text);

@@ -85,6 +85,7 @@ static bool step_guard_permits(
         .copy = (enum recovery_copy)step->copy,
         .peer_lost = step->peer_lost,
         .accepts_loss = step->accepts_loss,
+        .strays = step->strays,
         .leaving = step->left_behind ? NULL : &leaving };
     if (request.action == GUARD_TAKE_OVER && operation->plan.mode == PLAN_FAILOVER_PLAIN)
         request.action = GUARD_HAND_OVER;
@@ -189,20 +190,22 @@ static void step_guard_on_counted(void *context, unsigned failed)
                                      "which would be deleted; slotctl check may show the cause");
 }
 
-/* Whether the step replaces this node, a primary whose keys can be counted, with Valkey. */
-static bool step_guard_demotes(const struct operation *operation, int node)
+/* Whether the step promotes Valkey, and the shard's keys are to be counted on this node. */
+static bool step_guard_has_shard_keys(const struct operation *operation, int node)
 {
     const struct model *model = operation->options.model;
     const struct plan_step *step = step_current(operation);
     int replica = step_guard_find(operation, step->node),
-        primary = step_guard_find(operation, node);
-    return node == step->peer && replica != MODEL_NOBODY && primary != MODEL_NOBODY &&
-           model_node_deletes_strays(model->nodes[replica]) && !model->nodes[primary]->replica &&
-           model->nodes[primary]->figures.database_count <= MODEL_DATABASES_MAX &&
-           guard_can_move_strays(model, primary);
+        primary = step_guard_find(operation, step->peer);
+    if (replica == MODEL_NOBODY || primary == MODEL_NOBODY ||
+        !model_node_deletes_strays(model->nodes[replica]) || model->nodes[primary]->replica)
+        return false;
+    return node == (guard_can_move_strays(model, primary) ? step->peer : step->node) &&
+           model->nodes[step_guard_find(operation, node)]->figures.database_count <=
+               MODEL_DATABASES_MAX;
 }
 
-/* Before a failover or the first move, and after a refusal, counts all keys of the primaries whose
+/* Before a failover or the first move, and after a refusal, counts all keys of the nodes whose
  * keys in the slots of others would be deleted. */
 static void step_guard_count(struct operation *operation)
 {
@@ -217,7 +220,7 @@ static void step_guard_count(struct operation *operation)
     int *emptied = memory_alloc(plan->node_count * sizeof *emptied);
     size_t count = 0;
     for (int n = 0; n < (int)plan->node_count; n++)
-        if (moves ? step_guard_drains(operation, n) : step_guard_demotes(operation, n))
+        if (moves ? step_guard_drains(operation, n) : step_guard_has_shard_keys(operation, n))
             emptied[count++] = step_guard_find(operation, n);
     operation->guard.has_counted |= moves;
     if (count > 0)

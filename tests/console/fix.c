@@ -154,6 +154,37 @@ Test(console_fix, valkey_with_keys_left_behind_does_not_fail_over, LONG_TEST)
     cr_expect_eq(node_integer(other, "DBSIZE"), 1);
 }
 
+Test(console_fix, valkey_takes_over_with_keys_left_behind_only_if_the_loss_is_accepted, LONG_TEST)
+{
+    static const char loss[] = "Valkey would delete 1 key in the slots of other shards";
+    setenv("SERVER", node_find_peer("valkey"), 1);
+    struct cluster *cluster = cluster_start(3, 1, "cluster-replica-no-failover yes\n");
+    struct node *owner = cluster_owner_of_key(cluster, "{a}"),
+                *other = cluster_owner_of_key(cluster, "{b}"),
+                *replica = cluster_replica_of(cluster, other);
+    const char *file = scratch_printf("%s/saved.rdb", scratch_folder());
+    int port = node_port(owner);
+    node_expect(other, "OK", "SET {b}:own value");
+    leave_key(other, owner, "{a}:left", "value");
+    cr_assert_eq(slotctl("-p %d wait synced", port), 0, "%s", slotctl_output);
+    node_kill(other);
+    wait_until(60000, slotctl("-p %d check", port) == 1 && slotctl_printed(loss));
+    cr_expect_eq(slotctl("-p %d fix --yes", port), 1, "%s", slotctl_output);
+    cr_expect(slotctl_printed(loss), "%s", slotctl_output);
+    const char *failover = scratch_printf("-p %d failover %d --force", port, node_port(replica));
+    cr_expect_eq(slotctl("%s --dry-run", failover), 1, "%s", slotctl_output);
+    cr_expect(slotctl_printed(loss), "%s", slotctl_output);
+
+    node_expect(replica, "OK", "SAVE");
+    cr_assert_eq(
+        shell_run(20000, &slotctl_output, "cp %s %s", node_path(replica, "dump.rdb"), file), 0);
+    cr_assert_eq(slotctl("%s --accept-loss --yes", failover), 0, "%s", slotctl_output);
+    cr_expect(slotctl_printed(loss), "%s", slotctl_output);
+    cr_expect_eq(node_integer(replica, "DBSIZE"), 1, "Valkey has deleted the key");
+    cr_expect_eq(slotctl("-p %d restore %s --missing --yes", port, file), 0, "%s", slotctl_output);
+    node_expect(owner, "value", "GET {a}:left");
+}
+
 /* Redis 8.6 reports no keys for a slot that it neither owns nor imports. */
 Test(console_fix, hidden_keys_are_located, LONG_TEST)
 {

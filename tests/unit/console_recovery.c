@@ -421,6 +421,25 @@ Test(console_recovery, evictions_need_consent_if_the_primary_is_lost)
     cr_expect_eq(strstr(advice, "raise the maxmemory of 7005 first"), advice, "%s", advice);
 }
 
+Test(console_recovery, valkey_deletes_keys_of_other_shards_only_with_consent)
+{
+    struct plan plan;
+    struct error error;
+    lose(servers[2], &disks[0], &copies[0], 1, true);
+    int primary = fake_cluster_find(model, 7001), replica = fake_cluster_find(model, 7005);
+    fake_cluster_say_keys(model, 7005, 100, 5);
+    cr_expect(recovery_find(model, primary, replica).is_harmless, "the slot is its primary's");
+    free(model->nodes[replica]->strays);
+    fake_cluster_say_keys(model, 7005, 6000, 5);
+    cr_expect_not(recovery_find(model, primary, replica).is_harmless);
+    expect_plan_refused(plan_failover(model, replica, PLAN_FAILOVER_FORCE, &plan, &error), &error,
+        "Valkey would delete 5 keys");
+    cr_assert(
+        plan_failover_lossy(model, replica, PLAN_FAILOVER_FORCE, RECOVERY_OLD_COPY, &plan, &error));
+    cr_expect(plan.steps[0].accepts_loss && plan.steps[0].strays == 5);
+    plan_free(&plan);
+}
+
 Test(console_recovery, evictions_need_consent_if_the_primary_came_back_empty)
 {
     set_replica(ALL, "master_replid:old\r\nmaster_link_down_since_seconds:20");
