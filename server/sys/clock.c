@@ -68,9 +68,12 @@ static struct clock_sample clock_take_sample(void)
 
 void clock_init(void)
 {
+    enum { INTERVAL_NS = 3000000 };
     struct clock_sample start = clock_take_sample(), end = start;
-    while (end.ns < start.ns + 3000000)
+    while (end.ns < start.ns + INTERVAL_NS) {
+        nanosleep(&(struct timespec){ .tv_nsec = INTERVAL_NS }, NULL);
         end = clock_take_sample();
+    }
     ticks_per_us = (double)(end.ticks - start.ticks) * 1000 / (double)(end.ns - start.ns);
 }
 
