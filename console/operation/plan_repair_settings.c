@@ -139,7 +139,9 @@ bool plan_repair_maxclients(const struct repair *repair)
             model->nodes[i]->figures.clients_max == limit)
             plan_add_node(repair->plan, model, i);
     plan_note(repair->plan, "if clients leak connections, this only buys time to find them");
-    return plan_repair_set(repair, "maxclients", "%lld", (long long)(2 * limit));
+    /* More clients than the limit are connected if it has been lowered. */
+    int64_t needed = full->figures.clients > limit ? full->figures.clients : limit;
+    return plan_repair_set(repair, "maxclients", "%lld", (long long)(2 * needed));
 }
 
 bool plan_repair_timeout(const struct repair *repair)

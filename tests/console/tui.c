@@ -298,6 +298,25 @@ Test(tui, a_plan_begins_with_what_may_be_lost)
     terminal_end(terminal);
 }
 
+/* The node refuses new connections, so the repair has to use one that is open. */
+Test(tui, repairs_a_node_that_has_reached_maxclients, VARIANT_TEST)
+{
+    struct node *node = node_start_owner("");
+    for (int i = 0; i < 10; i++)
+        client_expect(client_open(node_port(node)), "PONG", "PING");
+    struct terminal *terminal =
+        terminal_start(100, 24, "", "%s -p %d", console_path(), node_port(node));
+    terminal_wait(terminal, SHOW_MS, "16384");
+    node_expect(node, "OK", "CONFIG SET maxclients 5");
+    cr_assert_neq(slotctl("-p %d exec PING", node_port(node)), 0, "%s", slotctl_output);
+    terminal_wait(terminal, SHOW_MS, "maxclients is 5");
+    press(terminal, "Enter", "Repair it");
+    press(terminal, "Enter", "Repair plan");
+    press(terminal, "Enter", "done in ");
+    cr_expect_eq(slotctl("-p %d exec PING", node_port(node)), 0, "%s", slotctl_output);
+    terminal_end(terminal);
+}
+
 Test(tui, marks_a_range_with_arrows)
 {
     struct cluster *cluster = start_cluster();
