@@ -10,6 +10,7 @@
 #include "tests/support/wait.h"
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/wait.h>
 
 TestSuite(console_at_once, .init = nodes_begin, .fini = nodes_end, .timeout = 3600);
 
@@ -121,6 +122,27 @@ static void moves_in_a_ring_lose_nothing(void)
 
 TEST_BOTH(console_at_once, moves_in_a_ring_lose_nothing, VARIANT_TEST)
 TEST_PEERS(console_at_once, moves_in_a_ring_lose_nothing)
+
+/* The name of a connection shows that another slotctl is moving slots to the node. */
+Test(console_at_once, a_move_waits_while_its_source_imports, VARIANT_TEST)
+{
+    struct cluster *cluster = cluster_start(3, 0, "");
+    struct node *b = cluster->nodes[1], *c = cluster->nodes[2];
+    const char *output = scratch_printf("%s/reshard.out", scratch_folder());
+    const char *notice =
+        scratch_printf("waiting: another program is moving slots to %d", node_port(b));
+    int status;
+    node_expect(b, "OK", "CLIENT SETNAME slotctl:elsewhere:1:receives");
+    pid_t pid = slotctl_start(output,
+        scratch_printf("-p %d reshard --to %d --range 6000 --yes", node_port(c), node_port(c)));
+    wait_until(LIMIT_MS,
+        slotctl_has_ended(pid) || (file_exists(output) && strstr(file_read(output, NULL), notice)));
+    cr_assert_not(slotctl_has_ended(pid), "%s", file_read(output, NULL));
+    cr_expect(strstr(node_text(b, "CLUSTER NODES"), " 5461-10921\n") != NULL);
+    node_expect(b, "OK", "CLIENT SETNAME finished");
+    waitpid(pid, &status, 0);
+    cr_expect(WIFEXITED(status) && WEXITSTATUS(status) == 0, "%s", file_read(output, NULL));
+}
 
 /* B keeps only its first slots, so that it can be emptied with few moves. C has the newer epoch.
  * A message of B can arrive between the two commands. */

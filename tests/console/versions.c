@@ -98,6 +98,16 @@ static struct node *check_files(int from)
     return of_aof;
 }
 
+/* Backs up a cluster of one node, and restores it. */
+static void check_backup(struct node *node)
+{
+    const char *folder = scratch_printf("%s/backup-%d", scratch_folder(), node_port(node));
+    expect_done("-p %d backup %s", node_port(node), folder);
+    node_expect(node, "OK", "FLUSHALL");
+    expect_done("-p %d restore %s --yes", node_port(node), folder);
+    expect_filled(node, "base");
+}
+
 static void check_import(struct node *source, int to)
 {
     struct node *target = start(to, in_cluster);
@@ -116,6 +126,7 @@ static void check_import(struct node *source, int to)
     cr_assert(WIFEXITED(status) && WEXITSTATUS(status) == 0, "%s", file_read(output, NULL));
     expect_filled(target, "base");
     expect_filled(target, "later");
+    check_backup(target);
     node_stop(target);
     node_stop(source);
 }
