@@ -48,15 +48,15 @@ static bool config_has_hook(const struct directive *row)
     return false;
 }
 
+/* The row's own function is last, so that a value which a module refuses never takes effect: other
+ * threads would notice even a short change of the working directory. */
 static bool config_notify(const struct directive *row, struct error *error)
 {
     config_ignored_report(row);
-    if (row->apply && !row->apply(row, error))
-        return false;
     for (size_t i = 0; i < hook_count; i++)
         if (config_hook_matches(&hooks[i], row) && !hooks[i].apply(hooks[i].id, error))
             return false;
-    return true;
+    return !row->apply || row->apply(row, error);
 }
 
 /* Finds the row and parses the value; false with error, or with *outcome CONFIG_UNKNOWN. */

@@ -253,9 +253,9 @@ bool aof_is_on(const struct aof *aof)
     return atomic_load_explicit(&aof->on, memory_order_relaxed);
 }
 
-bool aof_dir_has_changed(const struct aof *aof)
+bool aof_is_outside(const struct aof *aof, const char *dir)
 {
-    return aof_is_on(aof) && aof_files_dir_has_changed(&aof->files);
+    return aof_is_on(aof) && aof_files_are_outside(&aof->files, dir);
 }
 
 bool aof_is_gone(const struct aof *aof)

@@ -106,10 +106,10 @@ bool aof_start_with_rewrite(struct aof *aof, struct error *error);
 bool aof_stop(struct aof *aof, int limit_ms, struct error *error);
 
 bool aof_is_on(const struct aof *aof); /* from aof_start* until aof_stop; any thread */
-/* Whether the AOF is on and a restart would not find its files: because options.dir now names
- * another directory, or because appenddirname was deleted or replaced. No other thread may start or
- * stop the AOF meanwhile. Two calls of stat. */
-bool aof_dir_has_changed(const struct aof *aof);
+/* Whether the AOF is on and a restart would not find its files: because they are not in `dir`, or
+ * because appenddirname was deleted or replaced. No other thread may start or stop the AOF
+ * meanwhile. Two calls of stat. */
+bool aof_is_outside(const struct aof *aof, const char *dir);
 bool aof_is_gone(const struct aof *aof);
 void aof_set_policy(struct aof *aof, enum config_fsync policy);
 void aof_set_load_truncated(struct aof *aof, bool load_truncated);

@@ -112,9 +112,9 @@ static bool aof_files_is_replaced(int at, const char *name, int fd)
            (named.st_dev != opened.st_dev || named.st_ino != opened.st_ino);
 }
 
-bool aof_files_dir_has_changed(const struct aof_files *files)
+bool aof_files_are_outside(const struct aof_files *files, const char *dir)
 {
-    return aof_files_is_replaced(AT_FDCWD, files->given_dir, files->dir_fd);
+    return aof_files_is_replaced(AT_FDCWD, dir, files->dir_fd);
 }
 
 bool aof_files_are_gone(const struct aof_files *files)
@@ -124,7 +124,7 @@ bool aof_files_are_gone(const struct aof_files *files)
 
 bool aof_files_reopen(struct aof_files *files, struct aof_manifest *manifest, struct error *error)
 {
-    bool has_changed = aof_files_dir_has_changed(files);
+    bool has_changed = aof_files_are_outside(files, files->given_dir);
     if (!aof_files_open_dir(files, error)) /* even if it is the same: it may have been renamed */
         return false;
     if (!has_changed && !aof_files_are_gone(files))

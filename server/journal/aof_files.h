@@ -22,9 +22,9 @@ struct aof_files {
 bool aof_files_open(struct aof_files *files, const char *dir, const char *dirname,
     const char *filename, struct error *error);
 void aof_files_close(struct aof_files *files);
-/* Whether given_dir now names another directory than dir_fd, and dirname another one than fd (or
+/* Whether `dir` names another directory than dir_fd, and dirname another one than fd (or
  * none). These two only read, so they may run beside other functions while both are open. */
-bool aof_files_dir_has_changed(const struct aof_files *files);
+bool aof_files_are_outside(const struct aof_files *files, const char *dir);
 bool aof_files_are_gone(const struct aof_files *files);
 /* Opens given_dir again. In either of these cases, it also closes fd and forgets the manifest, so
  * that the files that are there now count as unread. Deletes nothing. A failure changes nothing. */

@@ -6,6 +6,7 @@
 #include "server/sys/log.h"
 #include "server/sys/thread_pool.h"
 #include <pthread.h>
+#include <stdlib.h>
 
 static struct aof *aof; /* set once, by aof_switch_open */
 
@@ -42,9 +43,11 @@ bool aof_switch_check_dir(struct error *error)
 {
     if (!aof_switch_try_lock(error))
         return false;
-    bool has_changed = aof_dir_has_changed(aof);
+    char *dir = config_text(CONFIG_DIR);
+    bool is_outside = aof_is_outside(aof, dir);
     pthread_mutex_unlock(&switch_mutex);
-    return !has_changed ||
+    free(dir);
+    return !is_outside ||
            error_set(error, "the append-only file is in use and would stay in the old directory. "
                             "Turn appendonly off first, in a separate command outside a "
                             "transaction, and wait for any AOF rewrite to finish");

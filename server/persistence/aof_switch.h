@@ -17,7 +17,7 @@ void aof_switch_open(struct aof *aof);
  * still no. */
 bool aof_switch_on(struct error *error);
 void aof_switch_off_soon(void);
-/* For CONFIG SET dir, after the working directory has changed. Fails if the AOF is on in another
+/* For CONFIG SET dir, before the working directory changes. Fails if the AOF is on in another
  * directory, where a restart would not find it. Does not block. */
 bool aof_switch_check_dir(struct error *error);
 /* Between these two, aof_switch_off_soon does not begin its work. So a transaction can turn the

@@ -4,6 +4,7 @@
 #include "tests/support/node.h"
 #include "tests/support/raw.h"
 #include "tests/support/scratch.h"
+#include "tests/support/shell.h"
 #include "tests/support/wait.h"
 #include <glob.h>
 #include <stdio.h>
@@ -141,6 +142,25 @@ Test(waitaof, the_file_follows_dir_and_is_not_left_behind)
     cr_assert_eq(
         glob(node_path(node, "new/appendonlydir.replaced-*/*.incr.aof"), 0, NULL, &kept), 0);
     globfree(&kept);
+}
+
+/* An undone change could not return to a deleted directory, so this shows that none was made. */
+Test(waitaof, dir_changes_only_if_it_is_accepted_even_after_it_was_deleted, CASE_TEST)
+{
+    struct node *node = node_start("cluster-enabled no\nenable-protected-configs yes\n");
+    const char *dir = node_path(node, "data"), *other = node_path(node, "other");
+    cr_assert(mkdir(dir, 0755) == 0 && mkdir(other, 0755) == 0);
+    node_expect(node, "OK", "CONFIG SET dir %s", dir);
+    node_expect(node, "OK", "CONFIG SET appendonly yes");
+    node_wait_aof_rewrite(node);
+    cr_assert_eq(shell_run(5000, NULL, "rm -r %s", dir), 0);
+    node_expect(node, "-ERR*", "CONFIG SET dir %s", other);
+    node_expect(node, scratch_printf("[dir, %s]", dir), "CONFIG GET dir");
+    cr_assert_eq(mkdir(dir, 0755), 0);
+    node_expect(node, "OK", "CONFIG SET appendonly no");
+    node_expect(node, "OK", "CONFIG SET dir %s", dir);
+    node_expect(node, "OK", "SAVE");
+    cr_expect(file_exists(node_path(node, "data/dump.rdb")));
 }
 
 /* A save that has begun ends in the old directory. */
