@@ -296,7 +296,7 @@ void election_check(struct cluster *cluster)
         election_log_reason(cluster,
             "This replica has never completed a synchronization with its master. If the "
             "master is lost for good, CLUSTER FAILOVER TAKEOVER makes this node serve its "
-            "slots, but without their data.");
+            "slots with only the keys that it has now (see DBSIZE).");
         return;
     }
     if (!election_is_data_fresh(cluster, &replication)) {

@@ -114,6 +114,12 @@ struct node_id data_set_provisional(void)
     return primary;
 }
 
+bool data_set_is_provisional(void)
+{
+    struct node_id primary = data_set_provisional();
+    return node_id_is_set(&primary);
+}
+
 static void data_set_set_provisional(const struct node_id *primary)
 {
     pthread_mutex_lock(&mutex);

@@ -81,6 +81,7 @@ enum { DATA_SET_EMPTY_YOUNG_S = 30 };
  *
  * Returns the ID of that primary; it is not set if the data isn't provisional. Any thread. */
 struct node_id data_set_provisional(void);
+bool data_set_is_provisional(void);
 /* The files have been loaded. A node that has slots, but not their data, begins a provisional data
  * set. */
 void data_set_note_start(void);

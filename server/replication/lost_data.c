@@ -20,7 +20,9 @@
  * connected, or found it stopped, until shortly before the start.
  *
  * An elected primary need not have all the data of the node that it replaces. It is only replaced
- * if it has no keys at all, and its files do not reach the last write that is here.
+ * if it has no keys at all, and its files do not reach the last write that is here, or if it has
+ * clearly fewer keys and they are provisional (data_set.h), unlike those here. Provisional data goes
+ * back to a node that loaded nothing, whichever node has it now.
  *
  * After FLUSHALL the replica has no keys either, and a primary that has only been flushed has not
  * restarted.
@@ -116,6 +118,8 @@ struct lost_data_answer {
     enum loaded loaded;
     bool is_untouched;  /* no client has written since its start */
     bool has_restarted; /* since this node last had all data */
+    /* Its data is provisional, this node's isn't, and it has clearly fewer keys. */
+    bool has_begun_anew;
 };
 
 /* slotd reports this directly. For a redis-server with an append-only file, only a file that is
@@ -254,7 +258,11 @@ static enum lack lost_data_find_lack(struct bytes info, const struct lost_data_q
     int64_t started = lost_data_find_start(info, answer);
     const char *id = question->have->id;
     bool is_same = id[0] && bytes_is(lost_data_find(info, "\nmaster_replid:"), id);
-    if (!answer->has_restarted || is_same || answer->loaded == LOADED_ALL)
+    if (!answer->has_restarted || is_same)
+        return LACK_NO;
+    if (answer->has_begun_anew)
+        return LACK_YES;
+    if (answer->loaded == LOADED_ALL)
         return LACK_NO;
     int64_t end = answer->loaded == LOADED_AOF
                       ? lost_data_find_number(info, "\nloaded_offset:")
@@ -280,7 +288,8 @@ static bool lost_data_can_replace(const struct lost_data_question *question,
     if (!processes->followed[0] && !lost_data_is_less(answer->keys, CLEARLY_LESS))
         return false;
     return answer->uptime <= YOUNG_S || question->was_loading || answer->is_untouched ||
-           (answer->loaded == LOADED_NOTHING && answer->uptime <= DATA_SET_EMPTY_YOUNG_S &&
+           ((answer->loaded == LOADED_NOTHING || answer->has_begun_anew) &&
+               answer->uptime <= DATA_SET_EMPTY_YOUNG_S &&
                lost_data_is_less(answer->keys, CLEARLY_LESS));
 }
 
@@ -300,6 +309,9 @@ static enum lost_data lost_data_judge(struct bytes info, const struct lost_data_
     atomic_store(&primary_lacks_json,
         lost_data_find(info, "\njson_used:").len == 0 && !lost_data_has_json_module(info));
     answer.has_restarted = lost_data_has_restarted(info, question, processes, &answer);
+    answer.has_begun_anew = lost_data_find_number(info, "\nprovisional_data:") != 0 &&
+                            !data_set_is_provisional() &&
+                            lost_data_is_less(answer.keys, CLEARLY_LESS);
     bool was_shown = process.len > 0 && strcmp(processes->asked, processes->lacking) == 0;
     bool has_keys = data_set_count_keys() > 0;
     enum lack lack = was_shown ? LACK_YES : lost_data_find_lack(info, question, &answer);

@@ -1017,6 +1017,17 @@ Test(last_copy, rdb_file_of_an_empty_primary_does_not_count_for_its_successor, C
     replace_primary_that_served_without_data("save 3600 1\n");
 }
 
+Test(last_copy, elected_copy_of_an_empty_primary_is_replaced_by_the_old_data, CASE_TEST)
+{
+    struct cluster *cluster = serve_without_data("");
+    struct node *late = cluster->nodes[1], *copy = cluster->nodes[2];
+    node_expect(copy, "OK", "CLUSTER FAILOVER");
+    wait_until(20000, node_has_role(copy, "master"));
+    node_resume(late);
+    wait_until(20000, node_has_role(late, "master"));
+    cr_expect_eq(node_integer(late, "DBSIZE"), KEYS);
+}
+
 /* If the replica with the old data stays away, the shard goes on with the new data. */
 Test(last_copy, copy_of_an_empty_primary_can_replace_that_primary, CASE_TEST)
 {
