@@ -32,7 +32,7 @@ static struct {
     bool started;                  /* replicas may attach */
     int64_t empty_since; /* monotonic ms: when the last replica left; 0: none has left yet */
     int64_t ping_ms;     /* monotonic: the last PING in the stream */
-    int64_t getack_start, getack_end; /* offsets of the last GETACK in the stream */
+    int64_t getack_end;  /* the offset after the last GETACK in the stream; -1: there is none */
 } replicas = { .last = &replicas.first, .getack_end = -1 };
 
 static _Atomic uint64_t events[REPLICAS_EVENTS], bytes_sent;
@@ -117,6 +117,7 @@ void replicas_restart_history(void)
 {
     pthread_mutex_lock(&mutex);
     replicas.empty_since = clock_monotonic_ms();
+    replicas.getack_end = -1;
     pthread_mutex_unlock(&mutex);
     replicas_close_all("the replication ID has changed");
 }
@@ -353,11 +354,8 @@ void replicas_request_acks(bool even_if_paused)
         !journal_backlog(journal).active)
         return;
     pthread_mutex_lock(&mutex);
-    int64_t offset = journal_offset(journal);
-    if (offset != replicas.getack_end) {
-        replicas.getack_start = offset;
+    if (journal_offset(journal) != replicas.getack_end)
         replicas.getack_end = journal_append(journal, JOURNAL_NO_DB, getack, 3);
-    }
     pthread_mutex_unlock(&mutex);
     journal_wake(journal);
 }
@@ -366,8 +364,9 @@ void replicas_request_acks(bool even_if_paused)
  * does not count. The mutex is held. */
 static int64_t replicas_needed_offset_locked(void)
 {
+    enum { GETACK_BYTES = sizeof("*3\r\n$8\r\nREPLCONF\r\n$6\r\nGETACK\r\n$1\r\n*\r\n") - 1 };
     int64_t offset = journal_offset(journal);
-    return offset == replicas.getack_end ? replicas.getack_start : offset;
+    return offset == replicas.getack_end ? offset - GETACK_BYTES : offset;
 }
 
 int64_t replicas_needed_offset(void)

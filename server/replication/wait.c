@@ -295,10 +295,12 @@ static bool wait_parse_timeout(struct call *call, int index, int64_t *timeout_ms
 static int64_t wait_offset(const struct call *call)
 {
     const struct session *session = call->session;
+    int64_t newest = replicas_needed_offset();
     if (call->in_script) /* its session is not the client's */
-        return journal_offset(call->executor->journal);
+        return newest;
     int64_t written = (int64_t)session->write_offset, seen = session->seen_offset;
-    return written > seen ? written : seen;
+    int64_t known = written > seen ? written : seen;
+    return known < newest ? known : newest;
 }
 
 void wait_replicas(struct call *call)

@@ -99,6 +99,23 @@ Test(replication, redis_replicates_from_slotd)
     follow_and_compare(NULL, "redis-server");
 }
 
+/* redis-server acknowledges the offset before a GETACK, which the next command may have seen. Its
+ * own acknowledgment, once per second, can come in time for one WAIT, but not for several. */
+Test(replication, wait_after_a_command_without_effect_needs_no_acknowledgment, CASE_TEST)
+{
+    struct node *primary =
+        node_start("repl-diskless-sync-delay 0\nrepl-ping-replica-period 1000\n");
+    struct node *replica =
+        node_start_program("redis-server", "replicaof 127.0.0.1 %d\n", node_port(primary));
+    wait_until(20000, node_in_sync(replica, primary));
+    for (int i = 0; i < 5; i++) {
+        node_expect(primary, "OK", "SET key %d", i);
+        node_expect(primary, "1", "WAIT 1 0");
+        node_expect(primary, "(nil)", "SET key other NX");
+        node_expect(primary, "1", "WAIT 1 1");
+    }
+}
+
 /* The selected database is part of the replication stream. A new replica of a replica must know it,
  * although it did not see the SELECT. */
 Test(replication, replica_of_a_replica_knows_the_selected_database)
