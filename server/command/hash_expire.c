@@ -10,7 +10,8 @@
 #include "common/number.h"
 #include <stdlib.h>
 
-/* The latest time that Redis accepts, 2^46 - 1 ms. */
+/* The latest time that Redis accepts, 2^46 - 1 ms. It applies only to clients: Valkey accepts later
+ * ones, and passes them on. */
 #define HASH_LATEST INT64_C(70368744177663)
 
 /* ---- Arguments ---- */
@@ -60,10 +61,12 @@ static bool hash_parse_time(
     }
     if (__builtin_mul_overflow(*expiry, unit, expiry) ||
         __builtin_add_overflow(*expiry, is_absolute ? 0 : call->now, expiry) ||
-        *expiry > HASH_LATEST) {
+        (*expiry > HASH_LATEST && call_from_client(call))) {
         reply_error(call->reply, "invalid expire time in '%s' command", call->entry->name);
         return false;
     }
+    if (*expiry == EXPIRY_NEVER)
+        --*expiry;
     return true;
 }
 
