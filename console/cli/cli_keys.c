@@ -115,7 +115,8 @@ static void cli_keys_refuse(struct cli_keys_request *request, struct bytes why)
     bool has_reason = reply_bad_format_reason(why).len > 0;
     error_set(&error, "%.60s rejects the value of %.70s (%s)%s: %.*s", where, keys->refused.names,
         rdb_type_name((uint8_t)request->payload.data[0]),
-        has_reason ? "" : ", which may need a newer server or a module", BYTES_SHOWN(why, 120));
+        has_reason ? "" : ", which may need a newer server, a module or another rdb-format",
+        BYTES_SHOWN(why, 120));
     snprintf(keys->refusal, sizeof keys->refusal, "%.299s", error.text);
 }
 

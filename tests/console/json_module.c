@@ -295,7 +295,7 @@ Test(json_module, files_of_both_formats_are_loaded_restored_and_imported)
             (char *)memset(scratch_printf("%129s", ""), ']', 129))));
     cr_expect_eq(slotctl("-p %d restore %s --yes", port, path), 1, "%s", slotctl_output);
     cr_expect(slotctl_printed("at most 128 levels of nesting"), "%s", slotctl_output);
-    cr_expect(!slotctl_printed("or a module"), "%s", slotctl_output);
+    cr_expect(!slotctl_printed("a module or"), "%s", slotctl_output);
 }
 
 static void expect_restore(struct node *node, const char *expected, int version, struct bytes items)
