@@ -103,10 +103,13 @@ void thread_enter(const char *name, enum thread_kind kind)
 
 void thread_yield_if_due(void)
 {
-    enum { EVERY_US = 500 };
+    enum { EVERY_US = 500, LONG_US = 2000, PAUSE_FACTOR = 8 };
     static _Thread_local int64_t due_us;
-    if (clock_monotonic_us() < due_us)
+    int64_t before = clock_monotonic_us();
+    if (before < due_us)
         return;
     sched_yield();
-    due_us = clock_monotonic_us() + EVERY_US;
+    /* After a long wait, the processor is saturated, and frequent yields would starve the work. */
+    int64_t now = clock_monotonic_us(), waited = now - before;
+    due_us = now + (waited < LONG_US ? EVERY_US : PAUSE_FACTOR * waited);
 }
