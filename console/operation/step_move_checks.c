@@ -258,24 +258,37 @@ static void step_check_disks(struct operation *operation)
     step_check_continue(operation);
 }
 
-/* --- writes that get lost while their slots are being copied: the source doesn't send MSETEX, and
- * a Redis target can't make a hash field persistent whose old expiry has passed meanwhile --- */
+/* --- writes that get lost while their slots are being copied: the source doesn't send MSETEX, a
+ * Valkey source doesn't send the rest of a transaction after a script, and a Redis target can't make
+ * a hash field persistent whose old expiry has passed meanwhile --- */
+
+static const struct lossy_command {
+    const char *name, *field; /* in INFO commandstats */
+    bool with_redis, with_valkey;
+    const char *writes; /* that get lost */
+} lossy_commands[] = {
+    { "MSETEX", "cmdstat_msetex", true, true, "with MSETEX" },
+    { "HPERSIST", "cmdstat_hpersist", true, false, "with HPERSIST" },
+    { "HGETEX", "cmdstat_hgetex", true, false, "with HGETEX" },
+    { "EVAL", "cmdstat_eval", false, true, "after a script in a transaction" },
+    { "EVALSHA", "cmdstat_evalsha", false, true, "after a script in a transaction" },
+    { "EVAL_RO", "cmdstat_eval_ro", false, true, "after a script in a transaction" },
+    { "EVALSHA_RO", "cmdstat_evalsha_ro", false, true, "after a script in a transaction" },
+};
 
 /* The first such command that a reply to INFO commandstats lists as executed; NULL: none. */
-static const char *step_check_find_lossy(const struct operation *operation, struct bytes info)
+static const struct lossy_command *step_check_find_lossy(
+    const struct operation *operation, struct bytes info)
 {
-    static const struct {
-        const char *name, *field;
-        bool is_only_redis;
-    } commands[] = { { "MSETEX", "cmdstat_msetex", false },
-        { "HPERSIST", "cmdstat_hpersist", true }, { "HGETEX", "cmdstat_hgetex", true } };
     bool is_redis = operation->move->method.commands == MIGRATION_REDIS;
     struct bytes value;
-    for (size_t i = 0; i < sizeof commands / sizeof *commands; i++)
-        if ((is_redis || !commands[i].is_only_redis) &&
-            reply_field(info, commands[i].field, &value) &&
+    for (size_t i = 0; i < sizeof lossy_commands / sizeof *lossy_commands; i++) {
+        const struct lossy_command *command = &lossy_commands[i];
+        if ((is_redis ? command->with_redis : command->with_valkey) &&
+            reply_field(info, command->field, &value) &&
             !bytes_start_with(value, BYTES("calls=0,")))
-            return commands[i].name;
+            return command;
+    }
     return NULL;
 }
 
@@ -283,13 +296,14 @@ static void step_check_on_writes(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context)
 {
     struct bytes info;
-    const char *command;
+    const struct lossy_command *command;
     if (error != NULL || !reply_text(reply, &info))
         step_check_refuse(operation, node, "didn't answer INFO commandstats: %.150s",
             error != NULL ? error : "unexpected reply");
     else if ((command = step_check_find_lossy(operation, info)) != NULL)
         step_check_refuse(operation, node,
-            "has clients that use %s, which an atomic migration can lose", command);
+            "has clients that use %s, and an atomic migration can lose writes %s", command->name,
+            command->writes);
     else
         step_check_continue(operation);
 }
@@ -307,12 +321,14 @@ static void step_check_on_moved(
     struct step_move *move = operation->move;
     struct bytes info;
     bool is_known = error == NULL && reply_text(reply, &info);
-    const char *command = is_known ? step_check_find_lossy(operation, info) : "MSETEX";
+    const struct lossy_command *command =
+        is_known ? step_check_find_lossy(operation, info) : &lossy_commands[0];
     if (command != NULL) {
         text_print(move->failure, sizeof move->failure,
-            "writes with %s to %s may be lost: an atomic migration can lose them, and %s %s",
-            command, format_slots(&move->atomic.moved).text, step_node_name(operation, node),
-            is_known ? "received that command during the migration"
+            "writes %s to %s may be lost: an atomic migration can lose them, and %s %s",
+            command->writes, format_slots(&move->atomic.moved).text,
+            step_node_name(operation, node),
+            is_known ? "received such a command during the migration"
                      : "didn't report afterwards whether it had received any");
         move->failing = move->count.are_lost = true;
         move->failed_at = node;

@@ -79,9 +79,11 @@ static void move_a_stream(struct cluster *cluster, struct node *source, struct n
         "redis.call('XGROUP', 'CREATE', KEYS[1], 'g', 0) "
         "redis.call('XREADGROUP', 'GROUP', 'g', 'c', 'COUNT', 600, 'STREAMS', KEYS[1], '>') "
         "return redis.call('XTRIM', KEYS[1], 'MAXLEN', 700)");
+    node_expect(source, "OK", "CONFIG RESETSTAT"); /* EVAL is a reason for MIGRATE, too */
     expect_migrate(cluster, source, target, "3168,3200-3209,3300", "moving slot 3300 with MIGRATE");
     node_expect(
         target, "600", "EVAL %s 1 {b}stream", "return redis.call('XPENDING', KEYS[1], 'g')[1]");
+    node_expect(target, "OK", "CONFIG RESETSTAT");
     cr_expect_eq(cluster_count_wrong(cluster, "{f}", 2500), 0);
 }
 
@@ -300,6 +302,10 @@ Test(atomic_peers, valkey_is_checked_for_each_batch, LONG_TEST)
     struct cluster *cluster = meet_changes_during_a_move("valkey", 1);
     struct node *source = cluster->nodes[0], *target = cluster->nodes[1];
     struct node *replica = cluster_replica_of(cluster, target);
+    node_expect(source, "1", "EVAL %s 0", "return 1");
+    expect_fallback(source, target, 167, "has clients that use EVAL");
+    node_expect(source, "OK", "CONFIG RESETSTAT");
+    cluster_wait_ok(cluster, LIMIT);
     node_expect(replica, "OK", "CONFIG SET aof-use-rdb-preamble no appendonly yes");
     expect_fallback(source, target, 166,
         scratch_printf("%d has an AOF without an RDB preamble", node_port(replica)));
