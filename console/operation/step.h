@@ -77,6 +77,8 @@ struct operation {
         struct model_key_count *count; /* owned; NULL: none is running */
         bool has_counted;              /* before an earlier step */
         bool is_named;                 /* a connection has the name of step_join.c */
+        /* Of a part, see step_guard_repeat. */
+        void (*on_decided)(struct operation *part, const char *refusal);
     } guard;
 
     struct {
@@ -140,6 +142,10 @@ void step_later(struct operation *operation, int64_t ms, void (*next)(struct ope
 void step_begin(struct operation *operation);
 /* Calls step_run, unless the step would now lose keys: then it ends the operation. */
 void step_guard(struct operation *operation);
+/* Counts the keys of a part's source, polls the nodes, and lets the guard decide again. Then it
+ * calls on_decided, with NULL if the move may continue. It uses the timer of step_later. */
+void step_guard_repeat(
+    struct operation *part, void (*on_decided)(struct operation *part, const char *refusal));
 /* Whether the guard would refuse the move with this index, judging by the model as it is. */
 bool step_guard_is_risky_move(const struct operation *operation, size_t index);
 /* Ends the operation before the step that has begun. */

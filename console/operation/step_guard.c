@@ -121,6 +121,22 @@ static void step_guard_pass(struct operation *operation)
         step_run(operation);
 }
 
+static bool step_guard_is_repeated(const struct operation *operation)
+{
+    return operation->guard.on_decided != NULL;
+}
+
+/* refusal: NULL if the step may run. */
+static void step_guard_end(struct operation *operation, const char *refusal)
+{
+    if (step_guard_is_repeated(operation))
+        operation->guard.on_decided(operation, refusal);
+    else if (refusal != NULL)
+        step_guard_refuse(operation, refusal);
+    else
+        step_guard_pass(operation);
+}
+
 static void step_guard_count(struct operation *operation);
 
 static void step_guard_decide(struct operation *operation)
@@ -133,11 +149,11 @@ static void step_guard_decide(struct operation *operation)
              step_guard_find(operation, step->node) == MODEL_NOBODY)
         step_done(operation); /* it has left, and may belong to another cluster by now */
     else if (step_guard_permits(operation, step, &error))
-        step_guard_pass(operation);
+        step_guard_end(operation, NULL);
     else if (operation->guard.polls < STEP_TRIES && !operation->cancelling)
         step_later(operation, STEP_RETRY_MS, step_guard_count);
     else
-        step_guard_refuse(operation, error.text);
+        step_guard_end(operation, error.text);
 }
 
 static void step_guard_poll(struct operation *operation)
@@ -150,7 +166,8 @@ static void step_guard_poll(struct operation *operation)
 
 static void step_guard_check(struct operation *operation)
 {
-    if (operation->guard.polls > 0 || step_guard_is_needed(operation))
+    if (operation->guard.polls > 0 || step_guard_is_repeated(operation) ||
+        step_guard_is_needed(operation))
         step_guard_poll(operation);
     else
         step_guard_pass(operation);
@@ -166,7 +183,9 @@ static bool step_guard_drains(const struct operation *operation, int node)
     const struct model_node *source = operation->options.model->nodes[index];
     return !source->replica && !model_node_is_lost(source) &&
            source->figures.database_count <= MODEL_DATABASES_MAX &&
-           guard_may_empty(operation->options.model, index, &leaving);
+           (step_guard_is_repeated(operation)
+                   ? node == step_current(operation)->peer
+                   : guard_may_empty(operation->options.model, index, &leaving));
 }
 
 /* Whether the step must not run if the count has failed. */
@@ -185,9 +204,9 @@ static void step_guard_on_counted(void *context, unsigned failed)
     else if (++operation->guard.polls < STEP_TRIES && !operation->cancelling)
         step_later(operation, STEP_RETRY_MS, step_guard_count);
     else
-        step_guard_refuse(operation, "a primary that could become a replica doesn't answer CLUSTER "
-                                     "COUNTKEYSINSLOT, so it may have keys in the slots of others, "
-                                     "which would be deleted; slotctl check may show the cause");
+        step_guard_end(operation, "a primary that could become a replica doesn't answer CLUSTER "
+                                  "COUNTKEYSINSLOT, so it may have keys in the slots of others, "
+                                  "which would be deleted; slotctl check may show the cause");
 }
 
 /* Whether the step promotes Valkey, and the shard's keys are to be counted on this node. */
@@ -235,4 +254,12 @@ void step_guard(struct operation *operation)
 {
     operation->guard.polls = 0;
     step_guard_count(operation);
+}
+
+void step_guard_repeat(
+    struct operation *part, void (*on_decided)(struct operation *part, const char *refusal))
+{
+    part->guard.on_decided = on_decided;
+    part->guard.has_counted = false;
+    step_guard(part);
 }

@@ -127,7 +127,7 @@ void step_move_begin(struct operation *operation)
 {
     struct step_move *move = operation->move;
     unsigned number = 0, last;
-    if (move->crossing.resting || move->atomic.busy)
+    if (move->crossing.resting || move->atomic.busy || move->last.is_pending)
         return;
     step_move_repeat_name(operation);
     bool is_over = step_move_is_ending(operation) && move->busy == 0; /* even during a pause */
@@ -138,9 +138,14 @@ void step_move_begin(struct operation *operation)
             step_atomic_begin_batch(operation);
         return;
     }
-    for (size_t i = 0; i < MOVE_SLOTS && step_move_may_begin(operation); i++)
-        if (!move->slots[i].busy && slot_set_next_range(&move->left, &number, &last))
-            step_move_begin_slot(operation, &move->slots[i], number);
+    for (size_t i = 0; i < MOVE_SLOTS && step_move_may_begin(operation); i++) {
+        if (move->slots[i].busy || !slot_set_next_range(&move->left, &number, &last))
+            continue;
+        if (slot_set_count(&move->left) == 1 &&
+            (move->busy > 0 || !step_last_may_leave(operation, NULL)))
+            break;
+        step_move_begin_slot(operation, &move->slots[i], number);
+    }
     step_move_update_lowest(operation);
     bool all_begun = slot_set_is_empty(&move->left);
     if (move->busy == 0 &&

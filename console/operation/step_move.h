@@ -104,6 +104,13 @@ struct move_roles {
     char run_ids[2][NODE_ID_LEN + 1]; /* of source and target; empty: not known yet */
 };
 
+/* Whether the last slot of the step may leave, see step_move_last.c. */
+struct move_last {
+    bool is_pending;          /* the nodes are being asked; no slot is begun meanwhile */
+    struct moving_slot *slot; /* that waits for the decision; NULL: none is open */
+    int64_t decided_at;       /* client_now(); 0: never */
+};
+
 /* Keys that were sent, and that have arrived, see step_move_count.c. */
 struct move_count {
     uint32_t *sent;         /* owned; by slot. NULL: none yet */
@@ -170,6 +177,7 @@ struct step_move {
     struct move_count count;
     struct move_atomic atomic;
     struct move_roles roles;
+    struct move_last last;
     /* Owned, for step_move_checks.c: to the target, then to its replicas. NULL: not needed yet. */
     struct client_node *members[1 + PLAN_REPLICAS_MAX];
 
@@ -278,6 +286,13 @@ bool step_roles_are_known(struct operation *operation);
 bool step_roles_can_change(const struct operation *operation);
 /* Looks for a takeover in a reply to CLUSTER NODES, and sets roles.replaced. Ignores an error. */
 void step_roles_check_reply(struct operation *operation, redisReply *reply, const char *error);
+
+/* --- step_move_last.c --- */
+
+/* Whether the guard has just decided about the last slot or batch of the step. If not, it does so
+ * now, and a refusal makes the step fail. Then step_check_continue is called in an atomic batch,
+ * step_move_begin if `slot` is NULL, and otherwise step_move_slot_take, unless it was refused. */
+bool step_last_may_leave(struct operation *operation, struct moving_slot *slot);
 
 /* --- step_move_conflict.c --- */
 

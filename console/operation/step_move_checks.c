@@ -405,6 +405,16 @@ static void step_check_roles(struct operation *operation)
         step_check_continue(operation);
 }
 
+/* --- the last batch may leave the source without slots --- */
+
+static void step_check_last(struct operation *operation)
+{
+    struct slot_set rest = operation->move->left;
+    slot_set_subtract(&rest, &operation->move->atomic.batch);
+    if (!slot_set_is_empty(&rest) || step_last_may_leave(operation, NULL))
+        step_check_continue(operation);
+}
+
 /* --- all checks --- */
 
 enum {
@@ -427,6 +437,7 @@ static const struct {
     { step_check_writes, CHECK_FROM_OTHER },
     { step_check_streams, CHECK_FROM_OTHER },
     { step_check_jobs, CHECK_WITH_VALKEY },
+    { step_check_last, 0 },
     { step_check_roles, 0 },
 };
 

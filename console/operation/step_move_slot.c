@@ -627,7 +627,14 @@ void step_move_slot_take(struct moving_slot *slot)
         step_move_slot_ask(slot, move->target, step_slot_on_target_view, nodes, 2);
 }
 
+static void step_slot_on_clear(struct moving_slot *slot)
+{
+    bool is_last = slot_set_is_empty(&slot->operation->move->left);
+    if (!is_last || step_last_may_leave(slot->operation, slot))
+        step_move_slot_take(slot);
+}
+
 void step_move_slot_close(struct moving_slot *slot)
 {
-    step_crossing_pass(slot, step_move_slot_take);
+    step_crossing_pass(slot, step_slot_on_clear);
 }

@@ -4,6 +4,8 @@
  * What loses keys is a node that gives slots away while it receives others: see
  * console/operation/step_move_crossing.c. slotd itself prevents that (server/cluster/ownership.c),
  * Redis and Valkey don't; so the same is tried with redis-server. */
+#include "common/slot.h"
+#include "tests/support/expect_finding.h"
 #include "tests/support/file.h"
 #include "tests/support/scratch.h"
 #include "tests/support/slotctl.h"
@@ -142,6 +144,42 @@ Test(console_at_once, a_move_waits_while_its_source_imports, VARIANT_TEST)
     node_expect(b, "OK", "CLIENT SETNAME finished");
     waitpid(pid, &status, 0);
     cr_expect(WIFEXITED(status) && WEXITSTATUS(status) == 0, "%s", file_read(output, NULL));
+}
+
+/* The guard has passed the move before it waits, and the key arrives during the wait. */
+static void expect_last_slot_stays(const char *method)
+{
+    struct cluster *cluster = cluster_start(2, 0, "%s", "");
+    struct node *source = cluster_owner_of_key(cluster, "{a}"),
+                *target = cluster_owner_of_key(cluster, "{b}");
+    const char *output = scratch_printf("%s/reshard.out", scratch_folder());
+    int status, port = node_port(target);
+    cr_assert_eq(
+        slotctl("-p %d --move-method atomic reshard --to %d --range 8192-16380 --yes", port, port),
+        0, "%s", slotctl_output);
+    node_expect(source, "OK", "CLIENT SETNAME slotctl:elsewhere:1:receives");
+    pid_t pid = slotctl_start(
+        output, scratch_printf("-p %d --move-method %s reshard --to %d --range 16381-16383 --yes",
+                    port, method, port));
+    wait_until(LIMIT_MS, file_exists(output) && strstr(file_read(output, NULL), "waiting:"));
+    leave_key(source, target, "{b}:left", "value");
+    node_expect(source, "OK", "CLIENT SETNAME finished");
+    waitpid(pid, &status, 0);
+    const char *printed = file_read(output, NULL);
+    cr_expect(WIFEXITED(status) && WEXITSTATUS(status) == 1, "%s", printed);
+    cr_expect(strstr(printed, "delete 1 key") && strstr(printed, "no slot is open"), "%s", printed);
+    cr_expect_eq(cluster_owner_of_slot(cluster, SLOT_COUNT - 1), source);
+    cr_expect_eq(node_integer(source, "DBSIZE"), 1);
+}
+
+Test(console_at_once, the_last_batch_stays_if_keys_arrive_during_a_wait)
+{
+    expect_last_slot_stays("atomic");
+}
+
+Test(console_at_once, the_last_slot_stays_if_keys_arrive_during_a_wait, CASE_TEST)
+{
+    expect_last_slot_stays("keys");
 }
 
 /* B keeps only its first slots, so that it can be emptied with few moves. C has the newer epoch.

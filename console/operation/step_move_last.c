@@ -1,0 +1,76 @@
+/* A primary that loses its last slot becomes a replica, and deletes the keys that it has in the slots
+ * of others. It may have received some since the step began: the step may have waited for another
+ * move, been paused, or simply been slow. So the guard decides again immediately before the last
+ * slot of the step leaves, if that can empty the source (see guard_may_empty).
+ *
+ * With MIGRATE, that slot moves alone. It is checked before it is opened, and again before it gets
+ * its new owner. In an atomic move, the last batch is checked. */
+#include "common/text.h"
+#include "console/client/reply.h"
+#include "console/model/view.h"
+#include "console/operation/step_move.h"
+
+enum { FRESH_MS = 100 }; /* how long a decision is valid; shorter than any wait for another move */
+
+static void step_last_on_decided(struct operation *operation, const char *refusal)
+{
+    struct step_move *move = operation->move;
+    struct moving_slot *slot = move->last.slot;
+    move->last = (struct move_last){ .decided_at = client_now() };
+    if (refusal != NULL && !move->failing) {
+        text_print(move->failure, sizeof move->failure, "%s", refusal);
+        move->failed_at = move->source;
+        move->failing = true;
+    }
+    if (move->atomic.busy)
+        step_check_continue(operation);
+    else if (slot == NULL)
+        step_move_begin(operation);
+    else if (refusal == NULL)
+        step_move_slot_take(slot);
+    else
+        step_move_slot_failed(slot, move->source, "the move", refusal);
+}
+
+/* guard_may_empty for the source's own view, which is newer than the model. */
+static bool step_last_may_empty(const struct operation *operation, const struct model_view *view)
+{
+    const struct model_view_line *line =
+        model_view_find(view, &operation->plan.nodes[operation->move->source].id, 0);
+    struct slot_set owned = { { 0 } };
+    for (size_t i = 0; line != NULL && i < line->node->range_count; i++)
+        slot_set_add_range(&owned, line->node->ranges[i].first, line->node->ranges[i].last);
+    for (size_t i = 0; i < view->move_count; i++)
+        slot_set_remove(&owned, view->moves[i].slot);
+    for (unsigned s = SLOT_COUNT; s-- > 0;)
+        if (slot_set_has(&owned, s))
+            return slot_set_has(step_current(operation)->slots, s);
+    return true;
+}
+
+static void step_last_on_nodes(
+    struct operation *operation, int node, redisReply *reply, const char *error, void *context)
+{
+    struct model_view view;
+    struct bytes text;
+    struct error wrong;
+    bool may_empty = true;
+    if (error == NULL && reply_text(reply, &text) && model_view_parse(text, &view, &wrong)) {
+        may_empty = step_last_may_empty(operation, &view);
+        model_view_free(&view);
+    }
+    if (may_empty)
+        step_guard_repeat(operation, step_last_on_decided);
+    else
+        step_last_on_decided(operation, NULL);
+}
+
+bool step_last_may_leave(struct operation *operation, struct moving_slot *slot)
+{
+    struct step_move *move = operation->move;
+    if (step_current(operation)->left_behind || client_now() - move->last.decided_at < FRESH_MS)
+        return true;
+    move->last = (struct move_last){ .is_pending = true, .slot = slot };
+    step_ask_words(operation, move->source, step_last_on_nodes, NULL, "CLUSTER", "NODES", NULL);
+    return false;
+}
