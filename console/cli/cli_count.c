@@ -73,12 +73,16 @@ void cli_count_keys_of_successors(struct cli *cli, int node)
     struct model *model = cli->model;
     int replicas[MODEL_REPLICAS_MAX], shard = model->nodes[node]->shard;
     int primary = shard >= 0 ? model->shards[shard].primary : MODEL_NOBODY;
-    if (primary == MODEL_NOBODY || guard_can_move_strays(model, primary))
+    if (primary == MODEL_NOBODY)
         return;
     unsigned all = model_shard_replicas(model, shard, replicas), count = 0;
     for (unsigned r = 0; r < all; r++)
         if (model_node_deletes_strays(model->nodes[replicas[r]]))
             replicas[count++] = replicas[r];
+    if (count > 0 && guard_can_move_strays(model, primary)) {
+        replicas[0] = primary;
+        count = 1;
+    }
     bool done = false;
     cli_count_finish(
         cli, model_key_count_start_at(model, replicas, count, cli_count_on_done, &done), &done);

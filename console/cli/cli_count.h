@@ -11,8 +11,8 @@ bool cli_count_keys(struct cli *cli, const struct slot_set *slots, bool bytes);
 bool cli_count_keys_elsewhere(struct cli *cli);
 /* Does both for all slots, if any node would delete such keys in a restart or failover. */
 void cli_count_keys_at_risk(struct cli *cli);
-/* Counts all keys on the replicas of Valkey in this node's shard, unless its primary works well enough
- * to move those of other shards; see guard_can_move_strays. */
+/* Before a forced failover in the node's shard, counts the keys of other shards that Valkey would
+ * delete: on the primary or on its replicas, see guard_can_move_strays. */
 void cli_count_keys_of_successors(struct cli *cli, int node);
 /* Measures the load of all slots (slot_load.h) for `ms` milliseconds. Returns false on timeout. */
 bool cli_count_loads(struct cli *cli, int64_t ms);

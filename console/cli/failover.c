@@ -19,7 +19,7 @@ static int failover_run(struct cli *cli, const struct cli_arguments *arguments)
     struct plan plan;
     struct error error;
     int node, code = cli_read_node(cli, arguments, &node);
-    if (code == CLI_DONE) {
+    if (code == CLI_DONE && (force || takeover)) {
         cli_count_keys_of_successors(cli, node);
         code = cli_read_node(cli, arguments, &node); /* its index may have changed meanwhile */
     }

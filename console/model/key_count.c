@@ -338,6 +338,14 @@ static bool key_count_add_database(struct counting *counting, const redisReply *
     return sum->waiting == 1;
 }
 
+/* The node, which may be MODEL_NOBODY, hasn't told how many keys it has in a slot. */
+static void key_count_note_failure(struct model_key_count *count, int node)
+{
+    count->failed++;
+    if (count->nodes != NULL && node != MODEL_NOBODY)
+        count->model->nodes[node]->strays_unknown = true;
+}
+
 static void key_count_take_keys(struct counting *counting, const redisReply *reply)
 {
     if (!key_count_add_database(counting, reply))
@@ -349,7 +357,7 @@ static void key_count_take_keys(struct counting *counting, const redisReply *rep
     bool unowned = slot_set_has(&count->unowned, counting->slot);
     count->answered++;
     if (node == MODEL_NOBODY || keys < 0) {
-        count->failed++;
+        key_count_note_failure(count, node);
         return;
     }
     if (unowned)
@@ -382,7 +390,7 @@ static void key_count_ask_keys(struct model_key_count *count, int node, unsigned
         key_count_ask_databases(count, node, slot, key_count_take_keys);
     } else {
         count->answered++;
-        count->failed++;
+        key_count_note_failure(count, node);
     }
 }
 
@@ -509,8 +517,10 @@ static void key_count_ask_next_node(struct model_key_count *count)
     count->slots = count->unowned;
     if (next->all) {
         slot_set_add_range(&count->slots, 0, SLOT_COUNT - 1);
-        if (node != MODEL_NOBODY)
+        if (node != MODEL_NOBODY) {
             count->model->nodes[node]->strays_at = client_now();
+            count->model->nodes[node]->strays_unknown = false;
+        }
     }
 }
 
@@ -646,7 +656,7 @@ struct model_key_count *model_key_count_start_elsewhere(
         if (!answers || !differs) {
             node->stray_count = 0;
             node->hidden_keys = 0;
-            node->hidden_keys_unknown = false;
+            node->strays_unknown = node->hidden_keys_unknown = false;
         }
         node->counted = (struct slot_set){ { 0 } };
         if (answers)

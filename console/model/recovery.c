@@ -216,10 +216,13 @@ struct finding_text recovery_describe_strays(
 {
     struct finding_text text;
     struct format keys;
+    bool is_known = recovery->strays != RECOVERY_STRAYS_UNKNOWN;
     text_print(text.text, sizeof text.text,
         "run SAVE on %s first, and copy its RDB file for slotctl restore --missing: Valkey would "
-        "delete %s in the slots of other shards",
-        finding_node_name(model, recovery->replica).text, format_keys(&keys, recovery->strays));
+        "delete %s in the slots of other shards%s",
+        finding_node_name(model, recovery->replica).text,
+        is_known ? format_keys(&keys, recovery->strays) : "any keys",
+        is_known ? "" : ", and CLUSTER COUNTKEYSINSLOT has failed to count them");
     return text;
 }
 
@@ -303,8 +306,12 @@ struct recovery recovery_find(const struct model *model, int primary, int replic
     if (recovery.replica != MODEL_NOBODY) {
         const struct model_node *successor = model->nodes[recovery.replica];
         recovery.copy = recovery_copy_of(model, node, successor);
+        bool is_unknown = model_node_deletes_strays(successor) &&
+                          (successor->strays_unknown ||
+                              (node->strays_unknown && node->contact == MODEL_ANSWERED));
         if (recovery.copy != RECOVERY_NO_COPY)
-            recovery.strays = recovery_count_strays(model, recovery.replica);
+            recovery.strays = is_unknown ? RECOVERY_STRAYS_UNKNOWN
+                                         : recovery_count_strays(model, recovery.replica);
         recovery.evicts = capacity_to_evict(successor) > 0 &&
                           capacity_find_room_as_primary(successor, node) == CAPACITY_EVICTS;
     }

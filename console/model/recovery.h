@@ -20,6 +20,9 @@ enum recovery_disk {
     RECOVERY_DISK_FULL,    /* its append-only file */
 };
 
+/* The count has failed. It is more than any number that the user may have accepted. */
+#define RECOVERY_STRAYS_UNKNOWN INT64_MAX
+
 struct recovery {
     int replica; /* the one to take over; MODEL_NOBODY: none answers */
     /* Of the replicas that don't answer, the one that may have the most data on disk; or
@@ -31,7 +34,7 @@ struct recovery {
     int rival;
     enum recovery_copy copy;
     enum recovery_disk disk;
-    int64_t strays; /* of `replica`, see recovery_count_strays() */
+    int64_t strays; /* recovery_count_strays() of `replica`, or RECOVERY_STRAYS_UNKNOWN */
     bool evicts;    /* as a primary, `replica` would evict more than a small part of its keys */
     bool has_ended; /* the primary's host confirms it; otherwise it may still accept writes */
     bool has_votes; /* a replica can be elected, see takeover_can_be_elected() */

@@ -91,7 +91,9 @@ static void plan_failover_add_losses(struct plan *plan, const struct recovery *r
         plan_add_loss(plan, losses[recovery->copy]);
     if (recovery->lost_has_more)
         plan_add_loss(plan, "A replica that is down may have more keys.");
-    if (recovery->strays > 0)
+    if (recovery->strays == RECOVERY_STRAYS_UNKNOWN)
+        plan_add_loss(plan, "Keys of other shards may be deleted.");
+    else if (recovery->strays > 0)
         plan_add_loss(plan, "Keys of other shards will be deleted.");
 }
 

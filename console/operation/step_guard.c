@@ -188,25 +188,29 @@ static bool step_guard_drains(const struct operation *operation, int node)
                    : guard_may_empty(operation->options.model, index, &leaving));
 }
 
-/* Whether the step must not run if the count has failed. */
-static bool step_guard_needs_count(const struct operation *operation)
+static const char *step_guard_describe_failed_count(const struct operation *operation)
 {
-    return step_current(operation)->kind == PLAN_MOVE ||
-           operation->plan.mode == PLAN_FAILOVER_PLAIN;
+    if (step_current(operation)->kind != PLAN_MOVE && operation->plan.mode != PLAN_FAILOVER_PLAIN)
+        return "Valkey would delete any keys in the slots of other shards, and CLUSTER "
+               "COUNTKEYSINSLOT has failed to count them: repeat the command, and add "
+               "--accept-loss "
+               "if that fails, too";
+    return "a primary that could become a replica doesn't answer CLUSTER COUNTKEYSINSLOT, so it "
+           "may "
+           "have keys in the slots of others, which would be deleted; slotctl check may show the "
+           "cause";
 }
 
 static void step_guard_on_counted(void *context, unsigned failed)
 {
     struct operation *operation = context;
     operation->guard.count = NULL;
-    if (failed == 0 || !step_guard_needs_count(operation))
+    if (failed == 0 || step_current(operation)->strays == RECOVERY_STRAYS_UNKNOWN)
         step_guard_check(operation);
     else if (++operation->guard.polls < STEP_TRIES && !operation->cancelling)
         step_later(operation, STEP_RETRY_MS, step_guard_count);
     else
-        step_guard_end(operation, "a primary that could become a replica doesn't answer CLUSTER "
-                                  "COUNTKEYSINSLOT, so it may have keys in the slots of others, "
-                                  "which would be deleted; slotctl check may show the cause");
+        step_guard_end(operation, step_guard_describe_failed_count(operation));
 }
 
 /* Whether the step promotes Valkey, and the shard's keys are to be counted on this node. */

@@ -175,6 +175,12 @@ Test(console_fix, valkey_takes_over_with_keys_left_behind_only_if_the_loss_is_ac
     cr_expect_eq(slotctl("%s --dry-run", failover), 1, "%s", slotctl_output);
     cr_expect(slotctl_printed(loss), "%s", slotctl_output);
 
+    node_expect(replica, "OK", "ACL SETUSER default -cluster|countkeysinslot");
+    cr_assert_eq(slotctl("%s --yes", failover), 1, "%s", slotctl_output);
+    cr_expect(slotctl_printed("has failed to count them"), "%s", slotctl_output);
+    cr_expect_eq(slotctl("%s --accept-loss --dry-run", failover), 0, "%s", slotctl_output);
+    node_expect(replica, "OK", "ACL SETUSER default +@all");
+
     node_expect(replica, "OK", "SAVE");
     cr_assert_eq(
         shell_run(20000, &slotctl_output, "cp %s %s", node_path(replica, "dump.rdb"), file), 0);
