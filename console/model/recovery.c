@@ -497,12 +497,28 @@ struct finding_text recovery_describe_loss(
  * a file proves nothing: one from before it was disabled stays on the disk, and would replace newer
  * data. The same goes for a file that is enabled but incomplete: the RDB file would be ignored. But
  * its rewrite may have finished since the last poll, so the files are copied first. */
+/* Whether a start may delete keys that the node's files have in the slots of others. They can't be
+ * counted while it is down. A node that was never seen may run what the others do. */
+static bool recovery_start_deletes_strays(const struct model *model, const struct model_node *node)
+{
+    if (node->replica || recovery_disk_of(node) == RECOVERY_DISK_EMPTY)
+        return false;
+    if (node->figures_at != 0)
+        return model_node_deletes_strays(node);
+    if (node->last_seen.wall != 0)
+        return strncmp(node->last_seen.version, "valkey ", 7) == 0;
+    for (size_t i = 0; i < model->node_count; i++)
+        if (model_node_deletes_strays(model->nodes[i]))
+            return true;
+    return false;
+}
+
 struct finding_text recovery_describe_start(const struct model *model, int node)
 {
     struct finding_text text;
     enum recovery_disk disk = recovery_disk_of(model->nodes[node]);
     enum model_aof aof = model->nodes[node]->figures.aof;
-    text_print(text.text, sizeof text.text, "start %s again%s%s",
+    text_print(text.text, sizeof text.text, "start %s again%s%s%s",
         finding_node_name(model, node).text,
         model->nodes[node]->address.port == 0 ? " from its old files" : "",
         disk == RECOVERY_DISK_FULL ? " with appendonly yes"
@@ -513,7 +529,11 @@ struct finding_text recovery_describe_start(const struct model *model, int node)
             ? " (with appendonly yes if it was writing an append-only file)"
         : aof == MODEL_AOF_INCOMPLETE ? " after you have copied its directory (with appendonly no, "
                                         "unless its log shows that the rewrite had finished)"
-                                      : "");
+                                      : "",
+        recovery_start_deletes_strays(model, model->nodes[node])
+            ? " (copy its files first: Valkey deletes any keys that a reshard has left in the "
+              "slots of others)"
+            : "");
     return text;
 }
 

@@ -440,6 +440,16 @@ Test(console_recovery, valkey_deletes_keys_of_other_shards_only_with_consent)
     plan_free(&plan);
 }
 
+Test(console_recovery, the_files_of_valkey_are_copied_before_it_is_started)
+{
+    lose(servers[2], &disks[2], &copies[0], 1, true);
+    int primary = fake_cluster_find(model, 7001);
+    struct model_figures *figures = &model->nodes[primary]->figures;
+    cr_expect(strstr(recovery_describe_start(model, primary).text, "copy its files first"));
+    strcpy(figures->version, "redis 8.0.2");
+    cr_expect_not(strstr(recovery_describe_start(model, primary).text, "copy its files first"));
+}
+
 Test(console_recovery, evictions_need_consent_if_the_primary_came_back_empty)
 {
     set_replica(ALL, "master_replid:old\r\nmaster_link_down_since_seconds:20");
