@@ -218,7 +218,8 @@ struct finding_text recovery_describe_strays(
     struct format keys;
     bool is_known = recovery->strays != RECOVERY_STRAYS_UNKNOWN;
     text_print(text.text, sizeof text.text,
-        "run SAVE on %s first, and copy its RDB file for slotctl restore --missing: Valkey would "
+        "run SAVE on %s first, and copy its RDB file for slotctl restore --missing (which also "
+        "brings back keys that are deleted meanwhile): Valkey would "
         "delete %s in the slots of other shards%s",
         finding_node_name(model, recovery->replica).text,
         is_known ? format_keys(&keys, recovery->strays) : "any keys",
