@@ -77,7 +77,7 @@ void cli_count_keys_of_successors(struct cli *cli, int node)
         return;
     unsigned all = model_shard_replicas(model, shard, replicas), count = 0;
     for (unsigned r = 0; r < all; r++)
-        if (model_node_deletes_strays(model->nodes[replicas[r]]))
+        if (model_node_deletes_strays_if_promoted(model->nodes[replicas[r]]))
             replicas[count++] = replicas[r];
     if (count > 0 && guard_can_move_strays(model, primary)) {
         replicas[0] = primary;

@@ -575,7 +575,10 @@ static void findings_add_stray_keys(struct findings *findings, const struct find
         outdated    ? "this copy may be outdated"
         : keys == 1 ? "clients can't access it"
                     : "clients can't access them",
-        model_node_deletes_strays(node) ? ", and a restart or failover deletes such keys" : "");
+        model_node_deletes_strays_if_promoted(node)
+            ? ", and a restart or failover deletes such keys"
+        : model_node_deletes_strays(node) ? ", and a restart deletes such keys"
+                                          : "");
     finding_set_slots(finding, &set);
     finding_set_repair(finding, model, REPAIR_MOVE_KEYS, index);
     if (outdated)

@@ -41,7 +41,9 @@ static bool guard_check_strays(
     const struct model_node *node = model->nodes[heir];
     struct slot_set closed = { { 0 } };
     struct format keys;
-    if (!model_node_deletes_strays(node) || model->nodes[primary]->replica)
+    bool deletes = heir == primary ? model_node_deletes_strays(node)
+                                   : model_node_deletes_strays_if_promoted(node);
+    if (!deletes || model->nodes[primary]->replica)
         return true;
     slot_set_add_range(&closed, 0, SLOT_COUNT - 1);
     for (size_t i = 0; i < node->view.move_count; i++)

@@ -634,7 +634,7 @@ static bool key_count_is_successor(const struct model *model, int index)
 {
     const struct model_node *node = model->nodes[index];
     int primary = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
-    return primary != MODEL_NOBODY && model_node_deletes_strays(node) &&
+    return primary != MODEL_NOBODY && model_node_deletes_strays_if_promoted(node) &&
            (model_node_is_lost(model->nodes[primary]) || recovery_is_last_copy(model, index));
 }
 

@@ -127,6 +127,11 @@ bool model_node_deletes_strays(const struct model_node *node)
     return strncmp(node->figures.version, "valkey ", 7) == 0;
 }
 
+bool model_node_deletes_strays_if_promoted(const struct model_node *node)
+{
+    return model_node_deletes_strays(node) && strverscmp(node->figures.version, "valkey 8.2") >= 0;
+}
+
 bool model_node_has_databases(const struct model_node *node)
 {
     return node->figures.database_count > 1 ||

@@ -336,6 +336,7 @@ bool model_node_may_hide_keys(const struct model_node *node);
 /* Whether it is Valkey, which deletes the keys of slots that it neither owns nor imports: 8.1 in a
  * restart, and 9.1 also when it is promoted. */
 bool model_node_deletes_strays(const struct model_node *node);
+bool model_node_deletes_strays_if_promoted(const struct model_node *node);
 /* How many keys the node had in those of these slots that it doesn't own, when last counted. */
 int64_t model_node_count_strays(const struct model_node *node, const struct slot_set *slots);
 /* Whether the node has keys in databases other than 0. */

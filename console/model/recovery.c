@@ -198,7 +198,7 @@ struct finding_text recovery_describe_last_copy(const struct model *model, int r
 int64_t recovery_count_strays(const struct model *model, int replica)
 {
     const struct model_node *node = model->nodes[replica];
-    if (node->stray_count == 0 || !model_node_deletes_strays(node))
+    if (node->stray_count == 0 || !model_node_deletes_strays_if_promoted(node))
         return 0;
     struct slot_set kept = { { 0 } }, deleted = { { 0 } };
     const struct model_view_line *line = model_view_find(&node->view, &node->primary, 0);
@@ -307,7 +307,7 @@ struct recovery recovery_find(const struct model *model, int primary, int replic
     if (recovery.replica != MODEL_NOBODY) {
         const struct model_node *successor = model->nodes[recovery.replica];
         recovery.copy = recovery_copy_of(model, node, successor);
-        bool is_unknown = model_node_deletes_strays(successor) &&
+        bool is_unknown = model_node_deletes_strays_if_promoted(successor) &&
                           (successor->strays_unknown ||
                               (node->strays_unknown && node->contact == MODEL_ANSWERED));
         if (recovery.copy != RECOVERY_NO_COPY)

@@ -127,7 +127,7 @@ static bool plan_failover_make(const struct model *model, int node, enum plan_fa
     plan_add_step(plan, PLAN_AGREE, PLAN_NO_NODE, PLAN_NO_NODE);
     plan_add_members(plan, model, false); /* all must agree at the end */
     struct finding_text risk = plan_failover_risk(model, replica, primary);
-    bool deletes_strays = model_node_deletes_strays(model->nodes[replica]);
+    bool deletes_strays = model_node_deletes_strays_if_promoted(model->nodes[replica]);
     if (mode == PLAN_FAILOVER_PLAIN) {
         plan_note(plan,
             "clients of %s are paused briefly until the replica has all writes, and are then "

@@ -221,7 +221,8 @@ static bool step_guard_has_shard_keys(const struct operation *operation, int nod
     int replica = step_guard_find(operation, step->node),
         primary = step_guard_find(operation, step->peer);
     if (replica == MODEL_NOBODY || primary == MODEL_NOBODY ||
-        !model_node_deletes_strays(model->nodes[replica]) || model->nodes[primary]->replica)
+        !model_node_deletes_strays_if_promoted(model->nodes[replica]) ||
+        model->nodes[primary]->replica)
         return false;
     return node == (guard_can_move_strays(model, primary) ? step->peer : step->node) &&
            model->nodes[step_guard_find(operation, node)]->figures.database_count <=

@@ -438,6 +438,8 @@ Test(console_recovery, valkey_deletes_keys_of_other_shards_only_with_consent)
         plan_failover_lossy(model, replica, PLAN_FAILOVER_FORCE, RECOVERY_OLD_COPY, &plan, &error));
     cr_expect(plan.steps[0].accepts_loss && plan.steps[0].strays == 5);
     plan_free(&plan);
+    strcpy(model->nodes[replica]->figures.version, "valkey 8.1.4");
+    cr_expect_eq(recovery_find(model, primary, replica).strays, 0, "only a restart deletes them");
 }
 
 Test(console_recovery, the_files_of_valkey_are_copied_before_it_is_started)
