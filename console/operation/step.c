@@ -273,9 +273,11 @@ static void step_end_succeeded(struct operation *operation)
             format_duration(&held_up, operation->held_up));
     if (operation->slots_total > 0) {
         unsigned slots = operation->slots_done;
-        step_end(operation, OPERATION_SUCCEEDED, "%u slot%s with %s moved in %s%s%s", slots,
-            slots == 1 ? "" : "s", format_keys(&keys, operation->keys_done), age.text, lost,
-            noticed);
+        char with[FORMAT_MAX + 10] = "";
+        if (!operation->has_uncounted)
+            snprintf(with, sizeof with, " with %s", format_keys(&keys, operation->keys_done));
+        step_end(operation, OPERATION_SUCCEEDED, "%u slot%s%s moved in %s%s%s", slots,
+            slots == 1 ? "" : "s", with, age.text, lost, noticed);
     } else {
         struct buffer summary = { 0 };
         plan_write_summary(&operation->plan, &summary);

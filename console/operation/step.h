@@ -64,7 +64,8 @@ struct operation {
     int64_t step_started;
     unsigned slots_done, slots_total;
     int64_t keys_done, keys_total;
-    int slot; /* of a part: the lowest that is moving; -1: none */
+    bool has_uncounted; /* more keys than keys_done may have moved */
+    int slot;           /* of a part: the lowest that is moving; -1: none */
     struct slot_set moved;
     struct step_sample samples[STEP_SAMPLES];
     unsigned sample_count;

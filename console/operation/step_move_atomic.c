@@ -174,6 +174,7 @@ static void step_atomic_on_owned(
     struct move_atomic *atomic = &move->atomic;
     if (error == NULL)
         step_atomic_read_keys(operation, reply, step_atomic_note_moved);
+    operation->whole->has_uncounted |= error != NULL && atomic->succeeded;
     for (unsigned slot = 0; atomic->succeeded && slot < SLOT_COUNT; slot++)
         step_atomic_note_moved(operation, slot, 0);
     if (!slot_set_is_empty(&atomic->batch))
