@@ -12,6 +12,9 @@
  * than FRESH_MS. A tool that moves one slot after the other has none open in between; then its last
  * command shows it.
  *
+ * Redis runs one atomic migration per node, and refuses or cancels a second. So such a step waits
+ * for any other slotctl that moves slots of its nodes.
+ *
  * An open slot whose move was interrupted is no reason to wait. A target that hangs ends the move:
  * it may be running a MIGRATE of another program. */
 #include "console/client/client.h"
@@ -287,6 +290,12 @@ static void step_crossing_on_clients(
                                               : step_others_gives(&other, &slots);
         if (crosses)
             step_crossing_write_found(operation, node, "connection name", other.name);
+        else if (operation->move->method.commands == MIGRATION_REDIS &&
+                 step_others_is_foreign_move(&other))
+            snprintf(crossing->found, sizeof crossing->found,
+                "another slotctl is moving slots of %s (connection name %.*s), and Redis runs one "
+                "atomic migration at a time",
+                step_node_name(operation, node), BYTES_SHOWN(other.name, 100));
         else if (crossing->found[0] == '\0' &&
                  step_crossing_is_tool(&other, end, crossing->open[end]))
             step_crossing_write_found(operation, node, "connected from", other.address);

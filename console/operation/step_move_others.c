@@ -153,6 +153,15 @@ bool step_others_receives(const struct other *other)
     return other->idle < SILENT_S && bytes_is(step_others_role(other), RECEIVES);
 }
 
+bool step_others_is_foreign_move(const struct other *other)
+{
+    struct buffer own = { 0 };
+    step_others_write_own_name(&own);
+    bool is_own = bytes_start_with(other->name, buffer_bytes(&own));
+    buffer_free(&own);
+    return !is_own && other->idle < SILENT_S && step_others_role(other).len > 0;
+}
+
 /* Whether the connection's name has any of these slots. */
 static bool step_others_wants(const struct other *other, const struct slot_set *slots)
 {

@@ -19,6 +19,8 @@ bool step_others_next(struct bytes *text, struct other *other);
 /* Whether a slotctl gives slots of this node to another one, or gives it slots of others. */
 bool step_others_gives(const struct other *other, struct slot_set *slots);
 bool step_others_receives(const struct other *other);
+/* Whether a slotctl other than this process does either. */
+bool step_others_is_foreign_move(const struct other *other);
 /* Whether the last command of the connection moves slots, was sent in the last seconds, and isn't
  * slotctl's. */
 bool step_others_moves(const struct other *other, int64_t seconds);

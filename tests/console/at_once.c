@@ -146,6 +146,23 @@ Test(console_at_once, a_move_waits_while_its_source_imports, VARIANT_TEST)
     cr_expect(WIFEXITED(status) && WEXITSTATUS(status) == 0, "%s", file_read(output, NULL));
 }
 
+Test(console_at_once, atomic_moves_of_redis_take_turns, LONG_TEST)
+{
+    setenv("SERVER", node_find_peer("redis-8.6"), 1);
+    struct cluster *cluster = cluster_start(3, 0, "%s", "");
+    struct node *source = cluster_owner_of_slot(cluster, 0);
+    const char *output = scratch_printf("%s/reshard.out", scratch_folder());
+    int status, port = node_port(cluster_owner_of_slot(cluster, SLOT_COUNT - 1));
+    node_expect(source, "OK", "CLIENT SETNAME slotctl:elsewhere:1:100-199");
+    pid_t pid = slotctl_start(output,
+        scratch_printf("-p %d --move-method atomic reshard --to %d --range 0 --yes", port, port));
+    wait_until(LIMIT_MS,
+        file_exists(output) && strstr(file_read(output, NULL), "one atomic migration at a time"));
+    node_expect(source, "OK", "CLIENT SETNAME finished");
+    waitpid(pid, &status, 0);
+    cr_expect(WIFEXITED(status) && WEXITSTATUS(status) == 0, "%s", file_read(output, NULL));
+}
+
 /* The guard has passed the move before it waits, and the key arrives during the wait. */
 static void expect_last_slot_stays(const char *method)
 {
