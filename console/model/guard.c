@@ -97,27 +97,32 @@ static bool guard_check_inherits_moves(
 static bool guard_check_emptied(
     const struct model *model, int index, const struct slot_set *leaving, struct error *error)
 {
+    static const char rule[] =
+        "must keep its highest slot, so that no combination of moves can take all its slots";
     const struct model_node *node = model->nodes[index];
+    struct finding_text name = finding_node_name(model, index);
     struct slot_set others = { { 0 } };
     struct format keys;
+    struct error hidden;
     for (unsigned s = 0; s < SLOT_COUNT; s++) {
         if (slot_set_has(leaving, s))
             continue;
         slot_set_add(&others, s);
         if (model->slots[s].importing_at == index || open_slots_target(model, s) == index)
             return error_set(error,
-                "without slots, %s would become a replica and delete the keys that it has received "
-                "in slot %u, which is open, so it must keep its highest slot: wait for the "
-                "reshard to end, or run slotctl fix slots-open",
-                finding_node_name(model, index).text, s);
+                "%s %s. It would become a replica and delete the keys that it has received "
+                "in slot %u, which is open: wait for the reshard to end, or run slotctl fix "
+                "slots-open",
+                name.text, rule, s);
     }
     int64_t strays = model_node_count_strays(node, &others);
     if (strays > 0)
         return error_set(error,
-            "without slots, %s would become a replica and delete %s in slots that it doesn't own, "
-            "so it must keep its highest slot: run slotctl fix keys-elsewhere first",
-            finding_node_name(model, index).text, format_keys(&keys, strays));
-    return guard_check_hidden(model, index, error);
+            "%s %s. It would become a replica and delete %s in slots that it doesn't own: "
+            "run slotctl fix keys-elsewhere first",
+            name.text, rule, format_keys(&keys, strays));
+    return guard_check_hidden(model, index, &hidden) ||
+           error_set(error, "%s %s. %s", name.text, rule, hidden.text);
 }
 
 /* Several operations can empty a node together, although each takes only some of its slots. But one
