@@ -18,9 +18,9 @@ struct fix {
     struct slot_set lossy, merged;
     struct slot_set range; /* empty: not given */
     bool may_evict;        /* the user accepts evictions at the targets of moves */
-    bool lost;             /* keys were lost: earlier, or by a repair, as the user had accepted */
-    unsigned emptied;      /* slots that were given an owner without any keys */
-    json_t *repairs;       /* for the document */
+    bool lost; /* keys may have been lost: earlier, or by a repair, as the user had accepted */
+    unsigned emptied; /* slots that were given an owner without any keys */
+    json_t *repairs;  /* for the document */
     unsigned done, failed;
 };
 
@@ -362,11 +362,11 @@ static void fix_print_end(const struct fix *fix)
     else if (fix->done > 0)
         cli_print(fix->cli, "%s\n",
             fix->cli->options.dry_run ? "nothing was changed: this is what fix would do"
-            : fix->lost               ? "everything is repaired, but keys were lost: see above"
-                                      : "everything is repaired");
+            : fix->lost ? "everything is repaired, but keys may have been lost: see above"
+                        : "everything is repaired");
     else
         cli_print(fix->cli, "there is nothing to repair%s\n",
-            fix->lost ? ", but keys were lost: see above"
+            fix->lost ? ", but keys may have been lost: see above"
             : notes   ? "; notes are repaired only if you name them"
                       : "");
 }
