@@ -218,12 +218,10 @@ struct finding_text recovery_describe_strays(
     struct format keys;
     bool is_known = recovery->strays != RECOVERY_STRAYS_UNKNOWN;
     text_print(text.text, sizeof text.text,
-        "run SAVE on %s first, and copy its RDB file for slotctl restore --missing (which also "
-        "brings back keys that are deleted meanwhile): Valkey would "
-        "delete %s in the slots of other shards%s",
-        finding_node_name(model, recovery->replica).text,
-        is_known ? format_keys(&keys, recovery->strays) : "any keys",
-        is_known ? "" : ", and CLUSTER COUNTKEYSINSLOT has failed to count them");
+        "run SAVE on %s, and copy its RDB file for slotctl restore --missing (which also revives "
+        "deleted keys): Valkey %s %s in the slots of other shards",
+        finding_node_name(model, recovery->replica).text, is_known ? "would delete" : "may delete",
+        is_known ? format_keys(&keys, recovery->strays) : "uncounted keys");
     return text;
 }
 
@@ -519,6 +517,8 @@ struct finding_text recovery_describe_start(const struct model *model, int node)
     struct finding_text text;
     enum recovery_disk disk = recovery_disk_of(model->nodes[node]);
     enum model_aof aof = model->nodes[node]->figures.aof;
+    bool is_copied =
+        disk != RECOVERY_DISK_FULL && (aof == MODEL_AOF_UNCERTAIN || aof == MODEL_AOF_INCOMPLETE);
     text_print(text.text, sizeof text.text, "start %s again%s%s%s",
         finding_node_name(model, node).text,
         model->nodes[node]->address.port == 0 ? " from its old files" : "",
@@ -531,10 +531,9 @@ struct finding_text recovery_describe_start(const struct model *model, int node)
         : aof == MODEL_AOF_INCOMPLETE ? " after you have copied its directory (with appendonly no, "
                                         "unless its log shows that the rewrite had finished)"
                                       : "",
-        recovery_start_deletes_strays(model, model->nodes[node])
-            ? " (copy its files first: Valkey deletes any keys that a reshard has left in the "
-              "slots of others)"
-            : "");
+        is_copied || !recovery_start_deletes_strays(model, model->nodes[node])
+            ? ""
+            : ", but copy its files first (Valkey deletes any keys in the slots of other shards)");
     return text;
 }
 

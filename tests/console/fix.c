@@ -177,7 +177,8 @@ Test(console_fix, valkey_takes_over_with_keys_left_behind_only_if_the_loss_is_ac
 
     node_expect(replica, "OK", "ACL SETUSER default -cluster|countkeysinslot");
     cr_assert_eq(slotctl("%s --yes", failover), 1, "%s", slotctl_output);
-    cr_expect(slotctl_printed("has failed to count them"), "%s", slotctl_output);
+    cr_expect(slotctl_printed("may delete uncounted keys in the slots of other shards"), "%s",
+        slotctl_output);
     cr_expect_eq(slotctl("%s --accept-loss --dry-run", failover), 0, "%s", slotctl_output);
     node_expect(replica, "OK", "ACL SETUSER default +@all");
 
