@@ -491,11 +491,6 @@ struct finding_text recovery_describe_loss(
     return text;
 }
 
-/* CONFIG SET may have enabled the append-only file after the node started, in
- * which case it is loaded only if the configuration file is changed as well. The existence of such
- * a file proves nothing: one from before it was disabled stays on the disk, and would replace newer
- * data. The same goes for a file that is enabled but incomplete: the RDB file would be ignored. But
- * its rewrite may have finished since the last poll, so the files are copied first. */
 /* Whether a start may delete keys that the node's files have in the slots of others. They can't be
  * counted while it is down. A node that was never seen may run what the others do. */
 static bool recovery_start_deletes_strays(const struct model *model, const struct model_node *node)
@@ -512,6 +507,11 @@ static bool recovery_start_deletes_strays(const struct model *model, const struc
     return false;
 }
 
+/* CONFIG SET may have enabled the append-only file after the node started, in
+ * which case it is loaded only if the configuration file is changed as well. The existence of such
+ * a file proves nothing: one from before it was disabled stays on the disk, and would replace newer
+ * data. The same goes for a file that is enabled but incomplete: the RDB file would be ignored. But
+ * its rewrite may have finished since the last poll, so the files are copied first. */
 struct finding_text recovery_describe_start(const struct model *model, int node)
 {
     struct finding_text text;

@@ -193,12 +193,10 @@ static const char *step_guard_describe_failed_count(const struct operation *oper
     if (step_current(operation)->kind != PLAN_MOVE && operation->plan.mode != PLAN_FAILOVER_PLAIN)
         return "Valkey would delete any keys in the slots of other shards, and CLUSTER "
                "COUNTKEYSINSLOT has failed to count them: repeat the command, and add "
-               "--accept-loss "
-               "if that fails, too";
+               "--accept-loss if that fails, too";
     return "a primary that could become a replica doesn't answer CLUSTER COUNTKEYSINSLOT, so it "
-           "may "
-           "have keys in the slots of others, which would be deleted; slotctl check may show the "
-           "cause";
+           "may have keys in the slots of others, which would be deleted; slotctl check may show "
+           "the cause";
 }
 
 static void step_guard_on_counted(void *context, unsigned failed)
