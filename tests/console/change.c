@@ -511,6 +511,18 @@ Test(console_change, reshard_whose_target_dies, LONG_TEST)
 
 /* A redis-server can do nothing else while it waits for the target. The others must not mark it as
  * failed, too. */
+/* A redis-server that was replaced while it hung may still execute a SETSLOT NODE, and then claims
+ * that slot with a new epoch. The operation can only be resumed after a repair. */
+static bool resumes(const char *command, int port, struct node *target, long epoch)
+{
+    if (slotctl("%s --yes", command) == 0)
+        return true;
+    if (!server_is_slotd() &&
+        node_log_has(target, scratch_printf("New configEpoch set to %ld", epoch + 1)))
+        slotctl("-p %d fix --yes", port);
+    return false;
+}
+
 static void reshard_whose_target_hangs(void)
 {
     struct cluster *cluster =
@@ -523,9 +535,11 @@ static void reshard_whose_target_hangs(void)
     cr_expect_eq(end_reshard(pid), 1, "%s", slotctl_output);
     const char *command = continuation();
     cr_expect_str_eq(node_role(source), "master");
+    static const char field[] = "cluster_current_epoch:";
+    long epoch = atol(strstr(node_text(source, "CLUSTER INFO"), field) + strlen(field));
     node_resume(target);
     /* It may have been replaced, and take a moment to hear that. */
-    wait_until(60000, slotctl("%s --yes", command) == 0);
+    cr_assert(wait_for(60000, resumes(command, port, target, epoch)), "%s", slotctl_output);
     cr_expect_eq(cluster_count_wrong(cluster, "key:", 8000), 0);
     wait_until(30000,
         cluster_owner_of_slot(cluster, 299) == cluster_owner_of_slot(cluster, SLOT_COUNT - 1));
