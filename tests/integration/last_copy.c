@@ -1028,6 +1028,30 @@ Test(last_copy, elected_copy_of_an_empty_primary_is_replaced_by_the_old_data, CA
     cr_expect_eq(node_integer(late, "DBSIZE"), KEYS);
 }
 
+/* The successor's data is still provisional, but that of the replica that has followed it isn't. */
+Test(last_copy, outdated_replica_does_not_replace_a_primary_with_provisional_data, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(1, 2, "%sappendonly yes\n", long_timeout);
+    struct node *first = cluster->nodes[0], *next = cluster->nodes[1], *last = cluster->nodes[2];
+    node_kill(first);
+    restart_with_empty_disk(first);
+    wait_until(20000, node_info_is(next, "provisional_data", "1") && node_in_sync(next, first));
+    node_expect(next, "OK", "CLUSTER FAILOVER");
+    wait_until(20000, node_has_role(next, "master"));
+    cluster_fill(cluster, "k", KEYS);
+    wait_until(20000, node_in_sync(last, next));
+    node_stop(last);
+    node_expect(next, "OK", "FLUSHALL");
+    node_expect(next, "OK", "SET new v");
+    wait_until(20000, node_in_sync(first, next));
+    node_stop(first);
+    node_stop(next);
+    node_restart(next);
+    node_restart(last);
+    wait_until(20000, node_in_sync(last, next) || node_has_role(last, "master"));
+    node_expect(last, "1", "DBSIZE");
+}
+
 /* If the replica with the old data stays away, the shard goes on with the new data. */
 Test(last_copy, copy_of_an_empty_primary_can_replace_that_primary, CASE_TEST)
 {
