@@ -49,12 +49,13 @@ static bool config_has_hook(const struct directive *row)
 }
 
 /* The row's own function is last, so that a value which a module refuses never takes effect: other
- * threads would notice even a short change of the working directory. */
+ * threads would notice even a short change of the working directory. error is NULL if an old value
+ * is restored, which can't be refused. */
 static bool config_notify(const struct directive *row, struct error *error)
 {
     config_ignored_report(row);
     for (size_t i = 0; i < hook_count; i++)
-        if (config_hook_matches(&hooks[i], row) && !hooks[i].apply(hooks[i].id, error))
+        if (config_hook_matches(&hooks[i], row) && !hooks[i].apply(hooks[i].id, error) && error)
             return false;
     return !row->apply || row->apply(row, error);
 }

@@ -151,7 +151,10 @@ Test(waitaof, dir_changes_only_if_it_is_accepted_even_after_it_was_deleted, CASE
     const char *dir = node_path(node, "data"), *other = node_path(node, "other");
     cr_assert(mkdir(dir, 0755) == 0 && mkdir(other, 0755) == 0);
     node_expect(node, "OK", "CONFIG SET dir %s", dir);
-    node_expect(node, "OK", "CONFIG SET appendonly yes");
+    node_expect(node, "-ERR*", "CONFIG SET dir %s appendonly yes bind 192.0.2.1", other);
+    node_expect(node, scratch_printf("[dir, %s]", dir), "CONFIG GET dir");
+    wait_until(20000, node_info_is(node, "aof_enabled", "0") &&
+                          strcmp(node_text(node, "CONFIG SET appendonly yes"), "OK") == 0);
     node_wait_aof_rewrite(node);
     cr_assert_eq(shell_run(5000, NULL, "rm -r %s", dir), 0);
     node_expect(node, "-ERR*", "CONFIG SET dir %s", other);
