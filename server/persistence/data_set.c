@@ -13,6 +13,7 @@
 #include "server/request/call.h"
 #include "server/script/function.h"
 #include "server/script/libraries.h"
+#include "server/script/library.h"
 #include "server/snapshot/rdb_file.h"
 #include "server/snapshot/rdb_load.h"
 #include "server/store/lazy.h"
@@ -412,6 +413,14 @@ static int64_t data_set_load_rdb(
     return ok ? (int64_t)result.bytes : -1;
 }
 
+static bool data_set_check_library(struct bytes code, struct error *error)
+{
+    struct library *library = library_create(code, NULL, 0, true, error);
+    if (library)
+        library_release(library);
+    return library != NULL;
+}
+
 bool data_set_check_rdb(const char *path, uint64_t *keys, struct error *error)
 {
     int fd = open(path, O_RDONLY | O_CLOEXEC);
@@ -423,7 +432,7 @@ bool data_set_check_rdb(const char *path, uint64_t *keys, struct error *error)
         .verify = config_is(CONFIG_RDBCHECKSUM),
         .any_version = config_number(CONFIG_RDB_VERSION_CHECK) == CONFIG_ALL_VERSIONS,
         .repair = true };
-    struct rdb_load_options load = { .check = CHECK_BYTES };
+    struct rdb_load_options load = { .check = CHECK_BYTES, .function = data_set_check_library };
     struct rdb_load_result result;
     rdb_reader_init(&reader, &options);
     bool ok = rdb_load(store, &reader, &load, &result, error);

@@ -362,6 +362,20 @@ Test(replication, slotd_follows_and_loads_an_expiry_that_only_valkey_accepts, CA
     node_expect(replica, "[253402300799]", "HEXPIRETIME h FIELDS 1 f");
 }
 
+Test(replication, a_library_that_fails_here_is_refused_before_the_old_data_is_deleted, CASE_TEST)
+{
+    struct node *primary =
+        node_start_program(node_find_peer("valkey"), "repl-diskless-sync-delay 0\n");
+    struct node *replica = node_start("");
+    node_expect(primary, "picky", "FUNCTION LOAD %s",
+        "#!lua name=picky\nlocal version = server.VALKEY_VERSION\n"
+        "server.register_function('version', function() return version end)");
+    node_expect(replica, "OK", "SET old 1");
+    node_expect(replica, "OK", "REPLICAOF 127.0.0.1 %d", node_port(primary));
+    wait_until(20000, node_log_has(replica, "VALKEY_VERSION"));
+    node_expect(replica, "1", "GET old");
+}
+
 Test(replication, vector_set_of_redis_8_is_refused_before_the_old_data_is_deleted)
 {
     struct node *primary =
