@@ -16,12 +16,20 @@
 
 /* ---- Arguments ---- */
 
-enum hash_condition { HASH_ALWAYS, HASH_NX, HASH_XX, HASH_GT, HASH_LT, HASH_FNX, HASH_FXX };
+enum hash_condition {
+    HASH_ALWAYS = 0,
+    HASH_NX = 1,
+    HASH_XX = 2,
+    HASH_GT = 4,
+    HASH_LT = 8,
+    HASH_FNX = 16,
+    HASH_FXX = 32,
+};
 
 struct hash_args {
     int first, count, step; /* fields: argv[first], then each `step`th one */
-    enum hash_condition condition;
-    int64_t expiry; /* EXPIRY_NEVER: none was given */
+    unsigned conditions;    /* enum hash_condition */
+    int64_t expiry;         /* EXPIRY_NEVER: none was given */
     bool keep_ttl, persist;
     bool if_new_key, if_old_key; /* NX and XX of HSETEX */
 };
@@ -93,14 +101,17 @@ static bool hash_parse_fields(struct call *call, int *at, struct hash_args *args
 static bool hash_parse_option(struct call *call, int i, int *at, struct hash_args *args)
 {
     enum hash_condition condition = hash_options[i].condition;
-    if (condition != HASH_ALWAYS && args->condition != HASH_ALWAYS) {
+    /* As in Valkey, a condition may be repeated, and XX may be combined with GT or LT. */
+    unsigned all = args->conditions | condition;
+    if (condition != HASH_ALWAYS && all != condition && all != (HASH_XX | HASH_GT) &&
+        all != (HASH_XX | HASH_LT)) {
         reply_error(call->reply, hash_options[i].of == OF_HSETEX
                                      ? "Only one of FXX or FNX arguments can be specified"
                                      : "Multiple condition flags specified");
         return false;
     }
     if (condition != HASH_ALWAYS) {
-        args->condition = condition;
+        args->conditions = all;
         return true;
     }
     if (*at + 1 == call->argc) {
@@ -132,7 +143,9 @@ static bool hash_parse_args(struct call *call, int at, enum hash_args_of of, str
         bool persists = of == OF_HGETEX && bytes_is(word, "PERSIST");
         bool is_time = keeps || persists ||
                        (option < HASH_OPTIONS && hash_options[option].condition == HASH_ALWAYS);
-        if (is_time && (args->keep_ttl || args->persist || args->expiry != EXPIRY_NEVER)) {
+        /* Valkey accepts a repeated time, and passes it on. */
+        if (is_time && call_from_client(call) &&
+            (args->keep_ttl || args->persist || args->expiry != EXPIRY_NEVER)) {
             reply_error(call->reply,
                 "Only one of EX, PX, EXAT, PXAT or %s arguments can be specified",
                 of == OF_HSETEX ? "KEEPTTL" : "PERSIST");
@@ -264,20 +277,11 @@ static bool hash_find_for_fields(
     return exists;
 }
 
-static bool hash_condition_holds(enum hash_condition condition, int64_t before, int64_t expiry)
+static bool hash_conditions_hold(unsigned conditions, int64_t before, int64_t expiry)
 {
-    switch (condition) {
-    case HASH_NX:
-        return before == EXPIRY_NEVER;
-    case HASH_XX:
-        return before != EXPIRY_NEVER;
-    case HASH_GT:
-        return expiry > before;
-    case HASH_LT:
-        return expiry < before;
-    default:
-        return true;
-    }
+    unsigned hold = (before == EXPIRY_NEVER ? HASH_NX : HASH_XX) | (expiry > before ? HASH_GT : 0) |
+                    (expiry < before ? HASH_LT : 0);
+    return (conditions & ~hold) == 0;
 }
 
 static void hash_expire(struct call *call, int64_t unit, bool is_absolute)
@@ -296,7 +300,7 @@ static void hash_expire(struct call *call, int64_t unit, bool is_absolute)
     for (int i = 0; i < args.count; i++) {
         struct bytes field = call->argv[args.first + i];
         bool exists = hash_get_expiry(&hash, field, &before);
-        bool changed = exists && hash_condition_holds(args.condition, before, expiry);
+        bool changed = exists && hash_conditions_hold(args.conditions, before, expiry);
         if (changed)
             hash_change_one(&hash, field, &changes);
         reply_integer(call->reply, !exists ? -2 : !changed ? 0 : past ? 2 : 1);
@@ -448,8 +452,8 @@ static void hash_hgetdel(struct call *call)
 static bool hash_fields_fulfil(
     struct call *call, const struct key *key, const struct hash_args *args)
 {
-    bool wanted = args->condition == HASH_FXX;
-    for (int i = 0; args->condition != HASH_ALWAYS && i < args->count; i++) {
+    bool wanted = args->conditions == HASH_FXX;
+    for (int i = 0; args->conditions != HASH_ALWAYS && i < args->count; i++) {
         int64_t expiry;
         struct hash hash = { 0 };
         if (key->entry)

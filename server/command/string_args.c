@@ -56,7 +56,7 @@ static int string_parse_condition(
         return used;
     bool compares = string_condition_compares(&condition);
     bool is_second = before->kind != STRING_ALWAYS && (compares || before->kind != condition.kind);
-    if (is_second || (compares && of == STRING_ARGS_OF_MSETEX)) {
+    if ((is_second && call_from_client(call)) || (compares && of == STRING_ARGS_OF_MSETEX)) {
         call_error_syntax(call);
         return -1;
     }
@@ -71,7 +71,9 @@ bool string_parse_args(
     for (int i = first; i < call->argc; i++) {
         struct bytes word = call->argv[i];
         int time = string_find_expiry_option(word);
-        bool has_time = args->time_at || args->keep_ttl || args->persist;
+        /* Newer servers accept some options twice, and pass them on. The last one applies. */
+        bool has_time =
+            (args->time_at && call_from_client(call)) || args->keep_ttl || args->persist;
         int used = string_parse_condition(call, i, of, args);
         if (used < 0)
             return false;

@@ -345,7 +345,7 @@ Test(replication, redis_8_restores_a_field_whose_expiry_only_valkey_accepts)
     node_expect(path[2], "v", "HGET h f");
 }
 
-Test(replication, slotd_follows_and_loads_an_expiry_that_only_valkey_accepts, CASE_TEST)
+Test(replication, slotd_follows_and_loads_expiries_that_only_valkey_accepts, CASE_TEST)
 {
     struct node *primary =
         node_start_program(node_find_peer("valkey"), "repl-diskless-sync-delay 0\n");
@@ -353,13 +353,16 @@ Test(replication, slotd_follows_and_loads_an_expiry_that_only_valkey_accepts, CA
         node_start("appendonly yes\nreplicaof 127.0.0.1 %d\n", node_port(primary));
     wait_until(20000, node_in_sync(replica, primary));
     node_wait_aof_rewrite(replica);
-    node_expect(primary, "1", "HSETEX h EXAT 253402300799 FIELDS 1 f v");
+    node_expect(primary, "1", "HSETEX h EX 100 EX 200 FIELDS 1 f v");
+    node_expect(primary, "[1]", "HEXPIREAT h 253402300799 XX GT FIELDS 1 f");
+    node_expect(primary, "1", "MSETEX 1 k v EX 100 EX 200 NX NX");
     wait_until(20000, node_in_sync(replica, primary));
     cr_expect_eq(node_info_number(primary, "sync_full"), 1);
     node_stop(replica);
     node_stop(primary);
     node_restart(replica);
     node_expect(replica, "[253402300799]", "HEXPIRETIME h FIELDS 1 f");
+    cr_expect_gt(node_integer(replica, "TTL k"), 100);
 }
 
 Test(replication, a_library_that_fails_here_is_refused_before_the_old_data_is_deleted, CASE_TEST)
