@@ -413,6 +413,21 @@ bool operation_about_is_of(const json_t *about, const struct model *model)
     return false;
 }
 
+/* Whether the line is one of operation_about_return_slots, and any of its slots is open. */
+static bool operation_about_returns_open_slot(const char *line, const struct model *model)
+{
+    static const char option[] = " --range ";
+    const char *ranges = strstr(line, option);
+    struct slot_set slots = { { 0 } };
+    struct error error;
+    if (ranges == NULL || !slot_set_parse(bytes_of(ranges + strlen(option)), &slots, &error))
+        return false;
+    for (unsigned s = 0; s < SLOT_COUNT; s++)
+        if (slot_set_has(&slots, s) && open_slots_has(model, s))
+            return true;
+    return false;
+}
+
 json_t *operation_about_commands(const json_t *about, bool back, const struct model *model)
 {
     json_t *commands = json_array(), *line;
@@ -429,7 +444,10 @@ json_t *operation_about_commands(const json_t *about, bool back, const struct mo
                 (at = strstr(text, id)) != NULL)
                 memcpy(at, model->nodes[heir]->id.text, NODE_ID_LEN);
         }
-        json_array_append_new(commands, json_string(text));
+        /* A node that is importing a slot can't give up its highest one (guard_may_empty). */
+        bool is_first = back && operation_about_returns_open_slot(text, model);
+        json_array_insert_new(
+            commands, is_first ? 0 : json_array_size(commands), json_string(text));
         free(text);
     }
     return commands;

@@ -10,6 +10,7 @@
 #include "tests/support/scratch.h"
 #include "tests/support/slotctl.h"
 #include "tests/support/wait.h"
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/wait.h>
@@ -197,6 +198,23 @@ Test(console_at_once, the_last_batch_stays_if_keys_arrive_during_a_wait)
 Test(console_at_once, the_last_slot_stays_if_keys_arrive_during_a_wait, CASE_TEST)
 {
     expect_last_slot_stays("keys");
+}
+
+/* The target's highest slot is one of the first source, and a slot of the second is open. */
+Test(console_at_once, a_reshard_from_two_nodes_is_undone_beginning_with_the_open_slot, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(3, 0, "%s", "");
+    struct node *a = cluster->nodes[0], *b = cluster->nodes[1], *c = cluster->nodes[2];
+    cluster_fill(cluster, "{a}", 3000); /* slot 15495 */
+    pid_t pid = slotctl_start(scratch_printf("%s/reshard.out", scratch_folder()),
+        scratch_printf("-p %d --rate 100 reshard --to %d --range 10900,15495 --yes", node_port(a),
+            node_port(a)));
+    wait_until(LIMIT_MS, node_integer(a, "CLUSTER COUNTKEYSINSLOT 15495") > 0);
+    kill(pid, SIGKILL);
+    waitpid(pid, NULL, 0);
+    cr_assert_eq(slotctl("-p %d resume 1 --back --yes", node_port(a)), 0, "%s", slotctl_output);
+    cr_expect_eq(cluster_owner_of_slot(cluster, 10900), b);
+    cr_expect_eq(node_integer(c, "DBSIZE"), 3000);
 }
 
 /* B keeps only its first slots, so that it can be emptied with few moves. C has the newer epoch.
