@@ -3,7 +3,8 @@
  * clients in between; in case they haven't, the total is read before and after the others.
  *
  * While slots are arriving, or the keys of migrated slots are being deleted, a difference is
- * normal, and nothing counts as hidden. */
+ * normal, and nothing counts as hidden. If an atomic migration is the cause, the count is marked as
+ * postponed. */
 #include "console/model/hidden_keys.h"
 
 #include "console/client/reply.h"
@@ -65,6 +66,8 @@ void hidden_keys_take(struct hidden_keys *hidden, unsigned request, const struct
     if (request == TOTAL_BEFORE)
         *hidden = (struct hidden_keys){ .is_exact = true };
     hidden->is_exact &= reply != NULL && (request == OWNED || reply_text(reply, &text));
+    if (request == TASKS)
+        node->hidden_keys_postponed = hidden_keys_has_tasks(text);
     if (request == TOTAL_AFTER)
         node->hidden_keys_unknown = !hidden->is_exact;
     if (!hidden->is_exact)
@@ -75,7 +78,7 @@ void hidden_keys_take(struct hidden_keys *hidden, unsigned request, const struct
         hidden->owned = hidden_keys_read_owned(reply);
         hidden->is_exact = hidden->owned >= 0;
     } else if ((request == OPEN_SLOTS && hidden_keys_is_importing(text)) ||
-               (request == TASKS && hidden_keys_has_tasks(text))) {
+               (request == TASKS && node->hidden_keys_postponed)) {
         hidden->owned = hidden->total;
     } else if (request == TOTAL_AFTER && hidden_keys_read_total(text) == hidden->total) {
         int64_t keys = hidden->total - hidden->owned;

@@ -656,7 +656,7 @@ struct model_key_count *model_key_count_start_elsewhere(
         if (!answers || !differs) {
             node->stray_count = 0;
             node->hidden_keys = 0;
-            node->strays_unknown = node->hidden_keys_unknown = false;
+            node->strays_unknown = node->hidden_keys_unknown = node->hidden_keys_postponed = false;
         }
         node->counted = (struct slot_set){ { 0 } };
         if (answers)

@@ -263,7 +263,8 @@ struct model_node {
     /* Keys in slots that it neither owns nor imports, if it doesn't tell which slots these are; as
      * last counted. See model_node_may_hide_keys. */
     int64_t hidden_keys;
-    bool hidden_keys_unknown; /* it may have some, but the last count has failed */
+    bool hidden_keys_unknown;   /* it may have some, but the last count has failed */
+    bool hidden_keys_postponed; /* they can't be counted until a migration or trim has ended */
     /* Slots of others in which it has keys that may be outdated. Only slotd reports them. */
     struct slot_set leftovers;
     struct model_load load;

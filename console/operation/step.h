@@ -80,6 +80,7 @@ struct operation {
         bool is_named;                 /* a connection has the name of step_join.c */
         /* Of a part, see step_guard_repeat. */
         void (*on_decided)(struct operation *part, const char *refusal);
+        int64_t repeated_at; /* client_now() */
     } guard;
 
     struct {

@@ -199,10 +199,30 @@ static const char *step_guard_describe_failed_count(const struct operation *oper
            "the cause";
 }
 
+/* Before the last slot leaves Redis, another migration has to end, and the trim of the last one. */
+static bool step_guard_postpones(struct operation *operation)
+{
+    int source = step_guard_find(operation, step_current(operation)->peer);
+    if (!step_guard_is_repeated(operation) || source == MODEL_NOBODY ||
+        !operation->options.model->nodes[source]->hidden_keys_postponed)
+        return false;
+    operation->guard.has_counted = false;
+    if (client_now() - operation->guard.repeated_at < operation->options.wait_ms &&
+        !operation->cancelling)
+        step_later(operation, STEP_RETRY_MS, step_guard_count);
+    else
+        step_guard_end(
+            operation, "the source is still migrating or trimming other slots, so its keys in "
+                       "slots that it doesn't own can't be counted: try again when that has ended");
+    return true;
+}
+
 static void step_guard_on_counted(void *context, unsigned failed)
 {
     struct operation *operation = context;
     operation->guard.count = NULL;
+    if (step_guard_postpones(operation))
+        return;
     if (failed == 0 || step_current(operation)->strays == RECOVERY_STRAYS_UNKNOWN)
         step_guard_check(operation);
     else if (++operation->guard.polls < STEP_TRIES && !operation->cancelling)
@@ -263,6 +283,7 @@ void step_guard_repeat(
     struct operation *part, void (*on_decided)(struct operation *part, const char *refusal))
 {
     part->guard.on_decided = on_decided;
+    part->guard.repeated_at = client_now();
     part->guard.has_counted = false;
     step_guard(part);
 }

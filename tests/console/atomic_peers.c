@@ -350,6 +350,22 @@ Test(atomic_peers, redis_is_checked_for_each_batch, LONG_TEST)
     expect_fallback(source, target, 301, "has clients that use HPERSIST");
 }
 
+/* While another client moves slot 3300, Redis doesn't show that it has a key of the other node. */
+Test(atomic_peers, hidden_keys_of_redis_are_counted_after_its_migration, LONG_TEST)
+{
+    setenv("SERVER", node_find_peer("redis-8.6"), 1);
+    struct cluster *cluster = cluster_start(2, 0, config);
+    struct node *source = cluster->nodes[0], *target = cluster->nodes[1];
+    leave_key(source, target, "{a}stray", "value");
+    cluster_fill(cluster, "{b}", 100);
+    node_expect(source, "OK", "CONFIG SET rdb-key-save-delay 30000");
+    cr_assert_neq(node_text(target, "CLUSTER MIGRATION IMPORT 3300 3300")[0], '-');
+    wait_until(LIMIT, strstr(node_text(source, "CLUSTER INFO"), "active_tasks:1") != NULL ||
+                          cluster_owner_of_slot(cluster, 3300) == target);
+    cr_expect_eq(reshard(source, target, "8191 --move-method keys"), 1, "%s", slotctl_output);
+    cr_expect(slotctl_printed("has 1 key in slots that it doesn't own"), "%s", slotctl_output);
+}
+
 /* Redis would repeat it forever, and move the slots whenever the cause is gone. */
 Test(atomic_peers, import_of_redis_that_keeps_failing_is_cancelled, LONG_TEST)
 {
