@@ -429,9 +429,9 @@ static void backup_print_result(const struct backup *backup)
     for (size_t i = 0; i < backup->count; i++)
         cli_print(backup->cli, "%s contains %s\n", backup->shards[i].file,
             format_keys(&keys, backup->shards[i].keys));
-    cli_print(backup->cli, "%s from %zu shards were saved in %s (%s, %s)\n",
-        format_keys(&keys, sum), backup->count, backup->folder.path, format_bytes(&bytes, size),
-        format_duration(&took, client_now() - backup->started));
+    cli_print(backup->cli, "saved %s from %zu shard%s in %s (%s, %s)\n", format_keys(&keys, sum),
+        backup->count, backup->count == 1 ? "" : "s", backup->folder.path,
+        format_bytes(&bytes, size), format_duration(&took, client_now() - backup->started));
     for (size_t i = 0; i < backup->count; i++)
         if (backup->shards[i].unknown_type != 0)
             cli_print(backup->cli,

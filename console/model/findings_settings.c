@@ -69,8 +69,8 @@ static void findings_find_other_versions(
     struct finding *finding =
         findings_compare_nodes(findings, row, model, "the version", findings_get_version, 0);
     if (finding != NULL)
-        finding_advise(
-            finding, "upgrade the older nodes; slotctl rolling restarts them one at a time");
+        finding_advise(finding, "run the same program and version on all nodes; slotctl rolling "
+                                "restarts them one at a time");
 }
 
 static void findings_find_missing_libraries(

@@ -97,8 +97,7 @@ static bool guard_check_inherits_moves(
 static bool guard_check_emptied(
     const struct model *model, int index, const struct slot_set *leaving, struct error *error)
 {
-    static const char rule[] =
-        "must keep its highest slot, so that no combination of moves can take all its slots";
+    static const char rule[] = "must keep its highest slot for now: if it lost all its slots,";
     const struct model_node *node = model->nodes[index];
     struct finding_text name = finding_node_name(model, index);
     struct slot_set others = { { 0 } };
@@ -110,19 +109,19 @@ static bool guard_check_emptied(
         slot_set_add(&others, s);
         if (model->slots[s].importing_at == index || open_slots_target(model, s) == index)
             return error_set(error,
-                "%s %s. It would become a replica and delete the keys that it has received "
-                "in slot %u, which is open: wait for the reshard to end, or run slotctl fix "
+                "%s %s it would become a replica and delete the keys that it has received "
+                "in slot %u, which is open. Wait for the reshard to end, or run slotctl fix "
                 "slots-open",
                 name.text, rule, s);
     }
     int64_t strays = model_node_count_strays(node, &others);
     if (strays > 0)
         return error_set(error,
-            "%s %s. It would become a replica and delete %s in slots that it doesn't own: "
-            "run slotctl fix keys-elsewhere first",
+            "%s %s it would become a replica and delete %s in slots that it doesn't own. "
+            "To repair that, run slotctl fix keys-elsewhere",
             name.text, rule, format_keys(&keys, strays));
     return guard_check_hidden(model, index, &hidden) ||
-           error_set(error, "%s %s. %s", name.text, rule, hidden.text);
+           error_set(error, "%s %s it would become a replica. %s", name.text, rule, hidden.text);
 }
 
 /* Several operations can empty a node together, although each takes only some of its slots. But one

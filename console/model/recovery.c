@@ -218,8 +218,8 @@ struct finding_text recovery_describe_strays(
     struct format keys;
     bool is_known = recovery->strays != RECOVERY_STRAYS_UNKNOWN;
     text_print(text.text, sizeof text.text,
-        "run SAVE on %s, and copy its RDB file for slotctl restore --missing (which also revives "
-        "deleted keys): Valkey %s %s in the slots of other shards",
+        "run SAVE on %s, and copy its RDB file for slotctl restore --missing (which also restores "
+        "keys deleted later): Valkey %s %s in the slots of other shards",
         finding_node_name(model, recovery->replica).text, is_known ? "would delete" : "may delete",
         is_known ? format_keys(&keys, recovery->strays) : "uncounted keys");
     return text;

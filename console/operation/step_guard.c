@@ -192,10 +192,11 @@ static const char *step_guard_describe_failed_count(const struct operation *oper
 {
     if (step_current(operation)->kind != PLAN_MOVE && operation->plan.mode != PLAN_FAILOVER_PLAIN)
         return "Valkey would delete any keys in the slots of other shards, and CLUSTER "
-               "COUNTKEYSINSLOT has failed to count them: repeat the command, and add "
+               "COUNTKEYSINSLOT couldn't count them: try again, and add "
                "--accept-loss if that fails, too";
     return "a primary that could become a replica doesn't answer CLUSTER COUNTKEYSINSLOT, so it "
-           "may have keys in the slots of others, which would be deleted; slotctl check may show "
+           "may have keys in slots that it doesn't own, which would be deleted; slotctl check may "
+           "show "
            "the cause";
 }
 
@@ -211,9 +212,9 @@ static bool step_guard_postpones(struct operation *operation)
         !operation->cancelling)
         step_later(operation, STEP_RETRY_MS, step_guard_count);
     else
-        step_guard_end(
-            operation, "the source is still migrating or trimming other slots, so its keys in "
-                       "slots that it doesn't own can't be counted: try again when that has ended");
+        step_guard_end(operation,
+            "the source is still migrating or trimming other slots, so its keys in "
+            "slots that it doesn't own can't be counted: try again when that has ended");
     return true;
 }
 

@@ -321,13 +321,12 @@ static void step_check_on_moved(
     struct step_move *move = operation->move;
     struct bytes info;
     bool is_known = error == NULL && reply_text(reply, &info);
-    const struct lossy_command *command =
-        is_known ? step_check_find_lossy(operation, info) : &lossy_commands[0];
-    if (command != NULL) {
+    const struct lossy_command *command = is_known ? step_check_find_lossy(operation, info) : NULL;
+    if (command != NULL || !is_known) {
         text_print(move->failure, sizeof move->failure,
-            "writes %s to %s may be lost: an atomic migration can lose them, and %s %s",
-            command->writes, format_slots(&move->atomic.moved).text,
-            step_node_name(operation, node),
+            "%s may have lost writes: an atomic migration can lose those made %s, and %s %s",
+            format_slots(&move->atomic.moved).text,
+            is_known ? command->writes : "with certain commands", step_node_name(operation, node),
             is_known ? "received such a command during the migration"
                      : "didn't report afterwards whether it had received any");
         move->failing = move->count.are_lost = true;

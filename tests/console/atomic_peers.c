@@ -284,7 +284,7 @@ static struct cluster *meet_changes_during_a_move(const char *peer, int replicas
     pid_t pid = start_held_reshard(source, target, 100, 199);
     node_expect(source, "1", "MSETEX 1 {b} value");
     release_job(source);
-    expect_held_reshard_fails(pid, "writes with MSETEX to slots 100-163 may be lost");
+    expect_held_reshard_fails(pid, "slots 100-163 may have lost writes");
     cluster_wait_ok(cluster, LIMIT);
     expect_fallback(source, target, 164, "has clients that use MSETEX");
     node_expect(source, "OK", "CONFIG RESETSTAT");

@@ -223,7 +223,7 @@ static void copy_keys(struct terminal *terminal)
     run_command(terminal, scratch_printf("import %s --replace", node_address(single)),
         warning ? warning : "copy about 1 key", "1 key copied");
     run_command(terminal, scratch_printf("backup %s", folder), NULL,
-        scratch_printf("%d keys from 3 shards were saved in", KEYS + 1));
+        scratch_printf("saved %d keys from 3 shards in", KEYS + 1));
     node_expect(cluster_owner_of_key(cluster, "imported"), "1", "DEL imported");
     run_command(terminal, scratch_printf("restore %s --replace", folder),
         warning ? warning : scratch_printf("restore %d keys from 3 files", KEYS + 1),
