@@ -286,7 +286,8 @@ test: ## install what is missing, build, run all tests but the long ones; ends w
 
 # The thread sanitizer runs only unit tests that can start threads; slotctl has none.
 UNIT_release = $(patsubst tests/unit/%.c,$(OUT_release)/tests/unit/%,$(UNIT_SRC))
-UNIT_asan = $(patsubst $(OUT_release)/%,$(OUT_asan)/%,$(UNIT_release))
+# bus_cost only counts the bytes of code that the other simulations run, too.
+UNIT_asan = $(patsubst $(OUT_release)/%,$(OUT_asan)/%,$(filter-out %/bus_cost,$(UNIT_release)))
 UNIT_console = $(filter $(OUT_release)/tests/unit/console_%,$(UNIT_release))
 UNIT_server = $(filter-out $(UNIT_console),$(UNIT_release))
 UNIT_tsan = $$(grep -l pthread_create $(UNIT_server) | sed 's,^$(OUT_release)/,$(OUT_tsan)/,')
