@@ -347,7 +347,7 @@ Test(config, errors_name_the_line_and_the_reason)
         { "client-output-buffer-limit other 1 2 3\n", 1, "Invalid client class" },
         { "client-output-buffer-limit normal 1 2 x\n", 1, "Error in hard, soft or soft_seconds" },
         { "replicaof 1.2.3.4 65536\n", 1, "Invalid primary port" },
-        { "dir /nonexistent\n", 1, "No such file or directory" },
+        { "dir /proc/nonexistent\n", 1, "No such file or directory" },
         { "io-threads 9\n", 1, "argument must be between 1 and 8 inclusive" },
         { "include\n", 1, "wrong number of arguments" },
         { "lua-replicate-commands yes no\n", 1, "wrong number of arguments" },
@@ -538,7 +538,7 @@ Test(config, dir_changes_the_directory_of_the_process)
     char *now = getcwd(NULL, 0);
     cr_assert_str_eq(now, path_in_folder("data"));
     free(now);
-    pair.value = BYTES("/nonexistent");
+    pair.value = BYTES("/proc/nonexistent");
     cr_assert_eq(config_change(&pair, 1, true, &culprit, &error), CONFIG_REFUSED);
     cr_assert_str_eq(error.text, "No such file or directory");
     expect_value("dir", path_in_folder("data"));

@@ -59,8 +59,8 @@ Test(log, the_old_file_stays_if_a_new_one_cannot_be_opened)
 {
     const char *path = open_log("log");
     struct error error;
-    cr_assert_not(log_open("/nonexistent/log", &error));
-    cr_assert(strstr(error.text, "/nonexistent/log"));
+    cr_assert_not(log_open("/proc/nonexistent/log", &error));
+    cr_assert(strstr(error.text, "/proc/nonexistent/log"));
     log_write(LOG_WARNING, "still here");
     cr_assert(strstr(file_read(path, NULL), "still here"));
 }

@@ -59,9 +59,9 @@ Test(rdb_file, errors_name_the_file_and_the_reason)
 {
     struct rdb_file file;
     struct error error = { "" };
-    cr_expect(not(rdb_file_create(&file, "/nonexistent/dump.rdb", &error)));
-    cr_expect(
-        eq(str, error.text, "cannot create /nonexistent/dump.rdb.part: No such file or directory"));
+    cr_expect(not(rdb_file_create(&file, "/proc/nonexistent/dump.rdb", &error)));
+    cr_expect(eq(str, error.text,
+        "cannot create /proc/nonexistent/dump.rdb.part: No such file or directory"));
     int fd = open("/dev/full", O_WRONLY);
     struct rdb_file on_full = { .temporary = (char *)"/dev/full", .fd = fd };
     struct rdb_sink sink = rdb_file_sink(&on_full);

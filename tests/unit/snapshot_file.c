@@ -80,8 +80,8 @@ Test(snapshot_file, has_the_data_and_the_replication_position)
 
 Test(snapshot_file, that_cannot_be_created_gives_the_reason)
 {
-    struct outcome outcome = save_snapshot("/nonexistent/dump.rdb");
+    struct outcome outcome = save_snapshot("/proc/nonexistent/dump.rdb");
     cr_expect(!outcome.ok);
     cr_expect_str_eq(
-        outcome.error, "cannot create /nonexistent/dump.rdb.part: No such file or directory");
+        outcome.error, "cannot create /proc/nonexistent/dump.rdb.part: No such file or directory");
 }
