@@ -40,7 +40,7 @@ static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER; /* guards the next thr
 static struct data_set_figures last_read;
 static struct data_set_stream aof_stream;
 static struct {
-    struct node_id primary;
+    struct node_id primary, origin;
     int64_t used_since_ms; /* monotonic; 0: it is not in use */
 } provisional;
 
@@ -80,7 +80,7 @@ static _Atomic int64_t synced_offset = -1, aof_offset = -1, aof_last_write, curr
 static struct {
     char shard[NODE_ID_LEN + 1]; /* empty: not a shard's complete data */
     bool names_shard, has_offset;
-    struct node_id provisional;
+    struct node_id provisional, origin;
     struct data_set_stream stream;
     int64_t offset;
 } file_origin;
@@ -115,16 +115,19 @@ struct node_id data_set_provisional(void)
     return primary;
 }
 
-bool data_set_is_provisional(void)
+struct node_id data_set_origin(void)
 {
-    struct node_id primary = data_set_provisional();
-    return node_id_is_set(&primary);
+    pthread_mutex_lock(&mutex);
+    struct node_id origin = provisional.origin;
+    pthread_mutex_unlock(&mutex);
+    return origin;
 }
 
-static void data_set_set_provisional(const struct node_id *primary)
+static void data_set_set_provisional(const struct node_id *primary, struct node_id origin)
 {
     pthread_mutex_lock(&mutex);
     provisional.primary = *primary;
+    provisional.origin = origin;
     provisional.used_since_ms = 0;
     pthread_mutex_unlock(&mutex);
 }
@@ -136,7 +139,7 @@ void data_set_note_start(void)
     bool was_emptied = data_set_aof_last_write() > 0 && data_set_count_keys() == 0;
     if (view && view->nodes[view->myself].slot_count > 0 && data_set_synced_offset() < 0 &&
         !was_emptied)
-        data_set_set_provisional(&view->nodes[view->myself].id);
+        data_set_set_provisional(&view->nodes[view->myself].id, node_id_random());
     current_view_release(view);
 }
 
@@ -255,7 +258,7 @@ struct node_id data_set_named_provisional(void)
 static void data_set_note_origin(int64_t more, time_t modified)
 {
     atomic_store(&current_ms, (int64_t)modified * 1000);
-    data_set_set_provisional(&file_origin.provisional);
+    data_set_set_provisional(&file_origin.provisional, file_origin.origin);
     data_set_set_synced_offset(data_set_is_of_my_shard() ? file_origin.offset + more : -1);
 }
 
@@ -306,6 +309,8 @@ static void data_set_note_aux(void *context, struct bytes name, struct bytes val
         memcpy(file_origin.shard, value.data, value.len);
     } else if (bytes_is(name, "slotd-provisional")) {
         node_id_parse(value, &file_origin.provisional);
+    } else if (bytes_is(name, "slotd-origin")) {
+        node_id_parse(value, &file_origin.origin);
     }
 }
 

@@ -81,7 +81,9 @@ enum { DATA_SET_EMPTY_YOUNG_S = 30 };
  *
  * Returns the ID of that primary; it is not set if the data isn't provisional. Any thread. */
 struct node_id data_set_provisional(void);
-bool data_set_is_provisional(void);
+/* A random ID that a provisional data set gets when it begins. All its copies keep it for good,
+ * whereas they stop being provisional at different times. Not set for other data. Any thread. */
+struct node_id data_set_origin(void);
 /* The files have been loaded. A node that has slots, but not their data, begins a provisional data
  * set. */
 void data_set_note_start(void);

@@ -12,7 +12,9 @@ struct shard_field {
     struct node_id provisional;
 };
 
-static struct shard_field of_snapshot; /* the snapshotter's thread alone */
+/* These two belong to the snapshotter's thread. */
+static struct shard_field of_snapshot;
+static struct node_id origin_of_snapshot;
 
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER; /* guards the following */
 static struct shard_field of_files[SHARD_FILES];
@@ -49,6 +51,8 @@ void file_shard_begin_snapshot(struct rdb_preamble *preamble)
 {
     of_snapshot = file_shard_of_data();
     preamble->shard = of_snapshot.exists ? of_snapshot.shard.text : NULL;
+    origin_of_snapshot = data_set_origin();
+    preamble->origin = node_id_is_set(&origin_of_snapshot) ? origin_of_snapshot.text : NULL;
     preamble->provisional =
         node_id_is_set(&of_snapshot.provisional) ? of_snapshot.provisional.text : NULL;
 }

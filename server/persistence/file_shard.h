@@ -10,7 +10,7 @@
 
 enum shard_file { SHARD_FILE_RDB, SHARD_FILE_AOF, SHARD_FILES };
 
-/* For a snapshot that begins: sets the fields `shard` and `provisional`. In the snapshotter's
+/* For a snapshot that begins: sets `shard`, `provisional` and `origin`. In the snapshotter's
  * thread, where the texts stay valid until the next call. */
 void file_shard_begin_snapshot(struct rdb_preamble *preamble);
 /* That snapshot has become this file. In the snapshotter's thread. */

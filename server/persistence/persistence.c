@@ -405,7 +405,9 @@ static void persistence_info(struct buffer *out)
         atomic_load(&loaded_from), (long long)data_set_aof_offset(),
         (long long)(clock_monotonic_ms() - atomic_load(&loaded_ms)));
     buffer_printf(out, "loaded_replid:%s\r\n", data_set_aof_stream().id);
-    buffer_printf(out, "provisional_data:%d\r\n", data_set_is_provisional());
+    struct node_id provisional = data_set_provisional(), origin = data_set_origin();
+    buffer_printf(
+        out, "provisional_origin:%s\r\n", node_id_is_set(&provisional) ? origin.text : "");
     buffer_printf(out, "aof_enabled:%d\r\n", info.on);
     buffer_printf(out, "aof_rewrite_in_progress:%d\r\n", atomic_load(&rewriting));
     buffer_printf(out, "aof_rewrite_scheduled:%d\r\n", info.rewrite_scheduled_first);

@@ -21,8 +21,8 @@
  *
  * An elected primary need not have all the data of the node that it replaces. It is only replaced
  * if it has no keys at all, and its files do not reach the last write that is here, or if it has
- * clearly fewer keys and they are provisional (data_set.h), unlike those here. Provisional data goes
- * back to a node that loaded nothing, whichever node has it now.
+ * clearly fewer keys and they are provisional and of another origin (data_set.h). Provisional
+ * data goes back to a node that loaded nothing, whichever node has it now.
  *
  * After FLUSHALL the replica has no keys either, and a primary that has only been flushed has not
  * restarted.
@@ -118,7 +118,7 @@ struct lost_data_answer {
     enum loaded loaded;
     bool is_untouched;  /* no client has written since its start */
     bool has_restarted; /* since this node last had all data */
-    /* It was elected with provisional data, this node's isn't, and it has clearly fewer keys. */
+    /* It was elected with provisional data of another origin, and has clearly fewer keys. */
     bool has_begun_anew;
 };
 
@@ -309,9 +309,11 @@ static enum lost_data lost_data_judge(struct bytes info, const struct lost_data_
     atomic_store(&primary_lacks_json,
         lost_data_find(info, "\njson_used:").len == 0 && !lost_data_has_json_module(info));
     answer.has_restarted = lost_data_has_restarted(info, question, processes, &answer);
-    answer.has_begun_anew =
-        question->is_elected && lost_data_find_number(info, "\nprovisional_data:") != 0 &&
-        !data_set_is_provisional() && lost_data_is_less(answer.keys, CLEARLY_LESS);
+    struct bytes origin = lost_data_find(info, "\nprovisional_origin:");
+    struct node_id own_origin = data_set_origin();
+    answer.has_begun_anew = question->is_elected && origin.len > 0 &&
+                            !bytes_is(origin, own_origin.text) &&
+                            lost_data_is_less(answer.keys, CLEARLY_LESS);
     bool was_shown = process.len > 0 && strcmp(processes->asked, processes->lacking) == 0;
     bool has_keys = data_set_count_keys() > 0;
     enum lack lack = was_shown ? LACK_YES : lost_data_find_lack(info, question, &answer);

@@ -215,6 +215,8 @@ void rdb_write_preamble(struct rdb_writer *writer, const struct rdb_preamble *pr
         rdb_write_aux(writer, "slotd-shard", bytes_of(preamble->shard));
     if (preamble->provisional)
         rdb_write_aux(writer, "slotd-provisional", bytes_of(preamble->provisional));
+    if (preamble->origin)
+        rdb_write_aux(writer, "slotd-origin", bytes_of(preamble->origin));
     if (preamble->migrations.len > 0)
         rdb_write_aux(writer, "slotd-migrations", preamble->migrations);
     rdb_write_aux_number(writer, "aof-base", preamble->aof_base);

@@ -71,6 +71,7 @@ struct rdb_preamble {
      * before its first full sync is complete; NULL: not in a cluster, no field. */
     const char *shard;
     const char *provisional; /* field slotd-provisional (persistence/data_set.h); NULL: none */
+    const char *origin;      /* field slotd-origin (the same header); NULL: none */
     struct bytes migrations; /* field slotd-migrations (migration/job_record.h); empty: none */
     bool aof_base;           /* the file is the base of an AOF */
     const struct bytes *functions; /* the code of libraries */

@@ -111,7 +111,7 @@ static const struct field persistence[] = {
     { "loaded_offset", NULL },
     { "loaded_ms_ago", NULL },
     { "loaded_replid", NULL },
-    { "provisional_data", NULL },
+    { "provisional_origin", NULL },
     { "aof_enabled", NULL },
     { "aof_rewrite_in_progress", NULL },
     { "aof_rewrite_scheduled", NULL },

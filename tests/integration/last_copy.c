@@ -1021,7 +1021,7 @@ Test(last_copy, elected_copy_of_an_empty_primary_is_replaced_by_the_old_data, CA
 {
     struct cluster *cluster = serve_without_data("");
     struct node *late = cluster->nodes[1], *copy = cluster->nodes[2];
-    node_expect(copy, "OK", "CLUSTER FAILOVER");
+    wait_until(20000, strcmp(node_text(copy, "CLUSTER FAILOVER"), "OK") == 0);
     wait_until(20000, node_has_role(copy, "master"));
     node_resume(late);
     wait_until(20000, node_has_role(late, "master"));
@@ -1035,9 +1035,11 @@ Test(last_copy, outdated_replica_does_not_replace_a_primary_with_provisional_dat
     struct node *first = cluster->nodes[0], *next = cluster->nodes[1], *last = cluster->nodes[2];
     node_kill(first);
     restart_with_empty_disk(first);
-    wait_until(20000, node_info_is(next, "provisional_data", "1") && node_in_sync(next, first));
-    node_expect(next, "OK", "CLUSTER FAILOVER");
-    wait_until(20000, node_has_role(next, "master"));
+    wait_until(20000, !node_info_is(next, "provisional_origin", "") && node_in_sync(next, first));
+    wait_until(20000, strcmp(node_text(next, "CLUSTER FAILOVER"), "OK") == 0);
+    wait_until(20000, node_in_sync(first, next) && node_in_sync(last, next));
+    cluster_wait_ok(cluster, 20000);
+    wait_until(20000, strcmp(node_text(next, "SET new v"), "OK") == 0);
     cluster_fill(cluster, "k", KEYS);
     wait_until(20000, node_in_sync(last, next));
     node_stop(last);
@@ -1048,8 +1050,11 @@ Test(last_copy, outdated_replica_does_not_replace_a_primary_with_provisional_dat
     node_stop(next);
     node_restart(next);
     node_restart(last);
-    wait_until(20000, node_in_sync(last, next) || node_has_role(last, "master"));
+    wait_until(20000, node_in_sync(last, next));
     node_expect(last, "1", "DBSIZE");
+    node_restart(first);
+    wait_until(20000, node_in_sync(first, next));
+    node_expect(first, "1", "DBSIZE");
 }
 
 /* If the replica with the old data stays away, the shard goes on with the new data. */
