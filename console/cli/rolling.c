@@ -9,6 +9,7 @@
 #include "console/cli/rolling_to.h"
 #include "console/cli/wait.h"
 #include "console/client/client.h"
+#include "console/client/reply.h"
 #include "console/client/secret_words.h"
 #include "console/client/shell_words.h"
 #include "console/model/changes.h"
@@ -178,6 +179,22 @@ static int rolling_check_json(
     return CLI_DONE;
 }
 
+/* The node has been announced before. A failover that has ended by now shows in the poll of
+ * rolling_guard, and one that begins later sees the announcement. */
+static int rolling_check_failover(struct cli *cli, const struct cli_node *node)
+{
+    const struct bytes list[] = { BYTES("CLIENT"), BYTES("LIST") };
+    struct cli_node asked = { .id = node->id, .address = node->address };
+    struct bytes clients;
+    struct error error;
+    bool promoted = cli_node_ask(cli, &asked, list, 2) && reply_text(asked.reply, &clients) &&
+                    !changes_check_failover(clients, &error);
+    freeReplyObject(asked.reply);
+    return promoted ? cli_fail(cli, CLI_PROBLEM, "the command was not run for %s: %s", node->name,
+                          error.text)
+                    : CLI_DONE;
+}
+
 /* The command may restart the node without its data. Since the last wait for the replicas, the node
  * may have become a primary, or its primary may have failed or may have JSON by now. */
 static int rolling_guard(struct cli *cli, const struct cli_node *node, const char *program)
@@ -218,6 +235,8 @@ static int rolling_do_node(struct cli *cli, const struct cli_node *node, const c
     char **words = rolling_words(arguments, node);
     changes_announce(cli->model, &node->address, 1);
     int code = rolling_hand_over(cli, node);
+    if (code == CLI_DONE)
+        code = rolling_check_failover(cli, node);
     if (code == CLI_DONE)
         code = rolling_guard(cli, node, program);
     if (code == CLI_DONE) {

@@ -108,25 +108,60 @@ static void changes_take_node(struct model_node *node, const struct peer_console
         BYTES_SHOWN(host, 64));
 }
 
-/* The addresses "IP:PORT,IP:PORT" after the third colon of a name. */
-static void changes_take_name(struct model *model, const struct peer_console *peer)
+/* The addresses "IP:PORT,IP:PORT" after the third colon of a name; none if the name is this
+ * console's own, or is no longer repeated. */
+static struct bytes changes_read_addresses(const struct peer_console *peer)
 {
-    char text[sizeof model->changing], own[100], *rest = text, *one;
-    struct address address;
-    struct error error;
+    char own[100];
+    struct bytes rest = peer->name;
     changes_write_own(own, sizeof own);
     if (peer->idle >= IDLE_S || bytes_start_with(peer->name, bytes_of(own)))
-        return;
-    snprintf(text, sizeof text, "%.*s", BYTES_SHOWN(peer->name, sizeof text - 1));
-    for (int colons = 0; colons < 3 && rest != NULL; colons++)
-        strsep(&rest, ":");
-    while ((one = strsep(&rest, ",")) != NULL) {
-        int node = address_parse(bytes_of(one), &address, &error)
+        return (struct bytes){ "", 0 };
+    if (rest.len > sizeof((struct model *)NULL)->changing) /* no console's name is longer */
+        rest.len = sizeof((struct model *)NULL)->changing;
+    for (int colons = 0; colons < 3; colons++)
+        bytes_cut(&rest, ':');
+    return rest;
+}
+
+static void changes_take_name(struct model *model, const struct peer_console *peer)
+{
+    struct address address;
+    struct error error;
+    for (struct bytes rest = changes_read_addresses(peer); rest.len > 0;) {
+        int node = address_parse(bytes_cut(&rest, ','), &address, &error)
                        ? model_find_address(model, &address)
                        : MODEL_NOBODY;
         if (node != MODEL_NOBODY)
             changes_take_node(model->nodes[node], peer);
     }
+}
+
+bool changes_check_others(struct bytes client_list, const struct address *node, struct error *error)
+{
+    struct peer_console peer;
+    char address[ADDRESS_TEXT_MAX];
+    address_format(address, node);
+    while (peer_console_next(&client_list, changes_prefix, "", &peer))
+        for (struct bytes rest = changes_read_addresses(&peer); rest.len > 0;)
+            if (bytes_equal(bytes_cut(&rest, ','), bytes_of(address)))
+                return error_set(error,
+                    "another slotctl (client %.*s) is changing this node, and may restart it: try "
+                    "again when that has ended",
+                    BYTES_SHOWN(peer.address, 54));
+    return true;
+}
+
+bool changes_check_failover(struct bytes client_list, struct error *error)
+{
+    struct peer_console peer;
+    while (peer_console_next(&client_list, CHANGES_FAILOVER_NAME, "", &peer))
+        if (peer.idle < IDLE_S)
+            return error_set(error,
+                "another slotctl (client %.*s) is promoting this node: try again when that has "
+                "ended",
+                BYTES_SHOWN(peer.address, 54));
+    return true;
 }
 
 void changes_take(struct model *model, struct bytes client_list, const char *user, int64_t asked_at)

@@ -2,13 +2,19 @@
  * intermediate states of an operation cause no warnings. While a console changes nodes, its
  * connections to all nodes are named "slotctl-changes:HOST:PROCESS:IP:PORT,IP:PORT". Other consoles
  * read CLIENT LIST when they have a finding about a node. If a console dies, its connections close
- * too. Only some clients are trusted (peer_console.h), and for a limited time. */
+ * too. Only some clients are trusted (peer_console.h), and for a limited time.
+ *
+ * A replica must not be promoted while it is about to be restarted. So `rolling` and a failover each
+ * name a connection to that node first, and then look for the other's name in its CLIENT LIST: at
+ * least one of them sees the other. Here all clients count, whatever their user is. */
 #ifndef CONSOLE_MODEL_CHANGES_H
 #define CONSOLE_MODEL_CHANGES_H
 
 #include "console/model/model.h"
 
 enum { CHANGES_MINUTES_MAX = 15 }; /* how long an announcement withholds a warning */
+
+#define CHANGES_FAILOVER_NAME "slotctl-failover" /* of a connection to the replica to be promoted */
 
 /* Announces from the next poll on that this console is changing these nodes. A count of 0 withdraws
  * the announcement. */
@@ -21,6 +27,11 @@ bool changes_are_wanted(const struct model *model, const struct model_node *node
 /* Processes the reply. asked_at is the client_now() of the request; `user` is this console's. */
 void changes_take(
     struct model *model, struct bytes client_list, const char *user, int64_t asked_at);
+/* Whether this reply to CLIENT LIST shows no other console that is changing the node. */
+bool changes_check_others(
+    struct bytes client_list, const struct address *node, struct error *error);
+/* Whether this reply to CLIENT LIST shows no console that is promoting the node that has sent it. */
+bool changes_check_failover(struct bytes client_list, struct error *error);
 /* Whether node->announcer, trusted or not, is still announcing a change. */
 bool changes_have_announcer(const struct model *model, const struct model_node *node, int64_t now);
 /* Whether the node's most recent start was caused by a console. */

@@ -7,6 +7,7 @@
  * primary gets a new epoch. */
 #include "console/client/client.h"
 #include "console/client/reply.h"
+#include "console/model/changes.h"
 #include "console/model/format.h"
 #include "console/model/model.h"
 #include "console/operation/step.h"
@@ -259,11 +260,32 @@ static void step_failover_ask_slots(struct operation *operation)
         step_failover_on_slots, NULL, nodes, 2);
 }
 
+/* --- other consoles, see changes.h --- */
+
+static void step_failover_on_clients(
+    struct operation *operation, int node, redisReply *reply, const char *error, void *context)
+{
+    struct bytes clients;
+    struct error why;
+    if (error == NULL && reply_text(reply, &clients) &&
+        !changes_check_others(clients, &operation->plan.nodes[node].address, &why))
+        step_failover_fail(operation, why.text);
+    else
+        step_failover_ask_slots(operation);
+}
+
+static void step_failover_on_named(
+    struct operation *operation, int node, redisReply *reply, const char *error, void *context)
+{
+    if (operation->plan.mode == PLAN_FAILOVER_PLAIN)
+        step_ask_words(operation, node, step_failover_on_clients, NULL, "CLIENT", "LIST", NULL);
+    else /* an emergency: the primary is lost, and no other node could tell the replica its slots */
+        step_failover_begin(operation);
+}
+
 void step_failover(struct operation *operation)
 {
     operation->waiting = 0;
-    if (operation->plan.mode == PLAN_FAILOVER_PLAIN)
-        step_failover_ask_slots(operation);
-    else /* the primary is lost, and no other node could tell the replica */
-        step_failover_begin(operation);
+    step_ask_words(operation, step_current(operation)->node, step_failover_on_named, NULL, "CLIENT",
+        "SETNAME", CHANGES_FAILOVER_NAME, NULL);
 }

@@ -58,3 +58,19 @@ Test(console_rolling_resume, no_node_that_is_done_stays_in_the_list)
     slotctl("%s resume", yes);
     cr_expect(slotctl_printed("no operation was interrupted"), "%s", slotctl_output);
 }
+
+Test(console_rolling_resume, a_replica_is_not_promoted_and_restarted_at_the_same_time)
+{
+    struct cluster *cluster = cluster_start(1, 1, "");
+    const char *yes = scratch_printf("-p %d --yes", cluster_first_port(cluster));
+    int port = node_port(cluster->nodes[1]);
+    const char *elsewhere =
+        scratch_printf("env XDG_STATE_HOME=%s/other %s", scratch_folder(), console_path());
+    cr_expect_eq(slotctl("%s rolling --at %d %s %s failover %d", yes, port, elsewhere, yes, port),
+        1, "%s", slotctl_output);
+    cr_assert(slotctl_printed("is changing this node"), "%s", slotctl_output);
+
+    node_expect(cluster->nodes[1], "OK", "CLIENT SETNAME slotctl-failover");
+    cr_expect_eq(slotctl("%s rolling --at %d true", yes, port), 1, "%s", slotctl_output);
+    cr_expect(slotctl_printed("is promoting this node"), "%s", slotctl_output);
+}
