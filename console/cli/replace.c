@@ -53,6 +53,18 @@ static bool replace_has_reset(const struct replacement *replacement)
            model->nodes[old]->view.line_count == 1;
 }
 
+/* Somebody else may have added the new node to another shard at the same time. */
+static int replace_check_shard(struct replacement *replacement)
+{
+    struct cli *cli = replacement->cli;
+    if (model_find_id(cli->model, &replacement->old) == MODEL_NOBODY ||
+        replace_has_joined(replacement))
+        return CLI_DONE;
+    return cli_fail(cli, CLI_PROBLEM,
+        "the new node is not in the shard of the old one, which stays in the cluster: slotctl "
+        "status shows where it is");
+}
+
 static int replace_take_over(struct replacement *replacement)
 {
     struct cli *cli = replacement->cli;
@@ -63,8 +75,9 @@ static int replace_take_over(struct replacement *replacement)
         return CLI_NO_CONNECTION;
     int old = model_find_id(model, &replacement->old);
     int new_node = model_find_address(model, &replacement->address);
-    if (old == MODEL_NOBODY || new_node == MODEL_NOBODY || model->nodes[old]->slot_count == 0)
-        return CLI_DONE;
+    int code = replace_check_shard(replacement);
+    if (code != CLI_DONE || old == MODEL_NOBODY || model->nodes[old]->slot_count == 0)
+        return code;
     return plan_failover(model, new_node, PLAN_FAILOVER_PLAIN, &plan, &error)
                ? cli_plan_run(cli, &plan)
                : cli_fail(cli, CLI_PROBLEM, "%s", error.text);
@@ -124,7 +137,8 @@ static int replace_all_steps(void *context)
     int new_node = model_find_address(model, &replacement->address);
     if (new_node == MODEL_NOBODY)
         return cli_fail(cli, CLI_PROBLEM, "the new node has left the cluster");
-    if (model->nodes[new_node]->replica) {
+    code = replace_check_shard(replacement);
+    if (code == CLI_DONE && model->nodes[new_node]->replica) {
         struct node_id id = model->nodes[new_node]->id;
         code = wait_until_replica_is_synced(cli, &id, -1);
     }
