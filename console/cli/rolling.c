@@ -408,7 +408,8 @@ static int rolling_check_keys(struct cli *cli, const struct cli_nodes *nodes)
         int primary = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
         bool shares_keys =
             primary != MODEL_NOBODY &&
-            (model->nodes[primary]->hidden_keys > 0 || model->nodes[primary]->hidden_keys_unknown);
+            (model->nodes[primary]->hidden_keys > 0 || model->nodes[primary]->hidden_keys_unknown ||
+                model->nodes[primary]->hidden_keys_postponed);
         bool is_idle = !node->replica && node->slot_count == 0;
         struct guard_request request = { is_idle ? GUARD_DISCARD : GUARD_RETIRE,
             shares_keys ? primary : i };

@@ -70,6 +70,11 @@ static bool guard_check_retire(const struct model *model, int node, struct error
             (slot->source == node && slot->migrating_to != MODEL_NOBODY))
             return guard_fail_open(model, node, s, error);
     }
+    if (!model->nodes[node]->replica && model->nodes[node]->hidden_keys_postponed)
+        return error_set(error,
+            "%s is migrating or trimming slots, so its keys in slots that it doesn't own can't be "
+            "counted: try again when that has ended",
+            finding_node_name(model, node).text);
     return guard_check_hidden(model, node, error) && guard_check_strays(model, node, node, error);
 }
 

@@ -229,6 +229,14 @@ Test(console_open_slots, are_finished_although_their_source_has_keys_left_behind
     plan_move(16382, node_at(7002), false);
 }
 
+Test(console_open_slots, a_postponed_count_of_hidden_keys_prevents_a_restart)
+{
+    fake_cluster_create(model, "0-5460", "10923-16383");
+    struct guard_request retire = { GUARD_RETIRE, node_at(7001) };
+    model->nodes[retire.node]->hidden_keys_postponed = true;
+    expect_plan_refused(guard_permits(model, &retire, &error), &error, "migrating or trimming");
+}
+
 Test(console_open_slots, keys_left_behind_keep_valkey_from_taking_over)
 {
     static const char reason[] = "7001 has 5 keys in slots that it doesn't own";
