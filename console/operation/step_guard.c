@@ -62,14 +62,20 @@ static bool step_guard_is_needed(const struct operation *operation)
            (step->kind != PLAN_REPLICATE && !creates);
 }
 
-/* Nodes that are lost already aren't waited for: each could take the whole time limit. */
+/* Nodes that are lost already aren't waited for: each could take the whole time limit. But the
+ * primary that a takeover would replace gets a second, because it may be back. */
 static bool step_guard_has_replies(const struct operation *operation)
 {
     const struct model *model = operation->options.model;
+    enum { RETURN_MS = 1000 };
+    int awaited =
+        step_current(operation)->peer_lost && client_now() - operation->guard.asked_at < RETURN_MS
+            ? step_guard_find(operation, step_current(operation)->peer)
+            : MODEL_NOBODY;
     bool all = model->merged_at > operation->guard.asked_at;
     for (size_t i = 0; all && i < model->node_count; i++) {
         const struct model_node *node = model->nodes[i];
-        all = model_node_is_lost(node) ||
+        all = (model_node_is_lost(node) && (int)i != awaited) ||
               (node->figures_at > operation->guard.asked_at && node->figures_at < model->merged_at);
     }
     return all || model->rounds >= operation->guard.rounds;
