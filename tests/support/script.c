@@ -294,10 +294,10 @@ static struct bytes script_repeat_until(struct run *run, int side,
 }
 
 /* All replies, and then "(closed)" or "(open)". */
-static struct bytes script_read_until_closed(struct raw *raw)
+static struct bytes script_read_until_closed(struct raw *raw, int limit_ms)
 {
     struct buffer all = { 0 };
-    const char *end = raw_wait_closed(raw, 5000) ? "(closed)" : "(open)";
+    const char *end = raw_wait_closed(raw, limit_ms) ? "(closed)" : "(open)";
     for (struct bytes reply; (reply = raw_read_reply(raw, 0)).len > 0;)
         buffer_append(&all, reply.data, reply.len);
     buffer_append_text(&all, end);
@@ -363,8 +363,11 @@ static void script_run_command(struct run *run, const char *line, const struct m
     for (int side = 0; side < run->sides; side++)
         if (modifiers->until.len > 0)
             replies[side] = script_repeat_until(run, side, modifiers, words, count);
-        else if (modifiers->closed)
-            replies[side] = script_read_until_closed(script_connection(run, side));
+        else if (modifiers->closed) /* Valkey leaves some open, and one match is enough */
+            replies[side] = script_read_until_closed(script_connection(run, side),
+                side > FIRST_REFERENCE && bytes_equal(replies[TESTED], replies[FIRST_REFERENCE])
+                    ? 0
+                    : 5000);
         else if (modifiers->replies > 0)
             replies[side] = script_read_replies(script_connection(run, side), modifiers->replies);
         else if (!modifiers->silent)
