@@ -130,8 +130,8 @@ static bool guard_check_emptied(
 }
 
 /* Several operations can empty a node together, although each takes only some of its slots. But one
- * of them has to take the highest, and to that one it is the highest, too, whichever others have
- * left by then. Slots that are migrating already don't count, so that their moves can be finished. */
+ * of them has to take the highest slot, which stays the highest however many lower ones leave. Slots
+ * that are already migrating don't count, so that their moves can be finished. */
 bool guard_may_empty(const struct model *model, int node, const struct slot_set *leaving)
 {
     for (unsigned s = SLOT_COUNT; s-- > 0;)

@@ -62,8 +62,8 @@ static bool step_guard_is_needed(const struct operation *operation)
            (step->kind != PLAN_REPLICATE && !creates);
 }
 
-/* Nodes that are lost already aren't waited for: each could take the whole time limit. But the
- * primary that a takeover would replace gets a second, because it may be back. */
+/* Nodes that are lost already aren't waited for: each could take the whole time limit. The
+ * exception is the primary that a takeover would replace: it may be back, so wait up to RETURN_MS. */
 static bool step_guard_has_replies(const struct operation *operation)
 {
     const struct model *model = operation->options.model;
@@ -202,11 +202,10 @@ static const char *step_guard_describe_failed_count(const struct operation *oper
                "--accept-loss if that fails, too";
     return "a primary that could become a replica doesn't answer CLUSTER COUNTKEYSINSLOT, so it "
            "may have keys in slots that it doesn't own, which would be deleted; slotctl check may "
-           "show "
-           "the cause";
+           "show the cause";
 }
 
-/* Before the last slot leaves Redis, another migration has to end, and the trim of the last one. */
+/* Redis can't report its hidden keys while it migrates or trims slots, so the last slot waits. */
 static bool step_guard_postpones(struct operation *operation)
 {
     int source = step_guard_find(operation, step_current(operation)->peer);

@@ -73,7 +73,7 @@ static bool hash_parse_time(
         reply_error(call->reply, "invalid expire time in '%s' command", call->entry->name);
         return false;
     }
-    if (*expiry == EXPIRY_NEVER)
+    if (*expiry == EXPIRY_NEVER) /* the field must still have an expiry */
         --*expiry;
     return true;
 }

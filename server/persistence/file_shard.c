@@ -79,7 +79,7 @@ bool file_shard_is_outdated(enum shard_file file)
     pthread_mutex_unlock(&mutex);
     if (!node_id_is_set(&data.shard))
         return false;
-    /* An append-only file without the fields gets later writes, unlike an RDB file. */
+    /* Provisional writes would be appended to an AOF that lacks the mark, but not to an RDB file. */
     if (!named.exists)
         return file == SHARD_FILE_AOF && node_id_is_set(&data.provisional);
     return !node_id_equal(&named.shard, &data.shard) ||

@@ -22,7 +22,7 @@
  * An elected primary need not have all the data of the node that it replaces. It is only replaced
  * if it has no keys at all, and its files do not reach the last write that is here, or if it has
  * clearly fewer keys and they are provisional and of another origin (data_set.h). Provisional
- * data goes back to a node that loaded nothing, whichever node has it now.
+ * data always originates from a primary that restarted empty.
  *
  * After FLUSHALL the replica has no keys either, and a primary that has only been flushed has not
  * restarted.
