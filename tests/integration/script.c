@@ -683,19 +683,23 @@ Test(script, scripts_can_be_killed_while_they_are_compiled)
         make_slow_source("#!lua name=slow\n"));
 }
 
-/* Lua's hash of a string of 66 bytes reads every third byte. These strings differ in the others, so
- * each of them is compared with all before it. */
+/* A string that takes each pair of letters from either of these two has the same hash as they have,
+ * so Lua compares it with all such strings before it. */
+#define SAME_HASH_A "abaaacaaabaaaaaaaaabaaabacadaaacaeaa"
+#define SAME_HASH_B "Be3fBdBbBc9fEbBbBbBcBdgqBdBaBbBdBbBb"
+
 Test(script, arguments_with_the_same_hash_can_be_killed)
 {
-    enum { COUNT = 200000, LEN = 66 };
+    enum { COUNT = 1 << 16, LEN = sizeof(SAME_HASH_A) - 1 };
     char *request = scratch_printf("%*s", COUNT * (LEN + 10) + 100, ""), *end = request;
     end += sprintf(
         end, "*%d\r\n$4\r\nEVAL\r\n$12\r\nreturn #ARGV\r\n$1\r\n1\r\n$6\r\n{a}key\r\n", COUNT + 4);
     for (int i = 0; i < COUNT; i++) {
         char *word = end + sprintf(end, "$%d\r\n", LEN);
-        end = word + sprintf(word, "%0*d\r\n", LEN, 0);
-        for (int rest = i, at = 1; rest > 0; rest /= 16, at += 3)
-            word[at] = (char)('a' + rest % 16);
+        end = stpcpy(word, SAME_HASH_A "\r\n");
+        for (int rest = i, at = LEN - 2; rest > 0; rest /= 2, at -= 2)
+            if (rest % 2)
+                memcpy(word + at, &SAME_HASH_B[at], 2);
     }
     struct node *node = node_start_owner("io-threads 1\nbusy-reply-threshold 100\n");
     struct raw *busy = raw_open(node_port(node));
@@ -730,9 +734,9 @@ Test(script, long_library_calls_can_be_killed, VARIANT_TEST)
         "local t = {1, 2, 3} for i = 1, 15 do t = {t, t, t, t} end cmsgpack.pack(t)",
         "cjson.encode_sparse_array(false, 0) cjson.encode({[2^31 - 1] = 1})",
         "cjson.decode('[' .. string.rep('[],', 20000000) .. '1]')",
-        /* 65,536 strings with the same hash: each pair of letters is from either of these two. */
-        "local a, b = 'abaaacaaabaaaaaaaaabaaabacadaaacaeaa', "
-        "'Be3fBdBbBc9fEbBbBbBcBdgqBdBaBbBdBbBb' local s = '\"abaa#\",' for i = 5, 35, 2 do "
+        /* 65,536 strings with the same hash. */
+        "local a, b = '" SAME_HASH_A "', '" SAME_HASH_B "' "
+        "local s = '\"abaa#\",' for i = 5, 35, 2 do "
         "s = s:gsub('#', a:sub(i, i + 1) .. '#') .. s:gsub('#', b:sub(i, i + 1) .. '#') end "
         "cjson.decode('[' .. s:gsub('#', '') .. '1]')",
     };
