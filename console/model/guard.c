@@ -97,36 +97,66 @@ static bool guard_check_inherits_moves(
     return true;
 }
 
+/* Whether the node is importing the slot, or has been named as its target. */
+static bool guard_is_target(const struct model *model, int node, unsigned slot)
+{
+    return model->slots[slot].importing_at == node || open_slots_target(model, slot) == node;
+}
+
+/* Whether the node is migrating all its slots while it imports another. No move among such nodes
+ * can be finished before one of them is rolled back. */
+static bool guard_is_swapping(const struct model *model, int node)
+{
+    bool imports = false;
+    for (unsigned s = 0; s < SLOT_COUNT; s++)
+        imports |= guard_is_target(model, node, s);
+    return imports && guard_may_empty(model, node, &(struct slot_set){ { 0 } });
+}
+
+static bool guard_fail_importing(const struct model *model, unsigned slot, struct error *error)
+{
+    int owner = model->slots[slot].owner;
+    if (owner != MODEL_NOBODY && guard_is_swapping(model, owner))
+        return error_set(error,
+            "it is importing slot %u. To roll that move back, run CLUSTER SETSLOT %u STABLE on %s, "
+            "and immediately afterwards slotctl fix slots-open",
+            slot, slot, finding_node_name(model, owner).text);
+    return error_set(error,
+        "it is importing slot %u. Wait for the reshard to end, or run slotctl fix slots-open",
+        slot);
+}
+
+/* Whether the primary has no keys outside these slots, and is receiving none. */
+static bool guard_check_other_slots(
+    const struct model *model, int index, const struct slot_set *slots, struct error *error)
+{
+    struct slot_set others = { { 0 } };
+    struct format keys;
+    for (unsigned s = 0; s < SLOT_COUNT; s++) {
+        if (slot_set_has(slots, s))
+            continue;
+        slot_set_add(&others, s);
+        if (guard_is_target(model, index, s))
+            return guard_fail_importing(model, s, error);
+    }
+    int64_t strays = model_node_count_strays(model->nodes[index], &others);
+    if (strays > 0)
+        return error_set(error,
+            "it has %s in slots that it doesn't own. Run slotctl fix keys-elsewhere first",
+            format_keys(&keys, strays));
+    return guard_check_hidden(model, index, error);
+}
+
 /* A primary that loses its last slot becomes a replica of the new owner, as do its replicas. The
  * full sync deletes all keys that they still have. */
 static bool guard_check_emptied(
     const struct model *model, int index, const struct slot_set *leaving, struct error *error)
 {
-    static const char rule[] = "must keep its highest slot for now: if it lost all its slots,";
-    const struct model_node *node = model->nodes[index];
-    struct finding_text name = finding_node_name(model, index);
-    struct slot_set others = { { 0 } };
-    struct format keys;
-    struct error hidden;
-    for (unsigned s = 0; s < SLOT_COUNT; s++) {
-        if (slot_set_has(leaving, s))
-            continue;
-        slot_set_add(&others, s);
-        if (model->slots[s].importing_at == index || open_slots_target(model, s) == index)
-            return error_set(error,
-                "%s %s it would become a replica and delete the keys that it has received "
-                "in slot %u, which is open. Wait for the reshard to end, or run slotctl fix "
-                "slots-open",
-                name.text, rule, s);
-    }
-    int64_t strays = model_node_count_strays(node, &others);
-    if (strays > 0)
-        return error_set(error,
-            "%s %s it would become a replica and delete %s in slots that it doesn't own. "
-            "To repair that, run slotctl fix keys-elsewhere",
-            name.text, rule, format_keys(&keys, strays));
-    return guard_check_hidden(model, index, &hidden) ||
-           error_set(error, "%s %s it would become a replica. %s", name.text, rule, hidden.text);
+    return guard_check_other_slots(model, index, leaving, error) ||
+           error_prefix(error,
+               "%s must keep its highest slot for now, because a primary that loses all its slots "
+               "becomes a replica and deletes its keys",
+               finding_node_name(model, index).text);
 }
 
 /* Several operations can empty a node together, although each takes only some of its slots. But one

@@ -120,7 +120,7 @@ Test(console_fix, a_node_with_keys_left_behind_keeps_its_highest_slot, LONG_TEST
     leave_key(other, owner, "{a}:left", "value");
     cr_expect_eq(slotctl("-p %d rebalance --weight %d=0.9 --yes", port, node_port(other)), 1, "%s",
         slotctl_output);
-    cr_expect(slotctl_printed("would become a replica and delete 1 key"), "%s", slotctl_output);
+    cr_expect(slotctl_printed("it has 1 key in slots that it doesn't own"), "%s", slotctl_output);
     cr_expect_eq(node_integer(other, "DBSIZE"), 1);
 }
 

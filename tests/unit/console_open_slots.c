@@ -194,12 +194,12 @@ static bool plan_drain(unsigned first, bool with_77)
 Test(console_open_slots, keep_their_target_from_giving_away_its_last_slot)
 {
     open_slot_77();
-    expect_plan_refused(plan_drain(10923, false), &error, "in slot 77, which is open");
-    expect_plan_refused(plan_drain(16383, false), &error, "in slot 77, which is open");
+    expect_plan_refused(plan_drain(10923, false), &error, "it is importing slot 77. Wait");
+    expect_plan_refused(plan_drain(16383, false), &error, "it is importing slot 77. Wait");
     cr_expect(plan_drain(10923, true), "%s", error.text);
 
     fake_cluster_say_keys(model, 7003, 78, 5);
-    expect_plan_refused(plan_drain(10923, true), &error, "delete 5 keys in slots that it doesn't");
+    expect_plan_refused(plan_drain(10923, true), &error, "has 5 keys in slots that it doesn't");
     plan_fix();
     model->nodes[node_at(7003)]->stray_count = 0;
     model->nodes[node_at(7003)]->hidden_keys = 5;
@@ -207,6 +207,17 @@ Test(console_open_slots, keep_their_target_from_giving_away_its_last_slot)
     model->nodes[node_at(7003)]->hidden_keys = 0;
     model->nodes[node_at(7003)]->hidden_keys_unknown = true;
     expect_plan_refused(plan_drain(10923, true), &error, "CLUSTER SLOT-STATS");
+}
+
+/* Neither move can be finished first, so the advice must not be to finish them. */
+Test(console_open_slots, of_two_nodes_that_swap_their_only_slots_are_rolled_back)
+{
+    char first[120], third[120];
+    const char *id_1 = fake_cluster_id(0), *id_3 = fake_cluster_id(2);
+    snprintf(first, sizeof first, "0 [0->-%s] [16383-<-%s]", id_3, id_3);
+    snprintf(third, sizeof third, "16383 [16383->-%s] [0-<-%s]", id_1, id_1);
+    fake_cluster_create(model, first, third);
+    expect_plan_refused(plan_drain(16383, false), &error, "CLUSTER SETSLOT 0 STABLE on 7001");
 }
 
 /* However many reshards share its slots, the one that takes the highest is refused. */
