@@ -83,7 +83,7 @@ static struct {
     struct node_id provisional, origin;
     struct data_set_stream stream;
     int64_t offset;
-} file_origin;
+} last_file;
 
 int64_t data_set_synced_offset(void)
 {
@@ -237,8 +237,8 @@ static bool data_set_is_of_my_shard(void)
 {
     const struct cluster_view *view = current_view_hold();
     bool mine = view == NULL ||
-                (file_origin.names_shard
-                        ? strcmp(file_origin.shard, view->nodes[view->myself].shard_id.text) == 0
+                (last_file.names_shard
+                        ? strcmp(last_file.shard, view->nodes[view->myself].shard_id.text) == 0
                         : data_set_has_own_keys(view));
     current_view_release(view);
     return mine;
@@ -246,20 +246,20 @@ static bool data_set_is_of_my_shard(void)
 
 const char *data_set_named_shard(void)
 {
-    return file_origin.names_shard ? file_origin.shard : NULL;
+    return last_file.names_shard ? last_file.shard : NULL;
 }
 
 struct node_id data_set_named_provisional(void)
 {
-    return file_origin.provisional;
+    return last_file.provisional;
 }
 
 /* more: bytes of the stream that were read after the RDB file. */
 static void data_set_note_origin(int64_t more, time_t modified)
 {
     atomic_store(&current_ms, (int64_t)modified * 1000);
-    data_set_set_provisional(&file_origin.provisional, file_origin.origin);
-    data_set_set_synced_offset(data_set_is_of_my_shard() ? file_origin.offset + more : -1);
+    data_set_set_provisional(&last_file.provisional, last_file.origin);
+    data_set_set_synced_offset(data_set_is_of_my_shard() ? last_file.offset + more : -1);
 }
 
 /* ---- Progress ---- */
@@ -300,17 +300,17 @@ static void data_set_note_aux(void *context, struct bytes name, struct bytes val
     if (bytes_is(name, "used-mem") && number_parse(value, &number))
         atomic_store(&loading_used_memory, number);
     else if (bytes_is(name, "repl-offset") && number_parse(value, &number) && number >= 0) {
-        file_origin.offset = number;
-        file_origin.has_offset = true;
+        last_file.offset = number;
+        last_file.has_offset = true;
     } else if (bytes_is(name, "repl-id") && value.len == JOURNAL_ID_LEN) {
-        memcpy(file_origin.stream.id, value.data, value.len);
+        memcpy(last_file.stream.id, value.data, value.len);
     } else if (bytes_is(name, "slotd-shard") && value.len <= NODE_ID_LEN) {
-        file_origin.names_shard = true;
-        memcpy(file_origin.shard, value.data, value.len);
+        last_file.names_shard = true;
+        memcpy(last_file.shard, value.data, value.len);
     } else if (bytes_is(name, "slotd-provisional")) {
-        node_id_parse(value, &file_origin.provisional);
+        node_id_parse(value, &last_file.provisional);
     } else if (bytes_is(name, "slotd-origin")) {
-        node_id_parse(value, &file_origin.origin);
+        node_id_parse(value, &last_file.origin);
     }
 }
 
@@ -402,7 +402,7 @@ static int64_t data_set_load_rdb(
         .progress = data_set_note_rdb_progress,
         .function = replace ? data_set_merge_library : function_load_library };
     struct rdb_load_result result = { 0 };
-    memset(&file_origin, 0, sizeof(file_origin));
+    memset(&last_file, 0, sizeof(last_file));
     rdb_reader_init(&reader, &options);
     bool ok = rdb_load(store, &reader, &load, &result, error);
     rdb_reader_free(&reader);
@@ -462,19 +462,19 @@ static void data_set_note_aof_origin(const struct aof_load_result *result)
 {
     int64_t end = result->stream_end;
     if (result->stream_id[0] != '\0') {
-        memcpy(file_origin.stream.id, result->stream_id, sizeof(file_origin.stream.id));
-        file_origin.offset = 0;
-        file_origin.has_offset = true;
+        memcpy(last_file.stream.id, result->stream_id, sizeof(last_file.stream.id));
+        last_file.offset = 0;
+        last_file.has_offset = true;
     } else if (result->last_write > 0) {
-        file_origin.stream.id[0] = '\0';
-    } else if (file_origin.stream.id[0] != '\0') {
+        last_file.stream.id[0] = '\0';
+    } else if (last_file.stream.id[0] != '\0') {
         end = 0; /* the SELECT at the start of an increment is not from the stream */
     }
     data_set_note_origin(end, result->modified);
-    data_set_set_aof_stream(file_origin.stream);
-    atomic_store(&aof_last_write, file_origin.offset + result->last_write);
-    if (file_origin.has_offset || data_set_last_read().keys == 0)
-        atomic_store(&aof_offset, file_origin.offset + end);
+    data_set_set_aof_stream(last_file.stream);
+    atomic_store(&aof_last_write, last_file.offset + result->last_write);
+    if (last_file.has_offset || data_set_last_read().keys == 0)
+        atomic_store(&aof_offset, last_file.offset + end);
 }
 
 bool data_set_read_aof(struct aof *aof, bool *found, struct error *error)
@@ -496,7 +496,7 @@ bool data_set_read_aof(struct aof *aof, bool *found, struct error *error)
     struct aof_load_result result;
     int64_t start = clock_monotonic_ms();
     data_set_begin_progress(0);
-    memset(&file_origin, 0, sizeof(file_origin)); /* the base need not be an RDB file */
+    memset(&last_file, 0, sizeof(last_file)); /* the base need not be an RDB file */
     bool ok = aof_load(aof, &functions, &result, error);
     reply_free(&loader.session.reply);
     *found = ok && result.found;

@@ -119,7 +119,7 @@ struct lost_data_answer {
     bool is_untouched;  /* no client has written since its start */
     bool has_restarted; /* since this node last had all data */
     /* It was elected with provisional data of another origin, and has clearly fewer keys. */
-    bool has_begun_anew;
+    bool has_other_origin;
 };
 
 /* slotd reports this directly. For a redis-server with an append-only file, only a file that is
@@ -260,7 +260,7 @@ static enum lack lost_data_find_lack(struct bytes info, const struct lost_data_q
     bool is_same = id[0] && bytes_is(lost_data_find(info, "\nmaster_replid:"), id);
     if (!answer->has_restarted || is_same)
         return LACK_NO;
-    if (answer->has_begun_anew)
+    if (answer->has_other_origin)
         return LACK_YES;
     if (answer->loaded == LOADED_ALL)
         return LACK_NO;
@@ -288,7 +288,7 @@ static bool lost_data_can_replace(const struct lost_data_question *question,
     if (!processes->followed[0] && !lost_data_is_less(answer->keys, CLEARLY_LESS))
         return false;
     return answer->uptime <= YOUNG_S || question->was_loading || answer->is_untouched ||
-           ((answer->loaded == LOADED_NOTHING || answer->has_begun_anew) &&
+           ((answer->loaded == LOADED_NOTHING || answer->has_other_origin) &&
                answer->uptime <= DATA_SET_EMPTY_YOUNG_S &&
                lost_data_is_less(answer->keys, CLEARLY_LESS));
 }
@@ -311,9 +311,9 @@ static enum lost_data lost_data_judge(struct bytes info, const struct lost_data_
     answer.has_restarted = lost_data_has_restarted(info, question, processes, &answer);
     struct bytes origin = lost_data_find(info, "\nprovisional_origin:");
     struct node_id own_origin = data_set_origin();
-    answer.has_begun_anew = question->is_elected && origin.len > 0 &&
-                            !bytes_is(origin, own_origin.text) &&
-                            lost_data_is_less(answer.keys, CLEARLY_LESS);
+    answer.has_other_origin = question->is_elected && origin.len > 0 &&
+                              !bytes_is(origin, own_origin.text) &&
+                              lost_data_is_less(answer.keys, CLEARLY_LESS);
     bool was_shown = process.len > 0 && strcmp(processes->asked, processes->lacking) == 0;
     bool has_keys = data_set_count_keys() > 0;
     enum lack lack = was_shown ? LACK_YES : lost_data_find_lack(info, question, &answer);
