@@ -31,14 +31,24 @@ struct replacement {
 };
 
 /* Whether the new node is already a member of the old one's shard. */
-static bool replace_has_joined(void *context)
+static bool replace_has_joined(const struct replacement *replacement)
 {
-    const struct replacement *replacement = context;
     const struct model *model = replacement->cli->model;
     int new_node = model_find_address(model, &replacement->address);
     int old = model_find_id(model, &replacement->old);
     return new_node != MODEL_NOBODY && old != MODEL_NOBODY && model->nodes[new_node]->shard >= 0 &&
            model->nodes[new_node]->shard == model->nodes[old]->shard;
+}
+
+/* Whether it has joined that shard, or has become a replica in another one. */
+static bool replace_has_role(void *context)
+{
+    const struct replacement *replacement = context;
+    const struct model *model = replacement->cli->model;
+    int new_node = model_find_address(model, &replacement->address);
+    return replace_has_joined(replacement) ||
+           (new_node != MODEL_NOBODY && model->nodes[new_node]->replica &&
+               model->nodes[new_node]->shard >= 0);
 }
 
 /* Whether an interrupted run got as far as resetting the old node. Others may still know it, and
@@ -130,7 +140,7 @@ static int replace_all_steps(void *context)
     if (!replace_has_joined(replacement))
         code = add_nodes(cli, &replacement->address, 1, replacement->old.text);
     if (code == CLI_DONE) /* the model may show its new role a moment later */
-        client_run_until(cli->client, replace_has_joined, replacement, FOLLOW_MS);
+        client_run_until(cli->client, replace_has_role, replacement, FOLLOW_MS);
     const struct model *model = code == CLI_DONE ? cli_model(cli) : NULL;
     if (model == NULL)
         return code != CLI_DONE ? code : CLI_NO_CONNECTION;
