@@ -6,6 +6,7 @@
 #include "console/cli/cli_count.h"
 #include "console/cli/cli_nodes.h"
 #include "console/cli/cli_plan.h"
+#include "console/cli/rolling_run.h"
 #include "console/cli/rolling_to.h"
 #include "console/cli/wait.h"
 #include "console/client/client.h"
@@ -19,15 +20,11 @@
 #include "console/operation/operation_file.h"
 #include "console/operation/started.h"
 #include <errno.h>
-#include <spawn.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/wait.h>
-#include <unistd.h>
 
 enum { ROLLING_AT, ROLLING_TO };
-
-extern char **environ;
 
 /* Appends the word, with {host}, {port} and {id} replaced by those of the node. */
 static void rolling_write_word(struct buffer *out, const char *word, const struct cli_node *node)
@@ -96,22 +93,12 @@ static const char *rolling_program(char **words)
     return secret_words_is_hidden(&name, 0) ? "*" : words[0];
 }
 
-/* Runs the command to completion. What it prints goes to standard error, because standard output
- * may be JSON. */
 static int rolling_run_words(struct cli *cli, const struct cli_node *node, char **words)
 {
-    posix_spawn_file_actions_t actions;
-    pid_t pid;
-    int status;
     const char *name = rolling_program(words);
-    posix_spawn_file_actions_init(&actions);
-    posix_spawn_file_actions_adddup2(&actions, STDERR_FILENO, STDOUT_FILENO);
-    int failure = posix_spawnp(&pid, words[0], &actions, NULL, words, environ);
-    posix_spawn_file_actions_destroy(&actions);
-    if (failure != 0)
-        return cli_fail(cli, CLI_PROBLEM, "can't run %.100s: %s", name, strerror(failure));
-    while (waitpid(pid, &status, 0) < 0 && errno == EINTR) {
-    }
+    int status = rolling_run_command(cli->client, words);
+    if (status < 0)
+        return cli_fail(cli, CLI_PROBLEM, "can't run %.100s: %s", name, strerror(errno));
     if (WIFEXITED(status) && WEXITSTATUS(status) == 0)
         return CLI_DONE;
     return WIFEXITED(status) ? cli_fail(cli, CLI_PROBLEM, "%s: %.100s exited with code %d",

@@ -1,8 +1,12 @@
 /* How a `slotctl rolling` that has failed is finished. */
 #include "tests/support/scratch.h"
 #include "tests/support/slotctl.h"
+#include "tests/support/wait.h"
 #include <criterion/criterion.h>
+#include <signal.h>
 #include <string.h>
+#include <sys/wait.h>
+#include <unistd.h>
 
 TestSuite(console_rolling_resume, .init = nodes_begin, .fini = nodes_end, .timeout = 120);
 
@@ -73,4 +77,42 @@ Test(console_rolling_resume, a_replica_is_not_promoted_and_restarted_at_the_same
     node_expect(cluster->nodes[1], "OK", "CLIENT SETNAME slotctl-failover");
     cr_expect_eq(slotctl("%s rolling --at %d true", yes, port), 1, "%s", slotctl_output);
     cr_expect(slotctl_printed("is promoting this node"), "%s", slotctl_output);
+}
+
+/* Starts a `rolling` for the replica whose command runs until the file "go" exists. */
+static pid_t start_slow_rolling(struct cluster *cluster)
+{
+    pid_t pid = slotctl_start(scratch_printf("%s/output", scratch_folder()),
+        scratch_printf("-p %d --yes rolling --at %d timeout 60 sh -c 'cd %s; touch runs; until "
+                       "test -e go; do sleep 0.02; done'",
+            cluster_first_port(cluster), node_port(cluster->nodes[1]), scratch_folder()));
+    wait_until(SLOTCTL_LIMIT_MS, access(scratch_printf("%s/runs", scratch_folder()), F_OK) == 0);
+    return pid;
+}
+
+Test(console_rolling_resume, nothing_is_resumed_until_an_orphaned_command_has_ended, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(1, 1, "");
+    const char *yes = scratch_printf("-p %d --yes", cluster_first_port(cluster));
+    pid_t pid = start_slow_rolling(cluster);
+    kill(pid, SIGKILL);
+    waitpid(pid, NULL, 0);
+    cr_expect_eq(slotctl("%s failover %d", yes, node_port(cluster->nodes[1])), 1);
+    cr_assert(slotctl_printed("another slotctl is working on"), "%s", slotctl_output);
+    cr_expect_neq(slotctl("%s resume 1", yes), 0, "%s", slotctl_output);
+    shell_run(SLOTCTL_LIMIT_MS, NULL, "touch go");
+    wait_until(SLOTCTL_LIMIT_MS, slotctl("%s resume 1", yes) == 0);
+}
+
+/* As it does when its `timeout` expires. */
+Test(console_rolling_resume, is_announced_again_if_the_node_closes_the_connection, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(1, 1, "");
+    struct node *replica = cluster->nodes[1];
+    pid_t pid = start_slow_rolling(cluster);
+    cr_assert_gt(node_integer(replica, "CLIENT KILL TYPE normal"), 0);
+    wait_until(
+        SLOTCTL_LIMIT_MS, strstr(node_text(replica, "CLIENT LIST"), "slotctl-changes:") != NULL);
+    shell_run(SLOTCTL_LIMIT_MS, NULL, "touch go");
+    waitpid(pid, NULL, 0);
 }
