@@ -168,6 +168,7 @@ struct step_move {
     unsigned busy, migrating; /* slots that are moving, and MIGRATEs that run */
     unsigned queue_end;       /* the last queue_number that was given */
     bool *silent;             /* by node: didn't answer, and is told of no more slots */
+    bool target_told;         /* see step_slot_tell_target_of_rest */
     bool target_silent;       /* a MIGRATE has failed, and the target hasn't answered since */
     unsigned looks;           /* checks for other moves of the same slots */
     unsigned conflicts;       /* keys whose values differed at the target */

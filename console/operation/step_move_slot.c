@@ -15,6 +15,7 @@
 #include "common/memory.h"
 #include "console/client/client.h"
 #include "console/client/reply.h"
+#include "console/model/model.h"
 #include "console/operation/step_move.h"
 #include <event2/event.h>
 #include <stdio.h>
@@ -295,11 +296,37 @@ static void step_slot_on_target_told(
     step_slot_migrate_failed(context, step_slot_unserved);
 }
 
+static void step_slot_ignore_reply(
+    struct operation *operation, int node, redisReply *reply, const char *error, void *context)
+{
+}
+
+/* Tells the target the owner of the slots that it is importing, and that this step has yet to
+ * begin. A failure shows when MIGRATE keeps getting CLUSTERDOWN. */
+static void step_slot_tell_target_of_rest(struct operation *operation)
+{
+    struct step_move *move = operation->move;
+    const struct model *model = operation->options.model;
+    int target = model_find_id(model, &operation->plan.nodes[move->target].id);
+    if (move->target_told || target == MODEL_NOBODY)
+        return;
+    move->target_told = true;
+    const struct model_view *view = &model->nodes[target]->view;
+    for (size_t i = 0; i < view->move_count; i++) {
+        char number[8];
+        snprintf(number, sizeof number, "%u", view->moves[i].slot);
+        if (view->moves[i].importing && slot_set_has(&move->left, view->moves[i].slot))
+            step_ask_words(operation, move->target, step_slot_ignore_reply, NULL, "CLUSTER",
+                "SETSLOT", number, "NODE", step_slot_node_id(operation, move->source), NULL);
+    }
+}
+
 /* While a slot is importing, Redis ignores that a replica has taken over from its owner. Then the
- * target knows no owner, and takes no keys until it is told one. */
+ * target knows no owner, and takes no keys until it is told one for all such slots. */
 static void step_slot_tell_target(struct moving_slot *slot)
 {
     const struct step_move *move = slot->operation->move;
+    step_slot_tell_target_of_rest(slot->operation);
     step_slot_ask(slot, move->target, 1, step_slot_on_target_told, "SETSLOT", "NODE",
         step_slot_node_id(slot->operation, move->source));
 }

@@ -572,6 +572,29 @@ Test(console_change, reshard_whose_source_is_replaced, LONG_TEST)
     node_expect(successor, "new", "GET %s", key);
 }
 
+/* The target misses the failover for the slots that it is importing, and is down until it knows an
+ * owner for all of them. */
+Test(console_change, reshard_continues_after_a_failover_of_its_source, LONG_TEST)
+{
+    setenv("SERVER", "redis-server", 1);
+    struct cluster *cluster = cluster_start(2, 1, "%s", patient);
+    struct node *source = cluster->nodes[0], *target = cluster->nodes[1];
+    struct node *successor = cluster_replica_of(cluster, source);
+    const char *key = cluster_find_key(cluster, source);
+    unsigned slot = slot_of_key(bytes_of(key));
+    node_expect(source, "OK", "SET %s v", key);
+    wait_until(30000, node_integer(successor, "DBSIZE") == 1);
+    for (unsigned s = slot; s <= slot + 1; s++)
+        node_expect(target, "OK", "CLUSTER SETSLOT %u IMPORTING %s", s, node_id(source));
+    node_expect(successor, "OK", "CLUSTER FAILOVER TAKEOVER");
+    wait_until(30000, strstr(node_text(target, "CLUSTER INFO"), "cluster_state:fail") != NULL);
+    wait_until(30000, node_has_role(source, "slave"));
+    cr_expect_eq(slotctl("-p %d reshard --to %d --range %u-%u --yes", node_port(successor),
+                     node_port(target), slot, slot + 1),
+        0, "%s", slotctl_output);
+    node_expect(target, "v", "GET %s", key);
+}
+
 /* Another primary dies meanwhile, and its replica takes over. */
 Test(console_change, reshard_outlives_another_primary, LONG_TEST)
 {
