@@ -40,6 +40,14 @@ static bool replace_has_joined(const struct replacement *replacement)
            model->nodes[new_node]->shard == model->nodes[old]->shard;
 }
 
+/* Whether it is the primary of that shard, as after the failover of an interrupted run. */
+static bool replace_has_taken_over(const struct replacement *replacement)
+{
+    const struct model *model = replacement->cli->model;
+    return replace_has_joined(replacement) &&
+           !model->nodes[model_find_address(model, &replacement->address)]->replica;
+}
+
 /* Whether it has joined that shard, or has become a replica in another one. */
 static bool replace_has_role(void *context)
 {
@@ -382,6 +390,11 @@ static int replace_run(struct cli *cli, const struct cli_arguments *arguments)
         return code;
     if (replacement.is_idle)
         cli_announce(cli, "%s joins as a primary without slots, and %s leaves the cluster",
+            new_name, old_name);
+    else if (!returns && replace_has_taken_over(&replacement))
+        cli_announce(cli,
+            "%s is already the primary of the shard, so no node is added, and %s leaves the "
+            "cluster",
             new_name, old_name);
     else if (!returns)
         cli_announce(cli,
