@@ -71,6 +71,7 @@ void step_free(struct operation *operation)
     step_parts_free(operation->parts);
     step_move_free(operation->move);
     step_config_free(operation->config);
+    free(operation->wait_nodes);
     json_decref(operation->libraries.codes);
     event_free(operation->timer);
 }

@@ -81,6 +81,17 @@ static bool step_guard_has_replies(const struct operation *operation)
     return all || model->rounds >= operation->guard.rounds;
 }
 
+/* Whether somebody else has made a replica of a node that was alone when the plan was made. */
+static bool step_guard_has_other_shard(const struct operation *operation,
+    const struct plan_step *step, const struct guard_request *request)
+{
+    struct model_node *const *nodes = operation->options.model->nodes;
+    return step->kind == PLAN_REPLICATE &&
+           !node_id_is_set(&operation->plan.nodes[step->node].acquaintance) &&
+           nodes[request->node]->replica && nodes[request->node]->shard >= 0 &&
+           nodes[request->node]->shard != nodes[request->peer]->shard;
+}
+
 static bool step_guard_permits(
     const struct operation *operation, const struct plan_step *step, struct error *error)
 {
@@ -99,6 +110,9 @@ static bool step_guard_permits(
         (request.peer == MODEL_NOBODY && step->peer != PLAN_NO_NODE))
         return error_set(error, "%s has left the cluster",
             step_node_name(operation, request.node == MODEL_NOBODY ? step->node : step->peer));
+    if (step_guard_has_other_shard(operation, step, &request))
+        return error_set(error, "%s has been added to another shard since the plan was made",
+            step_node_name(operation, step->node));
     return guard_permits(operation->options.model, &request, error);
 }
 

@@ -4,8 +4,14 @@
  * other by gossip; but for a minute after CLUSTER FORGET a node ignores that, and has to meet the
  * other itself.
  *
+ * Somebody may have removed a node since the plan was made, and used it for another cluster, which
+ * CLUSTER MEET would merge with this one. So a node is left out unless a witness knows it. The
+ * witnesses are the nodes that the plan introduces to each other, which step_join.c has just
+ * checked, and the node of the first step.
+ *
  * After a failover it is enough that all nodes see the new primary. Nodes that don't answer are
  * left out then: they may be the reason for the failover. */
+#include "common/memory.h"
 #include "console/client/client.h"
 #include "console/client/node.h"
 #include "console/client/reply.h"
@@ -13,8 +19,18 @@
 #include "console/model/model.h"
 #include "console/operation/step.h"
 #include <stdio.h>
+#include <stdlib.h>
 
 enum { ASK_AGAIN_MS = 100, INTRODUCE_MS = 3000, TELL_MS = 5000 };
+
+struct wait_node {
+    bool is_witness;
+    bool has_left; /* no witness knew it in the last round in which all of them answered */
+    /* In this round: its view has arrived; a witness knows it; a node that it doesn't know, or
+     * PLAN_NO_NODE. */
+    bool has_answered, is_known;
+    int misses;
+};
 
 static uint64_t step_wait_hash(uint64_t hash, const void *data, size_t len)
 {
@@ -62,6 +78,8 @@ static int step_wait_sign_view(
     struct slot_set slots = step_wait_slots(operation);
     *signature = 0;
     for (size_t i = 0; i < operation->plan.node_count; i++) {
+        if (operation->wait_nodes[i].has_left)
+            continue;
         const struct model_view_line *line = model_view_find(view, &operation->plan.nodes[i].id, i);
         if (line == NULL || (line->node->flags & NODE_HANDSHAKE))
             return (int)i;
@@ -90,25 +108,13 @@ static void step_wait_look_at_old_primary(
         line != NULL && (line->node->flags & (NODE_REPLICA | NODE_PFAIL | NODE_FAIL)) == 0;
 }
 
-static void step_wait_finish_round(struct operation *operation);
-
-static void step_wait_on_met(
-    struct operation *operation, int node, redisReply *reply, const char *error, void *context)
-{
-    if (--operation->waiting == 0)
-        step_wait_finish_round(operation);
-}
-
 static void step_wait_miss(struct operation *operation, int node, int missing)
 {
     char why[180];
     snprintf(why, sizeof why, "doesn't know %.60s; can they reach each other's cluster bus ports?",
         step_node_name(operation, missing));
     step_wait_disagree(operation, node, why);
-    if (operation->introducing) {
-        operation->waiting++;
-        step_setup_introduce(operation, node, missing, step_wait_on_met);
-    }
+    operation->wait_nodes[node].misses = missing;
 }
 
 /* After a failover: the new primary must be one in this view, and have the slots. */
@@ -149,7 +155,7 @@ static void step_wait_compare_view(
 
 static void step_wait_ask_all(struct operation *operation);
 
-static void step_wait_finish_round(struct operation *operation)
+static void step_wait_decide(struct operation *operation)
 {
     const struct plan_step *step = step_current(operation);
     int64_t waited = client_now() - operation->step_started;
@@ -162,10 +168,13 @@ static void step_wait_finish_round(struct operation *operation)
             "it was briefly the primary, and is now a replica again. Redis does this when a node "
             "takes over twice within four node timeouts: wait a moment and try again");
     } else if (operation->agreed) {
+        size_t count = 0;
+        for (size_t i = 0; i < operation->plan.node_count; i++)
+            count += !operation->wait_nodes[i].has_left;
         step_log(operation,
             step->kind == PLAN_WAIT_OK ? "all %zu nodes report ok after %s"
                                        : "all %zu nodes agree after %s",
-            operation->plan.node_count, format_duration(&age, waited));
+            count, format_duration(&age, waited));
         step_done(operation);
     } else if (operation->cancelling && operation->plan.kind == PLAN_CREATE &&
                step->kind == PLAN_AGREE) {
@@ -183,6 +192,53 @@ static void step_wait_finish_round(struct operation *operation)
         operation->told |= waited >= TELL_MS;
         step_later(operation, ASK_AGAIN_MS, step_wait_ask_all);
     }
+}
+
+static void step_wait_on_met(
+    struct operation *operation, int node, redisReply *reply, const char *error, void *context)
+{
+    if (--operation->waiting == 0)
+        step_wait_decide(operation);
+}
+
+/* Lets nodes meet those that they don't know, unless gossip has had too little time. */
+static void step_wait_introduce(struct operation *operation)
+{
+    const struct wait_node *nodes = operation->wait_nodes;
+    if (client_now() - operation->introduced_at <= INTRODUCE_MS)
+        return;
+    operation->introduced_at = client_now();
+    for (int i = 0; i < (int)operation->plan.node_count; i++) {
+        int other = nodes[i].misses;
+        if (other != PLAN_NO_NODE && !nodes[i].has_left && !nodes[other].has_left) {
+            operation->waiting++;
+            step_setup_introduce(operation, i, other, step_wait_on_met);
+        }
+    }
+}
+
+static void step_wait_finish_round(struct operation *operation)
+{
+    struct wait_node *nodes = operation->wait_nodes;
+    size_t count = operation->plan.node_count;
+    bool is_witnessed = true;
+    for (size_t i = 0; i < count; i++)
+        is_witnessed &= !nodes[i].is_witness || nodes[i].has_answered;
+    for (size_t i = 0; is_witnessed && i < count; i++)
+        nodes[i].has_left = !nodes[i].is_witness && !nodes[i].is_known;
+    if (is_witnessed)
+        step_wait_introduce(operation);
+    if (operation->waiting == 0)
+        step_wait_decide(operation);
+}
+
+static void step_wait_take_view(
+    struct operation *operation, int node, const struct model_view *view)
+{
+    struct wait_node *nodes = operation->wait_nodes;
+    nodes[node].has_answered = true;
+    for (size_t i = 0; nodes[node].is_witness && i < operation->plan.node_count; i++)
+        nodes[i].is_known |= model_view_find(view, &operation->plan.nodes[i].id, i) != NULL;
 }
 
 /* Handles a reply that lacks the requested information. */
@@ -207,6 +263,7 @@ static void step_wait_on_view(
     if (error == NULL && reply_text(reply, &text) && model_view_parse(text, &view, &why)) {
         bool is_foreign = step_current(operation)->kind == PLAN_AGREE &&
                           step_join_is_foreign(&operation->plan, node, &view);
+        step_wait_take_view(operation, node, &view);
         if (!is_foreign)
             step_wait_compare_view(operation, node, &view);
         model_view_free(&view);
@@ -246,21 +303,38 @@ static void step_wait_ask_all(struct operation *operation)
     operation->signature = 0;
     operation->disagreement[0] = '\0';
     operation->old_still_primary = operation->old_silent = false;
-    operation->waiting = (unsigned)(state_too ? 2 * count : count);
-    int64_t now = client_now(), since = operation->step_started;
-    since = operation->introduced_at > since ? operation->introduced_at : since;
-    operation->introducing = now - since > INTRODUCE_MS;
-    if (operation->introducing)
-        operation->introduced_at = now;
+    operation->waiting = 0;
     for (size_t i = 0; i < count; i++) {
+        struct wait_node *node = &operation->wait_nodes[i];
+        node->has_answered = node->is_known = false;
+        node->misses = PLAN_NO_NODE;
+        if (node->has_left)
+            continue;
+        operation->waiting += state_too ? 2 : 1;
         step_ask(operation, (int)i, 1, limit, step_wait_on_view, NULL, nodes, 2);
         if (state_too)
             step_ask(operation, (int)i, 1, limit, step_wait_on_state, NULL, info, 2);
     }
 }
 
+static void step_wait_choose_witnesses(const struct plan *plan, struct wait_node *nodes)
+{
+    int first = plan->steps[0].node;
+    nodes[first != PLAN_NO_NODE ? first : 0].is_witness = true;
+    for (size_t i = 0; i < plan->step_count; i++) {
+        const struct plan_step *step = &plan->steps[i];
+        if (step->kind == PLAN_MEET)
+            nodes[step->node].is_witness = nodes[step->peer].is_witness = true;
+    }
+}
+
 void step_wait(struct operation *operation)
 {
+    free(operation->wait_nodes);
+    operation->wait_nodes =
+        memory_alloc_zeroed(operation->plan.node_count, sizeof *operation->wait_nodes);
+    step_wait_choose_witnesses(&operation->plan, operation->wait_nodes);
+    operation->introduced_at = client_now();
     operation->told = false;
     step_wait_ask_all(operation);
 }

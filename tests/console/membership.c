@@ -41,6 +41,39 @@ Test(console_membership, a_node_that_has_joined_another_cluster_is_not_added)
     cr_expect_str_empty(cluster_nodes_line(ours->nodes[0], node));
 }
 
+/* It has kept its ID, so that the plan still seems to apply to it. */
+Test(console_membership, add_does_not_bring_back_a_node_that_has_left_meanwhile, CASE_TEST)
+{
+    struct cluster *cluster = start_cluster();
+    struct node *first = cluster->nodes[0], *gone = cluster_add_node(cluster, NULL),
+                *node = cluster_add_node(cluster, NULL);
+    int port = node_port(first);
+    cr_assert_eq(slotctl("-p %d --yes add %s", port, node_address(gone)), 0, "%s", slotctl_output);
+    struct terminal *terminal = ask(cluster, scratch_printf("add %s", node_address(node)));
+    cr_assert_eq(slotctl("-p %d --yes remove %d", port, node_port(gone)), 0, "%s", slotctl_output);
+    terminal_press(terminal, "y Enter");
+    terminal_wait(terminal, SLOTCTL_LIMIT_MS, "ended: 0");
+    terminal_end(terminal);
+    cr_expect_str_empty(cluster_nodes_line(gone, first));
+    cr_expect_str_empty(cluster_nodes_line(gone, node));
+}
+
+Test(console_membership, add_takes_no_replica_from_another_shard, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(2, 0, "repl-diskless-sync-delay 0\n");
+    struct node *node = cluster_add_node(cluster, NULL);
+    int one = node_port(cluster->nodes[0]), other = node_port(cluster->nodes[1]);
+    struct terminal *terminal =
+        ask(cluster, scratch_printf("add %s --to %d", node_address(node), one));
+    cr_assert_eq(slotctl("-p %d --yes add %s --to %d", one, node_address(node), other), 0, "%s",
+        slotctl_output);
+    terminal_press(terminal, "y Enter");
+    terminal_wait(terminal, SLOTCTL_LIMIT_MS, "ended: ");
+    cr_expect(terminal_shows(terminal, "added to another shard"), "%s", terminal_screen(terminal));
+    terminal_end(terminal);
+    cr_expect_eq(node_info_number(node, "master_port"), other);
+}
+
 /* The test's own connection stands in for the other console. */
 Test(console_membership, add_waits_for_another_console_that_adds_the_node)
 {
