@@ -39,18 +39,13 @@ static bool handover_is_same_shard(const struct cluster_node *one, const struct 
                (node_id_is_set(&one->shard_id) && node_id_equal(&one->shard_id, &other->shard_id)));
 }
 
-static bool handover_is_successor(const struct cluster *cluster, const struct cluster_node *node)
-{
-    return node != cluster->myself && handover_is_same_shard(node, cluster->myself) &&
-           !node->has_left_shard;
-}
-
 /* The primary that has taken over this node's other slots while it was away; NULL: none. */
 static struct cluster_node *handover_find_successor(const struct cluster *cluster)
 {
     for (size_t i = 0; i < cluster->nodes.count; i++) {
         struct cluster_node *node = cluster->nodes.items[i];
-        if (node_votes(node) && handover_is_successor(cluster, node))
+        if (node_votes(node) && node != cluster->myself && !node->has_left_shard &&
+            handover_is_same_shard(node, cluster->myself))
             return node;
     }
     return NULL;
@@ -367,16 +362,6 @@ void handover_note_leftovers(struct cluster *cluster, const struct slot_set *slo
             if (cluster->slots.owner[slot] != cluster->myself)
                 ownership_set_leftover(cluster, slot, true);
     cluster_end_input(cluster);
-}
-
-void handover_find_replaced(
-    const struct cluster *cluster, const struct slot_set *slots, struct slot_set *replaced)
-{
-    *replaced = (struct slot_set){ 0 };
-    for (unsigned first = 0, last; slot_set_next_range(slots, &first, &last); first = last + 1)
-        for (unsigned slot = first; slot <= last; slot++)
-            if (handover_is_successor(cluster, cluster->slots.owner[slot]))
-                slot_set_add(replaced, slot);
 }
 
 void handover_end(struct cluster *cluster, const struct node_id *target, int64_t now)

@@ -60,9 +60,6 @@ void handover_delete_keys(struct cluster *cluster, const struct slot_set *slots,
 /* Notes that the keys which this node, a primary, has in those slots that it does not own are a copy
  * that may be outdated (ownership.c). */
 void handover_note_leftovers(struct cluster *cluster, const struct slot_set *slots, int64_t now);
-/* On the source: finds those of the slots that a replica has taken over from it. */
-void handover_find_replaced(
-    const struct cluster *cluster, const struct slot_set *slots, struct slot_set *replaced);
 /* On the source, when it has deleted its keys: without slots it becomes a replica of the node that
  * has replaced it, or else of the target, as cluster-allow-replica-migration says. target: NULL if
  * the job has failed. */

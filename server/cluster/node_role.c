@@ -9,6 +9,18 @@
  * enough. */
 enum { ANNOUNCE_DELAY = 150 };
 
+static void node_role_forget_succession(struct cluster_node *node)
+{
+    node->succeeds = node->has_left_shard = false;
+    node->succeeded_time = 0;
+}
+
+static void node_role_forget_successions(struct cluster *cluster)
+{
+    for (size_t i = 0; i < cluster->nodes.count; i++)
+        node_role_forget_succession(cluster->nodes.items[i]);
+}
+
 static void node_role_set_replica(struct cluster *cluster, struct cluster_node *primary)
 {
     struct cluster_node *myself = cluster->myself;
@@ -19,8 +31,10 @@ static void node_role_set_replica(struct cluster *cluster, struct cluster_node *
     if (myself->primary != primary)
         ownership_end_all_moves(cluster); /* the new primary will report its own */
     node_set_primary(myself, primary);
-    if (!node_id_equal(&myself->shard_id, &primary->shard_id))
+    if (!node_id_equal(&myself->shard_id, &primary->shard_id)) {
         cluster->role.data = PRIMARY_DATA_OTHER;
+        node_role_forget_successions(cluster);
+    }
     myself->shard_id = primary->shard_id;
     manual_failover_end(cluster);
     election_reset(cluster); /* the last one was about another primary */
@@ -61,12 +75,6 @@ void node_role_tick(struct cluster *cluster)
     outgoing_pong_to_all(cluster);
 }
 
-static void node_role_forget_succession(struct cluster_node *node)
-{
-    node->succeeds = node->has_left_shard = false;
-    node->succeeded_time = 0;
-}
-
 bool node_role_has_just_succeeded(const struct cluster *cluster, const struct cluster_node *node)
 {
     enum { TIMEOUTS = 10 };
@@ -96,8 +104,7 @@ void node_role_become_primary(struct cluster *cluster)
     node_set_primary(myself, NULL);
     myself->flags &= ~(unsigned)NODE_REPLICA;
     myself->flags |= NODE_PRIMARY;
-    for (size_t i = 0; i < cluster->nodes.count; i++)
-        node_role_forget_succession(cluster->nodes.items[i]);
+    node_role_forget_successions(cluster);
     cluster_changed_synced(cluster);
 }
 

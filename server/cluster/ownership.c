@@ -13,17 +13,19 @@
  *     the new owner, until it hears of that. The new owner knows better: it has just imported the
  *     slot from that node. It keeps the slot, and takes a newer epoch itself, so that all others
  *     agree. After the node timeout this ends: then the other may have been elected in its place.
- *   - If this node loses a slot to a replica of its own, that replica has the keys, and they are
- *     deleted here. Any other node doesn't have them: it was made the owner by an operator or a
- *     tool, perhaps while this node was away. Then they are kept, and the slot is importing, so
- *     that they can be moved to the owner. If a script holds the slot, it is importing until its
- *     keys can be counted.
- *   - An atomic migration copies keys, so those that it leaves behind may be outdated: to move them
- *     to the owner would undo its deletions. Their slots are reported as *leftovers* until they are
- *     empty or belong to this node. So is a slot that is lost to a node that has skipped epochs,
+ *   - A claim never deletes keys, because nothing shows that the new owner has them: a replica may
+ *     have been behind, and a tool may have assigned the slot while this node was away. They are
+ *     kept, and the slot is importing, so that they can be moved to the owner. If a script holds
+ *     the slot, it is importing until its keys can be counted.
+ *   - If the owner has served a copy of these keys, they may be outdated: to move them to the owner
+ *     would undo its deletions. Their slots are reported as *leftovers* until they are empty or
+ *     belong to this node. That applies to the keys that an atomic migration leaves behind, to a
+ *     slot that is lost to a replica, and to one that is lost to a node that has skipped epochs,
  *     since that may be a source which has resumed writes (handover.c).
- *   - If this node loses its last slot, it becomes a replica of the new owner, unless that would
- *     delete such keys. */
+ *   - If the shard's primary loses its last slot, this node follows the replica that has replaced
+ *     it, whichever slots have moved since. Replication then replaces the keys, with proof that the
+ *     successor has them or after saving a copy (replication/lost_data.c). If there is no such
+ *     successor, a node without keys follows the new owner. */
 #include "server/cluster/ownership.h"
 
 #include "server/cluster/cluster_state.h"
@@ -161,10 +163,9 @@ static const char *ownership_advise(bool is_leftover)
 
 /* What this node's shard has lost by the claims of one message. */
 struct losses {
-    unsigned lost;             /* slots of the shard's primary that went to the claimer */
-    struct slot_set with_keys; /* slots of this node with keys that the claimer also has */
-    bool any_with_keys;
-    unsigned kept; /* slots whose keys only this node has */
+    unsigned lost; /* slots of the shard's primary that went to the claimer */
+    unsigned kept; /* those in which this node has keys */
+    bool has_leftovers;
 };
 
 static void ownership_apply_claim(struct cluster *cluster, struct cluster_node *claimer,
@@ -184,46 +185,55 @@ static void ownership_apply_claim(struct cluster *cluster, struct cluster_node *
     }
     size_t keys = owner == myself ? cluster->host.count_keys(cluster->host.context, slot) : 0;
     bool has_keys = keys > 0;
-    bool is_uncounted = slot_set_has(&slots->uncounted, slot) ||
-                        (keys == CLUSTER_KEYS_UNKNOWN && !claimer->succeeds);
-    if (has_keys && claimer->succeeds) {
-        slot_set_add(&losses->with_keys, slot);
-        losses->any_with_keys = true;
-    }
-    losses->kept += has_keys && !claimer->succeeds && !is_uncounted;
+    bool is_uncounted = slot_set_has(&slots->uncounted, slot) || keys == CLUSTER_KEYS_UNKNOWN;
+    losses->kept += has_keys && !is_uncounted;
     losses->lost += owner != NULL && owner == shard_primary;
     ownership_assign(cluster, slot, claimer);
-    if (slots->importing_from[slot] != NULL || (has_keys && !claimer->succeeds))
+    if (slots->importing_from[slot] != NULL || has_keys)
         ownership_set_importing(cluster, slot, claimer);
-    if (has_keys && !claimer->succeeds && handover_is_epoch_far_ahead(epoch, myself->config_epoch))
+    if (has_keys &&
+        (claimer->succeeds || handover_is_epoch_far_ahead(epoch, myself->config_epoch))) {
         ownership_set_leftover(cluster, slot, true);
+        losses->has_leftovers = true;
+    }
     if (is_uncounted)
         slot_set_add(&slots->uncounted, slot);
     cluster_changed_saved(cluster);
 }
 
-/* If the claimer has taken the last slot of this node's shard, this node becomes its replica. */
-static bool ownership_follow_claimer(
+/* The claimer has taken the last slot of this node's shard. Returns the node to follow, or NULL. */
+static struct cluster_node *ownership_choose_primary(
     struct cluster *cluster, struct cluster_node *claimer, const struct losses *losses)
 {
-    struct cluster_node *myself = cluster->myself;
-    const struct cluster_node *shard_primary = node_shard_primary(myself);
-    if (losses->lost == 0 || shard_primary->slot_count > 0 || claimer == shard_primary)
-        return false;
-    if (!claimer->succeeds && cluster->host.count_all_keys(cluster->host.context) > 0)
-        return false;
+    if (claimer->succeeds)
+        return claimer;
+    for (size_t i = 0; i < cluster->nodes.count; i++)
+        if (cluster->nodes.items[i]->succeeds && node_votes(cluster->nodes.items[i]))
+            return cluster->nodes.items[i];
+    if (cluster->host.count_all_keys(cluster->host.context) > 0)
+        return NULL;
     /* A failover takes all slots at once, and the claimer has no others. Then the replicas have to
      * follow it, even if they must not migrate to other shards. */
-    if (!cluster->config.allow_replica_migration && claimer->slot_count != losses->lost &&
-        !(claimer->succeeds && health_awaits_successor(cluster))) {
-        if (shard_primary == myself)
-            node_role_log_empty(cluster, claimer);
+    if (cluster->config.allow_replica_migration || claimer->slot_count == losses->lost)
+        return claimer;
+    if (node_is_primary(cluster->myself))
+        node_role_log_empty(cluster, claimer);
+    return NULL;
+}
+
+/* Returns whether the losses have made this node a replica of another primary. */
+static bool ownership_follow_after_losses(
+    struct cluster *cluster, struct cluster_node *claimer, const struct losses *losses)
+{
+    if (losses->lost == 0 || node_shard_primary(cluster->myself)->slot_count > 0)
         return false;
-    }
+    struct cluster_node *primary = ownership_choose_primary(cluster, claimer, losses);
+    if (primary == NULL)
+        return false;
     cluster_log(cluster, LOG_NOTICE,
         "Configuration change detected. Reconfiguring myself as a replica of %s",
-        node_label(claimer).text);
-    node_role_follow_claimer(cluster, claimer);
+        node_label(primary).text);
+    node_role_follow_claimer(cluster, primary);
     return true;
 }
 
@@ -336,17 +346,11 @@ void ownership_apply_claims(struct cluster *cluster, struct cluster_node *claime
         claimer->succeeded_time = cluster->now;
     if (is_of_my_shard && losses.lost > 0 && node_votes(cluster->myself))
         health_note_successor(cluster);
-    if (losses.kept > 0)
+    if (!ownership_follow_after_losses(cluster, claimer, &losses) && losses.kept > 0)
         cluster_log(cluster, LOG_WARNING,
             "Node %s now owns %u slots for which this node still has keys. The keys are kept, and "
             "the slots are marked as importing. %s",
-            node_label(claimer).text, losses.kept,
-            ownership_advise(handover_is_epoch_far_ahead(epoch, cluster->myself->config_epoch)));
-    if (ownership_follow_claimer(cluster, claimer, &losses) || !losses.any_with_keys)
-        return;
-    cluster_log(cluster, LOG_NOTICE, "Deleting the keys of %u slots that node %s now owns",
-        slot_set_count(&losses.with_keys), node_label(claimer).text);
-    effects_delete_keys(&cluster->effects, &losses.with_keys);
+            node_label(claimer).text, losses.kept, ownership_advise(losses.has_leftovers));
 }
 
 /* Whether the slot has a newer owner than the sender knows. An owner with the same epoch counts,

@@ -425,10 +425,8 @@ static void export_settle(struct slot_job *job, enum handover_result result)
         !(is_taken ? export_give_up_slots(job) : export_keep_slots(job)))
         return;
     executor_retry_all();
-    if (!is_taken) {
-        slot_job_delete_replaced(job);
+    if (!is_taken)
         slot_job_report_leftovers(job);
-    }
     if (!export_any_import_runs())
         slot_job_ask_bus(export_end_in_bus, &(struct export_question){ job, .result = result });
 }

@@ -169,9 +169,6 @@ bool slot_job_is_safe(int64_t offset, bool synced);
 /* Deletes the keys of those of the slots that this node does not own, and journals that. False: the
  * thread may not act any more. */
 bool slot_job_delete_keys(struct slot_job *job, const struct slot_set *slots);
-/* The same for those slots of a failed export that a replica has taken over. Its claim deleted no
- * keys if it arrived while they were frozen. */
-void slot_job_delete_replaced(struct slot_job *job);
 /* Saves, and tells the replicas, that this node's keys in those slots of the job that it does not
  * own may be outdated. The job's record is closed. */
 void slot_job_note_leftovers(struct slot_job *job);

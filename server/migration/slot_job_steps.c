@@ -194,19 +194,6 @@ bool slot_job_delete_keys(struct slot_job *job, const struct slot_set *slots)
     return slot_job_may_act();
 }
 
-static void slot_job_find_replaced_in_bus(struct cluster *cluster, int64_t now, void *arg)
-{
-    struct slot_set *slots = arg, all = *slots;
-    handover_find_replaced(cluster, &all, slots);
-}
-
-void slot_job_delete_replaced(struct slot_job *job)
-{
-    struct slot_set slots = job->spec.slots;
-    slot_job_ask_bus(slot_job_find_replaced_in_bus, &slots);
-    slot_job_delete_keys(job, &slots);
-}
-
 static void slot_job_note_in_bus(struct cluster *cluster, int64_t now, void *slots)
 {
     handover_note_leftovers(cluster, slots, now);

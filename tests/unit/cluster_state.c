@@ -772,6 +772,54 @@ Test(cluster_state, replicas_do_not_move_below_the_barrier_or_if_it_is_forbidden
     sim_free(sim);
 }
 
+static void move_empty_slot(struct sim *sim, unsigned slot, unsigned source, unsigned target)
+{
+    cr_assert(sim_set_slot(sim, target, slot, CLUSTER_SETSLOT_IMPORTING, source, NULL));
+    cr_assert(sim_set_slot(sim, source, slot, CLUSTER_SETSLOT_MIGRATING, target, NULL));
+    cr_assert(sim_set_slot(sim, target, slot, CLUSTER_SETSLOT_NODE, target, NULL));
+    cr_assert(sim_set_slot(sim, source, slot, CLUSTER_SETSLOT_NODE, target, NULL));
+}
+
+/* Node 3 replaces node 0 while its sibling, node 6, is down. Then a slot leaves or enters the shard.
+ * The node that returns hears from the successor first, and only later from node 1. */
+static void return_after_a_move(unsigned node, bool leaves)
+{
+    struct sim *sim = sim_create_formed(7, 3, 16);
+    unsigned successor = 3;
+    sim_kill(sim, 6);
+    sim_kill(sim, 0);
+    cr_assert(sim_run_until(sim, node_leads, &successor, 4 * TIMEOUT));
+    sim_run(sim, 1000);
+    if (leaves)
+        move_empty_slot(sim, 0, successor, 1);
+    else
+        move_empty_slot(sim, SLOT_COUNT / 2, 1, successor);
+    sim_run(sim, 100);
+    sim_set_keys(sim, node, 5, true);
+    for (unsigned other = 1; other < 6; other++)
+        sim_cut(sim, other, node, other != successor);
+    sim_start(sim, node);
+    sim_cluster(sim, node)->config.allow_replica_migration = false;
+    sim_run(sim, SIM_SYNC_TIME / 2);
+    cr_expect(sim_has_keys(sim, node, 5), "only a synchronization may replace them");
+    sim_heal(sim);
+    sim_run(sim, TIMEOUT);
+    cr_expect_eq(sim_cluster(sim, node)->myself->primary, sim_node_seen_by(sim, node, successor));
+    sim_free(sim);
+}
+
+Test(cluster_state, a_primary_follows_its_successor_although_a_slot_has_moved)
+{
+    return_after_a_move(0, true);
+    return_after_a_move(0, false);
+}
+
+Test(cluster_state, a_replica_follows_the_successor_although_a_slot_has_moved)
+{
+    return_after_a_move(6, true);
+    return_after_a_move(6, false);
+}
+
 Test(cluster_state, replicas_with_old_data_or_no_failover_are_not_elected)
 {
     for (unsigned round = 0; round < 2; round++) {

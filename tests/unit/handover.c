@@ -288,10 +288,9 @@ Test(handover, replaced_target_waits_while_the_source_is_silent)
 }
 
 /* The replica takes over before it has heard of the last import, which leaves the target a slot. */
-Test(handover, replaced_target_takes_no_more_slots)
+static void take_over_before_an_import_is_heard(struct sim *sim)
 {
     enum { SUCCESSOR = 1 + PRIMARIES };
-    struct sim *sim = create_cluster(PRIMARIES);
     sim_isolate(sim, SUCCESSOR);
     cr_assert_eq(take_slot(sim, 0), HANDOVER_TAKEN);
     sim_run(sim, STEP);
@@ -302,10 +301,30 @@ Test(handover, replaced_target_takes_no_more_slots)
     sim_heal(sim);
     sim_run(sim, TIMEOUT);
     cr_assert_eq(sim_cluster(sim, 1)->myself->slot_count, 1);
+}
+
+Test(handover, replaced_target_takes_no_more_slots)
+{
+    struct sim *sim = create_cluster(PRIMARIES);
+    take_over_before_an_import_is_heard(sim);
     cr_assert(sim_takes_writes(sim, 1));
     cr_assert_eq(take_slot(sim, 1), HANDOVER_KEPT);
     sim_run(sim, 10 * TIMEOUT);
     cr_assert_eq(take_slot(sim, 1), HANDOVER_TAKEN);
+    sim_free(sim);
+}
+
+/* Nothing shows that the successor has these keys. */
+Test(handover, replaced_target_keeps_its_keys_as_leftovers)
+{
+    enum { SUCCESSOR = 1 + PRIMARIES, SLOT = SLOT_COUNT / 2 };
+    struct sim *sim = create_cluster(PRIMARIES);
+    sim_set_keys(sim, 1, SLOT, true);
+    take_over_before_an_import_is_heard(sim);
+    cr_expect(sim_has_keys(sim, 1, SLOT));
+    cr_expect(slot_set_has(&sim_cluster(sim, 1)->slots.leftovers, SLOT));
+    cr_expect_eq(
+        sim_cluster(sim, 1)->slots.importing_from[SLOT], sim_node_seen_by(sim, 1, SUCCESSOR));
     sim_free(sim);
 }
 
@@ -317,7 +336,7 @@ Test(handover, replica_that_was_reset_is_no_successor)
     for (int round = 0; round < 2; round++) {
         struct sim *sim = create_cluster(PRIMARIES);
         struct cluster *primary = sim_cluster(sim, 1), *reset = sim_cluster(sim, RESET);
-        struct slot_set slots = { 0 }, replaced;
+        struct slot_set slots = { 0 };
         reset->myself->shard_id = reset->myself->id; /* as if it had founded the shard */
         cr_assert(cluster_reset(reset, false, sim_now(sim), NULL));
         cr_assert_not(node_id_equal(&reset->myself->shard_id, &reset->myself->id));
@@ -336,8 +355,7 @@ Test(handover, replica_that_was_reset_is_no_successor)
         sim_run(sim, TIMEOUT);
         cr_assert_not(slot_set_has(&primary->myself->slots, SLOT));
         cr_expect(sim_has_keys(sim, 1, SLOT));
-        handover_find_replaced(primary, &slots, &replaced);
-        cr_expect(slot_set_is_empty(&replaced));
+        cr_expect_not(slot_set_has(&primary->slots.leftovers, SLOT));
         cr_expect_eq(take_slot(sim, 0), HANDOVER_TAKEN);
         sim_free(sim);
     }
