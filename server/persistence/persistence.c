@@ -405,6 +405,7 @@ static void persistence_info(struct buffer *out)
         atomic_load(&loaded_from), (long long)data_set_aof_offset(),
         (long long)(clock_monotonic_ms() - atomic_load(&loaded_ms)));
     buffer_printf(out, "loaded_replid:%s\r\n", data_set_aof_stream().id);
+    buffer_printf(out, "changes_since_load:%llu\r\n", (unsigned long long)saves.changes_since_load);
     struct node_id provisional = data_set_provisional(), origin = data_set_origin();
     buffer_printf(
         out, "provisional_origin:%s\r\n", node_id_is_set(&provisional) ? origin.text : "");

@@ -45,7 +45,7 @@ static struct {
     bool last_cancelled, last_ok;
     int64_t last_save, last_try, started; /* Unix seconds */
     int64_t last_seconds;                 /* -1: none yet */
-    uint64_t saved_changes, started_changes;
+    uint64_t loaded_changes, saved_changes, started_changes;
     uint64_t saves, failures, last_copied;
     int64_t refusing_since; /* monotonic ms: since when clients can't write; 0: they can */
 } state = { .last_ok = true, .last_seconds = -1 };
@@ -71,7 +71,7 @@ void rdb_save_data_loaded(void)
 {
     pthread_mutex_lock(&mutex);
     state.last_save = clock_unix_ms() / 1000;
-    state.saved_changes = rdb_save_count_changes();
+    state.loaded_changes = state.saved_changes = rdb_save_count_changes();
     pthread_mutex_unlock(&mutex);
 }
 
@@ -101,6 +101,7 @@ struct rdb_save_figures rdb_save_figures(void)
     struct rdb_save_figures figures = { .saving = state.saving,
         .last_ok = state.last_ok,
         .changes = rdb_save_count_changes() - state.saved_changes,
+        .changes_since_load = rdb_save_count_changes() - state.loaded_changes,
         .saves = state.saves,
         .failures = state.failures,
         .last_copied = state.last_copied,

@@ -54,7 +54,8 @@ bool rdb_save_begin_last(bool save, rdb_save_done_fn *done, void *context);
 
 struct rdb_save_figures {
     bool saving, last_ok;
-    uint64_t changes; /* since the last save */
+    uint64_t changes;            /* since the last save */
+    uint64_t changes_since_load; /* since rdb_save_data_loaded() */
     uint64_t saves;
     uint64_t failures;    /* saves that have failed since the last one that succeeded */
     uint64_t last_copied; /* bytes that writers had to copy for the last save */

@@ -22,7 +22,8 @@
  * An elected primary need not have all the data of the node that it replaces. It is only replaced
  * if it has no keys at all, and its files do not reach the last write that is here, or if it has
  * clearly fewer keys and they are provisional and of another origin (data_set.h). Provisional
- * data always originates from a primary that restarted empty.
+ * data always originates from a primary that restarted empty, so it doesn't matter when this one
+ * has started, or whether this node remembers the election.
  *
  * After FLUSHALL the replica has no keys either, and a primary that has only been flushed has not
  * restarted.
@@ -118,7 +119,8 @@ struct lost_data_answer {
     enum loaded loaded;
     bool is_untouched;  /* no client has written since its start */
     bool has_restarted; /* since this node last had all data */
-    /* It was elected with provisional data of another origin, and has clearly fewer keys. */
+    /* It has provisional data of another origin, and clearly fewer keys, and this node is not
+     * known to have had a stream from it. */
     bool has_other_origin;
 };
 
@@ -142,15 +144,16 @@ static enum loaded lost_data_find_loaded(struct bytes info)
     return has_file ? LOADED_RDB : LOADED_NOTHING;
 }
 
-/* A save clears the count of changes, and CONFIG RESETSTAT the count of saves. What remains is the
- * duration of the last save in slotd, and its time in other servers. */
+/* slotd reports this directly. In other servers, a save clears the count of changes, and CONFIG
+ * RESETSTAT the count of saves. What remains is the time of the last save. */
 static bool lost_data_is_untouched(struct bytes info)
 {
+    struct bytes changes = lost_data_find(info, "\nchanges_since_load:");
+    if (changes.len > 0)
+        return bytes_is(changes, "0");
     if (lost_data_find_number(info, "\nrdb_changes_since_last_save:") != 0 ||
         lost_data_find_number(info, "\nrdb_saves:") != 0)
         return false;
-    if (lost_data_find(info, "\nloaded_from:").len > 0)
-        return lost_data_find_number(info, "\nrdb_last_bgsave_time_sec:") < 0;
     int64_t now = lost_data_find_number(info, "\nserver_time_usec:") / 1000000;
     int64_t started = now - lost_data_find_number(info, "\nuptime_in_seconds:");
     return now == 0 || lost_data_find_number(info, "\nrdb_last_save_time:") <= started + YOUNG_S;
@@ -258,11 +261,11 @@ static enum lack lost_data_find_lack(struct bytes info, const struct lost_data_q
     int64_t started = lost_data_find_start(info, answer);
     const char *id = question->have->id;
     bool is_same = id[0] && bytes_is(lost_data_find(info, "\nmaster_replid:"), id);
-    if (!answer->has_restarted || is_same)
+    if (is_same)
         return LACK_NO;
     if (answer->has_other_origin)
         return LACK_YES;
-    if (answer->loaded == LOADED_ALL)
+    if (!answer->has_restarted || answer->loaded == LOADED_ALL)
         return LACK_NO;
     int64_t end = answer->loaded == LOADED_AOF
                       ? lost_data_find_number(info, "\nloaded_offset:")
@@ -311,7 +314,7 @@ static enum lost_data lost_data_judge(struct bytes info, const struct lost_data_
     answer.has_restarted = lost_data_has_restarted(info, question, processes, &answer);
     struct bytes origin = lost_data_find(info, "\nprovisional_origin:");
     struct node_id own_origin = data_set_origin();
-    answer.has_other_origin = question->is_elected && origin.len > 0 &&
+    answer.has_other_origin = !processes->followed[0] && origin.len > 0 &&
                               !bytes_is(origin, own_origin.text) &&
                               lost_data_is_less(answer.keys, CLEARLY_LESS);
     bool was_shown = process.len > 0 && strcmp(processes->asked, processes->lacking) == 0;

@@ -111,6 +111,7 @@ static const struct field persistence[] = {
     { "loaded_offset", NULL },
     { "loaded_ms_ago", NULL },
     { "loaded_replid", NULL },
+    { "changes_since_load", NULL },
     { "provisional_origin", NULL },
     { "aof_enabled", NULL },
     { "aof_rewrite_in_progress", NULL },

@@ -91,12 +91,34 @@ Test(lost_data, promotion_at_offset_0_is_no_sign_of_a_file)
 
 Test(lost_data, elected_primary_without_keys_stays_if_its_file_is_ahead)
 {
-#define AOF "loaded_from:aof\r\nrdb_last_bgsave_time_sec:-1\r\nloaded_offset:"
+#define AOF "loaded_from:aof\r\nchanges_since_load:0\r\nloaded_offset:"
     question.is_elected = true;
     cr_expect_eq(judge("master_replid2:" OTHER "\r\nsecond_repl_offset:1"), LOST_DATA_SOME);
     cr_expect_eq(judge("master_replid2:" OTHER "\r\nsecond_repl_offset:5042"), LOST_DATA_LATE);
     cr_expect_eq(judge(AOF "0"), LOST_DATA_SOME);
     cr_expect_eq(judge(AOF "5041"), LOST_DATA_LATE);
+}
+
+#define PROVISIONAL "loaded_from:primary\r\nprovisional_origin:" OTHER "\r\n"
+
+/* The primary has been running for longer than this node's files are old. After its own restart,
+ * this node doesn't know either whether that primary was elected. */
+Test(lost_data, provisional_data_of_another_origin_lacks_everything)
+{
+    static const char info[] = PROVISIONAL "uptime_in_seconds:20\r\nchanges_since_load:1";
+    struct lost_data_processes restarted = { 0 };
+    cr_expect_eq(judge_with(restarted, info), LOST_DATA_SERVES);
+    question.is_elected = true;
+    cr_expect_eq(judge_with(restarted, info), LOST_DATA_SERVES);
+    cr_expect_eq(judge_with(restarted, PROVISIONAL "uptime_in_seconds:99"), LOST_DATA_SOME);
+    cr_expect_eq(judge_with(restarted, PROVISIONAL "db0:keys=1"), LOST_DATA_LATE);
+}
+
+Test(lost_data, save_is_no_write)
+{
+#define SAVED "loaded_from:nothing\r\nuptime_in_seconds:99\r\nrdb_saves:1\r\nchanges_since_load:"
+    cr_expect_eq(judge(SAVED "0"), LOST_DATA_SOME);
+    cr_expect_eq(judge(SAVED "1"), LOST_DATA_LATE);
 }
 
 Test(lost_data, without_info_only_offset_zero_soon_after_the_last_contact_shows_a_loss)
