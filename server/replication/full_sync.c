@@ -240,8 +240,8 @@ static bool full_sync_keep_data(uint64_t keys, struct error *error)
     if (!persistence_save_copy(name, error))
         return false;
     log_write(LOG_WARNING,
-        "The primary has %llu keys, but may lack data that this replica has. The %llu keys of this "
-        "replica were saved as %s before the full resynchronization",
+        "The primary has %llu keys, but may lack data that this replica has. The %llu keys and the "
+        "functions of this replica were saved as %s before the full resynchronization",
         (unsigned long long)keys, (unsigned long long)data_set_count_keys(), name);
     return true;
 }

@@ -28,6 +28,9 @@
  * After FLUSHALL the replica has no keys either, and a primary that has only been flushed has not
  * restarted.
  *
+ * Function libraries count as data if the primary has fewer of them. For their sake alone, only a
+ * primary without keys is replaced.
+ *
  * A primary that refuses INFO is only replaced if it is slotd and its snapshot is empty: see
  * lost_data_may_have_started_empty. A lower key count proves nothing, because keys expire.
  *
@@ -38,6 +41,7 @@
 #include "common/number.h"
 #include "common/resp.h"
 #include "server/persistence/data_set.h"
+#include "server/script/libraries.h"
 #include "server/sys/clock.h"
 #include "server/sys/log.h"
 #include "server/type/json.h"
@@ -319,22 +323,25 @@ static enum lost_data lost_data_judge(struct bytes info, const struct lost_data_
                               lost_data_is_less(answer.keys, CLEARLY_LESS);
     bool was_shown = process.len > 0 && strcmp(processes->asked, processes->lacking) == 0;
     bool has_keys = data_set_count_keys() > 0;
+    int64_t libraries = lost_data_find_number(info, "\nnumber_of_libraries:");
+    bool has_data = has_keys || libraries < (int64_t)libraries_count();
     enum lack lack = was_shown ? LACK_YES : lost_data_find_lack(info, question, &answer);
-    if (!has_keys || data_set_synced_offset() < 0 || process.len == 0 || lack == LACK_NO) {
+    if (!has_data || data_set_synced_offset() < 0 || process.len == 0 || lack == LACK_NO) {
         processes->lacking[0] = '\0';
         /* The files may be a backup from before a FLUSHALL that the primary has executed. */
         bool may_be_backup =
             !processes->followed[0] && lost_data_is_less(answer.keys, CLEARLY_LESS);
-        return has_keys && (may_be_backup || !lost_data_is_contained(info, question))
+        return has_data && (may_be_backup || !lost_data_is_contained(info, question))
                    ? LOST_DATA_LATE
                    : LOST_DATA_NONE;
     }
-    if (lack == LACK_PERHAPS)
+    if (lack == LACK_PERHAPS || (!has_keys && answer.keys > 0))
         return LOST_DATA_LATE;
     error_set(error,
         "the primary has restarted without writes that this replica has (keys: %llu there, %llu "
-        "here)",
-        (unsigned long long)answer.keys, (unsigned long long)data_set_count_keys());
+        "here; function libraries: %lld there, %zu here)",
+        (unsigned long long)answer.keys, (unsigned long long)data_set_count_keys(),
+        (long long)libraries, libraries_count());
     if (!was_shown && !lost_data_can_replace(question, processes, &answer))
         return LOST_DATA_LATE;
     memcpy(processes->lacking, processes->asked, sizeof processes->lacking);
@@ -374,7 +381,7 @@ bool lost_data_check(struct primary_socket *socket, const struct lost_data_quest
     struct buffer *input = &socket->input;
     char line[PRIMARY_LINE_MAX];
     int64_t len;
-    *lost = data_set_count_keys() > 0 ? LOST_DATA_LATE : LOST_DATA_NONE;
+    *lost = data_set_count_keys() > 0 || libraries_count() > 0 ? LOST_DATA_LATE : LOST_DATA_NONE;
     processes->may_have_json = true;
     processes->asked[0] = '\0';
     resp_write_command(&request, (struct bytes[]){ BYTES("INFO") }, 1);

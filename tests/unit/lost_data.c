@@ -3,6 +3,7 @@
 
 #include "server/persistence/data_set.h"
 #include "server/replication/role.h"
+#include "server/script/function.h"
 #include "server/sys/clock.h"
 #include "tests/support/whole_store.h"
 #include <criterion/criterion.h>
@@ -119,6 +120,18 @@ Test(lost_data, save_is_no_write)
 #define SAVED "loaded_from:nothing\r\nuptime_in_seconds:99\r\nrdb_saves:1\r\nchanges_since_load:"
     cr_expect_eq(judge(SAVED "0"), LOST_DATA_SOME);
     cr_expect_eq(judge(SAVED "1"), LOST_DATA_LATE);
+}
+
+Test(lost_data, function_libraries_are_data_but_do_not_outweigh_keys)
+{
+    data_set_empty();
+    cr_assert(function_load_library(
+        BYTES("#!lua name=l\nredis.register_function('f', function() end)"), NULL));
+    cr_expect_eq(judge("number_of_libraries:0"), LOST_DATA_SOME);
+    cr_expect_eq(judge("number_of_libraries:1"), LOST_DATA_NONE);
+    cr_expect_eq(judge("db0:keys=1"), LOST_DATA_LATE);
+    cr_expect_eq(judge("master_replid:" STREAM "\r\nmaster_repl_offset:5042"), LOST_DATA_NONE);
+    data_set_empty();
 }
 
 Test(lost_data, without_info_only_offset_zero_soon_after_the_last_contact_shows_a_loss)
