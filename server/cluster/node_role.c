@@ -52,10 +52,26 @@ void node_role_become_replica(struct cluster *cluster, struct cluster_node *prim
 
 void node_role_follow_claimer(struct cluster *cluster, struct cluster_node *claimer)
 {
+    cluster_log(cluster, LOG_NOTICE,
+        "Configuration change detected. Reconfiguring myself as a replica of %s",
+        node_label(claimer).text);
     node_role_set_replica(cluster, claimer);
     if (claimer->succeeds && cluster->role.data == PRIMARY_DATA_SAME)
         cluster->role.data = PRIMARY_DATA_ELECTED;
     cluster->role.announce_time = cluster->now + ANNOUNCE_DELAY;
+}
+
+/* A primary gets this shard's ID only by having been a replica in the shard. */
+void node_role_shard_learned(struct cluster *cluster, struct cluster_node *node)
+{
+    const struct cluster_node *primary = node_shard_primary(cluster->myself);
+    if (node == primary || !node_votes(node) ||
+        !node_id_equal(&node->shard_id, &cluster->myself->shard_id))
+        return;
+    node->succeeds = true;
+    node->succeeded_time = cluster->now;
+    if (primary->slot_count == 0)
+        node_role_follow_claimer(cluster, node);
 }
 
 void node_role_log_empty(struct cluster *cluster, const struct cluster_node *owner)

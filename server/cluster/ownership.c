@@ -228,13 +228,9 @@ static bool ownership_follow_after_losses(
     if (losses->lost == 0 || node_shard_primary(cluster->myself)->slot_count > 0)
         return false;
     struct cluster_node *primary = ownership_choose_primary(cluster, claimer, losses);
-    if (primary == NULL)
-        return false;
-    cluster_log(cluster, LOG_NOTICE,
-        "Configuration change detected. Reconfiguring myself as a replica of %s",
-        node_label(primary).text);
-    node_role_follow_claimer(cluster, primary);
-    return true;
+    if (primary != NULL)
+        node_role_follow_claimer(cluster, primary);
+    return primary != NULL;
 }
 
 void ownership_taken(struct cluster *cluster, struct cluster_node *source, unsigned slot)

@@ -109,6 +109,8 @@ static void receive_update_description(struct cluster *cluster, const struct inc
      * the former one. node_role.c needs the two IDs to tell that. */
     if (cluster->myself->primary == sender && !node_id_is_set(&message->primary))
         cluster->myself->shard_id = sender->shard_id;
+    if (!node_id_is_set(&message->primary))
+        node_role_shard_learned(cluster, sender);
     cluster_changed_saved(cluster);
 }
 

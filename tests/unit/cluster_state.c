@@ -820,6 +820,31 @@ Test(cluster_state, a_replica_follows_the_successor_although_a_slot_has_moved)
     return_after_a_move(6, false);
 }
 
+/* Node 3 is a shard of its own in the nodes.conf of node 6, which hears of the failover from the
+ * other primaries first. */
+Test(cluster_state, a_replica_follows_a_successor_that_has_joined_the_shard_in_its_absence)
+{
+    struct sim *sim = sim_create_formed(7, 3, 16);
+    unsigned successor = 3;
+    sim_kill(sim, 6);
+    sim_kill(sim, 0);
+    cr_assert(sim_run_until(sim, node_leads, &successor, 4 * TIMEOUT));
+    sim_set_keys(sim, 6, 5, true);
+    sim_cut(sim, successor, 6, true);
+    sim_start(sim, 6);
+    struct cluster_node *seen = sim_node_seen_by(sim, 6, successor);
+    node_set_primary(seen, NULL);
+    seen->flags = (seen->flags & ~(unsigned)NODE_REPLICA) | NODE_PRIMARY;
+    seen->shard_id = seen->id;
+    sim_run(sim, 1000);
+    cr_assert_eq(sim_cluster(sim, 6)->slots.owner[5], seen);
+    cr_assert_neq(sim_cluster(sim, 6)->myself->primary, seen, "it may be another shard");
+    sim_heal(sim);
+    sim_run(sim, TIMEOUT);
+    cr_expect_eq(sim_cluster(sim, 6)->myself->primary, seen);
+    sim_free(sim);
+}
+
 Test(cluster_state, replicas_with_old_data_or_no_failover_are_not_elected)
 {
     for (unsigned round = 0; round < 2; round++) {
