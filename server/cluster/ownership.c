@@ -361,21 +361,24 @@ static bool ownership_is_contradicted(
            (owner->config_epoch == epoch && owner != sender->primary);
 }
 
+/* Names every newer owner. After only the first, the sender would get its lease back with the PONG
+ * while it still claims the slots of the others. */
 void ownership_correct_sender(struct cluster *cluster, struct cluster_node *sender,
     const struct cluster_link *link, uint64_t epoch, const struct slot_set *claimed)
 {
+    struct slot_set settled = cluster->slots.unclaimed;
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
         const struct cluster_node *owner = cluster->slots.owner[slot];
-        if (!slot_set_has(claimed, slot) || slot_set_has(&cluster->slots.unclaimed, slot) ||
+        if (!slot_set_has(claimed, slot) || slot_set_has(&settled, slot) ||
             !ownership_is_contradicted(sender, owner, epoch))
             continue;
+        slot_set_add_all(&settled, &owner->slots);
         if (owner == cluster->myself && link != NULL && link->inbound)
-            return; /* the PONG that follows says it */
+            continue; /* the PONG that follows says it */
         cluster_log(cluster, LOG_VERBOSE,
             "Node %s has old slots configuration, sending an UPDATE message about %s",
             node_label(sender).text, node_label(owner).text);
         outgoing_update(cluster, link, owner);
-        return;
     }
 }
 

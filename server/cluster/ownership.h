@@ -53,8 +53,8 @@ void ownership_read_release(struct cluster *cluster, struct cluster_node *source
     const struct slot_set *claimed);
 /* A replica of the source has replaced it, and may claim the same slots. */
 void ownership_pass_taken(const struct cluster_node *source, struct cluster_node *successor);
-/* Sends an UPDATE to the sender, on this link (NULL: nothing), if one of the slots that it claims
- * has a newer owner here. */
+/* Sends an UPDATE to the sender, on this link (NULL: nothing), about each node that is a newer
+ * owner of slots that it claims. */
 void ownership_correct_sender(struct cluster *cluster, struct cluster_node *sender,
     const struct cluster_link *link, uint64_t epoch, const struct slot_set *claimed);
 

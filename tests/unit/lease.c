@@ -136,6 +136,24 @@ Test(lease, a_replica_answers_without_a_promise_when_nobody_asks)
     cluster_free(replica.cluster);
 }
 
+/* The PONG may give the sender its lease back, so no outdated claim may be left by then. */
+Test(lease, a_node_with_outdated_claims_is_told_of_every_newer_owner)
+{
+    struct replica replica = { .now = START };
+    replica.cluster = lone_node_create(ME
+        " 10.0.0.1:1@2 myself,master - 0 0 1 connected\n"  //
+        PRIMARY " 10.0.0.2:1@2 master - 0 0 2 connected\n" //
+        VOTER " 10.0.0.3:1@2 master - 0 0 3 connected 0-10 20-7999\n"
+        "5555555555555555555555555555555555555555 10.0.0.5:1@2 master - 0 0 4 connected 8000\n"
+        "vars currentEpoch 5 lastVoteEpoch 0\n",
+        TIMEOUT, replica.now);
+    replica.from_primary =
+        cluster_link_accepted(replica.cluster, "10.0.0.2", "10.0.0.1", replica.now);
+    receive(&replica, replica.from_primary, (struct message){ .type = MESSAGE_PING });
+    cr_assert_eq(replica.cluster->sent[MESSAGE_UPDATE], 2);
+    cluster_free(replica.cluster);
+}
+
 /* ---- A primary with a replica, and another primary ---- */
 
 #define REPLICA "4444444444444444444444444444444444444444"
