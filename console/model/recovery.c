@@ -63,12 +63,28 @@ bool recovery_lacks_most(const struct model_node *primary, int64_t keys)
     return 2 * keys < known.keys - known.expires;
 }
 
-/* Whether the replica still follows the replication history that the primary was last seen with. */
-static bool recovery_has_followed(
-    const struct model_node *primary, const struct model_node *replica)
+/* Whether the replica still follows the replication history that the node was last seen with. */
+static bool recovery_has_followed(const struct model_node *node, const struct model_node *replica)
 {
-    struct model_last_seen known = recovery_last_known(primary);
+    struct model_last_seen known = recovery_last_known(node);
     return known.replid[0] != '\0' && strcmp(known.replid, replica->figures.replid) == 0;
+}
+
+/* Whether another node of the shard has been seen at a higher offset of the same history. A replica
+ * that is still receiving writes may just have been polled earlier. */
+static bool recovery_is_behind(
+    const struct model *model, const struct model_node *primary, const struct model_node *replica)
+{
+    if (replica->figures.link_up &&
+        (!model_node_is_lost(primary) || replica->figures.link_idle <= 0))
+        return false;
+    for (size_t i = 0; i < model->node_count; i++) {
+        const struct model_node *other = model->nodes[i];
+        if (other->shard == replica->shard && recovery_has_followed(other, replica) &&
+            recovery_last_known(other).offset > replica->figures.offset)
+            return true;
+    }
+    return false;
 }
 
 /* Whether the replica may have replaced its keys with those of a process that lacked them. A
@@ -103,6 +119,7 @@ static enum recovery_copy recovery_copy_of(
         (figures->keys <= 0 && (!to_the_end || primary->figures.keys > 0)))
         return RECOVERY_NO_COPY;
     bool lacks = primary->figures_at != 0 && model_missing_between(&primary->figures, figures) > 0;
+    lacks |= recovery_is_behind(model, primary, replica);
     lacks |= replica_json_of(model, replica) == REPLICA_JSON_LACKS;
     lacks |= capacity_lacks_database(replica, primary);
     return to_the_end && !lacks ? RECOVERY_FULL_COPY : RECOVERY_OLD_COPY;
@@ -272,13 +289,6 @@ static bool recovery_is_rival(const struct model *model, int primary, int other,
                recovery_has_more(model, primary, other, replica));
 }
 
-static bool recovery_was_ahead(const struct model_node *lost, const struct model_node *replica)
-{
-    struct model_last_seen known = recovery_last_known(lost);
-    return known.replid[0] != '\0' && strcmp(known.replid, replica->figures.replid) == 0 &&
-           known.offset > replica->figures.offset;
-}
-
 struct recovery recovery_find(const struct model *model, int primary, int replica)
 {
     const struct model_node *node = model->nodes[primary];
@@ -318,13 +328,11 @@ struct recovery recovery_find(const struct model *model, int primary, int replic
     if (recovery.copy == RECOVERY_FULL_COPY && node->address.port == 0 &&
         recovery.lost_replica != MODEL_NOBODY && model->nodes[recovery.replica]->figures.link_up)
         recovery.copy = RECOVERY_OLD_COPY;
-    for (unsigned r = 0; r < count && recovery.copy == RECOVERY_OLD_COPY; r++)
+    for (unsigned r = 0; r < count && recovery.copy != RECOVERY_NO_COPY; r++)
         if (recovery_is_rival(model, primary, replicas[r], recovery.replica))
             recovery.rival = replicas[r];
-    recovery.lost_has_more = recovery.lost_replica != MODEL_NOBODY &&
-                             (recovery.copy != RECOVERY_FULL_COPY ||
-                                 recovery_was_ahead(model->nodes[recovery.lost_replica],
-                                     model->nodes[recovery.replica]));
+    recovery.lost_has_more =
+        recovery.lost_replica != MODEL_NOBODY && recovery.copy != RECOVERY_FULL_COPY;
     recovery.takes_over = recovery.copy != RECOVERY_NO_COPY && recovery.disk != RECOVERY_DISK_FULL;
     recovery.is_harmless =
         recovery.takes_over && recovery.has_ended && recovery.rival == MODEL_NOBODY &&
@@ -488,6 +496,9 @@ struct finding_text recovery_describe_loss(
     if (recovery->lost_has_more)
         recovery_describe_lost_replica(
             model, recovery->lost_replica, text.text + len, sizeof text.text - len);
+    else if (recovery->rival != MODEL_NOBODY)
+        text_print(text.text + len, sizeof text.text - len, " (replica %s may have other keys)",
+            finding_node_name(model, recovery->rival).text);
     return text;
 }
 

@@ -8,8 +8,8 @@
 /* How much of the primary's data a replica that answers has. */
 enum recovery_copy {
     RECOVERY_NO_COPY,   /* it never completed a synchronization */
-    RECOVERY_OLD_COPY,  /* it was disconnected before the primary failed, or has skipped writes */
-    RECOVERY_FULL_COPY, /* all but the very last writes */
+    RECOVERY_OLD_COPY,  /* it is behind another node, was disconnected early, or skipped writes */
+    RECOVERY_FULL_COPY, /* it is not known to lack anything, but may lack the last writes */
 };
 
 /* What the primary has when it is started again. */
@@ -28,7 +28,7 @@ struct recovery {
     /* Of the replicas that don't answer, the one that may have the most data on disk; or
      * MODEL_NOBODY. */
     int lost_replica;
-    /* It may have keys that `replica` lacks: `replica` has no full copy, or a lower offset. */
+    /* It may have keys that `replica` lacks: `replica` has no full copy. */
     bool lost_has_more;
     /* Another replica that answers, and may have keys that `replica` lacks; or MODEL_NOBODY. */
     int rival;

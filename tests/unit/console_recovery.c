@@ -177,7 +177,9 @@ Test(console_recovery, the_other_nodes_tell_since_when_a_primary_is_lost)
 Test(console_recovery, fix_lets_the_only_copy_take_over)
 {
     set_saving(7001, "", "no");
+    say(7004, "slotd_version:0.1.0\r\nrole:slave\r\n");
     set_saving(7004, "", "no");
+    fake_cluster_silence(model, 7004);
     fake_cluster_silence(model, 7002);
     fake_cluster_silence(model, 7001);
     set_replica(ALL, "master_link_down_since_seconds:20");
@@ -648,7 +650,8 @@ Test(console_recovery, a_node_in_an_empty_directory_replaces_its_old_id_only_wit
         { "master_link_down_since_seconds:900\r\ndb0:keys=5000,expires=0\r\n", 0,
             RECOVERY_OLD_COPY },
         /* Clients have deleted all keys. */
-        { "master_link_down_since_seconds:1\r\nmaster_replid:a\r\n", ALL, RECOVERY_FULL_COPY },
+        { "master_link_down_since_seconds:1\r\nmaster_replid:a\r\nslave_repl_offset:18\r\n", ALL,
+            RECOVERY_FULL_COPY },
     };
     for (size_t c = 0; c < sizeof cases / sizeof *cases; c++) {
         struct address address = { .ip = "127.0.0.1", .port = 7009 };
@@ -720,6 +723,64 @@ Test(console_recovery, a_takeover_past_a_replica_with_more_keys_needs_consent)
         cr_expect(plan.steps[0].accepts_loss);
         plan_free(&plan);
     }
+}
+
+/* A replica of the history "a", whose connection ended with its primary. */
+static void set_offset(int port, int offset, int keys)
+{
+    say(port, scratch_printf("role:slave\r\nmaster_link_status:down\r\nmaster_replid:a\r\n"
+                             "master_link_down_since_seconds:20\r\nslave_repl_offset:%d\r\n"
+                             "db0:keys=%d,expires=0\r\n",
+                  offset, keys));
+}
+
+/* 7001 was last seen at offset 100 of that history. 7005 is its only replica with data. */
+static int lose_at_offset_100(const struct disk *disk)
+{
+    lose(servers[1], disk, &copies[0], 2, true);
+    int primary = fake_cluster_find(model, 7001);
+    strcpy(model->nodes[primary]->figures.replid, "a");
+    return primary;
+}
+
+Test(console_recovery, a_replica_that_is_behind_its_primary_has_an_old_copy)
+{
+    int primary = lose_at_offset_100(&disks[1]);
+    set_offset(7005, 100, ALL);
+    cr_expect_eq(recovery_find(model, primary, MODEL_NOBODY).copy, RECOVERY_FULL_COPY);
+    set_offset(7005, 99, ALL);
+    cr_expect_eq(recovery_find(model, primary, MODEL_NOBODY).copy, RECOVERY_OLD_COPY);
+
+    struct model_figures *figures = &model->nodes[fake_cluster_find(model, 7005)]->figures;
+    figures->link_up = true;
+    figures->link_idle = 5;
+    cr_expect_eq(recovery_find(model, primary, MODEL_NOBODY).copy, RECOVERY_OLD_COPY,
+        "the host of the primary has lost power");
+    figures->link_idle = 0;
+    cr_expect_eq(recovery_find(model, primary, MODEL_NOBODY).copy, RECOVERY_FULL_COPY,
+        "it is still receiving writes");
+}
+
+Test(console_recovery, a_replica_is_not_promoted_past_one_that_is_ahead)
+{
+    int primary = fake_cluster_find(model, 7001), behind = fake_cluster_find(model, 7005);
+    set_saving(7001, "", "no");
+    fake_cluster_silence(model, 7001);
+    set_offset(7004, 500, ALL);
+    set_offset(7005, 400, ALL);
+    expect_guard((struct guard_request){ GUARD_TAKE_OVER, 7005, 7001 }, "choose 7004");
+    expect_guard((struct guard_request){ GUARD_TAKE_OVER, 7004, 7001 }, NULL);
+    cr_expect_not(recovery_find(model, primary, behind).is_harmless);
+    cr_expect(recovery_find(model, primary, MODEL_NOBODY).is_harmless);
+    set_offset(7005, 500, ALL);
+    expect_guard((struct guard_request){ GUARD_TAKE_OVER, 7005, 7001 }, NULL);
+
+    /* 7004 has loaded its append-only file, so the offsets can't be compared. */
+    say(7004, "role:slave\r\nmaster_replid:b\r\ndb0:keys=6000,expires=0\r\n");
+    struct recovery recovery = recovery_find(model, primary, behind);
+    struct finding_text loss = recovery_describe_loss(model, primary, &recovery);
+    cr_expect_not(recovery.is_harmless);
+    cr_expect_not_null(strstr(loss.text, "7004 may have other keys"), "%s", loss.text);
 }
 
 static void expect_advice(const char *kind, const char *part)
