@@ -338,8 +338,7 @@ struct recovery recovery_find(const struct model *model, int primary, int replic
         recovery.takes_over && recovery.has_ended && recovery.rival == MODEL_NOBODY &&
         !recovery.lost_has_more && !recovery.evicts && recovery.strays == 0 &&
         replica_json_of(model, model->nodes[recovery.replica]) == REPLICA_JSON_SAME &&
-        (recovery.copy == RECOVERY_FULL_COPY ? recovery.disk < RECOVERY_DISK_UNKNOWN
-                                             : recovery.disk == RECOVERY_DISK_EMPTY);
+        recovery.disk == RECOVERY_DISK_EMPTY;
     return recovery;
 }
 
@@ -565,6 +564,8 @@ struct finding_text recovery_describe_alternative(
                  "rewrite must have finished), start it again with appendonly yes instead";
     } else if (recovery->copy == RECOVERY_OLD_COPY) {
         format = "first check which data %s and its other replicas have on their disks";
+    } else if (recovery->has_ended && recovery->disk != RECOVERY_DISK_EMPTY) {
+        format = "copy the files of %s, and don't start it before the takeover";
     }
     text_print(text.text, sizeof text.text, format, name.text);
     return text;
@@ -702,13 +703,15 @@ static struct finding_text recovery_reason(
     if (figures->saved_at <= 0 || figures->clock_us <= 0 || figures->unsaved_changes < 0)
         return (struct finding_text){ "has only its last RDB file" };
     text_print(text.text, sizeof text.text,
-        "has only its last RDB file, which is missing the last %s (changes: %s)",
+        "has only its last RDB file, which is missing the last %s (changes: %s) unless it was "
+        "saved at shutdown",
         format_duration(&age, figures->clock_us / 1000 - figures->saved_at * 1000),
         format_count(&changes, figures->unsaved_changes));
     return text;
 }
 
-/* The replica has data. An old RDB file may have keys that an old copy lacks. */
+/* The replica has data. The primary may have saved writes that no replica has received, above all
+ * if it was shut down cleanly. */
 static void recovery_advise_takeover(const struct model *model, int primary,
     const struct recovery *recovery, const char *command, char *text, size_t size)
 {
@@ -728,11 +731,12 @@ static void recovery_advise_takeover(const struct model *model, int primary,
             "if %s was writing an append-only file when it stopped (after CONFIG SET, its log must "
             "show a finished rewrite), start it again with appendonly yes; otherwise ",
             name.text);
-    if (recovery->copy == RECOVERY_OLD_COPY && recovery->disk != RECOVERY_DISK_EMPTY)
+    if (recovery->disk != RECOVERY_DISK_EMPTY)
         text_print(file.text, sizeof file.text,
-            "copy its RDB file (slotctl restore FILE --missing can later restore keys that %s "
+            "copy the RDB file of %s (slotctl restore FILE --missing can later restore keys that "
+            "%s "
             "lacks), and ",
-            replica.text);
+            name.text, replica.text);
     if (recovery->rival != MODEL_NOBODY)
         text_print(rival.text, sizeof rival.text,
             "run SAVE on %s and copy its RDB file (it may have other keys), and ",

@@ -105,8 +105,9 @@ static int follow(const char *advice, const struct disk *disk, const struct copy
             strstr(advice, "if 7001 was writing an append-only file when it stopped") != NULL))
         return !has_aof || strstr(advice, "with appendonly yes") != NULL ? disk->keys : 0;
     cr_assert_not_null(strstr(advice, "let 7005 take over"), "%s", advice);
-    return strstr(advice, "copy its RDB file") != NULL && disk->keys > copy->keys ? disk->keys
-                                                                                  : copy->keys;
+    return strstr(advice, "copy the RDB file of 7001") != NULL && disk->keys > copy->keys
+               ? disk->keys
+               : copy->keys;
 }
 
 static void expect_no_loss(const struct disk *disk, const struct copy *copy)
@@ -781,6 +782,18 @@ Test(console_recovery, a_replica_is_not_promoted_past_one_that_is_ahead)
     struct finding_text loss = recovery_describe_loss(model, primary, &recovery);
     cr_expect_not(recovery.is_harmless);
     cr_expect_not_null(strstr(loss.text, "7004 may have other keys"), "%s", loss.text);
+}
+
+/* It may have been shut down just after writes that neither slotctl nor the replica has seen. */
+Test(console_recovery, the_rdb_file_of_a_primary_may_have_more_than_a_full_copy)
+{
+    struct plan plan;
+    struct error error;
+    lose(servers[1], &disks[1], &copies[0], 2, true);
+    const struct finding *finding = fake_cluster_finding(model, "slots-not-served");
+    cr_expect_not_null(strstr(finding->advice, "copy the RDB file of 7001"), "%s", finding->advice);
+    expect_plan_refused(plan_repair(model, finding, NULL, &plan, &error), &error,
+        "copy the files of 7001, and don't start it before the takeover");
 }
 
 static void expect_advice(const char *kind, const char *part)
