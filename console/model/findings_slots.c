@@ -128,7 +128,7 @@ static void findings_advise_nameless(struct finding *finding, const struct model
     else
         finding_advise(finding,
             "first look for its old files: it may have been started in an empty directory. If they "
-            "include its nodes.conf, stop the node that has its address, and %.550s. If it has "
+            "include its nodes.conf, stop the node that has its address, and %.700s. If it has "
             "lost "
             "its nodes.conf, add it again: %s replace %s HOST:PORT",
             otherwise, finding_command(model, entry).text, finding->name);

@@ -289,6 +289,21 @@ static bool recovery_is_rival(const struct model *model, int primary, int other,
                recovery_has_more(model, primary, other, replica));
 }
 
+/* With another policy, a power failure cuts off the end of the append-only file. */
+static bool recovery_syncs_every_write(const struct model_node *node)
+{
+    return strcmp(node->settings.values[SETTING_APPENDFSYNC], "always") == 0;
+}
+
+/* Whether the replica has writes from after the primary was last seen, which its append-only file
+ * may lack. */
+static bool recovery_may_be_ahead_of_aof(
+    const struct model_node *primary, const struct model_node *replica)
+{
+    return !recovery_syncs_every_write(primary) && recovery_has_followed(primary, replica) &&
+           replica->figures.offset > recovery_last_known(primary).offset;
+}
+
 struct recovery recovery_find(const struct model *model, int primary, int replica)
 {
     const struct model_node *node = model->nodes[primary];
@@ -333,7 +348,11 @@ struct recovery recovery_find(const struct model *model, int primary, int replic
             recovery.rival = replicas[r];
     recovery.lost_has_more =
         recovery.lost_replica != MODEL_NOBODY && recovery.copy != RECOVERY_FULL_COPY;
-    recovery.takes_over = recovery.copy != RECOVERY_NO_COPY && recovery.disk != RECOVERY_DISK_FULL;
+    recovery.takes_over =
+        recovery.disk != RECOVERY_DISK_FULL
+            ? recovery.copy != RECOVERY_NO_COPY
+            : recovery.copy == RECOVERY_FULL_COPY &&
+                  recovery_may_be_ahead_of_aof(node, model->nodes[recovery.replica]);
     recovery.is_harmless =
         recovery.takes_over && recovery.has_ended && recovery.rival == MODEL_NOBODY &&
         !recovery.lost_has_more && !recovery.evicts && recovery.strays == 0 &&
@@ -554,14 +573,19 @@ struct finding_text recovery_describe_alternative(
     const char *format = "first make sure that %s isn't running";
     if (!recovery->takes_over) {
         format = "it is safer to %s";
-        name = recovery_describe_start(model, primary);
+        text_print(name.text, sizeof name.text, "%s%s",
+            recovery->copy == RECOVERY_NO_COPY || recovery_syncs_every_write(model->nodes[primary])
+                ? ""
+                : "back up the replica's keys, and ",
+            recovery_describe_start(model, primary).text);
     } else if (model->nodes[primary]->figures.aof == MODEL_AOF_UNCERTAIN &&
                recovery->copy == RECOVERY_FULL_COPY) {
         format = "the append-only file of %s may be incomplete, so copy its directory, and don't "
                  "start it before the takeover";
     } else if (recovery->disk == RECOVERY_DISK_UNKNOWN) {
-        format = "if %s was writing an append-only file when it stopped (after CONFIG SET, a "
-                 "rewrite must have finished), start it again with appendonly yes instead";
+        format = "if %s was writing an append-only file (after CONFIG SET, a rewrite must have "
+                 "finished), back up the replica's keys, and restart the primary with appendonly "
+                 "yes instead";
     } else if (recovery->copy == RECOVERY_OLD_COPY) {
         format = "first check which data %s and its other replicas have on their disks";
     } else if (recovery->has_ended && recovery->disk != RECOVERY_DISK_EMPTY) {
@@ -700,6 +724,8 @@ static struct finding_text recovery_reason(
         return (struct finding_text){ "saves nothing to disk, so it would come back empty" };
     if (recovery->disk == RECOVERY_DISK_UNKNOWN)
         return (struct finding_text){ "may come back without its data" };
+    if (recovery->disk == RECOVERY_DISK_FULL)
+        return (struct finding_text){ "may have lost the last writes if its host has crashed" };
     if (figures->saved_at <= 0 || figures->clock_us <= 0 || figures->unsaved_changes < 0)
         return (struct finding_text){ "has only its last RDB file" };
     text_print(text.text, sizeof text.text,
@@ -710,15 +736,30 @@ static struct finding_text recovery_reason(
     return text;
 }
 
+/* What to do before the primary is started from its append-only file, which replaces the keys of
+ * the replica. Empty if that file has all writes. */
+static struct finding_text recovery_advise_backup(
+    const struct model *model, int primary, int replica)
+{
+    struct finding_text text = { "" };
+    if (!recovery_syncs_every_write(model->nodes[primary]))
+        text_print(text.text, sizeof text.text,
+            "run SAVE on %s and copy its RDB file (for slotctl restore --missing, if a crash of "
+            "the host has lost writes), and ",
+            finding_node_name(model, replica).text);
+    return text;
+}
+
 /* The replica has data. The primary may have saved writes that no replica has received, above all
  * if it was shut down cleanly. */
 static void recovery_advise_takeover(const struct model *model, int primary,
     const struct recovery *recovery, const char *command, char *text, size_t size)
 {
+    char aof[2 * sizeof(struct finding_text)] = "";
     struct finding_text name = finding_node_name(model, primary),
                         replica = finding_node_name(model, recovery->replica),
-                        copy = recovery_describe_copy(model, primary, recovery), aof = { "" },
-                        file = { "" }, rival = { "" }, unreachable = { "" };
+                        copy = recovery_describe_copy(model, primary, recovery), file = { "" },
+                        rival = { "" }, unreachable = { "" };
     if (!recovery->has_ended)
         text_print(unreachable.text, sizeof unreachable.text,
             "make sure that %s isn't running, which slotctl can't verify from here. Then ",
@@ -727,23 +768,26 @@ static void recovery_advise_takeover(const struct model *model, int primary,
     if (recovery->disk == RECOVERY_DISK_UNKNOWN &&
         (model->nodes[primary]->figures.aof != MODEL_AOF_UNCERTAIN ||
             recovery->copy != RECOVERY_FULL_COPY))
-        text_print(aof.text, sizeof aof.text,
+        text_print(aof, sizeof aof,
             "if %s was writing an append-only file when it stopped (after CONFIG SET, its log must "
-            "show a finished rewrite), start it again with appendonly yes; otherwise ",
-            name.text);
-    if (recovery->disk != RECOVERY_DISK_EMPTY)
+            "show a finished rewrite), %sstart %s again with appendonly yes; otherwise ",
+            name.text, recovery_advise_backup(model, primary, recovery->replica).text, name.text);
+    if (recovery->disk == RECOVERY_DISK_FULL)
+        text_print(file.text, sizeof file.text,
+            "copy the append-only file of %s (it may have writes that %s lacks), and ", name.text,
+            replica.text);
+    else if (recovery->disk != RECOVERY_DISK_EMPTY)
         text_print(file.text, sizeof file.text,
             "copy the RDB file of %s (slotctl restore FILE --missing can later restore keys that "
-            "%s "
-            "lacks), and ",
+            "%s lacks), and ",
             name.text, replica.text);
     if (recovery->rival != MODEL_NOBODY)
         text_print(rival.text, sizeof rival.text,
             "run SAVE on %s and copy its RDB file (it may have other keys), and ",
             finding_node_name(model, recovery->rival).text);
     text_print(text, size, "%s%s%s%slet %s take over before you start %s again: %s, and %s %s: %s",
-        unreachable.text, aof.text, file.text, rival.text, replica.text, name.text, copy.text,
-        name.text, recovery_reason(model->nodes[primary], recovery).text, command);
+        unreachable.text, aof, file.text, rival.text, replica.text, name.text, copy.text, name.text,
+        recovery_reason(model->nodes[primary], recovery).text, command);
 }
 
 void recovery_advise(const struct model *model, int primary, const struct recovery *recovery,
@@ -770,8 +814,9 @@ void recovery_advise(const struct model *model, int primary, const struct recove
         recovery_advise_takeover(model, primary, recovery, command, text, size);
     else
         text_print(text, size,
-            "%s: its append-only file has all writes. If that is impossible, let its replica take "
-            "over, which may lack the last ones (%s): %s",
+            "%s%s. If that is impossible, let its replica take over, which may lack the last "
+            "writes (%s): %s",
+            recovery_advise_backup(model, primary, recovery->replica).text,
             recovery_describe_start(model, primary).text,
             recovery_describe_copy(model, primary, recovery).text, command);
 }

@@ -17,7 +17,7 @@ enum recovery_disk {
     RECOVERY_DISK_EMPTY,
     RECOVERY_DISK_OLD,     /* its last RDB file */
     RECOVERY_DISK_UNKNOWN, /* its directives were never read, or see MODEL_AOF_UNCERTAIN */
-    RECOVERY_DISK_FULL,    /* its append-only file */
+    RECOVERY_DISK_FULL,    /* its append-only file, whose end a power failure may have cut off */
 };
 
 /* The count has failed. It is more than any number that the user may have accepted. */

@@ -101,6 +101,7 @@ static int follow(const char *advice, const struct disk *disk, const struct copy
 {
     bool has_aof = strcmp(disk->appendonly, "yes") == 0;
     if (strncmp(advice, "start 7001 again", 16) == 0 ||
+        strncmp(advice, "run SAVE on 7005", 16) == 0 ||
         (has_aof &&
             strstr(advice, "if 7001 was writing an append-only file when it stopped") != NULL))
         return !has_aof || strstr(advice, "with appendonly yes") != NULL ? disk->keys : 0;
@@ -794,6 +795,37 @@ Test(console_recovery, the_rdb_file_of_a_primary_may_have_more_than_a_full_copy)
     cr_expect_not_null(strstr(finding->advice, "copy the RDB file of 7001"), "%s", finding->advice);
     expect_plan_refused(plan_repair(model, finding, NULL, &plan, &error), &error,
         "copy the files of 7001, and don't start it before the takeover");
+}
+
+Test(console_recovery, an_append_only_file_may_lack_writes_that_the_replica_has)
+{
+    static const struct {
+        const char *appendfsync;
+        int offset;
+        const char *advice, *alternative;
+    } cases[] = {
+        { "everysec", 500, "copy the append-only file of 7001", "copy the files of 7001" },
+        { "everysec", 100, "run SAVE on 7005", "it is safer to back up the replica's keys" },
+        { "no", 99, "run SAVE on 7005", "it is safer to back up the replica's keys" },
+        { "always", 500, "start 7001 again", "it is safer to start 7001 again" },
+    };
+    for (size_t c = 0; c < sizeof cases / sizeof *cases; c++) {
+        struct plan plan;
+        struct error error;
+        int primary = lose_at_offset_100(&disks[2]);
+        setting_keep(
+            &model->nodes[primary]->settings, BYTES("appendfsync"), bytes_of(cases[c].appendfsync));
+        set_offset(7005, cases[c].offset, ALL);
+        findings_update(model, model->merged_at, model->merged_wall);
+        const struct finding *finding = fake_cluster_finding(model, "slots-not-served");
+        cr_expect_eq(
+            strstr(finding->advice, cases[c].advice), finding->advice, "%s", finding->advice);
+        expect_plan_refused(
+            plan_repair(model, finding, NULL, &plan, &error), &error, cases[c].alternative);
+    }
+    lose(servers[1], &disks[2], &copies[0], 2, false);
+    const char *advice = fake_cluster_finding(model, "slots-not-served")->advice;
+    cr_expect_not_null(strstr(advice, "a finished rewrite), run SAVE on 7005"), "%s", advice);
 }
 
 static void expect_advice(const char *kind, const char *part)
