@@ -44,14 +44,17 @@ static void findings_find_last_copy(
             "%s; the replica will delete its keys as soon as it synchronizes",
             recovery_describe_last_copy(model, i).text);
         finding->explains = true;
-        if (primary->figures.keys > 0 && recovery_came_back_empty(primary, model->nodes[i])) {
+        bool was_empty = recovery_came_back_empty(primary, model->nodes[i]);
+        if (primary->figures.keys > 0 &&
+            (was_empty || recovery_has_moved_on(primary, model->nodes[i]))) {
             finding_advise(finding,
-                "the primary %s restarted without data, and has accepted writes since. Before you "
+                "the primary %s restarted %s, and has accepted writes since. Before you "
                 "repair the connection, run SAVE on %s, and add the keys of its RDB file: %s "
                 "restore FILE --missing. Then restart %s, so that slotctl no longer protects its "
                 "keys",
                 recovery_is_restart_certain(primary, model->nodes[i]) ? "was" : "may have been",
-                finding->name, finding_command(model, primary).text, finding->name);
+                was_empty ? "without data" : "from an old file", finding->name,
+                finding_command(model, primary).text, finding->name);
             continue;
         }
         struct finding_text save = { "" }, room = capacity_describe_eviction(model, i);

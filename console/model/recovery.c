@@ -10,6 +10,8 @@
 
 /* Replicas report whole seconds, and notice a lost primary at different times. */
 enum { SLACK_MS = 3000 };
+/* An idle primary adds PINGs to its replication stream. */
+enum { PING_BYTES = sizeof "*1\r\n$4\r\nPING\r\n" - 1 };
 
 /* --- what a node has --- */
 
@@ -148,20 +150,38 @@ bool recovery_came_back_empty(const struct model_node *primary, const struct mod
            (its->keys == 0 || recovery_started_empty(primary));
 }
 
+/* How much of the replica's stream the primary lacks; 0 or less: nothing, or it isn't known. */
+static int64_t recovery_count_missed_bytes(
+    const struct model_figures *primary, const struct model_figures *replica)
+{
+    return strcmp(primary->replid2, replica->replid) == 0 && primary->second_offset > 0
+               ? replica->offset + 1 - primary->second_offset
+               : 0;
+}
+
 /* Whether the primary has been restarted without writes that it had sent to the replica. A replica
  * of slotd says so. Otherwise, the primary knows from its RDB file where in the stream that file
- * ends. The rest of the stream may be only PINGs, so the file must also have had fewer keys. */
+ * ends. If the rest of the stream has a length that PINGs alone can have, the file must also have
+ * had fewer keys. */
 static bool recovery_has_gone_back(
     const struct model_figures *primary, const struct model_figures *replica)
 {
+    int64_t missed = recovery_count_missed_bytes(primary, replica);
     bool had_fewer =
         (primary->loaded_keys >= 0 && primary->loaded_keys < replica->keys - replica->expires) ||
         (primary->keys < replica->keys &&
             primary->keys - primary->expires < replica->keys - replica->expires);
     return strstr(replica->link_failure, "the primary has restarted without writes") != NULL ||
-           (strcmp(primary->replid2, replica->replid) == 0 && primary->second_offset > 0 &&
-               primary->second_offset <= replica->offset &&
-               recovery_was_restarted(primary, replica) && had_fewer);
+           (missed > 0 && recovery_was_restarted(primary, replica) &&
+               (missed % PING_BYTES != 0 || had_fewer));
+}
+
+bool recovery_has_moved_on(const struct model_node *primary, const struct model_node *replica)
+{
+    const struct model_figures *its = &primary->figures;
+    int64_t missed = recovery_count_missed_bytes(its, &replica->figures);
+    int64_t written = its->offset + 1 - its->second_offset;
+    return missed > 0 && written > missed && written % PING_BYTES != 0;
 }
 
 /* A primary with the same replication ID has deleted its keys because clients told it to. Keys with
