@@ -4,6 +4,7 @@
 #include "common/text.h"
 #include "console/model/format.h"
 #include "console/model/key_count.h"
+#include "console/model/majority.h"
 #include "console/model/model.h"
 #include "console/model/open_slots.h"
 #include "console/model/recovery.h"
@@ -180,7 +181,8 @@ static bool findings_advise_on_old_id(struct finding *finding, const struct mode
 }
 
 /* What can be done about a primary that is lost. */
-static void findings_advise_takeover(struct finding *finding, const struct model *model, int index)
+static void findings_advise_takeover(
+    struct finding *finding, const struct model *model, int index, const struct majority_risk *risk)
 {
     const struct model_node *primary = model->nodes[index];
     struct recovery recovery = recovery_find(model, index, MODEL_NOBODY);
@@ -218,11 +220,17 @@ static void findings_advise_takeover(struct finding *finding, const struct model
                                 "writes: check the network");
     else
         findings_advise_recovery(finding, model, index, &recovery);
+    struct error first;
+    char then[sizeof finding->advice];
+    memcpy(then, finding->advice, sizeof then);
+    if (majority_advise(model, risk, index, &first))
+        finding_advise(finding, "%s. After that, %s", first.text, then);
 }
 
 static void findings_find_not_served(
     const struct finding_row *row, const struct model *model, struct findings *findings)
 {
+    struct majority_risk risk = majority_find_risk(model);
     for (int i = 0; i < (int)model->node_count; i++) {
         const struct model_node *node = model->nodes[i];
         if (node->slot_count == 0 || model_node_is_serving(node))
@@ -248,7 +256,7 @@ static void findings_find_not_served(
                 "either its clients are paused (CLIENT PAUSE), which will time out, or a "
                 "slow command is running: find the client that sent it");
         else if (model_node_is_lost(node))
-            findings_advise_takeover(finding, model, i);
+            findings_advise_takeover(finding, model, i, &risk);
         else if (node->contact == MODEL_SCRIPT_RUNS)
             finding_set_kill(finding, model, node);
     }

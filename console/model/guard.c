@@ -3,6 +3,7 @@
 #include "common/text.h"
 #include "console/model/capacity.h"
 #include "console/model/format.h"
+#include "console/model/majority.h"
 #include "console/model/open_slots.h"
 #include "console/model/replica_json.h"
 #include <string.h>
@@ -160,8 +161,8 @@ static bool guard_check_emptied(
 }
 
 /* Several operations can empty a node together, although each takes only some of its slots. But one
- * of them has to take the highest slot, which stays the highest however many lower ones leave. Slots
- * that are already migrating don't count, so that their moves can be finished. */
+ * of them has to take the highest slot, which stays the highest however many lower ones leave.
+ * Slots that are already migrating don't count, so that their moves can be finished. */
 bool guard_may_empty(const struct model *model, int node, const struct slot_set *leaving)
 {
     for (unsigned s = SLOT_COUNT; s-- > 0;)
@@ -536,6 +537,11 @@ static bool guard_check_take_over(
             "--accept-loss",
             loss.text, finding_node_name(model, request->node).text,
             recovery.has_votes ? "force" : "takeover");
+    struct error first;
+    if (!request->accepts_loss && majority_endangers_others(model, primary, NULL, &first))
+        return error_set(error,
+            "%s. Or accept the loss: slotctl failover %s --takeover --accept-loss", first.text,
+            finding_node_name(model, request->node).text);
     if (recovery.strays > request->strays)
         return error_set(error, "%s. Then run slotctl failover %s --%s --accept-loss",
             recovery_describe_strays(model, &recovery).text,

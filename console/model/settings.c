@@ -26,6 +26,7 @@ static const char *const setting_names[] = {
     [SETTING_TIMEOUT] = "timeout",
     [SETTING_ENDPOINT_TYPE] = "cluster-preferred-endpoint-type",
     [SETTING_DATABASES] = "cluster-databases",
+    [SETTING_VALIDITY_FACTOR] = "cluster-replica-validity-factor",
     [SETTING_PASSWORD] = "requirepass",
     [SETTING_PRIMARY_PASSWORD] = "masterauth",
     [SETTING_PRIMARY_USER] = "masteruser",

@@ -42,16 +42,21 @@ static bool takeover_has_forgotten(
     return has_replica;
 }
 
-bool takeover_can_be_elected(const struct model *model, const struct model_node *primary)
+int takeover_count_missing_votes(const struct model *model, const struct model_node *primary)
 {
-    unsigned primaries = 0, votes = 0;
+    int primaries = 0, votes = 0;
     for (int i = 0; i < (int)model->node_count; i++) {
         if (model->nodes[i]->slot_count == 0)
             continue;
         primaries++;
         votes += !model_node_is_lost(model->nodes[i]) && !takeover_has_forgotten(model, i, primary);
     }
-    return 2 * votes > primaries && primary->slot_count > 0;
+    return primaries / 2 + 1 - votes;
+}
+
+bool takeover_can_be_elected(const struct model *model, const struct model_node *primary)
+{
+    return takeover_count_missing_votes(model, primary) <= 0 && primary->slot_count > 0;
 }
 
 /* Milliseconds from the viewer's last pong from the node until `wall`; INT64_MAX: not known. */

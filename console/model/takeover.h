@@ -10,6 +10,8 @@
  * and know both it and one of its replicas. Primaries that don't answer may be healthy, and only
  * unreachable from here. */
 bool takeover_can_be_elected(const struct model *model, const struct model_node *primary);
+/* How many more primaries would have to vote for that; 0 or less: none. */
+int takeover_count_missing_votes(const struct model *model, const struct model_node *primary);
 /* How many milliseconds the node has been lost. If this console has never had an answer from it,
  * this is derived from the newest pong that another node has received. A node that doesn't answer
  * us is never lost for longer than since that pong. */

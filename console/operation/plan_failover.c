@@ -5,6 +5,7 @@
 #include "console/model/capacity.h"
 #include "console/model/format.h"
 #include "console/model/guard.h"
+#include "console/model/majority.h"
 #include "console/model/replica_json.h"
 #include "console/model/takeover.h"
 #include "console/operation/plan_build.h"
@@ -98,7 +99,8 @@ static void plan_failover_add_losses(struct plan *plan, const struct recovery *r
 }
 
 /* least: what the replica must have if it takes over without its primary. accepts_loss: a replica
- * that is down may have more, and this one may evict keys, or delete those of other shards. */
+ * that is down may have more, this one may evict keys or delete those of other shards, and an
+ * election in another shard may lose keys. */
 static bool plan_failover_make(const struct model *model, int node, enum plan_failover_mode mode,
     enum recovery_copy least, bool accepts_loss, struct plan *plan, struct error *error)
 {
@@ -136,10 +138,16 @@ static bool plan_failover_make(const struct model *model, int node, enum plan_fa
             risk.text[0] != '\0' || deletes_strays ? risk.text : "nothing is lost");
     } else {
         struct recovery recovery = recovery_find(model, primary, replica);
+        struct error first;
+        bool endangers = majority_endangers_others(model, primary, NULL, &first);
         plan_failover_add_losses(plan, &recovery);
+        if (endangers) {
+            plan_add_loss(plan, "Another shard may lose keys.");
+            plan_note(plan, "it is safer to %s", first.text);
+        }
         plan->steps[0].copy = (int)recovery.copy;
-        plan->steps[0].accepts_loss =
-            accepts_loss && (recovery.lost_has_more || recovery.evicts || recovery.strays > 0);
+        plan->steps[0].accepts_loss = accepts_loss && (endangers || recovery.lost_has_more ||
+                                                          recovery.evicts || recovery.strays > 0);
         plan->steps[0].strays = recovery.strays;
         plan->steps[0].peer_lost = !model_node_responds(model->nodes[primary]);
         if (!recovery.is_harmless && model_node_is_lost(model->nodes[primary]))

@@ -8,8 +8,9 @@
 /* What to do so that this replica's primary comes back, or is replaced. A takeover is named only
  * where no replica can be elected. */
 struct finding_text plan_failover_advice(const struct model *model, int replica);
-/* plan_failover where the user has accepted that a replica that is down may have more keys, and
- * that keys may be evicted. least: what the replica that takes over must have regardless. */
+/* plan_failover where the user has accepted that a replica that is down may have more keys, that
+ * keys may be evicted, and that an election in another shard may lose some. least: what the replica
+ * that takes over must have regardless. */
 bool plan_failover_lossy(const struct model *model, int node, enum plan_failover_mode mode,
     enum recovery_copy least, struct plan *plan, struct error *error);
 

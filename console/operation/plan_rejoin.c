@@ -8,6 +8,7 @@
 #include "console/model/capacity.h"
 #include "console/model/format.h"
 #include "console/model/guard.h"
+#include "console/model/majority.h"
 #include "console/operation/plan_build.h"
 
 struct rejoin {
@@ -428,6 +429,8 @@ bool plan_rejoin(const struct model *model, int old, const struct address *addre
             "the shard of %s isn't known: use slotctl add HOST:PORT --to NODE, and slotctl remove",
             finding_node_name(model, old).text);
     if (!plan_rejoin_check_slots(&rejoin, primary))
+        return false;
+    if (!accepts_loss && majority_endangers_others(model, primary, NULL, error))
         return false;
     if (primary == old)
         return plan_rejoin_with_slots(&rejoin);

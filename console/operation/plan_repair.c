@@ -6,6 +6,7 @@
 #include "console/model/capacity.h"
 #include "console/model/findings.h"
 #include "console/model/format.h"
+#include "console/model/majority.h"
 #include "console/model/model.h"
 #include "console/model/open_slots.h"
 #include "console/model/recovery.h"
@@ -619,6 +620,8 @@ static bool plan_repair_failover(const struct repair *repair)
     char why[480];
     if (replica == MODEL_NOBODY || primary == MODEL_NOBODY)
         return error_set(repair->error, "one of the two nodes is gone");
+    if (majority_endangers_others(model, primary, repair->accepted.slots, repair->error))
+        return false;
     struct recovery recovery = recovery_find(model, primary, replica);
     text_print(why, sizeof why, "%s%s%s%s%s: %s",
         recovery.strays > 0 ? recovery_describe_strays(model, &recovery).text : "",
@@ -628,7 +631,7 @@ static bool plan_repair_failover(const struct repair *repair)
         recovery_describe_alternative(model, primary, &recovery).text);
     if (!recovery.is_harmless && !plan_repair_may_lose(repair, why))
         return false;
-    bool loses = repair->plan->loses_keys;
+    bool loses = repair->plan->loses_keys || majority_endangers_others(model, primary, NULL, NULL);
     bool possible = plan_failover_lossy(model, replica,
         recovery.has_votes && recovery.copy != RECOVERY_NO_COPY ? PLAN_FAILOVER_FORCE
                                                                 : PLAN_FAILOVER_TAKEOVER,

@@ -356,6 +356,95 @@ Test(console_recovery, new_keys_dont_hide_that_a_primary_has_loaded_an_old_file)
     cr_expect(recovery_is_last_copy(model, replica));
 }
 
+/* --- the order of shards --- */
+
+static const char *advice_for(int port)
+{
+    for (size_t i = 0; i < model->findings.count; i++) {
+        const struct finding *finding = model->findings.items[i];
+        if (finding->repair == REPAIR_FAILOVER && atoi(finding->name) == port)
+            return finding->advice;
+    }
+    return "";
+}
+
+/* 7001 and 7002 are lost, and have append-only files. Their replicas 7005 and 7004 have been
+ * disconnected for these numbers of seconds; -1: since their start. */
+static void lose_majority(int down_for_7005, int down_for_7004)
+{
+    static const char *const link =
+        "master_link_status:down\r\nmaster_link_down_since_seconds:%d\r\n"
+        "db0:keys=5461,expires=0\r\n";
+    teardown();
+    setup();
+    for (int viewer = 0; viewer < 5; viewer++) {
+        const struct model_view_line *line =
+            model_find_line(model, viewer, fake_cluster_find(model, 7004));
+        ((struct model_view_node *)(uintptr_t)line->node)->primary =
+            model->nodes[fake_cluster_find(model, 7002)]->id;
+    }
+    say(7005, scratch_printf(link, down_for_7005));
+    say(7004, scratch_printf(link, down_for_7004));
+    fake_cluster_update(model);
+    for (int port = 7001; port <= 7002; port++) {
+        set_saving(port, "", "yes");
+        fake_cluster_silence(model, port);
+    }
+}
+
+/* Whether `fix` lets 7005 take over if the loss of the slots up to this one is accepted. */
+static bool fix_takes_over(unsigned last_accepted)
+{
+    struct slot_set accepted = { { 0 } };
+    slot_set_add_range(&accepted, 0, last_accepted);
+    return plan_repair_is_possible(model, fake_cluster_finding(model, "slots-not-served"),
+        &(struct plan_loss){ &accepted }, NULL);
+}
+
+Test(console_recovery, the_majority_is_not_restored_while_an_outdated_replica_would_be_elected)
+{
+    static const char first[] = "first recover the shard of 7002";
+    struct plan plan;
+    struct error error;
+    lose_majority(20, 900);
+    int replica = fake_cluster_find(model, 7005);
+    cr_expect_eq(strstr(advice_for(7001), first), advice_for(7001), "%s", advice_for(7001));
+    cr_expect_eq(strstr(advice_for(7002), "start 7002 again"), advice_for(7002));
+    cr_expect_not(fix_takes_over(5460));
+    cr_expect(fix_takes_over(10922));
+    expect_plan_refused(
+        plan_failover(model, replica, PLAN_FAILOVER_TAKEOVER, &plan, &error), &error, first);
+    cr_assert(plan_failover_lossy(
+        model, replica, PLAN_FAILOVER_TAKEOVER, RECOVERY_OLD_COPY, &plan, &error));
+    cr_expect(plan.steps[0].accepts_loss && strstr(plan.notes, first) != NULL, "%s", plan.notes);
+    plan_free(&plan);
+
+    fake_cluster_silence(model, 7003);
+    cr_expect(fix_takes_over(5460), "one vote of three is no majority");
+    cr_expect_not_null(strstr(advice_for(7001), first), "but the next step may restore it");
+}
+
+Test(console_recovery, elections_are_disabled_if_no_order_of_shards_is_safe)
+{
+    lose_majority(900, 900);
+    for (int port = 7001; port <= 7002; port++)
+        cr_expect_not_null(strstr(advice_for(port), "cluster-replica-no-failover yes"));
+    cr_expect_not(fix_takes_over(5460));
+    model->nodes[fake_cluster_find(model, 7004)]->no_failover = true;
+    cr_expect(fix_takes_over(5460));
+}
+
+Test(console_recovery, only_an_election_that_loses_keys_delays_another_shard)
+{
+    lose_majority(20, 20);
+    cr_expect(fix_takes_over(5460), "7004 has a full copy");
+    lose_majority(20, -1);
+    cr_expect(fix_takes_over(5460), "7004 has been restarted, so it won't be elected");
+    setting_keep(&model->nodes[fake_cluster_find(model, 7004)]->settings,
+        BYTES("cluster-replica-validity-factor"), BYTES("0"));
+    cr_expect_not(fix_takes_over(5460));
+}
+
 /* --- the guard --- */
 
 /* refusal: a part of the error; NULL: the guard permits it. */

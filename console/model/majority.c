@@ -1,0 +1,86 @@
+#include "console/model/majority.h"
+
+#include "console/model/recovery.h"
+#include "console/model/takeover.h"
+
+/* A replica that hasn't been connected since its start counts as too old for an election, unless
+ * that check is disabled. */
+static bool majority_may_elect(const struct model_node *replica)
+{
+    bool was_connected =
+        replica->figures_at == 0 || replica->figures.link_up || replica->figures.link_down_for >= 0;
+    return !model_node_is_lost(replica) && !replica->no_failover &&
+           (was_connected || setting_number(&replica->settings, SETTING_VALIDITY_FACTOR, 1) == 0);
+}
+
+/* The replica that would be elected if the shard is at risk, and otherwise MODEL_NOBODY. */
+static int majority_find_outdated(const struct model *model, int primary)
+{
+    const struct model_node *node = model->nodes[primary];
+    int replicas[MODEL_REPLICAS_MAX], elected = MODEL_NOBODY;
+    if (node->slot_count == 0 || node->health <= MODEL_HIDDEN)
+        return MODEL_NOBODY;
+    unsigned count = model_shard_replicas(model, node->shard, replicas);
+    for (unsigned r = 0; r < count && elected == MODEL_NOBODY; r++)
+        if (majority_may_elect(model->nodes[replicas[r]]))
+            elected = replicas[r];
+    if (elected == MODEL_NOBODY)
+        return MODEL_NOBODY;
+    struct recovery recovery = recovery_find(model, primary, elected);
+    bool loses = !recovery.is_harmless &&
+                 (recovery.copy == RECOVERY_OLD_COPY || recovery.lost_has_more || recovery.evicts);
+    if (recovery.copy == RECOVERY_NO_COPY) /* slotd doesn't elect such a replica */
+        loses = !model_node_is_slotd(model->nodes[elected]) &&
+                (recovery.disk != RECOVERY_DISK_EMPTY || recovery.lost_has_more);
+    return loses && !recovery.has_votes ? elected : MODEL_NOBODY;
+}
+
+struct majority_risk majority_find_risk(const struct model *model)
+{
+    struct majority_risk risk = { 0 };
+    for (int i = 0; i < (int)model->node_count; i++) {
+        int replica = majority_find_outdated(model, i);
+        if (replica != MODEL_NOBODY && risk.count < 2) {
+            risk.primaries[risk.count] = i;
+            risk.replicas[risk.count++] = replica;
+        }
+    }
+    return risk;
+}
+
+bool majority_endangers_others(
+    const struct model *model, int primary, const struct slot_set *accepted, struct error *first)
+{
+    if (model->nodes[primary]->slot_count == 0 || !model_node_is_lost(model->nodes[primary]))
+        return false; /* the number of votes stays the same */
+    for (int i = 0; i < (int)model->node_count; i++) {
+        const struct model_node *node = model->nodes[i];
+        if (i != primary && majority_find_outdated(model, i) != MODEL_NOBODY &&
+            takeover_count_missing_votes(model, node) == 1 &&
+            (accepted == NULL || !slot_set_is_subset(&node->slots, accepted))) {
+            struct majority_risk risk = majority_find_risk(model);
+            return majority_advise(model, &risk, primary, first);
+        }
+    }
+    return false;
+}
+
+/* If several shards are at risk, no order may be safe: each can restore the majority. */
+bool majority_advise(
+    const struct model *model, const struct majority_risk *risk, int primary, struct error *first)
+{
+    unsigned other = risk->primaries[0] == primary;
+    if (other >= risk->count)
+        return false;
+    struct recovery recovery = { .replica = risk->replicas[other], .copy = RECOVERY_OLD_COPY };
+    struct finding_text name = finding_node_name(model, risk->primaries[other]);
+    error_set(first,
+        "first %s%s: once most primaries are back, %s may be elected in place of %s, and keys "
+        "would be lost (%s)",
+        risk->count == 1 ? "recover the shard of "
+                         : "run CONFIG SET cluster-replica-no-failover yes on the replicas of all "
+                           "primaries that are down, and undo it when all slots are served",
+        risk->count == 1 ? name.text : "", finding_node_name(model, recovery.replica).text,
+        name.text, recovery_describe_copy(model, risk->primaries[other], &recovery).text);
+    return true;
+}

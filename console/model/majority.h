@@ -1,0 +1,27 @@
+/* While most primaries are down, no replica is elected. So recovering one shard, by a restart or a
+ * takeover, also affects the others: as soon as the majority is back, their replicas are elected,
+ * even those that lack keys. */
+#ifndef CONSOLE_MODEL_MAJORITY_H
+#define CONSOLE_MODEL_MAJORITY_H
+
+#include "console/model/model.h"
+
+/* The shards in which only the lack of votes prevents an election that could lose more than the
+ * last writes. */
+struct majority_risk {
+    unsigned count;                /* 2: two or more */
+    int primaries[2], replicas[2]; /* the replica is the one that would be elected */
+};
+
+struct majority_risk majority_find_risk(const struct model *model);
+/* Whether replacing this primary would restore the majority while another shard is at risk.
+ * accepted: slots whose loss doesn't count, or NULL. If so, sets `first`, which may be NULL, as
+ * majority_advise does. */
+bool majority_endangers_others(
+    const struct model *model, int primary, const struct slot_set *accepted, struct error *first);
+/* Sets `first` to what to do before this lost primary's shard is recovered, whichever step restores
+ * the majority. False: no other shard is at risk. */
+bool majority_advise(
+    const struct model *model, const struct majority_risk *risk, int primary, struct error *first);
+
+#endif
