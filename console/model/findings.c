@@ -7,9 +7,32 @@
 #include "console/model/findings_flapping.h"
 #include "console/model/format.h"
 #include "console/model/model.h"
+#include "console/model/recovery.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+
+/* Replicas copy a primary that is started, so the order matters if one of them may have more on its
+ * disk. This describes the shard whose primary saves the least. */
+static void findings_advise_start(const struct model *model, char *text, size_t size)
+{
+    enum recovery_disk least = RECOVERY_DISK_FULL;
+    text_print(text, size, "start the nodes");
+    for (int i = 0; i < (int)model->node_count; i++) {
+        if (model->nodes[i]->slot_count == 0)
+            continue;
+        struct recovery recovery = recovery_find(model, i, MODEL_NOBODY);
+        if (recovery.lost_replica == MODEL_NOBODY || recovery.disk >= least)
+            continue;
+        least = recovery.disk;
+        size_t len = text_print(text, size,
+            "don't start all nodes at once, because replicas would replace their data with that of "
+            "their primaries. Advice for each shard appears as soon as a node answers. Begin with "
+            "shard %s: ",
+            model->shards[model->nodes[i]->shard].letter);
+        recovery_advise(model, i, &recovery, "", text + len, size - len);
+    }
+}
 
 static void findings_find_silence(
     const struct finding_row *row, const struct model *model, struct findings *findings)
@@ -19,12 +42,16 @@ static void findings_find_silence(
             return;
     struct finding *finding = finding_add(findings, row, model, MODEL_NOBODY, "no node answers: %s",
         model->node_count > 0 ? model->nodes[0]->trouble : "no node is known");
+    char start[sizeof finding->advice];
+    findings_advise_start(model, start, sizeof start);
     if (model->node_count == 1) /* perhaps it is the only one that is down */
         finding_advise(finding,
             "try another node of the cluster; slotctl discovers the rest: slotctl -h HOST:PORT");
     else
-        finding_advise(finding, "if clients can reach the cluster, check the network between this "
-                                "host and the nodes; otherwise start the nodes");
+        finding_advise(finding,
+            "if clients can reach the cluster, check the network between this "
+            "host and the nodes; otherwise %s",
+            start);
 }
 
 static const struct finding_row findings_of_silence[] = {

@@ -244,6 +244,23 @@ Test(console_recovery, a_replica_with_the_keys_of_another_shard_has_no_copy)
                                 "synchronized yet; the keys of 7001 are lost");
 }
 
+Test(console_recovery, replicas_with_the_only_files_are_started_first_if_no_node_answers)
+{
+    set_saving(7001, "", "no");
+    set_saving(7005, "", "yes");
+    for (int port = 7001; port <= 7005; port++)
+        fake_cluster_silence(model, port);
+    const char *advice = fake_cluster_finding(model, "no-answer")->advice;
+    cr_expect_not_null(
+        strstr(advice,
+            "start 7005 again with appendonly yes and let it take over before you start 7001"),
+        "%s", advice);
+    set_saving(7001, "", "yes");
+    fake_cluster_update(model);
+    advice = fake_cluster_finding(model, "no-answer")->advice;
+    cr_expect_not_null(strstr(advice, "otherwise start the nodes"), "%s", advice);
+}
+
 /* Gives 7001 these fields of INFO persistence, and returns what it would load after a restart. */
 static enum recovery_disk say_aof(int enabled, int base_size, int rewriting, const char *status)
 {
