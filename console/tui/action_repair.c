@@ -234,10 +234,11 @@ void action_show_problem(struct tui *tui, const struct finding *finding)
     action_add_effects(dialog, &model->findings, finding);
     if (finding->reason != NULL)
         action_add_sentence(dialog, "Cause: ", finding->reason->text);
-    if (repairable && !safe)
-        action_add_sentence(dialog, "There is no safe repair: ", error.text);
-    else if (!repairable && finding->advice[0] != '\0')
+    /* Advice that is only the command for the repair is offered as a choice instead. */
+    if (finding->advice[0] != '\0' && !(repairable && strncmp(finding->advice, "slotctl ", 8) == 0))
         action_add_sentence(dialog, "What to do: ", finding->advice);
+    if (repairable && !safe && strstr(finding->advice, error.text) == NULL)
+        action_add_sentence(dialog, "There is no safe repair: ", error.text);
     action_add_answers(dialog, model, finding, safe);
     choice_dialog_open(tui, dialog, action_take_repair, request);
 }

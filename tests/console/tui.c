@@ -658,6 +658,7 @@ Test(tui, shows_more_of_what_it_cannot_repair, VARIANT_TEST)
     node_expect(primary, "OK", "CONFIG SET min-replicas-to-write 1");
     terminal_wait(terminal, OPERATION_MS, "refuses writes: the number of good replicas is 0");
     press(terminal, "g Enter", "Cause: ");
+    terminal_wait(terminal, SHOW_MS, scratch_printf("What to do: %d first", node_port(replica)));
     press(terminal, "Enter", "What to do: start it again");
     press(terminal, "Escape Enter", "Cause: ");
     press(terminal, "Down Down Enter", "set min-replicas-to-write to 0");
